@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +41,10 @@ type Info struct {
 	Nodes      []Node    `json:"nodes"`
 	// Mounts are the node paths of the user's host mounts. A reset never touches them.
 	Mounts []string `json:"mounts,omitempty"`
+	// Replaced is true if the checkpoint is named Created, but was saved after the create.
+	Replaced bool `json:"replaced,omitempty"`
+	// Damaged is true if the checkpoint cannot be read. Only Name is then set.
+	Damaged bool `json:"damaged,omitempty"`
 }
 
 // Node is a node at the time of a checkpoint.
@@ -47,6 +52,8 @@ type Node struct {
 	Name    string       `json:"name"`
 	Addrs   []netip.Addr `json:"addrs"`
 	Runtime string       `json:"runtime"`
+	// Machine changes when a node is replaced by one of the same name, or gets another OCI runtime.
+	Machine string `json:"machine,omitempty"`
 	// Volumes are the directories of the node's local volumes.
 	Volumes []string `json:"volumes,omitempty"`
 }
@@ -121,7 +128,7 @@ func (t *target) lock(ctx context.Context, w cluster.Work) (context.Context, fun
 }
 
 func nodeOf(n cluster.Member) Node {
-	return Node{Name: n.Name, Addrs: n.Addrs, Runtime: n.NodeConf.Runtime}
+	return Node{Name: n.Name, Addrs: n.Addrs, Runtime: n.NodeConf.Runtime, Machine: path.Join(n.ID, n.NodeConf.OCIRuntime)}
 }
 
 // fits returns an error if the cluster has changed in a way that a reset cannot undo.
@@ -130,12 +137,17 @@ func (t *target) fits(s *source) error {
 	then := xslices.Map(s.Nodes, Node.String)
 	slices.Sort(now)
 	slices.Sort(then)
+	replaced := slices.IndexFunc(s.Nodes, func(saved Node) bool {
+		return saved.Machine != "" && !slices.ContainsFunc(t.nodes, func(n cluster.Member) bool { return nodeOf(n).Machine == saved.Machine })
+	})
 	var why string
 	switch {
 	case s.Kubernetes != t.kubernetes:
 		why = fmt.Sprintf("it has Kubernetes %s, but the cluster runs %s", s.Kubernetes, t.kubernetes)
 	case !slices.Equal(now, then):
 		why = fmt.Sprintf("it has the nodes %s, but the cluster has %s", strings.Join(then, ", "), strings.Join(now, ", "))
+	case replaced >= 0:
+		why = fmt.Sprintf("node %s was replaced or has another OCI runtime", s.Nodes[replaced].Name)
 	default:
 		return nil
 	}

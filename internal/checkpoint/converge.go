@@ -28,7 +28,7 @@ const (
 	maxPasses = 10
 	// reactionTime is how long controllers get to react to a pass before the next comparison.
 	reactionTime = 200 * time.Millisecond
-	// apiTimeout is how long etcd and the API servers get to recover, for example from a fault.
+	// apiTimeout is how long the control plane gets to recover, for example from a fault.
 	apiTimeout = 15 * time.Second
 )
 
@@ -36,29 +36,40 @@ const (
 type observation struct {
 	live  state // nil if etcd is unreadable
 	nodes map[string]nodeState
-	// broken says why the API is unavailable, if it is.
+	// broken says why the control plane does not work, or is empty if it does.
 	broken string
 }
 
-func (r *reset) observe(ctx context.Context) (*observation, error) {
+func (t *target) look(ctx context.Context) (*observation, error) {
 	seen := &observation{}
 	var group errgroup.Group
-	group.Go(func() (err error) { seen.nodes, err = r.inspectNodes(ctx); return err })
-	live, unreadable := r.read(ctx)
+	group.Go(func() (err error) { seen.nodes, err = t.inspectNodes(ctx); return err })
+	live, unreadable := t.read(ctx)
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
 	for name, n := range seen.nodes {
-		if n.apiDown {
-			seen.broken = "the API server on " + name + " is not ready"
+		if n.down != "" {
+			seen.broken = n.down + " on " + name + " is not ready"
 		}
 	}
 	if seen.live = live; unreadable != nil {
 		seen.broken = "etcd does not respond"
-	} else if r.result.Changes == nil {
-		r.result.Changes = changesOf(r.compare(live))
 	}
 	return seen, context.Cause(ctx)
+}
+
+// observe returns the cluster's current state. The first readable one gives the result's changes.
+func (r *reset) observe(ctx context.Context) (seen *observation, err error) {
+	if seen, r.early = r.early, nil; seen == nil {
+		if seen, err = r.look(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if seen.live != nil && r.result.Changes == nil {
+		r.result.Changes = changesOf(r.compare(seen.live))
+	}
+	return seen, nil
 }
 
 // converge undoes differences until the cluster equals the checkpoint and is ready. If it cannot get
@@ -85,6 +96,7 @@ func (r *reset) converge(ctx context.Context, step status.Step) (whyNot string, 
 					return why, err
 				}
 				if len(changesOf(differences))+len(work) > 0 {
+					wait.For(ctx, reactionTime-time.Since(r.written))
 					continue
 				}
 			}
@@ -135,22 +147,22 @@ func (r *reset) nextPass(seen *observation, differences []difference) (plan, map
 
 // toRestart returns the keys of the pods that have to restart although they equal the checkpoint.
 func (r *reset) toRestart(live state) sets.Set[string] {
+	deleted := r.deletedVolumes(live)
 	return r.podsWhere(live, func(saved, now *corev1.Pod) bool {
-		return r.staleVolumes && usesClaim(saved, now) || r.fresh && backsOff(saved, now) || hasExited(saved, now)
+		return r.staleVolumes && usesClaim(saved) || deleted.affects(saved) || r.fresh && backsOff(saved, now) || hasExited(saved, now)
 	})
 }
 
-// pass edits etcd, cleans up the nodes and lets the controllers react.
+// pass edits etcd and cleans up the nodes.
 func (r *reset) pass(ctx context.Context, next plan, work map[string]cleanup) (whyNot string, err error) {
+	if err := r.markRearm(ctx, next); err != nil {
+		return "", err
+	}
 	if err := r.write(ctx, next.edits); err != nil && ctx.Err() == nil {
 		return "etcd rejected the changes: " + err.Error(), nil
 	}
-	written := time.Now()
-	if err := r.finishPass(ctx, next, work); err != nil {
-		return "", err
-	}
-	wait.For(ctx, reactionTime-time.Since(written))
-	return "", context.Cause(ctx)
+	r.written = time.Now()
+	return "", r.finishPass(ctx, next, work)
 }
 
 func (r *reset) finishPass(ctx context.Context, done plan, work map[string]cleanup) error {

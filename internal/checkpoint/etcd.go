@@ -5,11 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -25,7 +25,13 @@ type (
 		Value []byte `json:"value"`
 	}
 	transaction struct {
-		Success []operation `json:"success"`
+		Compare []comparison `json:"compare,omitempty"`
+		Success []operation  `json:"success"`
+	}
+	// comparison holds if the key has the given version. A missing key has version 0.
+	comparison struct {
+		Key     []byte `json:"key"`
+		Version int    `json:"version"`
 	}
 	operation struct {
 		Put    *keyValue    `json:"request_put,omitempty"`
@@ -36,18 +42,21 @@ type (
 
 const (
 	etcdTimeout = 15 * time.Second
-	// etcd accepts 1.5 MiB per request, and 128 operations summed over the levels of a nested
-	// transaction.
+	// etcd accepts 1.5 MiB and 128 operations per request.
 	maxRequestBytes = 1 << 20
-	perLevel        = 64
+	maxOperations   = 64
 )
 
-// etcd sends a request to the first control plane's etcd member.
-func (t *target) etcd(ctx context.Context, method string, body []byte) ([]byte, error) {
+// etcdRequest returns the command line of a request to the first control plane's etcd member.
+func (t *target) etcdRequest(method string) []string {
+	return cluster.EtcdRequest(t.nodes[0].Addrs[0], "/v3/kv/"+method, nil, etcdTimeout)
+}
+
+// get returns etcd's response for a range of keys.
+func (t *target) get(ctx context.Context, keys keyRange) ([]byte, error) {
 	n := t.nodes[0]
-	args := append(cluster.EtcdRequest(n.Addrs[0], "/v3/kv/"+method, nil, etcdTimeout), "--data-binary", "@-")
 	var out bytes.Buffer
-	if err := t.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdin: bytes.NewReader(body), Stdout: &out}); err != nil {
+	if err := t.Provider.Exec(ctx, n.ID, provider.Command{Args: append(t.etcdRequest("range"), "--data", string(encode.JSON(keys))), Stdout: &out}); err != nil {
 		return nil, fmt.Errorf("etcd on %s: %.200s: %w", n.Name, bytes.TrimSpace(out.Bytes()), err)
 	}
 	return out.Bytes(), nil
@@ -55,7 +64,7 @@ func (t *target) etcd(ctx context.Context, method string, body []byte) ([]byte, 
 
 // read returns the cluster's current objects.
 func (t *target) read(ctx context.Context) (state, error) {
-	out, err := t.etcd(ctx, "range", encode.JSON(keyRange{Key: []byte(root), RangeEnd: []byte("/registry0")})) // "0" follows "/"
+	out, err := t.get(ctx, keyRange{Key: []byte(root), RangeEnd: []byte("/registry0")}) // "0" follows "/"
 	if err != nil {
 		return nil, err
 	}
@@ -74,66 +83,80 @@ func (t *target) read(ctx context.Context) (state, error) {
 type edit struct {
 	key   string
 	value []byte
-	// replace deletes the key first, because watchers assume that an update never changes a UID or
-	// takes a pod off its node. The scheduler exits if it sees such an update.
+	// replace deletes the key first, and sets it only if no controller has created it again. Watchers
+	// assume that an update never changes a UID or takes a pod off its node, and the scheduler exits if
+	// it sees one that does.
 	replace bool
 }
 
 func (t *target) write(ctx context.Context, edits []edit) error {
-	for _, txn := range transactions(edits) {
-		if _, err := t.etcd(ctx, "txn", encode.JSON(txn)); err != nil {
-			return err
-		}
+	if len(edits) == 0 {
+		return nil
 	}
-	return nil
+	var lines bytes.Buffer
+	for _, txn := range transactions(edits) {
+		lines.Write(append(bytes.TrimSpace(encode.JSON(txn)), '\n'))
+	}
+	return t.onNode(ctx, t.nodes[0], provider.Command{Args: append([]string{"post_lines"}, t.etcdRequest("txn")...), Stdin: &lines})
 }
 
-// transactions packs edits into as few requests as etcd allows. CRDs are deleted in a later request,
-// so that watchers of their resources see the deletions before the watch ends.
+// transactions packs edits into requests. CRDs are deleted last, so that watchers of their resources
+// see the deletions before the watch ends.
 func transactions(edits []edit) (all []transaction) {
-	var first, main, last []edit
+	var main, last []edit
 	for _, e := range edits {
-		if e.replace {
-			first = append(first, edit{key: e.key})
-		}
-		if e.value == nil && strings.HasPrefix(e.key, crds) {
+		switch {
+		case e.value == nil && strings.HasPrefix(e.key, crds):
 			last = append(last, e)
-		} else {
+		case e.replace:
+			main = append(main, edit{key: e.key}, e)
+		default:
 			main = append(main, e)
 		}
 	}
-	for _, rest := range [][]edit{first, main, last} {
+	for _, rest := range append(rounds(main), rounds(last)...) {
 		for len(rest) > 0 {
 			n := fitting(rest)
-			all, rest = append(all, nested(rest[:n])), rest[n:]
+			all, rest = append(all, transaction{Success: xslices.Map(rest[:n], edit.operation)}), rest[n:]
 		}
+	}
+	return all
+}
+
+// rounds groups edits so that each group changes at most one object of a resource. The edits of a
+// transaction share a resourceVersion, so a watch that resumed between two of them would miss one.
+func rounds(edits []edit) (all [][]edit) {
+	count := map[string]int{}
+	for _, e := range edits {
+		resource, _, _ := strings.Cut(e.key, "/")
+		i := count[resource]
+		if count[resource]++; i == len(all) {
+			all = append(all, nil)
+		}
+		all[i] = append(all[i], e)
 	}
 	return all
 }
 
 // fitting returns how many edits fit into one request, which is at least one.
 func fitting(edits []edit) int {
-	const overhead = 16
 	size := 0
 	for i, e := range edits {
-		if size += len(root) + len(e.key) + len(e.value) + overhead; i == perLevel*perLevel || i > 0 && size > maxRequestBytes {
+		if size += len(e.key) + len(e.value); i == maxOperations || i > 0 && size > maxRequestBytes {
 			return i
 		}
 	}
 	return len(edits)
 }
 
-func nested(edits []edit) (outer transaction) {
-	for chunk := range slices.Chunk(edits, perLevel) {
-		inner := &transaction{}
-		for _, e := range chunk {
-			op := operation{Put: &keyValue{Key: []byte(root + e.key), Value: e.value}}
-			if e.value == nil {
-				op = operation{Delete: &keyRange{Key: op.Put.Key}}
-			}
-			inner.Success = append(inner.Success, op)
-		}
-		outer.Success = append(outer.Success, operation{Nested: inner})
+func (e edit) operation() operation {
+	key := []byte(root + e.key)
+	if e.value == nil {
+		return operation{Delete: &keyRange{Key: key}}
 	}
-	return outer
+	put := operation{Put: &keyValue{Key: key, Value: e.value}}
+	if !e.replace {
+		return put
+	}
+	return operation{Nested: &transaction{Compare: []comparison{{Key: key}}, Success: []operation{put}}}
 }

@@ -33,6 +33,9 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 	r.staged = r.plan(seen.live, r.compare(seen.live), r.toRestart(seen.live))
 	r.staged.rearm = r.staged.rearm || seen.live == nil
 	r.stagedCleanups = r.cleanups(seen, r.staged)
+	if err := r.markRearm(ctx, r.staged); err != nil {
+		return err
+	}
 	data, err := r.database(r.image(seen.live, r.staged.edits))
 	if err != nil {
 		return err

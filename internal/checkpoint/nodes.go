@@ -37,9 +37,11 @@ func (t *target) onNode(ctx context.Context, n cluster.Member, cmd provider.Comm
 type nodeState struct {
 	pods    []types.UID // pods that have processes, except static pods
 	volumes []string
-	// apiDown is true if the node's API server is not ready. halfRestored is true if a hard reset was
-	// killed before it replaced the node's etcd data.
-	apiDown, halfRestored bool
+	// down names a control plane component that is not working, if there is one.
+	down string
+	// halfRestored is true if a hard reset was killed before it replaced the node's etcd data, and
+	// rearm if a reset was killed before it restarted the MetalLB installer.
+	halfRestored, rearm bool
 }
 
 // inspectNodes returns the state of each node, by name.
@@ -60,8 +62,10 @@ func (t *target) inspectNodes(ctx context.Context) (map[string]nodeState, error)
 func parseNodeState(out string) (s nodeState) {
 	for line := range strings.Lines(out) {
 		switch line = strings.TrimSuffix(line, "\n"); {
-		case line == "api-down":
-			s.apiDown = true
+		case strings.HasPrefix(line, "down "):
+			s.down = line[len("down "):]
+		case line == "rearm":
+			s.rearm = true
 		case line == "half-restored":
 			s.halfRestored = true
 		case strings.HasPrefix(line, "pod"):
@@ -86,12 +90,14 @@ func (c cleanup) isEmpty() bool {
 
 // cleanups returns the pods and volumes to remove from each node that has any, by name.
 func (r *reset) cleanups(seen *observation, p plan) map[string]cleanup {
-	all, keep := map[string]cleanup{}, r.podUIDs()
+	all, keep, deleted := map[string]cleanup{}, r.podUIDs(), r.deletedVolumes(seen.live)
 	for _, n := range r.nodes {
 		has, saved := seen.nodes[n.Name], r.from.volumesOf(n.Name)
 		c := cleanup{
-			rearm:  p.rearm && cluster.IsControlPlane(n.Node),
-			remove: xslices.Filter(has.volumes, func(dir string) bool { return !slices.Contains(saved, dir) && !r.from.isMounted(dir) }),
+			rearm: (p.rearm || seen.nodes[r.nodes[0].Name].rearm) && cluster.IsControlPlane(n.Node),
+			remove: xslices.Filter(has.volumes, func(dir string) bool {
+				return (!slices.Contains(saved, dir) || deleted.hasDir(dir)) && !r.from.isMounted(dir)
+			}),
 		}
 		// A new pod may have started since the node was inspected.
 		for _, uid := range xslices.Distinct(append(has.pods, r.podsOn(n.Name, seen.live)...)) {
@@ -99,16 +105,30 @@ func (r *reset) cleanups(seen *observation, p plan) map[string]cleanup {
 				c.stop = append(c.stop, string(uid))
 			}
 		}
-		for _, pod := range p.parked {
-			if pod.Spec.NodeName == n.Name || pod.Spec.NodeName == "" {
-				c.forget = append(c.forget, string(pod.UID))
-			}
-		}
+		c.stop, c.forget = append(c.stop, uidsOn(n.Name, p.postponed)...), uidsOn(n.Name, p.parked)
 		if !c.isEmpty() {
 			all[n.Name] = c
 		}
 	}
 	return all
+}
+
+func uidsOn(node string, all []*corev1.Pod) (uids []string) {
+	for _, pod := range all {
+		if pod.Spec.NodeName == node || pod.Spec.NodeName == "" {
+			uids = append(uids, string(pod.UID))
+		}
+	}
+	return uids
+}
+
+// markRearm records that the MetalLB installer must be restarted. Once etcd is edited, a later reset
+// could not tell.
+func (r *reset) markRearm(ctx context.Context, p plan) error {
+	if !p.rearm {
+		return nil
+	}
+	return r.onNode(ctx, r.nodes[0], provider.Command{Args: []string{"mark_rearm"}})
 }
 
 // restores returns the volumes to restore on each node that has any, by name.

@@ -1,6 +1,8 @@
 # The parts of a reset that run in a node. The first argument names the function to call. The caller
 # defines list_dirs and etcdutl_restore.
 manifests=/etc/kubernetes/manifests
+# This file exists while the MetalLB installer has to be restarted.
+rearm=/run/kluster-rearm
 fail() { echo "$*" >&2 && exit 1; }
 etcd_flag() { grep -m 1 -oP -- "--$1=\K\S+" $manifests/etcd.yaml; }
 # Pod UIDs in cgroup names have underscores with the systemd driver. Static pods' UIDs have neither.
@@ -18,7 +20,20 @@ inspect() {
 	list_dirs "$@"
 	[ -f $manifests/etcd.yaml ] || return 0
 	[ ! -d "$(etcd_flag data-dir)/restored" ] || echo half-restored
-	api_up || echo api-down
+	[ ! -f $rearm ] || echo rearm
+	for name in kube-scheduler kube-controller-manager; do
+		[ ! -f "$manifests/$name.yaml" ] || grep -sqx "${name:0:15}" /proc/[0-9]*/comm || echo "down $name"
+	done
+	api_up || echo "down kube-apiserver"
+}
+
+mark_rearm() { touch $rearm; }
+
+# post_lines CURL... sends each line of stdin as a request, in order and over one connection.
+post_lines() {
+	local out
+	dir=$(mktemp -d) && trap 'rm -rf "$dir"' EXIT && split -l 1 -d -a 7 - "$dir/" || exit
+	out=$("$@" --fail-early -X POST -w '\n' -T "$dir/[0000000-$(ls "$dir" | tail -n 1)]" 2>&1) || fail "$(tail -n 2 <<<"$out")"
 }
 
 # kill_pods UID... skips the grace period. It succeeds if the pods had no processes. conmon is
@@ -68,7 +83,7 @@ forget() {
 clean() {
 	local stop=$1 forget=$2
 	# The MetalLB installer is part of the network agent, and runs once per start.
-	[ "$3" = false ] || systemctl try-restart kluster-network || exit
+	[ "$3" = false ] || { systemctl try-restart kluster-network && rm -f $rearm; } || exit
 	[ -z "$stop$forget" ] || await released $stop $forget
 	[ -z "$forget" ] || forget $forget
 	rm -rf --one-file-system -- "${@:4}"

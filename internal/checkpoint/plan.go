@@ -24,14 +24,16 @@ type planner struct {
 	*baseline
 	// forgotten holds the parked pods that their kubelets no longer know.
 	forgotten sets.Set[types.UID]
-	// holdsPods keeps pods parked, because volumes are yet to be restored.
+	// holdsPods keeps pods with claims parked, because volumes are yet to be restored.
 	holdsPods bool
 }
 
 // plan is the work of one pass.
 type plan struct {
-	edits  []edit
-	parked []*corev1.Pod // as saved
+	edits []edit
+	// parked holds the pods that their kubelets must forget, as saved. The postponed pods are parked
+	// and stopped, but forgotten in a later pass.
+	parked, postponed []*corev1.Pod
 	// rearm is true if the MetalLB installer may have run, and must watch for Services again.
 	rearm bool
 }
@@ -48,11 +50,15 @@ func (p *planner) plan(live state, differences []difference, restart sets.Set[st
 		case o.is(pods) && (restart.Has(o.key) || mustRestart(d)):
 			restart.Insert(o.key)
 		default:
-			next.edits = append(next.edits, edit{key: o.key, value: restored(d.saved, d.live), replace: isReplaced(d)})
+			next.edits = append(next.edits, edit{key: o.key, value: restored(d.saved, d.live), replace: d.live == nil || isReplaced(d)})
 		}
 	}
 	for _, key := range sets.List(restart) {
 		p.restart(&next, p.state[key], live[key])
+	}
+	// A kubelet needs a pod's CSI driver to forget the pod, and the driver may be among the others.
+	if others := xslices.Filter(next.parked, func(pod *corev1.Pod) bool { return !usesClaim(pod) }); len(others) > 0 && len(p.under(csiDrivers)) > 0 {
+		next.parked, next.postponed = others, xslices.Filter(next.parked, usesClaim)
 	}
 	return next
 }
@@ -63,7 +69,7 @@ func (p *planner) restart(next *plan, saved, live *object) {
 	relocate.ClearStatus(pod)
 	isParked := live != nil && live.text("spec", "schedulerName") == parkedScheduler
 	switch forgotten := p.forgotten.Has(pod.UID); {
-	case forgotten && !p.holdsPods:
+	case forgotten && (!p.holdsPods || !usesClaim(pod)):
 		p.forgotten.Delete(pod.UID)
 	case forgotten && isParked:
 		return
@@ -71,7 +77,7 @@ func (p *planner) restart(next *plan, saved, live *object) {
 		next.parked = append(next.parked, pod.DeepCopy())
 		pod.Spec.NodeName, pod.Spec.SchedulerName = "", parkedScheduler
 	}
-	next.edits = append(next.edits, edit{key: saved.key, value: toStored(pod), replace: live != nil && !isParked})
+	next.edits = append(next.edits, edit{key: saved.key, value: toStored(pod), replace: !isParked})
 }
 
 // mustRestart reports whether a pod of the checkpoint has to run again to become equal.
@@ -148,10 +154,6 @@ func backsOff(saved, live *corev1.Pod) bool {
 	return relocate.IsReady(saved) && live != nil && slices.ContainsFunc(live.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 		return c.State.Waiting != nil && c.State.Waiting.Reason == "CrashLoopBackOff"
 	})
-}
-
-func usesClaim(saved, _ *corev1.Pod) bool {
-	return slices.ContainsFunc(saved.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil })
 }
 
 // podUIDs returns the UIDs of the checkpoint's pods.

@@ -41,7 +41,10 @@ func manifest(kind, name, metadata, fields string) string {
 	return fmt.Sprintf("{kind: %s, metadata: {name: %s, namespace: ns, %s}, %s}", kind, name, metadata, fields)
 }
 
-const ownedByJob = "ownerReferences: [{kind: Job, uid: j, controller: true}]"
+const (
+	ownedByJob = "ownerReferences: [{kind: Job, uid: j, controller: true}]"
+	withClaim  = "volumes: [{name: v, persistentVolumeClaim: {claimName: c}}]"
+)
 
 func TestCompare(t *testing.T) {
 	service := manifest("Service", "s", "", "spec: {selector: {a: b}}")
@@ -109,7 +112,7 @@ func TestCompare(t *testing.T) {
 }
 
 func TestDeletedPodIsParkedUntilTheKubeletForgetsIt(t *testing.T) {
-	saved := objects{"pods/ns/p": manifest("Pod", "p", "uid: p", "spec: {nodeName: a, containers: []}, status: {phase: Running, podIP: 10.0.0.1}")}
+	saved := objects{"pods/ns/p": manifest("Pod", "p", "uid: p", "spec: {nodeName: a, containers: [], "+withClaim+"}, status: {phase: Running, podIP: 10.0.0.1}")}
 	live := objects{"pods/ns/p": manifest("Pod", "p", "uid: p, deletionTimestamp: '2026-01-01T00:00:00Z'", "spec: {nodeName: a}")}.state(t)
 	p := planner{baseline: newBaseline(saved.state(t)), forgotten: sets.New[types.UID]()}
 	pass := func() (edit, *corev1.Pod) {
@@ -171,52 +174,74 @@ func TestUnsettled(t *testing.T) {
 	}
 }
 
-func TestTransactions(t *testing.T) {
-	keys := func(txn transaction) (all []string) {
-		for _, outer := range txn.Success {
-			if n := len(txn.Success) + len(outer.Nested.Success); n > 128 {
-				t.Errorf("etcd would count %d operations", n)
-			}
-			for _, op := range outer.Nested.Success {
-				if op.Put != nil {
-					all = append(all, "put "+string(op.Put.Key))
-				} else {
-					all = append(all, "delete "+string(op.Delete.Key))
-				}
-			}
-		}
-		return all
+func TestCSIDriverRunsAgainBeforeItsUsersAreForgotten(t *testing.T) {
+	saved := objects{
+		"csidrivers/d":   "{}",
+		"pods/ns/app":    manifest("Pod", "app", "uid: app", "spec: {nodeName: a, containers: [], "+withClaim+"}"),
+		"pods/ns/driver": manifest("Pod", "driver", "uid: driver", "spec: {nodeName: a, containers: []}"),
 	}
-	got := xslices.Map(transactions([]edit{{key: crds + "w"}, {key: "w/a"}, {key: "pods/p", value: []byte("{}"), replace: true}}), keys)
-	want := [][]string{{"delete /registry/pods/p"}, {"delete /registry/w/a", "put /registry/pods/p"}, {"delete " + root + crds + "w"}}
+	p, live := planner{baseline: newBaseline(saved.state(t)), forgotten: sets.New[types.UID](), holdsPods: true}, state{}
+	for _, want := range []types.UID{"driver", "app"} {
+		next := p.plan(live, p.compare(live), nil)
+		if len(next.parked) != 1 || next.parked[0].UID != want {
+			t.Fatalf("forgets %v, want %s", next.parked, want)
+		}
+		for _, e := range next.edits {
+			live.add(root+e.key, e.value)
+		}
+		p.forgotten.Insert(want)
+	}
+	if live["pods/ns/driver"].text("spec", "nodeName") != "a" {
+		t.Error("the driver is still parked")
+	}
+}
+
+func TestTransactions(t *testing.T) {
+	keys := func(txn transaction) []string {
+		return xslices.Map(txn.Success, func(op operation) string {
+			switch {
+			case op.Nested != nil:
+				return "create " + string(op.Nested.Compare[0].Key)
+			case op.Put != nil:
+				return "put " + string(op.Put.Key)
+			}
+			return "delete " + string(op.Delete.Key)
+		})
+	}
+	value := []byte("{}")
+	got := xslices.Map(transactions([]edit{{key: crds + "w"}, {key: "w/a"}, {key: "w/b", value: value}, {key: "pods/p", value: value, replace: true}}), keys)
+	want := [][]string{{"delete /registry/w/a", "delete /registry/pods/p"}, {"put /registry/w/b", "create /registry/pods/p"}, {"delete " + root + crds + "w"}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	for size, want := range map[int][]int{1: {4096, 904}, 400 << 10: slices.Repeat([]int{2}, 2500), 1200 << 10: slices.Repeat([]int{1}, 5000)} {
-		edits := slices.Repeat([]edit{{key: "a", value: make([]byte, size)}}, 5000)
-		if got := xslices.Map(transactions(edits), func(txn transaction) int { return len(keys(txn)) }); !slices.Equal(got, want) {
+	for size, want := range map[int][]int{1: {64, 36}, 400 << 10: slices.Repeat([]int{2}, 50), 1200 << 10: slices.Repeat([]int{1}, 100)} {
+		edits, value := make([]edit, 100), make([]byte, size)
+		for i := range edits {
+			edits[i] = edit{key: fmt.Sprint("resource", i, "/a"), value: value}
+		}
+		if got := xslices.Map(transactions(edits), func(txn transaction) int { return len(txn.Success) }); !slices.Equal(got, want) {
 			t.Errorf("values of %d bytes: got %d requests, want %d", size, len(got), len(want))
 		}
 	}
 }
 
 func TestCleanupsSpareSavedPodsVolumesAndHostMounts(t *testing.T) {
-	const volumes = "/var/local-path-provisioner/"
+	const dir = "/var/local-path-provisioner/"
 	r := &reset{
 		target:  &target{nodes: []cluster.Member{{Node: provider.Node{Name: "a"}}}},
 		planner: planner{baseline: newBaseline(objects{"pods/ns/p": manifest("Pod", "p", "uid: saved", "")}.state(t))},
 		from: &source{Info: Info{
-			Nodes: []Node{{Name: "a", Volumes: []string{volumes + "saved", volumes + "lost"}}}, Mounts: []string{volumes + "mine", volumes + "outer/inner"},
+			Nodes: []Node{{Name: "a", Volumes: []string{dir + "saved", dir + "lost"}}}, Mounts: []string{dir + "mine", dir + "outer/inner"},
 		}},
 	}
-	has := parseNodeState("podsaved\npodnew\n/etc\n" + volumes + "saved\n" + volumes + "new\n" + volumes + "mine\n" + volumes + "outer\n")
+	has := parseNodeState("podsaved\npodnew\n/etc\n" + dir + "saved\n" + dir + "new\n" + dir + "mine\n" + dir + "outer\n")
 	seen := &observation{nodes: map[string]nodeState{"a": has}}
 	// A volume is restored only after the pass that stops the new pod.
-	for _, want := range []cleanup{{stop: []string{"new"}, remove: []string{volumes + "new"}}, {restore: []string{volumes + "lost"}}} {
+	for _, want := range []cleanup{{stop: []string{"new"}, remove: []string{dir + "new"}}, {restore: []string{dir + "lost"}}} {
 		_, work := r.nextPass(seen, nil)
 		if diff := cmp.Diff(want, work["a"], cmp.AllowUnexported(cleanup{})); diff != "" {
 			t.Error(diff)
 		}
-		seen.nodes["a"] = parseNodeState(volumes + "saved")
+		seen.nodes["a"] = parseNodeState(dir + "saved")
 	}
 }

@@ -1,10 +1,13 @@
 package checkpoint
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -12,6 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/lifecycle"
@@ -48,12 +52,15 @@ type reset struct {
 	planner
 	from   *source
 	result Result
+	early  *observation // made while the checkpoint was loading; nil once used
 
 	// fresh is true until the first pass has edited etcd. staleVolumes is true while the checkpoint's
 	// volumes are yet to be restored.
 	fresh, staleVolumes bool
 	// newEndpoints is true if kube-proxy has to catch up with the reset.
 	newEndpoints bool
+	// written is when the last pass edited etcd.
+	written time.Time
 
 	staged         plan // of a hard reset
 	stagedCleanups map[string]cleanup
@@ -80,6 +87,19 @@ func Reset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, er
 	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) { return t.load(ctx, opt.Name) })
 }
 
+// Recycle returns a cluster to its state at the end of its create: it resets the objects and volumes,
+// and deletes all later checkpoints.
+func Recycle(ctx context.Context, env *cluster.Env, name string, timeout time.Duration) error {
+	_, err := run(ctx, env, ResetOptions{Cluster: name, Volumes: true, Timeout: timeout}, func(t *target, ctx context.Context) (*source, error) {
+		from, err := t.loadWith(ctx, "get_only", Created)
+		if err == nil && from.Replaced {
+			err = fmt.Errorf("%s was replaced", from.title)
+		}
+		return from, err
+	})
+	return err
+}
+
 type loader func(*target, context.Context) (*source, error)
 
 func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load loader) (*Result, error) {
@@ -100,11 +120,11 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load loader) (
 		return nil, err
 	}
 	defer unlock()
-	from, err := t.begin(ctx, load)
-	if err != nil {
+	r := &reset{target: t, fresh: true}
+	if err := r.begin(ctx, load); err != nil {
 		return nil, err
 	}
-	r := &reset{target: t, from: from, fresh: true}
+	from := r.from
 	r.staleVolumes = opt.Volumes && slices.ContainsFunc(from.Nodes, func(n Node) bool { return len(n.Volumes) > 0 })
 	r.planner = planner{baseline: newBaseline(stateOf(from.db)), forgotten: sets.New[types.UID]()}
 	r.result = Result{Cluster: t.name, Checkpoint: from.Name, Hard: opt.Hard}
@@ -122,20 +142,45 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load loader) (
 }
 
 // begin loads the state to return to. If the cluster can be reset to it, begin clears the faults.
-func (t *target) begin(ctx context.Context, load loader) (*source, error) {
-	hasFaults := make(chan bool, 1)
-	go func() {
-		active, err := fault.List(ctx, t.Env, t.name)
-		hasFaults <- err != nil || len(active) > 0
-	}()
-	from, err := load(t, ctx)
-	if err == nil {
-		err = t.fits(from)
+func (r *reset) begin(ctx context.Context, load loader) (err error) {
+	// Each of these runs a command in a node, which takes most of the time if little has changed.
+	lookCtx, stopLooking := context.WithCancel(ctx)
+	defer stopLooking()
+	var others sync.WaitGroup
+	var hasFaults bool
+	others.Go(func() {
+		if seen, err := r.look(lookCtx); err == nil { // otherwise, the first pass looks again
+			r.early = seen
+		}
+	})
+	others.Go(func() {
+		active, err := fault.List(ctx, r.Env, r.name)
+		if hasFaults = err != nil || len(active) > 0; hasFaults {
+			stopLooking()
+		}
+	})
+	if r.from, err = load(r.target, ctx); err == nil {
+		err = cmp.Or(r.fits(r.from), checkReadable(r.from))
 	}
-	if <-hasFaults && err == nil {
-		_, err = fault.Clear(ctx, t.Env, t.name)
+	if err != nil {
+		stopLooking()
 	}
-	return from, err
+	if others.Wait(); err == nil && hasFaults {
+		r.early = nil
+		_, err = fault.Clear(ctx, r.Env, r.name)
+	}
+	return err
+}
+
+// checkReadable returns an error if pods or nodes are encrypted. A reset could not tell which running
+// pods to keep.
+func checkReadable(from *source) error {
+	o, found := xslices.Find(stateOf(from.db).under(pods, nodes), func(o *object) bool { return bytes.HasPrefix(o.stored, []byte("k8s:enc:")) })
+	if !found {
+		return nil
+	}
+	return cluster.PreconditionError(fmt.Errorf("cannot reset to %s: %s is encrypted in etcd", from.title, o.key),
+		"leave pods and nodes out of the cluster's EncryptionConfiguration")
 }
 
 const startTimeout = time.Minute

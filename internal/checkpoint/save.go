@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -57,7 +56,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 		return nil, failure.New(fmt.Sprintf("checkpoint %q already exists", name), failure.Exit(failure.CodeUsage), failure.Hint("choose another name, or replace it with --force"))
 	}
 	done := env.Reporter.Start("Saving checkpoint "+name, 0)
-	info, err := t.save(ctx, name)
+	info, err := t.save(ctx, Info{Name: name, Replaced: name == Created})
 	done(err)
 	return info, cmp.Or(err, t.collectGarbage(ctx))
 }
@@ -66,7 +65,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 func SaveCreated(ctx context.Context, env *cluster.Env, name string) error {
 	t, err := open(ctx, env, name)
 	if err == nil {
-		_, err = t.save(ctx, Created)
+		_, err = t.save(ctx, Info{Name: Created})
 	}
 	return err
 }
@@ -74,8 +73,8 @@ func SaveCreated(ctx context.Context, env *cluster.Env, name string) error {
 // settleTimeout limits the wait for controllers before a checkpoint is saved.
 const settleTimeout = 10 * time.Second
 
-func (t *target) save(ctx context.Context, name string) (*Info, error) {
-	info := Info{Version: Version, Name: name, ID: rand.Text(), Kubernetes: t.kubernetes}
+func (t *target) save(ctx context.Context, info Info) (*Info, error) {
+	info.Version, info.ID, info.Kubernetes = Version, rand.Text(), t.kubernetes
 	var err error
 	if info.Mounts, err = t.mounts(ctx); err != nil {
 		return nil, err
@@ -91,7 +90,7 @@ func (t *target) save(ctx context.Context, name string) (*Info, error) {
 			break
 		}
 		if time.Since(began) > settleTimeout {
-			t.Reporter.Note("warning: %s; a reset to checkpoint %q may fail", busy, name)
+			t.Reporter.Note("warning: %s; a reset to checkpoint %q may fail", busy, info.Name)
 			break
 		}
 		if !wait.For(ctx, 2*cluster.PollEvery) {
@@ -128,6 +127,9 @@ func (t *target) capture(ctx context.Context, info *Info) (db *etcddb.DB, err er
 	frozen := map[string][]string{}
 	for _, n := range t.nodes {
 		node := nodeOf(n)
+		for _, dir := range xslices.Filter(seen[n.Name].volumes, info.isMounted) {
+			t.Reporter.Note("skipping volume %s on %s: a node mounts that path from the host", dir, n.Name)
+		}
 		if node.Volumes = slices.DeleteFunc(seen[n.Name].volumes, info.isMounted); len(node.Volumes) > 0 {
 			frozen[n.ID] = xslices.Map(node.Volumes, path.Base)
 		}
@@ -150,7 +152,7 @@ func (t *target) capture(ctx context.Context, info *Info) (db *etcddb.DB, err er
 func (t *target) copyEtcd(ctx context.Context) (*etcddb.DB, error) {
 	// A snapshot is local to its member. A read first makes the member apply all acknowledged writes.
 	if len(t.controlPlanes()) > 1 {
-		if _, err := t.etcd(ctx, "range", encode.JSON(keyRange{Key: []byte("health")})); err != nil {
+		if _, err := t.get(ctx, keyRange{Key: []byte("health")}); err != nil {
 			return nil, err
 		}
 	}

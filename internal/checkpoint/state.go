@@ -18,12 +18,15 @@ import (
 // root is the prefix of the API server's keys in etcd. The other constants are relative to it.
 const (
 	root           = "/registry/"
+	claims         = "persistentvolumeclaims/"
 	crds           = "apiextensions.k8s.io/customresourcedefinitions/"
+	csiDrivers     = "csidrivers/"
 	endpointSlices = "endpointslices/"
 	namespaces     = "namespaces/"
 	nodes          = "minions/"
 	pods           = "pods/"
 	services       = "services/specs/"
+	volumes        = "persistentvolumes/"
 )
 
 // state holds a cluster's objects by key, relative to root.

@@ -54,20 +54,32 @@ func (t *target) list(ctx context.Context) ([]Info, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listing checkpoints: %w", err)
 	}
+	return parseList(out), nil
+}
+
+// parseList parses lines that hold a checkpoint's name and the first line of its file.
+func parseList(out []byte) []Info {
 	all := []Info{}
 	for line := range bytes.Lines(out) {
+		name, head, _ := bytes.Cut(line, []byte(" "))
 		var i Info
-		if err := json.Unmarshal(line, &i); err != nil {
-			return nil, fmt.Errorf("listing checkpoints: %w", err)
+		if json.Unmarshal(head, &i) != nil {
+			i = Info{Damaged: true}
 		}
+		i.Name = string(name)
 		all = append(all, i)
 	}
-	return all, nil
+	return all
 }
 
 // load reads a checkpoint, or the newest one if name is empty.
 func (t *target) load(ctx context.Context, name string) (*source, error) {
-	out, err := t.store(ctx, t.nodes[0], nil, "get", name)
+	return t.loadWith(ctx, "get", name)
+}
+
+// loadWith reads a checkpoint with the given function of store.sh.
+func (t *target) loadWith(ctx context.Context, function, name string) (*source, error) {
+	out, err := t.store(ctx, t.nodes[0], nil, function, name)
 	if err != nil {
 		return nil, fmt.Errorf("reading the checkpoint: %w", err)
 	}
@@ -90,7 +102,7 @@ func decode(file []byte, scratch string) (s *source, err error) {
 	head, db, _ := bytes.Cut(file, []byte("\n"))
 	s = &source{}
 	if err := json.Unmarshal(head, &s.Info); err != nil {
-		return nil, fmt.Errorf("the checkpoint is damaged: %w", err)
+		return nil, failure.With(fmt.Errorf("the checkpoint is damaged: %w", err), failure.Hint("find it with kluster checkpoint --list, and delete it with --delete"))
 	}
 	s.title = fmt.Sprintf("checkpoint %q", s.Name)
 	if s.Version != Version {

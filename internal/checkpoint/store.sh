@@ -5,14 +5,21 @@ shopt -s nullglob
 store=/var/lib/kubelet/kluster-checkpoints
 
 newest_first() { set -- "$store"/*.checkpoint; [ $# = 0 ] || ls -t "$@"; }
-list() { for file in $(newest_first); do head -n 1 "$file"; done; }
+list() { for file in $(newest_first); do echo "$(basename "$file" .checkpoint) $(head -n 1 "$file" | tr -d '\0')"; done; }
 remove() { rm -f "$store/$1.checkpoint"; }
 
 # get [NAME] prints a checkpoint, or nothing if it does not exist.
 get() {
 	file=$store/$1.checkpoint
 	[ -n "$1" ] || file=$(newest_first | sed -n 1p)
-	[ ! -f "$file" ] || cat "$file"
+	[ -f "$file" ] || return 0
+	if [ -s "$file" ]; then cat "$file"; else echo; fi
+}
+
+# get_only NAME also removes all other checkpoints.
+get_only() {
+	for file in "$store"/*.checkpoint; do [ "$file" = "$store/$1.checkpoint" ] || rm "$file"; done
+	get "$1"
 }
 
 # put NAME SIZE checks the size, because stdin also ends when kluster is killed.
@@ -21,6 +28,7 @@ put() {
 	mkdir -p "$store"
 	cat >"$store/partial"
 	[ "$(stat -c %s "$store/partial")" = "$2" ]
+	sync "$store/partial"
 	mv "$store/partial" "$store/$1.checkpoint"
 }
 

@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -40,6 +43,22 @@ func TestDecodeVersion1(t *testing.T) {
 	}
 }
 
+func TestListIncludesDamagedCheckpoints(t *testing.T) {
+	got := parseList([]byte("good {\"version\":1}\ncut {\"vers\nempty \n"))
+	if diff := cmp.Diff([]Info{{Name: "good", Version: 1}, {Name: "cut", Damaged: true}, {Name: "empty", Damaged: true}}, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestEncryptedPodsAreRefused(t *testing.T) {
+	for key, refused := range map[string]bool{"pods/ns/a": true, "minions/a": true, "secrets/ns/a": false} {
+		err := checkReadable(&source{db: &etcddb.DB{Entries: []*etcddb.Entry{{Key: root + key, Value: []byte("k8s:enc:aescbc:v1:")}}}})
+		if (err != nil) != refused {
+			t.Errorf("%s: %v", key, err)
+		}
+	}
+}
+
 func TestCheckName(t *testing.T) {
 	for _, name := range []string{"../a", "a b", "-a", "*"} {
 		if code := failure.Code(CheckName(name)); code != failure.CodeUsage {
@@ -54,6 +73,7 @@ func TestFits(t *testing.T) {
 		"":                          {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a"}}},
 		"it has Kubernetes v1.36.0": {Kubernetes: "v1.36.0", Nodes: []Node{{Name: "a"}}},
 		"it has the nodes a [] , b": {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a"}, {Name: "b"}}},
+		"node a was replaced":       {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a", Machine: "removed"}}},
 		"it has the nodes a [] cri": {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a", Runtime: "cri-o"}}},
 	} {
 		err := now.fits(&source{Info: info})

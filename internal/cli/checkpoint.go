@@ -71,6 +71,9 @@ func (a *app) listCheckpoints(ctx context.Context, env *cluster.Env, name, forma
 	a.Close()
 	return command.Show(a.Streams.Out, format, all, func(all []checkpoint.Info) command.Table {
 		return command.Table{Head: []string{"NAME", "OBJECTS", "SAVED"}, Rows: xslices.Map(all, func(i checkpoint.Info) []string {
+			if i.Damaged {
+				return []string{i.Name, "-", "damaged"}
+			}
 			return []string{i.Name, strconv.Itoa(i.Objects), i.Created.Local().Format(time.DateTime)}
 		})}
 	})

@@ -44,7 +44,8 @@ var accepted = map[string][]cluster.State{
 	"build node-image": anyState,
 	"bundle load":      anyState, "bundle push": anyState, "bundle save": anyState,
 	"certs renew": repairs,
-	"checkpoint":  changes, "diff": usesAPI, "reset": repairs,
+	"checkpoint":  {cluster.Running, cluster.Degraded, cluster.Locked}, // --list needs no lock
+	"diff":        usesAPI, "reset": repairs,
 	"create":      anyState, // create itself rejects a name that is in use
 	"delete":      anyState, // delete checks the lock itself, because it may preempt some operations
 	"doctor":      anyState,

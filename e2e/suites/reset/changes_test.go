@@ -72,6 +72,7 @@ var changes = []change{
 	{kubectl: "-n base rollout restart deployment web"},
 	{kubectl: "-n base label pods -l app=web app=orphan --overwrite"},
 	{kubectl: "-n base delete pods -l app=store --force"},
+	{kubectl: "-n base delete pvc,pods -l app=store --wait=false"},
 	{kubectl: "label nodes --all example.com/test=yes"},
 	{kubectl: "taint nodes --all example.com/test:NoSchedule"},
 	{kubectl: "taint nodes --all example.com/test:NoExecute"},

@@ -32,6 +32,7 @@ var _ = It("resets a cluster after any sequence of changes", harness.Long, func(
 		r := s.reset(ctx, "reset")
 		By(fmt.Sprintf("reset in %v %s", r.took.Round(time.Millisecond), r.Reason))
 		s.works(ctx)
+		Expect(s.MustExec(ctx, s.nodeOfStore(ctx), "sh", "-c", "ls /var/local-path-provisioner/*_base_store")).To(Equal("saved\n"))
 		s.DeletePod(ctx, "default", "probe")
 		if !r.Hard {
 			r.Reason = "fast"

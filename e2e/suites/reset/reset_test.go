@@ -15,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
@@ -132,6 +133,22 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		}
 	}, Entry("on the fast path", "reset", inTime), Entry("with --hard", "reset", "--hard", inTime))
 
+	It("gives each change its own resourceVersion, so that a resumed watch misses none", func(ctx SpecContext) {
+		const count = 20
+		s.apply(ctx, repeat(count, "{apiVersion: v1, kind: ConfigMap, metadata: {name: c#, namespace: base}}"))
+		configMaps := s.Client.CoreV1().ConfigMaps("base")
+		version := must(configMaps.List(ctx, metav1.ListOptions{})).ResourceVersion
+		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
+		for range count {
+			w := must(configMaps.Watch(ctx, metav1.ListOptions{ResourceVersion: version}))
+			var e watch.Event
+			Eventually(ctx, w.ResultChan()).WithPolling(time.Millisecond).Should(Receive(&e))
+			w.Stop()
+			Expect(e.Type).To(Equal(watch.Deleted))
+			version = e.Object.(*corev1.ConfigMap).ResourceVersion
+		}
+	}, NodeTimeout(time.Minute))
+
 	It("restores etcd after its namespace was deleted, even if the first reset is killed", func(ctx SpecContext) {
 		s.kubectl(ctx, "delete namespace base --wait=false")
 		s.kubectl(ctx, "-n base wait --for delete pvc/store --timeout 3m")
@@ -156,6 +173,9 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		Expect(s.Run(ctx, "reset", "typo", "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("default, created"))))
 		Expect(s.Run(ctx, "checkpoint", "created", "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("--force"))))
 		Expect(s.run(ctx, "diff").Lines()).To(Equal([]string{"added ConfigMap default/stuck"}))
+		By("deleting a damaged checkpoint")
+		s.MustExec(ctx, s.firstNode(), "truncate", "-s", "0", "/var/lib/kubelet/kluster-checkpoints/created.checkpoint")
+		Expect(s.Run(ctx, "reset", "created", "--cluster", s.Name).Stderr).To(ContainSubstring("damaged"))
 		s.run(ctx, "checkpoint", "--delete", "created")
 		Expect(s.run(ctx, "checkpoint", "--list", "-o", "name").Lines()).To(Equal([]string{"default"}))
 	}, inTime)

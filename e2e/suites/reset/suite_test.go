@@ -159,6 +159,10 @@ func (s *subject) containers(ctx context.Context) map[string]string {
 	return all
 }
 
+func (s *subject) nodeOfStore(ctx context.Context) string {
+	return must(s.Client.CoreV1().Pods("base").List(ctx, metav1.ListOptions{LabelSelector: "app=store"})).Items[0].Spec.NodeName
+}
+
 func (s *subject) firstNode() string { return s.Name + "-control-plane-1" }
 
 func must[T any](value T, err error) T {

@@ -31,7 +31,7 @@ spec:
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
-metadata: {name: store, namespace: base}
+metadata: {name: store, namespace: base, labels: {app: store}}
 spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}
 ---
 apiVersion: apps/v1

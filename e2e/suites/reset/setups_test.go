@@ -1,0 +1,72 @@
+package reset_test
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+)
+
+const database = `{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db, namespace: base}, spec: {selector: {matchLabels: {app: db}},
+  volumeClaimTemplates: [{metadata: {name: data}, spec: {storageClassName: %s, accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}}}}],
+  template: {metadata: {labels: {app: db}}, spec: {terminationGracePeriodSeconds: 1,
+    containers: [{name: c, image: BUSYBOX, command: [sleep, "1000000"], volumeMounts: [{name: data, mountPath: /data}]}]}}}}`
+
+// withDatabase creates a cluster whose checkpoint has a StatefulSet with the file /data/saved.
+func withDatabase(ctx context.Context, class string, args ...string) *subject {
+	GinkgoHelper()
+	s := create(ctx, args...)
+	s.apply(ctx, namespace("base")+"\n---\n"+fmt.Sprintf(database, class))
+	s.kubectl(ctx, "-n base rollout status statefulset/db --timeout 5m")
+	s.kubectl(ctx, "-n base exec db-0 -- touch /data/saved")
+	s.prepare(ctx)
+	return s
+}
+
+func (s *subject) expectSavedData(ctx context.Context) {
+	GinkgoHelper()
+	Expect(s.kubectl(ctx, "-n base exec db-0 -- find /data -type f")).To(Equal("/data/saved\n"))
+}
+
+var mayBuild = NodeTimeout(time.Hour)
+
+var _ = DescribeTable("Both paths of a reset work", harness.Long, func(ctx SpecContext, args ...string) {
+	s := withDatabase(ctx, "standard", args...)
+	scheduler := s.containers(ctx)["kube-scheduler-"+s.firstNode()]
+	s.kubectl(ctx, "-n base exec db-0 -- mv /data/saved /data/moved")
+	s.apply(ctx, fmt.Sprintf(sleepers, 2))
+	s.kubectl(ctx, "rollout status deployment/sleeper --timeout 3m")
+	Expect(s.reset(ctx, "reset", "--volumes").Hard).To(BeFalse())
+	s.expectSavedData(ctx)
+	Expect(s.containers(ctx)).To(HaveKeyWithValue("kube-scheduler-"+s.firstNode(), scheduler))
+	s.works(ctx)
+
+	s.kubectl(ctx, "delete namespace base --wait=false")
+	s.kubectl(ctx, "-n base wait --for delete pvc/data-db-0 --timeout 3m")
+	Expect(s.reset(ctx, "reset").Hard).To(BeTrue())
+	s.expectSavedData(ctx)
+	s.works(ctx)
+},
+	Entry("on a hardened cluster with a worker", mayBuild, "--hardened", "--workers", "1"),
+	Entry("on CRI-O", mayBuild, "--runtime", "cri-o"),
+	Entry("on cri-dockerd", mayBuild, "--runtime", "cri-dockerd"),
+)
+
+var _ = It("resets a CSI driver together with a pod that uses it", harness.Long, func(ctx SpecContext) {
+	s := withDatabase(ctx, "csi-local", "--addon", "csi-local")
+	s.kubectl(ctx, "-n base exec db-0 -- mv /data/saved /data/moved")
+	s.kubectl(ctx, "-n csi-local delete pods --all --wait=false")
+	s.reset(ctx, "reset", "--volumes")
+	s.expectSavedData(ctx)
+}, mayBuild)
+
+var _ = It("refuses a checkpoint of a node that was replaced", harness.Long, func(ctx SpecContext) {
+	s := create(ctx, "--workers", "1")
+	s.run(ctx, "node", "remove", "worker-1")
+	s.run(ctx, "node", "add")
+	Expect(s.Run(ctx, "reset", "--cluster", s.Name)).To(And(HaveField("Code", 4), HaveField("Stderr", ContainSubstring("cannot undo"))))
+}, inTime)
