@@ -69,15 +69,19 @@ func (p *Pools) Delete(ctx context.Context, opt DeleteOptions) ([]string, error)
 	})
 }
 
-// expire deletes the clusters that have been idle for too long. It only reports errors, because they
-// are unrelated to the caller's operation.
 func (p *Pools) expire(ctx context.Context) {
+	p.sweep(ctx, "was idle for over an hour", func(r record) bool { return time.Since(r.Since) > ExpireAfter })
+}
+
+// sweep deletes the free clusters that match. It only reports errors, because they are unrelated to
+// the caller's operation.
+func (p *Pools) sweep(ctx context.Context, why string, match func(record) bool) {
 	if ctx.Err() != nil {
 		return
 	}
-	names, err := p.deleteWhere(ctx, func(r record) bool { return r.free() && time.Since(r.Since) > ExpireAfter })
+	names, err := p.deleteWhere(ctx, func(r record) bool { return r.free() && match(r) })
 	for _, name := range names {
-		p.reporter.Note("deleted cluster %q, which was idle for over an hour", name)
+		p.reporter.Note("deleted cluster %q, which %s", name, why)
 	}
 	if err != nil && ctx.Err() == nil {
 		p.reporter.Note("could not delete idle clusters: %v", err)
@@ -123,7 +127,7 @@ func (p *Pools) discard(ctx context.Context, r record) error {
 func (p *Pools) destroy(ctx context.Context, r record) error {
 	found, err := p.presenceOf(ctx, r)
 	if err == nil && found != foreign {
-		err = p.clusters.delete(ctx, r.Name, p.store.kubeconfig(r.Name))
+		err = p.clusters.delete(ctx, r.Name, p.store.kubeconfig(r))
 	}
 	if err != nil {
 		return fmt.Errorf("deleting cluster %q: %w", r.Name, err)

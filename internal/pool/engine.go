@@ -45,8 +45,7 @@ func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creatio
 }
 
 func (e *engine) reset(ctx context.Context, name string, timeout time.Duration) error {
-	_, err := checkpoint.Reset(ctx, e.env, checkpoint.ResetOptions{Cluster: name, Name: checkpoint.Created, Volumes: true, Timeout: timeout})
-	return err
+	return checkpoint.Recycle(ctx, e.env, name, timeout)
 }
 
 func (e *engine) kubeconfig(ctx context.Context, name string) ([]byte, error) {

@@ -22,12 +22,13 @@ const first, second = "pool-1n-1", "pool-1n-2"
 
 var errBroken = errors.New("broken")
 
-// fake implements clusters. Its key is the number of nodes, such as "1n".
+// fake implements clusters. Its key is the number of nodes, such as "1n", followed by inputs.
 type fake struct {
 	mu       sync.Mutex
 	existing map[string]string // creation IDs by cluster name
 	calls    []string
 	pausers  int
+	inputs   string
 	// hooks run during the call of the same name, such as "reset pool-1n-1", and give its result.
 	hooks map[string]func() error
 }
@@ -49,7 +50,7 @@ func (f *fake) call(verb, name string, effect func()) error {
 }
 
 func (f *fake) key(_ context.Context, cfg *clusterconfig.Cluster) (string, error) {
-	return fmt.Sprint(len(cfg.Nodes), "n"), nil
+	return fmt.Sprint(len(cfg.Nodes), "n", f.inputs), nil
 }
 
 func (f *fake) creations(_ context.Context, name string) ([]string, error) {

@@ -43,7 +43,11 @@ func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]stri
 	}
 	images := xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, fallback) })
 	for _, ref := range xslices.Distinct(append(images, prepared.Images...)) {
-		img, err := e.env.Provider.Image(ctx, ref)
+		lookUp := e.env.Provider.Image
+		if slices.Contains(prepared.Images, ref) {
+			lookUp = e.env.ImageStore().Image
+		}
+		img, err := lookUp(ctx, ref)
 		if err != nil && !errors.Is(err, provider.ErrNotFound) { // the create reports a missing image
 			return nil, err
 		}

@@ -36,12 +36,14 @@ type Lease struct {
 	record record
 }
 
+const poolPrefix = "pool-"
+
 // request holds the state of one call to Lease.
 type request struct {
 	*Pools
 	LeaseOptions
-	pool    string
-	foreign []string // names that are used by clusters that the pool did not create
+	pool, family string
+	foreign      []string // names that are used by clusters that the pool did not create
 }
 
 // Lease returns a cluster that is in the state at the end of its create. It resets an idle cluster
@@ -59,7 +61,7 @@ func (p *Pools) Lease(ctx context.Context, opt LeaseOptions) (*Lease, error) {
 		return nil, err
 	}
 	p.expire(ctx)
-	q := &request{Pools: p, LeaseOptions: opt, pool: "pool-" + key}
+	q := &request{Pools: p, LeaseOptions: opt, pool: poolPrefix + key, family: hash(renamed(opt.Config, "pool"))}
 	for {
 		r, err := q.await(ctx)
 		if err != nil {
@@ -126,7 +128,7 @@ func (q *request) choose(members []record) (r record, ok bool) {
 	}
 	for n := 1; ; n++ {
 		if name := fmt.Sprintf("%s-%d", q.pool, n); !q.store.exists(name) && !slices.Contains(q.foreign, name) {
-			return record{Version: recordVersion, Name: name, Pool: q.pool, Creation: rand.Text()}, true
+			return record{Version: recordVersion, Name: name, Pool: q.pool, Family: q.family, Creation: rand.Text()}, true
 		}
 	}
 }
@@ -150,7 +152,7 @@ func (q *request) prepare(ctx context.Context, r *record) error {
 	}
 	r.Holder = q.Holder.String()
 	return q.store.whileHeld(ctx, *r, func() error {
-		return cmp.Or(writeFile(q.store.kubeconfig(r.Name), conf), q.store.save(*r))
+		return cmp.Or(writeFile(q.store.kubeconfig(*r), conf), q.store.save(*r))
 	})
 }
 
@@ -168,6 +170,10 @@ func (q *request) resetOrCreate(ctx context.Context, r *record) error {
 		}
 		q.reporter.Note("replacing cluster %q, which could not be reset: %v", r.Name, err)
 	}
+	return q.recreate(ctx, r)
+}
+
+func (q *request) recreate(ctx context.Context, r *record) error {
 	r.Complete = false
 	if err := q.store.update(ctx, *r, *r); err != nil {
 		return err
@@ -179,9 +185,15 @@ func (q *request) resetOrCreate(ctx context.Context, r *record) error {
 	if err := q.store.update(ctx, *r, *r); err != nil {
 		return err
 	}
-	err = q.clusters.create(ctx, renamed(q.Config, r.Name), r.Creation, q.Wait)
-	r.Complete = err == nil
-	return err
+	// Clusters with older inputs would hold their memory and host ports until they expire.
+	q.sweep(ctx, "has outdated inputs", func(old record) bool { return old.Family == q.family && old.Pool != q.pool })
+	if err := q.clusters.create(ctx, renamed(q.Config, r.Name), r.Creation, q.Wait); err != nil {
+		return err
+	}
+	// The cluster must not be reused if its inputs changed during the create.
+	key, err := q.clusters.key(ctx, q.Config)
+	r.Complete = err == nil && poolPrefix+key == q.pool
+	return nil
 }
 
 // abandon gives up the claim of a failed lease. It deletes an incomplete cluster, which a failed

@@ -97,7 +97,7 @@ type Info struct {
 func (p *Pools) describe(r record) Info {
 	info := Info{Name: r.Name, Pool: r.Pool, State: r.State, Since: r.Since, PID: r.holder().PID}
 	if r.State == Leased {
-		info.Kubeconfig = p.store.kubeconfig(r.Name)
+		info.Kubeconfig = p.store.kubeconfig(r)
 	}
 	return info
 }

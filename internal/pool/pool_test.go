@@ -36,6 +36,29 @@ func TestPoolsAreSeparate(t *testing.T) {
 	})
 }
 
+func TestNewInputsReplaceOnlyFreeClusters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.lease(LeaseOptions{})
+		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
+		w.inputs = "ew"
+		w.lease(LeaseOptions{})
+		w.wantCalls("create "+first, "create "+second, "delete "+second, "create pool-1new-1")
+	})
+}
+
+func TestClusterIsNotReusedIfItsInputsChangedDuringTheCreate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.hooks["create "+first] = func() error { w.inputs = "edited"; return nil }
+		w.idle()
+		clear(w.hooks)
+		w.inputs = ""
+		w.lease(LeaseOptions{})
+		w.wantCalls("delete "+first, "create "+first)
+	})
+}
+
 func TestKubeconfigIsPrivateAndEndsWithTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -48,6 +71,9 @@ func TestKubeconfigIsPrivateAndEndsWithTheLease(t *testing.T) {
 		w.must(l.Release(t.Context()))
 		if _, err := os.Stat(l.Kubeconfig); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("the kubeconfig was not removed: %v", err)
+		}
+		if w.lease(LeaseOptions{}).Kubeconfig == l.Kubeconfig {
+			t.Error("the former holder can use the next lease's kubeconfig")
 		}
 	})
 }

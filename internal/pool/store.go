@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	recordVersion = 1
-	recordSuffix  = ".json"
+	recordVersion    = 1
+	recordSuffix     = ".json"
+	kubeconfigSuffix = ".kubeconfig"
 )
 
 // record is the lease record of one cluster. It is a stored format: fields may be added but never
@@ -31,6 +32,8 @@ type record struct {
 	Version int    `json:"version"`
 	Name    string `json:"name"`
 	Pool    string `json:"pool"`
+	// Family is shared by the pools whose configurations differ only in the content of their inputs.
+	Family string `json:"family,omitempty"`
 	// Creation is the cluster's creation ID, which distinguishes it from another cluster of the same
 	// name. It is recorded before the cluster is created, in case that process is killed.
 	Creation string `json:"creation"`
@@ -72,8 +75,22 @@ type store struct {
 	self cluster.Creator
 }
 
-func (s store) file(name string) string       { return filepath.Join(s.dir, name+recordSuffix) }
-func (s store) kubeconfig(name string) string { return filepath.Join(s.dir, name+".kubeconfig") }
+func (s store) file(name string) string { return filepath.Join(s.dir, name+recordSuffix) }
+
+// kubeconfig returns a different path for each lease, so that a former holder fails instead of
+// changing the next holder's cluster.
+func (s store) kubeconfig(r record) string {
+	return filepath.Join(s.dir, r.Name+"."+r.Claim+kubeconfigSuffix)
+}
+
+func (s store) removeKubeconfigs(name string) {
+	files, _ := fs.Glob(os.DirFS(s.dir), name+"*"+kubeconfigSuffix)
+	for _, file := range files {
+		if strings.HasPrefix(file, name+".") {
+			os.Remove(filepath.Join(s.dir, file))
+		}
+	}
+}
 
 // tryLock takes the named lock, or returns host.ErrLocked.
 func (s store) tryLock(name string) (unlock func(), err error) {
@@ -169,17 +186,16 @@ func (s store) alive(holder cluster.Creator) bool {
 	return err == nil && started == holder.Started
 }
 
-// save writes a record. The kubeconfig ends with the lease, so that a former holder fails instead of
-// changing the next holder's cluster.
+// save writes a record. The kubeconfig ends with the lease.
 func (s store) save(r record) error {
 	if r.State != Leased {
-		os.Remove(s.kubeconfig(r.Name))
+		s.removeKubeconfigs(r.Name)
 	}
 	return writeFile(s.file(r.Name), encode.Indented(r))
 }
 
 func (s store) remove(name string) error {
-	os.Remove(s.kubeconfig(name))
+	s.removeKubeconfigs(name)
 	if err := os.Remove(s.file(name)); err != nil {
 		return fmt.Errorf("removing the lease record: %w", err)
 	}

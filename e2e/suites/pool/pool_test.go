@@ -99,11 +99,13 @@ var _ = Describe("A pool", Ordered, func() {
 		identity = identityOf(ctx, c)
 		Expect(e.PID).To(Equal(os.Getpid()))
 		dirty(ctx, c)
-		Expect(k.Must(ctx, "pool", "release", name).Lines()).To(ConsistOf(name))
-		Expect(e.Kubeconfig).NotTo(BeAnExistingFile())
+		k.Must(ctx, "checkpoint", "--cluster", name)
+		Expect(k.Must(ctx, "pool", "release", "--pid", strconv.Itoa(e.PID)).Lines()).To(ConsistOf(name))
 
 		_, c = lease(ctx)
 		expectSameAndClean(ctx, c)
+		Expect(e.Kubeconfig).NotTo(BeAnExistingFile())
+		Expect(k.Must(ctx, "checkpoint", "--list", "--cluster", name, "-o", "name").Lines()).To(ConsistOf("created"))
 		k.Must(ctx, "pool", "release", name)
 	}, SpecTimeout(10*time.Minute))
 
@@ -154,6 +156,17 @@ var _ = Describe("A pool", Ordered, func() {
 		Expect(k.Must(ctx, "status", name).Stdout).To(ContainSubstring("paused"))
 		l := klustertest.Cluster(GinkgoT(), options)
 		expectSameAndClean(ctx, connect(k, l.Name(), l.Config))
+	}, SpecTimeout(5*time.Minute))
+
+	It("replaces a cluster whose first checkpoint was replaced", harness.Long, func(ctx SpecContext) {
+		_, c := lease(ctx)
+		dirty(ctx, c)
+		k.Must(ctx, "checkpoint", "created", "--force", "--cluster", name)
+		k.Must(ctx, "pool", "release", name)
+		_, c = lease(ctx)
+		identity = identityOf(ctx, c)
+		expectSameAndClean(ctx, c)
+		k.Must(ctx, "pool", "release", name)
 	}, SpecTimeout(5*time.Minute))
 
 	It("leaves nothing behind", func(ctx SpecContext) {
