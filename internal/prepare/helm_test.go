@@ -53,8 +53,12 @@ func TestFailedChartIsExplainedAndStopsTheManifests(t *testing.T) {
 	web := doc("apps/v1", "Deployment", "web", "")
 	fakeHelm(t, `case "$1 $2" in upgrade*) echo "Error: timed out" >&2; exit 1;; "get manifest") echo '`+web+`';; esac`)
 	c := newCluster(t)
-	objects, err := parseObjects([]byte(strings.Replace(web, "name: web", "name: web, namespace: default, uid: web", 1)), "")
-	if err != nil || c.api.Tracker().Add(objects[0].Unstructured) != nil {
+	objects, err := parseObjects([]byte(strings.Replace(web, "name: web", "name: web, namespace: default", 1)), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	objects[0].SetUID("web")
+	if err := c.api.Tracker().Add(objects[0].Unstructured); err != nil {
 		t.Fatal("cannot add the Deployment: ", err)
 	}
 	err = c.prepare(t, doc("v1", "ConfigMap", "map", "")+doc("v1", "Namespace", "ns", ""), v1alpha1.Chart{Name: "shop", Chart: "/shop", Namespace: "default"})

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -17,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 // manifest is one entry of prepare.manifests.
@@ -113,24 +115,31 @@ func isFile(path string) bool {
 
 // parseObjects decodes a stream of YAML or JSON documents, and replaces Lists with their items.
 func parseObjects(text []byte, source string) (objects []object, err error) {
-	add := func(item runtime.Object) error {
+	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(clusterconfig.PlainText(text)), 4096)
+	var add func(runtime.Object) error
+	add = func(item runtime.Object) error {
 		o := object{item.(*unstructured.Unstructured), source}
-		if o.GetAPIVersion() == "" || o.GetKind() == "" || o.GetName() == "" {
+		switch {
+		case o.IsList():
+			return o.EachListItem(add)
+		case o.Object == nil, strings.HasSuffix(o.GetKind(), "List") && o.GetName() == "": // an empty document or list
+			return nil
+		case o.GetAPIVersion() == "" || o.GetKind() == "" || o.GetName() == "":
 			return errors.New("apiVersion, kind and metadata.name are required")
 		}
+		// The output of "kubectl get" has these fields, and server-side apply rejects them.
+		o.SetUID("")
+		o.SetResourceVersion("")
+		o.SetManagedFields(nil)
 		objects = append(objects, o)
 		return nil
 	}
-	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(text), 4096)
 	for n := 1; ; n++ {
 		u, err := decodeNext(decoder)
-		switch {
-		case errors.Is(err, io.EOF):
+		if errors.Is(err, io.EOF) {
 			return objects, nil
-		case err != nil, u.Object == nil:
-		case u.IsList():
-			err = u.EachListItem(add)
-		default:
+		}
+		if err == nil {
 			err = add(u)
 		}
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/text/encoding/unicode"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -21,6 +22,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -131,12 +133,37 @@ func TestDefinitionsAreEstablishedFirst(t *testing.T) {
 	}
 }
 
+func TestParseObjects(t *testing.T) {
+	const pod = `{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}}`
+	list := func(items string) string { return `{"apiVersion": "v1", "kind": "List", "items": ` + items + `}` }
+	stream := doc("v1", "Pod", "a", "") + "---\n" + doc("v1", "Pod", "a", "")
+	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(stream)
+	for name, text := range map[string]string{
+		"CRLF":                   strings.ReplaceAll(stream, "\n", "\r\n"),
+		"UTF-16":                 utf16,
+		"JSON stream with a BOM": "\ufeff" + pod + "\n" + pod,
+		"nested and empty lists": list("[" + pod + "," + list("["+pod+"]") + "," + list("null") + "]"),
+		"output of kubectl get":  pod + strings.Replace(pod, `"a"`, `"a", "uid": "u", "resourceVersion": "1", "managedFields": [{}]`, 1),
+	} {
+		objects, err := parseObjects([]byte(text), name)
+		if err != nil || len(objects) != 2 {
+			t.Fatalf("%s: got %v, %v", name, objects, err)
+		}
+		if got := strings.TrimSpace(string(encode.JSON(objects[1].Object))); got != strings.ReplaceAll(pod, " ", "") {
+			t.Errorf("%s: got %s", name, got)
+		}
+	}
+}
+
 func TestReadiness(t *testing.T) {
 	for _, test := range []struct{ apiVersion, kind, rest, want string }{
 		{"apps/v1", "Deployment", "status: {replicas: 1, updatedReplicas: 1, availableReplicas: 1}", ""},
 		{"apps/v1", "Deployment", "status: {replicas: 1, updatedReplicas: 1}", "is not ready: availableReplicas 0 of 1"},
 		{"apps/v1", "Deployment", "status: {replicas: 2, updatedReplicas: 1, availableReplicas: 1}", "is not ready: old replicas"},
 		{"apps/v1", "StatefulSet", "", "is not ready"},
+		{"apps/v1", "Deployment", "spec: {paused: true}", ""},
+		{"apps/v1", "DaemonSet", "status: {desiredNumberScheduled: 1}", "is not ready"},
+		{"batch/v1", "Job", conditionOf("Suspended", "True"), ""},
 		{"batch/v1", "Job", conditionOf("Complete", "True"), ""},
 		{"batch/v1", "Job", "", "is not ready: not complete"},
 		{"batch/v1", "Job", conditionOf("Failed", "True"), "failed: Because"},
