@@ -36,6 +36,7 @@ const (
 type observation struct {
 	live  state // nil if etcd is unreadable
 	nodes map[string]nodeState
+	todo  []string // see recordTodo
 	// broken says why the control plane does not work, or is empty if it does.
 	broken string
 }
@@ -48,6 +49,7 @@ func (t *target) look(ctx context.Context) (*observation, error) {
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
+	seen.todo = seen.nodes[t.nodes[0].Name].todo
 	for name, n := range seen.nodes {
 		if n.down != "" {
 			seen.broken = n.down + " on " + name + " is not ready"
@@ -92,7 +94,7 @@ func (r *reset) converge(ctx context.Context, step status.Step) (whyNot string, 
 			if next, work := r.nextPass(seen, differences); len(next.edits)+len(work) > 0 {
 				passes++
 				slog.Debug("undoing changes", "pass", passes, "edits", len(next.edits), "nodes", work)
-				if why, err := r.pass(ctx, next, work); why != "" || err != nil {
+				if why, err := r.pass(ctx, seen, next, work); why != "" || err != nil {
 					return why, err
 				}
 				if len(changesOf(differences))+len(work) > 0 {
@@ -136,9 +138,9 @@ func (r *reset) whyStop(seen *observation, differences []difference, passes int,
 func (r *reset) nextPass(seen *observation, differences []difference) (plan, map[string]cleanup) {
 	restores := r.restores(seen)
 	r.holdsPods = len(restores) > 0
-	next := r.plan(seen.live, differences, r.toRestart(seen.live))
+	next := r.plan(seen.live, differences, r.toRestart(seen, restores))
 	work := r.cleanups(seen, next)
-	if len(work) > 0 || slices.ContainsFunc(next.edits, func(e edit) bool { return strings.HasPrefix(e.key, pods) }) {
+	if len(work) > 0 || slices.ContainsFunc(next.edits, func(e edit) bool { return strings.HasPrefix(e.key, pods) }) || len(r.deletedVolumes(seen.live)) > 0 {
 		return next, work
 	}
 	r.staleVolumes = false
@@ -146,16 +148,19 @@ func (r *reset) nextPass(seen *observation, differences []difference) (plan, map
 }
 
 // toRestart returns the keys of the pods that have to restart although they equal the checkpoint.
-func (r *reset) toRestart(live state) sets.Set[string] {
-	deleted := r.deletedVolumes(live)
-	return r.podsWhere(live, func(saved, now *corev1.Pod) bool {
-		return r.staleVolumes && usesClaim(saved) || deleted.affects(saved) || r.fresh && backsOff(saved, now) || hasExited(saved, now)
+func (r *reset) toRestart(seen *observation, restores map[string]cleanup) sets.Set[string] {
+	staleClaims := r.claimsOf(restores)
+	// A provisioner that kept running would retry a deletion after the volume is restored.
+	deleting := len(r.deletedVolumes(seen.live)) > 0
+	return r.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
+		return r.staleVolumes && usesClaim(saved) || usesAny(saved, staleClaims) || deleting && isProvisioner(saved) ||
+			r.fresh && backsOff(saved, now) || hasExited(saved, now)
 	})
 }
 
 // pass edits etcd and cleans up the nodes.
-func (r *reset) pass(ctx context.Context, next plan, work map[string]cleanup) (whyNot string, err error) {
-	if err := r.markRearm(ctx, next); err != nil {
+func (r *reset) pass(ctx context.Context, seen *observation, next plan, work map[string]cleanup) (whyNot string, err error) {
+	if err := r.recordTodo(ctx, seen, next); err != nil {
 		return "", err
 	}
 	if err := r.write(ctx, next.edits); err != nil && ctx.Err() == nil {

@@ -30,10 +30,10 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 	}
 	// If etcd is unreadable, every pod counts as deleted and is restarted.
 	r.forgotten.Clear()
-	r.staged = r.plan(seen.live, r.compare(seen.live), r.toRestart(seen.live))
+	r.staged = r.plan(seen.live, r.compare(seen.live), r.toRestart(seen, r.restores(seen)))
 	r.staged.rearm = r.staged.rearm || seen.live == nil
 	r.stagedCleanups = r.cleanups(seen, r.staged)
-	if err := r.markRearm(ctx, r.staged); err != nil {
+	if err := r.recordTodo(ctx, seen, r.staged); err != nil {
 		return err
 	}
 	data, err := r.database(r.image(seen.live, r.staged.edits))

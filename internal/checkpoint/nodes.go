@@ -39,9 +39,10 @@ type nodeState struct {
 	volumes []string
 	// down names a control plane component that is not working, if there is one.
 	down string
-	// halfRestored is true if a hard reset was killed before it replaced the node's etcd data, and
-	// rearm if a reset was killed before it restarted the MetalLB installer.
-	halfRestored, rearm bool
+	// halfRestored is true if a hard reset was killed before it replaced the node's etcd data.
+	halfRestored bool
+	// todo is the work that recordTodo has recorded on the first node, and that is not done yet.
+	todo []string
 }
 
 // inspectNodes returns the state of each node, by name.
@@ -64,8 +65,8 @@ func parseNodeState(out string) (s nodeState) {
 		switch line = strings.TrimSuffix(line, "\n"); {
 		case strings.HasPrefix(line, "down "):
 			s.down = line[len("down "):]
-		case line == "rearm":
-			s.rearm = true
+		case strings.HasPrefix(line, "todo "):
+			s.todo = append(s.todo, line[len("todo "):])
 		case line == "half-restored":
 			s.halfRestored = true
 		case strings.HasPrefix(line, "pod"):
@@ -90,14 +91,12 @@ func (c cleanup) isEmpty() bool {
 
 // cleanups returns the pods and volumes to remove from each node that has any, by name.
 func (r *reset) cleanups(seen *observation, p plan) map[string]cleanup {
-	all, keep, deleted := map[string]cleanup{}, r.podUIDs(), r.deletedVolumes(seen.live)
+	all, keep := map[string]cleanup{}, r.podUIDs()
 	for _, n := range r.nodes {
 		has, saved := seen.nodes[n.Name], r.from.volumesOf(n.Name)
 		c := cleanup{
-			rearm: (p.rearm || seen.nodes[r.nodes[0].Name].rearm) && cluster.IsControlPlane(n.Node),
-			remove: xslices.Filter(has.volumes, func(dir string) bool {
-				return (!slices.Contains(saved, dir) || deleted.hasDir(dir)) && !r.from.isMounted(dir)
-			}),
+			rearm:  (p.rearm || slices.Contains(seen.todo, todoRearm)) && cluster.IsControlPlane(n.Node),
+			remove: xslices.Filter(has.volumes, func(dir string) bool { return !slices.Contains(saved, dir) && !r.from.isMounted(dir) }),
 		}
 		// A new pod may have started since the node was inspected.
 		for _, uid := range xslices.Distinct(append(has.pods, r.podsOn(n.Name, seen.live)...)) {
@@ -122,20 +121,34 @@ func uidsOn(node string, all []*corev1.Pod) (uids []string) {
 	return uids
 }
 
-// markRearm records that the MetalLB installer must be restarted. Once etcd is edited, a later reset
-// could not tell.
-func (r *reset) markRearm(ctx context.Context, p plan) error {
-	if !p.rearm {
+// todoRearm is the to-do item for restarting the MetalLB installer. The other items are the names of
+// volumes to restore, which cannot contain an underscore.
+const todoRearm = "_rearm"
+
+// recordTodo records the work that the differences call for. Once etcd is edited, neither this reset
+// nor the next one could tell that it is needed.
+func (r *reset) recordTodo(ctx context.Context, seen *observation, p plan) error {
+	items := r.deletedVolumes(seen.live)
+	if p.rearm {
+		items = append(items, todoRearm)
+	}
+	return r.editTodo(ctx, "add_todo", items)
+}
+
+func (r *reset) editTodo(ctx context.Context, function string, items []string) error {
+	if len(items) == 0 {
 		return nil
 	}
-	return r.onNode(ctx, r.nodes[0], provider.Command{Args: []string{"mark_rearm"}})
+	return r.onNode(ctx, r.nodes[0], provider.Command{Args: append([]string{function}, items...)})
 }
 
 // restores returns the volumes to restore on each node that has any, by name.
 func (r *reset) restores(seen *observation) map[string]cleanup {
-	all := map[string]cleanup{}
+	all, stale := map[string]cleanup{}, append(r.deletedVolumes(seen.live), seen.todo...)
 	for _, n := range r.from.Nodes {
-		needed := func(dir string) bool { return r.staleVolumes || !slices.Contains(seen.nodes[n.Name].volumes, dir) }
+		needed := func(dir string) bool {
+			return r.staleVolumes || slices.Contains(stale, volumeOf(dir)) || !slices.Contains(seen.nodes[n.Name].volumes, dir)
+		}
 		if dirs := xslices.Filter(n.Volumes, needed); len(dirs) > 0 {
 			all[n.Name] = cleanup{restore: dirs}
 		}
@@ -168,6 +181,6 @@ func (r *reset) clean(ctx context.Context, work map[string]cleanup) error {
 				return fmt.Errorf("restoring volume %s: %w", dir, err)
 			}
 		}
-		return nil
+		return r.editTodo(ctx, "drop_todo", xslices.Map(c.restore, volumeOf))
 	})
 }

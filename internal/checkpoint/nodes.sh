@@ -1,8 +1,8 @@
 # The parts of a reset that run in a node. The first argument names the function to call. The caller
 # defines list_dirs and etcdutl_restore.
 manifests=/etc/kubernetes/manifests
-# This file exists while the MetalLB installer has to be restarted.
-rearm=/run/kluster-rearm
+# Each file in this directory names work that a reset has yet to do.
+todo=/var/lib/kubelet/kluster-reset
 fail() { echo "$*" >&2 && exit 1; }
 etcd_flag() { grep -m 1 -oP -- "--$1=\K\S+" $manifests/etcd.yaml; }
 # Pod UIDs in cgroup names have underscores with the systemd driver. Static pods' UIDs have neither.
@@ -20,14 +20,15 @@ inspect() {
 	list_dirs "$@"
 	[ -f $manifests/etcd.yaml ] || return 0
 	[ ! -d "$(etcd_flag data-dir)/restored" ] || echo half-restored
-	[ ! -f $rearm ] || echo rearm
+	for name in "$todo"/*; do [ ! -f "$name" ] || echo "todo ${name##*/}"; done
 	for name in kube-scheduler kube-controller-manager; do
 		[ ! -f "$manifests/$name.yaml" ] || grep -sqx "${name:0:15}" /proc/[0-9]*/comm || echo "down $name"
 	done
 	api_up || echo "down kube-apiserver"
 }
 
-mark_rearm() { touch $rearm; }
+add_todo() { mkdir -p $todo && cd $todo && touch -- "$@"; }
+drop_todo() { rm -f -- "${@/#/$todo/}"; }
 
 # post_lines CURL... sends each line of stdin as a request, in order and over one connection.
 post_lines() {
@@ -83,7 +84,7 @@ forget() {
 clean() {
 	local stop=$1 forget=$2
 	# The MetalLB installer is part of the network agent, and runs once per start.
-	[ "$3" = false ] || { systemctl try-restart kluster-network && rm -f $rearm; } || exit
+	[ "$3" = false ] || { systemctl try-restart kluster-network && rm -f $todo/_rearm; } || exit
 	[ -z "$stop$forget" ] || await released $stop $forget
 	[ -z "$forget" ] || forget $forget
 	rm -rf --one-file-system -- "${@:4}"

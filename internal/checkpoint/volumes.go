@@ -6,47 +6,55 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// provisionerNamespaces are where the provisioners of kluster's local volumes run.
-var provisionerNamespaces = []string{"local-path-storage", "csi-local"}
-
-// deletedVolumes holds the checkpoint's volumes that a provisioner may have started to delete. It maps
-// the name of each volume to its claim, as NAMESPACE/NAME.
-type deletedVolumes map[string]string
-
-func (b *baseline) deletedVolumes(live state) deletedVolumes {
-	if live == nil {
-		return nil
-	}
-	gone := func(key string) bool { return isGone(difference{saved: b.state[key], live: live[key]}) }
-	all := deletedVolumes{}
-	for _, v := range b.under(volumes) {
-		namespace := v.text("spec", "claimRef", "namespace")
-		claim := namespace + "/" + v.text("spec", "claimRef", "name")
-		if v.text("spec", "persistentVolumeReclaimPolicy") == string(corev1.PersistentVolumeReclaimDelete) && (gone(claims+claim) || gone(namespaces+namespace)) {
-			all[v.fields().GetName()] = claim
-		}
-	}
-	return all
+// isProvisioner reports whether a pod provisions kluster's local volumes.
+func isProvisioner(pod *corev1.Pod) bool {
+	return pod.Namespace == "local-path-storage" || pod.Namespace == "csi-local"
 }
 
-// hasDir reports whether dir holds the data of a deleted volume. Some of its files may be missing.
-func (d deletedVolumes) hasDir(dir string) bool {
+// volumeOf returns the name of the PersistentVolume whose data is in dir.
+func volumeOf(dir string) string {
 	name, _, _ := strings.Cut(path.Base(dir), "_")
-	return d[name] != ""
+	return name
 }
 
-// affects reports whether a pod must restart, because it uses a deleted volume or is a provisioner.
-// A provisioner that kept running would retry the deletion after the volume is restored.
-func (d deletedVolumes) affects(pod *corev1.Pod) bool {
-	for _, claim := range d {
-		uses := func(v corev1.Volume) bool { return pod.Namespace+"/"+claimOf(pod, v) == claim }
-		if slices.Contains(provisionerNamespaces, pod.Namespace) || slices.ContainsFunc(pod.Spec.Volumes, uses) {
-			return true
+// claimKey returns the key of a volume's claim.
+func claimKey(volume *object) string {
+	return claims + volume.text("spec", "claimRef", "namespace") + "/" + volume.text("spec", "claimRef", "name")
+}
+
+// deletedVolumes returns the names of the saved volumes that a provisioner may have started to delete.
+func (r *reset) deletedVolumes(live state) (names []string) {
+	gone := func(key string) bool { return live != nil && isGone(difference{saved: r.state[key], live: live[key]}) }
+	for _, dir := range xslices.FlatMap(r.from.Nodes, func(n Node) []string { return n.Volumes }) {
+		v := r.state[volumes+volumeOf(dir)]
+		if v != nil && v.text("spec", "persistentVolumeReclaimPolicy") == string(corev1.PersistentVolumeReclaimDelete) &&
+			(gone(claimKey(v)) || gone(namespaces+v.text("spec", "claimRef", "namespace"))) {
+			names = append(names, volumeOf(dir))
 		}
 	}
-	return false
+	return names
+}
+
+// claimsOf returns the keys of the claims whose volumes are to be restored.
+func (b *baseline) claimsOf(restores map[string]cleanup) (keys []string) {
+	for _, c := range restores {
+		for _, dir := range c.restore {
+			if v := b.state[volumes+volumeOf(dir)]; v != nil {
+				keys = append(keys, claimKey(v))
+			}
+		}
+	}
+	return keys
+}
+
+func usesAny(pod *corev1.Pod, claimKeys []string) bool {
+	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
+		return slices.Contains(claimKeys, claims+pod.Namespace+"/"+claimOf(pod, v))
+	})
 }
 
 func usesClaim(pod *corev1.Pod) bool {

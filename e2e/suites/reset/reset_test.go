@@ -119,6 +119,12 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
 	}, inTime)
 
+	It("restores a deleted volume", func(ctx SpecContext) {
+		s.kubectl(ctx, "-n base delete pvc,pods -l app=store")
+		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
+		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
+	}, inTime)
+
 	DescribeTable("leaves an informer with the right cache", func(ctx SpecContext, args ...string) {
 		cached, containers := s.follow(), s.containers(ctx)
 		s.kubectl(ctx, "-n base create configmap extra")

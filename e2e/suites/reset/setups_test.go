@@ -7,6 +7,7 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
@@ -70,3 +71,13 @@ var _ = It("refuses a checkpoint of a node that was replaced", harness.Long, fun
 	s.run(ctx, "node", "add")
 	Expect(s.Run(ctx, "reset", "--cluster", s.Name)).To(And(HaveField("Code", 4), HaveField("Stderr", ContainSubstring("cannot undo"))))
 }, inTime)
+
+var _ = It("installs MetalLB again after a reset that was killed", harness.Long, func(ctx SpecContext) {
+	s := create(ctx)
+	s.want = s.objects(ctx)
+	service := harness.Service("web", "web", corev1.ServiceTypeLoadBalancer)
+	s.Expose(ctx, "default", service)
+	Expect(s.KilledAt("control plane").Run(ctx, "reset", "--hard", "--cluster", s.Name).Code).To(Equal(-1))
+	s.reset(ctx, "reset")
+	s.Expose(ctx, "default", service)
+}, mayBuild)
