@@ -19,16 +19,19 @@ import (
 
 func TestPool(t *testing.T) { harness.RunSuite(t, "kluster: pool") }
 
-// privatePool returns the options for a pool of one cluster. A unique node label separates it from
-// the host's other pools. The optional lines are added to the configuration.
-func privatePool(k *harness.Kluster, lines ...string) klustertest.Options {
-	config := harness.Config(fmt.Sprintf(`apiVersion: kluster.dev/v1alpha1
+// privateConfig returns a configuration whose unique node label separates its pool from all others.
+func privateConfig() string {
+	return fmt.Sprintf(`apiVersion: kluster.dev/v1alpha1
 kind: Cluster
 nodes:
 - role: control-plane
   labels: {pool: %s}
-%s
-`, harness.Name("pool"), strings.Join(lines, "\n")))
+`, harness.Name("pool"))
+}
+
+// privatePool returns the options for a pool of one cluster. The lines are added to its configuration.
+func privatePool(k *harness.Kluster, lines ...string) klustertest.Options {
+	config := harness.Config(privateConfig() + strings.Join(lines, "\n"))
 	return klustertest.Options{ConfigFile: config[1], Size: 1, Engine: kluster.Options{Program: k.Bin}}
 }
 
