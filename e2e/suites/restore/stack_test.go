@@ -77,7 +77,8 @@ func (s stack) install(ctx context.Context, c *harness.Cluster) {
 	c.Must(ctx, "load", "--cluster", c.Name, "--archive", s.archive)
 	var manifests strings.Builder
 	Expect(template.Must(template.ParseFiles("testdata/stack.yaml")).Execute(&manifests, s)).To(Succeed())
-	Expect(kubectl(ctx, c, manifests.String(), "create", "-f", "-")).To(succeed())
+	created := kubectl(ctx, c, manifests.String(), "create", "-f", "-")
+	Expect(created).To(succeed(), created.String())
 	Eventually(ctx, func() int { return readyPods(ctx, c, "default") }).WithTimeout(5 * time.Minute).WithPolling(time.Second).Should(Equal(s.Deployments + s.Replicas))
 	Eventually(ctx, func() int { return readyPods(ctx, c, "metallb-system") }).WithTimeout(harness.BalancerTimeout).Should(Equal(1 + len(c.Nodes(ctx))))
 	Eventually(ctx, func() harness.Result { return widget(ctx, c, "first") }).WithTimeout(time.Minute).Should(succeed())
