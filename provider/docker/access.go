@@ -73,7 +73,8 @@ func (p *Provider) networkOwner(ctx context.Context, id string) (string, error) 
 // inOtherNetwork reports whether pid is known to be in a different network namespace from this
 // process. The check needs root.
 func inOtherNetwork(pid int) bool {
-	own, err := os.Readlink(filepath.Join(procDir, "self/ns/net"))
+	// "self" is the main thread, which a caller of the Go API may have left in another namespace.
+	own, err := os.Readlink(filepath.Join(procDir, "thread-self/ns/net"))
 	if err != nil || pid == 0 {
 		return false
 	}
