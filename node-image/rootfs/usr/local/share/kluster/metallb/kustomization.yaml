@@ -33,9 +33,9 @@ patches:
         spec:
           priorityClassName: system-cluster-critical
           # Reschedule quickly if the node fails, because only the controller assigns addresses.
+          # NotReady keeps its default, because a restored node is NotReady while it starts.
           tolerations:
           - {key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}
-          - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 5}
           - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 5}
           containers:
           - name: controller
