@@ -9,7 +9,7 @@ SHELL := /bin/bash
 # build cache.
 export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 # Tests never contact upstream servers. They build from source or download from a local test server.
-TESTS := test unit integration integration-all framework smoke conformance chaos crashes pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench bench-reset resets
+TESTS := test unit integration integration-all framework smoke conformance chaos crashes pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench bench-reset resets components bench-components
 $(TESTS): export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
@@ -205,6 +205,12 @@ resets: build engine ## reset clusters after random changes (RESETS='-nodes 3 -r
 	$(KLUSTER) build node-image
 	$(call suite,reset) -timeout 4h -ginkgo.timeout 4h -ginkgo.label-filter='!bench' $(RESETS)
 
+.PHONY: components
+components: build engine ## test local builds of components, the debugger and docs/components.md
+	hack/need.sh gcc=gcc pkg-config=pkg-config /usr/include/seccomp.h=libseccomp-dev 'docker=docker-cli|docker.io'
+	$(KLUSTER) build node-image
+	$(call suite,components) -ginkgo.timeout 2h -ginkgo.label-filter='!bench'
+
 .PHONY: offline
 offline: build engine ## save a bundle and create a cluster from it on an offline Docker daemon (needs root)
 	$(call suite,offline)
@@ -246,6 +252,10 @@ bench: build engine ## benchmark create and delete against bare etcd and kube-ap
 .PHONY: bench-reset
 bench-reset: build engine ## benchmark resets against delete and create --from
 	$(call suite,reset) -ginkgo.label-filter=bench
+
+.PHONY: bench-components
+bench-components: build engine ## benchmark "kluster component set" against create
+	$(call suite,components) -ginkgo.label-filter=bench
 
 .PHONY: bench-check
 bench-check: ## fail if create's CPU time or process count is over 10% above hack/bench/recorded.json

@@ -43,6 +43,7 @@ nav:
   - Local development: local-development.md
   - CI: ci.md
   - Compare container runtimes: compare-runtimes.md
+  - Run your own components: components.md
   - Go tests: go-api.md
   - Debugging: debugging.md
 - Features:

@@ -14,9 +14,12 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -54,6 +57,8 @@ type Node struct {
 	Runtime string       `json:"runtime"`
 	// Machine changes when a node is replaced by one of the same name, or gets another OCI runtime.
 	Machine string `json:"machine,omitempty"`
+	// Replaced names the components that ran a local build.
+	Replaced []string `json:"replaced,omitempty"`
 	// Volumes are the directories of the node's local volumes.
 	Volumes []string `json:"volumes,omitempty"`
 }
@@ -95,7 +100,8 @@ type target struct {
 	kubernetes string
 	machines   []provider.Node
 	// nodes is sorted by name, with the control planes first.
-	nodes []cluster.Member
+	nodes    []cluster.Member
+	replaced []component.Replaced
 }
 
 func open(ctx context.Context, env *cluster.Env, name string) (*target, error) {
@@ -107,7 +113,10 @@ func open(ctx context.Context, env *cluster.Env, name string) (*target, error) {
 		return nil, err
 	}
 	t := &target{Env: env, name: name, kubernetes: facts.Kubernetes, machines: machines}
-	if t.nodes, err = env.Members(ctx, machines); err != nil {
+	group, each := errgroup.WithContext(ctx)
+	group.Go(func() (err error) { t.nodes, err = env.Members(each, machines); return err })
+	group.Go(func() (err error) { t.replaced, err = component.ListIn(each, env, machines); return err })
+	if err := group.Wait(); err != nil {
 		return nil, err
 	}
 	slices.SortStableFunc(t.nodes, func(a, b cluster.Member) int {
@@ -140,6 +149,9 @@ func (t *target) fits(s *source) error {
 	replaced := slices.IndexFunc(s.Nodes, func(saved Node) bool {
 		return saved.Machine != "" && !slices.ContainsFunc(t.nodes, func(n cluster.Member) bool { return nodeOf(n).Machine == saved.Machine })
 	})
+	added := slices.IndexFunc(t.replaced, func(r component.Replaced) bool {
+		return r.InAPI() && !slices.ContainsFunc(s.Nodes, func(saved Node) bool { return saved.Name == r.Node && slices.Contains(saved.Replaced, r.Name) })
+	})
 	var why string
 	switch {
 	case s.Kubernetes != t.kubernetes:
@@ -148,6 +160,8 @@ func (t *target) fits(s *source) error {
 		why = fmt.Sprintf("it has the nodes %s, but the cluster has %s", strings.Join(then, ", "), strings.Join(now, ", "))
 	case replaced >= 0:
 		why = fmt.Sprintf("node %s was replaced or has another OCI runtime", s.Nodes[replaced].Name)
+	case added >= 0:
+		why = fmt.Sprintf("it would remove the API objects of the local %s on node %s", t.replaced[added].Name, t.replaced[added].Node)
 	default:
 		return nil
 	}

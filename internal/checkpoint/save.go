@@ -127,6 +127,11 @@ func (t *target) capture(ctx context.Context, info *Info) (db *etcddb.DB, err er
 	frozen := map[string][]string{}
 	for _, n := range t.nodes {
 		node := nodeOf(n)
+		for _, r := range t.replaced {
+			if r.Node == n.Name {
+				node.Replaced = append(node.Replaced, r.Name)
+			}
+		}
 		for _, dir := range xslices.Filter(seen[n.Name].volumes, info.isMounted) {
 			t.Reporter.Note("skipping volume %s on %s: a node mounts that path from the host", dir, n.Name)
 		}

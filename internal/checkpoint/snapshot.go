@@ -59,7 +59,7 @@ func infoOf(from *snapshotfmt.Snapshot) (Info, error) {
 	info := Info{Name: from.Content.Name, Kubernetes: from.Content.Kubernetes}
 	for _, n := range from.Content.Nodes {
 		recorded, _ := xslices.Find(from.Setup.Config.Nodes, func(r clusterconfig.RecordedNode) bool { return r.Name == n.Name })
-		node := Node{Name: n.Name, Addrs: n.Addrs, Runtime: recorded.Spec.Runtime}
+		node := Node{Name: n.Name, Addrs: n.Addrs, Runtime: recorded.Spec.Runtime, Replaced: n.Replaced}
 		for _, v := range from.Content.Volumes {
 			if err := v.Check(); err != nil {
 				return info, err

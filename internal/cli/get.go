@@ -93,14 +93,17 @@ func listNodes(ctx context.Context, env *cluster.Env, name string) ([]nodeStatus
 
 func nodeTable(nodes []nodeStatus) command.Table {
 	t := command.Table{
-		Head:     []string{"NAME", "CLUSTER", "ROLE", "STATE", "RUNTIME", "ADDRESSES", "IMAGE", "VERSION", "FAULT"},
+		Head:     []string{"NAME", "CLUSTER", "ROLE", "STATE", "RUNTIME", "ADDRESSES", "IMAGE", "VERSION", "REPLACED", "FAULT"},
 		Optional: []string{"IMAGE", "CLUSTER", "ROLE", "RUNTIME", "ADDRESSES"},
 	}
 	for _, n := range nodes {
 		t.Rows = append(t.Rows, []string{
 			n.Name, n.Cluster, n.Role, n.State, command.OrDash(n.Runtime), command.OrDash(strings.Join(n.Addresses, ",")), n.Image,
-			command.OrDash(n.Kubernetes), command.OrDash(strings.Join(n.Faults, ",")),
+			command.OrDash(n.Kubernetes), command.OrDash(strings.Join(n.Replaced, ",")), command.OrDash(strings.Join(n.Faults, ",")),
 		})
+	}
+	if !slices.ContainsFunc(nodes, func(n nodeStatus) bool { return len(n.Replaced) > 0 }) {
+		t = t.Without("REPLACED")
 	}
 	if !slices.ContainsFunc(nodes, func(n nodeStatus) bool { return len(n.Faults) > 0 }) {
 		return t.Without("FAULT")

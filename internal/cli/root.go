@@ -95,8 +95,9 @@ func addCommands(root *cobra.Command, a *app) {
 		newGetCmd(a), newExportCmd(a), newKubectlCmd(a), newLoadCmd(a))
 	group("Lifecycle", newLifecycleCmd(a, stopCluster), newLifecycleCmd(a, startCluster), newLifecycleCmd(a, restartCluster), newLifecycleCmd(a, pauseCluster),
 		newLifecycleCmd(a, resumeCluster), newUpgradeCmd(a), newSnapshotCmd(a))
-	group("Cluster Management", newNodeCmd(a), newAddonCmd(a), newPortCmd(a), newRegistryCmd(a), newRuntimeCmd(a), newCertsCmd(a), newForwardCmd(a))
-	group("Troubleshooting", newDoctorCmd(a), newExecCmd(a), newLogsCmd(a), topcmd.New(a.App))
+	group("Cluster Management", newNodeCmd(a), newAddonCmd(a), newPortCmd(a), newRegistryCmd(a), newRuntimeCmd(a), newComponentCmd(a),
+		newCertsCmd(a), newForwardCmd(a))
+	group("Troubleshooting", newDoctorCmd(a), newExecCmd(a), newLogsCmd(a), topcmd.New(a.App), newDebugCmd(a))
 	group("Testing", newCheckpointCmd(a), newResetCmd(a), newDiffCmd(a), newPoolCmd(a), e2ecmd.New(a.App), faultcmd.New(a.App))
 	group("Node Image", newBuildCmd(a), newBundleCmd(a), newPruneCmd(a))
 	root.AddCommand(newKindCmd(a), newVersionCmd(a))

@@ -166,6 +166,11 @@ func partsTable(info snapshot.Info) command.Table {
 		}
 		parts.Rows = append(parts.Rows, []string{"volume", size, v.Node + ":" + v.Path})
 	}
+	for _, n := range info.Nodes {
+		for _, name := range n.Replaced {
+			parts.Rows = append(parts.Rows, []string{"local build", "not saved", n.Name + ":" + name})
+		}
+	}
 	return parts
 }
 

@@ -46,6 +46,8 @@ var accepted = map[string][]cluster.State{
 	"certs renew": repairs,
 	"checkpoint":  {cluster.Running, cluster.Degraded, cluster.Locked}, // --list needs no lock
 	"diff":        usesAPI, "reset": repairs,
+	"component list": filesOnly, "component *": repairs,
+	"debug":       repairs,
 	"create":      anyState, // create itself rejects a name that is in use
 	"delete":      anyState, // delete checks the lock itself, because it may preempt some operations
 	"doctor":      anyState,

@@ -117,6 +117,8 @@ type NodeInfo struct {
 	Runtime   string   `json:"runtime,omitempty"` // container runtime
 	// Kubernetes is the version of the node's binaries, such as "v1.36.3".
 	Kubernetes string `json:"kubernetes,omitempty"`
+	// Replaced names the components that run a local build.
+	Replaced []string `json:"replaced,omitempty"`
 }
 
 // APIHost returns the host name that nodes use for their cluster's API endpoint.

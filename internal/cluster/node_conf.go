@@ -111,6 +111,8 @@ func (env *Env) DescribeLive(ctx context.Context, nodes []provider.Node) []NodeI
 			info.Runtime = runtime.Name
 		}
 		info.Kubernetes = env.versionOf(ctx, n)
+		replaced, _ := env.Replacements(ctx, n) // the node may not respond
+		info.Replaced = ReplacedNames(replaced)
 		return info
 	})
 }

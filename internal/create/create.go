@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/netip"
+	"strings"
 	"sync"
 	"time"
 
@@ -170,6 +171,9 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 	if c.access.Unrouted {
 		c.Note("LoadBalancer and node addresses are not reachable from the host; " +
 			"forward a host port to a LoadBalancer Service with: kluster port add 8080:80 --cluster " + c.Cfg.Name)
+	}
+	if from := c.opt.From; from != nil && len(from.Content.Replaced()) > 0 {
+		c.Note("the snapshot does not contain the local builds of " + strings.Join(from.Content.Replaced(), ", ") + "; install them again with kluster component")
 	}
 	c.noteRuntimes()
 	nodes, err := c.Env.Nodes(ctx, c.Cfg.Name)

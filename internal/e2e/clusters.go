@@ -8,6 +8,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/e2e/testimages"
 	"github.com/kluster-project/kluster/internal/snapshot"
@@ -35,6 +36,11 @@ type Clusters interface {
 	// PrepareCRI starts a registry for the cri-tools test images on each node and returns the
 	// images. Afterwards the cluster is only usable for the cri-tools specs.
 	PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error)
+	// OpenComponents builds and opens local components. SetComponents installs them in a cluster.
+	OpenComponents(ctx context.Context, sources []component.Source, kubernetes string) (component.Binaries, error)
+	SetComponents(ctx context.Context, name string, binaries component.Binaries) error
+	// Replaced lists the local binaries in a cluster.
+	Replaced(ctx context.Context, name string) ([]component.Replaced, error)
 	// BuildOptions returns the options for downloading or building the test binaries.
 	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
 }
@@ -80,6 +86,23 @@ func (c envClusters) ConformanceImages(ctx context.Context, name string) ([]test
 
 func (c envClusters) PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error) {
 	return testimages.PrepareCRI(ctx, c.Env, name)
+}
+
+func (c envClusters) OpenComponents(ctx context.Context, sources []component.Source, kubernetes string) (component.Binaries, error) {
+	host, err := c.Provider.Host(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return component.Open(ctx, sources, component.Build{Arch: host.Arch, Kubernetes: kubernetes}, c.Reporter)
+}
+
+func (c envClusters) SetComponents(ctx context.Context, name string, binaries component.Binaries) error {
+	_, err := component.Set(ctx, c.Env, component.Options{Cluster: name}, binaries)
+	return err
+}
+
+func (c envClusters) Replaced(ctx context.Context, name string) ([]component.Replaced, error) {
+	return component.List(ctx, c.Env, name)
 }
 
 func (c envClusters) BuildOptions(ctx context.Context, step status.Step) (build.Options, error) {

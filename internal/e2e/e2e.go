@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
@@ -75,6 +76,8 @@ type Target struct {
 	Create []*clusterconfig.Cluster
 	// From, if set, is the snapshot to create the clusters from.
 	From *snapshotfmt.Snapshot
+	// Components lists the local builds to install in the created clusters.
+	Components []component.Source
 }
 
 // Runner runs suites.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/component"
 )
 
 // These files compare the runs of a matrix. They are written next to the report directories.
@@ -37,6 +38,8 @@ type Combination struct {
 	// holds the reason.
 	Cluster *clusterconfig.Cluster
 	Refused error
+	// Components lists the local builds to install in the cluster.
+	Components []component.Source
 	// Command, Resumed and Flags replace the Options fields of the same name for this run.
 	Command, Resumed []string
 	Flags            map[string][]string
@@ -190,7 +193,7 @@ func (r *Runner) runAll(ctx context.Context, opt MatrixOptions) []Outcome {
 
 func (r *Runner) runOne(ctx context.Context, c Combination, opt MatrixOptions) (*report.Report, error) {
 	one := opt.Options
-	one.Dir, one.Target = filepath.Join(opt.Dir, c.Name), Target{Create: []*clusterconfig.Cluster{c.Cluster}}
+	one.Dir, one.Target = filepath.Join(opt.Dir, c.Name), Target{Create: []*clusterconfig.Cluster{c.Cluster}, Components: c.Components}
 	one.Command, one.Resumed, one.Flags = c.Command, c.Resumed, c.Flags
 	if version := c.Cluster.KubernetesVersion; version != "" {
 		one.Expectations = opt.Expectations.For(c.Runtime, version)

@@ -51,6 +51,8 @@ type Record struct {
 	Filter     report.Filter `json:"filter"`
 	Kubernetes string        `json:"kubernetes,omitempty"`
 	Seed       int64         `json:"seed"`
+	// Components identifies the local builds that the run installs.
+	Components string `json:"components,omitempty"`
 	// Clusters is empty if the suite creates its own clusters.
 	Clusters []recordedCluster `json:"clusters,omitempty"`
 	// LeftOut lists the suite's specs that cannot run on kluster.
@@ -149,6 +151,7 @@ func (x *Record) facts() []setting {
 		{"cluster", strings.Join(names, ", ")},
 		{"nodes", strings.Join(slices.Compact(nodes), "; ")},
 		{"Kubernetes", x.Kubernetes},
+		{"--component", x.Components},
 		{"configuration", strings.Join(slices.Compact(configurations), ", ")},
 	}
 }
@@ -178,7 +181,7 @@ func (c recordedCluster) describe() string {
 func (r *run) recorded() (*Record, error) {
 	x := &Record{
 		Begun: time.Now(), Flags: r.opt.Flags, Suite: r.opt.Suite, Filter: r.opt.Filter,
-		Kubernetes: r.version, Seed: r.opt.Seed,
+		Kubernetes: r.version, Seed: r.opt.Seed, Components: r.describeComponents(),
 	}
 	var err error
 	if strings.ContainsRune(x.Suite, filepath.Separator) || x.Suite == "." {

@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/component"
 )
 
 type run struct {
@@ -44,6 +45,7 @@ type run struct {
 	timings        map[string]float64
 	display        Shown // nil if there is no progress display
 	clusters       []*target
+	components     component.Binaries
 	warned         []string // preflight warnings already reported
 	report         *report.Report
 	starts         bool         // false for a dry run
@@ -75,7 +77,7 @@ var (
 		{"", (*run).findVersion},
 		{"", (*run).checkSameRun},
 	}
-	checking = []step{{"", (*run).preflightFirst}}
+	checking = []step{{"", (*run).preflightFirst}, {"", (*run).openComponents}}
 	planning = []step{
 		{"Preparing test binaries", (*run).prepareBinaries},
 		{"", (*run).createEarly},
@@ -84,6 +86,7 @@ var (
 	}
 	running = []step{
 		{"", (*run).ensureClusters},
+		{"", (*run).recordReplaced},
 		{"Loading test images", (*run).loadImages},
 		{"Checking nodes and images", (*run).preflight},
 		{"", (*run).prepareCRINode},

@@ -23,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -39,6 +40,8 @@ type fakeClusters struct {
 	created []string
 	deleted []string
 }
+
+func (*fakeClusters) Replaced(context.Context, string) ([]component.Replaced, error) { return nil, nil }
 
 func (f *fakeClusters) Create(_ context.Context, opt create.Options) (*cluster.Summary, error) {
 	f.created = append(f.created, opt.Config.Name)

@@ -169,6 +169,11 @@ func (r *run) createClusters(ctx context.Context) error {
 			return err
 		}
 		r.deferCleanup(func() { r.remove(context.WithoutCancel(ctx), cfg.Name, kubeconfig) })
+		if len(r.components) > 0 {
+			if err := r.Clusters.SetComponents(ctx, cfg.Name, r.components); err != nil {
+				return err
+			}
+		}
 		t, err := r.klusterTarget(ctx, cfg.Name)
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/provider"
@@ -45,6 +46,12 @@ func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creatio
 }
 
 func (e *engine) reset(ctx context.Context, name string, timeout time.Duration) error {
+	// A reset keeps local builds, but the next lease needs a stock cluster.
+	if replaced, err := component.List(ctx, e.env, name); err != nil {
+		return err
+	} else if len(replaced) > 0 {
+		return errors.New("it has a local build of " + replaced[0].Name)
+	}
 	return checkpoint.Recycle(ctx, e.env, name, timeout)
 }
 

@@ -76,7 +76,7 @@ func (s *saver) recordNodes(ctx context.Context) {
 			n.Spec.KubernetesVersion = now.Kubernetes
 		}
 		is.Nodes = append(is.Nodes, n)
-		s.content.Nodes = append(s.content.Nodes, snapshotfmt.Node{Name: now.Name, Role: conf.Role, Addrs: conf.Addrs})
+		s.content.Nodes = append(s.content.Nodes, snapshotfmt.Node{Name: now.Name, Role: conf.Role, Addrs: conf.Addrs, Replaced: now.Replaced})
 	}
 	is.Nodes[0].Patches = was.Nodes[0].Patches // the first node's patches apply to the whole cluster
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"golang.org/x/mod/semver"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -42,6 +44,9 @@ func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, er
 		if err == nil && n.due() {
 			err = n.checkMounts(ctx)
 		}
+		if err == nil && n.due() {
+			err = n.RefuseReplaced(ctx, n.Machine, "an upgrade", isUpgraded)
+		}
 	}
 	if err == nil {
 		err = checkDrainable(ctx, nodes)
@@ -50,6 +55,11 @@ func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, er
 		return nil, fmt.Errorf("%w; nothing was changed", err)
 	}
 	return nodes, nil
+}
+
+// isUpgraded reports whether an upgrade would overwrite a local binary or its manifest.
+func isUpgraded(r nodespec.Replacement) bool {
+	return r.Name == "etcd" || r.Handler == "" && strings.HasPrefix(r.Name, "kube")
 }
 
 // inspect returns the cluster's nodes with their current versions, control planes first.

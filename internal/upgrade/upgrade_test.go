@@ -323,6 +323,9 @@ func TestUpgradesThatAreRefused(t *testing.T) {
 		"an older one":         {"v1.36.3", nil, failure.CodeUsage, "cannot be downgraded to v1.36.3"},
 		"a node that is down":  {to, func(a *aging) error { return a.StopNode(context.Background(), "c-a-worker", 0) }, failure.CodeHost, "c-a-worker is stopped"},
 		"one that is not well": {to, func(a *aging) error { return a.unready("c-3") }, failure.CodeHost, "c-3 is not Ready"},
+		"a local build": {to, func(a *aging) error {
+			return a.WriteFile("c-a-worker", nodespec.ReplacedFile, []byte(`{"version": 1, "components": [{"name": "runc"}, {"name": "kubelet"}]}`))
+		}, failure.CodeHost, "cannot keep the local build of kubelet on node c-a-worker"},
 		"a mounted file": {to, func(a *aging) error {
 			a.mounted = "/var/lib/kubelet/config.yaml"
 			return nil

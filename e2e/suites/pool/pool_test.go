@@ -169,6 +169,17 @@ var _ = Describe("A pool", Ordered, func() {
 		k.Must(ctx, "pool", "release", name)
 	}, SpecTimeout(5*time.Minute))
 
+	It("replaces a cluster that has a local build", harness.Long, func(ctx SpecContext) {
+		_, c := lease(ctx)
+		ptp := filepath.Join(GinkgoT().TempDir(), "ptp")
+		Expect(os.WriteFile(ptp, []byte(c.MustExec(ctx, name+"-control-plane-1", "cat", "/opt/cni/bin/ptp")), 0o644)).To(Succeed())
+		k.Must(ctx, "component", "set", "ptp="+ptp, "--cluster", name)
+		k.Must(ctx, "pool", "release", name)
+		lease(ctx)
+		Expect(k.Must(ctx, "component", "list", "--cluster", name, "-o", "json").Stdout).To(MatchJSON("[]"))
+		k.Must(ctx, "pool", "release", name)
+	}, SpecTimeout(5*time.Minute))
+
 	It("leaves nothing behind", func(ctx SpecContext) {
 		deleted := name
 		Expect(k.Must(ctx, "pool", "delete", name).Lines()).To(ConsistOf(name))

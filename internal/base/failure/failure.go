@@ -17,6 +17,7 @@ const (
 	CodeUsage       = 2   // bad flags or configuration
 	CodeTests       = 3   // tests ran and failed
 	CodeHost        = 4   // the state of the host or the cluster prevents the operation
+	CodeBuild       = 125 // the user's source does not compile; "git bisect run" skips such a commit
 	CodeInterrupted = 130 // Ctrl-C
 )
 

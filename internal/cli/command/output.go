@@ -77,6 +77,11 @@ func OrDash(text string) string { return cmp.Or(text, "-") }
 // result as JSON. Otherwise it prints the names, one per line.
 func (a *App) Print(format string, result any, names ...string) error {
 	a.Close()
+	return a.Emit(format, result, names...)
+}
+
+// Emit is like Print, for a command that keeps running.
+func (a *App) Emit(format string, result any, names ...string) error {
 	if format == FormatJSON {
 		return PrintJSON(a.Streams.Out, result)
 	}

@@ -31,8 +31,9 @@ const e2eMatrixLong = `Run a test suite once per combination of cluster settings
 temporary cluster, and all runs use the same seed.
 
 --over takes runtime, oci-runtime, kubernetes, cni, kube-proxy, ip-family or any other config field,
-such as hardened=true,false. --runtimes and --oci-runtimes are shorthands for it. Without --over
-or --runtimes, all container runtimes are tested.
+such as hardened=true,false. It also takes component.NAME, whose values are "stock" or the paths of
+local builds. --runtimes and --oci-runtimes are shorthands for --over. Without --over or --runtimes,
+all container runtimes are tested.
 
 Each run writes its report to a subdirectory of --report-dir. The comparison.html, .json and .txt
 files show which field each difference depends on, and why any combination could not run. Partial
@@ -50,6 +51,9 @@ const e2eMatrixExample = `  # Compare container runtimes
 
   # Run the probe specs on two OCI runtimes
   kluster e2e matrix --oci-runtimes runc,crun --suite sig-node --focus Probing
+
+  # Compare your runc with the stock one
+  kluster e2e matrix --over component.runc=stock,./runc
 
   # Run two combinations in parallel
   kluster e2e matrix --runtimes containerd,cri-o --suite conformance --at-once 2`

@@ -92,8 +92,25 @@ func (f matrixField) check() error {
 				return err
 			}
 		}
+		if arg := f.componentArg(value); arg != "" {
+			if _, err := parseComponents([]string{arg}); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
+}
+
+// componentField is the prefix of the fields that select the build of a component.
+const componentField = "component."
+
+// componentArg returns the --component value for a local build, or "" for any other value.
+func (f matrixField) componentArg(value string) string {
+	name, ok := strings.CutPrefix(f.name, componentField)
+	if !ok || value == "stock" {
+		return ""
+	}
+	return name + "=" + absolute(value)
 }
 
 // combinations returns the Cartesian product of the field values.
@@ -117,15 +134,23 @@ func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combinati
 	flags := opts.flags
 	flags.Set = slices.Clone(flags.Set)
 	var names []string
+	components := opts.given["component"]
 	for i, f := range opts.fields {
 		value := values[i]
 		c.Fields[f.name] = value
 		names = append(names, f.label(value))
 		own, ok := fieldFlags[f.name]
-		if ok {
+		switch {
+		case ok:
 			*own.value(&flags) = value
 			c.Flags[own.flag] = []string{value}
-		} else {
+		case strings.HasPrefix(f.name, componentField):
+			if own.flag, value = "component", f.componentArg(value); value == "" {
+				continue
+			}
+			components = append(slices.Clone(components), value)
+			c.Flags["component"] = components
+		default:
 			own.flag, value = "set", cmp.Or(shortFields[f.name], f.name)+"="+value
 			flags.Set = append(flags.Set, value)
 			c.Flags["set"] = flags.Set
@@ -135,7 +160,9 @@ func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combinati
 	c.Name = strings.Join(names, "-")
 	flags.Name += "-" + c.Name
 	c.Runtime = flags.Runtime
-	c.Cluster, c.Refused = a.resolveCluster(nil, opts.file, flags)
+	if c.Components, c.Refused = parseComponents(components); c.Refused == nil {
+		c.Cluster, c.Refused = a.resolveCluster(nil, opts.file, flags)
+	}
 	// Record the flags as "e2e run" would, so that "e2e run --resume" can continue this run.
 	c.Flags["create"], c.Flags["name"] = []string{"true"}, []string{flags.Name}
 	if c.Cluster != nil {
@@ -156,6 +183,13 @@ var notInLabels = regexp.MustCompile(`[^a-z0-9]+`)
 // label formats a field value for use in cluster and directory names, such as "cri-o", "v1-37-3" or
 // "hardened-true".
 func (f matrixField) label(value string) string {
+	if f.componentArg(value) != "" { // a path may be long, and two may have the same base name
+		local := xslices.Filter(f.values, func(v string) bool { return f.componentArg(v) != "" })
+		if len(local) == 1 {
+			return "local"
+		}
+		return fmt.Sprint("local-", slices.Index(local, value)+1)
+	}
 	if _, err := strconv.ParseBool(value); err == nil {
 		value = f.name[strings.LastIndex(f.name, ".")+1:] + "-" + value
 	}

@@ -114,10 +114,30 @@ func TestAMatrixOverAnyField(t *testing.T) {
 	}
 }
 
+func TestAMatrixOverAComponent(t *testing.T) {
+	here, parent := absolute("."), absolute("..")
+	all := combined(t, "--over", "component.runc=stock,.,..", "--component", "kubelet=.")
+	got := map[string][]string{}
+	for _, c := range all {
+		for _, s := range c.Components {
+			got[c.Name] = append(got[c.Name], s.Name+"="+s.Path)
+		}
+		if diff := cmp.Diff(got[c.Name], c.Flags["component"]); diff != "" {
+			t.Errorf("a resumed run would differ: %s", diff)
+		}
+	}
+	want := map[string][]string{"stock": {"kubelet=" + here}, "local-1": {"kubelet=" + here, "runc=" + here}, "local-2": {"kubelet=" + here, "runc=" + parent}}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
 func TestInvalidMatrixFlags(t *testing.T) {
 	for want, args := range map[string][]string{
 		"duplicate field runtime":   {"--runtimes", "containerd", "--over", "runtime=cri-o"},
 		"values must not be empty":  {"--over", "cni"},
+		"unknown component":         {"--over", "component.runcc=stock,."},
+		"component runc: ":          {"--over", "component.runc=stock,./missing"},
 		"duplicate value none":      {"--over", "cni=none,none"},
 		"unknown container runtime": {"--over", "runtime=containerdd"},
 	} {

@@ -28,7 +28,7 @@ var (
 	// existingFlags lists the flags that select an existing cluster. createFlags lists the flags
 	// that configure new clusters.
 	existingFlags = []string{"cluster", "kubeconfig"}
-	createFlags   = []string{"create", "name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "from", "identity"}
+	createFlags   = []string{"create", "name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "component", "from", "identity"}
 )
 
 // givenFlags returns the flags that were set on the command line, except the excluded ones. It
@@ -46,11 +46,13 @@ func givenFlags(cmd *cobra.Command, without []string) map[string][]string {
 func valuesOf(f *pflag.Flag) []string {
 	if several, ok := f.Value.(pflag.SliceValue); ok {
 		values := several.GetSlice()
-		if f.Name == "expectations" {
-			for i, value := range values {
-				if value != expect.BuiltIn && value != expect.None {
-					values[i] = absolute(value)
-				}
+		for i, value := range values {
+			name, path, _ := strings.Cut(value, "=")
+			switch {
+			case f.Name == "expectations" && value != expect.BuiltIn && value != expect.None:
+				values[i] = absolute(value)
+			case f.Name == "component":
+				values[i] = name + "=" + absolute(path)
 			}
 		}
 		return values

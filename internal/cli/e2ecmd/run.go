@@ -26,6 +26,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/e2e"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -38,6 +39,7 @@ type e2eRunOptions struct {
 	file       string
 	from       command.From
 	encrypt    []string
+	components []string
 	flags      clusterconfig.Flags
 	dryRun     bool
 	allowFlaky bool
@@ -74,12 +76,15 @@ protect it.
 
 Known failures (--expectations) do not fail the run, but unexpected passes do.
 
+--component tests your own build of a component; see "kluster component set".
+
 ` + exitStatusHelp
 
 const exitStatusHelp = `Exit status:
-  0  all specs passed or failed as expected
-  1  some specs could not run
-  3  a spec failed, passed unexpectedly, or was flaky without --allow-flaky`
+  0    all specs passed or failed as expected
+  1    some specs could not run
+  3    a spec failed, passed unexpectedly, or was flaky without --allow-flaky
+  125  a --component did not compile, so "git bisect run" skips the commit`
 
 const e2eRunExample = `  # Run the smoke suite on the current cluster
   kluster e2e run --suite smoke
@@ -182,6 +187,7 @@ func (o *e2eRunOptions) addClusterFlags(a *app, cmd *cobra.Command, when string)
 	f.IntVar(&o.workers, "workers", 2, when+"number of workers")
 	f.StringVar(&o.flags.KubernetesVersion, "kubernetes-version", "", when+"Kubernetes version")
 	f.StringArrayVar(&o.flags.Set, "set", nil, when+"set a config `FIELD=VALUE` (repeatable)")
+	f.StringArrayVar(&o.components, "component", nil, when+"local build, as `NAME=PATH` (repeatable)")
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
 }
 
@@ -253,7 +259,7 @@ func (o *e2eRunOptions) check(cmd *cobra.Command) error {
 	if o.Cluster != "" && o.Kubeconfig != "" || o.create && o.Cluster+o.Kubeconfig != "" {
 		return command.UsageError(cmd, "--cluster, --kubeconfig and --create are mutually exclusive")
 	}
-	for _, name := range []string{"name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set"} {
+	for _, name := range []string{"name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "component"} {
 		if cmd.Flags().Changed(name) && !o.create {
 			return command.UsageError(cmd, "--%s requires --create", name)
 		}
@@ -275,15 +281,24 @@ func (o *e2eRunOptions) check(cmd *cobra.Command) error {
 	return o.checkSpecs(cmd)
 }
 
-// checkSpecs validates --rerun-failed and --timeout.
-func (o *e2eRunOptions) checkSpecs(cmd *cobra.Command) error {
+// checkSpecs validates --rerun-failed and --timeout, and parses --component.
+func (o *e2eRunOptions) checkSpecs(cmd *cobra.Command) (err error) {
 	switch {
 	case o.RerunFailed < 0:
 		return command.UsageError(cmd, "--rerun-failed %d: must not be negative", o.RerunFailed)
 	case o.Timeout < 0:
 		return command.UsageError(cmd, "--timeout %v: must not be negative", o.Timeout)
 	}
-	return nil
+	o.Components, err = parseComponents(o.components)
+	return err
+}
+
+func parseComponents(args []string) ([]component.Source, error) {
+	sources, err := component.ParseSources(args)
+	for _, s := range sources {
+		err = cmp.Or(err, component.CheckName(s.Name))
+	}
+	return sources, err
 }
 
 func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {

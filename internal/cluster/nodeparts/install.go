@@ -7,6 +7,7 @@ package nodeparts
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -28,7 +29,7 @@ type Target struct {
 // node lacks. The title describes the parts in progress output. If Install fails, the nodes keep
 // working as before, and a retry reuses the layers already sent.
 func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, to ...Target) error {
-	return send(ctx, env, title, parts, to, (*node).withoutOwn, (*node).activate)
+	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, (*node).withoutOwn, (*node).activate)
 }
 
 // Unpack is like Install, but for parts that will replace a node's existing binaries. The node does
@@ -36,18 +37,25 @@ func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeima
 // node's image contains, because an earlier call to Replace may have replaced their binaries.
 func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...provider.Node) error {
 	to := xslices.Map(nodes, func(n provider.Node) Target { return Target{Node: n} })
-	nothing := func(*node, context.Context) error { return nil }
-	return send(ctx, env, title, parts, to, nothing, nothing)
+	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, nothing, nothing)
 }
 
-func send(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, to []Target, choose, activate func(*node, context.Context) error) error {
+func nothing(*node, context.Context) error { return nil }
+
+// source provides layers. Its read function works like nodeimages.Parts.Read.
+type source struct {
+	layers []nodeimages.Layer
+	read   func(ctx context.Context, wanted map[string]bool, put func(context.Context, nodeimages.Layer, io.Reader) error) error
+}
+
+func send(ctx context.Context, env *cluster.Env, title string, from source, to []Target, choose, activate func(*node, context.Context) error) error {
 	var nodes []*node
 	for _, t := range to {
-		nodes = append(nodes, &node{Target: t, env: env, layers: parts.Layers, step: env.Reporter.Step("Copying "+title+" to "+t.Node.Name, 0)})
+		nodes = append(nodes, &node{Target: t, env: env, layers: from.layers, step: env.Reporter.Step("Copying "+title+" to "+t.Node.Name, 0)})
 	}
 	err := each(ctx, nodes, choose)
 	if err == nil {
-		err = install(ctx, env, parts, nodes)
+		err = install(ctx, env, from, nodes)
 	}
 	if err == nil {
 		err = each(ctx, nodes, activate)
@@ -61,7 +69,7 @@ func send(ctx context.Context, env *cluster.Env, title string, parts *nodeimages
 	return err
 }
 
-func install(ctx context.Context, env *cluster.Env, parts *nodeimages.Parts, nodes []*node) error {
+func install(ctx context.Context, env *cluster.Env, from source, nodes []*node) error {
 	if err := each(ctx, nodes, (*node).listLayers); err != nil {
 		return err
 	}
@@ -70,10 +78,10 @@ func install(ctx context.Context, env *cluster.Env, parts *nodeimages.Parts, nod
 		return err
 	}
 	s := &stream{nodes: nodes}
-	if err := s.checkDisk(host, parts.Layers); err != nil {
+	if err := s.checkDisk(host, from.layers); err != nil {
 		return err
 	}
-	return parts.Read(ctx, s.wanted(parts.Layers), s.layer)
+	return from.read(ctx, s.wanted(from.layers), s.layer)
 }
 
 // each calls a function for all nodes in parallel.

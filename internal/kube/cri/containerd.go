@@ -109,6 +109,9 @@ func handlers(s Settings) tomlTree {
 }
 
 func (x *Sandbox) handler() tomlTree {
+	if x.Path != "" {
+		return tomlTree{"runtime_type": x.Type, "runtime_path": x.Path}
+	}
 	h := tomlTree{"runtime_type": x.Type, "options": tomlTree{"TypeUrl": x.Type + ".options", "ConfigPath": x.File}}
 	if x.KVM { // the node's devices cannot be passed into the VM, so privileged containers get the guest's
 		h["privileged_without_host_devices"] = true

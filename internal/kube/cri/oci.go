@@ -2,8 +2,11 @@ package cri
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 // OCI describes an OCI runtime, such as runc.
@@ -32,6 +35,8 @@ type Sandbox struct {
 	// image already includes the file.
 	Type, File string
 	Config     func(Settings) tomlTree
+	// Path is the path of a shim that containerd cannot find by its Type. Such a shim has no File.
+	Path string
 	// KVM is true if pods are virtual machines, which requires /dev/kvm on the nodes.
 	KVM bool
 }
@@ -49,6 +54,20 @@ var ociTable = []OCI{
 	{Name: "kata", Binary: "/usr/local/bin/containerd-shim-kata-v2", Sandbox: &Sandbox{
 		Class: "kata", Type: "io.containerd.kata.v2", File: "/etc/kata-containers/configuration.toml", KVM: true,
 	}},
+}
+
+// ShimPrefix, followed by the name of an added OCI runtime, is the path of its wrapper.
+const ShimPrefix = "/usr/local/sbin/kluster-oci-"
+
+// AddedOCI describes a runtime that "kluster component add" installed.
+func AddedOCI(name string, kind nodespec.Handler) OCI {
+	o := OCI{Name: name, Binary: path.Join(nodespec.ReplacedBin, name)}
+	if kind == nodespec.HandlerShim {
+		o.Sandbox = &Sandbox{Class: name, Type: "io.containerd." + name + ".v1", Path: o.Binary}
+	} else {
+		o.Shim = ShimPrefix + name
+	}
+	return o
 }
 
 // AllOCI lists the OCI runtimes, the default first.
@@ -85,6 +104,9 @@ func (o OCI) Class() string {
 
 // Runs reports whether the container runtime supports an OCI runtime.
 func (r Runtime) Runs(o OCI) bool { return o.Sandbox == nil || r.Sandboxes }
+
+// Selects reports whether pods can select an OCI runtime through a RuntimeClass.
+func (r Runtime) Selects(o OCI) bool { return r.Classes && r.Runs(o) }
 
 // Together returns an error if the container runtime does not support the OCI runtime. It ignores
 // unknown names.

@@ -79,6 +79,7 @@ func sources(id string, runtime cri.Runtime, since time.Time) []source {
 var config = []string{
 	nodespec.NodeFile,
 	nodespec.ManifestFile,
+	nodespec.ReplacedFile,
 	nodespec.BootstrapFile,
 	nodespec.BootstrapResult,
 	kubeadm.ConfigFile,

@@ -9,6 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
@@ -25,7 +26,7 @@ func (s *swap) preflight(ctx context.Context) error {
 	if s.from.same(s.to) {
 		return nil
 	}
-	if err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkCustomBinaries, s.checkOCI, s.checkNotOnlyNode, s.Refuse); err != nil {
+	if err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkCustomBinaries, s.checkOCI, s.checkAdded, s.checkNotOnlyNode, s.Refuse); err != nil {
 		return fmt.Errorf("node %s: %w", s.Machine.Name, err)
 	}
 	return nil
@@ -50,6 +51,13 @@ func (s *swap) checkNotBuiltIn(context.Context) error {
 		}
 	}
 	return nil
+}
+
+// checkAdded rejects a swap to a container runtime that cannot run the node's added runtimes.
+func (s *swap) checkAdded(ctx context.Context) error {
+	return s.RefuseReplaced(ctx, s.Machine, "a swap to "+s.to.runtime.Name, func(r nodespec.Replacement) bool {
+		return r.Handler != "" && !s.to.runtime.Selects(cri.AddedOCI(r.Name, r.Handler))
+	})
 }
 
 func (s *swap) checkNotOnlyNode(context.Context) error {

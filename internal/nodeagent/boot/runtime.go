@@ -9,7 +9,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
 )
@@ -24,11 +26,11 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 	if err != nil {
 		return err
 	}
-	files, err := runtime.Configure(settings)
+	rendered, err := runtime.Configure(settings)
 	if err != nil {
 		return fmt.Errorf("rendering the configuration of %s: %w", runtime.Name, err)
 	}
-	for _, f := range files {
+	for _, f := range rendered {
 		if err := m.writeChanged(f.Path, string(f.Data), os.FileMode(f.Mode)); err != nil {
 			return err
 		}
@@ -82,13 +84,32 @@ func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
 	if first.Sandbox != nil {
 		first = cri.AllOCI()[0]
 	}
+	added, err := m.addedRuntimes()
+	if err != nil {
+		return nil, err
+	}
 	all := []cri.OCI{first}
-	for _, o := range cri.AllOCI() {
+	for _, o := range append(cri.AllOCI(), added...) {
 		if o != first && runtime.Runs(o) && m.exists(o.Binary) {
 			all = append(all, o)
 		}
 	}
 	return all, nil
+}
+
+// addedRuntimes returns the runtimes that "kluster component add" installed.
+func (m *Machine) addedRuntimes() (added []cri.OCI, err error) {
+	if !m.exists(nodespec.ReplacedFile) {
+		return nil, nil
+	}
+	var replaced nodespec.Replaced
+	err = files.ReadJSON(m.path(nodespec.ReplacedFile), &replaced)
+	for _, r := range replaced.Components {
+		if r.Handler != "" {
+			added = append(added, cri.AddedOCI(r.Name, r.Handler))
+		}
+	}
+	return added, err
 }
 
 // storeInPlace returns the directory from which the runtime reads preloaded images directly. It

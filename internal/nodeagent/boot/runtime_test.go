@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sys/unix"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 )
@@ -95,6 +96,19 @@ func TestOCIRuntimesOfTheNode(t *testing.T) {
 		}
 		if want, _ := cri.GetOCI(first); all[0] != want {
 			t.Errorf("asked for %q, got %v", first, all)
+		}
+	}
+}
+
+func TestAddedRuntimesOfTheNode(t *testing.T) {
+	m, _ := newMachine(t, map[string]string{
+		nodespec.ReplacedBin + "/youki": "", nodespec.ReplacedBin + "/wasm": "",
+		nodespec.ReplacedFile: `{"version": 1, "components": [{"name": "kubelet"}, {"name": "youki", "handler": "oci"}, {"name": "wasm", "handler": "shim"}]}`,
+	})
+	for runtime, want := range map[string]string{"containerd": "wasm", "cri-o": "youki"} {
+		all, err := m.ociRuntimes(runtimeCalled(t, runtime))
+		if err != nil || all[1].Name != "youki" || all[len(all)-1].Name != want {
+			t.Errorf("%s: %v, %v", runtime, all, err)
 		}
 	}
 }

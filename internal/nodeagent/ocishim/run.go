@@ -5,8 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
@@ -14,6 +16,9 @@ import (
 // which selects the runtime. Run only returns on error.
 func Run(args []string) error {
 	all := cri.AllOCI()
+	if name, ok := strings.CutPrefix(filepath.Base(args[0]), filepath.Base(cri.ShimPrefix)); ok {
+		all = append(all, cri.AddedOCI(name, nodespec.HandlerOCI))
+	}
 	i := slices.IndexFunc(all, func(o cri.OCI) bool { return filepath.Base(o.Shim) == filepath.Base(args[0]) })
 	if i < 0 {
 		return fmt.Errorf("%s is not a known OCI runtime shim", args[0])

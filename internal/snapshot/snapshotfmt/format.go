@@ -64,6 +64,13 @@ type Node struct {
 	Name  string        `json:"name"`
 	Role  nodespec.Role `json:"role"`
 	Addrs []netip.Addr  `json:"addrs"`
+	// Replaced names the components that ran a local build. The snapshot does not contain the builds.
+	Replaced []string `json:"replaced,omitempty"`
+}
+
+// Replaced returns the components that ran a local build on any node.
+func (c Content) Replaced() []string {
+	return xslices.Distinct(xslices.FlatMap(c.Nodes, func(n Node) []string { return n.Replaced }))
 }
 
 // Image is a container image that was added to the nodes, as opposed to preloaded.

@@ -46,7 +46,7 @@ func sample(t *testing.T, etcd string) *Snapshot {
 	return must(d.Finish(Content{
 		Name: "base", Cluster: "c", Created: time.Unix(1e9, 0).UTC(), Kubernetes: "v1.37.3", Arch: "amd64", Revision: 7, Conformance: true,
 		Subnets: []netip.Prefix{netip.MustParsePrefix("172.28.0.0/24")},
-		Nodes:   []Node{{"c-control-plane-1", nodespec.RoleControlPlane, []netip.Addr{netip.MustParseAddr("172.28.0.2")}}},
+		Nodes:   []Node{{Name: "c-control-plane-1", Role: nodespec.RoleControlPlane, Addrs: []netip.Addr{netip.MustParseAddr("172.28.0.2")}}},
 		Etcd:    blob(etcd), VolumeData: true, Volumes: []Volume{{blob("volume"), "c-control-plane-1", "/var/v"}},
 		Images: []Image{{[]string{"a:1"}, []string{"a@d"}, blob("{}"), []Layer{{blob("layer"), blobOf([]byte("layer")).Digest, "chain"}}}},
 	}, Setup{Keys: map[string][]byte{"ca.key": []byte("key")}, Encryption: []byte("secretbox"), Config: clusterconfig.Record{

@@ -75,8 +75,8 @@ var layers = []layer{
 	}},
 	{"cluster", []string{"internal/cluster"}},
 	{"operations", []string{
-		"internal/addon", "internal/bundle", "internal/checkpoint", "internal/cleanup", "internal/cluster/nodeparts", "internal/create", "internal/e2e",
-		"internal/fault", "internal/hostport", "internal/lifecycle", "internal/load", "internal/logs", "internal/node",
+		"internal/addon", "internal/bundle", "internal/checkpoint", "internal/cleanup", "internal/cluster/nodeparts", "internal/component",
+		"internal/create", "internal/e2e", "internal/fault", "internal/hostport", "internal/lifecycle", "internal/load", "internal/logs", "internal/node",
 		"internal/pool", "internal/prepare", "internal/registry", "internal/snapshot", "internal/testing", "internal/upgrade",
 	}},
 	{"setup", []string{"internal/setup"}},

@@ -1,0 +1,40 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Replacements returns the local binaries in a node. The node need not be running.
+func (env *Env) Replacements(ctx context.Context, n provider.Node) ([]nodespec.Replacement, error) {
+	all, err := readJSON[nodespec.Replaced](ctx, env, n, nodespec.ReplacedFile, "the replaced components of node "+n.Name)
+	switch {
+	case errors.Is(err, provider.ErrNotFound):
+		return nil, nil
+	case err == nil && all.Version != nodespec.ReplacedVersion:
+		return nil, PreconditionError(fmt.Errorf("%s on node %s has the unknown format version %d", nodespec.ReplacedFile, n.Name, all.Version), "upgrade kluster")
+	}
+	return all.Components, err
+}
+
+// ReplacedNames returns the names of the replacements.
+func ReplacedNames(all []nodespec.Replacement) []string {
+	return xslices.Map(all, func(r nodespec.Replacement) string { return r.Name })
+}
+
+// RefuseReplaced returns an error if the node has local binaries that the operation would break.
+func (env *Env) RefuseReplaced(ctx context.Context, n provider.Node, operation string, breaks func(nodespec.Replacement) bool) error {
+	all, err := env.Replacements(ctx, n)
+	names := ReplacedNames(xslices.Filter(all, breaks))
+	if len(names) == 0 {
+		return err
+	}
+	return PreconditionError(fmt.Errorf("%s cannot keep the local build of %s on node %s", operation, strings.Join(names, ", "), n.Name),
+		"remove it first: kluster component reset %s --cluster %s", strings.Join(names, " "), n.Labels[nodespec.LabelCluster])
+}

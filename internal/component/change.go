@@ -1,0 +1,139 @@
+package component
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// edit changes one file in a node. The function put in node.sh implements the operations.
+type edit struct{ operation, from, path string }
+
+func write(data []byte, path string) edit { return edit{"write", string(data), path} }
+func remove(path string) edit             { return edit{"remove", "-", path} }
+
+// heartbeat is how often kluster tells the node that it is alive. The node waits up to a minute.
+const heartbeat = 5 * time.Second
+
+var errRolledBack = errors.New("the node restarted or lost its connection to kluster, and rolls back by itself")
+
+// change is a set of edits that a node rolls back by itself unless kluster commits them. This keeps
+// the node working if kluster is killed.
+type change struct {
+	stdin  *io.PipeWriter
+	stdout *output
+	abort  context.CancelFunc
+	done   chan struct{}
+	err    error // set before done is closed
+}
+
+// checkMounts returns an error if an edit would change a file that the user mounted.
+func (n *node) checkMounts(edits []edit) error {
+	for _, e := range edits {
+		if at, ok := xslices.Find(n.NodeConf.Mounts, func(at string) bool { return cluster.Within(e.path, at) }); ok {
+			return cluster.PreconditionError(fmt.Errorf("cannot change %s, because %s is mounted from the host", e.path, at), "create a cluster without that mount")
+		}
+	}
+	return nil
+}
+
+// begin applies edits. A rollback restores the files and then runs the undo commands. The caller
+// must commit or roll back the change, even if begin fails.
+func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*change, error) {
+	words := []string{"change", strings.Join(xslices.Map(undo, shellquote.Join), "\n")}
+	for _, e := range edits {
+		words = append(words, e.operation, e.from, e.path)
+	}
+	// Canceling the command would kill the script before it can roll back.
+	running, abort := context.WithCancel(context.WithoutCancel(ctx))
+	stdin, w := io.Pipe()
+	c := &change{stdin: w, stdout: newOutput(), abort: abort, done: make(chan struct{})}
+	go func() {
+		defer close(c.done)
+		c.err = n.exec(running, provider.Command{Stdin: stdin, Stdout: c.stdout}, words...)
+		stdin.Close()
+	}()
+	go c.beat()
+	select {
+	case <-c.stdout.started:
+		if !strings.HasPrefix(c.stdout.first, "ready") {
+			<-c.done
+			return c, c.takeError()
+		}
+		return c, nil
+	case <-c.done:
+		return c, c.takeError()
+	case <-ctx.Done():
+		return c, context.Cause(ctx)
+	}
+}
+
+// takeError returns the reason why the script has ended, and clears it.
+func (c *change) takeError() (err error) {
+	if err, c.err = c.err, nil; err == nil {
+		return errRolledBack
+	}
+	return err
+}
+
+func (c *change) beat() {
+	ticker := time.NewTicker(heartbeat)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			_, _ = io.WriteString(c.stdin, "\n") // fails only after the change has ended
+		case <-c.done:
+			return
+		}
+	}
+}
+
+// commit keeps the edits.
+func (c *change) commit(ctx context.Context) error {
+	_, _ = io.WriteString(c.stdin, "commit\n") // the output tells whether it arrived
+	if err := c.end(ctx); err != nil {
+		return err
+	}
+	if !strings.HasSuffix(c.stdout.all.String(), "committed\n") {
+		return errRolledBack
+	}
+	return nil
+}
+
+// end rolls back the change unless it was committed.
+func (c *change) end(ctx context.Context) error {
+	defer c.abort()
+	c.stdin.Close()
+	select {
+	case <-c.done:
+		return c.err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// output collects a command's output, and closes started at the first write.
+type output struct {
+	started chan struct{}
+	first   string
+	all     strings.Builder // read it only after the command has ended
+}
+
+func newOutput() *output { return &output{started: make(chan struct{})} }
+
+func (o *output) Write(p []byte) (int, error) {
+	if o.first == "" && len(p) > 0 {
+		o.first = string(p)
+		close(o.started)
+	}
+	return o.all.Write(p)
+}

@@ -1,0 +1,279 @@
+package component
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"debug/elf"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// DebugOptions configures Debug.
+type DebugOptions struct {
+	Cluster, Component string
+	// Node defaults to the first node that runs the component, preferably as a local build.
+	Node string
+	// Port is the port on 127.0.0.1, or 0 for any free port.
+	Port int
+	// Delve is the path of a Linux build of Delve. By default, Debug builds one.
+	Delve string
+	// Attached is called when clients can connect.
+	Attached func(Session) error
+}
+
+// Session describes an attached debugger.
+type Session struct {
+	Node      string `json:"node"`
+	Component string `json:"component"`
+	Address   string `json:"address"`
+}
+
+// Debuggable returns the names of the components that Debug can attach to.
+func Debuggable() []string {
+	return xslices.Map(xslices.Filter(table, component.isProcess), func(c component) string { return c.name })
+}
+
+// delveSocket is a Unix socket, so that pods cannot connect to Delve.
+const delveSocket = nodeparts.StagedDir + "/dlv.sock"
+
+// debugger is the state of one Debug call.
+type debugger struct {
+	*node
+	component component
+	opt       DebugOptions
+	peers     []*node // the other nodes that compete for the component's leader lease
+	changes   []*change
+	pid       string
+}
+
+// Debug attaches Delve to a component and serves its clients until ctx is done or Delve exits. It
+// holds the cluster's lock. The node detaches Delve by itself if this process dies.
+func Debug(ctx context.Context, env *cluster.Env, opt DebugOptions) error {
+	c, err := componentOf(nodespec.Replacement{Name: opt.Component})
+	if err == nil && !c.isProcess() {
+		err = &cluster.InputError{Err: fmt.Errorf("cannot attach to %s: it is started for each container or pod", c.name)}
+	}
+	if err != nil {
+		return err
+	}
+	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(opt.Port))
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	if err != nil {
+		return cluster.PreconditionError(err, "choose another port with --port")
+	}
+	defer listener.Close()
+	machines, err := env.Existing(ctx, opt.Cluster)
+	if err != nil {
+		return err
+	}
+	ctx, unlock, err := env.Lock(ctx, cluster.DebugWork, opt.Cluster, machines)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	d := &debugger{component: c, opt: opt}
+	if err := d.choose(ctx, env, machines); err != nil {
+		return err
+	}
+	if err := steps.InOrder(ctx, d.findProcess, d.checkDebugInfo); err != nil {
+		return err
+	}
+	// Delve must detach rather than be killed, so it outlives ctx until restore has stopped it.
+	delve, kill := context.WithCancel(context.WithoutCancel(ctx))
+	defer kill()
+	err = steps.InOrder(ctx, d.stageDelve, d.protect, func(ctx context.Context) error { return d.serve(ctx, delve, listener) })
+	return errors.Join(err, d.restore(ctx))
+}
+
+// choose selects the node to debug.
+func (d *debugger) choose(ctx context.Context, env *cluster.Env, machines []provider.Node) error {
+	machines = xslices.Filter(machines, func(m provider.Node) bool { return m.State == provider.StateRunning || m.Name == d.opt.Node })
+	nodes, err := openNodes(ctx, env, machines, nil)
+	if err != nil {
+		return err
+	}
+	runs := xslices.Filter(nodes, func(n *node) bool { return d.component.unusedOn(n) == "" })
+	at := max(0, slices.IndexFunc(runs, func(n *node) bool { _, ok := n.replacement(d.component.name); return ok }))
+	if d.opt.Node != "" {
+		at = slices.IndexFunc(runs, func(n *node) bool { return n.Name == d.opt.Node })
+	}
+	switch {
+	case len(runs) == 0:
+		return &cluster.InputError{Err: fmt.Errorf("no running node has %s", d.component.name)}
+	case at < 0:
+		return &cluster.InputError{Err: fmt.Errorf("%s does not run %s", d.opt.Node, d.component.name)}
+	}
+	if d.node = runs[at]; d.component.elected {
+		d.peers = slices.Delete(runs, at, at+1)
+	}
+	return nil
+}
+
+func (d *debugger) findProcess(ctx context.Context) (err error) {
+	if d.pid, err = d.call(ctx, d.function("pid", d.component)...); err == nil && (d.pid == "" || d.pid == "0") {
+		err = cluster.PreconditionError(fmt.Errorf("%s is not running on %s", d.component.name, d.Name), "find the cause: kluster export logs")
+	}
+	return err
+}
+
+func (d *debugger) checkDebugInfo(ctx context.Context) error {
+	f, err := elf.NewFile(readerAt(func(p []byte, offset int64) (int, error) {
+		var out bytes.Buffer
+		err := d.exec(ctx, provider.Command{Stdout: &out}, "dd", "if=/proc/"+d.pid+"/exe", "iflag=skip_bytes,count_bytes", "status=none",
+			fmt.Sprint("skip=", offset), fmt.Sprint("count=", len(p)))
+		if err != nil {
+			return 0, err
+		}
+		return bytes.NewReader(out.Bytes()).ReadAt(p, 0)
+	}))
+	if err != nil {
+		return fmt.Errorf("reading the binary of %s: %w", d.component.name, err)
+	}
+	if f.Section(".debug_info") == nil && f.Section(".zdebug_info") == nil {
+		return cluster.PreconditionError(fmt.Errorf("%s on %s has no debug information", d.component.name, d.Name),
+			"install a debug build first: kluster component set --debug %s=PATH", d.component.name)
+	}
+	return nil
+}
+
+type readerAt func(p []byte, offset int64) (int, error)
+
+func (f readerAt) ReadAt(p []byte, offset int64) (int, error) { return f(p, offset) }
+
+func (d *debugger) stageDelve(ctx context.Context) error {
+	host, err := d.env.Provider.Host(ctx)
+	if err != nil {
+		return err
+	}
+	source := Source{"dlv", d.opt.Delve}
+	if source.Path == "" {
+		if source.Path, err = findDelve(ctx, d.env.CacheDir, host.Arch, d.env.Reporter); err != nil {
+			return err
+		}
+	}
+	delve, err := Open(ctx, []Source{source}, Build{Arch: host.Arch}, d.env.Reporter)
+	if err != nil {
+		return err
+	}
+	defer delve.Close()
+	return nodeparts.Stage(ctx, d.env, "Delve", d.Node, nodeparts.File{Name: source.Name, Content: delve[0].content})
+}
+
+// protect makes sure that nothing kills the process while it is paused. A static pod must restart
+// for that. A component with leader election becomes the only running instance.
+func (d *debugger) protect(ctx context.Context) (err error) {
+	c, undo := d.component, [][]string{{"stop_debugger", staged("dlv")}}
+	if !c.static {
+		return d.hold(ctx, d.node, nil, undo)
+	}
+	step := d.env.Reporter.Step("Restarting "+c.name+" without probes", 0)
+	defer func() { step.End(err) }()
+	ctx, cancel := context.WithTimeoutCause(ctx, rollbackTimeout, fmt.Errorf("timed out after %v", rollbackTimeout))
+	defer cancel()
+	var flags []string
+	if c.elected {
+		flags = []string{"--leader-elect=false"}
+	}
+	manifest, err := d.patchManifest(ctx, c, debugPatch, flags...)
+	if err != nil {
+		return err
+	}
+	for _, peer := range d.peers {
+		if err := d.hold(ctx, peer, []edit{remove(c.manifest())}, nil); err != nil {
+			return err
+		}
+		if _, err := peer.call(ctx, peer.function("restart", c)...); err != nil {
+			return fmt.Errorf("stopping %s on %s: %w", c.name, peer.Name, err)
+		}
+	}
+	if err := d.hold(ctx, d.node, []edit{manifest}, append(undo, d.function("restart", c), []string{"allow_api"})); err != nil {
+		return err
+	}
+	if err := d.restart(ctx, c, ""); err != nil {
+		return err
+	}
+	return d.findProcess(ctx)
+}
+
+// hold makes edits that last until restore is called.
+func (d *debugger) hold(ctx context.Context, n *node, edits []edit, undo [][]string) error {
+	if err := n.checkMounts(edits); err != nil {
+		return err
+	}
+	change, err := n.begin(ctx, edits, undo)
+	d.changes = append(d.changes, change)
+	return err
+}
+
+// restore detaches Delve and undoes protect.
+func (d *debugger) restore(ctx context.Context) (err error) {
+	deleted := errors.Is(context.Cause(ctx), cluster.ErrLockLost)
+	step := d.env.Reporter.Step("Detaching from "+d.component.name, 0)
+	defer func() { step.End(err) }()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+	defer cancel()
+	for _, change := range slices.Backward(d.changes) {
+		err = errors.Join(err, change.end(ctx))
+	}
+	if deleted {
+		return nil
+	}
+	d.unstage(ctx)
+	if err == nil && d.component.static && len(d.changes) > 0 {
+		err = d.await(ctx, d.component, "")
+	}
+	return err
+}
+
+var errClientQuit = errors.New("a client stopped the debugger")
+
+// serve runs Delve with its own context, and forwards connections to it.
+func (d *debugger) serve(parent, delve context.Context, listener net.Listener) error {
+	var group sync.WaitGroup
+	defer group.Wait()
+	ctx, cancel := context.WithCancelCause(parent)
+	defer cancel(nil)
+	context.AfterFunc(ctx, func() { listener.Close() })
+	listening := newOutput()
+	go func() {
+		err := d.exec(delve, provider.Command{Stdout: listening}, staged("dlv"), "attach", d.pid,
+			"--headless", "--continue", "--accept-multiclient", "--check-go-version=false", "--listen=unix:"+delveSocket)
+		if err == nil {
+			cancel(errClientQuit)
+		} else {
+			cancel(failure.New("the debugger exited", failure.Output(err.Error())))
+		}
+	}()
+	select {
+	case <-listening.started:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if err := d.opt.Attached(Session{d.Name, d.component.name, listener.Addr().String()}); err != nil {
+		return err
+	}
+	for {
+		conn, err := listener.Accept()
+		if err != nil {
+			return cluster.Ignore(cmp.Or(context.Cause(ctx), err), func(err error) bool { return errors.Is(err, errClientQuit) })
+		}
+		group.Go(func() {
+			defer conn.Close()
+			// The client reports a broken connection.
+			_ = d.exec(ctx, provider.Command{Stdin: conn, Stdout: conn}, "socat", "-", "UNIX-CONNECT:"+delveSocket)
+		})
+	}
+}

@@ -1,0 +1,224 @@
+package component
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+)
+
+// item is a component and its new binary, which is nil for the stock binary.
+type item struct {
+	component
+	binary *Binary
+}
+
+// job changes the components of one node. It changes all of them or none.
+type job struct {
+	*node
+	opt    Options
+	items  []item
+	edits  []edit
+	client kubernetes.Interface // set only if an item needs the API
+	change *change
+	kept   error // the failure that Options.NoRollback left in place
+}
+
+// rollbackTimeout limits a rollback, including the wait for the old binaries.
+const rollbackTimeout = 3 * time.Minute
+
+func (j *job) has(name string) bool {
+	return slices.ContainsFunc(j.items, func(it item) bool { return it.name == name })
+}
+
+func (j *job) title() string {
+	names := strings.Join(xslices.Map(j.items, func(it item) string { return it.name }), ", ")
+	if j.items[0].binary == nil {
+		return "Resetting " + names + " on " + j.Name
+	}
+	return "Installing " + names + " on " + j.Name
+}
+
+// prepare computes the edits and checks them.
+func (j *job) prepare(ctx context.Context) (err error) {
+	ctx, cancel := j.limit(ctx)
+	defer cancel()
+	slices.SortStableFunc(j.items, func(a, b item) int { return a.rank() - b.rank() })
+	for _, it := range j.items {
+		if j.client == nil && j.result(it).InAPI() {
+			if j.client, _, err = j.env.ClientsOf(ctx, j.opt.Cluster); err != nil {
+				return err
+			}
+		}
+		if it.handler != "" && it.binary != nil {
+			if err := checkClass(ctx, j.client, it.name); err != nil {
+				return err
+			}
+		}
+	}
+	if j.edits, err = j.planEdits(ctx); err != nil {
+		return err
+	}
+	return j.checkMounts(j.edits)
+}
+
+func (j *job) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, j.opt.Timeout, cluster.ChangeTimeoutError(j.opt.Timeout))
+}
+
+func plan() []steps.Step[*job] {
+	return []steps.Step[*job]{
+		{Name: "patch kube-proxy", When: (*job).installsProxy, Limit: (*job).limit, Run: steps.Quiet((*job).prepareProxy)},
+		{Name: "switch", Limit: (*job).limit, Run: steps.Quiet((*job).begin), Undo: (*job).rollBack},
+		{Name: "restart", Title: "Checking health", Run: steps.Quiet((*job).restartAll)},
+		{Name: "commit", Run: steps.Quiet((*job).commit), NoReturn: true},
+	}
+}
+
+func (j *job) run(ctx context.Context) (err error) {
+	if err := j.stage(ctx); err != nil {
+		j.unstage(ctx)
+		return fmt.Errorf("%w; the node was not changed", err)
+	}
+	whole := j.env.Reporter.Step(j.title(), 0)
+	defer func() { whole.End(err) }()
+	back := steps.Back{Title: "Rolling back", Time: rollbackTimeout, Untouched: "the node was not changed", Undone: "the node was rolled back"}
+	if err = steps.Run(ctx, j, whole, back, plan()); j.change == nil {
+		j.unstage(ctx)
+	}
+	if err == nil && j.kept != nil {
+		return failure.With(j.kept, failure.Hint("the binary was left in place; to restore the stock one, run: kluster component reset --cluster %s", j.opt.Cluster))
+	}
+	return err
+}
+
+// stage copies the new binaries to the node, and checks that it has their shared libraries.
+func (j *job) stage(ctx context.Context) error {
+	var files []nodeparts.File
+	for _, it := range j.items {
+		if it.binary != nil {
+			files = append(files, nodeparts.File{Name: it.name, Content: it.binary.content})
+		}
+	}
+	if len(files) == 0 {
+		return nil
+	}
+	title := strings.Join(xslices.Map(files, func(f nodeparts.File) string { return f.Name }), ", ")
+	if err := nodeparts.Stage(ctx, j.env, title, j.Node, files...); err != nil {
+		return err
+	}
+	for _, it := range j.items {
+		if it.binary.loader == "" {
+			continue
+		}
+		missing, err := j.call(ctx, "missing_libraries", staged(it.name), it.binary.loader)
+		if err != nil {
+			return err
+		}
+		if missing != "" {
+			return &cluster.InputError{Err: failure.With(fmt.Errorf("%s needs shared libraries that the node does not have", it.binary.Path),
+				failure.Output(missing), failure.Hint("link it statically, or install the libraries in the node"))}
+		}
+	}
+	return nil
+}
+
+func (j *job) installsProxy() bool { return j.has(kubeProxy) && j.items[0].binary != nil }
+
+func (j *job) prepareProxy(ctx context.Context) error {
+	if err := patchProxy(ctx, j.client, true); err != nil {
+		return err
+	}
+	return awaitProxy(ctx, j.client, j.Name)
+}
+
+// running returns the items that the node runs. After a runtime swap, it may not run all of them.
+func (j *job) running() []item {
+	return xslices.Filter(j.items, func(it item) bool { return it.unusedOn(j.node) == "" })
+}
+
+// changesHandlers reports whether the job adds or removes a runtime handler.
+func (j *job) changesHandlers() bool {
+	return slices.ContainsFunc(j.items, func(it item) bool {
+		old, _ := j.replacement(it.name)
+		return it.handler != "" && (it.binary == nil || old.Handler != it.handler)
+	})
+}
+
+func (j *job) begin(ctx context.Context) (err error) {
+	var undo [][]string
+	for _, it := range j.items {
+		undo = append(undo, []string{"signal", "KILL", staged(it.name)}) // it may hang
+	}
+	if j.changesHandlers() {
+		undo = append(undo, j.reconfigure(), j.function("restart", j.runtimeComponent()))
+	}
+	for _, it := range j.running() {
+		if it.isProcess() {
+			undo = append(undo, j.function("restart", it.component))
+		}
+	}
+	j.change, err = j.node.begin(ctx, j.edits, append(undo, []string{"allow_api"}, []string{"remove_probes"}))
+	return err
+}
+
+func (j *job) restartAll(ctx context.Context) error {
+	items := j.running()
+	if j.changesHandlers() {
+		if _, err := j.call(ctx, j.reconfigure()...); err != nil {
+			return fmt.Errorf("configuring %s: %w", j.runtime.Name, err)
+		}
+		items = slices.DeleteFunc(items, func(it item) bool { return it.handler != "" && it.binary == nil })
+		items = slices.Insert(items, 0, item{component: j.runtimeComponent()})
+	}
+	for _, it := range items {
+		var binary string
+		if it.binary != nil {
+			binary = it.bin()
+		}
+		limited, cancel := j.limit(ctx)
+		err := j.restart(limited, it.component, binary)
+		cancel()
+		if err != nil && j.opt.NoRollback && ctx.Err() == nil {
+			j.kept = errors.Join(j.kept, err)
+			_, err = j.call(ctx, "allow_api") // a timeout may have interrupted restart_pod
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *job) commit(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout) // the node may already have the word
+	defer cancel()
+	return j.change.commit(ctx)
+}
+
+// rollBack restores the previous binaries and waits until they are healthy.
+func (j *job) rollBack(ctx context.Context) error {
+	if j.change == nil {
+		return nil
+	}
+	err := j.change.end(ctx)
+	if err == nil && j.changesHandlers() {
+		err = j.await(ctx, j.runtimeComponent(), "")
+	}
+	for _, it := range j.running() {
+		if err == nil && it.isProcess() {
+			err = j.await(ctx, it.component, "")
+		}
+	}
+	return err
+}

@@ -1,0 +1,130 @@
+package component
+
+import (
+	"context"
+	_ "embed" // for the scripts
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/provider"
+)
+
+var (
+	//go:embed node.sh
+	nodeScript string
+	//go:embed health.sh
+	healthScript string
+
+	stateDir = path.Dir(nodespec.ReplacedBin)
+	// variables holds the settings of node.sh.
+	variables = []string{"pending=" + stateDir + "/pending", "staged=" + nodeparts.StagedDir, "units=/etc/systemd/system", "lock=/run/kluster-component"}
+)
+
+// node is a running node and its local binaries.
+type node struct {
+	cluster.Member
+	env      *cluster.Env
+	runtime  cri.Runtime
+	replaced []nodespec.Replacement
+}
+
+// openNodes returns the named nodes, or all nodes, control planes first. It rolls back the changes
+// of killed commands, so the caller must hold the cluster's lock.
+func openNodes(ctx context.Context, env *cluster.Env, machines []provider.Node, names []string) ([]*node, error) {
+	var nodes []*node
+	for _, m := range machines {
+		switch named := slices.Contains(names, m.Name); {
+		case named && cluster.IsLoadBalancer(m):
+			return nil, &cluster.InputError{Err: fmt.Errorf("%s is the load balancer, not a node", m.Name)}
+		case cluster.IsLoadBalancer(m), len(names) > 0 && !named:
+			continue
+		case m.State != provider.StateRunning:
+			return nil, cluster.PreconditionError(fmt.Errorf("node %s is %s", m.Name, m.State),
+				"select other nodes with --node, or start it: kluster node start %s", m.Name)
+		}
+		n := &node{Member: cluster.Member{Node: m}, env: env}
+		if err := n.open(ctx); err != nil {
+			return nil, fmt.Errorf("node %s: %w", m.Name, err)
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes, nil
+}
+
+func (n *node) open(ctx context.Context) (err error) {
+	if _, err = n.call(ctx, "settle"); err != nil {
+		return err
+	}
+	if n.NodeConf, err = n.env.NodeConf(ctx, n.Node); err != nil {
+		return err
+	}
+	if n.runtime, err = cri.Get(n.NodeConf.Runtime); err != nil {
+		return err
+	}
+	if n.runtime.InKubelet() {
+		return cluster.PreconditionError(fmt.Errorf("components cannot be replaced with the runtime %s", n.runtime.Name), "use another container runtime")
+	}
+	n.replaced, err = n.env.Replacements(ctx, n.Node)
+	return err
+}
+
+// replacement returns the node's local binary of that name.
+func (n *node) replacement(name string) (r nodespec.Replacement, ok bool) {
+	i := slices.Index(cluster.ReplacedNames(n.replaced), name)
+	if i < 0 {
+		return r, false
+	}
+	return n.replaced[i], true
+}
+
+// scriptError is the failure of a function in the node.
+type scriptError struct {
+	code   int
+	output string
+}
+
+func (e *scriptError) Error() string {
+	if e.output == "" {
+		return fmt.Sprintf("exit status %d", e.code)
+	}
+	return e.output
+}
+
+// call runs a function of node.sh or health.sh, and returns its output.
+func (n *node) call(ctx context.Context, words ...string) (string, error) {
+	var out strings.Builder
+	err := n.exec(ctx, provider.Command{Stdout: &out}, words...)
+	return strings.TrimSpace(out.String()), err
+}
+
+func (n *node) exec(ctx context.Context, cmd provider.Command, words ...string) error {
+	var stderr strings.Builder
+	cmd.Args, cmd.Stderr = []string{"bash", "-c", `eval "$SCRIPT"`}, &stderr
+	cmd.Env = append(slices.Clone(variables), "SCRIPT=unset SCRIPT\n"+nodeScript+healthScript+shellquote.Join(words))
+	err := n.env.Provider.Exec(ctx, n.ID, cmd)
+	if failed, ok := errors.AsType[*provider.ExecError](err); ok {
+		return &scriptError{failed.Code, strings.TrimSpace(stderr.String())}
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// unstage removes the binaries that were copied to the node but not installed. If that fails, the
+// next command removes them.
+func (n *node) unstage(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.InspectTimeout)
+	defer cancel()
+	_, _ = n.call(ctx, "settle")
+}
+
+func staged(name string) string { return path.Join(nodeparts.StagedDir, name) }

@@ -1,0 +1,130 @@
+package component
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
+	"k8s.io/client-go/kubernetes"
+	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+)
+
+// A pod finds a local binary through a directory at the front of its PATH. If the directory has no
+// such binary, the pod runs the one in its image. One DaemonSet therefore works on all nodes.
+const (
+	binVolume = "kluster-components"
+	binMount  = "/opt/kluster/components"
+
+	mountPatch = `{"spec": {
+		"volumes": [{"name": "` + binVolume + `", "hostPath": {"path": "` + nodespec.ReplacedBin + `", "type": "DirectoryOrCreate"}}],
+		"containers": [{"name": %q, "command": %s,
+			"volumeMounts": [{"name": "` + binVolume + `", "mountPath": "` + binMount + `", "readOnly": true}],
+			"env": [{"name": "PATH", "value": "` + binMount + `:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}]}]}}`
+	unmountPatch = `{"spec": {
+		"volumes": [{"name": "` + binVolume + `", "$patch": "delete"}],
+		"containers": [{"name": %q, "command": %s,
+			"volumeMounts": [{"mountPath": "` + binMount + `", "$patch": "delete"}],
+			"env": [{"name": "PATH", "$patch": "delete"}]}]}}`
+	// debugPatch removes the probes that would kill a paused process.
+	debugPatch = `{"spec": {"containers": [{"name": %q, "command": %s, "livenessProbe": null, "startupProbe": null}]}}`
+)
+
+func (c component) manifest() string { return path.Join("/etc/kubernetes/manifests", c.name+".yaml") }
+
+// patchManifest returns the edit that patches a static pod and appends flags to its command.
+func (n *node) patchManifest(ctx context.Context, c component, patch string, flags ...string) (edit, error) {
+	text, err := n.env.ReadFile(ctx, n.ID, c.manifest())
+	if err == nil {
+		text, err = patched(text, c.name, patch, flags)
+	}
+	if err != nil {
+		return edit{}, fmt.Errorf("patching %s: %w", c.manifest(), err)
+	}
+	return write(text, c.manifest()), nil
+}
+
+// patched applies a strategic merge patch, which keeps the fields of newer Kubernetes versions.
+func patched(manifest []byte, container, patch string, flags []string) ([]byte, error) {
+	var pod corev1.Pod
+	if err := yaml.Unmarshal(manifest, &pod); err != nil {
+		return nil, err
+	}
+	command, err := commandOf(pod.Spec, container)
+	if err != nil {
+		return nil, err
+	}
+	text, err := yaml.YAMLToJSON(manifest)
+	if err != nil {
+		return nil, err
+	}
+	if text, err = strategicpatch.StrategicMergePatch(text, fmt.Appendf(nil, patch, container, encode.JSON(append(command, flags...))), pod); err != nil {
+		return nil, err
+	}
+	return yaml.JSONToYAML(text)
+}
+
+func commandOf(spec corev1.PodSpec, container string) ([]string, error) {
+	for _, c := range spec.Containers {
+		if c.Name == container && len(c.Command) > 0 {
+			return c.Command, nil
+		}
+	}
+	return nil, fmt.Errorf("no container named %s has a command", container)
+}
+
+func mountsBin(spec corev1.PodSpec) bool {
+	return slices.ContainsFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == binVolume })
+}
+
+// patchProxy makes the kube-proxy DaemonSet look for local binaries, or undoes that.
+func patchProxy(ctx context.Context, client kubernetes.Interface, mount bool) error {
+	sets := client.AppsV1().DaemonSets(metav1.NamespaceSystem)
+	return cluster.Persist(ctx, "patching the kube-proxy DaemonSet", func(ctx context.Context) error {
+		set, err := sets.Get(ctx, kubeProxy, metav1.GetOptions{})
+		if err != nil || mountsBin(set.Spec.Template.Spec) == mount {
+			return err
+		}
+		command, err := commandOf(set.Spec.Template.Spec, kubeProxy)
+		if err != nil {
+			return err
+		}
+		patch := mountPatch
+		if command[0] = kubeProxy; !mount {
+			patch, command[0] = unmountPatch, "/usr/local/bin/"+kubeProxy
+		}
+		data := fmt.Appendf(nil, `{"spec": {"template": `+patch+`}}`, kubeProxy, encode.JSON(command))
+		_, err = sets.Patch(ctx, kubeProxy, types.StrategicMergePatchType, data, metav1.PatchOptions{})
+		return err
+	})
+}
+
+// awaitProxy waits until a node runs the patched kube-proxy pod. It deletes the old pod, because a
+// stopped node would block the DaemonSet's rollout.
+func awaitProxy(ctx context.Context, client kubernetes.Interface, node string) error {
+	pods := client.CoreV1().Pods(metav1.NamespaceSystem)
+	err := cluster.Until(ctx, func(ctx context.Context) bool {
+		list, err := pods.List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=" + kubeProxy, FieldSelector: "spec.nodeName=" + node})
+		if err != nil || len(list.Items) != 1 {
+			return false
+		}
+		pod := list.Items[0]
+		if !mountsBin(pod.Spec) {
+			_ = pods.Delete(ctx, pod.Name, metav1.DeleteOptions{}) // retried by the next poll
+			return false
+		}
+		return pod.DeletionTimestamp == nil && pod.Status.Phase == corev1.PodRunning
+	}, nil)
+	if err != nil {
+		return fmt.Errorf("waiting for the patched kube-proxy pod: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,95 @@
+package component
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+)
+
+// watchEvery is how often Watch looks at the files. Polling also works on the shared file systems
+// of VMs, which deliver no events.
+const watchEvery = 500 * time.Millisecond
+
+// Watch calls apply with all binaries, and then with those that change, until ctx is done. It passes
+// errors to failed, and continues.
+func Watch(ctx context.Context, sources []Source, build Build, reporter status.Reporter, apply func(Binaries) error, failed func(error)) error {
+	installed := map[string]string{} // digests by name
+	for {
+		files := build.inputs(ctx, sources)
+		before := fingerprint(files) // taken first, so that a change during the build is noticed
+		if err := applyChanged(ctx, sources, build, reporter, installed, apply); err != nil {
+			if ctx.Err() != nil {
+				return err
+			}
+			failed(err)
+		}
+		reporter.Note("waiting for changes; press Ctrl-C to stop")
+		// Wait until the files differ and are no longer being written.
+		for last, now := before, before; maps.Equal(now, before) || !maps.Equal(now, last); last, now = now, fingerprint(files) {
+			if !wait.For(ctx, watchEvery) {
+				return context.Cause(ctx)
+			}
+		}
+	}
+}
+
+func applyChanged(ctx context.Context, sources []Source, build Build, reporter status.Reporter, installed map[string]string, apply func(Binaries) error) error {
+	all, err := Open(ctx, sources, build, reporter)
+	if err != nil {
+		return err
+	}
+	defer all.Close()
+	changed := xslices.Filter(all, func(b *Binary) bool { return installed[b.Name] != b.Digest })
+	if len(changed) == 0 {
+		return nil
+	}
+	err = apply(changed)
+	for _, b := range changed {
+		if installed[b.Name] = b.Digest; err != nil {
+			delete(installed, b.Name) // some nodes may have it
+		}
+	}
+	return err
+}
+
+// listInputs is a "go list" template that prints the directories and files of packages that the user
+// can edit. A directory changes when a file is added.
+const listInputs = `{{with .Module}}{{if or .Main (and .Replace (not .Replace.Version))}}{{println $.Dir}}
+{{- range $.GoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range $.CgoFiles}}{{$.Dir}}/{{println .}}{{end}}
+{{- range $.CFiles}}{{$.Dir}}/{{println .}}{{end}}{{range $.HFiles}}{{$.Dir}}/{{println .}}{{end}}
+{{- range $.SFiles}}{{$.Dir}}/{{println .}}{{end}}{{range $.EmbedFiles}}{{$.Dir}}/{{println .}}{{end}}{{end}}{{end}}`
+
+// inputs returns the files that the sources are built from.
+func (b Build) inputs(ctx context.Context, sources []Source) (files []string) {
+	for _, s := range sources {
+		if files = append(files, s.Path); !s.IsPackage() {
+			continue
+		}
+		// The build reports any errors.
+		graph, _ := graphOf(s.Name)
+		gomod, _ := Build{Arch: b.Arch}.goCommand(ctx, s.Path, nodeimage.Graph{}, "env", "GOMOD")
+		out, _ := b.goCommand(ctx, s.Path, graph, "list", "-e", "-deps", "-f", listInputs, ".")
+		files = append(files, strings.Split(string(gomod)+string(out), "\n")...)
+	}
+	slices.Sort(files)
+	return slices.Compact(files)
+}
+
+func fingerprint(files []string) map[string]string {
+	all := map[string]string{}
+	for _, name := range files {
+		if info, err := os.Stat(name); err == nil {
+			all[name] = fmt.Sprint(info.Size(), info.ModTime().UnixNano())
+		}
+	}
+	return all
+}

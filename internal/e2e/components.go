@@ -1,0 +1,46 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/component"
+)
+
+// openComponents builds the local components before anything is created.
+func (r *run) openComponents(ctx context.Context, _ status.Step) (err error) {
+	if len(r.opt.Components) == 0 {
+		return nil
+	}
+	if r.components, err = r.Clusters.OpenComponents(ctx, r.opt.Components, r.version); err != nil {
+		return err
+	}
+	r.deferCleanup(r.components.Close)
+	return r.checkSameRun(ctx, status.Discard)
+}
+
+// describeComponents returns the names and digests of the local components.
+func (r *run) describeComponents() string {
+	return strings.Join(xslices.Map(r.components, func(b *component.Binary) string { return b.Name + "@" + short(b.Digest) }), ", ")
+}
+
+// recordReplaced adds the local binaries in the clusters to the report.
+func (r *run) recordReplaced(ctx context.Context, _ status.Step) error {
+	for _, t := range r.clusters {
+		if t.exec == nil {
+			continue
+		}
+		all, err := r.Clusters.Replaced(ctx, t.name)
+		if err != nil {
+			return err
+		}
+		r.recordParts(xslices.Map(all, func(c component.Replaced) report.Part {
+			return report.Part{Name: c.Name, Digest: c.Digest, StandIn: fmt.Sprintf("a local build from %s", c.Source)}
+		})...)
+	}
+	return r.checkNoStandIns()
+}
