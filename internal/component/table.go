@@ -62,8 +62,8 @@ var apiServer = component{name: "kube-apiserver", kind: pod, static: true, healt
 var table = []component{
 	{name: "containerd", kind: unit, path: "/usr/local/bin/containerd", unit: containerdUnit, health: criHealth},
 	{name: "crio", kind: unit, path: "/usr/local/bin/crio", unit: "crio.service", health: criHealth},
-	{name: "dockerd", kind: unit, path: "/usr/local/bin/dockerd", unit: "docker.service", health: criHealth},
-	{name: "cri-dockerd", kind: unit, path: "/usr/local/bin/cri-dockerd", unit: "cri-docker.service", health: criHealth},
+	{name: "dockerd", kind: unit, path: "/usr/local/bin/dockerd", unit: cri.DockerUnit, health: criHealth},
+	{name: "cri-dockerd", kind: unit, path: "/usr/local/bin/cri-dockerd", unit: cri.CRIDockerUnit, health: criHealth},
 	{name: "containerd-shim-runc-v2", kind: runtime, path: "/usr/local/bin/containerd-shim-runc-v2", unit: containerdUnit},
 	{name: "runc", kind: runtime, path: "/usr/local/sbin/runc"},
 	{name: "crun", kind: runtime, path: "/usr/bin/crun"},

@@ -37,10 +37,10 @@ func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeima
 // node's image contains, because an earlier call to Replace may have replaced their binaries.
 func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...provider.Node) error {
 	to := xslices.Map(nodes, func(n provider.Node) Target { return Target{Node: n} })
-	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, nothing, nothing)
+	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, (*node).skip, (*node).skip)
 }
 
-func nothing(*node, context.Context) error { return nil }
+func (*node) skip(context.Context) error { return nil }
 
 // source provides layers. Its read function works like nodeimages.Parts.Read.
 type source struct {

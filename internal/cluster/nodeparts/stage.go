@@ -33,7 +33,7 @@ func Stage(ctx context.Context, env *cluster.Env, title string, n provider.Node,
 		go func() { w.CloseWithError(archive(w, files)) }()
 		return put(ctx, layer, r)
 	}
-	return send(ctx, env, title, source{[]nodeimages.Layer{layer}, read}, []Target{{Node: n}}, nothing, nothing)
+	return send(ctx, env, title, source{[]nodeimages.Layer{layer}, read}, []Target{{Node: n}}, (*node).skip, (*node).skip)
 }
 
 func archive(to io.Writer, files []File) error {

@@ -7,6 +7,12 @@ import (
 
 const dockerdSocket = "unix:///run/cri-dockerd.sock"
 
+// The systemd units of Docker Engine and cri-dockerd in a node.
+const (
+	DockerUnit    = "docker.service"
+	CRIDockerUnit = "cri-docker.service"
+)
+
 // mirrorsUnit runs the proxy that forwards pulls to registry mirrors; see nodeagent/mirrors.
 const mirrorsUnit = "kluster-mirrors.service"
 
@@ -16,8 +22,8 @@ var dockerd = Runtime{
 	Reports: "docker",
 	Socket:  dockerdSocket,
 	// Docker Engine only supports mirrors for Docker Hub, so all its pulls go through a proxy.
-	Units:     []string{"containerd.service", mirrorsUnit, "docker.service", "cri-docker.service"},
-	LogUnits:  []string{mirrorsUnit, "docker.service", "cri-docker.service"},
+	Units:     []string{"containerd.service", mirrorsUnit, DockerUnit, CRIDockerUnit},
+	LogUnits:  []string{mirrorsUnit, DockerUnit, CRIDockerUnit},
 	Configure: configureDockerd,
 	Holds:     script("load/dockerd.sh"),
 	Load:      []string{"kluster-node", "docker-load"},

@@ -56,7 +56,7 @@ var ociTable = []OCI{
 	}},
 }
 
-// ShimPrefix, followed by the name of an added OCI runtime, is the path of its wrapper.
+// ShimPrefix is the path of an added OCI runtime's wrapper, without the runtime's name.
 const ShimPrefix = "/usr/local/sbin/kluster-oci-"
 
 // AddedOCI describes a runtime that "kluster component add" installed.

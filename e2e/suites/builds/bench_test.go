@@ -1,4 +1,4 @@
-package components_test
+package builds_test
 
 import (
 	"fmt"

@@ -1,5 +1,5 @@
-// Package components_test replaces components in running clusters, and debugs them.
-package components_test
+// Package builds_test replaces components in running clusters, and debugs them.
+package builds_test
 
 import (
 	"context"
