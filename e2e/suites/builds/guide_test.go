@@ -22,7 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/component"
 )
 
-var guideCommand = regexp.MustCompile(`(?m)^(kluster|git|dlv) .*$`)
+var guideBlock = regexp.MustCompile("(?s)```sh\n(.*?)\n```")
 
 // TestEveryCommandOfTheGuideIsRun keeps docs/components.md and the specs in this file in step.
 func TestEveryCommandOfTheGuideIsRun(t *testing.T) {
@@ -31,7 +31,10 @@ func TestEveryCommandOfTheGuideIsRun(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 	specs, err := os.ReadFile("guide_test.go")
 	g.Expect(err).NotTo(HaveOccurred())
-	commands := guideCommand.FindAllString(string(guide), -1)
+	var commands []string
+	for _, block := range guideBlock.FindAllStringSubmatch(string(guide), -1) {
+		commands = append(commands, strings.Split(block[1], "\n")...)
+	}
 	g.Expect(commands).NotTo(BeEmpty())
 	for _, line := range commands {
 		g.Expect(strings.Contains(string(specs), `"`+line+`"`)).To(BeTrue(), "no spec runs: %s", line)
@@ -125,10 +128,9 @@ var _ = Describe("the guide, in a runc checkout,", harness.Long, Ordered, Contin
 	})
 
 	It("names the spec that a planted bug breaks", func(ctx SpecContext) {
-		t.Must(ctx, "stop", t.Name)
 		out := t.run(ctx, 3, "kluster e2e matrix --over component.runc=stock,. --suite node-conformance --focus 'root filesystem|rootfs' --workers 0")
 		AddReportEntry("comparison", out)
-		Expect(out).To(MatchRegexp(`(?s)component\.runc.*should not write to root filesystem`))
+		Expect(out).To(MatchRegexp(`should not write to root filesystem.*depends on component\.runc`))
 		Expect(t.run(ctx, 0, "cat kluster-matrix-*/local/report.json")).To(ContainSubstring("a local build from " + t.checkout))
 	})
 
