@@ -209,7 +209,7 @@ resets: build engine ## reset clusters after random changes (RESETS='-nodes 3 -r
 components: build engine ## test local builds of components, the debugger and docs/components.md
 	hack/need.sh gcc=gcc pkg-config=pkg-config /usr/include/seccomp.h=libseccomp-dev 'docker=docker-cli|docker.io'
 	$(KLUSTER) build node-image
-	$(call suite,builds) -ginkgo.timeout 2h -ginkgo.label-filter='!bench'
+	$(call suite,custom) -ginkgo.timeout 2h -ginkgo.label-filter='!bench'
 
 .PHONY: offline
 offline: build engine ## save a bundle and create a cluster from it on an offline Docker daemon (needs root)
@@ -255,7 +255,7 @@ bench-reset: build engine ## benchmark resets against delete and create --from
 
 .PHONY: bench-components
 bench-components: build engine ## benchmark "kluster component set" against create
-	$(call suite,builds) -ginkgo.label-filter=bench
+	$(call suite,custom) -ginkgo.label-filter=bench
 
 .PHONY: bench-check
 bench-check: ## fail if create's CPU time or process count is over 10% above hack/bench/recorded.json

@@ -1,4 +1,4 @@
-package builds_test
+package custom_test
 
 import (
 	"context"

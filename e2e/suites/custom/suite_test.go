@@ -1,5 +1,5 @@
-// Package builds_test replaces components in running clusters, and debugs them.
-package builds_test
+// Package custom_test replaces components in running clusters, and debugs them.
+package custom_test
 
 import (
 	"context"
