@@ -199,7 +199,7 @@ func (d *debugger) protect(ctx context.Context) (err error) {
 			return fmt.Errorf("stopping %s on %s: %w", c.name, peer.Name, err)
 		}
 	}
-	if err := d.hold(ctx, d.node, []edit{manifest}, append(undo, d.function("restart", c), []string{"allow_api"})); err != nil {
+	if err := d.hold(ctx, d.node, manifest, append(undo, d.function("restart", c), []string{"allow_api"})); err != nil {
 		return err
 	}
 	if err := d.restart(ctx, c, ""); err != nil {

@@ -27,7 +27,7 @@ func (j *job) planEdits(ctx context.Context) ([]edit, error) {
 			if err != nil {
 				return nil, err
 			}
-			edits = append(edits, manifest)
+			edits = append(edits, manifest...)
 		}
 	}
 	if len(record) == 0 {

@@ -45,15 +45,32 @@ logs_pod() { tail -n 20 "$(ls -t /var/log/pods/kube-system_"$1"-*/"$1"/*.log | h
 restart_pod() {
   local all
   all=$(containers "$1" --all --output json) || return
+  [ ! -e "$(next_manifest "$1")" ] || rm -f "/etc/kubernetes/manifests/$1.yaml"
   [ "$1" != etcd ] || reject_api --insert
   # These fail if the kubelet has removed the pod first.
   jq -r '.containers[].id' <<<"$all" | xargs -r crictl stop --timeout 1
   jq -r '.containers[].podSandboxId' <<<"$all" | sort -u | xargs -r crictl rmp --force
+  # A static pod that appears before its predecessor is gone starts only after a back-off of 10 to 15 s.
+  [ ! -e "$(next_manifest "$1")" ] || await_removal "$(jq -r '.containers[0].labels["io.kubernetes.pod.uid"]' <<<"$all")"
+  use_next_manifest "$1" || return
   [ "$1" = etcd ] || return 0
   local end=$((SECONDS + 20))
   while ((SECONDS < end)) && [ -z "$(containers etcd --all --quiet)" ]; do sleep 0.1; done
   allow_api
 }
+
+next_manifest() { echo "/etc/kubernetes/manifests/.$1.next"; }
+use_next_manifest() { [ ! -e "$(next_manifest "$1")" ] || mv "$(next_manifest "$1")" "/etc/kubernetes/manifests/$1.yaml"; }
+
+# await_removal UID waits for the kubelet's last step in removing a pod: it deletes the pod's cgroup.
+await_removal() {
+  local root=/sys/fs/cgroup end=$((SECONDS + 10))
+  [ ! -d $root/pids ] || root=$root/pids
+  while sleep 0.1 && ((SECONDS < end)) && [ -n "$(find $root/kubelet* -maxdepth 3 -name "*pod$1*" 2>/dev/null)" ]; do :; done
+}
+
+# finish_restart NAME completes an interrupted restart_pod.
+finish_restart() { use_next_manifest "$1" && allow_api; }
 
 allow_api() { while reject_api --delete; do :; done; }
 

@@ -191,7 +191,7 @@ func (j *job) restartAll(ctx context.Context) error {
 		cancel()
 		if err != nil && j.opt.NoRollback && ctx.Err() == nil {
 			j.kept = errors.Join(j.kept, err)
-			_, err = j.call(ctx, "allow_api") // a timeout may have interrupted restart_pod
+			_, err = j.call(ctx, "finish_restart", it.name) // a timeout may have interrupted restart_pod
 		}
 		if err != nil {
 			return err

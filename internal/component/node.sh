@@ -16,6 +16,7 @@ put() {
   local new=${3%/*}/.kluster-new # the kubelet ignores manifests that start with a dot
   mkdir -p "${3%/*}" && rm -f "$new" || return
   case $1 in
+  keep) return ;; # only backed up
   remove) rm -f "$3"; return ;;
   write) printf %s "$2" >"$new" && { [ ! -e "$3" ] || chmod --reference="$3" "$new"; } ;;
   symlink) ln -s "$2" "$new" ;;

@@ -1,6 +1,7 @@
 package component
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"path"
@@ -40,16 +41,22 @@ const (
 
 func (c component) manifest() string { return path.Join("/etc/kubernetes/manifests", c.name+".yaml") }
 
-// patchManifest returns the edit that patches a static pod and appends flags to its command.
-func (n *node) patchManifest(ctx context.Context, c component, patch string, flags ...string) (edit, error) {
-	text, err := n.env.ReadFile(ctx, n.ID, c.manifest())
+// patchManifest returns the edits that patch a static pod and append flags to its command. They write a
+// file that the kubelet ignores, and restart_pod moves it into place.
+func (n *node) patchManifest(ctx context.Context, c component, patch string, flags ...string) ([]edit, error) {
+	old, err := n.env.ReadFile(ctx, n.ID, c.manifest())
+	var text []byte
 	if err == nil {
-		text, err = patched(text, c.name, patch, flags)
+		text, err = patched(old, c.name, patch, flags)
 	}
 	if err != nil {
-		return edit{}, fmt.Errorf("patching %s: %w", c.manifest(), err)
+		return nil, fmt.Errorf("patching %s: %w", c.manifest(), err)
 	}
-	return write(text, c.manifest()), nil
+	if bytes.Equal(text, old) {
+		return nil, nil
+	}
+	next := path.Join(path.Dir(c.manifest()), "."+c.name+".next")
+	return []edit{{"keep", "-", c.manifest()}, {"copy", c.manifest(), next}, write(text, next)}, nil // the copy sets the mode
 }
 
 // patched applies a strategic merge patch, which keeps the fields of newer Kubernetes versions.

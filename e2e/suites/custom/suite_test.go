@@ -127,7 +127,7 @@ func (l *lab) works(ctx context.Context) {
 func (l *lab) isTidy(ctx context.Context) {
 	GinkgoHelper()
 	Eventually(ctx, func() string {
-		return l.sh(ctx, `ls -d /var/lib/kubelet/kluster/{layers/staged*,components/pending*} /etc/systemd/system/kluster-rollback*
+		return l.sh(ctx, `ls -d /var/lib/kubelet/kluster/{layers/staged*,components/pending*} /etc/systemd/system/kluster-rollback* /etc/kubernetes/manifests/.*.next
 			iptables -S INPUT | grep 6443; crictl pods --quiet --namespace kluster-probe`).Stdout
 	}, harness.PodTimeout, time.Second).Should(BeEmpty())
 }
