@@ -6,7 +6,7 @@ todo=/var/lib/kubelet/kluster-reset
 fail() { echo "$*" >&2 && exit 1; }
 etcd_flag() { grep -m 1 -oP -- "--$1=\K\S+" $manifests/etcd.yaml; }
 # Pod UIDs in cgroup names have underscores with the systemd driver. Static pods' UIDs have neither.
-cgroups() { grep -s -m 1 -oHP "^\d+:[^:]*:/kubelet.*?\Kpod$1" /proc/[0-9]*/cgroup | tr _ -; }
+cgroups() { grep -s -m 1 -oHP "^\d+:[^:]*:.*?/kubelet.*?\Kpod$1" /proc/[0-9]*/cgroup | tr _ -; }
 pids() { cut -d / -f 3; }
 # The request has credentials, because anonymous access may be turned off.
 api_up() {

@@ -7,7 +7,7 @@ else
 fi
 
 pods=$(printf '%s\n' "$@" | grep -slFf - /proc/[0-9]*/mountinfo | sed 's/mountinfo$/cgroup/' | xargs -r cat 2> /dev/null |
-  grep -oP "^\d+:$controller:\K/kubelet.*?pod[-_0-9a-f]{36}[^/]*" | sort -u)
+  grep -oP "^\d+:$controller:.*?\K/kubelet.*?pod[-_0-9a-f]{36}[^/]*" | sort -u)
 
 # A pod may exit at any time, so a missing cgroup is not an error.
 set_state() { for pod in $pods; do echo "$1" > "$root$pod/$switch" || [ ! -d "$root$pod" ] || failed=1; done; }

@@ -144,6 +144,15 @@ func TestMiscIsDropped(t *testing.T) {
 	wantCalls(t, kernel, "umount /proc/cgroups")
 }
 
+func TestUnmountedControllersAreHiddenWithoutNamespace(t *testing.T) {
+	m, _ := newMachine(t, with(dockerV1, "/proc/self/cgroup", "1:cpu:/libpod_parent/abc\n", "/sys/fs/cgroup/cpu/cgroup.procs", "1\n",
+		"/proc/cgroups", "#subsys_name\thierarchy\ncpu\t1\nhugetlb\t0\n"))
+	mustStep(t, m, "cgroup-v1-misc")
+	if got := m.text(t, fakeCgroups); got != "#subsys_name\thierarchy\ncpu\t1\n" {
+		t.Errorf("table is %q", got)
+	}
+}
+
 // Without a cgroup namespace, controllers that expose the host's root cgroup are unmounted. In the
 // other controllers, the node's cgroup is also bind-mounted at its full path.
 func TestUnscopedControllers(t *testing.T) {

@@ -86,14 +86,15 @@ func (m *Machine) dropMount(target string) error {
 
 func dropUnified(_ context.Context, m *Machine) error { return m.dropMount(cgroupDir + "/unified") }
 
-// fakeCgroups is the path of a copy of /proc/cgroups that omits the misc controller.
+// fakeCgroups is the path of a copy of /proc/cgroups that omits some controllers.
 const fakeCgroups = "/etc/kluster/proc-cgroups"
 
-// dropMisc unmounts the misc controller. To stop systemd from mounting it again, dropMisc also
-// hides it in /proc/cgroups. FinishCgroups unhides it once systemd has started.
-func dropMisc(_ context.Context, m *Machine) error {
-	misc := cgroupDir + "/misc"
-	if _, err := os.Stat(m.path(misc)); os.IsNotExist(err) {
+// hideControllers unmounts the misc controller, and hides it in /proc/cgroups so that systemd does not
+// mount it again. Without a cgroup namespace, it hides every unmounted controller, because systemd would
+// mount it for the whole host. FinishCgroups unhides them once systemd has started.
+func hideControllers(_ context.Context, m *Machine) error {
+	misc, shared := cgroupDir+"/misc", m.sharesCgroupNamespace()
+	if !shared && !m.exists(misc) {
 		return nil
 	}
 	if err := m.dropMount(misc); err != nil {
@@ -103,20 +104,14 @@ func dropMisc(_ context.Context, m *Machine) error {
 	if err != nil {
 		return fmt.Errorf("listing cgroup controllers: %w", err)
 	}
-	if err := m.write(fakeCgroups, withoutController(string(table), "misc"), 0o644); err != nil {
+	lines := slices.DeleteFunc(slices.Collect(strings.Lines(string(table))), func(line string) bool {
+		name, _, _ := strings.Cut(line, "\t")
+		return name == "misc" || shared && !strings.HasPrefix(name, "#") && !m.exists(cgroupDir+"/"+name+"/cgroup.procs")
+	})
+	if err := m.write(fakeCgroups, strings.Join(lines, ""), 0o644); err != nil {
 		return err
 	}
 	return m.bind(fakeCgroups, "/proc/cgroups", false)
-}
-
-func withoutController(table, name string) string {
-	var out strings.Builder
-	for line := range strings.Lines(table) {
-		if fields := strings.Fields(line); len(fields) == 0 || fields[0] != name {
-			out.WriteString(line)
-		}
-	}
-	return out.String()
 }
 
 // createKubeletCgroup creates the kubelet's root cgroup in every controller. It bind-mounts the

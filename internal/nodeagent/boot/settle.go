@@ -14,7 +14,7 @@ var kubeletCgroups = []string{"kubelet", "kubelet.slice"}
 
 // FinishCgroups finishes the cgroup setup after systemd has started, and before the container
 // runtime and the kubelet start. On cgroup v2 it creates the kubelet's root cgroups with all
-// controllers. On v1 it unhides the misc controller. FinishCgroups is idempotent.
+// controllers. On v1 it undoes hideControllers. FinishCgroups is idempotent.
 func FinishCgroups(m *Machine) error {
 	if m.cgroupVersion() == 2 {
 		return finishCgroupV2(m)

@@ -29,8 +29,8 @@ var Steps = []Step{
 	},
 	{
 		Name: "cgroup-v1-misc", When: (*Machine).cgroupV1,
-		Why: "runc and systemd disagree about the misc controller, and pods do not start",
-		Run: dropMisc,
+		Why: "systemd mounts controllers that runc or the kubelet cannot use, such as misc, and pods do not start",
+		Run: hideControllers,
 	},
 	{
 		Name: "cgroup-v1-unified", When: (*Machine).cgroupV1,
