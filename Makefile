@@ -9,7 +9,7 @@ SHELL := /bin/bash
 # build cache.
 export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 # Tests never contact upstream servers. They build from source or download from a local test server.
-TESTS := test unit integration integration-all framework smoke conformance chaos crashes pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench bench-reset resets components bench-components
+TESTS := test unit integration integration-all framework smoke conformance chaos crashes pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench bench-reset resets components bench-components podman
 $(TESTS): export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
@@ -211,6 +211,12 @@ components: build engine ## test local builds of components, the debugger and do
 	$(KLUSTER) build node-image
 	$(call suite,custom) -ginkgo.timeout 2h -ginkgo.label-filter='!bench'
 
+.PHONY: podman
+podman: build engine ## test clusters on a private Podman 5 (needs root)
+	hack/need.sh mmdebstrap=mmdebstrap patchelf=patchelf runc=runc
+	hack/podman.sh env KLUSTER_REQUIRE_ENGINE=1 $(QUICKGO) go test -count=1 ./provider/docker -run 'TestContract|Node$$|TestExec|TestLoad'
+	hack/podman.sh env $(call suite,podman)
+
 .PHONY: offline
 offline: build engine ## save a bundle and create a cluster from it on an offline Docker daemon (needs root)
 	$(call suite,offline)
@@ -235,7 +241,7 @@ readme: build engine ## run the quick start, and the commands in docs/examples.m
 	$(call suite,readme)
 
 .PHONY: vm
-vm: build engine ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user ha rootless userns pods')
+vm: build engine ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user ha rootless userns pods podman podman-rootless')
 	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs
 	KLUSTER=$(KLUSTER) hack/vm/vm.sh $(VM)
 

@@ -42,7 +42,7 @@ type Options struct {
 	CacheDir string
 	// Log, if not nil, receives progress messages for long operations, one line per step.
 	Log io.Writer
-	// Provider is "docker" or "kubernetes". The kubernetes provider runs nodes as pods in an existing
+	// Provider is "docker", "podman" or "kubernetes". The kubernetes provider runs nodes as pods in an existing
 	// cluster, and HostContext is that cluster's kubeconfig context. Both fields have the same
 	// defaults as the corresponding command-line flags.
 	Provider, HostContext string
@@ -54,7 +54,8 @@ type Engine struct {
 	log io.Writer
 }
 
-// Connect connects to the container engine selected by DOCKER_HOST or the current Docker context.
+// Connect connects to the container engine selected by DOCKER_HOST or the current Docker context. On
+// a host without Docker, it connects to Podman.
 func Connect(ctx context.Context, opt Options) (*Engine, error) {
 	if opt.Log == nil {
 		opt.Log = io.Discard

@@ -38,6 +38,7 @@ nav:
   - Install: install.md
   - Quick start: quick-start.md
   - Switch from kind: kind.md
+  - Podman: podman.md
   - Examples: examples.md
 - Guides:
   - Local development: local-development.md
@@ -57,6 +58,7 @@ nav:
   - Snapshots: snapshots.md
   - Fault injection: faults.md
   - Container runtimes: runtimes.md
+  - Host devices and GPUs: devices.md
   - e2e tests: e2e.md
   - Node images: node-image.md
   - Nodes as pods: host-cluster.md

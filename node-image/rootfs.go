@@ -44,7 +44,7 @@ var maskedGenerators = []string{
 
 // enabled lists the systemd units that are enabled in the image. The container runtime's units are
 // not listed, because the node enables them at boot.
-var enabled = []string{"keepalived.service", "kubelet.service", "kluster-api-proxy.service", "kluster-booted.service", "kluster-bootstrap.service", "kluster-network.service"}
+var enabled = []string{"keepalived.service", "kubelet.service", "kluster-api-proxy.service", "kluster-booted.service", "kluster-bootstrap.service", "kluster-devices.service", "kluster-network.service"}
 
 // rootLinks maps additional symlinks in a node to their targets.
 var rootLinks = map[string]string{

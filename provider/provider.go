@@ -2,7 +2,7 @@
 // Provider creates networks with fixed addresses, and creates, starts, runs commands in and removes
 // nodes. Optional features are listed in Abilities.
 //
-// Callers need not know whether a node is a Docker container (provider/docker) or a pod in a
+// Callers need not know whether a node is a Docker or Podman container (provider/docker) or a pod in a
 // Kubernetes cluster (provider/kubernetes). In this package, "engine" means the backend that runs
 // the nodes.
 //
@@ -78,7 +78,8 @@ type Provider interface {
 	// numeric owners. The directory must exist.
 	CopyTo(ctx context.Context, id, dir string, tar io.Reader) error
 	// CopyFrom returns a tar stream of a file or directory in a running or stopped node. The caller
-	// must close the stream. It returns ErrNotFound if the path does not exist.
+	// must close the stream. It returns ErrNotFound if the path does not exist. Podman does not report the
+	// files' owners.
 	CopyFrom(ctx context.Context, id, path string) (io.ReadCloser, error)
 	// Stat returns nil if path exists in a node and ErrNotFound if it does not. It can be cheaper
 	// than CopyFrom.
@@ -161,6 +162,8 @@ type Host struct {
 	DataFree int64
 	// Rootless is true if the engine runs as a non-root user.
 	Rootless bool
+	// LowestPort is the lowest host port that the engine can publish, or 0 if no limit is known.
+	LowestPort int
 	// MissingCaps lists the capabilities, such as "CAP_SYS_RESOURCE", that the engine itself lacks
 	// and so cannot grant to a node.
 	MissingCaps []string
@@ -222,6 +225,9 @@ type NodeSpec struct {
 	System bool
 	// Privileged gives the node full root privileges on the engine's machine. It requires System.
 	Privileged bool
+	// Devices lists device paths on the engine's machine. The node gets them at the same paths. It
+	// requires System.
+	Devices []string
 	// Confined drops all capabilities and sets no-new-privileges. Use it for a node that only needs to
 	// read files and use the network.
 	Confined bool

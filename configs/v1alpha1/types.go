@@ -99,6 +99,9 @@ type Node struct {
 	Memory string `json:"memory,omitempty" jsonschema:"example=2Gi"`
 	// Host paths to mount into the node. Default: none.
 	ExtraMounts []Mount `json:"extraMounts,omitempty"`
+	// Host devices for the node and its pods: paths in /dev, or CDI names such as
+	// nvidia.com/gpu=all. Default: none.
+	Devices []string `json:"devices,omitempty" jsonschema:"example=/dev/kvm"`
 	// Ports of the node container to publish on the host. A fixed hostPort cannot be combined with
 	// a count above 1. Default: none.
 	ExtraPortMappings []PortMapping `json:"extraPortMappings,omitempty"`

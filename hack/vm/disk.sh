@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
-# disk.sh DIR builds the VM image that run.sh boots: Debian 13 with cgroup v2, systemd, AppArmor and
-# Docker Engine on overlay2. The SSH key DIR/key logs in as root or "dev".
+# disk.sh DIR builds the VM image that run.sh boots: Debian 13 with cgroup v2, systemd, AppArmor,
+# Docker Engine and Podman. The SSH key DIR/key logs in as root or "dev".
 set -euo pipefail
 mkdir -p "$1"
 cd "$1"
 dir=$PWD
-if [[ -e disk.raw ]]; then
-	exit
-fi
 trap 'rm -rf root root.tar disk.new' EXIT
 
 packages=systemd-sysv,linux-image-cloud-amd64,docker.io,docker-cli,openssh-server,iproute2,iptables,nftables,ca-certificates
 packages+=,kmod,udev,dbus,dbus-user-session,curl,procps,netbase,apparmor,systemd-resolved,busybox-static,uidmap,rootlesskit,slirp4netns
+packages+=,podman,crun,netavark,aardvark-dns,passt
+if [[ -e disk.raw && $(cat packages 2>/dev/null) == "$packages" ]]; then
+	exit
+fi
 
 # set_up ROOT configures an unpacked root file system for booting.
 set_up() {
@@ -39,3 +40,4 @@ cp root/boot/initrd.img-* initrd
 truncate -s 24G disk.new
 mke2fs -q -t ext4 -d root disk.new
 mv disk.new disk.raw
+echo "$packages" >packages

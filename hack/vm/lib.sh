@@ -17,6 +17,7 @@ retry() {
 	done
 }
 
+engine() { "$KLUSTER_PROVIDER" "$@"; }
 kubectl() { kluster kubectl -- "$@"; }
 
 # app builds a local image that serves a static web page.
@@ -25,7 +26,7 @@ app() {
 	root=$(mktemp -d)
 	install -D /bin/busybox "$root/bin/busybox"
 	install -D <(echo "served by a pod") "$root/www/index.html"
-	tar -C "$root" -c . | docker import --change 'ENTRYPOINT ["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", "/www"]' - vm/app:1
+	tar -C "$root" -c . | engine import --change 'ENTRYPOINT ["/bin/busybox", "httpd", "-f", "-p", "8080", "-h", "/www"]' - vm/app:1
 	rm -r "$root"
 }
 

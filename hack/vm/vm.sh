@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
 # vm.sh KIND... boots a Debian 13 VM and creates, uses and deletes a cluster there, once for each
 # kind: "root", "user" (in the docker group), "rootless" (rootless Docker), "userns" (userns-remap),
-# "pods" (a node that is a pod of another cluster) and "ha" (three control planes). The VM's disk
-# stays in bin/vm, so that node images are loaded once.
-# NODES is the number of nodes for the first four kinds. KLUSTER is the kluster binary.
+# "pods" (a node that is a pod of another cluster), "ha" (three control planes), "podman" and
+# "podman-rootless". The VM's disk stays in bin/vm, so that node images are loaded once.
+# NODES is the number of nodes for all kinds but pods and ha. KLUSTER is the kluster binary.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 vm=$PWD/bin/vm
 kluster=${KLUSTER:-bin/kluster}
 
 for kind in "$@"; do
-	if [[ ! $kind =~ ^(root|user|rootless|userns|pods|ha)$ ]]; then
-		echo "error: unknown kind $kind: must be root, user, rootless, userns, pods or ha" >&2
+	if [[ ! $kind =~ ^(root|user|rootless|userns|pods|ha|podman|podman-rootless)$ ]]; then
+		echo "error: unknown kind $kind: must be root, user, rootless, userns, pods, ha, podman or podman-rootless" >&2
 		exit 2
 	fi
 done
@@ -27,6 +27,10 @@ pack() {
 		"$kluster" bundle save "$vm/tools/bundle.tar"
 	else
 		docker save "$image" >"$vm/tools/node.tar" # with -o, only root could read it
+	fi
+	if [[ $1 == podman* ]]; then
+		CGO_ENABLED=0 go test -c -o "$vm/tools/provider.test" ./provider/docker
+		CGO_ENABLED=0 go build -o "$vm/tools/" ./provider/providertest/testnode
 	fi
 	truncate -s 4G "$vm/tools.raw"
 	mke2fs -q -t ext4 -L kluster -d "$vm/tools" "$vm/tools.raw"
@@ -54,26 +58,28 @@ boot() {
 	[[ $1 == pods ]] || in_vm root kluster delete --all # a failed run's cluster would slow down rootless Docker too
 }
 
-# engine KIND configures and starts Docker.
+# engine KIND configures and starts the container engine.
 engine() {
 	case $1 in
 	userns) in_vm root 'mkdir -p /etc/docker && echo "{\"userns-remap\": \"default\"}" >/etc/docker/daemon.json && systemctl restart docker' ;;
 	rootless) in_vm root bash -s <hack/vm/rootless.sh ;;
+	podman*) in_vm root bash -s <hack/vm/podman.sh ;;
 	*) in_vm root '! rm /etc/docker/daemon.json 2>/dev/null || systemctl restart docker' ;;
 	esac
 }
 
 for kind in "$@"; do
-	user=dev host=unix:///var/run/docker.sock script=use began=$SECONDS
-	[[ $kind != pods && $kind != ha ]] || script=$kind
-	[[ $kind != root ]] || user=root
+	user=dev host=unix:///var/run/docker.sock scripts=(use.sh) provider=docker began=$SECONDS
+	[[ $kind != pods && $kind != ha ]] || scripts=("$kind.sh")
+	[[ $kind != podman* ]] || scripts=(contract.sh use.sh) provider=podman
+	[[ $kind != root && $kind != podman ]] || user=root
 	[[ $kind != rootless ]] || host=unix:///run/user/1000/docker.sock
 	echo "vm: as $kind"
 	pack "$kind"
 	boot "$kind"
 	engine "$kind"
 	# Read the whole script first, so that none of its commands can consume the rest from stdin.
-	in_vm "$user" "DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1}" 'bash -c "$(cat)"' < <(cat hack/vm/lib.sh "hack/vm/$script.sh")
+	in_vm "$user" "KLUSTER_PROVIDER=$provider DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1}" 'bash -c "$(cat)"' < <(cd hack/vm && cat lib.sh "${scripts[@]}")
 	in_vm root systemctl poweroff || true
 	wait "$machine"
 	echo "vm: $kind passed in $((SECONDS - began)) s"

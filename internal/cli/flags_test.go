@@ -18,7 +18,7 @@ import (
 // offlineDeps returns dependencies that cannot reach a container engine or change the host.
 func offlineDeps() command.Deps {
 	deps := RealDeps()
-	deps.Connect = func(context.Context) (provider.Provider, error) { return nil, provider.ErrUnavailable }
+	deps.Connect = func(context.Context, string) (provider.Provider, error) { return nil, provider.ErrUnavailable }
 	deps.RaiseInotify = nil
 	return deps
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-const rootLong = `kluster runs multi-node Kubernetes clusters in Docker containers, for development and testing.
+const rootLong = `kluster runs multi-node Kubernetes clusters in Docker or Podman, for development and testing.
 Clusters use the standard kubeadm layout and can have a highly available control plane.
 
 With --provider kubernetes, nodes run as pods in an existing cluster instead.`
@@ -65,7 +65,7 @@ func newRootCmd(a *app) *cobra.Command {
 	cmd.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "print internal steps and debug output")
 	cmd.PersistentFlags().BoolVarP(&a.Quiet, "quiet", "q", false, "print only results and errors")
 	cmd.PersistentFlags().BoolVar(&offline, "offline", false, "never download anything (or set $"+download.OfflineVariable+")")
-	cmd.PersistentFlags().StringVar(&a.Target.Provider, "provider", "", "node provider: "+strings.Join(setup.Providers, " or ")+" (default: $"+provider.Variable+" or docker)")
+	cmd.PersistentFlags().StringVar(&a.Target.Provider, "provider", "", "node provider: "+strings.Join(setup.Providers, ", ")+" (default: $"+provider.Variable+", else the installed engine)")
 	cmd.PersistentFlags().StringVar(&a.Target.HostContext, "host-context", "", "run nodes as pods in this kubeconfig context's cluster")
 	command.Complete(cmd, "provider", cobra.FixedCompletions(setup.Providers, cobra.ShellCompDirectiveNoFileComp))
 	cmd.Flags().BoolVar(&showVersion, "version", false, "print the kluster version")
@@ -116,7 +116,7 @@ var engineCommands = []string{"build", "bundle", "prune", "get images", "registr
 func (a *app) chooseProvider(cmd *cobra.Command) error {
 	_, err := a.Target.InHostCluster()
 	if slices.ContainsFunc(engineCommands, func(verb string) bool { return strings.HasPrefix(cmd.CommandPath(), "kluster "+verb) }) {
-		a.UseEngine()
+		a.Target.EngineOnly = true
 	}
 	return err
 }

@@ -72,7 +72,7 @@ func newSimulation(binary string) *simulation {
 // deps returns the production dependencies, except for those that would use or change the host.
 func (s *simulation) deps() command.Deps {
 	deps := RealDeps()
-	deps.Connect = func(context.Context) (provider.Provider, error) {
+	deps.Connect = func(context.Context, string) (provider.Provider, error) {
 		if err := s.engineCall("Connect", ""); err != nil {
 			return nil, fmt.Errorf("connecting to the container engine: %w", err)
 		}

@@ -112,7 +112,7 @@ func runUntilChange(t *testing.T, p *providertest.Provider, args []string) (code
 		return systemctl(ctx, n, cmd)
 	}
 	deps := offlineDeps()
-	deps.Connect = func(context.Context) (provider.Provider, error) { return p, nil }
+	deps.Connect = func(context.Context, string) (provider.Provider, error) { return p, nil }
 	deps.Env = func(p provider.Provider, r status.Reporter) (*cluster.Env, error) {
 		return cluster.New(p, cluster.Options{Reporter: r, CacheDir: t.TempDir()}), nil
 	}

@@ -80,12 +80,17 @@ func (env *Env) runForward(ctx context.Context, name string) error {
 // a new session, so that signals from the terminal do not reach it.
 func (env *Env) Background(args ...string) *exec.Cmd {
 	cmd := exec.Command(env.Binary, args...) //nolint:noctx // it outlives this process
-	cmd.Dir, cmd.Env = "/", append(os.Environ(), provider.Variable+"=")
-	if h := env.HostCluster(); h != nil {
-		cmd.Env = append(cmd.Env, h.Env()...)
-	}
+	cmd.Dir, cmd.Env = "/", append(os.Environ(), env.ProviderEnv()...)
 	host.Detach(cmd)
 	return cmd
+}
+
+// ProviderEnv returns the variables that make another kluster process use the same provider.
+func (env *Env) ProviderEnv() []string {
+	if h := env.HostCluster(); h != nil {
+		return h.Env()
+	}
+	return env.Provider.Abilities().Env
 }
 
 func listens(ctx context.Context, at netip.AddrPort) bool {

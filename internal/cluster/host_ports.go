@@ -27,6 +27,18 @@ func CheckBalancerPorts(ctx context.Context, wanted []clusterconfig.PortMapping)
 	return nil
 }
 
+// CheckLowPorts returns an error if a rootless engine is not allowed to publish one of the host ports.
+func (env *Env) CheckLowPorts(ctx context.Context, wanted []clusterconfig.PortMapping) error {
+	host, err := env.Provider.Host(ctx)
+	for _, m := range wanted {
+		if m.HostPort != 0 && m.HostPort < host.LowestPort {
+			return PreconditionError(fmt.Errorf("cannot publish host port %d: rootless %s can only use ports from %d", m.HostPort, host.Engine, host.LowestPort),
+				"choose a higher port, or run: sudo sysctl net.ipv4.ip_unprivileged_port_start=%d", m.HostPort)
+		}
+	}
+	return err
+}
+
 // CheckPort checks that a host port is free. Port 0 always passes.
 func CheckPort(ctx context.Context, what string, addr netip.Addr, port int) error {
 	if port == 0 {

@@ -110,6 +110,7 @@ type Node struct {
 	CPUs          float64
 	Memory        int64 // bytes
 	Mounts        []Mount
+	Devices       []string `json:",omitempty"` // paths and CDI names
 	Ports         []PortMapping
 	Env           map[string]string
 	// Patches apply to this node only, after the cluster's patches.

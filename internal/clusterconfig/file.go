@@ -49,7 +49,7 @@ func appendNode(nodes []v1alpha1.Node, n v1alpha1.Node) []v1alpha1.Node {
 func (c *Cluster) fileNode(n Node) v1alpha1.Node {
 	out := v1alpha1.Node{
 		Role: string(n.Role), KubernetesVersion: n.KubernetesVersion, Image: n.Image, Labels: n.Labels, Taints: c.fileTaints(n), Env: n.Env,
-		ExtraPortMappings: filePorts(n.Ports), Patches: n.Patches.file(),
+		Devices: n.Devices, ExtraPortMappings: filePorts(n.Ports), Patches: n.Patches.file(),
 	}
 	if n.Runtime != c.Runtime {
 		out.Runtime = n.Runtime

@@ -20,6 +20,8 @@ type Flags struct {
 	Nodes, ControlPlanes, Workers *int
 	// Addons are added to the file's add-ons.
 	Addons []string
+	// Devices are added to every node's devices.
+	Devices []string
 	// Load, Manifests and Charts are added to the file's prepare section. Each chart has the form
 	// [RELEASE=]CHART.
 	Load, Manifests, Charts []string
@@ -141,4 +143,5 @@ func (w *rawConfig) applyFlags(f Flags, p *problems) {
 		w.Image = ""
 	}
 	w.nodesFromFlags(f, p)
+	w.devicesFromFlags(f.Devices, p)
 }

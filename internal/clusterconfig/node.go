@@ -17,14 +17,15 @@ func resolveNode(w *rawConfig, spec v1alpha1.Node, field string, o Options, p *p
 	checkLabels(spec.Labels, field+".labels", p)
 	checkEnv(w, spec.Env, field+".env", p)
 	return Node{
-		Image:  spec.Image,
-		Labels: spec.Labels,
-		Taints: taints(spec.Taints, field+".taints", p),
-		CPUs:   cpus(string(spec.CPUs), field+".cpus", p),
-		Memory: memory(spec.Memory, field+".memory", p),
-		Mounts: mounts(w, spec.ExtraMounts, field+".extraMounts", o, p),
-		Ports:  ports(w, spec.ExtraPortMappings, field+".extraPortMappings", p),
-		Env:    spec.Env,
+		Image:   spec.Image,
+		Labels:  spec.Labels,
+		Taints:  taints(spec.Taints, field+".taints", p),
+		CPUs:    cpus(string(spec.CPUs), field+".cpus", p),
+		Memory:  memory(spec.Memory, field+".memory", p),
+		Mounts:  mounts(w, spec.ExtraMounts, field+".extraMounts", o, p),
+		Ports:   ports(w, spec.ExtraPortMappings, field+".extraPortMappings", p),
+		Env:     spec.Env,
+		Devices: devices(spec.Devices, func(i int) string { return item(field+".devices", i) }, p),
 	}
 }
 

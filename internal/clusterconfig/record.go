@@ -67,7 +67,7 @@ func (r Record) Another(role nodespec.Role) RecordedNode {
 		return RecordedNode{Spec: v1alpha1.Node{Role: string(role)}}
 	}
 	n := r.Nodes[0]
-	n.Spec.ExtraPortMappings, n.Spec.Labels = nil, nil
+	n.Spec.ExtraPortMappings, n.Spec.Labels, n.Spec.Devices = nil, nil, nil
 	return n
 }
 

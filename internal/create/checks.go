@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -13,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -56,7 +58,7 @@ func (c *creation) checkFree(ctx context.Context) error {
 // the kubeconfig is writable.
 func (c *creation) checkRequirements(ctx context.Context) error {
 	err := steps.InOrder(ctx, c.checkKubeconfig, c.fitHostCluster, c.checkAccess, c.createCAs, c.checkEngine,
-		c.checkSnapshot, c.checkRuntimes, c.checkIPVS, c.checkDisk, c.readCredentials, c.checkPrepare)
+		c.checkSnapshot, c.checkRuntimes, c.findDevices, c.checkLowPorts, c.checkIPVS, c.checkDisk, c.readCredentials, c.checkPrepare)
 	if err != nil {
 		return err
 	}
@@ -115,6 +117,15 @@ func (c *creation) checkPorts(ctx context.Context) error {
 		return err
 	}
 	return cluster.CheckBalancerPorts(ctx, want.LoadBalancerPorts)
+}
+
+// checkLowPorts checks that the engine is allowed to publish the requested host ports.
+func (c *creation) checkLowPorts(ctx context.Context) error {
+	ports := append(slices.Clone(c.Cfg.Networking.LoadBalancerPorts), clusterconfig.PortMapping{HostPort: c.Cfg.Networking.APIServerPort})
+	for _, n := range c.Cfg.Nodes {
+		ports = append(ports, n.Ports...)
+	}
+	return c.CheckLowPorts(ctx, ports)
 }
 
 // checkSubnets checks that the requested node subnets are free. They may overlap the host's own

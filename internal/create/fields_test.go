@@ -175,6 +175,7 @@ var shownElsewhere = map[string]string{
 	"prepare.images": prepareSuite, "prepare.manifests": prepareSuite,
 	"prepare.charts.name": helmTest, "prepare.charts.chart": helmTest, "prepare.charts.repo": helmTest, "prepare.charts.version": helmTest,
 	"prepare.charts.namespace": helmTest, "prepare.charts.valuesFiles": helmTest, "prepare.charts.values": helmTest,
+	"nodes.devices":              "e2e/suites/devices/devices_test.go",
 	"nodes.kubernetesVersion":    "internal/create/kubelets_test.go",
 	"registries.local.hostPort":  "internal/create/use_registries_test.go",
 	"registries.caches.registry": "internal/create/use_registries_test.go", "registries.caches.url": "e2e/suites/runtimes/registry_test.go",

@@ -22,6 +22,7 @@ var unsupportedInPods = []struct {
 	{"host mounts", "copy the files in with kluster exec, or add them to the node image", func(c *clusterconfig.Cluster) bool {
 		return slices.ContainsFunc(c.Nodes, func(n clusterconfig.Node) bool { return len(n.Mounts) > 0 })
 	}},
+	{"host devices", "omit the devices", func(c *clusterconfig.Cluster) bool { return slices.ContainsFunc(c.Nodes, hasDevices) }},
 	{"host ports", "use kubectl port-forward to reach Services", func(c *clusterconfig.Cluster) bool {
 		return len(c.Networking.LoadBalancerPorts) > 0 || slices.ContainsFunc(c.Nodes, func(n clusterconfig.Node) bool { return len(n.Ports) > 0 })
 	}},

@@ -49,6 +49,9 @@ func (c *creation) createNode(ctx context.Context, n clusterconfig.Node) (node p
 		if node, err = c.Provider.CreateNode(ctx, spec); err != nil {
 			return err
 		}
+		if err := c.checkDevicePlugin(ctx, node); err != nil {
+			return err
+		}
 		return c.FillAndStart(ctx, node, files)
 	})
 	return node, err

@@ -112,7 +112,11 @@ func (r *run) wrapForNode(cluster, node string, runtime cri.Runtime) error {
 	if err != nil {
 		return err
 	}
-	script := scriptOf([]string{r.Binary, "exec", "--quiet", "--cluster", cluster, node, "--"}, criDir)
+	exec := []string{r.Binary, "exec", "--quiet", "--cluster", cluster, node}
+	if r.Provider != "" {
+		exec = append(exec, "--provider", r.Provider)
+	}
+	script := scriptOf(append(exec, "--"), criDir)
 	p := &r.binaries[0]
 	p.Path = filepath.Join(dir, build.PartCRI)
 	p.Args = []string{"--runtime-endpoint=" + runtime.Socket, "--image-endpoint=" + runtime.Socket}

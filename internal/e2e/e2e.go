@@ -87,6 +87,8 @@ type Runner struct {
 	CacheDir string
 	// Binary is the path of the kluster binary, used by kluster's own specs and the CRI suite.
 	Binary string
+	// Provider is the --provider flag for the commands that the CRI suite runs, if the user set it.
+	Provider string
 	// LostAfter is how long a cluster's API server may be unreachable before the run is aborted.
 	// The default is five minutes.
 	LostAfter time.Duration

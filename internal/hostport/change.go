@@ -43,7 +43,7 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 		return nil, err
 	}
 	mappings := a.withAddresses(ports)
-	if err := cluster.CheckBalancerPorts(ctx, mappings); err != nil {
+	if err := cmp.Or(env.CheckLowPorts(ctx, mappings), cluster.CheckBalancerPorts(ctx, mappings)); err != nil {
 		return nil, err
 	}
 	timeout := portTimeout * time.Duration(len(ports))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
@@ -41,6 +42,10 @@ func newEngineSource(ctx context.Context, env *cluster.Env, refs []string, want 
 		img, err := imagestream.New(ref, held.Config, held.DiffIDs)
 		if err != nil {
 			return nil, err
+		}
+		// Podman stores "podman build -t app:1" as localhost/app:1. Pods may use either name.
+		if local, err := imagestream.QualifiedName("localhost/" + ref); err == nil && slices.Contains(held.Refs, local) {
+			img.Names = append(img.Names, local)
 		}
 		s.refs, s.images = append(s.refs, ref), append(s.images, img)
 	}

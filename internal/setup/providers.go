@@ -11,13 +11,14 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/docker"
 	"github.com/kluster-project/kluster/provider/kubernetes"
 )
 
-// Providers lists the provider names, the default first.
-var Providers = []string{"docker", kubernetes.Name}
+// Providers lists the provider names.
+var Providers = []string{docker.Docker, docker.Podman, kubernetes.Name}
 
 // Target selects where nodes run. Empty fields default to values from the environment.
 type Target struct {
@@ -25,16 +26,32 @@ type Target struct {
 	// HostContext is the kubeconfig context of the host cluster. Setting it selects the kubernetes
 	// provider.
 	HostContext string
+	// EngineOnly selects a container engine even if the other fields select a host cluster.
+	EngineOnly bool
 }
+
+// IsEngine reports whether name is a provider that is a container engine.
+func IsEngine(name string) bool { return name == docker.Docker || name == docker.Podman }
+
+// engine returns the selected container engine, or "" to detect it.
+func (t Target) engine() string {
+	name, _ := xslices.Find([]string{t.Provider, os.Getenv(provider.Variable), os.Getenv(KindVariable)}, IsEngine)
+	return name
+}
+
+// KindVariable is kind's environment variable for selecting the container engine.
+const KindVariable = "KIND_EXPERIMENTAL_PROVIDER"
 
 // InHostCluster reports whether nodes run as pods in a host cluster.
 func (t Target) InHostCluster() (bool, error) {
 	chosen := cmp.Or(t.Provider, os.Getenv(provider.Variable), Providers[0])
 	switch {
+	case t.EngineOnly:
+		return false, nil
 	case !slices.Contains(Providers, chosen):
 		return false, failure.New(fmt.Sprintf("unknown provider %q", chosen), failure.Exit(failure.CodeUsage),
-			failure.Hint("set --provider or %s to %s", provider.Variable, strings.Join(Providers, " or ")))
-	case t.HostContext != "" && t.Provider == Providers[0]:
+			failure.Hint("set --provider or %s to one of: %s", provider.Variable, strings.Join(Providers, ", ")))
+	case t.HostContext != "" && t.Provider != "" && t.Provider != kubernetes.Name:
 		return false, failure.New("a host context requires provider "+kubernetes.Name, failure.Exit(failure.CodeUsage))
 	}
 	return chosen == kubernetes.Name || t.HostContext != "", nil
@@ -46,17 +63,17 @@ const builderTimeout = 5 * time.Second
 
 // Connect returns the provider for the target. The engine argument is the function that connects to
 // the local container engine.
-func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(context.Context) (provider.Provider, error)) (provider.Provider, error) {
+func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(context.Context, string) (provider.Provider, error)) (provider.Provider, error) {
 	pods, err := t.InHostCluster()
 	if err != nil {
 		return nil, err
 	}
 	if !pods {
-		return engine(ctx)
+		return engine(ctx, t.engine())
 	}
 	opt := kubernetes.Options{Context: t.HostContext, Credentials: docker.Credentials, Published: Images(), Reporter: to}
 	brief, cancel := context.WithTimeout(ctx, builderTimeout)
 	defer cancel()
-	opt.Builder, _ = engine(brief) // on error, commands that need a builder report it later
+	opt.Builder, _ = engine(brief, t.engine()) // on error, commands that need a builder report it later
 	return connect(ctx, func(ctx context.Context) (provider.Provider, error) { return kubernetes.New(ctx, opt) })
 }

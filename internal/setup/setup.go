@@ -26,10 +26,10 @@ import (
 // starting or hung accepts connections but does not respond.
 const connectTimeout = 20 * time.Second
 
-// Connect connects to the container engine. It returns provider.ErrUnavailable if the engine does
-// not respond in time.
-func Connect(ctx context.Context) (provider.Provider, error) {
-	return connect(ctx, func(ctx context.Context) (provider.Provider, error) { return docker.New(ctx) })
+// Connect connects to the named container engine, or detects one if the name is empty. It returns
+// provider.ErrUnavailable if the engine does not respond in time.
+func Connect(ctx context.Context, engine string) (provider.Provider, error) {
+	return connect(ctx, func(ctx context.Context) (provider.Provider, error) { return docker.NewFor(ctx, engine) })
 }
 
 func connect(ctx context.Context, to func(context.Context) (provider.Provider, error)) (provider.Provider, error) {

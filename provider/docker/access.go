@@ -7,10 +7,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/containerd/errdefs"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -31,7 +33,7 @@ func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 	}
 	info, err := p.info(ctx)
 	if err != nil {
-		return provider.Access{}, fmt.Errorf("getting Docker system info: %w", explain(err))
+		return provider.Access{}, fmt.Errorf("getting the engine's system info: %w", explain(err))
 	}
 	// Rootless Docker is exempt: it has its own network namespace, but forwards published ports.
 	apart := !isRootless(info) && inOtherNetwork(p.daemonPID(ctx))
@@ -41,9 +43,9 @@ func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 // ownContainer returns the ID of the container that this process runs in, or "".
 func ownContainer() string { return containerOf(string(readProc("self/mountinfo"))) }
 
-// ownFile matches the mountinfo entry of a file that Docker mounts into every container. The source
+// ownFile matches the mountinfo entry of a file that the engine mounts into every container. The source
 // path contains the container ID.
-var ownFile = regexp.MustCompile(`/containers/([0-9a-f]{64})/(?:hostname|hosts|resolv\.conf) /etc/`)
+var ownFile = regexp.MustCompile(`[/-]containers/([0-9a-f]{64})/(?:userdata/)?(?:hostname|hosts|resolv\.conf) /etc/`)
 
 // containerOf extracts the container ID from mountinfo. It returns "" if there is none.
 func containerOf(mountinfo string) string {
@@ -78,8 +80,13 @@ func inOtherNetwork(pid int) bool {
 	if err != nil || pid == 0 {
 		return false
 	}
-	its, err := os.Readlink(filepath.Join(procDir, strconv.Itoa(pid), "ns/net"))
-	return err == nil && its != own
+	// Podman leaves some threads, sometimes its main one, in the namespaces that it creates.
+	links, _ := filepath.Glob(filepath.Join(procDir, strconv.Itoa(pid), "task/*/ns/net")) // the pattern is valid
+	its := xslices.Distinct(xslices.Map(links, func(link string) string {
+		ns, _ := os.Readlink(link) // Distinct drops the empty result
+		return ns
+	}))
+	return len(its) > 0 && !slices.Contains(its, own)
 }
 
 func (e endpoint) hostname() string {

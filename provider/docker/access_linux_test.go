@@ -16,7 +16,10 @@ func TestNetworkNamespaceIsTheCallingThreads(t *testing.T) {
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		t.Skipf("cannot create a network namespace: %v", err)
 	}
-	if !inOtherNetwork(os.Getpid()) {
+	if inOtherNetwork(os.Getpid()) {
+		t.Error("only the main thread of the other process was compared")
+	}
+	if !inOtherNetwork(os.Getppid()) {
 		t.Error("the main thread's namespace was taken for the calling thread's")
 	}
 }

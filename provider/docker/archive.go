@@ -54,7 +54,8 @@ func newArchive(ref string, img v1.Image) (*archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &archive{ref: reference.FamiliarString(tag), config: config, configName: digest.FromBytes(config).Encoded() + ".json", layers: layers}
+	// Podman would put a short name under localhost/.
+	a := &archive{ref: tag.String(), config: config, configName: digest.FromBytes(config).Encoded() + ".json", layers: layers}
 	for _, id := range file.RootFS.DiffIDs {
 		a.diffIDs = append(a.diffIDs, id.String())
 	}

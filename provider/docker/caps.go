@@ -29,14 +29,13 @@ func processFile(pid int, name string) []byte { return readProc(strconv.Itoa(pid
 
 // findMissingCaps returns the capabilities that the Docker daemon lacks. If the daemon's process is
 // visible, they are read from /proc. Otherwise they are found by starting probe containers, which
-// requires at least one image. API 1.42 and later need no probe, because those versions skip the
-// capabilities that the daemon lacks.
+// requires at least one image. An engine that skips the capabilities it lacks needs no probe.
 func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	if pid := p.daemonPID(ctx); pid != 0 {
 		missing, _ := parseMissing(processFile(pid, "status"), readProc("sys/kernel/cap_last_cap")) // on error, assume none
 		return missing, nil
 	}
-	if !p.apiBefore("1.42") {
+	if p.limitsCaps() {
 		return nil, nil
 	}
 	images, err := p.api.ImageList(ctx, image.ListOptions{})
@@ -54,6 +53,9 @@ func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	}
 	return refusedCaps(wanted, func(caps []string) bool { return p.canGrantCaps(ctx, images[0].ID, caps) }), nil
 }
+
+// limitsCaps reports whether the capability "ALL" omits those that the engine lacks.
+func (p *Provider) limitsCaps() bool { return p.traits.limitsCaps || !p.apiBefore("1.42") }
 
 // oldCaps is the number of Linux capabilities that Docker recognizes before API 1.42.
 const oldCaps = 38
@@ -135,22 +137,22 @@ func (p *Provider) daemonPID(ctx context.Context) int {
 	if shared, err := p.shared(ctx); err != nil || !shared.kernel {
 		return 0
 	}
-	return enginePID(p.endpoint.host)
+	return enginePID(p.endpoint.host, p.traits.daemon)
 }
 
 // enginePID returns the PID of the daemon at the given address, or 0 if it is not found. The daemon
 // is usually the process that listens on the socket. With socket activation, systemd listens
-// instead, so enginePID looks for a dockerd process that runs as the same user as systemd.
-func enginePID(host string) int {
+// instead, so enginePID looks for a daemon that runs as the same user as systemd.
+func enginePID(host, daemon string) int {
 	user := ""
 	if path, ok := socketPath(host); ok {
 		pid := listenerPID(path)
-		if pid > 0 && processName(pid) == "dockerd" {
+		if pid > 0 && processName(pid) == daemon {
 			return pid
 		}
 		user = processUser(pid)
 	}
-	return findProcess("dockerd", user)
+	return findProcess(daemon, user)
 }
 
 // findProcess returns the lowest PID with the given process name and UID, or 0 if none matches. An

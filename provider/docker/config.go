@@ -1,9 +1,12 @@
 package docker
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -77,4 +80,45 @@ func Credentials(ctx context.Context, registry string) (provider.Credentials, er
 		return none, fmt.Errorf("looking up credentials for %s: %w", registry, err)
 	}
 	return provider.Credentials{Username: auth.Username, Password: auth.Password, IdentityToken: auth.IdentityToken}, nil
+}
+
+// credentials is like Credentials, but prefers those of the engine's own login command.
+func (p *Provider) credentials(ctx context.Context, registry string) (provider.Credentials, error) {
+	if p.traits.authFiles == nil {
+		return Credentials(ctx, registry)
+	}
+	for _, path := range p.traits.authFiles() {
+		if found, err := credentialsInFile(path, registry); err != nil {
+			return found, fmt.Errorf("looking up credentials for %s in %s: %w", registry, path, err)
+		} else if found != (provider.Credentials{}) {
+			return found, nil
+		}
+	}
+	return Credentials(ctx, registry)
+}
+
+func credentialsInFile(path, registry string) (provider.Credentials, error) {
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+		return provider.Credentials{}, nil
+	}
+	file := configfile.New(path)
+	if err = cmp.Or(err, file.LoadFromReader(bytes.NewReader(text))); err != nil {
+		return provider.Credentials{}, err
+	}
+	auth, err := file.GetCredentialsStore(registry).Get(registry)
+	return provider.Credentials{Username: auth.Username, Password: auth.Password, IdentityToken: auth.IdentityToken}, err
+}
+
+// podmanAuthFiles follows containers-auth.json(5).
+func podmanAuthFiles() []string {
+	if path := os.Getenv("REGISTRY_AUTH_FILE"); path != "" {
+		return []string{path}
+	}
+	session := fmt.Sprintf("/run/containers/%d/auth.json", os.Getuid())
+	if dir := os.Getenv("XDG_RUNTIME_DIR"); dir != "" {
+		session = filepath.Join(dir, "containers", "auth.json")
+	}
+	home, _ := os.UserHomeDir() // see configDir
+	return []string{session, filepath.Join(cmp.Or(os.Getenv("XDG_CONFIG_HOME"), filepath.Join(home, ".config")), "containers", "auth.json")}
 }

@@ -18,11 +18,11 @@ import (
 
 const testPrefix = "t-docker-"
 
-// newProvider connects to Docker. If Docker is unavailable, it skips the test, or fails the test if
+// newProvider connects to the selected engine. If it is unavailable, it skips the test, or fails the test if
 // KLUSTER_REQUIRE_ENGINE=1 is set.
 func newProvider(t *testing.T) *Provider {
 	t.Helper()
-	p, err := New(t.Context())
+	p, err := NewFor(t.Context(), os.Getenv(provider.Variable))
 	if err != nil && os.Getenv("KLUSTER_REQUIRE_ENGINE") != "1" {
 		t.Skipf("skipped without a Docker engine (KLUSTER_REQUIRE_ENGINE=1 makes this a failure): %v", err)
 	}
@@ -35,7 +35,7 @@ func newProvider(t *testing.T) *Provider {
 
 func TestContract(t *testing.T) {
 	p := newProvider(t)
-	providertest.Contract(t, p, providertest.Options{Prefix: testPrefix, Image: providertest.BuildImage(t)})
+	providertest.Contract(t, p, providertest.Options{Prefix: testPrefix, Image: providertest.BuildImage(t), CopyFromHidesOwners: p.traits.command == Podman})
 }
 
 // TestLoadSendsOnlyMissingLayers loads an image and then a second image with one extra layer. With
@@ -78,7 +78,7 @@ func TestLoadSendsOnlyMissingLayers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if saved := part*10 <= whole; saved == containerdStore(info) {
+	if saved := part*10 <= whole; saved == (containerdStore(info) || p.traits.loadsAllLayers) {
 		t.Errorf("sent %d bytes for one small layer, after %d for all", part, whole)
 	}
 	if _, err := p.Image(t.Context(), second); err != nil {

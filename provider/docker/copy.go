@@ -12,8 +12,15 @@ import (
 // CopyTo implements provider.Provider. Docker before 23.0 ignores a running node's tmpfs mounts, so
 // files copied there end up hidden under the mount.
 func (p *Provider) CopyTo(ctx context.Context, id, dir string, tar io.Reader) error {
-	err := p.api.CopyToContainer(ctx, id, dir, tar, container.CopyToContainerOptions{})
-	return p.nodeError(ctx, id, fmt.Sprintf("copying to %q in", dir), explain(err))
+	send := p.copyTo
+	if p.traits.copiesPerMount {
+		send = p.copyPerMount
+	}
+	return p.nodeError(ctx, id, fmt.Sprintf("copying to %q in", dir), explain(send(ctx, id, dir, tar)))
+}
+
+func (p *Provider) copyTo(ctx context.Context, id, dir string, tar io.Reader) error {
+	return p.api.CopyToContainer(ctx, id, dir, tar, container.CopyToContainerOptions{})
 }
 
 // CopyFrom implements provider.Provider.

@@ -20,26 +20,37 @@ import (
 
 // CreateNode implements provider.Provider.
 func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (provider.Node, error) {
-	req, err := newRequest(spec)
+	id, err := p.createNode(ctx, spec)
 	if err != nil {
 		return provider.Node{}, fmt.Errorf("creating node %q: %w", spec.Name, err)
 	}
-	if err := p.fixAddrs(ctx, spec, req); err != nil {
-		return provider.Node{}, fmt.Errorf("creating node %q: %w", spec.Name, err)
+	return p.node(ctx, id)
+}
+
+func (p *Provider) createNode(ctx context.Context, spec provider.NodeSpec) (id string, err error) {
+	req, err := newRequest(spec)
+	if err != nil {
+		return "", err
+	}
+	if err := p.fitNetwork(ctx, spec, req); err != nil {
+		return "", err
 	}
 	direct, err := p.layerBinds(ctx, spec)
 	if err != nil {
-		return provider.Node{}, fmt.Errorf("creating node %q: %w", spec.Name, err)
+		return "", err
 	}
 	req.host.Binds = append(req.host.Binds, direct...)
 	if spec.System {
 		req.system(spec, p.systemFacts(ctx))
 	}
-	id, err := p.create(ctx, spec.Name, req)
-	if err != nil {
-		return provider.Node{}, fmt.Errorf("creating node %q: %w", spec.Name, explain(err))
+	own, err := p.nameVolumes(ctx, spec.Name, req)
+	if err == nil {
+		id, err = p.create(ctx, spec.Name, req)
 	}
-	return p.node(ctx, id)
+	if err != nil {
+		p.dropVolumes(ctx, own)
+	}
+	return id, explain(err)
 }
 
 // create creates the container. Docker may reject the request because CapDrop names an unknown

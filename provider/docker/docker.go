@@ -1,12 +1,12 @@
-// Package docker implements provider.Provider with Docker containers as nodes. It supports Docker
-// Engine 20.10 (API 1.41) and newer. The rest of kluster uses Docker only through this package.
+// Package docker implements provider.Provider with containers as nodes. It supports Docker Engine 20.10
+// (API 1.41) and newer, and Podman 5.4 and newer through its Docker-compatible API. The rest of kluster
+// uses these engines only through this package.
 package docker
 
 import (
 	"context"
 	"fmt"
 
-	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/system"
 	"github.com/docker/docker/api/types/versions"
 	"github.com/docker/docker/client"
@@ -18,13 +18,14 @@ import (
 // minAPI is the API version of Docker Engine 20.10.
 const minAPI = "1.41"
 
-// Provider is a provider.Provider backed by one Docker daemon.
+// Provider is a provider.Provider backed by one container engine.
 type Provider struct {
 	api      *client.Client
 	endpoint endpoint
+	traits   traits
 	proxies  map[string]string
 	// These lookups are cached, because the daemon spawns processes to answer them.
-	version func(context.Context) (types.Version, error)
+	details func(context.Context) (details, error)
 	info    func(context.Context) (system.Info, error)
 	missing func(context.Context) ([]string, error)
 	shared  func(context.Context) (sharing, error)
@@ -34,23 +35,27 @@ var _ provider.Provider = (*Provider)(nil)
 
 // New connects to the daemon that the Docker CLI would use. In order of precedence, that is
 // DOCKER_HOST, DOCKER_CONTEXT, the current context or the default socket. Like the CLI, it honours
-// DOCKER_TLS_VERIFY, DOCKER_CERT_PATH, DOCKER_API_VERSION and DOCKER_CONFIG. It returns
-// provider.ErrUnavailable if the daemon is unreachable or too old.
-func New(ctx context.Context) (*Provider, error) {
+// DOCKER_TLS_VERIFY, DOCKER_CERT_PATH, DOCKER_API_VERSION and DOCKER_CONFIG. On a host without Docker,
+// it connects to Podman. It returns provider.ErrUnavailable if the engine is unreachable or too old.
+func New(ctx context.Context) (*Provider, error) { return NewFor(ctx, "") }
+
+// NewFor is like New, but looks only for the named engine, Docker or Podman, unless the name is empty.
+// It finds Podman at CONTAINER_HOST, the user's socket or the socket of a Podman machine.
+func NewFor(ctx context.Context, engine string) (*Provider, error) {
 	file, err := loadConfig()
 	if err != nil {
 		return nil, err
 	}
-	end, err := resolveEndpoint(file)
+	end, err := thisHost().find(ctx, file, engine)
 	if err != nil {
 		return nil, err
 	}
 	api, err := end.connect()
 	if err != nil {
-		return nil, fmt.Errorf("creating Docker client for %s: %w", end.address(), err)
+		return nil, fmt.Errorf("creating a client for %s: %w", end.address(), err)
 	}
 	p := &Provider{api: api, endpoint: end, proxies: proxyEnv(file, end.host)}
-	p.info, p.version, p.missing = provider.Once(api.Info), provider.Once(api.ServerVersion), provider.Once(p.findMissingCaps)
+	p.info, p.details, p.missing = provider.Once(api.Info), provider.Once(p.findDetails), provider.Once(p.findMissingCaps)
 	p.shared = provider.Once(p.findSharing)
 	if err := p.negotiate(ctx); err != nil {
 		api.Close()
@@ -61,7 +66,10 @@ func New(ctx context.Context) (*Provider, error) {
 
 // Abilities implements provider.Provider.
 func (p *Provider) Abilities() provider.Abilities {
-	return provider.Abilities{Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Volumes: p, Builder: p, Credentials: Credentials}
+	return provider.Abilities{
+		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Volumes: p, Builder: p,
+		Credentials: p.credentials, Examine: p.examine, Env: p.endpoint.env(),
+	}
 }
 
 // Close closes idle connections to the daemon.
@@ -71,7 +79,10 @@ func (p *Provider) Close() error { return p.api.Close() }
 func (p *Provider) negotiate(ctx context.Context) error {
 	ping, err := p.api.Ping(ctx)
 	if err != nil {
-		return fmt.Errorf("connecting to Docker at %s: %w", p.endpoint.address(), unreachable(err))
+		return p.endpoint.unreachable(err)
+	}
+	if err := p.identify(ctx); err != nil {
+		return err
 	}
 	p.api.NegotiateAPIVersionPing(ping)
 	if v := p.api.ClientVersion(); versions.LessThan(v, minAPI) {

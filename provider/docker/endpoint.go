@@ -30,6 +30,34 @@ const dockerEndpoint = "docker"
 type endpoint struct {
 	host string // "unix:///var/run/docker.sock"
 	tls  *tls.Config
+	// isDefault is true for Docker's default address, if the user did not select it.
+	isDefault bool
+	// startPodman is the command that starts Podman's socket. It is empty if the address comes from
+	// Docker's settings.
+	startPodman string
+}
+
+// env returns the variables that make another kluster process use this endpoint.
+func (e endpoint) env() []string {
+	if e.startPodman == "" {
+		return []string{provider.Variable + "=" + Docker}
+	}
+	return []string{provider.Variable + "=" + Podman, podmanHostVariable + "=" + e.host}
+}
+
+// unreachable explains why the first request to the endpoint failed.
+func (e endpoint) unreachable(err error) error {
+	if e.startPodman == "" {
+		return fmt.Errorf("connecting to Docker at %s: %w", e.address(), unreachable(err))
+	}
+	if !isCanceled(err) {
+		message := err.Error()
+		if strings.Contains(message, "Is the docker daemon running") {
+			message = "the socket is not running"
+		}
+		err = &engineError{kind: provider.ErrUnavailable, message: message, hint: "start Podman's socket: " + e.startPodman, err: err}
+	}
+	return fmt.Errorf("connecting to Podman at %s: %w", e.address(), err)
 }
 
 // resolveEndpoint selects the endpoint the same way as the Docker CLI.
@@ -40,7 +68,7 @@ func resolveEndpoint(file *configfile.ConfigFile) (endpoint, error) {
 	}
 	name := cmp.Or(os.Getenv("DOCKER_CONTEXT"), file.CurrentContext, "default")
 	if name == "default" {
-		return endpoint{host: client.DefaultDockerHost}, nil
+		return endpoint{host: client.DefaultDockerHost, isDefault: true}, nil
 	}
 	return endpointOfContext(name)
 }

@@ -197,22 +197,6 @@ func tarNames(t *testing.T, r io.Reader) []string {
 	}
 }
 
-// TestPodman checks that Podman's Docker-compatible API is detected before anything is created.
-func TestPodman(t *testing.T) {
-	fakeEngine(t, "1.41", "linux", func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"Version":"5.4.2","Components":[{"Name":"Podman Engine","Version":"5.4.2"}]}`)
-	})
-	p, err := New(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
-	if _, err := p.Host(t.Context()); !errors.Is(err, provider.ErrUnavailable) || !strings.Contains(err.Error(), "Podman") {
-		t.Errorf("got %v", err)
-	}
-}
-
 // TestHostIsCached checks that the requests made by Host are cached, because the daemon spawns
 // processes to answer them.
 func TestHostIsCached(t *testing.T) {

@@ -47,8 +47,8 @@ var phrases = []struct {
 	message *regexp.Regexp
 	kind    error
 }{
-	{regexp.MustCompile("Pool overlaps with other one|networks have overlapping"), provider.ErrSubnetTaken},
-	{regexp.MustCompile("is already in use by container|(network|endpoint) with name .* already exists"), provider.ErrNameTaken},
+	{regexp.MustCompile("Pool overlaps with other one|networks have overlapping|subnet .* is already used"), provider.ErrSubnetTaken},
+	{regexp.MustCompile("is already in use by (container|[0-9a-f]{64})|network (already exists|is already connected)|(network|endpoint) with name .* already exists"), provider.ErrNameTaken},
 	{regexp.MustCompile("port is already allocated|address already in use"), provider.ErrPortTaken},
 	{regexp.MustCompile("no space left on device|disk quota exceeded"), provider.ErrNoSpace},
 }

@@ -137,7 +137,7 @@ func (p *Provider) pollExec(ctx context.Context, execID string, maxPause time.Du
 
 // resize sets the initial terminal size and applies later changes.
 func (p *Provider) resize(ctx context.Context, execID string, cmd provider.Command) {
-	if cmd.Cols > 0 && cmd.Rows > 0 && p.apiBefore("1.42") {
+	if cmd.Cols > 0 && cmd.Rows > 0 && (p.traits.ignoresConsoleSize || p.apiBefore("1.42")) {
 		p.resizeOnce(ctx, execID, cmd.Cols, cmd.Rows)
 	}
 	for {

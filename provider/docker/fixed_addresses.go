@@ -11,35 +11,36 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/network"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// addrsLabel records a container's fixed IP addresses when Docker cannot assign them on the
-// container's network. The node then configures the addresses itself at boot.
+// addrsLabel records a container's fixed IP addresses if the engine does not report them, or cannot
+// assign them. In the latter case, the node configures the addresses itself at boot.
 const addrsLabel = "io.kluster.docker.addresses"
 
-// fixAddrs moves the fixed IP addresses from req to addrsLabel if Docker might reject them. Before
-// 29.1, Docker rejects them if the network was created without an explicit subnet, as kind's is.
-func (p *Provider) fixAddrs(ctx context.Context, spec provider.NodeSpec, req *request) error {
-	if len(spec.Addrs) == 0 || spec.Network == "" {
+// fitNetwork adapts a request to the node's network, which may not exist yet. Before 29.1, Docker rejects
+// fixed addresses if the network was created without an explicit subnet, as kind's is.
+func (p *Provider) fitNetwork(ctx context.Context, spec provider.NodeSpec, req *request) error {
+	interim := p.traits.interimNetwork
+	if spec.Network == "" || len(spec.Addrs) == 0 && interim == "" {
 		return nil
 	}
+	unreported := p.traits.hidesFixedAddrs
 	existing, err := p.api.NetworkInspect(ctx, spec.Network, network.InspectOptions{})
-	if err = explain(err); errors.Is(err, provider.ErrNotFound) {
-		return nil // the network may be created before the node starts
-	}
-	if err != nil {
+	switch err := explain(err); {
+	case errors.Is(err, provider.ErrNotFound), err == nil && existing.Name != spec.Network: // engines also match a prefix of an ID
+		if interim != "" {
+			req.deferNetwork(interim)
+		}
+	case err != nil:
 		return fmt.Errorf("looking up network %q: %w", spec.Network, err)
+	case !unreported && !allowsFixedAddrs(existing):
+		req.network.EndpointsConfig[spec.Network], unreported = &network.EndpointSettings{}, true
 	}
-	if allowsFixedAddrs(existing) {
-		return nil
+	if unreported && len(spec.Addrs) > 0 {
+		req.addLabel(addrsLabel, strings.Join(xslices.Map(spec.Addrs, netip.Addr.String), " "))
 	}
-	req.network.EndpointsConfig[spec.Network] = &network.EndpointSettings{}
-	var texts []string
-	for _, a := range spec.Addrs {
-		texts = append(texts, a.String())
-	}
-	req.addLabel(addrsLabel, strings.Join(texts, " "))
 	return nil
 }
 
@@ -71,5 +72,5 @@ func fixedAddrs(c container.InspectResponse) []netip.Addr {
 		}
 	}
 	slices.SortFunc(addrs, netip.Addr.Compare)
-	return addrs
+	return slices.Compact(addrs)
 }

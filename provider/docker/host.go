@@ -9,26 +9,20 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/docker/docker/api/types"
 	"github.com/docker/docker/api/types/system"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // Host implements provider.Provider.
 func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
-	version, err := p.version(ctx)
+	engine, err := p.details(ctx)
 	if err = cmp.Or(err, ctx.Err()); err != nil {
-		return provider.Host{}, fmt.Errorf("getting Docker version: %w", explain(err))
-	}
-	if name := engineName(version); strings.HasPrefix(name, podman) {
-		return provider.Host{}, failure.With(fmt.Errorf("%w: %s is not supported: it cannot create a container before its network exists", provider.ErrUnavailable, name),
-			failure.Hint("select a Docker daemon with DOCKER_HOST or docker context use"))
+		return provider.Host{}, fmt.Errorf("getting the version of %s: %w", p.traits.product, explain(err))
 	}
 	info, err := p.info(ctx)
 	if err != nil {
-		return provider.Host{}, fmt.Errorf("getting Docker system info: %w", explain(err))
+		return provider.Host{}, fmt.Errorf("getting the engine's system info: %w", explain(err))
 	}
 	shared, err := p.shared(ctx)
 	if err != nil {
@@ -41,42 +35,63 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 		free = freeBytes(info.DockerRootDir)
 	}
 	return provider.Host{
-		Engine:         engineName(version) + " " + version.Version,
+		Engine:         p.traits.product + " " + engine.version,
 		APIVersion:     p.api.ClientVersion(),
 		SharesKernel:   shared.kernel,
 		SharesFiles:    shared.files,
 		Local:          p.endpoint.local(),
 		Endpoint:       p.endpoint.address(),
 		Kernel:         info.KernelVersion,
-		Arch:           goArch(cmp.Or(version.Arch, info.Architecture)),
+		Arch:           goArch(cmp.Or(engine.arch, info.Architecture)),
 		CPUs:           info.NCPU,
 		Memory:         info.MemTotal,
 		CgroupVersion:  cgroups,
 		StorageDriver:  info.Driver,
 		DataRoot:       info.DockerRootDir,
 		DataFree:       free,
-		MissingCgroups: missingCgroups(info),
+		MissingCgroups: slices.Clone(engine.missingCgroups),
+		LowestPort:     p.lowestPort(info, shared),
 		Rootless:       isRootless(info),
 		MissingCaps:    slices.Clone(missing),
 		ProxyEnv:       p.proxies,
 		HubMirrors:     hubMirrors(info),
 		AddressPools:   addressPools(info.DefaultAddressPools),
-		Prune:          "docker image prune",
-		PruneNetworks:  "docker network rm NAME",
+		Prune:          p.traits.command + " image prune",
+		PruneNetworks:  p.traits.command + " network rm NAME",
 	}, nil
 }
 
-func missingCgroups(info system.Info) []string {
-	var out []string
-	for _, c := range []struct {
-		name  string
-		given bool
-	}{{"cpu", info.CPUShares}, {"memory", info.MemoryLimit}, {"pids", info.PidsLimit}} {
-		if !c.given {
-			out = append(out, c.name)
-		}
+// details holds the properties that each engine reports in its own way.
+type details struct {
+	version        string
+	arch           string // empty if system.Info has it
+	missingCgroups []string
+}
+
+func (p *Provider) findDetails(ctx context.Context) (details, error) {
+	if p.traits.libpodInfo {
+		return p.libpodDetails(ctx)
 	}
-	return out
+	version, err := p.api.ServerVersion(ctx)
+	if err != nil {
+		return details{}, err
+	}
+	info, err := p.info(ctx)
+	has := map[string]bool{"cpu": info.CPUShares, "memory": info.MemoryLimit, "pids": info.PidsLimit}
+	return details{version.Version, version.Arch, missingCgroups(func(name string) bool { return has[name] })}, err
+}
+
+func missingCgroups(has func(controller string) bool) []string {
+	return slices.DeleteFunc([]string{"cpu", "memory", "pids"}, has)
+}
+
+// lowestPort returns the lowest port that the engine can publish, or 0 if no limit is known.
+func (p *Provider) lowestPort(info system.Info, shared sharing) int {
+	if !p.traits.bindsAsUser || !isRootless(info) || !shared.files {
+		return 0
+	}
+	port, _ := strconv.Atoi(strings.TrimSpace(string(readProc("sys/net/ipv4/ip_unprivileged_port_start"))))
+	return port
 }
 
 func hubMirrors(info system.Info) []string {
@@ -94,19 +109,6 @@ func addressPools(pools []system.NetworkAddressPool) []netip.Prefix {
 		}
 	}
 	return out
-}
-
-// podman identifies Podman: its Docker-compatible API reports a component name with this prefix.
-const podman = "Podman"
-
-// engineName returns the engine's product name, distinguishing Podman from Docker.
-func engineName(v types.Version) string {
-	for _, c := range v.Components {
-		if strings.HasPrefix(c.Name, podman) {
-			return c.Name
-		}
-	}
-	return "Docker Engine"
 }
 
 func isRootless(info system.Info) bool {

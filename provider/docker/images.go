@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/containerd/errdefs"
+	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/image"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -75,7 +77,15 @@ func (p *Provider) RemoveImage(ctx context.Context, ref string) error {
 	return nil
 }
 
-// realTags drops Docker's placeholder for untagged images.
+// realTags returns the familiar form of tags, without Docker's placeholder for untagged images.
 func realTags(tags []string) []string {
-	return slices.DeleteFunc(slices.Clone(tags), func(t string) bool { return t == "<none>:<none>" })
+	return slices.DeleteFunc(xslices.Map(tags, familiar), func(t string) bool { return t == "<none>:<none>" })
+}
+
+// familiar omits Docker Hub from an image name, as Docker does. Podman reports full names.
+func familiar(ref string) string {
+	if named, err := reference.ParseNamed(ref); err == nil {
+		return reference.FamiliarString(named)
+	}
+	return ref
 }

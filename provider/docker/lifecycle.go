@@ -15,11 +15,21 @@ import (
 
 // StartNode implements provider.Provider.
 func (p *Provider) StartNode(ctx context.Context, id string) error {
-	err := p.setPolicy(ctx, id, policyUp)
-	if err == nil {
-		err = explain(p.api.ContainerStart(ctx, id, container.StartOptions{}))
+	return p.nodeError(ctx, id, "starting", p.start(ctx, id))
+}
+
+func (p *Provider) start(ctx context.Context, id string) error {
+	c, err := p.api.ContainerInspect(ctx, id)
+	if err != nil {
+		return explain(err)
 	}
-	return p.nodeError(ctx, id, "starting", err)
+	if err := p.joinNetwork(ctx, c); err != nil {
+		return err
+	}
+	if err := p.setPolicy(ctx, c, policyUp); err != nil {
+		return err
+	}
+	return explain(p.api.ContainerStart(ctx, id, container.StartOptions{}))
 }
 
 // StopNode implements provider.Stopper. It rounds grace up to whole seconds, as Docker requires.

@@ -65,7 +65,7 @@ func (p *Provider) existingLayers(ctx context.Context, diffIDs []string) (int, e
 	if err != nil {
 		return 0, explain(err)
 	}
-	if containerdStore(info) {
+	if containerdStore(info) || p.traits.loadsAllLayers {
 		return 0, nil
 	}
 	list, err := p.api.ImageList(ctx, image.ListOptions{All: true})

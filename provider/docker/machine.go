@@ -22,7 +22,7 @@ type sharing struct {
 type clientFacts struct {
 	kernel, hostname string
 	inEngine         bool // this process runs in one of the daemon's containers
-	seesDaemon       bool // dockerd itself listens on the socket
+	seesDaemon       bool // the daemon itself listens on the socket
 	seesDataRoot     bool
 }
 
@@ -46,13 +46,13 @@ func (p *Provider) findSharing(ctx context.Context) (sharing, error) {
 	}
 	info, err := p.info(ctx)
 	if err != nil {
-		return sharing{}, fmt.Errorf("getting Docker system info: %w", explain(err))
+		return sharing{}, fmt.Errorf("getting the engine's system info: %w", explain(err))
 	}
 	// On error these values stay empty and match no daemon.
 	hostname, _ := os.Hostname()
 	c := clientFacts{kernel: strings.TrimSpace(string(readProc("sys/kernel/osrelease"))), hostname: hostname, seesDataRoot: exists(info.DockerRootDir)}
 	if path, ok := socketPath(p.endpoint.host); ok {
-		c.seesDaemon = processName(listenerPID(path)) == "dockerd"
+		c.seesDaemon = processName(listenerPID(path)) == p.traits.daemon
 	}
 	if id := ownContainer(); id != "" {
 		_, err := p.api.ContainerInspect(ctx, id)

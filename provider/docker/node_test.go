@@ -160,3 +160,19 @@ func output(t *testing.T, p *Provider, id string, args ...string) string {
 	}
 	return stdout.String()
 }
+
+// TestDefaultNetworkOfNode checks that a node's default network is listed. A registry would otherwise
+// take it for a deleted network, and leave it.
+func TestDefaultNetworkOfNode(t *testing.T) {
+	p, spec := withImage(t, "default")
+	node, err := p.CreateNode(t.Context(), spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := p.Networks(t.Context(), nil)
+	if err != nil || !slices.ContainsFunc(all, func(n provider.Network) bool {
+		return slices.Contains(node.Networks, n.Name) && slices.Contains([]string{"", n.ID}, node.NetworkIDs[n.Name])
+	}) {
+		t.Errorf("the node is on %v %v, but the networks are %v, %v", node.Networks, node.NetworkIDs, all, err)
+	}
+}

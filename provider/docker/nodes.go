@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/provider"
@@ -51,13 +52,19 @@ func (p *Provider) node(ctx context.Context, id string) (provider.Node, error) {
 	if err != nil {
 		return provider.Node{}, fmt.Errorf("looking up node %q: %w", id, explain(err))
 	}
+	if on := c.NetworkSettings; on != nil && on.Networks[p.traits.bridgeAlias] != nil {
+		on.Networks[network.NetworkBridge] = on.Networks[p.traits.bridgeAlias]
+		delete(on.Networks, p.traits.bridgeAlias)
+	}
 	return nodeOf(c), nil
 }
 
 func nodeOf(c container.InspectResponse) provider.Node {
 	node := provider.Node{ID: c.ID, Name: strings.TrimPrefix(c.Name, "/")}
 	if c.Config != nil {
-		node.Image, node.Labels = c.Config.Image, c.Config.Labels
+		node.Image, node.Labels = familiar(c.Config.Image), maps.Clone(c.Config.Labels)
+		delete(node.Labels, addrsLabel)
+		delete(node.Labels, networkLabel)
 	}
 	if c.State != nil {
 		node.State, node.ExitCode = stateOf(c.State.Status), c.State.ExitCode

@@ -32,15 +32,11 @@ const policyTimeout = 10 * time.Second
 
 // setPolicy sets the restart policy of a stopped container. It skips running containers, because an
 // update would also rewrite their cgroup limits.
-func (p *Provider) setPolicy(ctx context.Context, id string, policy container.RestartPolicyMode) error {
-	c, err := p.api.ContainerInspect(ctx, id)
-	if err != nil {
-		return explain(err)
-	}
+func (p *Provider) setPolicy(ctx context.Context, c container.InspectResponse, policy container.RestartPolicyMode) error {
 	if !needsPolicyUpdate(c, policy) {
 		return nil
 	}
-	_, err = p.api.ContainerUpdate(ctx, c.ID, container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: policy}})
+	_, err := p.api.ContainerUpdate(ctx, c.ID, container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: policy}})
 	return explain(err)
 }
 
@@ -60,7 +56,10 @@ func needsPolicyUpdate(c container.InspectResponse, policy container.RestartPoli
 func (p *Provider) disableRestart(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), policyTimeout)
 	defer cancel()
-	err := p.setPolicy(ctx, id, policyDown)
+	c, err := p.api.ContainerInspect(ctx, id)
+	if err = explain(err); err == nil {
+		err = p.setPolicy(ctx, c, policyDown)
+	}
 	if err == nil || errors.Is(err, provider.ErrNotFound) {
 		return nil // a removed container cannot restart
 	}

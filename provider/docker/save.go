@@ -152,13 +152,13 @@ func (s *saved) layer(l provider.ImageLayer, size int64, r io.Reader) error {
 	return s.put(l, checkLayer(r, l))
 }
 
-// layerOf returns the layer that a file contains, if any. Docker 25 and newer name files by content
-// digest.
+// layerOf returns the layer that a file contains, if any. Podman, and Docker 25 and newer, name files
+// by content digest.
 func (s *saved) layerOf(name string) (provider.ImageLayer, bool) {
 	if l, ok := s.files[name]; ok {
 		return l, true
 	}
-	if hex, ok := strings.CutPrefix(name, "blobs/sha256/"); ok && slices.Contains(s.diffIDs, "sha256:"+hex) {
+	if hex := strings.TrimSuffix(strings.TrimPrefix(name, "blobs/sha256/"), ".tar"); slices.Contains(s.diffIDs, "sha256:"+hex) {
 		return plainLayer("sha256:" + hex), true
 	}
 	return provider.ImageLayer{}, false

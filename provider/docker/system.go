@@ -14,7 +14,7 @@ import (
 
 // facts holds the host properties needed to create a node with NodeSpec.System set.
 type facts struct {
-	// rootless is true for rootless Docker. The node must then be privileged, or its pods cannot mount
+	// rootless is true for a rootless engine. The node must then be privileged, or its pods cannot mount
 	// /sys. This is safe, because the node has no more privileges than the daemon's user.
 	rootless bool
 	// dropCaps lists the capabilities to drop from a container that starts with "ALL".
@@ -24,22 +24,26 @@ type facts struct {
 	devices []string
 	// noCgroupNS is true if the daemon's kernel is known to lack cgroup namespaces.
 	noCgroupNS bool
+	// missingDirs lists the hostDirs that are known not to exist. Podman would try to create them.
+	missingDirs []string
+	unmask      []string // see traits
 }
 
 // systemFacts inspects the daemon and its host. Before API 1.42, the capabilities that the daemon
 // lacks must be dropped explicitly. In later versions, dropping them is an error.
 func (p *Provider) systemFacts(ctx context.Context) facts {
-	f := facts{dropCaps: withheldCaps()}
+	f := facts{dropCaps: withheldCaps(), unmask: p.traits.unmask}
 	shared, _ := p.shared(ctx) // on error, assume nothing is shared
 	if shared.files {
 		f.devices = slices.DeleteFunc(grantValues(devices), func(device string) bool { return !exists(device) })
+		f.missingDirs = slices.DeleteFunc(grantValues(hostDirs), exists)
 	}
 	f.noCgroupNS = shared.kernel && !exists(path.Join(procDir, "self/ns/cgroup"))
 	if info, err := p.info(ctx); err == nil { // on error, ContainerCreate fails with a better message
 		f.rootless = isRootless(info)
 	}
 	missing, _ := p.missing(ctx) // fails until Docker has an image to probe with
-	if p.apiBefore("1.42") {
+	if !p.limitsCaps() {
 		f.dropCaps = union(missing, f.dropCaps)
 	} else {
 		f.dropCaps = slices.DeleteFunc(f.dropCaps, func(name string) bool { return slices.Contains(missing, name) })
@@ -113,21 +117,22 @@ func grantValues(grants []grant) []string {
 func (r *request) system(spec provider.NodeSpec, f facts) {
 	h := r.host
 	h.UsernsMode = "host" // userns-remap would leave the node without root privileges
-	h.SecurityOpt = grantValues(securityOptions)
+	h.SecurityOpt = append(grantValues(securityOptions), f.unmask...)
+	h.PidsLimit = new(int64(-1)) // Podman's default of 2048 would apply to the node and all of its pods
 	if h.Privileged = spec.Privileged || f.rootless; !h.Privileged {
 		h.CapAdd, h.CapDrop = []string{"ALL"}, slices.Clone(f.dropCaps)
 	}
 	// Use empty slices, because nil would select Docker's default paths.
 	h.MaskedPaths, h.ReadonlyPaths = []string{}, []string{}
 	h.DeviceCgroupRules = grantValues(deviceRules)
-	for _, device := range f.devices {
+	for _, device := range union(f.devices, spec.Devices) {
 		h.Devices = append(h.Devices, container.DeviceMapping{PathOnHost: device, PathInContainer: device, CgroupPermissions: "rwm"})
 	}
 	if !f.noCgroupNS {
 		h.CgroupnsMode = container.CgroupnsModePrivate
 	}
 	for _, dir := range grantValues(hostDirs) {
-		if !slices.ContainsFunc(spec.Mounts, func(m provider.Mount) bool { return path.Clean(m.Path) == dir }) {
+		if !slices.Contains(f.missingDirs, dir) && !slices.ContainsFunc(spec.Mounts, func(m provider.Mount) bool { return path.Clean(m.Path) == dir }) {
 			// Use Mounts rather than Binds, so that Docker rejects a missing source directory. See
 			// Provider.create.
 			h.Mounts = append(h.Mounts, mount.Mount{Type: mount.TypeBind, Source: dir, Target: dir, ReadOnly: true})

@@ -2,11 +2,16 @@ package docker
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -18,7 +23,9 @@ func (p *Provider) Volumes(ctx context.Context, sel provider.Selector) ([]provid
 	}
 	var all []provider.Volume
 	for _, v := range list.Volumes {
-		all = append(all, provider.Volume{Name: v.Name, Labels: v.Labels})
+		if sel.Matches(v.Labels) { // Podman lists the volumes that have any of the labels
+			all = append(all, provider.Volume{Name: v.Name, Labels: v.Labels})
+		}
 	}
 	return all, nil
 }
@@ -30,4 +37,40 @@ func (p *Provider) RemoveUnused(ctx context.Context, name string) error {
 		return fmt.Errorf("removing volume %s: %w", name, explain(err))
 	}
 	return nil
+}
+
+// nameVolumes creates the volumes of a request and mounts them by name, if the engine requires that.
+// It returns the names of the node's own volumes. They are random, so that a node never gets the data
+// of an earlier node with the same name.
+func (p *Provider) nameVolumes(ctx context.Context, node string, req *request) (own []string, err error) {
+	if p.traits.volumeOptions == "" {
+		return nil, nil
+	}
+	isVolume := func(m mount.Mount) bool { return m.Type == mount.TypeVolume }
+	for _, m := range xslices.Filter(req.host.Mounts, isVolume) {
+		if m.Source == "" {
+			m.Source = node + "-" + strings.ToLower(rand.Text()[:10])
+			own = append(own, m.Source)
+		}
+		_, err := p.api.VolumeCreate(ctx, volume.CreateOptions{Name: m.Source, Labels: m.VolumeOptions.Labels})
+		if err != nil && !strings.Contains(err.Error(), "already exists") { // nodes create a shared volume concurrently
+			return own, err
+		}
+		bind := m.Source + ":" + m.Target + ":" + p.traits.volumeOptions
+		if m.ReadOnly {
+			bind += ",ro"
+		}
+		req.host.Binds = append(req.host.Binds, bind)
+	}
+	req.host.Mounts = slices.DeleteFunc(req.host.Mounts, isVolume)
+	return own, nil
+}
+
+// dropVolumes removes the volumes of a node that could not be created, even if ctx is canceled.
+func (p *Provider) dropVolumes(ctx context.Context, names []string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	for _, name := range names {
+		_ = p.RemoveUnused(ctx, name) // Remove finds a leftover by its labels
+	}
 }

@@ -29,13 +29,16 @@ type Options struct {
 	// Offer, if not nil, publishes an image from the provider's store, so that the machines that run
 	// the nodes can use it.
 	Offer func(ref string) error
+	// CopyFromHidesOwners is true if CopyFrom reports root as the owner of all files. The contract then
+	// checks owners inside the node.
+	CopyFromHidesOwners bool
 }
 
 // Contract tests that p behaves as the provider package documents. It creates its own nodes and
 // networks and removes them afterwards. It does not touch any other objects.
 func Contract(t *testing.T, p provider.Provider, opts Options) {
 	t.Helper()
-	s := &suite{p: p, image: opts.Image, prefix: opts.Prefix + randomText() + "-"}
+	s := &suite{p: p, image: opts.Image, hidesOwners: opts.CopyFromHidesOwners, prefix: opts.Prefix + randomText() + "-"}
 	s.ref = s.prefix + "image:1"
 	s.do(t, p.Abilities().Images.LoadImage(t.Context(), s.ref, opts.Image, nil))
 	t.Cleanup(func() {
@@ -80,6 +83,7 @@ var commonTests = []test{
 // engineTests lists the tests for container engines, which support all abilities.
 var engineTests = []test{
 	{"Images", (*suite).TestImages},
+	{"CopyToVolume", (*suite).TestCopyToVolume},
 	{"ReadImage", (*suite).TestReadImage},
 	{"NetworkClashes", (*suite).TestNetworkClashes},
 	{"Connect", (*suite).TestConnect},
@@ -98,6 +102,7 @@ type suite struct {
 	p           provider.Provider
 	image       v1.Image
 	prefix, ref string
+	hidesOwners bool
 	labels      map[string]string
 }
 

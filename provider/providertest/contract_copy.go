@@ -34,11 +34,19 @@ func (s *suite) TestCopy(t *testing.T) {
 		"in/":       {0o750, 7, 8, ""},
 		"in/secret": {0o600, 1234, 5678, "text"},
 	}
+	if s.hidesOwners {
+		want = map[string]copied{"in/": {Mode: 0o750}, "in/secret": {Mode: 0o600, Data: "text"}}
+	}
 	for _, state := range []string{"created", "running"} {
 		if diff := cmp.Diff(want, s.read(t, node.ID, "/data/in")); diff != "" {
 			t.Errorf("directory in the %s node (-want +got):\n%s", state, diff)
 		}
 		s.do(t, s.p.StartNode(t.Context(), node.ID))
+	}
+	if s.hidesOwners {
+		if got := s.output(t, node.ID, "owners", "/data/in", "/data/in/secret"); got != "7:8\n1234:5678\n" {
+			t.Errorf("owners in the node are %q, want 7:8 and 1234:5678", got)
+		}
 	}
 	file := map[string]copied{"secret": want["in/secret"]}
 	if diff := cmp.Diff(file, s.read(t, node.ID, "/data/in/secret")); diff != "" {
@@ -51,6 +59,26 @@ func (s *suite) TestCopy(t *testing.T) {
 	wantIs(t, s.p.Stat(t.Context(), node.ID, "/data"), nil)
 }
 
+// TestCopyToVolume copies one archive into a new node's root file system and its nested volumes.
+func (s *suite) TestCopyToVolume(t *testing.T) {
+	spec := s.spec("a")
+	spec.Volumes = []string{"/data/inner", "/data"}
+	id := s.create(t, spec).ID
+	var files []File
+	for _, name := range []string{"database/file", "data/file", "data/inner/dir/file"} {
+		files = append(files, File{tar.Header{Name: name, Mode: 0o644, Typeflag: tar.TypeReg}, []byte(name)})
+	}
+	stream, err := Tar(files...)
+	s.do(t, err)
+	s.do(t, s.p.CopyTo(t.Context(), id, "/", bytes.NewReader(stream)))
+	s.do(t, s.p.StartNode(t.Context(), id))
+	for _, f := range files {
+		if got := s.read(t, id, "/"+f.Name)["file"].Data; got != f.Name {
+			t.Errorf("/%s contains %q", f.Name, got)
+		}
+	}
+}
+
 // read copies a file or directory out of a node.
 func (s *suite) read(t *testing.T, id, path string) map[string]copied {
 	t.Helper()
@@ -60,6 +88,9 @@ func (s *suite) read(t *testing.T, id, path string) map[string]copied {
 	files := map[string]copied{}
 	s.do(t, tarstream.Each(stream, func(header *tar.Header, r io.Reader) error {
 		data, err := io.ReadAll(r)
+		if header.Typeflag == tar.TypeDir { // the tar format does not require the slash
+			header.Name = strings.TrimSuffix(header.Name, "/") + "/"
+		}
 		files[header.Name] = copied{header.Mode & 0o7777, header.Uid, header.Gid, string(data)}
 		return err
 	}))

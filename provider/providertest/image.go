@@ -80,17 +80,11 @@ func Layer(files ...File) (v1.Layer, error) {
 	return static.NewLayer(data, types.DockerUncompressedLayer), nil
 }
 
-// BuildImage compiles the testnode command and returns a node image that contains it.
+// BuildImage compiles the testnode command and returns a node image that contains it. On a host
+// without Go, set KLUSTER_TESTNODE to the path of the compiled command.
 func BuildImage(t *testing.T) v1.Image {
 	t.Helper()
-	out := filepath.Join(t.TempDir(), "testnode")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", out,
-		"github.com/kluster-project/kluster/provider/providertest/testnode")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if text, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("building testnode: %v\n%s", err, text)
-	}
-	binary, err := os.ReadFile(out)
+	binary, err := os.ReadFile(testNode(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,4 +93,19 @@ func BuildImage(t *testing.T) v1.Image {
 		t.Fatal(err)
 	}
 	return img
+}
+
+func testNode(t *testing.T) string {
+	t.Helper()
+	if path := os.Getenv("KLUSTER_TESTNODE"); path != "" {
+		return path
+	}
+	out := filepath.Join(t.TempDir(), "testnode")
+	build := exec.CommandContext(t.Context(), "go", "build", "-o", out,
+		"github.com/kluster-project/kluster/provider/providertest/testnode")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if text, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building testnode: %v\n%s", err, text)
+	}
+	return out
 }

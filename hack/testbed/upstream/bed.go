@@ -56,7 +56,7 @@ func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err erro
 		}
 		steps = append(steps, table[name])
 	}
-	engine, err := setup.Connect(ctx)
+	engine, err := setup.Connect(ctx, "")
 	if err != nil {
 		return nil, err
 	}

@@ -121,10 +121,6 @@ func (a *App) InHostCluster() bool {
 	return pods
 }
 
-// UseEngine selects the container engine as the provider, regardless of flags and environment
-// variables.
-func (a *App) UseEngine() { a.Target = setup.Target{Provider: setup.Providers[0]} }
-
 // Reach connects to the provider and returns a new environment. Unlike Env, it does no cleanup.
 func (a *App) Reach(ctx context.Context) (*cluster.Env, error) {
 	p, err := a.Connect(ctx)

@@ -14,7 +14,7 @@ import (
 // Deps holds the external dependencies of the commands. Tests replace them with fakes.
 type Deps struct {
 	// Connect connects to the container engine.
-	Connect func(ctx context.Context) (provider.Provider, error)
+	Connect func(ctx context.Context, engine string) (provider.Provider, error)
 	// Env returns the environment that operations run in.
 	Env func(p provider.Provider, r status.Reporter) (*cluster.Env, error)
 	// FreeSubnets returns subnets from the given pools, avoiding the prefixes that are already

@@ -363,7 +363,7 @@ func (a *app) e2eRunner(clusters e2e.Clusters) (*e2e.Runner, error) {
 	if err != nil {
 		return nil, fmt.Errorf("finding the kluster binary: %w", err)
 	}
-	return &e2e.Runner{Clusters: clusters, Reporter: a.Reporter(), CacheDir: cache, Binary: self}, nil
+	return &e2e.Runner{Clusters: clusters, Reporter: a.Reporter(), CacheDir: cache, Binary: self, Provider: a.Target.Provider}, nil
 }
 
 // resolveDir makes the report directory absolute. The default is kluster-KIND-SUITE-TIME.

@@ -107,7 +107,7 @@ func TestKubeconfigWithoutEngine(t *testing.T) {
 	}
 	noEngine := errors.New("cannot connect to Docker")
 	a := &app{command.NewApp(command.Streams{Out: io.Discard, Err: io.Discard}, command.Deps{
-		Connect:   func(context.Context) (provider.Provider, error) { return nil, noEngine },
+		Connect:   func(context.Context, string) (provider.Provider, error) { return nil, noEngine },
 		CacheDir:  func() (string, error) { return t.TempDir(), nil },
 		LookupEnv: func(string) (string, bool) { return "", false },
 	})}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/setup"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -40,7 +42,10 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 		return o, err
 	}
 	a.App = command.NewApp(streams, deps)
-	a.UseEngine() // kind scripts expect nodes to be containers
+	a.Target.EngineOnly = true // kind scripts expect nodes to be containers
+	if name := a.env(setup.KindVariable, ""); setup.IsEngine(name) {
+		a.Target.Provider = name
+	}
 	root := newRootCmd(a)
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
@@ -166,16 +171,19 @@ func (a *app) clusterName(flag string) string {
 	return cmp.Or(flag, a.env("KIND_CLUSTER_NAME", naming.Kind.DefaultCluster()))
 }
 
-// fixedVariables lists kind's environment variables for which kluster supports only one value.
-var fixedVariables = []struct{ variable, value, why string }{
-	{"KIND_EXPERIMENTAL_PROVIDER", "docker", "only Docker is supported"},
-	{"KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER", "overlayfs", "preloaded images are unpacked for overlayfs"},
+// fixedVariables lists kind's environment variables for which kluster supports only some values.
+var fixedVariables = []struct {
+	variable, why string
+	values        []string
+}{
+	{setup.KindVariable, "only Docker and Podman are supported", []string{"docker", "podman"}},
+	{"KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER", "preloaded images are unpacked for overlayfs", []string{"overlayfs"}},
 }
 
 // warnAboutIgnoredEnv warns if a variable in fixedVariables has an unsupported value.
 func (a *app) warnAboutIgnoredEnv() {
 	for _, o := range fixedVariables {
-		if requested := a.env(o.variable, o.value); requested != o.value {
+		if requested := a.env(o.variable, o.values[0]); !slices.Contains(o.values, requested) {
 			a.Reporter().Note("WARNING: %s=%s is ignored: %s", o.variable, requested, o.why)
 		}
 	}

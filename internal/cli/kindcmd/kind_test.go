@@ -73,7 +73,7 @@ func (k *kind) run(args ...string) (code int, stdout, stderr string) {
 	k.t.Helper()
 	var out, errOut bytes.Buffer
 	code = Main(k.t.Context(), args, command.Streams{In: strings.NewReader(k.in), Out: &out, Err: &errOut}, command.Deps{
-		Connect: func(context.Context) (provider.Provider, error) { return k.engine, nil },
+		Connect: func(context.Context, string) (provider.Provider, error) { return k.engine, nil },
 		Env: func(p provider.Provider, r status.Reporter) (*cluster.Env, error) {
 			env := k.engine.Env(k.t, p)
 			env.Reporter = r
@@ -167,7 +167,7 @@ func TestCommands(t *testing.T) {
 		{args: "get clusters", env: "KIND_EXPERIMENTAL_PROVIDER=docker", out: `a\nkind\n`},
 		{args: "get clusters", env: "KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER=overlayfs", out: `a\nkind\n`},
 		{args: "get clusters", env: "KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER=native", out: `a\nkind\n`, stderr: `WARNING: KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER=native is ignored.*\n`},
-		{args: "get clusters", env: "KIND_EXPERIMENTAL_PROVIDER=podman", out: `a\nkind\n`, stderr: `WARNING: KIND_EXPERIMENTAL_PROVIDER=podman is ignored.*\n`},
+		{args: "get clusters", env: "KIND_EXPERIMENTAL_PROVIDER=nerdctl", out: `a\nkind\n`, stderr: `WARNING: KIND_EXPERIMENTAL_PROVIDER=nerdctl is ignored.*\n`},
 	} {
 		clustertest.InBubble(t, strings.TrimSpace(test.env+" "+test.args), func(t *testing.T) {
 			t.Helper()

@@ -27,7 +27,7 @@ func (a *app) nodes(ctx context.Context, name string) ([]provider.Node, error) {
 
 func (a *app) provider(ctx context.Context) (_ provider.Provider, err error) {
 	if a.engine == nil {
-		a.engine, err = a.Deps.Connect(ctx)
+		a.engine, err = a.Connect(ctx)
 	}
 	return a.engine, err
 }

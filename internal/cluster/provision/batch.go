@@ -10,6 +10,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/devices"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -28,6 +29,7 @@ type Batch struct {
 	Image   map[string]string            // node name to image
 	Runs    map[string]nodeimages.Runs   // node name to its container and OCI runtimes
 	Layers  map[string]map[string]string // image to the result of nodeimages.LayersOf
+	Devices map[string]devices.Set       // by node name
 	Facts   cluster.Facts
 	Labels  map[string]string // set on every machine
 	Addrs   map[string][]netip.Addr
@@ -43,7 +45,7 @@ type Batch struct {
 func New(env *cluster.Env, cfg *clusterconfig.Cluster) *Batch {
 	return &Batch{
 		Env: env, Cfg: cfg, Began: time.Now(), Image: map[string]string{}, Runs: map[string]nodeimages.Runs{}, Layers: map[string]map[string]string{},
-		Addrs: map[string][]netip.Addr{}, Nodes: map[string]provider.Node{},
+		Addrs: map[string][]netip.Addr{}, Nodes: map[string]provider.Node{}, Devices: map[string]devices.Set{},
 	}
 }
 

@@ -85,8 +85,8 @@ func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[stri
 		Network: b.Facts.NetworkOf(b.Cfg.Name), Addrs: b.Addrs[n.Name],
 		Hosts:  map[string]netip.Addr{cluster.APIHost(b.Cfg.Name): loopback},
 		System: true, Privileged: own.Privileged, Volumes: ownVolumes(n, b.Runs[n.Name].Held), Tmpfs: []string{"/run", "/tmp"},
-		LayerMounts: b.layerMounts(b.Image[n.Name]),
-		Restart:     true, CPUs: n.CPUs, Memory: n.Memory, Env: env, Ephemeral: own.Ephemeral,
+		LayerMounts: b.layerMounts(b.Image[n.Name]), Devices: b.Devices[n.Name].Paths, Mounts: slices.Clone(b.Devices[n.Name].Mounts),
+		Restart: true, CPUs: n.CPUs, Memory: n.Memory, Env: env, Ephemeral: own.Ephemeral,
 	}
 	for _, u := range own.Unpacked {
 		if u.Image == spec.Image {
@@ -141,7 +141,7 @@ func (b *Batch) OwnFiles(n clusterconfig.Node, conf nodespec.Node) ([]nodespec.F
 		}
 	}
 	conf.Mounts = xslices.Map(n.Mounts, func(m clusterconfig.Mount) string { return m.ContainerPath })
-	files := slices.Concat([]nodespec.File{{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(conf)}}, kubelet, serving, serviceEnv(n.Env), b.Kubeadm[n.Name].Files)
+	files := slices.Concat([]nodespec.File{{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(conf)}}, kubelet, serving, serviceEnv(n.Env), b.Devices[n.Name].Files, b.Kubeadm[n.Name].Files)
 	commands := b.Kubeadm[n.Name].Commands
 	if len(commands) == 0 {
 		return files, nil

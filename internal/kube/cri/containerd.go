@@ -37,6 +37,7 @@ var containerd = Runtime{
 		Copied: []string{"io.containerd.snapshotter.v1.overlayfs/metadata.db", "io.containerd.metadata.v1.bolt/meta.db"},
 	},
 	Classes:          true,
+	CDI:              true,
 	Sandboxes:        true,
 	TakesDigestNames: true,
 }

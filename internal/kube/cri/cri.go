@@ -73,6 +73,8 @@ type Runtime struct {
 	// Classes is true if a pod can choose its OCI runtime through a RuntimeClass. The class's
 	// handler is the OCI runtime's name. If Classes is false, all pods use the node's default.
 	Classes bool
+	// CDI is true if the runtime injects CDI devices into containers.
+	CDI bool
 	// Sandboxes is true if the runtime supports sandboxed OCI runtimes (see OCI.Sandbox).
 	Sandboxes bool
 	// Limits lists the runtime's limitations, as text to show to users.

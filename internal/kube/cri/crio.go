@@ -32,6 +32,7 @@ var crio = Runtime{
 		InPlace: true,
 	},
 	Classes: true,
+	CDI:     true,
 	Limits:  []string{"preloaded images cannot be used as image volumes (containers/storage#1864)"},
 }
 

@@ -39,6 +39,7 @@ func commands() []command {
 		{"bootstrap", "bootstrap the control plane on the node's first boot", noArgs(runBootstrap)},
 		{"await", "wait for: file PATTERN | tls ADDRESS | bootstrap", runAwait},
 		{"network", "run the default pod network and serve LoadBalancer Services", onNode(runNetwork)},
+		{"devices", "offer the node's host devices to pods", noArgs(runDevices)},
 		{"registry", "serve container images from an OCI layout: DIR ADDRESS", runRegistry},
 		{"hide-product", "OCI hook: hide the host's DMI product files in a container", noArgs(runHideProduct)},
 		{"kluster-ipam", "CNI IPAM plugin for the default pod network", runIPAM},

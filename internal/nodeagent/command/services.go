@@ -23,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
 	"github.com/kluster-project/kluster/internal/nodeagent/capwarn"
+	"github.com/kluster-project/kluster/internal/nodeagent/deviceplugin"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
 	"github.com/kluster-project/kluster/internal/nodeagent/netpol"
@@ -211,4 +212,8 @@ func serviceBalancer(log *slog.Logger, node nodespec.Node) *servicelb.Service {
 		Turn:    max(0, slices.Index(node.APIServers, ownServer(node))),
 		Cluster: servicelb.Kubectl{Kubeconfig: nodespec.AdminConf, Manifests: nodespec.BalancerManifests},
 	}
+}
+
+func runDevices(ctx context.Context, _ *slog.Logger) error {
+	return deviceplugin.Serve(ctx, nodespec.DevicesFile, deviceplugin.RegistryDir)
 }

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 
 	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/provider"
@@ -120,6 +121,16 @@ func (f finding) named(name string) Check {
 	return Check{Name: name, Level: f.level, Value: f.value, Advice: f.advice}
 }
 
+func checkOf(f provider.Finding) Check {
+	level := OK
+	if f.Fatal {
+		level = Fail
+	} else if f.Advice != "" {
+		level = Warn
+	}
+	return finding{level, firstLine(f.Found), f.Advice}.named(f.Name)
+}
+
 func ok(format string, args ...any) finding { return finding{OK, fmt.Sprintf(format, args...), ""} }
 
 // unknown is the result of a check that cannot run because the container engine is unreachable. The
@@ -140,6 +151,9 @@ func Examine(ctx context.Context, host Host) ([]Check, error) {
 			f = c.run(e, ctx)
 		}
 		found = append(found, f.named(c.name))
+	}
+	if e.err == nil && e.engine.Abilities().Examine != nil {
+		found = append(found, xslices.Map(e.engine.Abilities().Examine(ctx, e.info), checkOf)...)
 	}
 	return found, nil
 }

@@ -22,11 +22,16 @@ import (
 // engine is a fake provider that only reports information about itself.
 type engine struct {
 	provider.Provider
-	host provider.Host
-	err  error
+	host     provider.Host
+	err      error
+	findings []provider.Finding
 }
 
 func (e engine) Host(context.Context) (provider.Host, error) { return e.host, e.err }
+
+func (e engine) Abilities() provider.Abilities {
+	return provider.Abilities{Examine: func(context.Context, provider.Host) []provider.Finding { return e.findings }}
+}
 
 func (e engine) Networks(context.Context, provider.Selector) ([]provider.Network, error) {
 	return []provider.Network{{Name: "bridge", Subnets: []netip.Prefix{netip.MustParsePrefix("172.17.0.0/16")}}}, nil
@@ -137,6 +142,12 @@ func TestExamine(t *testing.T) {
 				"warn inotify watches: unknown", "warn subnets: unknown",
 			},
 			unfit: true,
+		},
+		"an engine with its own checks": {
+			change: func(m *machine) {
+				m.engine.findings = []provider.Finding{{Name: "process limit", Found: "9", Advice: "raise it"}}
+			},
+			want: []string{"warn process limit: 9"},
 		},
 		"an engine elsewhere": {
 			change: func(m *machine) { m.engine.host.Local, m.engine.host.Endpoint = false, "ssh://box" },

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -15,15 +16,7 @@ func ExamineHostCluster(ctx context.Context, host Host) ([]Check, error) {
 	}
 	h := e.engine.Abilities().HostCluster
 	found := []Check{ok("%s at %s, context %s", e.info.Engine, e.info.Endpoint, h.Name()).named("host cluster")}
-	for _, f := range h.Examine(ctx) {
-		level := OK
-		if f.Fatal {
-			level = Fail
-		} else if f.Advice != "" {
-			level = Warn
-		}
-		found = append(found, finding{level, firstLine(f.Found), f.Advice}.named(f.Name))
-	}
+	found = append(found, xslices.Map(h.Examine(ctx), checkOf)...)
 	return append(found, e.ranges(ctx, h).named("ranges"), e.builder().named("image builds")), context.Cause(ctx)
 }
 

@@ -3,6 +3,7 @@
 package program
 
 import (
+	"archive/tar"
 	"context"
 	"fmt"
 	"io"
@@ -29,14 +30,15 @@ type Call struct {
 
 // commands maps each command name to a function that returns its exit code.
 var commands = map[string]func(ctx context.Context, c Call) int{
-	"echo": echo,
-	"fail": fail,
-	"cat":  cat,
-	"env":  env,
-	"pwd":  pwd,
-	"hold": hold,
-	"ps":   ps,
-	"file": file,
+	"echo":   echo,
+	"fail":   fail,
+	"cat":    cat,
+	"env":    env,
+	"pwd":    pwd,
+	"hold":   hold,
+	"ps":     ps,
+	"file":   file,
+	"owners": owners,
 }
 
 // Run runs one of these commands and returns its exit code:
@@ -47,6 +49,7 @@ var commands = map[string]func(ctx context.Context, c Call) int{
 //   - "hold WORD" prints WORD and blocks until ctx is done.
 //   - "ps WORD" counts the other processes whose arguments contain WORD.
 //   - "file PATH" prints a file.
+//   - "owners PATH..." prints the UID:GID of each file.
 func Run(ctx context.Context, c Call) int {
 	if len(c.Args) == 0 {
 		return 2
@@ -131,6 +134,21 @@ func file(_ context.Context, c Call) int {
 	if _, err := c.Stdout.Write(data); err != nil {
 		fmt.Fprintln(c.Stderr, err)
 		return 1
+	}
+	return 0
+}
+
+func owners(_ context.Context, c Call) int {
+	for _, path := range c.Args {
+		info, err := os.Stat(path)
+		if err != nil {
+			return 1
+		}
+		header, err := tar.FileInfoHeader(info, "") // unlike syscall.Stat_t, it exists on Windows
+		if err != nil {
+			return 1
+		}
+		fmt.Fprintf(c.Stdout, "%d:%d\n", header.Uid, header.Gid)
 	}
 	return 0
 }

@@ -1,0 +1,23 @@
+package nodespec
+
+const (
+	// DevicesFile holds a node's Devices as JSON. It exists only if the node has host devices.
+	DevicesFile = "/etc/kluster/devices.json"
+	// DevicesUnit runs the device plugin. Older node images lack it.
+	DevicesUnit = "/usr/lib/systemd/system/kluster-devices.service"
+)
+
+// Devices lists the extended resources that a node offers to pods. It is a stored format.
+type Devices struct {
+	Version   int              `json:"version"`
+	Resources []DeviceResource `json:"resources"`
+}
+
+// DeviceResource is an extended resource. It has either Paths or CDI.
+type DeviceResource struct {
+	Name string `json:"name"`
+	// Paths are device files that all containers with the resource share.
+	Paths []string `json:"paths,omitempty"`
+	// CDI holds qualified CDI device names. Each is one unit of the resource.
+	CDI []string `json:"cdi,omitempty"`
+}

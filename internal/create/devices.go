@@ -1,0 +1,63 @@
+package create
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/devices"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/provider"
+)
+
+func hasDevices(n clusterconfig.Node) bool { return len(n.Devices) > 0 }
+
+// findDevices looks up the nodes' devices on the host.
+func (c *creation) findDevices(context.Context) (err error) {
+	var names []string
+	for _, n := range xslices.Filter(c.Cfg.Nodes, hasDevices) {
+		if err := c.checkDevices(n); err != nil {
+			return err
+		}
+		if c.Devices[n.Name], err = devices.Resolve(n.Devices, devices.CDIDirs()); err != nil {
+			return err
+		}
+		for _, r := range c.Devices[n.Name].Resources {
+			names = append(names, r.Name)
+		}
+	}
+	if len(names) > 0 {
+		c.Note("pods can request these devices in resources.limits: " + strings.Join(xslices.Distinct(names), ", "))
+	}
+	return nil
+}
+
+func (c *creation) checkDevices(n clusterconfig.Node) error {
+	if !c.host.SharesFiles {
+		return cluster.PreconditionError(fmt.Errorf("cannot look up device %s: kluster does not run on the container engine's host", n.Devices[0]),
+			"run kluster on that host, or use --privileged and a hostPath volume")
+	}
+	runtime, err := cri.Get(n.Runtime)
+	if err == nil && !runtime.CDI && slices.ContainsFunc(n.Devices, devices.IsCDI) {
+		return cluster.PreconditionError(fmt.Errorf("node %s cannot use CDI devices with the runtime %s", n.Name, n.Runtime), "use containerd or cri-o, or list device paths")
+	}
+	return err
+}
+
+// checkDevicePlugin returns an error if a node has devices, but its image cannot offer them to pods.
+func (c *creation) checkDevicePlugin(ctx context.Context, node provider.Node) error {
+	if _, has := c.Devices[node.Name]; !has {
+		return nil
+	}
+	err := c.Provider.Stat(ctx, node.ID, nodespec.DevicesUnit)
+	if errors.Is(err, provider.ErrNotFound) {
+		return cluster.PreconditionError(fmt.Errorf("node image %s is too old for devices", node.Image), "build a new one: kluster build node-image")
+	}
+	return err
+}
