@@ -107,7 +107,8 @@ var _ = Describe("three control planes", Ordered, ContinueOnFailure, func() {
 		Eventually(ctx, stateOf, time.Minute).Should(ConsistOf(state))
 		counter.AwaitMore(ctx, 20, time.Minute)
 		Eventually(ctx, stateOf, harness.PodTimeout).Should(ConsistOf("running"))
-		c.AwaitNode(ctx, victim, time.Now(), harness.PodTimeout)
+		Eventually(ctx, c.Exec, harness.PodTimeout, time.Second).
+			WithArguments(victim, "kubectl", "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz").Should(HaveField("Code", 0))
 		counter.Verify(ctx, fault)
 	}, Entry("a killed node", "kill", "exited"), Entry("a paused node", "pause", "paused"))
 
