@@ -29,8 +29,10 @@ install)
   apt install "$INPUT"/*.deb >&2
   # Empty directories stand in for the mount points: tar fails if /sys changes while it runs.
   mkdir "$INPUT/dev" "$INPUT/proc" "$INPUT/sys"
+  # On Fedora and RHEL, Podman mounts the host's subscription keys at /run/secrets.
   pack --anchored --exclude=./dev --exclude=./proc --exclude=./sys --exclude=".$INPUT" \
-    --exclude=./.dockerenv --exclude=./etc/hosts -C "$INPUT" dev proc sys -C /
+    --exclude=./.dockerenv --exclude=./run/.containerenv --exclude=./run/secrets \
+    --exclude=./etc/hosts -C "$INPUT" dev proc sys -C /
   ;;
 extract)
   mkdir -p "$INPUT/root/var/lib/dpkg"

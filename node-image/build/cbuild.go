@@ -188,6 +188,9 @@ func (b *builder) sandboxRun(ctx context.Context, run SandboxRun, path string, t
 	taken := make(chan error, 1)
 	go func() {
 		err := take(r)
+		if err == nil {
+			_, err = io.Copy(io.Discard, r) // the padding after the archive
+		}
 		r.CloseWithError(err)
 		taken <- err
 	}()

@@ -65,7 +65,7 @@ func (b *builder) fillStore(ctx context.Context, dir string, runtime cri.Runtime
 		Args:    append([]string{"sh", "-euc", runtime.Store.Fill, "sh"}, pinned...),
 		Env:     []string{"PATH=" + nodePath},
 		Inputs:  map[string]func(io.Writer) error{"/images": tarOf(layout.write)},
-		Volumes: runtime.Volumes,
+		Volumes: runtime.Volumes, KeepOwners: true,
 	}
 	return b.sandboxRun(ctx, run, runtime.StateDir, func(r io.Reader) error {
 		return writeLayer(dir, func(w *layerWriter) { w.fail(storeLayer(w, runtime, r)) })

@@ -4,6 +4,7 @@ package podman_test
 import (
 	"context"
 	"net"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -16,6 +17,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+	"github.com/kluster-project/kluster/hack/testbed/upstream"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 func TestPodman(t *testing.T) {
@@ -186,4 +189,19 @@ var _ = It("stands in for kind", func(ctx SpecContext) {
 	Expect(podman.Must(ctx, "exec", name+"-control-plane", "crictl", "images").Stdout).To(ContainSubstring("localhost/web"))
 	kind.Must(ctx, "delete", "cluster", "--name", name)
 	Expect(podman.Must(ctx, "ps", "--all").Stdout).NotTo(ContainSubstring(name))
+}, mayBuild)
+
+var _ = It("assembles a node image from downloads", func(ctx SpecContext) {
+	bed, err := upstream.Open(ctx, GinkgoWriter)
+	Expect(err).NotTo(HaveOccurred())
+	DeferCleanup(bed.Close)
+	internet := httptest.NewServer(bed)
+	DeferCleanup(internet.Close)
+	k, name := harness.New(), harness.Name("podman")
+	k.Env = append(bed.Env(internet.Listener.Addr()), "KLUSTER_CACHE="+GinkgoT().TempDir())
+	DeferCleanup(k.Delete, name)
+	c := k.Create(ctx, name, "--image-from", "release")
+	Expect(c.MustExec(ctx, "control-plane-1", "find", nodespec.StoreDir, "-name", "shadow", "!", "-gid", "0")).NotTo(BeEmpty(), "files in preloaded images keep their owners")
+	c.Delete(ctx)
+	podman.Must(ctx, "rmi", c.Summary.Nodes[0].Image) // the other specs would prefer it
 }, mayBuild)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -79,8 +80,12 @@ func (s Sandbox) runIn(ctx context.Context, node provider.Node, r build.SandboxR
 	if err := s.Provider.Exec(ctx, node.ID, provider.Command{Args: r.Args, Env: r.Env, Stdout: r.Stdout}); err != nil {
 		return err
 	}
+	copyOut := s.copyOut
+	if r.KeepOwners {
+		copyOut = s.tarOut
+	}
 	for path, w := range r.Outputs {
-		if err := s.copyOut(ctx, node, path, w); err != nil {
+		if err := copyOut(ctx, node, path, w); err != nil {
 			return err
 		}
 	}
@@ -106,6 +111,14 @@ func (s Sandbox) copyOut(ctx context.Context, node provider.Node, path string, w
 		return fmt.Errorf("reading %s from %s: %w", path, node.Name, err)
 	}
 	return nil
+}
+
+// tarOut is like copyOut, but does not depend on the engine to report owners.
+func (s Sandbox) tarOut(ctx context.Context, node provider.Node, dir string, w io.Writer) error {
+	return s.Provider.Exec(ctx, node.ID, provider.Command{Stdout: w, Args: []string{
+		"tar", "--create", "--blocking-factor=128", "--sort=name", "--numeric-owner", "--xattrs", "--xattrs-include=security.capability",
+		"--directory", path.Dir(dir), path.Base(dir),
+	}})
 }
 
 // clean removes the container and its image tag, even if ctx is canceled.
