@@ -24,8 +24,8 @@ func TestPrivilegedRequest(t *testing.T) {
 				t.Fatal(err)
 			}
 			req.system(spec, facts{rootless: test.rootless, dropCaps: []string{"CAP_SYS_TIME"}})
-			if h := req.host; !h.Privileged || len(h.CapDrop) > 0 {
-				t.Errorf("privileged %v, without %v", h.Privileged, h.CapDrop)
+			if h := req.host; !h.Privileged || len(h.CapDrop) > 0 || (len(h.DeviceCgroupRules) == 0) != test.rootless {
+				t.Errorf("privileged %v, without %v, device rules %q", h.Privileged, h.CapDrop, h.DeviceCgroupRules)
 			}
 		})
 	}

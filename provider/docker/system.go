@@ -124,7 +124,9 @@ func (r *request) system(spec provider.NodeSpec, f facts) {
 	}
 	// Use empty slices, because nil would select Docker's default paths.
 	h.MaskedPaths, h.ReadonlyPaths = []string{}, []string{}
-	h.DeviceCgroupRules = grantValues(deviceRules)
+	if !f.rootless { // only root can set device rules, and rootless Podman rejects them
+		h.DeviceCgroupRules = grantValues(deviceRules)
+	}
 	for _, device := range union(f.devices, spec.Devices) {
 		h.Devices = append(h.Devices, container.DeviceMapping{PathOnHost: device, PathInContainer: device, CgroupPermissions: "rwm"})
 	}
