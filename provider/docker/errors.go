@@ -51,6 +51,8 @@ var phrases = []struct {
 	{regexp.MustCompile("is already in use by (container|[0-9a-f]{64})|network (already exists|is already connected)|(network|endpoint) with name .* already exists"), provider.ErrNameTaken},
 	{regexp.MustCompile("port is already allocated|address already in use"), provider.ErrPortTaken},
 	{regexp.MustCompile("no space left on device|disk quota exceeded"), provider.ErrNoSpace},
+	// Podman answers with status 500 if a container is removed during the request.
+	{regexp.MustCompile("no such container$|container has already been removed"), provider.ErrNotFound},
 }
 
 // explain maps a Docker error to a provider error, keeping Docker's message.

@@ -188,3 +188,9 @@ func TestFirewall(t *testing.T) {
 		}
 	}
 }
+
+func TestContainerRemovedDuringRequest(t *testing.T) {
+	if err := explain(errors.New("no container with ID 2e1f found in database: no such container")); !errors.Is(err, provider.ErrNotFound) {
+		t.Errorf("got %v, want ErrNotFound", err)
+	}
+}
