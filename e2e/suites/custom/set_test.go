@@ -215,7 +215,11 @@ var _ = DescribeTable("an added runtime runs the pods of its RuntimeClass", harn
 		pod := harness.Pod(name, "", harness.Idle(l.busybox))
 		pod.Spec.RuntimeClassName = new("mine")
 		Expect(l.RunPod(ctx, l.ns, pod).Spec.NodeName).To(Equal(worker))
-		Expect(l.MustExec(ctx, worker, "crictl", "pods", "--name", name)).To(HaveSuffix(" mine\n"))
+		if runtime == "cri-o" { // it does not list handlers, but gives each one its own state directory
+			Expect(l.MustExec(ctx, worker, "runc", "--root", "/run/mine", "list")).To(ContainSubstring("running"))
+		} else {
+			Expect(l.MustExec(ctx, worker, "crictl", "pods", "--name", name)).To(HaveSuffix(" mine\n"))
+		}
 		l.DeletePod(ctx, l.ns, name)
 	}
 	run("first")
