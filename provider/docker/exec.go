@@ -2,9 +2,11 @@ package docker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/docker/docker/api/types"
@@ -80,7 +82,9 @@ func (p *Provider) runExec(ctx context.Context, execID string, cmd provider.Comm
 		}()
 		defer func() { endResizing(); <-resized }()
 	}
-	if err := out.receive(conn.Reader, cmd.TTY); err != nil {
+	err = out.receive(conn.Reader, cmd.TTY)
+	// A Unix socket that is closed with unread input reports a reset after the last of its output.
+	if unread := cmd.Stdin != nil && p.endpoint.isSocket() && errors.Is(err, syscall.ECONNRESET); err != nil && !unread {
 		return 0, fmt.Errorf("reading command output: %w", err)
 	}
 	return p.exitCode(ctx, execID)
