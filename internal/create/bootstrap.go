@@ -24,7 +24,7 @@ func (c *creation) waitControlPlanes(ctx context.Context) error {
 		}
 		return c.RunIn(ctx, n, "kluster-node", "await", "bootstrap")
 	})
-	if err == nil && !c.opt.NoKubeconfig { // read the kubeconfig while pods start, to save time at the end
+	if err == nil && (!c.opt.NoKubeconfig || c.prepares()) { // read the kubeconfig while pods start, to save time at the end
 		c.entry, err = c.Kubeconfig(ctx, c.Cfg.Name, false)
 	}
 	return err
