@@ -26,8 +26,8 @@ func parseCatalog(data []byte) (*Catalog, error) {
 	return c, nil
 }
 
-// VersionOf returns the version of a dependency to use with Kubernetes version k. name is a module
-// graph or an entry of the version table.
+// VersionOf returns the version of a dependency, such as etcd, to use with Kubernetes version k.
+// The name is a Graph.Name or a key of k.Versions.
 func (c *Catalog) VersionOf(name string, k KubernetesVersion) string {
 	switch g := c.Graph(name); {
 	case g != nil && g.Staging:
@@ -68,15 +68,15 @@ func named[T any](list []T, name string, of func(T) string) *T {
 	return nil
 }
 
-// RuntimeLayers lists the layers that hold the container runtimes. They are stacked below the image
-// store layer, because building that layer requires the runtimes.
+// RuntimeLayers lists the node image layers that hold container runtimes. They come before the
+// layer of preloaded images, because the runtimes are needed to build that layer.
 var RuntimeLayers = []string{"runc", "containerd", "docker", "cri-o"}
 
-// HelperLayers lists the layers of runtime helpers, which are not needed to build an image store.
+// HelperLayers lists the layers of the runtime binaries that are not needed to preload images.
 var HelperLayers = []string{"conmon", "crun", "runsc", "kata"}
 
-// ProgramLayers lists the layers stacked above the image store. The layers that change most often
-// come last.
+// ProgramLayers lists the node image layers that come after the preloaded images. The layers that
+// change most often come last.
 var ProgramLayers = []string{"manifests", "cni", "crictl", "registry", "nginx", "keepalived", "kubeadm", "kubelet"}
 
 // BuilderRoot names the root file system that has a C compiler.

@@ -18,14 +18,14 @@ type Catalog struct {
 	Releases   []Release           `yaml:"releases"`
 	Roots      []Root              `yaml:"roots"`
 	Images     []ContainerImage    `yaml:"images"`
-	// Base is the Debian image used to install the root file systems.
+	// Base is the Debian image of the container in which the root file systems (Roots) are built.
 	Base string `yaml:"base"`
 	// ImageDigests pins upstream images. It maps each image reference to the sha256 of its
 	// multi-architecture index.
 	ImageDigests map[string]string `yaml:"imageDigests"`
 }
 
-// Graph is a module graph: a go.mod and the packages that are compiled with it in one "go build".
+// Graph describes one "go build": the Go modules to compile, their dependencies and the flags.
 type Graph struct {
 	Name    string   `yaml:"name"`
 	Version string   `yaml:"version"` // "" to use the Kubernetes version table
@@ -35,30 +35,30 @@ type Graph struct {
 	Incompatible bool `yaml:"incompatible"`
 	// Replace overrides the versions of dependencies, by module path.
 	Replace map[string]string `yaml:"replace"`
-	// Own lists kluster's own main packages that are compiled with this graph's modules. Each is a
-	// directory in node-image/_own.
+	// Own lists kluster's main packages that are compiled in this build. Each is a directory in
+	// node-image/_own.
 	Own []string `yaml:"own"`
-	// Kluster marks a graph that is based on kluster's own go.mod.
+	// Kluster is true if the build's go.mod is derived from kluster's own go.mod.
 	Kluster bool `yaml:"kluster"`
-	// Staging marks a graph that is versioned like Kubernetes. Its k8s.io staging modules are required
-	// at v0.0.0, so the build substitutes v0.MINOR.PATCH.
+	// Staging is true for builds of Kubernetes itself. Its go.mod requires the k8s.io staging
+	// modules at the placeholder v0.0.0, which the build replaces with v0.MINOR.PATCH.
 	Staging bool `yaml:"staging"`
 	// Differs describes how the build differs from upstream's, if it does.
 	Differs string `yaml:"differs"`
-	// OldLinknames are the versions that must be linked with -checklinkname=0.
+	// OldLinknames lists the module versions that must be linked with -checklinkname=0.
 	OldLinknames []string `yaml:"oldLinknames"`
-	// EarlierSums are the digests of the graph's go.sum in earlier kluster releases.
+	// EarlierSums holds the go.sum digests of earlier kluster releases, to find files they cached.
 	EarlierSums []string `yaml:"earlierSums"`
 	// Apart is unused.
 	//
-	// Deprecated: every graph has the dependency versions of its own go.mod.
+	// Deprecated: every build uses the dependency versions in its own go.mod.
 	Apart bool `yaml:"-"`
-	// CGO marks a graph that needs cgo. It is built in a container of the node's distribution.
+	// CGO is true if the build needs cgo. It then runs in a container of the node's distribution.
 	CGO    bool              `yaml:"cgo"`
 	Static bool              `yaml:"static"` // link cgo binaries statically
 	Tags   []string          `yaml:"tags"`
 	Stamp  map[string]string `yaml:"stamp"` // linker -X values, by variable
-	// StampCheckout holds extra Stamp entries for builds from a git checkout.
+	// StampCheckout holds additional linker -X values for builds from a git checkout.
 	StampCheckout map[string]string `yaml:"stampCheckout"`
 	Estimate      time.Duration     `yaml:"estimate"`
 }
@@ -72,8 +72,8 @@ type CRITable struct {
 	Release string `yaml:"release"`
 	// Registries are the registry hosts from which the tests pull their images.
 	Registries []string `yaml:"registries"`
-	// Images are the images that the tests pull. Each entry must set StandIn, and must not set
-	// Conformance or Pulled.
+	// Images are the images that critest pulls. Each must describe in its StandIn field how it
+	// differs from upstream's image, and must leave the Conformance and Pulled fields unset.
 	Images []ContainerImage `yaml:"images"`
 }
 
@@ -82,7 +82,7 @@ type CRITable struct {
 type SuiteTable struct {
 	Graph string `yaml:"graph"`
 	Test  string `yaml:"test"` // package that contains the tests
-	// Specs is the path of the conformance spec list in the graph's first module.
+	// Specs is the path of the conformance test list, relative to the module Graph.Modules[0].
 	Specs    string      `yaml:"specs"`
 	Programs []Component `yaml:"programs"`
 	// Downloads lists the files to download if the suite comes from an upstream release. They replace
@@ -97,13 +97,13 @@ type Component struct {
 	Graph   string `yaml:"graph"`
 	Package string `yaml:"package"` // Go main package
 	Own     string `yaml:"own"`     // kluster main package; one of Graph.Own
-	// C is the path of a C source file in the graph's first module, or of a source directory if it
-	// ends in a slash.
+	// C is the path of a C source file, relative to the module Graph.Modules[0]. A trailing slash
+	// means a source directory.
 	C string `yaml:"c"`
-	// File is the path of a file to copy unchanged from the graph's first module.
+	// File is the path of a file to copy unchanged, relative to the module Graph.Modules[0].
 	File string `yaml:"file"`
-	// Extract is the path of a file to copy from the Debian root file system that the Root field
-	// names. The path has no leading slash.
+	// Extract is the path, without a leading slash, of a file to copy from a Debian root file
+	// system. Root names that file system.
 	Extract string `yaml:"extract"`
 	Root    string `yaml:"root"`
 	// Member is the component's path in the Release archive. It is set for components that cannot
@@ -112,8 +112,8 @@ type Component struct {
 	// Runtimes lists the container runtimes that need the component. Empty means all nodes need it.
 	Runtimes []string `yaml:"runtimes"`
 	Release  string   `yaml:"release"` // Release.Name of the upstream download
-	// Version, if set, names the entry of the Kubernetes version table that gives the component's
-	// version. By default, the component has the graph's version.
+	// Version, if set, is the key under which KubernetesVersion.Versions lists this component's
+	// version. The default is the version of the Go module that it is built from.
 	Version string `yaml:"version"`
 	Target  string `yaml:"target"` // path in the node; "" if only in container images
 	Layer   string `yaml:"layer"`  // node image layer that holds Target
@@ -127,8 +127,8 @@ type Component struct {
 // Release describes where upstream publishes binaries.
 type Release struct {
 	Name string `yaml:"name"`
-	// Version, if set, is the version to download, overriding the version of the components. Set it
-	// while no checksum is pinned for the components' version.
+	// Version, if set, overrides the version to download. Use it while the version that is built
+	// from source has no pinned download checksum.
 	Version string `yaml:"version"`
 	// URL is the download URL; {name} expands to the component's name.
 	URL string `yaml:"url"`
@@ -174,14 +174,14 @@ type Root struct {
 
 // ContainerImage describes a container image. By default it is preloaded into the node image.
 //
-// Optional fields are omitted from the JSON form when empty, so that adding one does not change the
-// digest of recipes that do not use it.
+// The node image's tag is derived from a hash that covers this struct's JSON. Optional fields use
+// omitempty, so that adding one does not change existing tags.
 type ContainerImage struct {
 	Ref string `yaml:"ref"`
 	// Own marks kluster's own images, which have no upstream.
 	Own bool `yaml:"own" json:"-"`
-	// Upstream is the image reference to pull. A recipe sets it only for images that are pulled
-	// instead of built. Digest is the pinned digest of that image, if any.
+	// Upstream is the reference to pull, and is empty for an image that is built from source.
+	// Digest is the pinned digest of the pulled image, if any. The Resolver sets both.
 	Upstream string `yaml:"-" json:",omitempty"`
 	Digest   string `yaml:"-" json:",omitempty"`
 	// OnDemand marks an image that is never preloaded. Instead, it is loaded into a cluster along
@@ -199,12 +199,12 @@ type ContainerImage struct {
 	PulledSince string `yaml:"pulledSince" json:"-"`
 	// Mounted is set if a conformance test mounts the image as a volume.
 	Mounted bool `yaml:"mounted" json:"-"`
-	// From names the base image, which supplies layers and configuration. It must be listed earlier
-	// in the catalog.
+	// From names the base image, like FROM in a Dockerfile. The base must be listed before this
+	// image in components.yaml.
 	From string `yaml:"from" json:",omitempty"`
-	// Root names the root file system that the image is based on. If Extract is set, the image only
-	// copies files from that file system. If Root is empty, the image starts with a few minimal system
-	// files.
+	// Root names the Debian root file system that is the image's base layer. If an Extract entry
+	// has no Root of its own, this file system is only the source of the copy, not the base. If
+	// Root is empty, the image starts with a few minimal system files.
 	Root       string            `yaml:"root"`
 	Extract    []ImageCopy       `yaml:"extract"`
 	Dirs       []string          `yaml:"dirs"`
@@ -222,14 +222,14 @@ type ContainerImage struct {
 
 // Values of ContainerImage.Conformance.
 const (
-	// UsedAlso marks an image that every node image includes.
+	// UsedAlso marks a test image that is also part of every regular node image.
 	UsedAlso = "also"
 	// UsedOnly marks an image that only conformance node images include.
 	UsedOnly = "only"
 )
 
-// ImageFile is a file in a container image. Its content is a component, a file from a graph's first
-// module, or literal text.
+// ImageFile is a file in a container image. Its content is a component's binary (Component), a file
+// from a Go module (Graph and File), or literal text (Text).
 type ImageFile struct {
 	Component string `yaml:"component"`
 	Graph     string `yaml:"graph"`
@@ -244,8 +244,8 @@ type ImageFile struct {
 
 // ImageCopy copies a file from a root file system into an image.
 type ImageCopy struct {
-	// Root, if set, names the root file system to copy from. In that case, ContainerImage.Root is
-	// used as the image's base.
+	// Root names the root file system to copy from. If it is empty, the file is copied from
+	// ContainerImage.Root, which then does not become the image's base layer.
 	Root string `yaml:"root" json:",omitempty"`
 	From string `yaml:"from"` // without a leading slash
 	Path string `yaml:"path"`
@@ -280,8 +280,8 @@ func (c *ContainerImage) Bare() bool {
 	return len(c.Dirs)+len(c.Files)+len(c.Extract)+len(c.Append)+len(c.Links) == 0
 }
 
-// Content returns a copy of c with only the fields that determine the image's own layer. Images for
-// which Content is equal share that layer.
+// Content returns a copy of c with only the fields that affect the layer that c adds to its base.
+// Images with equal Content share that layer.
 func (c *ContainerImage) Content() ContainerImage {
 	return ContainerImage{Root: c.Root, From: c.From, Dirs: c.Dirs, Files: c.Files, Extract: c.Extract, Append: c.Append, Links: c.Links}
 }

@@ -50,8 +50,8 @@ func (img *ContainerImage) pulledBy(version string) bool {
 	return img.Pulled || img.PulledSince != "" && semver.Compare(version, img.PulledSince) >= 0
 }
 
-// Uses reports whether Kubernetes version k uses img. The result is true if k defines a value for
-// every version placeholder in img.Ref. An image that is part of every node image is always used.
+// Uses reports whether Kubernetes version k uses img. It is false only if img.Ref has a version
+// placeholder, such as {etcd}, for which k has no value.
 func (c *Catalog) Uses(k KubernetesVersion, img ContainerImage) bool {
 	for _, m := range versionOf.FindAllString(img.Ref, -1) {
 		if name := m[1 : len(m)-1]; c.VersionOf(name, k) == "" {
@@ -61,7 +61,7 @@ func (c *Catalog) Uses(k KubernetesVersion, img ContainerImage) bool {
 	return true
 }
 
-// HasConformance returns an error if the catalog lacks the conformance images of version k.
+// HasConformance returns nil if kluster supports the conformance test images of version k.
 func (c *Catalog) HasConformance(k KubernetesVersion) error {
 	if k.Conformance {
 		return nil

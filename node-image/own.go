@@ -56,7 +56,7 @@ func readOwn(name string, tests bool) (map[string][]byte, error) {
 	return files, nil
 }
 
-// addOwn adds the named kluster binaries as packages of the graph's main module.
+// addOwn adds the source of the named kluster binaries to the build.
 func (g *GraphInput) addOwn(names []string) error {
 	for _, name := range names {
 		source, err := OwnSource(name)
@@ -73,7 +73,7 @@ func (g *GraphInput) addOwn(names []string) error {
 	return nil
 }
 
-// WriteModule writes the graph's main module to dir: go.mod, go.sum and the source of any kluster
+// WriteModule writes the Go module to build into dir: go.mod, go.sum and the source of any kluster
 // binaries.
 func (g *GraphInput) WriteModule(dir string) error {
 	return errors.Join(WriteFiles(dir, map[string][]byte{"go.mod": g.ModFile, "go.sum": g.SumFile}), WriteFiles(dir, g.ownFile))

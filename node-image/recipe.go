@@ -63,7 +63,7 @@ const (
 // produce a different image.
 const format = 4
 
-// Recipe describes a node image with every input pinned. Its digest is computed from its JSON form.
+// Recipe lists the exact inputs of a node image build. A hash of its JSON identifies the image.
 type Recipe struct {
 	Format     int
 	Kubernetes string
@@ -79,15 +79,15 @@ type Recipe struct {
 	// kubeadm which etcd, CoreDNS and pause images to use. See WithImages.
 	AskKubeadm bool `json:",omitempty"`
 
-	// Base is the Debian image in which the root file systems are installed. The recipe's digest does
-	// not depend on this image or on the Debian package versions.
+	// Base is the Debian image of the container in which the root file systems are built. Neither
+	// this image nor the Debian package versions affect Digest.
 	Base ContainerImage `json:"-"`
 	// Unavailable is a copy of Spec.Unavailable, to be recorded in the manifest.
 	Unavailable []string `json:"-"`
 	pins        map[string]string
 
-	// Toolchain is the Go version that compiles the recipe ("go1.26.8"). It is not part of the
-	// digest, so that upgrading Go does not force a new image.
+	// Toolchain is the Go version that compiles the binaries ("go1.26.8"). It does not affect
+	// Digest, so upgrading Go does not force a new image.
 	Toolchain string `json:"-"`
 
 	Env    Env `json:"-"`
@@ -133,7 +133,7 @@ const (
 	KindText Kind = "text"
 )
 
-// Program is a component, together with the source that it is built or downloaded from.
+// Program is a binary or other file in an image, and where it is built or downloaded from.
 type Program struct {
 	Name, Version string
 	Kind          Kind
@@ -156,7 +156,7 @@ type Program struct {
 	runtimes []string // see Component
 }
 
-// Digest returns the recipe's digest as "sha256:...". Equal digests mean equal images.
+// Digest returns a hash of the build inputs as "sha256:...". Equal digests mean equal images.
 func (r *Recipe) Digest() string { return r.digest }
 
 // Ref returns the image reference, such as "kluster/node:v1.36.3-0123456789ab".
@@ -165,7 +165,7 @@ func (r *Recipe) Ref() string {
 	return fmt.Sprintf("%s:%s-%s", nodespec.ImageRepository, imageTag(r.Kubernetes), hex[:12])
 }
 
-// Seal computes the digest from the recipe's current fields.
+// Seal hashes r's current fields and stores the result for Digest to return.
 func (r *Recipe) Seal() { r.digest = DigestOf(encode.JSON(r)) }
 
 // Program returns the named Program, or nil.
@@ -173,7 +173,7 @@ func (r *Recipe) Program(name string) *Program {
 	return named(r.Programs, name, func(p Program) string { return p.Name })
 }
 
-// LayersOf returns the entries of RuntimeLayers that the given container runtime needs.
+// LayersOf returns the image layers, out of RuntimeLayers, that a container runtime needs.
 func (r *Recipe) LayersOf(runtime string) []string {
 	return slices.DeleteFunc(slices.Clone(RuntimeLayers), func(layer string) bool {
 		return !slices.ContainsFunc(r.Programs, func(p Program) bool {
@@ -233,7 +233,7 @@ func (g *GraphInput) BuildFlags() []string {
 	return flags
 }
 
-// FileKey returns a cache key for a file in the graph's first module.
+// FileKey returns a cache key for a source file of the module g.Modules[0].
 func (g *GraphInput) FileKey(file string) (string, error) {
 	if g.Tree == nil {
 		return g.Version + " " + g.Sum, nil

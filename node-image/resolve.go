@@ -111,14 +111,14 @@ type Resolver struct {
 	R    *Recipe
 	tree *checkout // nil unless Spec.Checkout is set
 
-	// Components and Containers are the catalog entries selected for the recipe. Compiled lists the
-	// components to compile when a module graph is built.
+	// Components and Containers are the binaries and container images to include. Compiled lists
+	// the binaries to pass to "go build". It can list more, so that a cached build is reused.
 	Components, Compiled []Component
 	Containers           []ContainerImage
 }
 
-// Begin returns a Resolver that uses the embedded catalog and starts with an empty recipe. If spec
-// is invalid, it returns an *UnknownVersionError or a *SpecError.
+// Begin returns a Resolver for the embedded components.yaml, with nothing selected yet. If spec is
+// invalid, it returns an *UnknownVersionError or a *SpecError.
 func Begin(ctx context.Context, spec Spec, env Env) (*Resolver, error) {
 	c, err := LoadCatalog()
 	if err != nil {
@@ -127,7 +127,7 @@ func Begin(ctx context.Context, spec Spec, env Env) (*Resolver, error) {
 	return c.Begin(ctx, spec, env)
 }
 
-// Begin is like the Begin function, but uses catalog c.
+// Begin is like the package-level Begin, but uses c instead of the embedded components.yaml.
 func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, error) {
 	if err := c.check(&spec); err != nil {
 		return nil, err
@@ -147,8 +147,8 @@ func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, err
 	return x, nil
 }
 
-// Pin records the exact inputs of the selected components and images in the recipe. It does the
-// same for the root file systems named in roots.
+// Pin stores in x.R the exact build inputs of the selected components and images, and of the named
+// Debian root file systems.
 func (x *Resolver) Pin(roots ...string) error {
 	for _, comp := range x.Components {
 		p, err := x.program(comp)
@@ -174,8 +174,7 @@ func (x *Resolver) onNode(comp Component) bool {
 	return comp.Target != "" && (len(comp.Runtimes) == 0 || slices.ContainsFunc(comp.Runtimes, wanted))
 }
 
-// use selects every component that is part of a selected image. It also selects each component c
-// for which also(c) is true.
+// use selects the components that the selected images contain, plus those that match the predicate.
 func (x *Resolver) use(also func(Component) bool) {
 	used := map[string]bool{}
 	for _, img := range x.Containers {
@@ -210,7 +209,7 @@ func (x *Resolver) version(ctx context.Context) (err error) {
 	return err
 }
 
-// fromTree reports whether a graph is built from the checkout.
+// fromTree reports whether g is compiled from the user's Kubernetes checkout.
 func (x *Resolver) fromTree(g *Graph) bool { return g != nil && g.Staging && x.tree != nil }
 
 // Expand fills in the placeholders of components.yaml.
@@ -277,8 +276,7 @@ func (x *Resolver) program(comp Component) (Program, error) {
 	return p, nil
 }
 
-// differs describes how a graph's binaries differ from the upstream ones when built from source. It
-// returns "" if they do not differ.
+// differs describes how the binaries compiled from g differ from upstream's, or returns "".
 func (x *Resolver) differs(g *Graph) string {
 	if !g.Staging || len(x.K.Staging) == 0 || x.fromTree(g) {
 		return g.Differs
@@ -321,8 +319,8 @@ func moduleOf(g *Graph, pkg string) string {
 	return best
 }
 
-// graphs pins the module graphs that the recipe needs. Overriding a binary does not remove it from
-// its graph, so the graph's cached build output stays usable.
+// graphs adds the required "go build" runs to x.R. A run still compiles a binary that the user has
+// overridden, because dropping it would invalidate the run's cached output.
 func (x *Resolver) graphs() error {
 	needed := map[string]bool{}
 	for _, p := range x.R.Programs {
@@ -346,7 +344,7 @@ func (x *Resolver) graphs() error {
 	return nil
 }
 
-// Graph pins the inputs of a module graph.
+// Graph returns the exact inputs for compiling g: version, packages, flags, go.mod and go.sum.
 func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	if x.K.Like != "" && g.Staging && x.tree == nil {
 		return GraphInput{}, &SpecError{FieldKubernetes, fmt.Sprintf("%s can be downloaded but not compiled; the nearest version that can be compiled is %s", x.K.Version, x.K.Like)}
@@ -388,8 +386,8 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 
 func modulesDir(graph, version string) string { return path.Join("modules", graph+"-"+version) }
 
-// ownOf returns kluster's own main packages that must be compiled as part of graph g. It skips
-// packages that no component uses, and packages whose component is downloaded from upstream.
+// ownOf returns the kluster main packages in g.Own that must be compiled. It skips those whose
+// binary is unused or is downloaded instead.
 func (x *Resolver) ownOf(g Graph) []string {
 	return slices.DeleteFunc(slices.Clone(g.Own), func(own string) bool {
 		return !slices.ContainsFunc(x.Compiled, func(c Component) bool {
@@ -421,8 +419,8 @@ func (x *Resolver) ldflags(g Graph, version string) string {
 	return strings.Join(flags, " ")
 }
 
-// roots selects the root file systems to build: those in names, plus any that a component or image
-// copies files from. It adds BuilderRoot if a C compiler is needed.
+// roots selects the Debian root file systems to build: the named ones, those that components and
+// images use, and the one with a C compiler if needed.
 func (x *Resolver) roots(names []string) {
 	used := map[string]bool{BuilderRoot: slices.ContainsFunc(x.R.Graphs, func(g GraphInput) bool { return g.CGO && len(g.Packages) > 0 })}
 	for _, name := range names {

@@ -26,16 +26,16 @@ func (x *Resolver) PickPreloaded() {
 	}
 }
 
-// Pick adds catalog images to the recipe.
+// Pick selects container images to include in the build.
 func (x *Resolver) Pick(images ...ContainerImage) {
 	for _, img := range images {
 		x.Containers = append(x.Containers, x.pulledOrBuilt(img))
 	}
 }
 
-// PickImages selects the images named by refs, and their base images. A ref may name a catalog
-// image only if among(image) is true. Error messages use kind to describe the allowed images, for
-// example "add-on images".
+// PickImages selects the images named by refs, and their base images. It fails if a ref is not one
+// of the allowed images, which are those that the among function accepts. The error refers to them
+// by kind, for example "add-on images".
 func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerImage) bool) error {
 	wanted := map[string]bool{}
 	var known []string
@@ -78,7 +78,7 @@ func (x *Resolver) isLocal(f ImageFile) bool {
 	return comp != nil && (x.Spec.Overrides[comp.Name] != "" || x.fromTree(x.C.Graph(comp.Graph)))
 }
 
-// pulled returns an entry that pulls img from upstream instead of building it.
+// pulled returns a description of img that makes the build pull it from upstream.
 func (r *Recipe) pulled(img ContainerImage, upstream string) ContainerImage {
 	out := ContainerImage{Ref: img.Ref, Upstream: upstream, Pinned: img.Pinned, Mounted: img.Mounted}
 	if sum := r.pins[upstream]; sum != "" {
@@ -87,8 +87,8 @@ func (r *Recipe) pulled(img ContainerImage, upstream string) ContainerImage {
 	return out
 }
 
-// WithImages returns a copy of the recipe that pulls the images in refs. Each reference replaces
-// the recipe's image of the same name, unless that image is built from source.
+// WithImages returns a copy of r that pulls the given references instead of its own images of the
+// same names. Images that are built from source are not replaced.
 func (r *Recipe) WithImages(refs []string) *Recipe {
 	out := *r
 	out.Images = slices.Clone(r.Images)
@@ -102,7 +102,7 @@ func (r *Recipe) WithImages(refs []string) *Recipe {
 	return &out
 }
 
-// Downloads lists the URLs and image references that the recipe takes from upstream.
+// Downloads lists the URLs that the build downloads and the images that it pulls.
 func (r *Recipe) Downloads() []string {
 	var all []string
 	for _, p := range r.Programs {
@@ -132,7 +132,7 @@ func (x *Resolver) images() {
 	}
 }
 
-// ContainersOnly returns a recipe for just the selected container images, without a node image.
+// ContainersOnly returns the inputs for building the selected images alone, without a node image.
 func (x *Resolver) ContainersOnly() (*Recipe, error) {
 	x.use(func(Component) bool { return false })
 	if !x.downloads() {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Published reports whether a component is downloaded instead of compiled. A component whose
-// download cannot be verified is compiled, unless Release.Required is set.
+// Published reports whether the build downloads a component's upstream release instead of compiling
+// it. If the release has no checksum, the result is false unless Release.Required is set.
 func (x *Resolver) Published(comp Component) bool {
 	if !x.downloads() || comp.Release == "" || x.fromTree(x.C.Graph(comp.Graph)) {
 		return false
@@ -76,7 +76,7 @@ func (x *Resolver) release(p *Program, comp Component) error {
 	return nil
 }
 
-// Unpinned returns the error for a release that cannot be verified.
+// Unpinned returns the error for a download that has no checksum to verify it against.
 func Unpinned(prog *Program) error {
 	return &SpecError{"source", fmt.Sprintf("cannot verify the release of %s %s: it has neither a pinned sha256 nor a checksum file; compile it (--source modules) or supply your own (--component %s=PATH)",
 		prog.Name, prog.Version, prog.Name)}

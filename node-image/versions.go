@@ -25,8 +25,8 @@ type KubernetesVersion struct {
 	Conformance bool `yaml:"conformance"`
 	// Tested lists the test suites that have been run against this version.
 	Tested []string `yaml:"tested"`
-	// Like is empty for versions in the table. For any other version, it names the table row that the
-	// other fields were copied from. Such a version can be downloaded but not compiled.
+	// Like is set only for a version that versions.yaml does not list. It is the nearest listed
+	// version, which supplies the other fields. Unlisted versions can be downloaded, not compiled.
 	Like string `yaml:"-"`
 }
 

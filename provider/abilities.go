@@ -23,7 +23,7 @@ type Abilities struct {
 	// Credentials returns the local user's credentials for a registry such as "docker.io" or
 	// "registry.example:5000". It returns the zero value if there are none.
 	Credentials func(ctx context.Context, registry string) (Credentials, error)
-	// Examine checks the settings of the host that only this engine depends on. It may be nil.
+	// Examine, if not nil, runs the host checks that are specific to this container engine.
 	Examine func(ctx context.Context, host Host) []Finding
 	// Env holds the variables ("K=V") that make another kluster process use the same container engine.
 	Env []string

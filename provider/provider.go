@@ -95,8 +95,8 @@ type Provider interface {
 	Leftovers(ctx context.Context, sel Selector) ([]string, error)
 }
 
-// Access describes how this process reaches the ports that nodes publish. The zero value is the
-// common case, in which this process can connect to published ports on the loopback address.
+// Access describes how this process reaches the nodes' published ports. The zero value is the
+// common case: it connects to them on the loopback address.
 type Access struct {
 	// Machine is the ID of the container that this process runs in. It is set only if that
 	// container belongs to the same engine as the nodes and does not use the host network.
@@ -223,27 +223,26 @@ type NodeSpec struct {
 	// namespace and capabilities (limited to those the engine has). It also disables seccomp, AppArmor
 	// and SELinux confinement. If System is false, the node is an ordinary container.
 	System bool
-	// Privileged gives the node full root privileges on the engine's machine. It requires System.
+	// Privileged gives the node full root privileges on the engine's host. System must also be set.
 	Privileged bool
-	// Devices lists device paths on the engine's machine. The node gets them at the same paths. It
-	// requires System.
+	// Devices lists device files on the engine's host to pass to the node, at the same paths.
+	// System must also be set.
 	Devices []string
 	// Confined drops all capabilities and sets no-new-privileges. Use it for a node that only needs to
 	// read files and use the network.
 	Confined bool
 	// User is the "UID:GID" that the node's processes run as. Empty selects the image's default.
 	User string
-	// Volumes lists paths at which to mount new, empty volumes. The volumes carry Labels and are
-	// removed with the node.
+	// Volumes lists paths at which to mount new, empty volumes. The volumes get the node's labels
+	// and are removed with the node.
 	Volumes []string
 	// Shared lists named volumes to mount. Each volume starts empty and is created with the first
 	// node that uses it. The provider must support Abilities.Volumes.
 	Shared []SharedVolume
-	// LayerMounts maps directories to the diff ID ("sha256:...") of the single image layer that holds
-	// their content. The node mounts its own file systems on top of these directories or runs large
-	// binaries from them. An engine with a user-space storage driver bind-mounts them read-only from
-	// its layer store, so that all nodes share one copy in memory. Other engines may ignore this
-	// field.
+	// LayerMounts lists directories that hold large binaries or that the node mounts file systems
+	// on. Each maps to the diff ID ("sha256:...") of the one image layer with its content. An
+	// engine with a user-space storage driver bind-mounts them read-only from its layer store, so
+	// that all nodes share one copy in memory. Other engines may ignore this field.
 	LayerMounts map[string]string
 	// Tmpfs lists paths at which to mount a tmpfs.
 	Tmpfs  []string
@@ -309,9 +308,9 @@ type Node struct {
 	// holds the Service's DNS name. Such a load balancer discovers the control planes itself, has no
 	// files and cannot run commands.
 	Service string `json:",omitempty"`
-	// HeldUntil is when the node's lease expires. Only load balancers, locks and fault records have
-	// leases. The process that created the node keeps renewing the lease while it runs. HeldUntil is
-	// zero if the provider does not use leases.
+	// HeldUntil is when the node's lease expires; its creator renews the lease while it runs. Only
+	// load balancers and the placeholder nodes that represent cluster locks and injected faults
+	// have leases. HeldUntil is zero if the provider does not use leases.
 	HeldUntil time.Time `json:",omitzero"`
 }
 

@@ -23,8 +23,8 @@ func (r Registry) Below(ref string) Registry {
 	return Registry{r.Here + "/" + ref, r.OnMachines + "/" + ref, r.InPods + "/" + ref, r.Plain}
 }
 
-// Open parses r.Here as an image reference. It also returns the go-containerregistry options for
-// accessing that image with the user's credentials.
+// Open parses the address that this process uses (r.Here) as an image reference. It also returns
+// the go-containerregistry options for accessing that image with the user's credentials.
 func (r Registry) Open(ctx context.Context, credentials func(context.Context, string) (Credentials, error)) (name.Reference, []remote.Option, error) {
 	var how []name.Option
 	if r.Plain {

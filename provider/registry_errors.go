@@ -16,15 +16,15 @@ import (
 
 // Many registries answer 401 or 403 instead of 404 for a repository that does not exist.
 
-// NotPublished reports whether a failed manifest request means that the image is not published. For
-// an anonymous request, status 401 or 403 also counts as not published. For an authenticated
-// request it does not, because the credentials may be wrong.
+// NotPublished reports whether a failed manifest request means that the image does not exist:
+// status 404, or 401 or 403 for an anonymous request. With credentials, 401 and 403 may just mean
+// that the credentials are wrong.
 func NotPublished(err error, anonymous bool) bool {
 	return registryStatus(err) == http.StatusNotFound || anonymous && denied(err)
 }
 
-// NotPushedYet reports whether a failed manifest request means that the user has not pushed the
-// image yet. Status 401 or 403 counts as not pushed only if the user is allowed to push to repo.
+// NotPushedYet reports whether a failed manifest request means that the image has yet to be pushed:
+// status 404, or 401 or 403 even though the user is allowed to push to repo.
 func NotPushedYet(err error, repo name.Repository, options []remote.Option) bool {
 	if !denied(err) {
 		return registryStatus(err) == http.StatusNotFound

@@ -9,12 +9,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Unable stands in for a feature that a provider does not support. Its value is the reason. All of
-// its feature methods return that reason as an error.
+// Unable is a stub for an optional feature that a provider does not support. The string explains
+// why, and the stub's methods return it as their error.
 type Unable string
 
-// Lacks takes a field of Abilities. It returns nil if the feature is supported, and otherwise an
-// error that explains why not.
+// Lacks returns an error that explains why an optional feature is unsupported, or nil if it is
+// supported. The argument is a field of Abilities.
 func Lacks(ability any) error {
 	if why, ok := ability.(Unable); ok {
 		return why

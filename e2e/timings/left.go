@@ -16,8 +16,8 @@ type Work struct {
 	Procs    int
 }
 
-// Left estimates the remaining time, assuming that each free process takes the longest waiting
-// spec.
+// Left estimates how long the test run still needs. It assumes that the parallel specs start
+// longest first, and that the serial specs run after them.
 func (w Work) Left() time.Duration {
 	free := make([]float64, max(1, w.Procs, len(w.Running))) // when each process becomes free
 	copy(free, w.Running)

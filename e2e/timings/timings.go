@@ -143,8 +143,8 @@ func parse(name string, data []byte) (Table, error) {
 	return t, nil
 }
 
-// builtin returns the built-in table for a version. If none exists, it uses the nearest older
-// version, or else the oldest one. This works because most specs are the same across versions.
+// builtin returns the timings that kluster ships for a Kubernetes version. If it ships none, the
+// nearest older version (or else the oldest) is used, since most specs are the same.
 func builtin(files fs.FS, kubernetes string) (Table, error) {
 	names, _ := fs.Glob(files, "v*.json") // the pattern is valid
 	versions := xslices.Map(names, func(name string) string { return strings.TrimSuffix(name, ".json") })

@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// endFaults undoes the injected faults on the selected machines now. Otherwise a background process
-// would undo them later, and might restart a machine that this operation has stopped.
+// endFaults reverts the injected faults on the selected machines early. Otherwise their scheduled
+// revert might restart a machine that the user has just stopped.
 func (l *operation) endFaults(ctx context.Context) error {
 	all, err := l.env.Guarded(ctx, l.opt.Cluster)
 	if err != nil {
@@ -34,8 +34,8 @@ func (l *operation) endFaults(ctx context.Context) error {
 	return l.refresh(ctx, began)
 }
 
-// refresh rereads the state of all machines. For each machine whose state has changed, it records
-// the given time as the start or resume time.
+// refresh rereads the state of all machines. A machine whose state has changed is treated as having
+// started or resumed at the given time.
 func (l *operation) refresh(ctx context.Context, since time.Time) error {
 	now, err := l.env.Existing(ctx, l.opt.Cluster)
 	if err != nil {

@@ -83,7 +83,7 @@ type operation struct {
 	client   kubernetes.Interface
 }
 
-// machine is a node or a load balancer, together with the operation's result for it.
+// machine is a node or load balancer container, with its progress during a call to Run.
 type machine struct {
 	provider.Node
 	result NodeResult
@@ -92,18 +92,18 @@ type machine struct {
 	// operation did neither.
 	since   time.Time
 	resumed bool // unpaused, so its processes did not restart
-	// leaving is true if "kluster node add" or "kluster node remove" was killed while working on this
-	// node. Such a node may never become Ready.
+	// leaving is true if a killed "kluster node add" or "kluster node remove" left this node
+	// incomplete. It may never become Ready, so the user is asked to remove it.
 	leaving bool
 	downs   int // number of readiness polls that found the machine stopped
 }
 
 const timeoutHint = "check the nodes with kluster get nodes and kluster logs NODE, or increase --timeout"
 
-// Run applies a verb to a cluster or some of its nodes, and waits until the nodes that it starts
-// are Ready. After starting a whole cluster it also waits for the pods. Run is idempotent. The
-// result reports the state of each machine even on error. Run fails without changes if another
-// operation holds the cluster lock.
+// Run performs opt.Verb (stop, start, ...) on a cluster or some of its nodes, and is idempotent. It
+// waits until started nodes are Ready and, after starting a whole cluster, also waits for the pods.
+// The result reports the state of each machine even on error. Run changes nothing if another
+// command holds the cluster lock.
 func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 	began := time.Now()
 	l, err := newOperation(ctx, env, opt)
@@ -129,7 +129,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 	return result, err
 }
 
-// newOperation looks up the verb's plan and the machines to act on.
+// newOperation looks up the steps to run for opt.Verb and the machines to run them on.
 func newOperation(ctx context.Context, env *cluster.Env, opt Options) (*operation, error) {
 	plan, ok := verbPlans("")[opt.Verb]
 	if !ok {
@@ -190,7 +190,7 @@ func (l *operation) check(ctx context.Context) error {
 	return l.checkQuorum(ctx)
 }
 
-// checkMachine returns an error if the verb cannot be applied to a machine.
+// checkMachine returns an error if the requested action, such as a reboot, is not possible on n.
 func (l *operation) checkMachine(n *machine) error {
 	switch {
 	case l.opt.Verb == Pause:
@@ -210,7 +210,7 @@ func (l *operation) checkMachine(n *machine) error {
 	return nil
 }
 
-// run runs the plan on all selected machines together, or one at a time for a rolling plan.
+// run acts on all selected machines at once, but restarts or reboots named nodes one at a time.
 func (l *operation) run(ctx context.Context) error {
 	batches := [][]*machine{slices.Concat(l.chosen, l.ports)}
 	if l.plan.rolling && len(l.opt.Nodes) > 0 {
@@ -232,8 +232,8 @@ func (l *operation) target() string {
 	return strings.Join(namesOf(l.batch), ", ")
 }
 
-// each calls the do function concurrently for every matching machine in the current batch. A
-// failure on one machine does not cancel the other calls.
+// each calls do(n) concurrently for every matching machine n in l.batch. A failure on one machine
+// does not cancel the other calls.
 func (l *operation) each(match func(*machine) bool, do func(*machine) error) error {
 	return errors.Join(xslices.ParallelMap(xslices.Filter(l.batch, match), func(n *machine) error {
 		n.began = cmp.Or(n.began, time.Now())

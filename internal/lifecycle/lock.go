@@ -12,8 +12,8 @@ import (
 // allowedStates are the cluster states in which machines can be stopped and started.
 var allowedStates = slices.DeleteFunc(slices.Clone(cluster.States), func(s cluster.State) bool { return s == cluster.Creating || s == cluster.Locked })
 
-// lock takes the cluster lock and rereads the machines, because another operation may have just
-// changed them. It returns the same values as cluster.Env.Lock.
+// lock takes the cluster lock and rereads the machines, because another command may have just
+// changed them. The returned context is canceled if the lock is lost.
 func (l *operation) lock(ctx context.Context) (locked context.Context, unlock func(), err error) {
 	if err := l.env.CheckState(ctx, l.opt.Cluster, allowedStates); err != nil {
 		return ctx, func() {}, err
@@ -21,8 +21,8 @@ func (l *operation) lock(ctx context.Context) (locked context.Context, unlock fu
 	locked, unlock, err = l.env.Lock(ctx, cluster.LifecycleWorks[string(l.opt.Verb)], l.opt.Cluster, nodesOf(l.machines))
 	switch {
 	case errors.Is(err, provider.ErrNotFound), errors.Is(err, provider.ErrNoSpace):
-		// The lock is a container, so taking it fails if the node image is missing or the disk is full.
-		// Continue anyway: existing machines do not need the image, and stopping them frees space.
+		// Locking creates a container, which needs the node image and disk space. Continue without
+		// the lock: existing nodes do not need the image, and stopping them frees space.
 		l.env.Reporter.Note("continuing without a lock: %v", err)
 	case err != nil:
 		return locked, unlock, err

@@ -49,8 +49,8 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 
 func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
 
-// findUnfinished handles nodes that a killed command left half added, half removed or in the middle
-// of a runtime swap. Waiting for such a node would time out.
+// findUnfinished keeps the readiness wait from timing out after a killed command. It excludes
+// half-added and half-removed nodes from the wait, and recovers from interrupted runtime swaps.
 func (l *operation) findUnfinished(ctx context.Context) error {
 	_ = l.each(isNode, func(n *machine) error {
 		work, _ := l.env.Unfinished(ctx, n.Node) // on error, wait for the node as usual
@@ -62,8 +62,8 @@ func (l *operation) findUnfinished(ctx context.Context) error {
 	if l.opt.Verb != Start && l.opt.Verb != Resume {
 		return nil
 	}
-	// A node rolls back an unfinished runtime swap when it boots, so recover only the nodes that
-	// did not boot.
+	// Booting rolls back an interrupted runtime swap, so only the nodes that were already running
+	// or paused need recovery.
 	notBooted := xslices.Filter(l.machines, func(n *machine) bool { return n.since.IsZero() || n.resumed })
 	return runtimeswap.Recover(ctx, l.env, l.opt.Cluster, nodesOf(notBooted))
 }
@@ -79,7 +79,7 @@ func (l *operation) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// checkMachines ends a wait early if the cluster is deleted or a machine stays down.
+// checkMachines fails the readiness wait if the cluster was deleted or a machine stays stopped.
 func (l *operation) checkMachines(ctx context.Context) error {
 	now, err := l.env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
 	if err != nil {
@@ -103,9 +103,9 @@ func (l *operation) checkMachines(ctx context.Context) error {
 // is not enough, because the container engine needs a moment to restart an exited machine.
 const downPolls = 5
 
-// exited handles a machine that stopped during the wait. As a special case, it starts a machine
-// that the Start verb skipped as already running. Such a machine was in fact still shutting down
-// after an interrupted stop.
+// exited handles a machine found stopped during the readiness wait, and fails if it stays stopped.
+// If Start had skipped the machine as already running, it was really still shutting down from an
+// interrupted stop, so it is started now.
 func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) error {
 	if l.opt.Verb == Start && n.since.IsZero() {
 		n.since, n.result.Changed, n.result.Ready = time.Now(), true, false

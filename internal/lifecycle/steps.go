@@ -19,18 +19,18 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// verbPlan describes how to carry out a verb.
+// verbPlan holds the steps of one action, such as stop or restart.
 type verbPlan struct {
 	doing string // for messages, such as "stopping"
-	// rolling is true if explicitly named nodes are processed one at a time.
+	// rolling is true if the nodes listed in Options.Nodes are processed one at a time.
 	rolling bool
-	// disruptive is set if the verb makes nodes unavailable, even temporarily.
+	// disruptive is true if the action makes nodes unavailable, even temporarily.
 	disruptive bool
 	steps      []steps.Step[*operation]
 }
 
-// verbPlans returns the plan for each verb. The target argument is the name that progress messages
-// use for the cluster or nodes.
+// verbPlans returns the steps of each action (stop, start, ...). Progress messages refer to the
+// cluster or nodes by the name in target.
 func verbPlans(target string) map[Verb]verbPlan {
 	type plan = []steps.Step[*operation]
 	var (
@@ -153,8 +153,8 @@ func (l *operation) start(ctx context.Context) error {
 	if len(l.opt.Nodes) == 0 {
 		registries.Go(func() { l.startRegistries(ctx) })
 	}
-	// If "node add" was killed, it may have created a container without copying in the node's
-	// files.
+	// Skip containers that "kluster node add" created but never started: the command may have been
+	// killed before it copied in the node's files.
 	complete := func(n *machine) bool { return n.State != provider.StateCreated || n.Labels[cluster.AddedLabel] == "" }
 	return l.each(func(n *machine) bool { return isDown(n) && complete(n) }, func(n *machine) error {
 		n.since = time.Now()

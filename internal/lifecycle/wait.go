@@ -30,8 +30,8 @@ func WaitReady(ctx context.Context, env *cluster.Env, name string, nodes ...stri
 	}
 }
 
-// checkReady returns an error that lists the machines that are not running. If all machines are
-// running, the error lists the nodes that are not ready.
+// checkReady returns nil if the selected machines are all running and ready. Otherwise the error
+// says which are not.
 func (l *operation) checkReady(ctx context.Context) error {
 	if down := xslices.Filter(l.chosen, func(n *machine) bool { return !isUp(n) }); len(down) > 0 {
 		return errors.New(strings.Join(xslices.Map(down, func(n *machine) string { return n.Name + " is " + string(n.State) }), "; "))

@@ -35,8 +35,8 @@ type node struct {
 	started      time.Time // when the kubelet was last restarted
 }
 
-// due reports whether the node still needs upgrading. The node's manifest is a reliable indicator,
-// because an upgrade writes it last.
+// due reports whether the node still needs upgrading. That includes a half-upgraded node, because
+// the version in the node's manifest is updated last.
 func (n *node) due() bool { return n.holds.Kubernetes != n.opt.To || n.from != n.opt.To }
 
 func plan() []steps.Step[*node] {
@@ -62,9 +62,9 @@ func plan() []steps.Step[*node] {
 // rollbackTimeout limits a rollback. It is long because kubeadm waits for each static pod.
 const rollbackTimeout = 10 * time.Minute
 
-// run upgrades the node. After a failure, only the first control plane of an HA cluster is rolled
-// back. Later nodes are not, because the cluster-wide configuration already has the new version. A
-// single control plane is not, because kubeadm needs a working API server for a rollback.
+// run upgrades the node. On failure, it rolls back only if this is the first control plane of an HA
+// cluster. For later nodes, the cluster-wide configuration already has the new version. With a
+// single control plane, kubeadm may have no working API server to roll back with.
 func (n *node) run(ctx context.Context) (err error) {
 	whole := n.Reporter.Step("Upgrading "+n.Machine.Name+" to "+n.opt.To, 0)
 	defer func() { whole.End(err) }()
@@ -125,9 +125,9 @@ func (n *node) balance(ctx context.Context, leftOut func(loadbalancer.Backend) b
 	return n.SendClientsTo(ctx, n.balancers, slices.DeleteFunc(cluster.APIServersOf(members), leftOut))
 }
 
-// useAnyAPIServer lets the kubelet use any API server while kubeadm restarts the local etcd and API
-// server. Otherwise the kubelet would not start any static pod until the local API server is back.
-// kubeadm later reverts this change.
+// useAnyAPIServer points the kubelet at the cluster's API endpoint instead of the local API server,
+// and restarts it. kubeadm is about to restart the local server, and a kubelet that cannot reach
+// the API would not start any static pod. kubeadm later reverts this change.
 func (n *node) useAnyAPIServer(ctx context.Context) error {
 	nodeConf, err := n.NodeConf(ctx, n.Machine)
 	if err != nil {
@@ -214,8 +214,8 @@ func (n *node) rollBack(ctx context.Context) error {
 	if err := nodeparts.Restore(ctx, n.Env, n.Machine); err != nil {
 		return err
 	}
-	// Restart the kubelet twice: first because kubeadm needs it to start the static pods, and again
-	// because kubeadm rewrites the kubelet's configuration.
+	// The kubelet is restarted twice: before kubeadm, which needs it to start the static pods, and
+	// after kubeadm, which rewrites its configuration.
 	if err := errors.Join(n.setFeatureGates(ctx, n.from), n.useAnyAPIServer(ctx)); err != nil {
 		return err
 	}

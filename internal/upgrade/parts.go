@@ -61,7 +61,7 @@ func (p *parts) close() {
 	p.release()
 }
 
-// distribute copies the parts to all nodes that need upgrading. Running workloads are not affected.
+// distribute copies the new binaries and images to the nodes to upgrade, without affecting pods.
 func (p *parts) distribute(ctx context.Context, nodes []*node) error {
 	var to []provider.Node
 	for _, n := range nodes {

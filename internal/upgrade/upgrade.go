@@ -44,7 +44,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error)
 		return nil, err
 	}
 	if slices.ContainsFunc(nodes, (*node).due) {
-		// Collect the parts before locking, so that an image build does not block other commands.
+		// Get the new binaries and images before locking, so a build does not block other commands.
 		parts, err := collectParts(ctx, env, opt, nodes[0])
 		if err != nil {
 			return nil, fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", opt.To, err)

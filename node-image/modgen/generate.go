@@ -18,7 +18,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// job is one version of a module graph, for which modgen generates a go.mod and go.sum.
+// job is one go.mod and go.sum pair to generate, for one version of a set of Go modules.
 type job struct {
 	graph    nodeimage.Graph
 	version  string
@@ -117,9 +117,9 @@ func tidy(ctx context.Context, dir string) error {
 	return err
 }
 
-// importTests adds the dependencies of pkg's tests to the go.mod in dir. Tests in the main module
-// import those packages directly, and Go requires go.mod to list more dependencies for a direct
-// import than for an indirect one.
+// importTests adds the dependencies of pkg's tests to the go.mod in dir. It tidies the module with
+// a temporary test file that has the same imports, because go.mod must list more modules for a
+// direct import than for an indirect one.
 func importTests(ctx context.Context, dir, pkg string) error {
 	out, err := goRun(ctx, dir, "list", "-mod=readonly", "-f", `{{join .TestImports "\n"}}{{"\n"}}{{join .XTestImports "\n"}}`, pkg)
 	if err != nil {
@@ -140,9 +140,9 @@ func importTests(ctx context.Context, dir, pkg string) error {
 	return tidy(ctx, dir)
 }
 
-// module returns the initial go.mod. A graph based on kluster starts from kluster's own go.mod. For
-// any other graph, the go.mod requires the graph's modules and copies their replace directives.
-// Directives that point to local directories are skipped.
+// module returns the initial go.mod. It has a require line for each module to build, plus their
+// replace directives, except those that point to local directories. If Graph.Kluster is set, it
+// extends kluster's own go.mod.
 func (j job) module(ctx context.Context) ([]byte, error) {
 	f := &modfile.File{}
 	steps := []error{f.AddModuleStmt("kluster.dev/build/" + j.graph.Name)}

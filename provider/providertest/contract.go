@@ -24,7 +24,7 @@ const Label = "io.kluster.test"
 type Options struct {
 	// Prefix is prepended to the name of every object that Contract creates.
 	Prefix string
-	// Image is the image for the test nodes; see the Image function.
+	// Image is the image that the test nodes run. Create it with BuildImage or [Image].
 	Image v1.Image
 	// Offer, if not nil, publishes an image from the provider's store, so that the machines that run
 	// the nodes can use it.
@@ -80,7 +80,7 @@ var commonTests = []test{
 	{"Cancelled", (*suite).TestCancelled},
 }
 
-// engineTests lists the tests for container engines, which support all abilities.
+// engineTests lists the tests for container engines, which support all optional features.
 var engineTests = []test{
 	{"Images", (*suite).TestImages},
 	{"CopyToVolume", (*suite).TestCopyToVolume},

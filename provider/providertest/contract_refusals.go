@@ -22,7 +22,7 @@ func (s *suite) TestRefusals(t *testing.T) {
 	}
 }
 
-// wantIsOrUnable is like wantIs, but also accepts the error of an unsupported Pauser or Connector.
+// wantIsOrUnable checks that err wraps kind, or says that pausing or connecting is unsupported.
 func (s *suite) wantIsOrUnable(t *testing.T, err, kind error) {
 	t.Helper()
 	can := s.p.Abilities()

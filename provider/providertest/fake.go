@@ -14,10 +14,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Provider is an in-memory fake of provider.Provider. Set its fields before use. Its nodes can
-// store files (see ReadFile), and they run commands by calling the Handle function.
+// Provider is an in-memory fake of provider.Provider. Set its fields before use. Its nodes store
+// files in memory, and commands run in them are passed to the Handle callback.
 type Provider struct {
-	// HostInfo is returned by the Host method, and the From field by the Access method.
+	// HostInfo and From are the values that the Host and Access methods return.
 	HostInfo provider.Host
 	From     provider.Access
 	// HostCluster is returned as Abilities.HostCluster.

@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// PrivateRegistry starts a registry on loopback and returns its address. The registry accepts only
-// the given credentials. Like Quay, it rejects manifest requests until a blob has been pushed. The
-// status argument is the HTTP status of those rejections.
+// PrivateRegistry starts a registry on loopback that requires login, and returns its address. It
+// answers with the given HTTP status if the credentials are wrong. Like Quay, it also answers
+// manifest requests with that status until a blob has been pushed.
 func PrivateRegistry(t *testing.T, login provider.Credentials, status int) string {
 	t.Helper()
 	var exists atomic.Bool

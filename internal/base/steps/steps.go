@@ -37,8 +37,8 @@ type Step[T any] struct {
 	Run   func(T, context.Context, status.Step) error
 	// Undo, if set, rolls back Run. It is also called if Run failed halfway.
 	Undo func(T, context.Context) error
-	// NoReturn marks the point of no return: once this step succeeds, the plan can no longer be
-	// interrupted or rolled back.
+	// NoReturn marks the point of no return: once this step succeeds, the remaining steps ignore
+	// cancellation and nothing is rolled back.
 	NoReturn bool
 	// Optional, if set, reports whether the step may fail without canceling the plan. The steps
 	// that depend on a failed optional step are skipped.
@@ -72,15 +72,15 @@ func InOrder(ctx context.Context, funcs ...func(context.Context) error) error {
 // Back configures the rollback of a failed plan. The zero value disables rollback.
 type Back struct {
 	Title string
-	// Time is the timeout for the rollback, which runs even if the plan's context is canceled. It
-	// also applies to each step after the point of no return.
+	// Time is the timeout for the rollback, which runs even if the caller's context is canceled.
+	// Each step after a NoReturn step gets the same timeout.
 	Time time.Duration
 	// These texts are appended to the error message. Untouched is used if there was nothing to roll
 	// back, and Undone is used if the rollback succeeded.
 	Untouched, Undone string
 }
 
-// UndoError reports that a plan failed and could not be rolled back.
+// UndoError reports that a step failed and that the rollback failed too.
 type UndoError struct{ error }
 
 // Unwrap returns the plan's error joined with the rollback errors.
@@ -182,8 +182,8 @@ func (r *run[T]) forward(ctx context.Context) error {
 	return err
 }
 
-// due waits for the dependencies of step i and reports whether they all succeeded. It needs no
-// context, because every step returns soon after the plan is canceled.
+// due waits for the dependencies of step i and reports whether they all succeeded. It takes no
+// context: on cancellation the dependencies return promptly, which ends the wait.
 func (r *run[T]) due(i int) bool {
 	needs := r.plan[i].After
 	if needs == nil && i > 0 {

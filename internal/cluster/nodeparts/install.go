@@ -16,25 +16,25 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Target is a node to install parts in.
+// Target is a node that Install copies image layers into.
 type Target struct {
 	Node provider.Node
-	// Volumes lists directories to place on a volume.
+	// Volumes lists directories in the node that Install replaces with symlinks into a volume.
 	Volumes []string
 	// Holds is the manifest that the node will have after the installation.
 	Holds nodespec.Manifest
 }
 
-// Install installs parts in running nodes in parallel. It sends each node only the layers that the
-// node lacks. The title describes the parts in progress output. If Install fails, the nodes keep
-// working as before, and a retry reuses the layers already sent.
+// Install copies image layers into running nodes in parallel, skipping those that a node already
+// has. The title names the layers in progress output. If Install fails, the nodes keep working as
+// before, and a retry reuses the layers already sent.
 func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, to ...Target) error {
 	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, (*node).withoutOwn, (*node).activate)
 }
 
-// Unpack is like Install, but for parts that will replace a node's existing binaries. The node does
-// not use the parts until Replace is called. Unlike Install, Unpack also sends layers that the
-// node's image contains, because an earlier call to Replace may have replaced their binaries.
+// Unpack copies image layers into nodes, which keep their current binaries until Replace is called.
+// Unlike Install, it also copies layers that are in the node's own image, because the node may have
+// switched to other binaries since it was created.
 func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...provider.Node) error {
 	to := xslices.Map(nodes, func(n provider.Node) Target { return Target{Node: n} })
 	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, (*node).skip, (*node).skip)
@@ -42,7 +42,7 @@ func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimag
 
 func (*node) skip(context.Context) error { return nil }
 
-// source provides layers. Its read function works like nodeimages.Parts.Read.
+// source is a list of image layers and a function that streams the wanted ones to a callback.
 type source struct {
 	layers []nodeimages.Layer
 	read   func(ctx context.Context, wanted map[string]bool, put func(context.Context, nodeimages.Layer, io.Reader) error) error

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Manifest returns a node's current manifest. The node need not be running.
+// Manifest describes the software currently installed in a node. The node need not be running.
 func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.Manifest, error) {
 	own, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
 	if err != nil {
@@ -26,8 +26,8 @@ func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.
 	return now, err
 }
 
-// With merges two manifests. It copies the first manifest. For each component where match(name) is
-// true, it takes the record from the second manifest instead.
+// With returns a copy of the first manifest in which each matching component is replaced by the
+// second manifest's component of the same name, if there is one.
 func With(holds, from nodespec.Manifest, match func(component string) bool) nodespec.Manifest {
 	holds.Components = slices.Clone(holds.Components)
 	for i, own := range holds.Components {

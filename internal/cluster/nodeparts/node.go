@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// partsDir holds the parts installed in a node. It is on a volume, so container runtimes can
-	// mount overlay file systems on top of it.
+	// partsDir holds the image layers copied into a running node. It is on a volume, so container
+	// runtimes can mount overlay file systems on top of it.
 	partsDir   = "/var/lib/kubelet/kluster"
 	layersDir  = partsDir + "/layers"
 	volumesDir = partsDir + "/volumes"

@@ -32,7 +32,7 @@ func Restore(ctx context.Context, env *cluster.Env, n provider.Node) error {
 	return nodeOf(env, n).run(ctx, restoreScript, beforeDir)
 }
 
-// Keep commits the changes that Replace made, and records the node's new manifest.
+// Keep makes the changes of Replace permanent and writes the node's new manifest.
 func Keep(ctx context.Context, env *cluster.Env, n provider.Node, holds nodespec.Manifest) error {
 	if err := nodeOf(env, n).run(ctx, `rm -rf "$1"`, beforeDir); err != nil {
 		return err

@@ -41,8 +41,8 @@ func (s *swap) check(ctx context.Context, step status.Step) error {
 	return s.AwaitBudgets(ctx, step)
 }
 
-// checkNotBuiltIn rejects runtimes that are built into the kubelet, because a swap stops the
-// kubelet first.
+// checkNotBuiltIn rejects a swap to or from a runtime that is built into the kubelet. A swap has to
+// control the runtime while the kubelet is stopped.
 func (s *swap) checkNotBuiltIn(context.Context) error {
 	for _, r := range []cri.Runtime{s.from.runtime, s.to.runtime} {
 		if r.InKubelet() {
@@ -53,7 +53,8 @@ func (s *swap) checkNotBuiltIn(context.Context) error {
 	return nil
 }
 
-// checkAdded rejects a swap to a container runtime that cannot run the node's added runtimes.
+// checkAdded rejects the swap if the new runtime cannot use an OCI runtime or shim that the user
+// added to the node.
 func (s *swap) checkAdded(ctx context.Context) error {
 	return s.RefuseReplaced(ctx, s.Machine, "a swap to "+s.to.runtime.Name, func(r nodespec.Replacement) bool {
 		return r.Handler != "" && !s.to.runtime.Selects(cri.AddedOCI(r.Name, r.Handler))

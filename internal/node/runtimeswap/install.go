@@ -31,7 +31,8 @@ func (s *swap) needsInstall() bool {
 	return !s.from.same(s.to) && !slices.Contains(s.holds.Runtimes, s.to.runtime.Name)
 }
 
-// donor describes the image to install from: the node's own image plus the target runtime.
+// donor describes the node image to copy the new runtime from. It has the node's Kubernetes
+// version, the runtimes of the node's own image, and the new runtime.
 func (s *swap) donor() nodeimages.Options {
 	return nodeimages.Options{Kubernetes: s.holds.Kubernetes, Runtimes: append(slices.Clone(s.image.Runtimes), s.to.runtime.Name)}
 }
@@ -82,7 +83,7 @@ func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from d
 	return nil
 }
 
-// withRuntime returns a node's manifest, extended with a runtime from another image's manifest.
+// withRuntime adds a runtime to the first manifest, plus the components that only the second has.
 func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Manifest {
 	holds.Runtimes = append(slices.Clone(holds.Runtimes), runtime.Name)
 	holds.Components = slices.Clone(holds.Components)
@@ -94,15 +95,15 @@ func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Ma
 	return holds
 }
 
-// checkCustomBinaries refuses to install a runtime on a node whose image has custom binaries. The
-// runtime would come from another node image, which would not have the same container images.
+// checkCustomBinaries refuses to install a runtime if the node's preloaded images contain binaries
+// that the user supplied. The new runtime would bring stock images, without those binaries.
 func (s *swap) checkCustomBinaries(context.Context) error {
 	own, err := nodeimages.CustomBinaries(s.holds)
 	if err != nil || len(own) == 0 || !s.needsInstall() {
 		return err
 	}
 	return &cluster.InputError{Err: failure.With(
-		fmt.Errorf("image %q contains custom binaries (%s), so %s cannot be installed from another image", s.Machine.Image, strings.Join(own, ", "), s.to.runtime.Name),
+		fmt.Errorf("image %q contains custom binaries (%s), which would be lost by switching to %s", s.Machine.Image, strings.Join(own, ", "), s.to.runtime.Name),
 		failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", strings.Join(s.donor().Runtimes, ",")))}
 }
 

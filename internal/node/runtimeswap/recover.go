@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Recover puts running nodes back into service after a swap was killed. Each node gets the runtime
-// that is recorded in its configuration.
+// Recover puts running nodes back into service if kluster was killed while swapping their container
+// runtime. Each node gets the runtime that is saved in its configuration.
 func Recover(ctx context.Context, env *cluster.Env, name string, machines []provider.Node) error {
 	for _, n := range machines {
 		if n.State != provider.StateRunning {
@@ -26,7 +26,7 @@ func Recover(ctx context.Context, env *cluster.Env, name string, machines []prov
 		step := env.Reporter.Step("Recovering "+n.Name+" from a killed runtime swap", 0)
 		err := finishSwap(ctx, env, name, n, machines, step)
 		if step.End(err); err != nil {
-			return fmt.Errorf("recovering %s from a killed runtime swap: %w", n.Name, err)
+			return fmt.Errorf("recovering node %s from an interrupted runtime swap: %w", n.Name, err)
 		}
 	}
 	return nil
@@ -52,8 +52,8 @@ func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.N
 	return steps.Run(ctx, s, step, steps.Back{}, rest)
 }
 
-// isRepaired reports whether the user has already uncordoned the node. If so, its pods must not be
-// restarted.
+// isRepaired reports whether the node is uncordoned, which means that the user has repaired it
+// manually. Recovery must then not restart its pods.
 func (s *swap) isRepaired(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout) // the API may be down along with this node
 	defer cancel()

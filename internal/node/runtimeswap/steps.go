@@ -114,8 +114,8 @@ func (s *swap) label(ctx context.Context) error { return s.labelFor(ctx, s.to) }
 
 func (s *swap) undoLabel(ctx context.Context) error { return s.labelFor(ctx, s.from) }
 
-// labelFor labels the Node with the OCI runtimes that pods can select, creates their
-// RuntimeClasses, and updates kubeadm's CRI socket annotation.
+// labelFor labels the Node with the OCI runtimes that pods can use under c, and creates a
+// RuntimeClass for each. It also updates kubeadm's CRI socket annotation.
 func (s *swap) labelFor(ctx context.Context, c choice) error {
 	pick := nodeimages.Runs{Runtime: c.runtime, OCI: s.classes}.Classes()
 	labels := map[string]any{}
@@ -145,8 +145,8 @@ func (s *swap) undoRecord(ctx context.Context) error { return s.act(ctx, "record
 
 func (s *swap) mayNeedNetwork() bool { return addon.MayBeNetwork(s.cni) }
 
-// loadNetwork loads the pod network's images into the new runtime. The node keeps its existing
-// routes in the meantime.
+// loadNetwork loads the CNI plugin's images into the new runtime. Until the plugin runs again, the
+// node keeps its existing routes.
 func (s *swap) loadNetwork(ctx context.Context, step status.Step) error {
 	return addon.LoadNetwork(ctx, s.Env, s.cni, s.dynamic, []provider.Node{s.Machine}, step)
 }

@@ -32,7 +32,7 @@ type Options struct {
 	// Runtime and OCIRuntime are the target runtimes. If OCIRuntime is empty, each node keeps its
 	// current one.
 	Runtime, OCIRuntime string
-	// Force allows swapping a cluster's only node and deleting pods that have no controller.
+	// Force allows a swap even if the cluster has one node or a pod to drain has no controller.
 	Force bool
 	// Timeout limits the swap of each node.
 	Timeout time.Duration
@@ -80,8 +80,8 @@ type swap struct {
 	started time.Time // when the kubelet was last started
 }
 
-// swapPlan returns the steps to swap one node. Until the "record" step has run, restarting the node
-// restores its old runtime.
+// swapPlan returns the steps that switch one node's container runtime. The "record" step makes the
+// switch permanent; a node that restarts before then returns to its old runtime.
 func swapPlan() []steps.Step[*swap] {
 	return []steps.Step[*swap]{
 		{Name: "check", Title: "Running preflight checks", Run: (*swap).check},

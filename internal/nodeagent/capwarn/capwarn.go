@@ -65,8 +65,8 @@ func (w Warner) Run(ctx context.Context) {
 	}
 }
 
-// summarize strips a pod down to its identity, and stores the warning, if any, in its status
-// message.
+// summarize shrinks a pod to its namespace, name and UID before it is cached. If the pod requests a
+// missing capability, the warning text is stored in Status.Message.
 func (w Warner) summarize(object any) (any, error) {
 	pod, ok := object.(*corev1.Pod)
 	if !ok || len(pod.Spec.Containers) == 0 { // already summarized

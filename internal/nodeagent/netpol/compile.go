@@ -55,7 +55,7 @@ type Rule struct {
 	// Protocol and Ports match the packet's protocol and destination port.
 	Protocol corev1.Protocol
 	Ports    []PortRange
-	// Named is used for named ports. It identifies a set of (destination address, port) pairs.
+	// Named is set if the policy refers to a port by name. It is a key of Plan.Ports.
 	Named string
 }
 

@@ -41,8 +41,8 @@ func (e startingPods) waiting() bool {
 	return false
 }
 
-// join returns the given pods and fills in the IPs that the API does not report yet. It stops
-// tracking a starting pod once the API reports the pod's IPs or the pod is deleted.
+// join completes a pod list with the IPs of starting pods, which the API does not report yet. It
+// stops tracking a starting pod once the API reports its IPs or the pod is deleted.
 func (e startingPods) join(pods []*corev1.Pod) []*corev1.Pod {
 	if len(e) == 0 {
 		return pods
@@ -91,7 +91,7 @@ func (e startingPods) addLookedUp(pods []*corev1.Pod) []*corev1.Pod {
 	return pods
 }
 
-// The is method reports whether p has the UID of this starting pod.
+// The is method reports whether p is this starting pod or its mirror pod, by comparing UIDs.
 func (a *startingPod) is(p *corev1.Pod) bool {
 	return a.UID == "" || a.UID == string(p.UID) || a.UID == p.Annotations[hashKey]
 }
@@ -111,8 +111,8 @@ func (a *startingPod) missing(p *corev1.Pod) []corev1.PodIP {
 	return all
 }
 
-// settle unblocks the pods whose policies are now enforced. If the "none" argument is true, the
-// cluster has no policies, so all pods are unblocked.
+// settle is called after a rule update, and unblocks the pods that the rules now cover. If the
+// cluster has no policies (none is true), it unblocks all pods.
 func (e startingPods) settle(none bool) {
 	for _, a := range e {
 		if none || a.seen {
@@ -140,8 +140,8 @@ type lookupResult struct {
 	err error
 }
 
-// handleLookup handles the result of a lookup. A pod that is not in the API has no policies and is
-// released. After an error the pod stays blocked, because its policies are unknown.
+// handleLookup handles the API server's reply to a GET for a starting pod. If the pod is not found,
+// no policy applies and it may start. If the GET failed, the pod stays blocked.
 func (e startingPods) handleLookup(t lookupResult) {
 	t.lookingUp = false
 	switch {

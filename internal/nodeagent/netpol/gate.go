@@ -24,9 +24,9 @@ import (
 // after the pod is running, so the IPAM plugin sends them to the Gate earlier, over a Unix socket.
 // In a cluster without policies, the socket does not exist and pods start without delay.
 type Gate struct {
-	// Socket is the socket's path. Mark is the path of a marker file that exists while the gate is
-	// enabled. The marker keeps the gate enabled after a node restart, when pods start before the
-	// policies have been listed.
+	// Socket is the path of the Unix socket. Mark is the path of a file that exists while the Gate
+	// is enabled. After a node restart, that file tells the Gate to block pods right away, before
+	// the policies have been read from the API.
 	Socket, Mark string
 	Log          *slog.Logger
 
@@ -49,8 +49,8 @@ type startingPod struct {
 	// enforced is closed when the pod's policies are enforced.
 	enforced chan struct{}
 	released bool
-	// seen is true once the pod has appeared in the API. lookingUp is true while a direct lookup is
-	// in flight. The pod field holds the result of that lookup.
+	// seen is true once the pod has appeared in the API. lookingUp is true while a GET request for
+	// the pod is in flight; the response is stored in the pod field.
 	seen, lookingUp bool
 	pod             *corev1.Pod
 }
@@ -135,8 +135,8 @@ func (g *Gate) serve(listener *net.UnixListener) {
 	}
 }
 
-// answer reads a Start request and replies once the pod's policies are enforced. It returns early
-// if the client disconnects.
+// answer reads the IPAM plugin's request to start a pod, and replies once the pod's policies are
+// enforced. It returns early if the plugin disconnects.
 func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 	defer conn.Close()
 	a := &startingPod{since: time.Now(), enforced: make(chan struct{})}
@@ -171,10 +171,10 @@ func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 	}
 }
 
-// enforcedReply is the reply that releases a pod.
+// enforcedReply tells the IPAM plugin that the pod's policies are enforced, so the pod may start.
 const enforcedReply = "held\n"
 
-// askPoll is the retry interval while the gate is not responding.
+// askPoll is how often Ask retries while the network policy socket does not respond.
 const askPoll = 50 * time.Millisecond
 
 // Ask blocks until a pod's policies are enforced. It returns immediately if the cluster has no

@@ -91,8 +91,8 @@ func (s *Service) Run(ctx context.Context) {
 
 const lookupTimeout = 5 * time.Second
 
-// ask fetches a pod directly from the API, because the watch can lag after an API outage. The pod
-// may start without policies only if the API does not have it, as with a new static pod.
+// ask fetches a starting pod from the API server, because the watch can lag after an outage. Only a
+// "not found" reply, as for a new static pod, lets the pod start without policies.
 func (s *Service) ask(ctx context.Context, a *startingPod) {
 	lookups, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -143,8 +143,7 @@ func (s *Service) currentState(ctx context.Context, v *view, wake chan<- struct{
 	return w, true
 }
 
-// stopIdleWatches stops the pod and namespace watches once they have been unused for the linger
-// period.
+// stopIdleWatches stops watching pods and namespaces once no policy has existed for a while.
 func (v *view) stopIdleWatches() {
 	switch {
 	case v.pods == nil:
@@ -168,7 +167,7 @@ func (v *view) stop() {
 	v.stopPods()
 }
 
-// enforce enforces w's policies on the node and reports whether it succeeded.
+// enforce applies the network policies to the node and reports whether it succeeded.
 func (s *Service) enforce(ctx context.Context, w State) bool {
 	none := len(w.Policies) == 0
 	gate := s.Gate.Enable

@@ -25,7 +25,7 @@ type Servers struct {
 	reporter status.Reporter
 }
 
-// New returns the registries of p.
+// New returns a manager for the registry containers that run on provider p.
 func New(p provider.Provider, r status.Reporter) *Servers { return &Servers{provider: p, reporter: r} }
 
 // ensureTries limits Ensure's attempts. It retries if another process creates the registry and then
@@ -38,8 +38,8 @@ const ensureTries = 3
 func (m *Servers) Ensure(ctx context.Context, s Spec, image func(context.Context) (string, error)) error {
 	for try := 1; ; try++ {
 		created, err := m.ensure(ctx, s, image)
-		// Another process was creating the registry, but removed it after a failure or an
-		// interrupt.
+		// Retry if the container has disappeared: another process created it, then failed or was
+		// interrupted, and removed it again.
 		taken := !created && errors.Is(err, provider.ErrNotFound)
 		if !taken || try == ensureTries || ctx.Err() != nil {
 			return err
@@ -275,8 +275,8 @@ type usedNetwork struct {
 	cluster string
 }
 
-// usedNetworks returns the dedicated and shared networks of all clusters. A shared network has no
-// cluster label, so it is found through the attached nodes.
+// usedNetworks returns the networks that clusters use. A cluster's own network is found by its
+// label. A network that clusters share has no such label, and is found through its nodes.
 func (m *Servers) usedNetworks(ctx context.Context) ([]usedNetwork, error) {
 	networks, err := m.provider.Networks(ctx, nil)
 	if err != nil {

@@ -123,8 +123,8 @@ func (m *Servers) waitReady(ctx context.Context, n provider.Node) error {
 	return err
 }
 
-// checkUpstream warns if a cache's upstream is unreachable. This is not an error, because a cache
-// can serve stored images without its upstream.
+// checkUpstream warns if a pull-through cache cannot reach its upstream registry. This is not an
+// error, because the cache can still serve the images that it has stored.
 func (m *Servers) checkUpstream(ctx context.Context, n provider.Node, s Spec) {
 	if !s.IsCache() {
 		return
@@ -176,9 +176,9 @@ func (m *Servers) files(ctx context.Context, s Spec) ([]file, error) {
 		file{helperFile, 0o700, helperOf(s, credentialsFile)}), nil
 }
 
-// helperOf returns the credential helper script. The registry sends the script's output to the
-// token server, and an upstream can name any host as its token server. To avoid a leak, the script
-// prints the credentials only for hosts in the upstream's domain.
+// helperOf returns the credential helper script of a pull-through cache. The script prints the
+// credentials only for hosts in the upstream registry's domain. Otherwise they could leak, because
+// the cache sends them to whichever token server the upstream names.
 func helperOf(s Spec, credentials string) []byte {
 	domain := s.URL
 	if u, err := url.Parse(s.URL); err == nil {
@@ -200,8 +200,8 @@ echo '{"ServerURL": "", "Username": "", "Secret": ""}'
 `, pattern, credentials)
 }
 
-// credentials returns the helper's output: the user's upstream credentials, or an empty username
-// and password for anonymous pulls.
+// credentials returns the JSON that the credential helper prints: the user's login for the upstream
+// registry, or an empty username and password for anonymous pulls.
 func (m *Servers) credentials(ctx context.Context, s Spec) ([]byte, error) {
 	registry := s.credentialsHost()
 	c, err := m.provider.Abilities().Credentials(ctx, registry)
@@ -217,10 +217,9 @@ func (m *Servers) credentials(ctx context.Context, s Spec) ([]byte, error) {
 
 type tree = map[string]any
 
-// configOf returns the registry's config file. A cache never expires content. It reads its
-// credentials from a helper, which lets kluster update them and lets the cache start offline. (If
-// the credentials were in the config file, the registry would contact the upstream at startup to
-// find the token server.)
+// configOf returns the registry's config file. A pull-through cache never expires content, and uses
+// a credential helper so that kluster can update the credentials. The helper also lets it start
+// offline: with credentials in the config file, it would contact the upstream at startup.
 func configOf(s Spec) ([]byte, error) {
 	config := tree{
 		"version": "0.1",
@@ -231,7 +230,7 @@ func configOf(s Spec) ([]byte, error) {
 	if s.IsCache() {
 		config["proxy"] = tree{
 			"remoteurl": s.URL, "ttl": "0s",
-			// Do not cache the helper's output, or the credentials would be sent to other hosts too.
+			// Run the helper every time: cached credentials would bypass its check of the host.
 			"exec": tree{"command": helperFile, "lifetime": "0s"},
 		}
 	}

@@ -35,7 +35,7 @@ var compactedKeys = []string{"scheduledCompactRev", "finishedCompactRev"}
 type Entry struct {
 	Key   string
 	Value []byte
-	// revision is the entry's key in the bucket. rest holds the other KeyValue fields.
+	// revision is the entry's bbolt key. rest holds the other fields of etcd's KeyValue protobuf.
 	revision, rest []byte
 }
 
@@ -72,7 +72,7 @@ func (d *DB) reader(f io.ReaderAt) func(*bolt.Tx) error {
 			d.others[string(name)] = nil
 			return b.ForEach(func(key, value []byte) error {
 				if left -= int64(len(key) + len(value)); left < 0 {
-					return errors.New("the entries are larger than the file")
+					return errors.New("the total size of the keys and values exceeds the file size")
 				}
 				d.others[string(name)] = append(d.others[string(name)], pair{bytes.Clone(key), bytes.Clone(value)})
 				return nil
@@ -90,7 +90,7 @@ func (d *DB) takeEntries() error {
 	writes, hasKeys := d.others[keyBucket]
 	meta, hasMeta := d.others[metaBucket]
 	if !hasKeys || !hasMeta {
-		return errors.New("the key or meta bucket is missing")
+		return errors.New(`bbolt bucket "key" or "meta" is missing`)
 	}
 	delete(d.others, keyBucket)
 	for _, p := range meta {
@@ -113,10 +113,10 @@ func (d *DB) takeEntries() error {
 	return nil
 }
 
-// Bump raises Revision above any revision that a client may have seen. The client's watch then
-// fails with 410 Gone instead of missing changes. The new revision is the current time in
-// microseconds, which a JSON number can hold exactly. Unlike a fixed increment, the time gives
-// different revisions when a snapshot is restored twice.
+// Bump raises Revision above any that a client may have seen, so that old watches fail with 410
+// Gone instead of missing changes. It uses the current time rather than a fixed increment, so that
+// two restores of one snapshot get different revisions. The time is in microseconds, which a JSON
+// number can hold exactly.
 func (d *DB) Bump(now time.Time) {
 	const etcdAdvice = 1_000_000_000 // increment to use if the clock is behind Revision
 	if now.UnixMicro() > d.Revision {
@@ -126,13 +126,13 @@ func (d *DB) Bump(now time.Time) {
 	}
 }
 
-// Renumber gives every entry a new revision, above Revision. A client that lists again then sees each
-// object as updated, even if it cached another value under the entry's old revision.
+// Renumber gives every entry a new revision, above d.Revision. This changes every object's
+// resourceVersion, so a client that relists does not mistake its cached copy for the current one.
 func (d *DB) Renumber() {
 	for _, e := range d.Entries {
 		d.Revision++
 		e.revision = revisionKey(d.Revision)
-		// The last occurrence of a field wins.
+		// Appending overrides the old mod_revision: protobuf uses a field's last occurrence.
 		e.rest = protowire.AppendVarint(protowire.AppendTag(e.rest, modRevisionField, protowire.VarintType), uint64(d.Revision))
 	}
 }
