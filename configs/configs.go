@@ -1,6 +1,6 @@
-// Package configs embeds kluster's data files: the components of a node image with their versions
-// and Go module graphs, the definitions of add-ons, test suites and fault scenarios, and the schema
-// and examples of the configuration file.
+// Package configs embeds kluster's data files. They define the node image components (including
+// their versions and Go dependencies), add-ons, test suites and fault scenarios. The package also
+// holds the configuration file's schema and examples.
 package configs
 
 import (
@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// Components is the component catalog that package nodeimage decodes. It concatenates
-// versions.yaml, components.yaml and releases.yaml into one YAML document.
+// Components describes the software that can go into a node image. It is versions.yaml,
+// components.yaml and releases.yaml joined into one YAML document, which package nodeimage decodes.
 var Components = slices.Concat(versions, components, releases)
 
 var (
@@ -22,9 +22,9 @@ var (
 	releases []byte
 )
 
-// Modules holds the go.mod and go.sum of each module graph, as modules/NAME-VERSION/mod and
-// modules/NAME-VERSION/sum. They are renamed because go:embed skips any directory that contains a
-// go.mod.
+// Modules holds the go.mod and go.sum files used to compile components from source. They are stored
+// as modules/NAME-VERSION/mod and modules/NAME-VERSION/sum, because go:embed skips any directory
+// that contains a file named go.mod.
 //
 //go:embed modules
 var Modules embed.FS

@@ -21,7 +21,7 @@ type state struct {
 	procs     map[string]int // by cluster
 	hasEvents bool           // at least one event has arrived
 
-	// These fields sum the actual and the expected seconds of passed specs that have an estimate.
+	// Total actual and estimated seconds of the passed specs, ignoring those with no estimate.
 	took, expected float64
 }
 

@@ -18,9 +18,9 @@ const (
 	maxMessage = 64 << 10
 )
 
-// fill copies results from Ginkgo's report to the journal, skipping those that the suite already
-// streamed. Only suites with kluster's TestMain stream results. The current round starts at journal
-// index "from". Failures outside the specs are returned as an error.
+// fill adds the results in Ginkgo's report to the journal. It skips specs that the suite has
+// already reported live, in the journal entries starting at index "from". It returns an error for
+// failures outside the specs, such as in BeforeSuite.
 func (r *run) fill(file string, from int) error {
 	g, err := readGinkgo(file)
 	if err != nil {
@@ -56,7 +56,7 @@ func (r *run) fill(file string, from int) error {
 	return errors.Join(append(errs, xslices.Map(g.SpecialSuiteFailureReasons, errors.New)...)...)
 }
 
-// ended reports whether a spec started and ended, or was skipped with a reason.
+// ended reports whether a spec has a result: it either ran or was skipped with a message.
 func ended(s types.SpecReport) bool {
 	switch s.State {
 	case types.SpecStateInvalid, types.SpecStatePending:

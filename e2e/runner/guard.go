@@ -16,10 +16,10 @@ import (
 	"time"
 )
 
-// guardScript stops the suite after the runner exits. It detects any exit as EOF on stdin. It sends
-// SIGINT so that specs clean up, and kills the process group after at most $1 seconds. If the suite
-// detects the runner's exit by itself, the script sends no SIGINT, because a second interrupt would
-// abort the cleanup.
+// guardScript stops the suite when EOF on stdin shows that the runner has exited. It sends SIGINT
+// so that specs can clean up, then kills the process group after at most $1 seconds. Some suites
+// interrupt themselves when the runner exits. For those it skips SIGINT, because a second
+// interrupt would abort their cleanup.
 const guardScript = `
 trap '' INT TERM HUP
 watches= pid=
@@ -39,8 +39,8 @@ done
 kill -KILL 0
 `
 
-// guard is a watchdog shell that leads the suite's process group. It stops the suite when the
-// runner exits, even if the runner is killed.
+// guard is a watchdog that stops the suite when the runner exits or is killed. It runs as a shell
+// process, which is the leader of the suite's process group.
 type guard struct {
 	cmd   *exec.Cmd // nil if the host has no shell; the suite is then the process group leader
 	in    io.Writer
@@ -65,8 +65,8 @@ func newGuard(grace time.Duration, lock *os.File) (*guard, error) {
 		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
 	}
 	if err := cmd.Start(); errors.Is(err, fs.ErrNotExist) {
-		// Run without a watchdog. Only containers lack a shell, and there the suite exits with kluster
-		// anyway.
+		// There is no shell, so run without a watchdog. This happens only in a container, where the
+		// suite dies anyway when kluster exits.
 		return &guard{in: io.Discard}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("starting the suite's watchdog: %w", err)
@@ -90,7 +90,7 @@ func (g *guard) start(cmd *exec.Cmd) error {
 	return nil
 }
 
-// watches notifies the watchdog that the suite detects the runner's exit by itself.
+// watches tells the watchdog to skip SIGINT: this suite interrupts itself if the runner exits.
 func (g *guard) watches() { g.tell("watches") }
 
 // tell sends a line to the watchdog. It ignores errors, because the runner still stops the suite if

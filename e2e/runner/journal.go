@@ -22,9 +22,9 @@ const JournalFile = "events.jsonl"
 
 // Journal entry kinds, in addition to those in package event.
 const (
-	kindBegin    event.Kind = "begin"    // a round starts
-	kindIncident event.Kind = "incident" // Message is set
-	kindOver     event.Kind = "over"     // a round ended; if it ended early, Message says why
+	kindBegin    event.Kind = "begin"    // the test binary starts
+	kindIncident event.Kind = "incident" // a problem outside the specs, described in Message
+	kindOver     event.Kind = "over"     // the test binary exited; Message explains an early exit
 )
 
 // entry is one journal line: an event plus the fields that the runner adds.
@@ -37,7 +37,7 @@ type entry struct {
 	Begin *begin `json:"begin,omitempty"`
 }
 
-// begin describes a round that is about to start.
+// begin is the data written to the journal before each invocation of the test binary.
 type begin struct {
 	Suite  string        `json:"suite"`
 	Round  int           `json:"round"` // 0 for the main round, 1 and up for reruns of failed specs
@@ -177,7 +177,7 @@ func parseJournal(r io.Reader) (history, error) {
 			continue
 		}
 		if e.Kind == kindBegin && e.Begin == nil {
-			return nil, fmt.Errorf("line %d: begin entry has no begin field", n)
+			return nil, fmt.Errorf(`line %d: missing required field "begin"`, n)
 		}
 		log = append(log, e)
 	}
@@ -185,10 +185,10 @@ func parseJournal(r io.Reader) (history, error) {
 		return nil, err
 	}
 	if len(log) == 0 {
-		return nil, fmt.Errorf("missing initial plan: %w", errNotStarted)
+		return nil, fmt.Errorf("missing the list of specs to run: %w", errNotStarted)
 	}
 	if log[0].Begin == nil || log[0].Begin.Plan == nil {
-		return nil, errors.New("missing initial plan")
+		return nil, errors.New("missing the list of specs to run")
 	}
 	return log, nil
 }

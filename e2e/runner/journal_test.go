@@ -153,8 +153,8 @@ func TestPassWithoutStartIsIgnored(t *testing.T) {
 
 func TestJournalErrors(t *testing.T) {
 	for name, test := range map[string]struct{ text, want string }{
-		"empty":        {"", "missing initial plan"},
-		"no plan":      {`{"kind":"start"}` + "\n", "missing initial plan"},
+		"empty":        {"", "missing the list of specs to run"},
+		"no plan":      {`{"kind":"start"}` + "\n", "missing the list of specs to run"},
 		"no JSON":      {"hello\n", "line 1: invalid character"},
 		"cut at once":  {`{"kind":"beg`, "line 1: unexpected end"},
 		"a wrong type": {`{"kind":"begin","begin":{"plan":{}}}` + "\n" + `{"proc":"x"}`, "line 2: json: cannot unmarshal"},

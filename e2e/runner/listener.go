@@ -16,7 +16,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// evidenceTimeout must be shorter than the minute that a failed spec waits for event.Ack.
+// evidenceTimeout limits the time spent collecting diagnostics for a failed spec. It must be under
+// a minute, because the spec waits only that long before it cleans up.
 const evidenceTimeout = 55 * time.Second
 
 // listener receives events from the suite's processes.
@@ -45,7 +46,7 @@ func (r *run) listen(ctx context.Context, path string) (*listener, error) {
 	return l, nil
 }
 
-// accept serves connections until the listener is closed or l.close dials the sentinel connection.
+// accept serves connections from the suite's processes until l.close is called.
 func (l *listener) accept(ctx context.Context) {
 	defer close(l.accepted)
 	for {
@@ -63,12 +64,12 @@ func (l *listener) accept(ctx context.Context) {
 	}
 }
 
-// last returns the address of the sentinel connection that stops the accept loop.
+// last returns the client address that l.close uses. A connection from it stops the accept loop.
 func (l *listener) last() string { return l.socket.Addr().String() + ".last" }
 
-// close shuts down the listener after the suite's processes have exited, and returns any errors. A
-// connection from a process that just died may still be queued. To keep its events, close dials a
-// final sentinel connection and waits until that is accepted, after all earlier connections.
+// close shuts down the listener after the suite's processes have exited, and returns any errors.
+// Connections with unread events may still be in the accept queue. To drain the queue, close
+// connects to the socket itself and waits until its own connection is accepted.
 func (l *listener) close() error {
 	last, err := net.DialUnix("unix", &net.UnixAddr{Name: l.last(), Net: "unix"}, &net.UnixAddr{Name: l.socket.Addr().String(), Net: "unix"})
 	if err == nil {
@@ -128,7 +129,7 @@ func (l *listener) recordIncident(proc int, format string, args ...any) {
 	}
 }
 
-// handle records an event. For a Failing event, it also collects evidence and sends the Ack.
+// handle records an event. For a failure, it collects diagnostics and then unblocks the spec.
 func (l *listener) handle(ctx context.Context, e event.Event, began time.Time, w io.Writer) error {
 	l.Watch.Event(l.Cluster, e)
 	if e.Kind != event.Failing {
@@ -143,7 +144,7 @@ func (l *listener) handle(ctx context.Context, e event.Event, began time.Time, w
 	return nil
 }
 
-// evidence collects evidence and returns its directory, or "" if there is none.
+// evidence collects diagnostics for a failed spec and returns their directory, or "" if none.
 func (l *listener) evidence(ctx context.Context, e event.Event, began time.Time) string {
 	if l.Evidence == nil {
 		return ""

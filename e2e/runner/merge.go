@@ -122,9 +122,8 @@ func rebaseEvidence(attempts []report.Attempt, dir string) []report.Attempt {
 	return out
 }
 
-// addNew appends the elements of the second slice that the first does not contain. It compares
-// whole values instead of names, because a recreated cluster keeps its name but may differ
-// otherwise.
+// addNew is like append, but skips duplicates. It compares whole values instead of names, because a
+// recreated cluster keeps its name while its other fields may change.
 func addNew[T any](to, more []T) []T {
 	for _, m := range more {
 		if !slices.ContainsFunc(to, func(t T) bool { return reflect.DeepEqual(t, m) }) {

@@ -9,9 +9,9 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// newMonitor returns functions that start and stop the monitor in Options.Beside. After the first
-// call to start, the monitor runs until stop is called, even while an interrupted suite cleans up.
-// The stop function returns any errors from recording incidents.
+// newMonitor returns functions that start and stop the caller's background monitor
+// (Options.Beside). The monitor starts only once. It ignores the cancellation of ctx, so it keeps
+// running while an interrupted suite cleans up. stop returns any errors from recording incidents.
 func (r *run) newMonitor(ctx context.Context, lose func(error)) (start func(), stop func() error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var group sync.WaitGroup

@@ -43,17 +43,17 @@ type Options struct {
 	// Evidence collects diagnostics before a failed spec cleans up, and returns their directory
 	// relative to Dir. It may be called concurrently.
 	Evidence func(ctx context.Context, failing event.Event, began time.Time) (string, error)
-	// Clusters and Parts are recorded in the report.
+	// Clusters and Parts list the clusters, binaries and images in use, for the report.
 	Clusters []report.Cluster
 	Parts    []report.Part
-	// Beside is an optional monitor that runs alongside the specs. Its context is canceled when they
-	// finish. It calls tell() to report an incident. It calls lose() to abort the run if a dependency
-	// such as the cluster is lost. Other shards keep running.
+	// Beside is an optional monitor that runs in the background until the specs finish and ctx is
+	// canceled. It calls tell() to report a problem, or lose() to abort the run, for example if the
+	// cluster is unreachable. Aborting does not affect shards on other clusters.
 	Beside func(ctx context.Context, tell func(report.Incident), lose func(error))
 	// Watch receives progress updates. It may be nil.
 	Watch Watch
-	// Lock, if not nil, is a locked file that stays open until the suite exits, even if this
-	// process exits first.
+	// Lock, if not nil, is a file that the caller has locked. The lock stays held until the suite
+	// exits, even if this process exits first.
 	Lock *os.File
 	// Kill is a channel that the caller closes to kill the suite immediately, without cleanup.
 	Kill <-chan struct{}
@@ -61,7 +61,7 @@ type Options struct {
 
 // Watch receives live progress updates. Its methods may be called concurrently and must not block.
 type Watch interface {
-	// Begin is called before each round.
+	// Begin is called before each invocation of the test binary.
 	Begin(Begin)
 	// Event is called for each spec event. An End event without a State means that the spec's
 	// process died.
@@ -70,7 +70,7 @@ type Watch interface {
 	Incident(cluster, text string)
 }
 
-// Begin describes a round that is about to start.
+// Begin describes an invocation of the test binary (a round) that is about to start.
 type Begin struct {
 	Cluster string
 	Round   int // 0 for the main round, 1 and up for reruns of failed specs

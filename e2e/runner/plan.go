@@ -112,7 +112,7 @@ func planOf(r types.Report) (Plan, error) {
 		serial := s.IsSerial || slices.Contains(s.Labels(), "Serial")
 		spec := Spec{Name: s.FullText(), Labels: s.Labels(), Serial: serial}
 		if s.IsInOrderedContainer {
-			// Ginkgo does not report which container node is Ordered, so group by the outermost.
+			// Ginkgo does not say which enclosing Describe is Ordered, so assume the outermost.
 			spec.Group = s.ContainerHierarchyLocations[0].String()
 		}
 		at := s.LeafNodeLocation.String()

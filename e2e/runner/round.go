@@ -64,7 +64,7 @@ func (r *run) round(ctx context.Context, rnd round) error {
 	return errors.Join(err, r.write(over))
 }
 
-// begin announces the round to Options.Watch and records it in the journal.
+// begin tells Options.Watch that the test binary is starting, and records that in the journal.
 func (r *run) begin(rnd round) error {
 	b := &begin{
 		Suite: r.Suite, Round: rnd.number, Procs: rnd.procs, Seed: r.Seed, Filter: r.Filter,
@@ -111,7 +111,7 @@ func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, rnd round,
 	return errors.Join(ended, streamErr)
 }
 
-// allEnded reports whether every spec in p has finished since the given journal index.
+// allEnded reports whether the journal, starting at index "from", shows all specs in p as finished.
 func (r *run) allEnded(p Plan, from int) bool {
 	ended := map[string]bool{}
 	for _, e := range r.journal.history()[from:] {
@@ -123,7 +123,7 @@ func (r *run) allEnded(p Plan, from int) bool {
 }
 
 // explain returns the reason why the test binary exited abnormally, or nil if the only problems
-// were failed specs. The current round starts at journal index "from".
+// were failed specs. It ignores the journal entries before index "from".
 func (r *run) explain(exit, reportErr error, from int) error {
 	entries := r.journal.history()[from:]
 	deaths := len(xslices.Filter(entries, func(e entry) bool { return e.Kind == kindIncident && e.Proc > 0 }))

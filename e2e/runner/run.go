@@ -70,8 +70,8 @@ type run struct {
 	guard        *guard      // watchdog of the current round
 	killed       atomic.Bool // the runner has killed the suite's processes
 	streaming    atomic.Bool // the suite streams events
-	// followed is the set of specs whose End event Options.Watch has already received from the log
-	// parser.
+	// followed holds the specs whose results were parsed from the log and sent to Options.Watch, so
+	// that they are not sent twice.
 	followed map[string]bool
 }
 

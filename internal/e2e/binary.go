@@ -36,7 +36,7 @@ type binary struct {
 // binaryEnv is the environment variable that tells kluster's e2e specs which binary to test.
 const binaryEnv = "KLUSTER_BIN"
 
-// Names of the test suites' components in the catalog.
+// Names of the helper binaries that are built or downloaded with a test suite.
 const (
 	partGinkgo  = "ginkgo"
 	partKubectl = "kubectl"
@@ -101,8 +101,8 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	return nil
 }
 
-// buildSuite returns the Kubernetes e2e suite for the host's platform. If the version is neither in
-// the version table nor downloadable, buildSuite uses another patch release from the table.
+// buildSuite builds or downloads the Kubernetes e2e suite for the host's platform. If the version
+// is unavailable, it falls back to a release of the same minor version from configs/versions.yaml.
 func (r *run) buildSuite(ctx context.Context, opts build.Options) (build.Suite, error) {
 	suiteOf := func(version string) (build.Suite, error) {
 		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: r.opt.Source, OS: runtime.GOOS, Main: suite.SourceFor(version)}, opts)
@@ -115,8 +115,8 @@ func (r *run) buildSuite(ctx context.Context, opts build.Options) (build.Suite, 
 	return built, err
 }
 
-// knownPatchRelease looks in the version table for another patch release of the same minor version.
-// It returns "" if the table contains the exact version, or has no release of that minor version.
+// knownPatchRelease returns a release from configs/versions.yaml with the same minor version. It
+// returns "" if there is none, or if the file lists the given version itself.
 func knownPatchRelease(version string) string {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {

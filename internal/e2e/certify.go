@@ -44,9 +44,9 @@ func (r *run) checkCertification() error {
 	return nil
 }
 
-// checkImagesVerifiable fails a certification run early if the test images cannot be verified
-// against upstream. A kluster cluster must be able to download the images. In an external cluster,
-// the nodes must list the images with their published digests.
+// checkImagesVerifiable fails a certification run early unless kluster can prove that the test
+// images are the official ones. For a kluster cluster, they must be downloaded instead of compiled.
+// For an external cluster, the digests in the Node status must match the published ones.
 func (r *run) checkImagesVerifiable(ctx context.Context) error {
 	if r.opt.Certification == nil {
 		return nil
@@ -62,7 +62,7 @@ func (r *run) checkImagesVerifiable(ctx context.Context) error {
 	if err := errors.Join(r.recordListedImages(ctx), r.checkNoStandIns()); err != nil || len(unknown) == 0 {
 		return err
 	}
-	return failure.New("cannot certify: unknown upstream digests for "+strings.Join(unknown, ", "), failure.Exit(failure.CodeUsage),
+	return failure.New("cannot certify: kluster does not know the official image digests for "+strings.Join(unknown, ", "), failure.Exit(failure.CodeUsage),
 		failure.Hint("use a different Kubernetes version, or remove --certification-bundle"))
 }
 
@@ -73,7 +73,7 @@ func (r *run) checkNoSourceBuild(ctx context.Context, images []nodeimage.Conform
 	if err != nil {
 		return err
 	}
-	// In offline mode, upstream's images may still come from a bundle or the cache.
+	// Allow offline mode, because a bundle or the cache may already hold the official images.
 	if r.opt.Source == nodeimage.SourceModules || !opts.Offline && opts.Downloads.Disabled() != "" {
 		for _, image := range images {
 			r.recordParts(report.Part{Name: image.Ref, StandIn: image.StandIn})
@@ -82,7 +82,7 @@ func (r *run) checkNoSourceBuild(ctx context.Context, images []nodeimage.Conform
 	return r.checkNoStandIns()
 }
 
-// checkUpstreamImages returns an error if any upstream test image is missing from all nodes.
+// checkUpstreamImages checks that each official test image is present on at least one node.
 func (r *run) checkUpstreamImages() error {
 	images, err := nodeimage.ConformanceImages(r.version)
 	if err != nil {
@@ -96,7 +96,7 @@ func (r *run) checkUpstreamImages() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.New("cannot write certification bundle: no node lists the upstream image "+strings.Join(names, ", "),
+	return failure.New("cannot write certification bundle: no node's status lists the upstream image "+strings.Join(names, ", "),
 		failure.Hint("set nodeStatusMaxImages: -1 in the kubelet configuration; by default nodes list only their 50 largest images"))
 }
 
@@ -114,7 +114,7 @@ func (r *run) checkNoStandIns() error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.New("cannot certify with stand-ins for upstream components: "+strings.Join(names, "; "), failure.Exit(failure.CodeUsage),
+	return failure.New("cannot certify with substitutes for upstream components: "+strings.Join(names, "; "), failure.Exit(failure.CodeUsage),
 		failure.Hint("use a cluster with images downloaded from upstream, or remove --certification-bundle"))
 }
 
@@ -130,7 +130,7 @@ func (r *run) certify() (certify.Submission, error) {
 	}.Write(r.opt.Certification.Dir)
 }
 
-// used reports whether this run uses a component of the built suite.
+// used reports whether this run needs the given file. A run needs only one of the test binaries.
 func (r *run) used(part build.SuitePart) bool {
 	for _, file := range kubernetesBinaries {
 		if part.Name == file {

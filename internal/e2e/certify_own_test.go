@@ -42,9 +42,9 @@ func TestCertifyKlusterCluster(t *testing.T) {
 		want  string
 	}{
 		"upstream's images": {testimages.Placed{Ref: pause, Upstream: certify.Published(pause)}, ""},
-		"a stand-in":        {testimages.Placed{Ref: pause, StandIn: "compiled"}, "cannot certify with stand-ins"},
+		"a stand-in":        {testimages.Placed{Ref: pause, StandIn: "compiled"}, "cannot certify with substitutes"},
 		"a mirror's image":  {testimages.Placed{Ref: pause, Upstream: "sha256:1"}, "the downloaded image does not match upstream digest"},
-		"a missing image":   {testimages.Placed{Ref: "other"}, "no node lists the upstream image " + pause},
+		"a missing image":   {testimages.Placed{Ref: "other"}, "no node's status lists the upstream image " + pause},
 	} {
 		wanted, err := nodeimage.ConformanceImages("v1.37.3")
 		if err != nil {

@@ -36,17 +36,17 @@ type Clusters interface {
 	// PrepareCRI starts a registry for the cri-tools test images on each node and returns the
 	// images. Afterwards the cluster is only usable for the cri-tools specs.
 	PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error)
-	// OpenComponents builds and opens local components. SetComponents installs them in a cluster.
+	// OpenComponents builds or opens the --component binaries. SetComponents installs them.
 	OpenComponents(ctx context.Context, sources []component.Source, kubernetes string) (component.Binaries, error)
 	SetComponents(ctx context.Context, name string, binaries component.Binaries) error
-	// Replaced lists the local binaries in a cluster.
+	// Replaced lists the components, such as the kubelet, that the user replaced in a cluster.
 	Replaced(ctx context.Context, name string) ([]component.Replaced, error)
 	// BuildOptions returns the options for downloading or building the test binaries.
 	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
 }
 
-// WithoutEngine returns a stub implementation of Clusters, for testing an external cluster without
-// a container engine. Only its BuildOptions method is called, and the error wraps cause.
+// WithoutEngine returns a stub Clusters for testing an external cluster when no container engine is
+// available. It implements only BuildOptions, which returns an error that wraps cause.
 func WithoutEngine(cause error) Clusters { return noEngine{cause: cause} }
 
 type noEngine struct {

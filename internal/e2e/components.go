@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/component"
 )
 
-// openComponents builds the local components before anything is created.
+// openComponents builds or opens the binaries given with --component, before creating any cluster.
 func (r *run) openComponents(ctx context.Context, _ status.Step) (err error) {
 	if len(r.opt.Components) == 0 {
 		return nil
@@ -23,12 +23,12 @@ func (r *run) openComponents(ctx context.Context, _ status.Step) (err error) {
 	return r.checkSameRun(ctx, status.Discard)
 }
 
-// describeComponents returns the names and digests of the local components.
+// describeComponents returns the names and digests of the binaries given with --component.
 func (r *run) describeComponents() string {
 	return strings.Join(xslices.Map(r.components, func(b *component.Binary) string { return b.Name + "@" + short(b.Digest) }), ", ")
 }
 
-// recordReplaced adds the local binaries in the clusters to the report.
+// recordReplaced notes in the report which cluster components run the user's own builds.
 func (r *run) recordReplaced(ctx context.Context, _ status.Step) error {
 	for _, t := range r.clusters {
 		if t.exec == nil {

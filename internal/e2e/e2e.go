@@ -36,15 +36,15 @@ type Options struct {
 	// encrypted if Recipients is set.
 	KeepFailed bool
 	Recipients []snapshotfmt.Recipient
-	// Resume continues the run recorded in Dir. The other options must match the recorded ones, but
-	// a Seed of 0 selects the recorded seed.
+	// Resume continues the run saved in Dir. The other options must match those of the original
+	// run, except that Seed may be 0 to reuse the original seed.
 	Resume bool
-	// Flags holds the command-line flags by name. They are saved in the run record.
+	// Flags holds the command-line flags by name. They are saved so that the run can be resumed.
 	Flags map[string][]string
 	// Resumed is the command line that resumes the run.
 	Resumed []string
-	// Source selects where the test binaries come from. It takes the same values as the node image
-	// source. If it is empty, the binaries are downloaded when possible.
+	// Source selects whether the test binaries are downloaded ("release") or compiled ("modules").
+	// By default, they are downloaded when possible.
 	Source string
 	// Command is the base command line for rerunning a single spec, such as "kluster e2e run
 	// --cluster c".
@@ -76,7 +76,7 @@ type Target struct {
 	Create []*clusterconfig.Cluster
 	// From, if set, is the snapshot to create the clusters from.
 	From *snapshotfmt.Snapshot
-	// Components lists the local builds to install in the created clusters.
+	// Components lists the user's own builds, such as a kubelet, to install in the new clusters.
 	Components []component.Source
 }
 
@@ -87,7 +87,7 @@ type Runner struct {
 	CacheDir string
 	// Binary is the path of the kluster binary, used by kluster's own specs and the CRI suite.
 	Binary string
-	// Provider is the --provider flag for the commands that the CRI suite runs, if the user set it.
+	// Provider is the user's --provider value, if any. The CRI suite passes it to "kluster exec".
 	Provider string
 	// LostAfter is how long a cluster's API server may be unreachable before the run is aborted.
 	// The default is five minutes.

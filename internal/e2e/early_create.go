@@ -33,8 +33,8 @@ func (r *run) createEarly(ctx context.Context, _ status.Step) error {
 	return nil
 }
 
-// mayFailPlanning reports whether planning could still reveal a usage error. If so, clusters are not
-// created early.
+// mayFailPlanning reports whether listing the specs could still reveal a usage error, such as a
+// filter that matches nothing. If so, cluster creation waits until the specs are listed.
 func (r *run) mayFailPlanning() bool {
 	f := r.opt.Filter
 	return r.suite.Program == plan.Package || r.record != nil || r.opt.Expectations != nil ||
@@ -50,8 +50,8 @@ func (r *run) ensureClusters(ctx context.Context, _ status.Step) error {
 	return r.createClusters(ctx)
 }
 
-// buildStep wraps the progress step of a suite build. It calls nearlyDone once, when the rest of
-// the build should take no longer than creating a cluster (createTime).
+// buildStep tracks the progress of building the test binaries. It calls nearlyDone once, when the
+// estimated time left drops to the time needed to create a cluster (createTime).
 type buildStep struct {
 	status.Step
 	nearlyDone func()

@@ -84,7 +84,7 @@ func (r *run) recordListedImages(ctx context.Context) error {
 		}
 		listed, err := preflight.Listed(ctx, t.client)
 		if err != nil {
-			return fmt.Errorf("listing node images in cluster %s: %w", t.name, err)
+			return fmt.Errorf("listing the images on the nodes of cluster %s: %w", t.name, err)
 		}
 		for _, names := range listed {
 			for _, image := range wanted {

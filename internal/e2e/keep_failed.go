@@ -26,8 +26,8 @@ import (
 // FailedFile is the snapshot that Options.KeepFailed writes to the report directory.
 const FailedFile = "failed.kluster"
 
-// keepFailed saves a snapshot of a cluster, at most once per run. It ignores known failures. The
-// when argument is a phrase for the message, such as "after the run".
+// keepFailed saves a snapshot of the cluster for the run's first unexpected spec failure. The
+// "when" argument is a phrase for the message to the user, such as "after the run".
 func (r *run) keepFailed(ctx context.Context, name, spec, when string) {
 	if !r.opt.KeepFailed || ctx.Err() != nil || r.isKnown(spec) || r.failedOnce.Swap(true) {
 		return
@@ -71,8 +71,8 @@ func (r *run) keepOnFailure(ctx context.Context, part *runner.Options) error {
 	return err
 }
 
-// keepAfterRun saves a snapshot of the cluster after the run. This covers failures that were
-// reported only after the spec had ended.
+// keepAfterRun saves a snapshot of the cluster at the end of a failed run. It is the fallback for
+// failures that kluster did not learn about while the spec was running.
 func (r *run) keepAfterRun(ctx context.Context) {
 	for _, s := range r.report.Specs {
 		if s.State == report.Failed && len(s.Attempts) > 0 {
@@ -81,8 +81,8 @@ func (r *run) keepAfterRun(ctx context.Context) {
 	}
 }
 
-// hook is compiled into a Go package's test binary, which would otherwise not report failures to
-// the runner as they happen.
+// hook is the source of a test file that kluster adds when it compiles a Go package as a suite. The
+// file makes the test binary report each spec failure as it happens.
 //
 //go:embed _hook/hook_test.go
 var hook string
@@ -101,8 +101,8 @@ func hookFlags(dir, temp string) ([]string, error) {
 		os.WriteFile(overlay, encode.JSON(files), 0o600))
 }
 
-// listenForHook listens on a Unix socket until the run ends, and calls failed for each spec that
-// the hook reports. The spec is paused until failed returns.
+// listenForHook opens a Unix socket on which the test binary reports spec failures until the run
+// ends. It calls failed() for each one, and the spec is paused until that call returns.
 func (r *run) listenForHook(ctx context.Context, failed func(spec string)) (socket string, err error) {
 	dir, err := r.tempDir()
 	if err != nil {
@@ -124,7 +124,7 @@ func (r *run) listenForHook(ctx context.Context, failed func(spec string)) (sock
 	return l.Addr().String(), nil
 }
 
-// stopHooks closes the hook sockets and waits until any snapshot has been saved.
+// stopHooks stops listening for spec failures and waits until any snapshot has been saved.
 func (r *run) stopHooks(ctx context.Context) {
 	for _, l := range r.hooks {
 		l.Close()

@@ -2,8 +2,8 @@ package e2e
 
 import "sync"
 
-// warnIfKilled arranges for a notice to be printed if the run is killed. The notice explains how to
-// delete the temporary cluster, as the process may exit before cleanup. Call stop to cancel it.
+// warnIfKilled watches Options.Kill until stop is called. If the run is killed, it prints how to
+// delete the temporary cluster, because kluster may exit before it has cleaned up.
 func (r *run) warnIfKilled(cluster string) (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup

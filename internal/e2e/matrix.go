@@ -38,21 +38,20 @@ type Combination struct {
 	// holds the reason.
 	Cluster *clusterconfig.Cluster
 	Refused error
-	// Components lists the local builds to install in the cluster.
+	// Components lists the user's own builds, such as a kubelet, to install in the cluster.
 	Components []component.Source
 	// Command, Resumed and Flags replace the Options fields of the same name for this run.
 	Command, Resumed []string
 	Flags            map[string][]string
 }
 
-// MatrixOptions configures a matrix.
+// MatrixOptions configures a matrix, which runs one suite on several cluster configurations.
 type MatrixOptions struct {
 	// Options holds the settings for every run. Each Combination overrides Target, Command, Resumed
 	// and Flags. Dir is the parent of the runs' report directories.
 	Options
 	Combinations []Combination
-	// AtOnce is the number of concurrent runs; 0 means 1. Options.Show is not used for concurrent
-	// runs.
+	// AtOnce is the number of concurrent runs (default 1). Concurrent runs ignore Options.Show.
 	AtOnce int
 }
 

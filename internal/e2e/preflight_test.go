@@ -87,15 +87,15 @@ func TestPreflightFailsEarly(t *testing.T) {
 		},
 		"certified on kluster's own": {
 			api: fakeAPI("v1.36.3", two...), certified: true, code: failure.CodeUsage,
-			want: "cannot certify with stand-ins for upstream components: registry.k8s.io/",
+			want: "cannot certify with substitutes for upstream components: registry.k8s.io/",
 		},
 		"certified with stand-ins": {
 			api: fakeAPI("v1.36.3", worker("a", pulled), worker("b", standIn)), kubeconfig: true, certified: true, code: failure.CodeUsage,
-			want: "cannot certify with stand-ins for upstream components: registry.k8s.io/e2e-test-images/agnhost:2.63.0 (the image on the nodes does not match upstream digest sha256:",
+			want: "cannot certify with substitutes for upstream components: registry.k8s.io/e2e-test-images/agnhost:2.63.0 (the image on the nodes does not match upstream digest sha256:",
 		},
 		"certified in a version of which digests are not known": {
 			api: fakeAPI("v1.35.4", two...), kubeconfig: true, certified: true, code: failure.CodeUsage,
-			want: "unknown upstream digests for registry.k8s.io/etcd:3.6.6-0",
+			want: "kluster does not know the official image digests for registry.k8s.io/etcd:3.6.6-0",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -28,7 +28,7 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// RecordFile is the name of the run record in the report directory.
+// RecordFile is the file in the report directory that stores a run's settings for --resume.
 const RecordFile = "run.json"
 
 // API version and kind of a run record.
@@ -51,9 +51,9 @@ type Record struct {
 	Filter     report.Filter `json:"filter"`
 	Kubernetes string        `json:"kubernetes,omitempty"`
 	Seed       int64         `json:"seed"`
-	// Components identifies the local builds that the run installs.
+	// Components holds the names and digests of the binaries given with --component.
 	Components string `json:"components,omitempty"`
-	// Clusters is empty if the suite creates its own clusters.
+	// Clusters lists the clusters under test. It is empty if the suite creates its own.
 	Clusters []recordedCluster `json:"clusters,omitempty"`
 	// LeftOut lists the suite's specs that cannot run on kluster.
 	LeftOut []report.Spec `json:"leftOut,omitempty"`
@@ -82,7 +82,7 @@ type recordedPart struct {
 	Cluster string      `json:"cluster,omitempty"`
 	Dir     string      `json:"dir,omitempty"` // relative to the report directory
 	Plan    runner.Plan `json:"plan"`
-	// Exact is true if Plan contains only some of the specs that the filter selects.
+	// Exact is true if specs must be selected by name, because the filter matches more than Plan.
 	Exact bool `json:"exact,omitempty"`
 }
 
@@ -94,14 +94,14 @@ func LoadRecord(dir string) (*Record, error) {
 			"point --report-dir at an interrupted run, or remove --resume to start a new one")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading run record: %w", err)
+		return nil, fmt.Errorf("reading saved run settings: %w", err)
 	}
 	x := &Record{}
 	if err := json.Unmarshal(data, x); err != nil {
-		return nil, fmt.Errorf("parsing run record %s: %w", filepath.Join(dir, RecordFile), err)
+		return nil, fmt.Errorf("parsing saved run settings %s: %w", filepath.Join(dir, RecordFile), err)
 	}
 	if x.APIVersion != recordVersion || x.Kind != recordKind {
-		return nil, usageError(fmt.Errorf("cannot resume the run in %s: unsupported record %s %s, expected %s %s", dir, x.Kind, x.APIVersion, recordKind, recordVersion),
+		return nil, usageError(fmt.Errorf("cannot resume the run in %s: run.json has unsupported format %s %s, expected %s %s", dir, x.Kind, x.APIVersion, recordKind, recordVersion),
 			"resume the run with the kluster version that started it")
 	}
 	return x, nil
@@ -115,7 +115,7 @@ func (x *Record) write(dir string) error {
 		err = atomicwriter.WriteFile(filepath.Join(dir, RecordFile), append(data, '\n'), 0o644)
 	}
 	if err != nil {
-		return fmt.Errorf("writing run record: %w", err)
+		return fmt.Errorf("saving run settings: %w", err)
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func (r *run) recorded() (*Record, error) {
 	return x, err
 }
 
-// toCreate returns the record entries for the clusters that the run creates.
+// toCreate describes the clusters that the run creates, for saving in run.json.
 func (r *run) toCreate() []recordedCluster {
 	return xslices.Map(r.opt.Create, func(cfg *clusterconfig.Cluster) recordedCluster {
 		if r.configurations[cfg] == "" {

@@ -65,9 +65,9 @@ type step struct {
 	run  func(*run, context.Context, status.Step) error
 }
 
-// These are the phases of a run, in order. A dry run executes only "finding" and "planning", which
-// read only the version from a cluster. "checking" precedes "planning" so that an unsuitable
-// cluster is rejected before the slow build.
+// These are the phases of a run, in order. "checking" comes before "planning" so that an unsuitable
+// cluster is rejected before the slow build. A dry run executes only "finding" and "planning", so
+// it contacts a cluster only to read its version.
 var (
 	finding = []step{
 		{"", (*run).findSuite},

@@ -96,7 +96,7 @@ func serverVersion(ctx context.Context, t *target) (string, error) {
 	return nodespec.Release(version), nil
 }
 
-// existing returns the target for Options.Cluster or Options.Kubeconfig.
+// existing returns the existing cluster that Options.Cluster or Options.Kubeconfig selects.
 func (r *run) existing(ctx context.Context) (*target, error) {
 	if r.opt.Kubeconfig == "" {
 		return r.klusterTarget(ctx, r.opt.Cluster)

@@ -121,8 +121,8 @@ func findServices(ctx context.Context, env *cluster.Env, name string, ports []In
 	}
 }
 
-// receiver returns the name of the Service that receives a port's connections, or "". It tries
-// addrs in order and picks the first Service that owns one of them.
+// receiver returns the name of the Service that a port forwards to, or "" if there is none. It uses
+// the first address in addrs that belongs to a Service.
 func receiver(addrs []netip.Addr, services []service) string {
 	for _, addr := range addrs {
 		if i := slices.IndexFunc(services, func(s service) bool { return slices.Contains(s.addrs, addr) }); i >= 0 {
@@ -132,8 +132,8 @@ func receiver(addrs []netip.Addr, services []service) string {
 	return ""
 }
 
-// warning returns a description of a port's problem, or "" if there is none. The requested argument
-// is the Service that the user named, if any. The candidates all expose the port.
+// warning explains why p may not reach the intended Service, or returns "". "requested" is the
+// Service that the user named, if any, and "candidates" are the Services that expose the port.
 func warning(p Info, requested string, candidates []service) string {
 	switch {
 	case requested != "" && requested != p.Service:

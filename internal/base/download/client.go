@@ -29,7 +29,7 @@ const parallel = 6
 type Client struct {
 	// Offline disables all downloads.
 	Offline bool
-	// Upstream names the mirrors that replace upstream's servers.
+	// Upstream lists the mirrors to download from instead of the original servers.
 	Upstream Upstream
 	// HubMirrors are the container engine's Docker Hub mirrors. Each is tried once before Docker
 	// Hub. They are not used if the Upstream field has a mirror for docker.io.

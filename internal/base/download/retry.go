@@ -55,8 +55,8 @@ type source struct {
 	dockerHub bool
 }
 
-// retry calls the attempt function until it succeeds, fails permanently or stops making progress.
-// That function calls advanced() to reset the retry count when it gets further than before.
+// retry calls attempt() until it succeeds, fails permanently or stops making progress. An attempt
+// that gets further than all earlier ones should call advanced(), which resets the retry count.
 func (c *Client) retry(ctx context.Context, from source, attempt func(advanced func()) error) error {
 	since, retries := time.Now(), 0
 	for {

@@ -19,7 +19,7 @@ type Upstream struct {
 }
 
 // ParseUpstream parses a KLUSTER_UPSTREAM value: "", "off", or a comma-separated list of HOST=URL
-// entries. At most one entry may be a URL without "HOST=".
+// mirrors. One entry may omit "HOST=" to set the mirror for all other hosts.
 func ParseUpstream(value string) (Upstream, error) {
 	switch strings.TrimSpace(value) {
 	case "":
@@ -56,7 +56,7 @@ func (u Upstream) add(entry string) error {
 		u.mirrors[host] = mirror
 		return nil
 	case host == "":
-		return errors.New("only one URL may be given without a host")
+		return errors.New(`only one URL may omit the "HOST=" prefix`)
 	}
 	return fmt.Errorf("%s already has a mirror", host)
 }

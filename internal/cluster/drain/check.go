@@ -57,14 +57,14 @@ func (d *Node) checkQuorum(ctx context.Context) error {
 			continue
 		}
 		if other.State != provider.StateRunning {
-			return cluster.PreconditionError(fmt.Errorf("control plane %s is %s, so etcd would lose a second member", other.Name, other.State), "start that control plane first")
+			return cluster.PreconditionError(fmt.Errorf("control plane %s is %s, so taking this node down would leave two etcd members unavailable", other.Name, other.State), "start that control plane first")
 		}
 		n, err := d.objectOf(ctx, other.Name)
 		if err != nil {
 			return err
 		}
 		if why := cluster.NotReady(n); why != "" {
-			return cluster.PreconditionError(fmt.Errorf("control plane %s is not Ready (%s), so etcd would lose a second member", other.Name, why), "repair that control plane first")
+			return cluster.PreconditionError(fmt.Errorf("control plane %s is not Ready (%s), so taking this node down would leave two etcd members unavailable", other.Name, why), "repair that control plane first")
 		}
 	}
 	return nil

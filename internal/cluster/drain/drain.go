@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Node is a cluster node that is about to be changed.
+// Node is a cluster node to drain before an upgrade, a container runtime swap or removal.
 type Node struct {
 	*cluster.Env
 	Machine provider.Node
@@ -25,7 +25,7 @@ type Node struct {
 	Client  kubernetes.Interface
 	// Force allows evicting pods that have no controller.
 	Force bool
-	// Work is the name of the operation; see cluster.Work.
+	// Work is the reason for the drain, such as "upgrade". Cordon saves it in an annotation.
 	Work string
 	// NotReadyHint is shown if the node is not Ready.
 	NotReadyHint string
@@ -33,8 +33,8 @@ type Node struct {
 	cordoned bool // cordoned by kluster, not by the user
 }
 
-// cordonedFor is the annotation that records which operation cordoned a node. If that operation is
-// killed, the next run reads the annotation to recognize the leftover cordon.
+// cordonedFor is the annotation that records why kluster cordoned a node, such as "upgrade". After
+// a crash, the next run uses it to distinguish a leftover cordon from one that the user set.
 const cordonedFor = "kluster.dev/cordoned-for"
 
 // Cordon marks the node unschedulable and remembers whether the user had already cordoned it.
@@ -109,9 +109,9 @@ func (d *Node) Do(ctx context.Context, args ...string) error {
 	return d.RunIn(ctx, d.Machine, args...)
 }
 
-// Await waits until the node is back in service, which requires three things. The kubelet has
-// reported Ready since the start time. The callback differs(nodeInfo) returns "", meaning no
-// mismatch. If the node is a control plane, its API server is ready.
+// Await waits until the kubelet has reported Ready after the given start time, with the expected
+// NodeInfo. The differs callback checks the NodeInfo: it describes a mismatch, or returns "". On a
+// control plane node, Await also waits for the API server.
 func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, differs func(corev1.NodeSystemInfo) string) error {
 	why := "no response from the API server yet"
 	err := cluster.Until(ctx, func(ctx context.Context) bool {

@@ -26,8 +26,8 @@ import (
 const pollEvery = 500 * time.Millisecond
 
 // Drain evicts the node's pods, respecting PodDisruptionBudgets, and waits until they are gone. It
-// ignores DaemonSet pods and pods scheduled after the drain began. Such pods tolerate the cordon
-// and would keep coming back. The caller should set the deadline of ctx from --timeout.
+// ignores DaemonSet pods and pods scheduled after the drain began, because both tolerate the cordon
+// and would keep coming back. Drain has no timeout of its own, so ctx should have a deadline.
 func (d *Node) Drain(ctx context.Context, step status.Step) error {
 	var left, refused []string
 	first, err := d.pods(ctx)

@@ -48,8 +48,8 @@ func (r *request) buildImage(ctx context.Context) (*found, error) {
 // cacheNeed is the cache space needed to build all components.
 const cacheNeed = "5 GB"
 
-// isDiskFull reports whether err, or any build output attached to it, says that a host disk is
-// full. The container engine's own disk does not count.
+// isDiskFull reports whether err, or the build output attached to it, shows that a host disk is
+// full. It returns false for errors from the container engine's storage or from inside a container.
 func isDiskFull(err error) bool {
 	var inMachine *provider.ExecError
 	if err == nil || errors.Is(err, provider.ErrNoSpace) || errors.As(err, &inMachine) {
@@ -66,7 +66,7 @@ func fullCacheError(env *cluster.Env, err error) error {
 		cacheNeed, env.CacheDir, os.TempDir()))
 }
 
-// Build calls Ensure in its own progress step and describes the resulting image.
+// Build finds or builds a node image like Ensure, shows progress, and returns the image's details.
 func Build(ctx context.Context, env *cluster.Env, spec Options) (Info, error) {
 	step := env.Reporter.Step("Preparing the node image", 0)
 	ref, err := Ensure(ctx, env, spec, step)

@@ -36,7 +36,7 @@ var (
 
 	// allSources lists the sources in the order they are tried.
 	allSources = []imageSource{fromEngine, fromRegistry, fromOtherRelease, fromBuild}
-	// exactSources omits images built by other kluster releases.
+	// exactSources is allSources without the fallback to images from other kluster releases.
 	exactSources = []imageSource{fromEngine, fromRegistry, fromBuild}
 )
 
@@ -48,11 +48,10 @@ func Sources() []string {
 	return append([]string{fromEngine.name, fromRegistry.name}, slices.Sorted(maps.Keys(buildSources))...)
 }
 
-// Find returns a reference to a node image that matches spec. It looks in the container engine and
-// then in the repository of published images. As a last resort, it builds the image from upstream
-// releases or from source. A non-empty "from" argument restricts the search to that source (see
-// Sources). The returned image is in the container engine, or in a registry that the host cluster
-// can pull from.
+// Find returns a reference to a node image that matches spec. It looks in the container engine,
+// then in the repository of published images, and builds the image as a last resort. A non-empty
+// "from" (the --image-from value) restricts where the image may come from. On return, the image is
+// in the container engine or, if nodes run as pods, in a registry that they can pull from.
 func Find(ctx context.Context, env *cluster.Env, spec Options, from string, step status.Step) (string, error) {
 	sources := allSources
 	if source := buildSources[from]; source != "" {
@@ -85,7 +84,7 @@ func provide(ctx context.Context, env *cluster.Env, spec Options, sources []imag
 	return f.ref, nil
 }
 
-// hosted returns the image's reference if the host cluster can pull it, and "" otherwise.
+// hosted returns the image's reference if the cluster that runs the node pods can pull it, or "".
 func (r *request) hosted(ctx context.Context) (string, error) {
 	refs, err := r.refs(ctx, nil)
 	if err != nil {
@@ -266,7 +265,7 @@ func CustomBinaries(m nodespec.Manifest) ([]string, error) {
 	return names, nil
 }
 
-// containsAll reports whether every non-empty string in the second slice is also in the first.
+// containsAll reports whether "wanted" is a subset of "have", ignoring empty strings.
 func containsAll(have, wanted []string) bool {
 	return !slices.ContainsFunc(wanted, func(w string) bool { return w != "" && !slices.Contains(have, w) })
 }

@@ -35,7 +35,7 @@ func ManifestOf(img provider.Image) (nodespec.Manifest, error) {
 		return nodespec.Manifest{}, cluster.ErrNotNodeImage
 	}
 	if p := img.Labels[nodespec.LabelProtocol]; p != strconv.Itoa(nodespec.Protocol) {
-		return nodespec.Manifest{}, fmt.Errorf("protocol version is %q, expected %d: %w", p, nodespec.Protocol, cluster.ErrRebuild)
+		return nodespec.Manifest{}, fmt.Errorf("kluster-node protocol version is %q, expected %d: %w", p, nodespec.Protocol, cluster.ErrRebuild)
 	}
 	var m nodespec.Manifest
 	if err := json.Unmarshal([]byte(text), &m); err != nil {
@@ -44,8 +44,8 @@ func ManifestOf(img provider.Image) (nodespec.Manifest, error) {
 	return m, nil
 }
 
-// LayersOf maps directories in an image to the diff IDs of their layers. It includes only
-// directories that consist of a single layer.
+// LayersOf returns a map from directory to layer diff ID, for each directory that the image stores
+// in a layer of its own.
 func LayersOf(img provider.Image) (map[string]string, error) {
 	text, ok := img.Labels[nodespec.LabelLayers]
 	if !ok {

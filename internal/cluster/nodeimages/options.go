@@ -99,8 +99,8 @@ func newRequest(ctx context.Context, env *cluster.Env, spec Options, step status
 	return &request{env, spec, opts, step}, err
 }
 
-// refs returns the possible references of the requested image in this kluster release. The first is
-// for an image with downloaded components, and the second, if any, for a compiled image. The
+// refs returns the names that this kluster release would give the requested image. The name depends
+// on whether the components are downloaded (first result) or compiled (second result, if any). The
 // "unavailable" argument lists artifacts that had to be compiled because their download failed.
 func (r *request) refs(ctx context.Context, unavailable []string) ([]string, error) {
 	spec := r.spec
@@ -119,8 +119,8 @@ func (r *request) refs(ctx context.Context, unavailable []string) ([]string, err
 	return refs, nil
 }
 
-// CurrentRefs returns the references that this kluster release would give an image with the same
-// Kubernetes version and runtimes as the manifest.
+// CurrentRefs returns the names that an image could have if this kluster release rebuilt it with
+// the Kubernetes version and runtimes in its manifest.
 func CurrentRefs(ctx context.Context, env *cluster.Env, manifest nodespec.Manifest) ([]string, error) {
 	spec := Options{Kubernetes: manifest.Kubernetes, Arch: manifest.Arch, Runtimes: manifest.Runtimes, Extra: ExtraOf(manifest)}
 	r, err := newRequest(ctx, env, spec, status.Discard)

@@ -55,7 +55,7 @@ func OpenParts(ctx context.Context, env *cluster.Env, spec Options, dirs []strin
 	return opened, err
 }
 
-// Close unlocks the cache, if the image is read from there.
+// Close releases the lock on kluster's cache, if p holds it.
 func (p *Parts) Close() { p.f.close() }
 
 // findLayers looks up the layer of each directory.
@@ -74,7 +74,7 @@ func (p *Parts) findLayers(ctx context.Context, dirs []string) error {
 	for _, dir := range dirs {
 		id, ok := own[dir]
 		if !ok {
-			return fmt.Errorf("no separate layer for %s", dir)
+			return fmt.Errorf("directory %s is not stored in its own image layer", dir)
 		}
 		p.Layers = append(p.Layers, Layer{dir, id, sizes[id]})
 	}

@@ -27,7 +27,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// HostRepository is a repository in the registry of the host cluster.
+// HostRepository is an image repository used by the host cluster, which runs nodes as pods.
 type HostRepository struct {
 	at      provider.Registry
 	ref     name.Reference
@@ -154,8 +154,8 @@ func (b blob) Size() (int64, error)                { return b.d.Size, nil }
 func (b blob) MediaType() (types.MediaType, error) { return b.d.MediaType, nil }
 func (b blob) Compressed() (io.ReadCloser, error)  { return io.NopCloser(b.content), nil }
 
-// ForPods returns the URL and credentials that pods use to pull blobs. Pods get the user's token
-// only if it verifiably allows nothing but pulls from this repository. Otherwise, pods pull
+// ForPods returns the URL and credentials that pods use to pull blobs. It includes the user's token
+// only if the token is known to be pull-only and limited to this repository. Otherwise, pods pull
 // anonymously.
 func (r *HostRepository) ForPods() (imagestream.Pull, error) {
 	pull, err := r.pullAs(r.login.Authenticator())

@@ -14,10 +14,10 @@ import (
 
 // Runs describes the container and OCI runtimes available on a node.
 type Runs struct {
-	// Runtime is the container runtime that the node uses. The Held field lists all container
-	// runtimes in the node's image.
+	// Runtime is the container runtime that the node uses.
 	Runtime cri.Runtime
-	Held    []string
+	// Held names all container runtimes in the node's image.
+	Held []string
 	// OCI names the OCI runtimes in the image.
 	OCI []string
 }
@@ -27,7 +27,7 @@ type Runs struct {
 func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 	r := Runs{Held: m.Runtimes, OCI: OCIOf(m)}
 	if !slices.Contains(r.Held, n.Runtime) {
-		return r, fmt.Errorf("the image has %s but not container runtime %s; build one that does: kluster build node-image --runtime %s",
+		return r, fmt.Errorf("the image has %s but not container runtime %s; to build an image with it, run: kluster build node-image --runtime %s",
 			strings.Join(r.Held, ", "), n.Runtime, n.Runtime)
 	}
 	oci, err := cri.GetOCI(n.OCIRuntime)
@@ -35,7 +35,7 @@ func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 		return r, err
 	}
 	if n.OCIRuntime != "" && !slices.Contains(r.OCI, oci.Name) {
-		return r, fmt.Errorf("the image has %s but not OCI runtime %s; build one that does: kluster build node-image --oci-runtime %s",
+		return r, fmt.Errorf("the image has %s but not OCI runtime %s; to build an image with it, run: kluster build node-image --oci-runtime %s",
 			strings.Join(r.OCI, ", "), oci.Name, oci.Name)
 	}
 	if r.Runtime, err = cri.Get(n.Runtime); err != nil {
@@ -61,7 +61,7 @@ func hasComponent(m nodespec.Manifest, name string) bool {
 	return slices.ContainsFunc(m.Components, func(c nodespec.ComponentRecord) bool { return c.Name == name })
 }
 
-// ExtraOf returns the optional components in an image, in the form of Options.Extra.
+// ExtraOf lists an image's optional components: OCI runtimes, load balancers and the registry.
 func ExtraOf(m nodespec.Manifest) []string {
 	extra := append(OCIOf(m), slices.DeleteFunc(loadbalancer.Names(), func(name string) bool { return CheckBalancer(name, m) != nil })...)
 	if hasComponent(m, registryserver.Component) {
@@ -70,8 +70,8 @@ func ExtraOf(m nodespec.Manifest) []string {
 	return extra
 }
 
-// CheckControlPlane checks that a control plane's image includes the named load balancer. The check
-// applies only to load balancers that run on the control planes.
+// CheckControlPlane checks that a control plane node's image includes the named load balancer, if
+// that load balancer runs on the control plane nodes. Otherwise it returns nil.
 func CheckControlPlane(balancer string, m nodespec.Manifest) error {
 	if !loadbalancer.Get(balancer).Virtual {
 		return nil

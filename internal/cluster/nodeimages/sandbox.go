@@ -113,7 +113,7 @@ func (s Sandbox) copyOut(ctx context.Context, node provider.Node, path string, w
 	return nil
 }
 
-// tarOut is like copyOut, but does not depend on the engine to report owners.
+// tarOut is like copyOut, but runs tar in the container to reliably preserve file ownership.
 func (s Sandbox) tarOut(ctx context.Context, node provider.Node, dir string, w io.Writer) error {
 	return s.Provider.Exec(ctx, node.ID, provider.Command{Stdout: w, Args: []string{
 		"tar", "--create", "--blocking-factor=128", "--sort=name", "--numeric-owner", "--xattrs", "--xattrs-include=security.capability",

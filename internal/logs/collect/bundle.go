@@ -52,7 +52,7 @@ func (f *Dir) Files() []File {
 	return slices.SortedFunc(slices.Values(f.files), func(a, b File) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// Share returns a Share with the given quota in bytes.
+// Share returns a handle for writing files to the directory, up to limit bytes in total.
 func (f *Dir) Share(limit int) *Share { return &Share{out: f, left: limit} }
 
 func (f *Dir) write(name string, data []byte, mode os.FileMode, cut bool) error {
@@ -105,10 +105,10 @@ func (s *Share) Put(name string, data []byte, limit int, keep Part) []byte {
 	return data
 }
 
-// maxRequiredFileSize limits the size of a file written by Share.Must.
+// maxRequiredFileSize limits the size of each file that is exempt from the quota (see Share.Must).
 const maxRequiredFileSize = 2 << 20
 
-// Must redacts and writes a required file, even if the quota is used up.
+// Must writes a file with its secrets redacted, even if the size quota is used up.
 func (s *Share) Must(name, text string, mode os.FileMode) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,8 +27,8 @@ const (
 	podObjects = apiDir + "/pods.yaml"
 )
 
-// objects exports the cluster's API objects. If the API server is unreachable, objects records a
-// Cause and makes no further requests.
+// objects exports the cluster's API objects. If the API server is unreachable, it reports that
+// problem in the summary and makes no further requests.
 func (e *export) objects(ctx context.Context) {
 	if e.API == nil {
 		if e.APIError != nil {

@@ -50,13 +50,13 @@ type Cause struct {
 	// File is the exported file that has the details.
 	File string `json:"file,omitempty"`
 
-	// These flags mark possible duplicates. A cause with redundantWithAPI is dropped if the API server
-	// is available. The kernel flag marks an OOM kill from the kernel log. Such a cause is dropped if
-	// another source reports an OOM kill on the same node.
+	// These flags keep a problem from being listed twice:
+	//   - redundantWithAPI: omit this cause if the API server is up and can report it instead.
+	//   - kernel: an OOM kill seen in dmesg. Omit it if another source reports one on this node.
 	redundantWithAPI, kernel bool
 }
 
-// causes returns the causes found, most likely first.
+// causes returns the problems that may explain a failure, most likely first.
 func (e *export) causes() []Cause {
 	all := append([]Cause{}, e.findings...) // non-nil, so that JSON shows [] instead of null
 	if e.api.answers {

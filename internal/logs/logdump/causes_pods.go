@@ -159,8 +159,8 @@ func containerCauses(node, file string, all []container) []Cause {
 // controlPlane lists the containers that must run for a control plane node to serve the API.
 var controlPlane = []string{"etcd", "kube-apiserver"}
 
-// controlPlaneCauses returns a cause for etcd and for kube-apiserver if their containers are not
-// running. It is used when the API server is unavailable.
+// controlPlaneCauses checks that the etcd and kube-apiserver containers are running, and returns a
+// Cause for each that is not. It is used when the API server is unavailable.
 func controlPlaneCauses(node, file string, all []container) []Cause {
 	var causes []Cause
 	for _, name := range controlPlane {

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// pattern recognizes a cause in a journal line.
+// pattern matches systemd journal lines that indicate a known problem.
 type pattern struct {
 	kind Kind
 	// line is the regular expression for the log line. Its first group, if any, captures the
@@ -32,7 +32,7 @@ var patterns = []pattern{
 func (n *nodeExport) readKubelet(text []byte) { n.findLines(kubeletFile, text) }
 func (n *nodeExport) readRuntime(text []byte) { n.findLines(runtimeFile, text) }
 
-// findLines scans a log file for causes. It records each cause once, with its last matching line.
+// findLines scans a log file for known problems. It records each once, with its last matching line.
 func (n *nodeExport) findLines(file string, text []byte) {
 	for _, p := range patterns {
 		var found []Cause

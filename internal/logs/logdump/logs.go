@@ -3,7 +3,7 @@
 // the likely causes of a failure in summary.txt, summary.json and index.html.
 //
 // Collection is concurrent and best-effort: a stopped machine or an unavailable API server is
-// reported as a cause. Package collect redacts secrets and confines all writes to the directory.
+// noted in the summary. Package collect redacts secrets and confines all writes to the directory.
 package logdump
 
 import (
@@ -170,7 +170,7 @@ func isCancellation(err, cause error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || strings.HasSuffix(err.Error(), cause.Error())
 }
 
-// find records a likely cause.
+// find adds a likely cause of failure to the findings.
 func (e *export) find(c Cause) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -62,7 +62,7 @@ func (n *nodeExport) gather(ctx context.Context) {
 
 func (n *nodeExport) file(name string) string { return path.Join(n.dir, name) }
 
-// find records a likely cause on this machine.
+// find adds a problem on this machine to the findings.
 func (n *nodeExport) find(c Cause) {
 	c.Node = n.Name
 	n.export.find(c)

@@ -39,12 +39,12 @@ func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 	}
 }
 
-// spareIntervals is the factor by which checks of a spare server are less frequent. A server is
-// spare if it runs on another node and this proxy has no sessions with it.
+// spareIntervals multiplies the health check interval for spare API servers: those that run on
+// another node and have no client connections through this proxy.
 const spareIntervals = 10
 
-// checkDelay returns the delay before the next check, or 0 to retry quickly. It keeps checks
-// infrequent to limit the load on the API servers and etcd, since every node checks every server.
+// checkDelay returns the delay before the next health check, or 0 to use Timing.Retry. Every node
+// checks every server, so unused servers are checked less often to reduce API server and etcd load.
 func (p *pool) checkDelay(s *server, passed bool) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

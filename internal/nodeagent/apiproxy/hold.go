@@ -21,8 +21,8 @@ import (
 const (
 	// holdQueue is the NFQUEUE number for the connections that Hold delays.
 	holdQueue = 27642
-	// mark ("kl" in ASCII) is the fwmark that exempts the proxy's own connections from Hold. It does
-	// not conflict with kube-proxy, which uses bits 14 and 15, but not on node-local connections.
+	// mark ("kl" in ASCII) is the fwmark that stops Hold from delaying the proxy's own connections.
+	// It shares bit 14 with kube-proxy's marks, which are not used on node-local connections.
 	mark = 0x6b6c
 )
 
@@ -73,13 +73,13 @@ func holdRule(ctx context.Context, action string, own netip.AddrPort) error {
 	return nil
 }
 
-// Dialer returns a dialer whose connections bypass Hold.
+// Dialer returns a dialer whose connections are never delayed by [Hold].
 func Dialer(timeout time.Duration) *net.Dialer {
 	return &net.Dialer{Timeout: timeout, Control: markSocket}
 }
 
-// markSocket is a net.Dialer Control function that sets the fwmark. Errors are harmless: a process
-// that may not set marks, such as a test, cannot call Hold and so needs no exemption.
+// markSocket sets the fwmark that stops Hold from delaying a connection. It ignores setsockopt
+// errors: they occur in unprivileged processes, such as tests, where Hold is unavailable anyway.
 func markSocket(_, _ string, c syscall.RawConn) error {
 	return c.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_MARK, mark)

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// health is a server's state. Lower values are preferred.
+// health is an API server's state. The proxy tries servers with lower values first.
 type health int
 
 const (
@@ -65,7 +65,7 @@ func newPool(config Config) *pool {
 	return p
 }
 
-// set replaces the server list and returns the added servers. Servers not in addrs are retired.
+// set replaces the server list and returns the added servers. It marks removed servers as retired.
 func (p *pool) set(addrs []string) (added []*server) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -156,8 +156,8 @@ func (p *pool) recheck(s *server) {
 	}
 }
 
-// join registers a session with s, and returns false if it rejects the session. It rejects the
-// session if the pool is closed, or if s is now dead or retired and another server is ready.
+// join registers a session with s and reports whether it succeeded. It fails if the pool is closed.
+// It also fails if s has died or been removed, provided that another server is ready.
 func (p *pool) join(s *server, session *session) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -58,8 +58,8 @@ type Timing struct {
 	Hold time.Duration
 }
 
-// DefaultTiming detects a dead server within about three seconds. Hold is shorter than client-go's
-// ten-second TLS handshake timeout.
+// DefaultTiming detects a dead server within about three seconds. It keeps clients waiting for less
+// than client-go's ten-second TLS handshake timeout.
 var DefaultTiming = Timing{
 	Interval: time.Second, Retry: 150 * time.Millisecond, Timeout: 1500 * time.Millisecond, Fails: 2,
 	Hold: 8 * time.Second,

@@ -12,9 +12,9 @@ import (
 // resendInterval is how often Watch resends its state, in case the load balancer has restarted.
 const resendInterval = 5 * time.Second
 
-// Watch health-checks the servers for an external load balancer until ctx is done. It calls exclude
-// with the dead servers, which the caller should disconnect and take out of rotation. Dead servers
-// are only excluded if another server is ready, or if no server has been ready yet.
+// Watch health-checks the API servers on behalf of a load balancer until ctx is done. It passes the
+// dead servers to exclude(), which should disconnect them and take them out of rotation. If all
+// servers fail after at least one has been ready, none is excluded.
 func Watch(ctx context.Context, config Config, exclude func(ctx context.Context, addrs []string) error) {
 	pool := newPool(config)
 	var checks sync.WaitGroup
@@ -27,8 +27,8 @@ func Watch(ctx context.Context, config Config, exclude func(ctx context.Context,
 	}
 }
 
-// excluded returns the servers to take out of rotation. Before the first server is ready, this may
-// be all of them: no sessions can be lost yet, and clients are refused instead of left waiting.
+// excluded returns the servers to take out of rotation. During startup, this may be all of them, so
+// that clients fail fast. That is safe because there are no working connections to break yet.
 func (p *pool) excluded() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -47,8 +47,8 @@ func (p *pool) dead() []*server {
 	return slices.DeleteFunc(slices.Clone(p.servers), func(s *server) bool { return s.health != dead })
 }
 
-// unusable returns the dead servers. If no server is healthy, it returns nil, because existing
-// sessions may still work and their clients have no alternative. The caller must hold mu.
+// unusable returns the dead servers, but only if their clients have a healthy server to switch to.
+// Otherwise the existing connections are worth keeping, as they may work. The caller must hold mu.
 func (p *pool) unusable() []*server {
 	if !slices.ContainsFunc(p.servers, (*server).healthy) {
 		return nil
@@ -56,6 +56,6 @@ func (p *pool) unusable() []*server {
 	return p.dead()
 }
 
-// healthy reports whether s is ready and passed its latest check. On an overloaded host, all
-// servers fail their checks, but some are marked dead later than others and still look ready.
+// healthy reports whether s is ready and passed its latest check. The ready state alone is not
+// enough: on an overloaded host all servers fail their checks, but some are not marked dead yet.
 func (s *server) healthy() bool { return s.health == ready && s.fails == 0 && !s.retired }

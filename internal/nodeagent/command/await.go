@@ -19,7 +19,7 @@ import (
 
 const (
 	awaitPoll = 50 * time.Millisecond
-	// awaitLimit is a fallback timeout in case the caller has died. Callers set their own timeouts.
+	// awaitLimit ends the wait if the caller has died. Normally the caller times out first.
 	awaitLimit = 24 * time.Hour
 )
 
@@ -69,8 +69,8 @@ func exists(pattern string) error {
 }
 
 // tlsHandshake returns nil if a TLS handshake with addr succeeds. A TCP connect is not enough,
-// because an API server accepts connections long before it serves them. The dial bypasses
-// apiproxy.Hold, and the server's identity is not verified.
+// because an API server accepts connections long before it serves them. The certificate is not
+// verified, and apiproxy.Hold does not delay the connection.
 func tlsHandshake(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

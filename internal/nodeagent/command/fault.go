@@ -25,8 +25,7 @@ var errFaultUsage = errors.New("usage: kluster-node fault check | start | undo I
 // maxOrderSize limits the size of a fault request, in bytes. Real requests are far smaller.
 const maxOrderSize = 1 << 20
 
-// runFault runs a fault subcommand. The "check" and "start" subcommands read a faultspec.Order from
-// stdin.
+// runFault runs a fault injection subcommand. "check" and "start" read the request from stdin.
 func runFault(ctx context.Context, log *slog.Logger, args []string) error {
 	m := &inject.Machine{
 		Self: nodespec.NodeBinary, Output: boot.Linux{}.Output, Log: log,

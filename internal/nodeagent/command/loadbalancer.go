@@ -20,8 +20,8 @@ import (
 // balancerTimeout is the timeout for updating the load balancer's backends.
 const balancerTimeout = 15 * time.Second
 
-// engineStop is the signal that the container engine sends to stop a node: SIGRTMIN+3, which halts
-// systemd. Load balancers do not handle this signal.
+// engineStop is SIGRTMIN+3, systemd's halt signal, which the container engine sends to stop a node.
+// Load balancers such as haproxy do not handle it, so balancerSignals translates it.
 const engineStop = unix.Signal(37)
 
 // initPID is PID 1 of the load balancer container. That process health-checks the API servers, and
@@ -40,8 +40,8 @@ func balancerSignals(kind loadbalancer.Kind) map[os.Signal]unix.Signal {
 var balancerStopSignals = map[os.Signal]bool{unix.SIGTERM: true, unix.SIGINT: true, engineStop: true, unix.SIGUSR1: true}
 
 // runLoadBalancer is PID 1 of the load balancer container. It supervises the load balancer (such as
-// haproxy) and takes dead API servers out of rotation. It does not exec the load balancer, because
-// PID 1 ignores signals that it has no handler for.
+// haproxy) and takes dead API servers out of rotation. The load balancer runs as a child process
+// because, as PID 1, it would ignore any signal that it has no handler for.
 func runLoadBalancer(log *slog.Logger, kind loadbalancer.Kind) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

@@ -54,8 +54,8 @@ func delegateIPAM(ctx context.Context) error {
 		// CNI plugins report errors on stdout.
 		return fmt.Errorf("running %s: %w: %s", plugin.Path, err, strings.TrimSpace(result.String()))
 	}
-	// Block the pod until its network policies are enforced. On timeout, the runtime releases the
-	// address.
+	// Delay the pod's start until its network policies are enforced. If this times out, the
+	// container runtime releases the IP address that was just allocated.
 	if os.Getenv("CNI_COMMAND") == "ADD" && exists(nodespec.PolicySocket) == nil {
 		start, err := ipam.Start(os.Getenv("CNI_ARGS"), result.Bytes())
 		if err != nil {
@@ -91,7 +91,7 @@ func cniError(w io.Writer, err error) error {
 	}{"1.0.0", tryAgainLater, err.Error()})
 }
 
-// runHideProduct is an OCI hook: it reads the container's state from stdin.
+// runHideProduct is an OCI hook that hides the host's DMI product name and UUID from a container.
 func runHideProduct(_ context.Context, log *slog.Logger) error {
 	var state struct {
 		Bundle string `json:"bundle"`

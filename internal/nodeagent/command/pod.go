@@ -22,7 +22,7 @@ func runPod(ctx context.Context, _ *slog.Logger, args []string) error {
 	return nil
 }
 
-// runPull reads an imagestream.Pull from stdin and pipes the images to a command.
+// runPull downloads the images requested as JSON on stdin, and pipes them to the command in args.
 func runPull(ctx context.Context, _ *slog.Logger, args []string) error {
 	if len(args) == 0 {
 		return errors.New("usage: kluster-node pull COMMAND")

@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 )
 
-// runRuntime runs one phase of a container runtime swap. The "restore" phase rolls back the swap,
-// unless the "record" phase has already run.
+// runRuntime runs one phase of switching the node's container runtime. The "record" phase makes the
+// switch permanent. Until then, "restore" can roll it back.
 func runRuntime(ctx context.Context, log *slog.Logger, args []string) error {
 	machine, err := newMachine(log)
 	if err != nil {

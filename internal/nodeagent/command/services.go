@@ -37,7 +37,7 @@ import (
 // clusterCA is kubeadm's path for the CA that signs the API server certificates.
 const clusterCA = "/etc/kubernetes/pki/ca.crt"
 
-// runStore links the preloaded images. It runs before the container runtime starts.
+// runStore links the preloaded images into the runtime's image store before the runtime starts.
 func runStore(ctx context.Context, log *slog.Logger, args []string) error {
 	if len(args) == 1 {
 		return linkStore(ctx, log, nodespec.Node{Runtime: args[0]})
@@ -90,7 +90,7 @@ func keepTimerSlack(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 	}
 }
 
-// warnAboutCapabilities runs the capwarn.Warner until ctx is done.
+// warnAboutCapabilities posts an Event for each pod that requests a capability that the node lacks.
 func warnAboutCapabilities(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 	client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, log)
 	if err != nil {

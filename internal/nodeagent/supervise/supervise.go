@@ -27,8 +27,8 @@ type Process struct {
 	Log   *slog.Logger
 }
 
-// Run keeps the process running until it exits after one of the StopSignals, and returns its exit
-// status. The signals channel must deliver the supervisor's own signals, including SIGCHLD.
+// Run starts the process and restarts it whenever it exits. After one of the StopSignals, Run
+// returns the exit status instead. The channel must carry incoming signals, including SIGCHLD.
 func (p *Process) Run(ctx context.Context, signals <-chan os.Signal) (int, error) {
 	for {
 		pid, err := p.start()

@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// userinfo matches the credentials in a list of valid URLs.
+// userinfo matches the "//user:password@" part of each URL in a list. The URLs must be valid.
 var userinfo = regexp.MustCompile(`//[^/]*@`)
 
 // downloadSettings reports where downloads come from, without contacting any server.

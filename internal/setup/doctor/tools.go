@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// A missing build tool never fails a check, because existing node images still work. It causes a
-// warning only if the tool is needed to create a cluster.
+// The checks in this file warn about a missing build tool only if creating a cluster needs it. They
+// never fail, because existing node images work without build tools.
 
 const upstreamOff = "KLUSTER_UPSTREAM=off builds node images from source"
 

@@ -42,8 +42,8 @@ type Cluster struct {
 	mu       sync.Mutex
 	Commands []string          // "NODE: COMMAND"; reads are not recorded
 	Uses     map[string]string // node name to configured runtime
-	// Broken and Hung are substrings of commands. A command that contains Broken fails. A command that
-	// contains Hung blocks until it is canceled.
+	// Broken and Hung inject faults. A command fails if it contains the string in Broken, and
+	// blocks until it is canceled if it contains the string in Hung.
 	Broken, Hung string
 	// Budgets holds the names of the pods whose eviction is refused.
 	Budgets map[string]bool
@@ -221,7 +221,7 @@ func (s *Cluster) eviction(a ktesting.Action) (bool, runtime.Object, error) {
 	return true, nil, s.Client.Tracker().Delete(corev1.SchemeGroupVersion.WithResource("pods"), eviction.Namespace, eviction.Name)
 }
 
-// Seen returns a copy of Commands.
+// Seen returns a copy of the node commands recorded so far.
 func (s *Cluster) Seen() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -28,23 +28,23 @@ import (
 // Command is one run of kluster.
 type Command func(context.Context) error
 
-// World is the state of cluster "c" before the command under test crashes.
+// World is the fixture for a crash test: a fake cluster named "c" and the commands to run on it.
 type World struct {
 	Engine *providertest.Provider
 	// Env is the environment that all commands use.
 	Env *cluster.Env
 	Run Command
-	// Done checks the cluster after the Run command has succeeded.
+	// Done asserts that the cluster is in the expected state after Run has succeeded.
 	Done func()
 	// Others holds other commands that change the cluster, keyed by name.
 	Others map[string]Command
 	Delete Command
 }
 
-// Crashes tests crash recovery. For each step of a command, it interrupts or kills the command
-// before that step. It then runs the same command again, a command from World.Others, or delete.
-// That second command must succeed or fail with a hint, and must leave no locks or helper
-// containers.
+// Crashes tests recovery from a command that is interrupted or killed before each of its steps.
+// After each crash, it runs a second command: World.Run again, World.Delete or one of World.Others.
+// The second command must either succeed or fail with a hint, and must leave no locks or helper
+// containers behind.
 func Crashes(t *testing.T, build func(*testing.T) World) {
 	t.Helper()
 	var all, nexts []string

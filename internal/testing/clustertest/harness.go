@@ -133,7 +133,7 @@ func Hold(t *testing.T, p *providertest.Provider, ref, file string, m nodespec.M
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Put the file in the image so that every node has it, for example as its boot marker.
+	// Put the file in the image so that every node has it. Usually it marks the node as booted.
 	layer, err := providertest.Layer(providertest.File{Header: tar.Header{
 		Name: file, Mode: 0o644, Typeflag: tar.TypeReg,
 	}})

@@ -31,8 +31,8 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// AtCall arranges for a callback to run once, just before the nth provider call from now. The call
-// argument is n, starting at 1.
+// AtCall runs a callback once, just before a future provider call: the next one if call is 1, the
+// one after that if call is 2, and so on.
 func (l *Lab) AtCall(call int, then func() error) {
 	var mu sync.Mutex
 	l.Fail = func(string, string) error {
