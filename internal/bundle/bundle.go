@@ -71,10 +71,9 @@ func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, s
 	return req, nil
 }
 
-// images returns the node images that "kluster create" and the e2e runner need. Each container
-// runtime gets its own image. Several runtimes also get a combined image. If e2e tests are
-// requested, each image has a variant that includes the conformance images. Each Kubernetes version
-// also gets an image with the registry binary.
+// images returns the node images to bundle. Each Kubernetes version needs one image per container
+// runtime, and one with all requested runtimes. For e2e tests, each of these also has a variant
+// with the conformance images preloaded. One more image per version has the registry binary.
 func (req request) images() []nodeimages.Options {
 	sets := xslices.Map(req.runtimes, func(r string) []string { return []string{r} })
 	if len(req.runtimes) > 1 {

@@ -42,9 +42,9 @@ type Info struct {
 	Kubernetes string    `json:"kubernetesVersion"`
 	Objects    int       `json:"objects"`
 	Nodes      []Node    `json:"nodes"`
-	// Mounts are the node paths of the user's host mounts. A reset never touches them.
+	// Mounts are the container paths of the nodes' extraMounts. A reset never changes their content.
 	Mounts []string `json:"mounts,omitempty"`
-	// Replaced is true if the checkpoint is named Created, but was saved after the create.
+	// Replaced is true if this checkpoint was saved by the user under the name "created".
 	Replaced bool `json:"replaced,omitempty"`
 	// Damaged is true if the checkpoint cannot be read. Only Name is then set.
 	Damaged bool `json:"damaged,omitempty"`
@@ -55,9 +55,9 @@ type Node struct {
 	Name    string       `json:"name"`
 	Addrs   []netip.Addr `json:"addrs"`
 	Runtime string       `json:"runtime"`
-	// Machine changes when a node is replaced by one of the same name, or gets another OCI runtime.
+	// Machine is "<container ID>/<OCI runtime>". A reset is refused if either has changed.
 	Machine string `json:"machine,omitempty"`
-	// Replaced names the components that ran a local build.
+	// Replaced names the components that were replaced with "kluster component set".
 	Replaced []string `json:"replaced,omitempty"`
 	// Volumes are the directories of the node's local volumes.
 	Volumes []string `json:"volumes,omitempty"`

@@ -26,7 +26,7 @@ import (
 const (
 	// maxPasses limits how often a reset undoes changes that controllers keep making.
 	maxPasses = 10
-	// reactionTime is how long controllers get to react to a pass before the next comparison.
+	// reactionTime is how long to let controllers react to etcd edits before comparing again.
 	reactionTime = 200 * time.Millisecond
 	// apiTimeout is how long the control plane gets to recover, for example from a fault.
 	apiTimeout = 15 * time.Second
@@ -61,7 +61,8 @@ func (t *target) look(ctx context.Context) (*observation, error) {
 	return seen, context.Cause(ctx)
 }
 
-// observe returns the cluster's current state. The first readable one gives the result's changes.
+// observe returns the cluster's current state. The first time that etcd is readable, it also stores
+// the differences from the checkpoint in r.result.Changes.
 func (r *reset) observe(ctx context.Context) (seen *observation, err error) {
 	if seen, r.early = r.early, nil; seen == nil {
 		if seen, err = r.look(ctx); err != nil {
@@ -74,8 +75,8 @@ func (r *reset) observe(ctx context.Context) (seen *observation, err error) {
 	return seen, nil
 }
 
-// converge undoes differences until the cluster equals the checkpoint and is ready. If it cannot get
-// there, it returns the reason.
+// converge is the reset loop. It compares the cluster with the checkpoint and undoes the
+// differences until none remain and the cluster is ready. If it gives up, whyNot is the reason.
 func (r *reset) converge(ctx context.Context, step status.Step) (whyNot string, err error) {
 	lastWorked, waitingFor := time.Now(), "etcd"
 	for passes := 0; ; {
@@ -114,7 +115,7 @@ func (r *reset) converge(ctx context.Context, step status.Step) (whyNot string, 
 	}
 }
 
-// whyStop returns the reason why more passes would not help, or "".
+// whyStop returns the reason to give up on the reset loop, or "" to continue.
 func (r *reset) whyStop(seen *observation, differences []difference, passes int, downFor time.Duration) string {
 	for _, n := range seen.nodes {
 		if n.halfRestored {
@@ -133,8 +134,8 @@ func (r *reset) whyStop(seen *observation, differences []difference, passes int,
 	return r.whyHard(differences)
 }
 
-// nextPass returns the edits of etcd and the work in the nodes. Volumes are restored in a pass of their
-// own, when no pod is left that could write to them.
+// nextPass plans the etcd edits and per-node cleanup for the next iteration of the reset loop. It
+// delays restoring volumes until all pods that could write to them have stopped.
 func (r *reset) nextPass(seen *observation, differences []difference) (plan, map[string]cleanup) {
 	restores := r.restores(seen)
 	r.holdsPods = len(restores) > 0
@@ -147,10 +148,10 @@ func (r *reset) nextPass(seen *observation, differences []difference) (plan, map
 	return next, restores
 }
 
-// toRestart returns the keys of the pods that have to restart although they equal the checkpoint.
+// toRestart returns the keys of the pods to restart even if their API objects are unchanged.
 func (r *reset) toRestart(seen *observation, restores map[string]cleanup) sets.Set[string] {
 	staleClaims := r.claimsOf(restores)
-	// A provisioner that kept running would retry a deletion after the volume is restored.
+	// Restart the volume provisioner too, or it would retry a pending delete on a restored volume.
 	deleting := len(r.deletedVolumes(seen.live)) > 0
 	return r.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
 		return r.staleVolumes && usesClaim(saved) || usesAny(saved, staleClaims) || deleting && isProvisioner(saved) ||
@@ -158,7 +159,7 @@ func (r *reset) toRestart(seen *observation, restores map[string]cleanup) sets.S
 	})
 }
 
-// pass edits etcd and cleans up the nodes.
+// pass runs one iteration of the reset loop: it edits etcd, then cleans up the nodes.
 func (r *reset) pass(ctx context.Context, seen *observation, next plan, work map[string]cleanup) (whyNot string, err error) {
 	if err := r.recordTodo(ctx, seen, next); err != nil {
 		return "", err

@@ -62,7 +62,8 @@ func (d difference) change() Change {
 	return c
 }
 
-// changesOf returns the differences that count for equality and that the API shows.
+// changesOf converts differences to the sorted list that users see. It omits minor differences and
+// the API server's internal allocation records.
 func changesOf(all []difference) []Change {
 	changes := []Change{}
 	for _, d := range all {

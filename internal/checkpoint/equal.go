@@ -18,9 +18,10 @@ import (
 // This file defines when a cluster equals a checkpoint. docs/reset.md states the same rules.
 
 var (
-	// heartbeats are the control plane's own liveness records. A reset leaves them alone.
+	// heartbeats are the etcd key prefixes of component liveness objects, which a reset ignores.
 	heartbeats = []string{"masterleases/", "peerserverleases/", "leases/kube-node-lease/", "leases/kube-system/apiserver-", "leases/kube-system/kube-", "storageversions/"}
-	// chatter changes all the time. A reset removes new objects once, and never compares them.
+	// chatter lists the etcd key prefixes of objects that change constantly. A reset deletes those
+	// created since the checkpoint, but does not require these objects to match it.
 	chatter = []string{"events/", "leases/", "leasecandidates/"}
 	// liveStatus lists the kinds whose status Kubernetes derives from the running pods and nodes.
 	liveStatus = []string{
@@ -38,8 +39,8 @@ type baseline struct {
 	expiring sets.Set[types.UID]
 }
 
-// newBaseline omits the expiring objects: restoring them would only make a controller delete them
-// again.
+// newBaseline builds a baseline from the saved objects. It drops short-lived pods and Jobs, such as
+// those of a CronJob, because a controller would delete them again after a reset.
 func newBaseline(saved state) *baseline {
 	expiring := sets.New[types.UID]()
 	for _, job := range saved.under("jobs/") {
@@ -70,8 +71,8 @@ func (b *baseline) isOwner(o *object) bool {
 	return b.owners.Has(o.fields().GetUID())
 }
 
-// isDerived reports whether Kubernetes maintains an object by itself, from other objects of the
-// checkpoint or from files in the nodes.
+// isDerived reports whether Kubernetes keeps an object up to date by itself, as it does for mirror
+// pods and most EndpointSlices. A reset ignores such objects.
 func (b *baseline) isDerived(o *object) bool {
 	switch meta := o.fields; {
 	case o.is(heartbeats...), o.is("secrets/kube-system/bootstrap-token-") && b.state[o.key] != nil: // tokens expire
@@ -93,12 +94,12 @@ func (b *baseline) hasManagedEndpoints(namespace, name string) bool {
 	return service != nil && (service.key == services+"default/kubernetes" || len(as[corev1.Service](service).Spec.Selector) > 0)
 }
 
-// difference is an object that differs between a checkpoint and the cluster. One side may be nil.
+// difference pairs an object's checkpoint and live versions. A version that does not exist is nil.
 type difference struct {
 	saved, live *object
-	// fields lists the paths of the changed fields, if both sides exist.
+	// fields lists the paths of the changed fields. It is empty for an added or deleted object.
 	fields []string
-	// minor is true for differences that a reset undoes once, but that do not count for equality.
+	// minor marks a difference, such as a new Event, that a reset undoes once and then ignores.
 	minor bool
 }
 
@@ -137,7 +138,7 @@ func (b *baseline) compare(live state) (all []difference) {
 
 const clusterInfo = "configmaps/kube-public/cluster-info"
 
-// essence returns the fields of an object that count for equality.
+// essence returns an object without the fields that comparisons ignore, such as its status.
 func essence(o *object) map[string]any {
 	u := o.fields().DeepCopy()
 	delete(u.Object, "status")

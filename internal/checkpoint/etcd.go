@@ -28,7 +28,7 @@ type (
 		Compare []comparison `json:"compare,omitempty"`
 		Success []operation  `json:"success"`
 	}
-	// comparison holds if the key has the given version. A missing key has version 0.
+	// comparison is a transaction condition: the key must have this version (0 if it is missing).
 	comparison struct {
 		Key     []byte `json:"key"`
 		Version int    `json:"version"`
@@ -83,9 +83,9 @@ func (t *target) read(ctx context.Context) (state, error) {
 type edit struct {
 	key   string
 	value []byte
-	// replace deletes the key first, and sets it only if no controller has created it again. Watchers
-	// assume that an update never changes a UID or takes a pod off its node, and the scheduler exits if
-	// it sees one that does.
+	// replace deletes and recreates the key instead of updating it, because the scheduler exits if an
+	// update changes a pod's UID or clears its nodeName. If a controller recreates the key first, the
+	// controller's value is kept.
 	replace bool
 }
 
@@ -123,8 +123,8 @@ func transactions(edits []edit) (all []transaction) {
 	return all
 }
 
-// rounds groups edits so that each group changes at most one object of a resource. The edits of a
-// transaction share a resourceVersion, so a watch that resumed between two of them would miss one.
+// rounds splits edits into groups with at most one object per resource type. All edits in a
+// transaction get the same resourceVersion, so a watch resumed after one would miss the others.
 func rounds(edits []edit) (all [][]edit) {
 	count := map[string]int{}
 	for _, e := range edits {

@@ -22,13 +22,13 @@ func peerOf(n cluster.Member) string {
 	return netip.AddrPortFrom(n.Addrs[0], kubeadm.EtcdPeerPort).String()
 }
 
-// stageEtcd unpacks the checkpoint's etcd data on every control plane, without using it yet.
+// stageEtcd unpacks the checkpoint's etcd data next to the live data on every control plane.
 func (r *reset) stageEtcd(ctx context.Context) error {
 	seen, err := r.observe(ctx)
 	if err != nil {
 		return err
 	}
-	// If etcd is unreadable, every pod counts as deleted and is restarted.
+	// If etcd is unreadable, seen.live is nil, so all pods look deleted and are restarted.
 	r.forgotten.Clear()
 	r.staged = r.plan(seen.live, r.compare(seen.live), r.toRestart(seen, r.restores(seen)))
 	r.staged.rearm = r.staged.rearm || seen.live == nil
@@ -41,7 +41,7 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 		return err
 	}
 	members := xslices.Map(r.controlPlanes(), func(n cluster.Member) string { return n.Name + "=https://" + peerOf(n) })
-	// A new token keeps the new members from talking to the old ones.
+	// A random etcd cluster token keeps the restored members from talking to the old ones.
 	args := []string{"stage_etcd", strings.Join(members, ","), rand.Text()}
 	return xslices.Parallel(ctx, r.controlPlanes(), func(ctx context.Context, n cluster.Member) error {
 		return r.onNode(ctx, n, provider.Command{Args: args, Stdin: bytes.NewReader(data)})
@@ -67,7 +67,7 @@ func (r *reset) database(values map[string][]byte) ([]byte, error) {
 // swapEtcd restarts all control planes on the staged data. The members start one at a time, because
 // restored members that start together wait 7 s for each other.
 func (r *reset) swapEtcd(ctx context.Context) error {
-	// Killing the scripts could leave a kubelet stopped.
+	// Ignore cancellation, because interrupting swap_etcd could leave a kubelet stopped.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	all := r.controlPlanes()
@@ -94,7 +94,7 @@ func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
 	})
 }
 
-// finishHard does the work in the nodes, and then checks the result as the fast path does.
+// finishHard cleans up pods and volumes after an etcd restore, then undoes any remaining changes.
 func (r *reset) finishHard(ctx context.Context, step status.Step) error {
 	if err := r.finishPass(ctx, r.staged, r.stagedCleanups); err != nil {
 		return err

@@ -33,7 +33,7 @@ func (t *target) onNode(ctx context.Context, n cluster.Member, cmd provider.Comm
 	return nil
 }
 
-// nodeState is what a node has besides API objects.
+// nodeState is the state found by inspecting a node directly, rather than by reading etcd.
 type nodeState struct {
 	pods    []types.UID // pods that have processes, except static pods
 	volumes []string
@@ -41,7 +41,7 @@ type nodeState struct {
 	down string
 	// halfRestored is true if a hard reset was killed before it replaced the node's etcd data.
 	halfRestored bool
-	// todo is the work that recordTodo has recorded on the first node, and that is not done yet.
+	// todo lists the pending tasks that recordTodo saved. Only the first control plane stores them.
 	todo []string
 }
 
@@ -78,9 +78,9 @@ func parseNodeState(out string) (s nodeState) {
 	return s
 }
 
-// cleanup is the work to do in one node.
+// cleanup lists the pods to stop and the volumes to remove or restore on one node.
 type cleanup struct {
-	stop, forget    []string // pod UIDs; the kubelet must also forget the second group
+	stop, forget    []string // pod UIDs; forget also removes old containers and logs
 	remove, restore []string // volume directories
 	rearm           bool
 }
@@ -89,7 +89,7 @@ func (c cleanup) isEmpty() bool {
 	return len(c.stop)+len(c.forget)+len(c.remove) == 0 && !c.rearm
 }
 
-// cleanups returns the pods and volumes to remove from each node that has any, by name.
+// cleanups returns the pods and volumes to remove, keyed by node name.
 func (r *reset) cleanups(seen *observation, p plan) map[string]cleanup {
 	all, keep := map[string]cleanup{}, r.podUIDs()
 	for _, n := range r.nodes {
@@ -121,12 +121,12 @@ func uidsOn(node string, all []*corev1.Pod) (uids []string) {
 	return uids
 }
 
-// todoRearm is the to-do item for restarting the MetalLB installer. The other items are the names of
-// volumes to restore, which cannot contain an underscore.
+// todoRearm is the pending task that restarts the MetalLB installer. All other tasks are named
+// after a volume to restore. Volume names have no underscores, so they never match it.
 const todoRearm = "_rearm"
 
-// recordTodo records the work that the differences call for. Once etcd is edited, neither this reset
-// nor the next one could tell that it is needed.
+// recordTodo saves pending tasks on the first control plane: volume restores and a MetalLB
+// installer restart. Call it before editing etcd, which erases the evidence that they are needed.
 func (r *reset) recordTodo(ctx context.Context, seen *observation, p plan) error {
 	items := r.deletedVolumes(seen.live)
 	if p.rearm {
@@ -142,7 +142,7 @@ func (r *reset) editTodo(ctx context.Context, function string, items []string) e
 	return r.onNode(ctx, r.nodes[0], provider.Command{Args: append([]string{function}, items...)})
 }
 
-// restores returns the volumes to restore on each node that has any, by name.
+// restores returns the volumes to restore, keyed by node name.
 func (r *reset) restores(seen *observation) map[string]cleanup {
 	all, stale := map[string]cleanup{}, append(r.deletedVolumes(seen.live), seen.todo...)
 	for _, n := range r.from.Nodes {

@@ -14,31 +14,31 @@ import (
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
 
-// parkedScheduler is the scheduler name of a parked pod. A kubelet cannot start a pod again while
-// it still remembers the pod's UID, so such a pod is first parked: stored without a node. Its
-// controller then creates no replacement while the kubelet cleans up.
+// parkedScheduler is the schedulerName of a parked pod: one whose nodeName is cleared for a
+// restart. A kubelet cannot rerun a pod with the same UID until it has cleaned up the previous run.
+// Parking triggers that cleanup but keeps the Pod object, so its controller does not replace it.
 const parkedScheduler = "kluster-reset"
 
-// planner decides how to edit etcd. It is used for all passes of one reset.
+// planner computes the etcd edits for a reset. It keeps state between iterations of the reset loop.
 type planner struct {
 	*baseline
-	// forgotten holds the parked pods that their kubelets no longer know.
+	// forgotten holds the restarting pods whose previous run the kubelet has cleaned up.
 	forgotten sets.Set[types.UID]
-	// holdsPods keeps pods with claims parked, because volumes are yet to be restored.
+	// holdsPods delays the restart of pods with PVCs until the volumes are restored.
 	holdsPods bool
 }
 
-// plan is the work of one pass.
+// plan holds the changes to make in one iteration of the reset loop.
 type plan struct {
 	edits []edit
-	// parked holds the pods that their kubelets must forget, as saved. The postponed pods are parked
-	// and stopped, but forgotten in a later pass.
+	// parked and postponed hold the checkpoint's copies of pods that are unbound for a restart. Both
+	// are stopped now, but the kubelet cleans up postponed pods in a later iteration.
 	parked, postponed []*corev1.Pod
-	// rearm is true if the MetalLB installer may have run, and must watch for Services again.
+	// rearm is true if the MetalLB installer may have run. It runs only once, so it needs a restart.
 	rearm bool
 }
 
-// plan undoes the differences, and restarts the pods with the given keys even if they do not differ.
+// plan returns the etcd edits that undo the differences and restart the pods with the given keys.
 func (p *planner) plan(live state, differences []difference, restart sets.Set[string]) (next plan) {
 	restart = restart.Clone()
 	for _, d := range differences {
@@ -56,14 +56,15 @@ func (p *planner) plan(live state, differences []difference, restart sets.Set[st
 	for _, key := range sets.List(restart) {
 		p.restart(&next, p.state[key], live[key])
 	}
-	// A kubelet needs a pod's CSI driver to forget the pod, and the driver may be among the others.
+	// Clean up pods with PVCs later: that needs their CSI driver, which may be restarting too.
 	if others := xslices.Filter(next.parked, func(pod *corev1.Pod) bool { return !usesClaim(pod) }); len(others) > 0 && len(p.under(csiDrivers)) > 0 {
 		next.parked, next.postponed = others, xslices.Filter(next.parked, usesClaim)
 	}
 	return next
 }
 
-// restart adds the next step of restarting a pod to the plan: parking it, or binding it to its node.
+// restart plans the next step of a pod restart. The pod is first unbound from its node, and then
+// bound again once the kubelet has cleaned it up.
 func (p *planner) restart(next *plan, saved, live *object) {
 	pod := as[corev1.Pod](saved)
 	relocate.ClearStatus(pod)
@@ -80,7 +81,7 @@ func (p *planner) restart(next *plan, saved, live *object) {
 	next.edits = append(next.edits, edit{key: saved.key, value: toStored(pod), replace: !isParked})
 }
 
-// mustRestart reports whether a pod of the checkpoint has to run again to become equal.
+// mustRestart reports whether a saved, unfinished pod was deleted or had its spec changed.
 func mustRestart(d difference) bool {
 	if hasFinished(as[corev1.Pod](d.saved)) {
 		return false
@@ -115,9 +116,9 @@ func restored(saved, live *object) []byte {
 	return toStored(merged)
 }
 
-// whyHard returns the reason why the differences cannot be undone while the controllers run, or "".
-// The garbage collector remembers the UIDs of deleted owners and would delete their dependents
-// again. The controllers that empty namespaces and CRDs cannot be called off either.
+// whyHard explains why the reset must restart the control plane, or returns "". A restart is needed
+// to restore a deleted namespace, CRD or owner object. Running controllers remember the deletion,
+// and would delete the object's contents or dependents again.
 func (b *baseline) whyHard(differences []difference) string {
 	for _, d := range differences {
 		if isGone(d) && (d.saved.is(namespaces, crds) || b.isOwner(d.saved)) {
@@ -127,8 +128,8 @@ func (b *baseline) whyHard(differences []difference) string {
 	return ""
 }
 
-// podsWhere returns the keys of the checkpoint's unfinished pods that match. The live pod is nil if it
-// does not exist.
+// podsWhere returns the keys of the checkpoint's unfinished pods for which match returns true. For
+// a pod that no longer exists, match is called with a nil live argument.
 func (b *baseline) podsWhere(live state, match func(saved, live *corev1.Pod) bool) sets.Set[string] {
 	keys := sets.New[string]()
 	for _, o := range b.under(pods) {
@@ -161,8 +162,8 @@ func (b *baseline) podUIDs() sets.Set[types.UID] {
 	return sets.New(xslices.Map(b.under(pods), func(o *object) types.UID { return o.fields().GetUID() })...).Union(b.expiring)
 }
 
-// image returns the objects that etcd has after a hard reset. It omits the control plane's leases, so
-// that the restarted components do not wait for them to expire.
+// image returns the etcd keys and values for a hard reset to restore. It omits the control plane's
+// leases, so that the restarted components do not wait for them to expire.
 func (b *baseline) image(live state, edits []edit) map[string][]byte {
 	values := map[string][]byte{}
 	for key, saved := range b.state {

@@ -24,11 +24,11 @@ import (
 
 // ResetOptions configures Reset and Restore.
 type ResetOptions struct {
-	// Name is the checkpoint. It defaults to the newest one.
+	// Name is the checkpoint to reset to. It defaults to the newest one.
 	Cluster, Name string
-	// Hard restores etcd even if the fast path would do.
+	// Hard forces a full etcd restore and control plane restart, instead of editing the live etcd.
 	Hard bool
-	// Volumes also resets the data in the checkpoint's own volumes.
+	// Volumes also restores the data in the volumes that existed when the checkpoint was saved.
 	Volumes bool
 	// Timeout limits the whole operation. It defaults to five minutes.
 	Timeout time.Duration
@@ -38,7 +38,7 @@ type ResetOptions struct {
 type Result struct {
 	Cluster    string `json:"cluster"`
 	Checkpoint string `json:"checkpoint"`
-	// Hard is true if etcd was restored, and Reason says why.
+	// Hard is true if the reset did a full etcd restore. Reason says why that was needed.
 	Hard   bool   `json:"hard"`
 	Reason string `json:"reason,omitempty"`
 	// Changes lists what was undone. It is empty if etcd was unreadable.
@@ -54,12 +54,12 @@ type reset struct {
 	result Result
 	early  *observation // made while the checkpoint was loading; nil once used
 
-	// fresh is true until the first pass has edited etcd. staleVolumes is true while the checkpoint's
-	// volumes are yet to be restored.
+	// fresh is true until the first iteration of the reset loop ends. staleVolumes is true while the
+	// volume restore requested with --volumes is pending.
 	fresh, staleVolumes bool
-	// newEndpoints is true if kube-proxy has to catch up with the reset.
+	// newEndpoints is true if the reset wrote pods or Services, and so must wait for kube-proxy.
 	newEndpoints bool
-	// written is when the last pass edited etcd.
+	// written is the time of the most recent etcd edit.
 	written time.Time
 
 	staged         plan // of a hard reset
@@ -87,13 +87,13 @@ func Reset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, er
 	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) { return t.load(ctx, opt.Name) })
 }
 
-// Recycle returns a cluster to its state at the end of its create: it resets the objects and volumes,
-// and deletes all later checkpoints.
+// Recycle resets a cluster's objects and volumes to their state right after cluster creation. It
+// deletes all checkpoints saved since then.
 func Recycle(ctx context.Context, env *cluster.Env, name string, timeout time.Duration) error {
 	_, err := run(ctx, env, ResetOptions{Cluster: name, Volumes: true, Timeout: timeout}, func(t *target, ctx context.Context) (*source, error) {
 		from, err := t.loadWith(ctx, "get_only", Created)
 		if err == nil && from.Replaced {
-			err = fmt.Errorf("%s was replaced", from.title)
+			err = fmt.Errorf("%s was overwritten and no longer holds the cluster's initial state", from.title)
 		}
 		return from, err
 	})
@@ -141,9 +141,10 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load loader) (
 	return &r.result, nil
 }
 
-// begin loads the state to return to. If the cluster can be reset to it, begin clears the faults.
+// begin loads and validates the checkpoint or snapshot, and then clears any injected faults.
 func (r *reset) begin(ctx context.Context, load loader) (err error) {
-	// Each of these runs a command in a node, which takes most of the time if little has changed.
+	// Inspect the cluster, list faults and load the checkpoint in parallel. Each needs an exec in a
+	// node, and these execs take most of the time of a small reset.
 	lookCtx, stopLooking := context.WithCancel(ctx)
 	defer stopLooking()
 	var others sync.WaitGroup
@@ -172,8 +173,8 @@ func (r *reset) begin(ctx context.Context, load loader) (err error) {
 	return err
 }
 
-// checkReadable returns an error if pods or nodes are encrypted. A reset could not tell which running
-// pods to keep.
+// checkReadable returns an error if the saved Pod or Node objects are encrypted in etcd. A reset
+// must read them to decide which running pods to keep.
 func checkReadable(from *source) error {
 	o, found := xslices.Find(stateOf(from.db).under(pods, nodes), func(o *object) bool { return bytes.HasPrefix(o.stored, []byte("k8s:enc:")) })
 	if !found {
@@ -197,7 +198,8 @@ func (t *target) startMachines(ctx context.Context) error {
 	return err
 }
 
-// undo is the fast path. If it cannot make the cluster equal, the plan continues with a hard reset.
+// undo tries to reset the cluster by editing the live etcd. If that is not enough, it sets
+// r.result.Hard, so that the following steps do a full etcd restore.
 func (r *reset) undo(ctx context.Context, step status.Step) (err error) {
 	if r.result.Reason, err = r.converge(ctx, step); r.result.Reason == "" {
 		return err

@@ -26,7 +26,7 @@ import (
 
 // SaveOptions configures Save.
 type SaveOptions struct {
-	// Name defaults to Default.
+	// Name is the checkpoint's name. If it is empty, "default" is used.
 	Cluster, Name string
 	// Force replaces an existing checkpoint. The checkpoint named Default is always replaced.
 	Force bool
@@ -61,7 +61,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	return info, cmp.Or(err, t.collectGarbage(ctx))
 }
 
-// SaveCreated saves the checkpoint named Created. Like the rest of a create, it takes no lock.
+// SaveCreated saves the "created" checkpoint during cluster creation. It does not lock the cluster.
 func SaveCreated(ctx context.Context, env *cluster.Env, name string) error {
 	t, err := open(ctx, env, name)
 	if err == nil {
@@ -79,7 +79,8 @@ func (t *target) save(ctx context.Context, info Info) (*Info, error) {
 	if info.Mounts, err = t.mounts(ctx); err != nil {
 		return nil, err
 	}
-	// A reset could never restore a state that controllers are about to change.
+	// Retry until the controllers are idle. Otherwise, they would act again after every reset, and the
+	// cluster would never match the checkpoint.
 	var db *etcddb.DB
 	for began := time.Now(); ; {
 		if db, err = t.capture(ctx, &info); err != nil {
@@ -155,7 +156,7 @@ func (t *target) capture(ctx context.Context, info *Info) (db *etcddb.DB, err er
 }
 
 func (t *target) copyEtcd(ctx context.Context) (*etcddb.DB, error) {
-	// A snapshot is local to its member. A read first makes the member apply all acknowledged writes.
+	// An etcd snapshot copies one member, which may lag. A linearizable read makes it catch up.
 	if len(t.controlPlanes()) > 1 {
 		if _, err := t.get(ctx, keyRange{Key: []byte("health")}); err != nil {
 			return nil, err

@@ -77,7 +77,7 @@ func (t *target) load(ctx context.Context, name string) (*source, error) {
 	return t.loadWith(ctx, "get", name)
 }
 
-// loadWith reads a checkpoint with the given function of store.sh.
+// loadWith reads a checkpoint by calling the named shell function in store.sh.
 func (t *target) loadWith(ctx context.Context, function, name string) (*source, error) {
 	out, err := t.store(ctx, t.nodes[0], nil, function, name)
 	if err != nil {

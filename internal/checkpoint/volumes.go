@@ -21,7 +21,7 @@ func volumeOf(dir string) string {
 	return name
 }
 
-// claimKey returns the key of a volume's claim.
+// claimKey returns the etcd key of the PVC that a PersistentVolume is bound to.
 func claimKey(volume *object) string {
 	return claims + volume.text("spec", "claimRef", "namespace") + "/" + volume.text("spec", "claimRef", "name")
 }
@@ -39,7 +39,7 @@ func (r *reset) deletedVolumes(live state) (names []string) {
 	return names
 }
 
-// claimsOf returns the keys of the claims whose volumes are to be restored.
+// claimsOf returns the etcd keys of the PVCs whose volumes will be restored.
 func (b *baseline) claimsOf(restores map[string]cleanup) (keys []string) {
 	for _, c := range restores {
 		for _, dir := range c.restore {
@@ -61,7 +61,7 @@ func usesClaim(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return claimOf(pod, v) != "" })
 }
 
-// claimOf returns the name of the claim behind a pod's volume, or "" if there is none.
+// claimOf returns the name of the PVC that a pod's volume uses, or "" if there is none.
 func claimOf(pod *corev1.Pod, v corev1.Volume) string {
 	switch {
 	case v.PersistentVolumeClaim != nil:

@@ -113,8 +113,8 @@ func (env *Env) SendClientsTo(ctx context.Context, balancers []provider.Node, se
 	return nil
 }
 
-// setBalancerServers rewrites the load balancer's configuration file and applies it. It passes its
-// variadic arguments to SettleBalancer.
+// setBalancerServers writes the API server list to the load balancer's configuration and applies
+// it. With the argument "cut", it also closes connections to servers that are no longer listed.
 func (env *Env) setBalancerServers(ctx context.Context, lb provider.Node, servers []loadbalancer.Backend, how ...string) error {
 	kind := BalancerKind(lb)
 	config, err := env.ReadFile(ctx, lb.ID, kind.File)
@@ -173,7 +173,8 @@ func (env *Env) OwnAPIServes(ctx context.Context, n provider.Node) error {
 	return env.RunIn(ctx, n, "kubectl", "--kubeconfig", AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz")
 }
 
-// WaitOwnAPI waits until OwnAPIServes succeeds. See Until for the check parameter.
+// WaitOwnAPI waits until the API server on control plane n is ready. It calls the optional check
+// function periodically, and stops if that returns an error.
 func (env *Env) WaitOwnAPI(ctx context.Context, n provider.Node, check func(context.Context) error) error {
 	var last error
 	if err := Until(ctx, func(ctx context.Context) bool { last = env.OwnAPIServes(ctx, n); return last == nil }, check); err != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// BalancerKind returns the load balancer implementation that runs on n. The machine must be a load
-// balancer or a port machine (see IsPort).
+// BalancerKind returns the load balancer implementation that runs on n, which must be the cluster's
+// load balancer or a container that forwards a host port.
 func BalancerKind(n provider.Node) loadbalancer.Kind { return loadbalancer.Get(balancerName(n)) }
 
 func balancerName(n provider.Node) string {

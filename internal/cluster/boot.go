@@ -16,8 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// bootPoll is the interval between checks for a node's boot marker file. A long interval is
-// harmless, because it only delays the error when a boot fails.
+// bootPoll is how often WaitBooted checks whether a node has booted.
 const bootPoll = 500 * time.Millisecond
 
 // WaitBooted waits until systemd and the container runtime of a node are up.

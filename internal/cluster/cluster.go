@@ -117,7 +117,7 @@ type NodeInfo struct {
 	Runtime   string   `json:"runtime,omitempty"` // container runtime
 	// Kubernetes is the version of the node's binaries, such as "v1.36.3".
 	Kubernetes string `json:"kubernetes,omitempty"`
-	// Replaced names the components that run a local build.
+	// Replaced names the components that were replaced with "kluster component set".
 	Replaced []string `json:"replaced,omitempty"`
 }
 

@@ -101,13 +101,12 @@ func (env *Env) ClearName(ctx context.Context, name string) error {
 	return nil
 }
 
-// creations groups a cluster's machines by creation ID. An ID that has a network but no machines
-// maps to nil.
+// creations groups a cluster's machines by creation ID, which is unique to each attempt to create
+// the cluster. If an attempt left only a network, its ID maps to nil.
 func (env *Env) creations(ctx context.Context, name string) (map[string][]provider.Node, error) {
 	sel := provider.Selector{nodespec.LabelCluster: name}
-	// List networks before machines. A new cluster's first machine is created before its network.
-	// With this order, a new network is always seen with its machine and cannot look like a
-	// leftover.
+	// List networks first. A concurrent "kluster create" creates a container and then the network.
+	// If we listed containers first, we could see only the network and mistake it for a leftover.
 	nets, err := env.Provider.Networks(ctx, sel)
 	if err != nil {
 		return nil, err
@@ -182,8 +181,8 @@ func (env *Env) IsMade(ctx context.Context, nodes []provider.Node) (bool, error)
 	return false, nil
 }
 
-// LabelsOfCreate returns the labels that identify the operation that created n. Machines added
-// later get the same labels, so that deleting the cluster removes them too.
+// LabelsOfCreate returns n's cluster name, creation ID and creator labels. Machines added later get
+// the same labels, so that deleting the cluster removes them too.
 func LabelsOfCreate(n provider.Node) map[string]string {
 	labels := map[string]string{}
 	for _, name := range []string{nodespec.LabelCluster, nodespec.LabelCreation, nodespec.LabelCreator} {

@@ -12,9 +12,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Creator identifies the process that creates a cluster. Its string form is "<boot id>/<pid
-// namespace>/<pid>/<start time>". Other processes on the same host use it to check whether the
-// creator is still running.
+// Creator identifies a process, such as the one creating a cluster, so that other processes on the
+// host can check whether it is still running. Its string form is
+// "BOOT_ID/PID_NAMESPACE/PID/START_TIME".
 type Creator struct {
 	Boot, PIDNamespace string
 	PID                int
@@ -61,8 +61,8 @@ func ParseCreator(s string) (c Creator, ok bool) {
 // BuildLabel marks the temporary containers of image builds. Its value is unique to each container.
 const BuildLabel = "io.kluster.build"
 
-// HoldBuild returns the labels for a temporary container and renews the container's lease until
-// release is called.
+// HoldBuild returns labels that mark a temporary build container as in use by this process. It
+// renews the container's lease until release is called.
 func (env *Env) HoldBuild(ctx context.Context) (labels map[string]string, release func(), err error) {
 	if labels, err = HolderLabels(); err != nil {
 		return nil, nil, err

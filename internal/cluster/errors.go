@@ -28,8 +28,8 @@ var (
 		failure.Hint("rebuild the image: kluster build node-image"))
 )
 
-// StoppedError returns the error that a stopped node's systemd journal cannot be read. The journal
-// is kept only in memory, so it is lost when the node stops.
+// StoppedError returns the error for an attempt to read a stopped node's systemd journal. The
+// journal is kept only in memory, so it is lost when the node stops.
 func StoppedError(n provider.Node) error {
 	return failure.New(fmt.Sprintf("node %s is %s, so its journal is not available", n.Name, n.State),
 		failure.Hint("collect the remaining logs: kluster export logs"))
@@ -40,7 +40,7 @@ func ReadyTimeoutError(after time.Duration) error {
 	return &steps.TimeoutError{Goal: "ready", After: after, Advice: "use --wait to allow more time"}
 }
 
-// ChangeTimeoutError returns the error for a node change that timed out.
+// ChangeTimeoutError returns the error for a command, such as an upgrade, that exceeded --timeout.
 func ChangeTimeoutError(after time.Duration) error {
 	return &steps.TimeoutError{Goal: "done", After: after, Advice: "use --timeout to allow more time"}
 }

@@ -22,11 +22,11 @@ type Facts struct {
 	Ephemeral  bool           `json:"ephemeral,omitempty"`
 	Hardened   bool           `json:"hardened,omitempty"`
 	Privileged bool           `json:"privileged,omitempty"`
-	// CNI is the pod network that the cluster was created with; see nodespec.Node.
+	// CNI names the pod network that the cluster was created with.
 	CNI string `json:"cni,omitempty"`
-	// Naming is the naming scheme of the cluster's machines and kubeconfig context. The Network
-	// field names a network shared with other clusters. If that field is empty, the cluster has its
-	// own network, named after the cluster.
+	// Naming selects kluster-style or kind-style names for containers and the kubeconfig context.
+	// Network is set if the cluster shares a network with other clusters. Otherwise, it has its own
+	// network, named after the cluster.
 	Naming  naming.Scheme `json:"naming,omitempty"`
 	Network string        `json:"network,omitempty"`
 	// APIBalancer names the load balancer implementation (see internal/kube/loadbalancer). Empty

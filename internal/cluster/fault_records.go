@@ -38,8 +38,8 @@ type GuardedFault struct {
 	// Targets are the IDs of the affected nodes. Names are not used, because they could match the
 	// nodes of a later cluster with the same name.
 	Targets []string `json:"targets"`
-	// Image is the node image that the record container is created from. Creation is the cluster's
-	// creation ID.
+	// Image is the node image to use for the container whose labels store this fault.
+	// Creation is the cluster's creation ID.
 	Image    string `json:"image"`
 	Creation string `json:"creation"`
 
@@ -51,7 +51,8 @@ func (g GuardedFault) Later(other GuardedFault) bool {
 	return cmp.Or(g.record.Created.Compare(other.record.Created), cmp.Compare(g.ID, other.ID)) > 0
 }
 
-// RecordFault creates the record of a fault. The record states that this process will undo it.
+// RecordFault stores a fault in the labels of a new container that is never started. The labels
+// name this process as responsible for undoing the fault.
 func (env *Env) RecordFault(ctx context.Context, g GuardedFault) error {
 	labels, err := HolderLabels()
 	if err != nil {
@@ -103,7 +104,7 @@ func guardedOf(n provider.Node) (g GuardedFault, err error) {
 	if err := json.Unmarshal([]byte(n.Labels[FaultSpecLabel]), &g); err != nil {
 		return g, fmt.Errorf("reading label %s of %s: %w", FaultSpecLabel, n.Name, err)
 	}
-	// Prefer the labels to the JSON, because kluster selects the objects to change by label.
+	// Take the ID and cluster from their own labels, not the JSON, because lookups use those labels.
 	g.ID, g.Cluster, g.record = n.Labels[FaultLabel], n.Labels[nodespec.LabelCluster], n
 	return g, nil
 }
@@ -157,8 +158,8 @@ func (env *Env) UndoGuarded(ctx context.Context, cluster, id string) error {
 	return nil
 }
 
-// remedy implements a kind of fault that is injected from outside a node. It holds the functions
-// that inject and undo the fault, and the node's state during the fault.
+// remedy holds the functions that inject and undo a fault from outside a node, and the state of the
+// node's container during that fault.
 type remedy struct {
 	// Forbids returns an error if the fault cannot be injected into the node.
 	Forbids func(p provider.Provider, n provider.Node) error

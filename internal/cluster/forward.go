@@ -42,8 +42,8 @@ func (env *Env) Forward(ctx context.Context, name string) error {
 	return env.HostCluster().Forward(ctx, balancer.ID, listener)
 }
 
-// KeepForward starts the port forward to a cluster's API server if it is needed but not running.
-// For example, no port forward is running after a reboot or on another user's host.
+// KeepForward starts the API server port forward for a cluster whose nodes are pods, unless it is
+// already running. It may be missing after a reboot, or if the cluster was created on another host.
 func (env *Env) KeepForward(ctx context.Context, machines []provider.Node, from provider.Access) error {
 	balancer, port, err := apiOf(machines)
 	if err != nil || balancer.Service == "" || from.Inside {

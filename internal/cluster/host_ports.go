@@ -70,8 +70,8 @@ func OnFreePorts(ctx context.Context, chosen bool, undo, start func(context.Cont
 	}
 }
 
-// maxFirstAddrs limits the number of Service addresses that the load balancer probes, because each
-// address costs one connection per second.
+// maxFirstAddrs limits how many LoadBalancer IPs are probed to find the Service for a host port.
+// Probing costs one connection per second for each IP.
 const maxFirstAddrs = 8
 
 // FirstAddrs returns up to maxFirstAddrs addresses from the start of the first range. Services are

@@ -58,8 +58,8 @@ func (env *Env) Kubeconfig(ctx context.Context, cluster string, internal bool) (
 	return nil, fmt.Errorf("cluster %q has no control plane", cluster)
 }
 
-// ShareKubeconfig stores a nested cluster's kubeconfig in the host cluster that runs its nodes, so
-// that the host cluster's pods can use it. It does nothing if the cluster is not nested.
+// ShareKubeconfig applies only to a cluster whose nodes run as pods. It stores the cluster's
+// kubeconfig in the host cluster, so that other pods there can use it.
 func (env *Env) ShareKubeconfig(ctx context.Context, cluster string, machines []provider.Node) error {
 	i := slices.IndexFunc(machines, IsLoadBalancer)
 	if env.HostCluster() == nil || i < 0 {

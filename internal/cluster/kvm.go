@@ -36,9 +36,8 @@ func needsKVM(name string) bool {
 	return err == nil && oci.Sandbox != nil && oci.Sandbox.KVM
 }
 
-// hasKVM reports whether KVM is available. The answer is known only if kluster runs on the same
-// kernel as the nodes. It checks sysfs, as the nodes do. Checking /dev/kvm would be wrong if
-// kluster runs in a container without that device, because the nodes may still have it.
+// hasKVM reports whether nodes can use KVM. known is false unless kluster shares their kernel. It
+// checks sysfs, as the nodes do, because kluster itself may run in a container without /dev/kvm.
 func hasKVM(host provider.Host, root fs.FS) (has, known bool) {
 	if !host.SharesKernel {
 		return false, false

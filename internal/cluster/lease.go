@@ -36,7 +36,7 @@ const (
 type Holder struct {
 	Name string // USER@HOST; empty if the holder is an older kluster release
 	PID  int
-	// Until is when the lease expires. It is zero if the process's PID shows that it is alive.
+	// Until is when the lease expires. It is zero for a local process, which is checked by PID.
 	Until time.Time
 }
 
@@ -143,8 +143,8 @@ func (env *Env) Hold(ctx context.Context, sel provider.Selector, lost func()) (r
 	}
 }
 
-// renew extends the leases and reports whether the containers are gone. It ignores errors because
-// the next renewal retries.
+// renew extends the leases of the containers that match sel. gone is true if none match. Errors are
+// ignored, because renew is called periodically.
 func (env *Env) renew(ctx context.Context, sel provider.Selector) (gone bool) {
 	ctx, cancel := context.WithTimeout(ctx, LeaseTime)
 	defer cancel()

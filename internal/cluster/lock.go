@@ -32,8 +32,8 @@ const (
 	olderLockTime  = time.Hour
 )
 
-// A process that fails to create the lock polls for up to raceTime to find the lock's holder. It
-// must poll because the container engine reserves a name before it lists the container.
+// After a container name conflict, kluster polls for up to raceTime to find the other container.
+// The container engine reserves a name before the container appears in listings.
 const raceTime, racePoll = 5 * time.Second, 50 * time.Millisecond
 
 // Work is an operation that requires the cluster's lock.
@@ -74,8 +74,8 @@ var LifecycleWorks = map[string]Work{
 	"resume":  {"resume", "machines of cluster %q are being resumed", "resumed machines keep running", true},
 }
 
-// WorkNamed returns the Work with the given name. If the name is unknown, such as one from a newer
-// kluster release, it returns a generic Work.
+// WorkNamed returns the description of the named operation, such as "swap". An unknown name, which
+// may come from a newer kluster release, gets a generic description.
 func WorkNamed(name string) Work {
 	if i := slices.IndexFunc(Works, func(w Work) bool { return w.Name == name }); i >= 0 {
 		return Works[i]
@@ -196,8 +196,8 @@ func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *LockedErr
 	return held, nil
 }
 
-// Underway returns a LockedError that describes the operation in progress on a cluster. It returns
-// nil if the given containers include no lock, or if the lock's holder has died.
+// Underway returns a LockedError that describes the command currently changing a cluster. It
+// returns nil unless nodes includes a lock container that is held by a live process.
 func (env *Env) Underway(ctx context.Context, nodes []provider.Node) (*LockedError, error) {
 	lock, ok := xslices.Find(nodes, isLock)
 	if !ok {

@@ -58,7 +58,8 @@ func NodeNames(nodes []provider.Node) []string {
 // cluster.
 func IsPort(n provider.Node) bool { return hasRole(n, nodespec.RolePort) }
 
-// PortLabel holds the ID of the operation that created a port machine.
+// PortLabel marks a container that forwards a host port. Its value is unique to the command that
+// created the container.
 const PortLabel = "io.kluster.port"
 
 // PortMachines returns the containers that forward additional host ports to a cluster. It omits
@@ -76,8 +77,8 @@ func RunsContainers(n provider.Node) bool {
 	return !IsLoadBalancer(n) && !IsRegistry(n) && n.State == provider.StateRunning
 }
 
-// Machines returns a cluster's nodes and load balancer. It omits the registry, the lock, fault
-// records and port machines.
+// Machines returns a cluster's nodes and load balancer. It omits the auxiliary containers for the
+// registry, the cluster lock, injected faults and host port forwarding.
 func (env *Env) Machines(ctx context.Context, cluster string) ([]provider.Node, error) {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster})
 	return xslices.Filter(nodes, isMachine), err
@@ -87,8 +88,8 @@ func isMachine(n provider.Node) bool {
 	return !IsRegistry(n) && !isLock(n) && !isFault(n) && !IsPort(n)
 }
 
-// MachinesOf returns the machines and current facts of a cluster, or a *NotFoundError if it does
-// not exist.
+// MachinesOf returns a cluster's nodes, load balancer and current settings. It returns a
+// *NotFoundError if the cluster does not exist.
 func (env *Env) MachinesOf(ctx context.Context, cluster string) ([]provider.Node, Facts, error) {
 	nodes, err := env.Machines(ctx, cluster)
 	if err != nil {
@@ -119,8 +120,8 @@ func Unpausable(p provider.Provider, _ provider.Node) error {
 	return provider.Lacks(p.Abilities().Pauser)
 }
 
-// ServiceError returns the error that a load balancer cannot be stopped. In a nested cluster, the
-// load balancer is a Service of the host cluster, so it has no process to stop.
+// ServiceError returns the error for an attempt to stop the load balancer when nodes run as pods.
+// That load balancer is a Service in the host cluster, so it has no process to stop.
 func ServiceError(n provider.Node) error {
 	return provider.Unable(n.Name + " is a Service in the host cluster and has no process to stop")
 }

@@ -50,8 +50,8 @@ func (env *Env) versionOf(ctx context.Context, n provider.Node) string {
 	return n.Labels[nodespec.LabelKubernetes]
 }
 
-// KubeletOf returns the kubelet version in a node's manifest. A worker's kubelet may be older than
-// the Kubernetes version of the preloaded container images.
+// KubeletOf returns the kubelet version from a node's list of installed components. On a worker, it
+// may be older than manifest.Kubernetes, the version of the preloaded container images.
 func KubeletOf(manifest nodespec.Manifest) string {
 	i := slices.IndexFunc(manifest.Components, func(c nodespec.ComponentRecord) bool { return c.Name == "kubelet" })
 	if i < 0 {

@@ -84,8 +84,8 @@ func (env *Env) ReadKeys(ctx context.Context, from provider.Node) (map[string]no
 	return byName, err
 }
 
-// ReadShared reads the shared files from a control plane. It also reads the paths in the mounted
-// list, because the control plane components need them.
+// ReadShared reads the files that a new node needs, such as the CAs, from an existing control
+// plane. mounted lists additional paths to read, which the control plane components mount.
 func (env *Env) ReadShared(ctx context.Context, from provider.Node, mounted []string) (*Shared, error) {
 	read := func(at string) ([]nodespec.File, error) {
 		files, err := env.readTree(ctx, from.ID, at)

@@ -11,7 +11,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Replacements returns the local binaries in a node. The node need not be running.
+// Replacements returns the components that "kluster component set" has replaced in a node. The node
+// need not be running.
 func (env *Env) Replacements(ctx context.Context, n provider.Node) ([]nodespec.Replacement, error) {
 	all, err := readJSON[nodespec.Replaced](ctx, env, n, nodespec.ReplacedFile, "the replaced components of node "+n.Name)
 	switch {
@@ -23,12 +24,13 @@ func (env *Env) Replacements(ctx context.Context, n provider.Node) ([]nodespec.R
 	return all.Components, err
 }
 
-// ReplacedNames returns the names of the replacements.
+// ReplacedNames returns the names of the replaced components, such as "kubelet".
 func ReplacedNames(all []nodespec.Replacement) []string {
 	return xslices.Map(all, func(r nodespec.Replacement) string { return r.Name })
 }
 
-// RefuseReplaced returns an error if the node has local binaries that the operation would break.
+// RefuseReplaced returns an error if an operation, such as an upgrade, would break a binary
+// installed with "kluster component set". The breaks function selects the affected binaries.
 func (env *Env) RefuseReplaced(ctx context.Context, n provider.Node, operation string, breaks func(nodespec.Replacement) bool) error {
 	all, err := env.Replacements(ctx, n)
 	names := ReplacedNames(xslices.Filter(all, breaks))

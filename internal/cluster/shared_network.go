@@ -40,12 +40,12 @@ func SharedDynamic(p netip.Prefix) netip.Prefix {
 	return netip.PrefixFrom(p.Masked().Addr(), bits)
 }
 
-// smallestPart is the longest prefix length that leaves room for a few nodes and Services.
+// smallestPart is the prefix length of the smallest range that fits a few nodes and Services.
 const smallestPart = 28
 
-// Parts yields the address ranges that a cluster may claim in a shared network, in an order that
-// depends on the seed. IPv4 ranges are in the network's third quarter. This avoids the lowest
-// addresses, which the container engine assigns, and the highest, which users give load balancers.
+// Parts yields candidate address ranges for one cluster in a shared network. The seed decides their
+// order. IPv4 ranges come from the network's third quarter, because the container engine assigns
+// the lowest addresses and users often pick the highest for load balancers.
 func Parts(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
 	if p.Addr().Is6() {
 		return parts6(p, seed)
@@ -69,8 +69,8 @@ func Parts(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
 // partBits6 is the prefix length of a cluster's range in an IPv6 network.
 const partBits6 = 112
 
-// parts6 yields a single range of an IPv6 network, which must be a /64 or larger. The network is so
-// large that two clusters are very unlikely to pick the same range.
+// parts6 yields one address range for a cluster in a shared IPv6 network of size /64 or larger. One
+// candidate is enough, because two clusters are very unlikely to pick the same range.
 func parts6(p netip.Prefix, seed string) iter.Seq[netip.Prefix] {
 	return func(yield func(netip.Prefix) bool) {
 		if p.Bits() > 64 {

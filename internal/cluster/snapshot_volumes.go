@@ -12,8 +12,8 @@ const (
 	// SnapshotsLabel marks the volume that stores snapshots.
 	SnapshotsLabel = "io.kluster.snapshots"
 	// UnpackedLabel marks a volume that holds a snapshot's container images. All clusters restored
-	// from the snapshot share the volume. The value is the ID of the image set, or NotStored if the
-	// snapshot is not stored in the container engine.
+	// from the snapshot share the volume. The label's value is an ID for those images, or NotStored if
+	// the snapshot itself is kept outside the container engine.
 	UnpackedLabel = "io.kluster.snapshot.images"
 	NotStored     = "-"
 )
@@ -32,8 +32,8 @@ func (env *Env) StoresSnapshots(ctx context.Context) (bool, error) {
 	return len(found) > 0, err
 }
 
-// RemoveUnpacked removes the image volumes that no cluster uses. It skips a volume if kept(id)
-// returns true.
+// RemoveUnpacked removes unused volumes that hold the container images of snapshots. It skips a
+// volume if kept returns true for the value of its UnpackedLabel.
 func (env *Env) RemoveUnpacked(ctx context.Context, kept func(id string) bool) error {
 	engine := env.Provider.Abilities().Volumes
 	all, err := engine.Volumes(ctx, provider.Selector{UnpackedLabel: ""})
@@ -45,8 +45,8 @@ func (env *Env) RemoveUnpacked(ctx context.Context, kept func(id string) bool) e
 	return err
 }
 
-// ReleaseUnpacked removes unused image volumes after a cluster is deleted. The volumes of stored
-// snapshots are kept for the next restore.
+// ReleaseUnpacked removes unused volumes of snapshot container images after a cluster is deleted.
+// If a snapshot is stored in the container engine, its volumes are kept for the next restore.
 func (env *Env) ReleaseUnpacked(ctx context.Context, of Facts) error {
 	if len(of.Unpacked) == 0 {
 		return nil

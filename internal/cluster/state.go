@@ -14,7 +14,7 @@ import (
 // State is a cluster's lifecycle state. Each command accepts only certain states.
 type State string
 
-// A cluster is in exactly one of these states. The exception is Locked, which adds to another.
+// Locked can be combined with another state. All other states are mutually exclusive.
 const (
 	Creating   State = "creating"
 	Incomplete State = "incomplete" // creation failed or was killed

@@ -8,13 +8,12 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// AddedLabel holds the ID of the operation that added a node, so that a failed operation rolls back
-// only its own nodes.
+// AddedLabel identifies the "kluster node add" run that created a node, so that a failed run
+// removes only its own nodes.
 const AddedLabel = "io.kluster.added"
 
-// ChangingFile names the operation that stopped the node's kubelet. The file is empty if no
-// operation did. It is stored on the node because the API server may be down while the kubelet is
-// stopped.
+// ChangingFile holds the name of the operation, such as "swap", that has stopped a node's kubelet.
+// It is otherwise empty. It is stored on the node because the API server may be down at that time.
 const ChangingFile = "/etc/kluster/changing"
 
 // MarkChanging records on a node that the named operation has stopped the node's kubelet. An empty

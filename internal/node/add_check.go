@@ -144,8 +144,8 @@ func (a *addition) chooseImage(ctx context.Context) error {
 	return nil
 }
 
-// imageWith returns the image of an existing node that has the requested runtimes. The source
-// node's image is both the first choice and the fallback if no node has them.
+// imageWith returns the image of the first existing node that has the requested runtimes, starting
+// with the control plane a.source. If no node has them, it returns a.source's image.
 func (a *addition) imageWith(want clusterconfig.Node) string {
 	for _, n := range append([]cluster.Member{a.source}, a.existing...) {
 		if nodeimages.NodeHas(n.Node, want, a.cluster.facts.Kubernetes) {
@@ -215,8 +215,8 @@ func (a *addition) checkPodCIDRs() error {
 	return nil
 }
 
-// controlPlaneTaints returns the source node's control-plane taints. keepExclude reports whether
-// that node is excluded from the backends of LoadBalancer Services.
+// controlPlaneTaints returns the control-plane taints to copy from an existing control plane.
+// keepExclude reports whether that node is excluded from the backends of LoadBalancer Services.
 func (a *addition) controlPlaneTaints() (taints []clusterconfig.Taint, keepExclude bool) {
 	i := slices.IndexFunc(a.cluster.nodes, func(n corev1.Node) bool { return n.Name == a.source.Name })
 	if i < 0 {

@@ -14,8 +14,8 @@ import (
 )
 
 // clearAdded removes the nodes that a killed "kluster node add" left behind, and returns their
-// names. The caller must hold the cluster lock, so that no Add call is running. A leftover node may
-// be in use by now, so it is kept if removing it would require --force.
+// names. It keeps a node if removing it would lose pods or volumes. The caller must hold the
+// cluster lock, so that no Add call is running.
 func clearAdded(ctx context.Context, env *cluster.Env, name string) ([]string, error) {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.AddedLabel: ""})
 	if err != nil {

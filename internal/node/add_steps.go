@@ -19,8 +19,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// collect reads the shared files from the source node and renders each new node's kubeadm
-// configuration.
+// collect reads the CAs and other cluster-wide files from an existing control plane, and renders
+// each new node's kubeadm configuration.
 func (a *addition) collect(ctx context.Context) (err error) {
 	if a.shared, err = a.ReadShared(ctx, a.source.Node, a.cluster.facts.Mounted); err != nil {
 		return err
@@ -69,7 +69,7 @@ func (a *addition) createNodes(ctx context.Context) error {
 
 var proxyNames = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "ALL_PROXY"}
 
-// proxies returns the source node's proxy variables, with the new nodes added to NO_PROXY.
+// proxies returns an existing node's proxy variables, with the new nodes added to NO_PROXY.
 func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
 	out, err := a.OutputOf(ctx, a.source.Node, "env", "--null")
 	if err != nil {
@@ -107,7 +107,7 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 	return slices.Concat(own, a.shared.AllNodes, a.shared.CAFiles, others), nil
 }
 
-// nodeConf returns a new node's configuration, derived from the source node's.
+// nodeConf returns a new node's configuration, based on that of an existing control plane.
 func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	conf := a.source.NodeConf
 	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.Addrs[n.Name]
@@ -120,8 +120,8 @@ func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	return conf
 }
 
-// common returns the values that all nodes share, in the first node's order. A patch that all nodes
-// share is assumed to be cluster-wide rather than specific to one node.
+// common returns the container runtime configuration patches that every node has, in the first
+// node's order. These are assumed to be cluster-wide, so new nodes get them too.
 func common(nodes []cluster.Member, of func(nodespec.Node) []string) []string {
 	all := slices.Clone(of(nodes[0].NodeConf))
 	for _, n := range nodes[1:] {
@@ -203,7 +203,7 @@ func (a *addition) announce(ctx context.Context) error {
 	return a.SetAPIServers(ctx, all, cluster.Balancers(a.machines), servers)
 }
 
-// restoreAPIServers undoes the announce method.
+// restoreAPIServers removes the new API servers from the nodes' proxies and the load balancer.
 func (a *addition) restoreAPIServers(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return nil

@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// List returns the clusters of all pools, sorted by name. It forgets free clusters that were deleted
-// by other means.
+// List returns the clusters of all pools, sorted by name. It removes the entries of free clusters
+// that no longer exist, for example after "kluster delete".
 func (p *Pools) List(ctx context.Context) ([]Info, error) {
 	p.expire(ctx)
 	records, err := p.store.all(ctx)
@@ -73,8 +73,8 @@ func (p *Pools) expire(ctx context.Context) {
 	p.sweep(ctx, "was idle for over an hour", func(r record) bool { return time.Since(r.Since) > ExpireAfter })
 }
 
-// sweep deletes the free clusters that match. It only reports errors, because they are unrelated to
-// the caller's operation.
+// sweep deletes the free clusters that match. It prints errors instead of returning them, because
+// this cleanup should not fail the calling command.
 func (p *Pools) sweep(ctx context.Context, why string, match func(record) bool) {
 	if ctx.Err() != nil {
 		return
@@ -88,7 +88,7 @@ func (p *Pools) sweep(ctx context.Context, why string, match func(record) bool) 
 	}
 }
 
-// deleteWhere claims and deletes the matching clusters. It continues after an error.
+// deleteWhere reserves the matching clusters and deletes them. One failure does not stop the rest.
 func (p *Pools) deleteWhere(ctx context.Context, match func(record) bool) (deleted []string, err error) {
 	var claimed []record
 	err = p.store.locked(ctx, func(all []record) error {
@@ -111,8 +111,8 @@ func (p *Pools) deleteWhere(ctx context.Context, match func(record) bool) (delet
 	return deleted, errors.Join(append(errs, err)...)
 }
 
-// discard deletes a claimed cluster and its record. On failure it keeps the record, so that a later
-// operation tries again.
+// discard deletes a reserved cluster and its lease record. If the deletion fails, it keeps the
+// record so that a later command can retry.
 func (p *Pools) discard(ctx context.Context, r record) error {
 	if err := p.destroy(ctx, r); err != nil {
 		return errors.Join(err, p.store.update(ctx, r, r.freed(Idle)))
@@ -135,7 +135,7 @@ func (p *Pools) destroy(ctx context.Context, r record) error {
 	return nil
 }
 
-// presence is what the container engine has under a record's name.
+// presence says whether a cluster exists, and if so, whether the pool created it.
 type presence int
 
 const (

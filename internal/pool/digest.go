@@ -10,11 +10,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// largeFile is the size above which a file is identified by its size and modification time. Reading
-// an image archive for every lease would take longer than the reset.
+// largeFile is the size above which a file's size and modification time are used instead of a hash.
+// Hashing an image archive for every lease would take longer than resetting the cluster.
 const largeFile = 16 << 20
 
-// digestFiles identifies the content of files, and of all files below directories. Like Helm, it
+// digestFiles returns digests of the given files, and recurses into directories. Like Helm, it
 // follows symbolic links; the OS reports a cycle as an error.
 func digestFiles(ctx context.Context, paths []string) (digests []string, err error) {
 	for _, path := range paths {

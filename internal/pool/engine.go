@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// clusters has the operations that a pool needs. Tests replace it with a fake.
+// clusters is the interface through which a pool manages its clusters. Tests use a fake.
 type clusters interface {
 	key(ctx context.Context, cfg *clusterconfig.Cluster) (string, error)
 	// creations returns the creation IDs of the containers and networks of the named cluster.
@@ -25,12 +25,12 @@ type clusters interface {
 	reset(ctx context.Context, name string, timeout time.Duration) error
 	kubeconfig(ctx context.Context, name string) ([]byte, error)
 	pause(ctx context.Context, name string) error
-	// delete changes no kubeconfig file other than the given one.
+	// delete deletes a cluster, and removes its context from the given kubeconfig file only.
 	delete(ctx context.Context, name, kubeconfig string) error
 	startPauser() error
 }
 
-// engine implements clusters with kluster's operations.
+// engine is the real implementation of the clusters interface.
 type engine struct {
 	env          *cluster.Env
 	cache, scope string
@@ -46,11 +46,11 @@ func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creatio
 }
 
 func (e *engine) reset(ctx context.Context, name string, timeout time.Duration) error {
-	// A reset keeps local builds, but the next lease needs a stock cluster.
+	// A reset does not undo "kluster component set". Fail, so that the pool recreates the cluster.
 	if replaced, err := component.List(ctx, e.env, name); err != nil {
 		return err
 	} else if len(replaced) > 0 {
-		return errors.New("it has a local build of " + replaced[0].Name)
+		return errors.New("the cluster runs a custom build of " + replaced[0].Name)
 	}
 	return checkpoint.Recycle(ctx, e.env, name, timeout)
 }

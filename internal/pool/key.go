@@ -27,7 +27,7 @@ func (e *engine) key(ctx context.Context, cfg *clusterconfig.Cluster) (string, e
 	return hash(e.scope, renamed(cfg, "pool"), inputs), nil
 }
 
-// inputs identifies the content of everything that cfg only refers to by name.
+// inputs returns the digests of the files and the IDs of the images that cfg refers to.
 func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]string, error) {
 	fallback, err := create.DefaultImage(ctx, e.env, cfg)
 	if err != nil {

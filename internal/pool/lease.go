@@ -25,7 +25,7 @@ type LeaseOptions struct {
 	Size int
 	// Holder is the process whose exit ends the lease. It defaults to this process.
 	Holder cluster.Creator
-	// Wait limits each create and reset, but not the wait for a free cluster.
+	// Wait is the timeout for creating or resetting a cluster, not for waiting until one is free.
 	Wait time.Duration
 }
 
@@ -46,8 +46,8 @@ type request struct {
 	foreign      []string // names that are used by clusters that the pool did not create
 }
 
-// Lease returns a cluster that is in the state at the end of its create. It resets an idle cluster
-// if one exists, and otherwise creates one. If the pool is full, it waits until ctx is done.
+// Lease returns a cluster in its freshly created state. It resets an idle cluster or creates a new
+// one. If the pool is full, it waits until a cluster is free or ctx is done.
 func (p *Pools) Lease(ctx context.Context, opt LeaseOptions) (*Lease, error) {
 	if opt.Size < 0 {
 		return nil, &cluster.InputError{Err: fmt.Errorf("invalid pool size %d: must not be negative", opt.Size)}
@@ -81,8 +81,8 @@ func (p *Pools) Lease(ctx context.Context, opt LeaseOptions) (*Lease, error) {
 	}
 }
 
-// await claims a record. The claim is this process's until the cluster is ready, so that no other
-// process takes over a create or reset if the requested holder dies.
+// await waits for a free slot in the pool and reserves it for this process, not yet for q.Holder.
+// Otherwise, if q.Holder died, another process could take the cluster while we still prepare it.
 func (q *request) await(ctx context.Context) (claimed record, err error) {
 	for noted := false; ; {
 		var members []record
@@ -112,11 +112,12 @@ func (q *request) await(ctx context.Context) (claimed record, err error) {
 
 func soonFree(r record) bool { return r.State == Pausing }
 
-// choose returns the free cluster that is ready soonest, or a record for a new cluster. ok is false
-// if the caller must wait.
+// choose picks a free cluster, or returns a lease record for a new one if the pool has room. ok is
+// false if the caller must wait.
 func (q *request) choose(members []record) (r record, ok bool) {
 	if free := xslices.Filter(members, record.free); len(free) > 0 {
-		// The most recently used cluster is the least likely to be paused, and the others can expire.
+		// Prefer the most recently used cluster. It is the least likely to be paused, and this lets
+		// surplus clusters expire.
 		complete := xslices.Filter(free, func(r record) bool { return r.Complete })
 		if len(complete) == 0 {
 			return free[0], true
@@ -141,7 +142,7 @@ func holders(members []record) string {
 
 var errForeign = errors.New("the pool did not create the cluster")
 
-// prepare makes the claimed cluster clean, writes its kubeconfig and passes the claim to the holder.
+// prepare resets or creates the reserved cluster, writes its kubeconfig and leases it to q.Holder.
 func (q *request) prepare(ctx context.Context, r *record) error {
 	if err := q.resetOrCreate(ctx, r); err != nil {
 		return err
@@ -185,19 +186,20 @@ func (q *request) recreate(ctx context.Context, r *record) error {
 	if err := q.store.update(ctx, *r, *r); err != nil {
 		return err
 	}
-	// Clusters with older inputs would hold their memory and host ports until they expire.
+	// Free memory and host ports: delete idle clusters that have this configuration but were created
+	// from older images or files.
 	q.sweep(ctx, "has outdated inputs", func(old record) bool { return old.Family == q.family && old.Pool != q.pool })
 	if err := q.clusters.create(ctx, renamed(q.Config, r.Name), r.Creation, q.Wait); err != nil {
 		return err
 	}
-	// The cluster must not be reused if its inputs changed during the create.
+	// Do not reuse the cluster if the images or files in its configuration changed during creation.
 	key, err := q.clusters.key(ctx, q.Config)
 	r.Complete = err == nil && poolPrefix+key == q.pool
 	return nil
 }
 
-// abandon gives up the claim of a failed lease. It deletes an incomplete cluster, which a failed
-// create may have kept.
+// abandon releases the reserved cluster after Lease has failed. If the cluster was only partly
+// created, abandon deletes it instead.
 func (q *request) abandon(ctx context.Context, r record) error {
 	if r.Complete {
 		return q.release(ctx, r)

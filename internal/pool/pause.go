@@ -18,11 +18,11 @@ const PauseVerb = "pause-idle"
 // pauserLock is held by the process that runs PauseIdle.
 const pauserLock = "pauser"
 
-// pauserInterval is how often that process checks the records.
+// pauserInterval is how often PauseIdle looks for clusters to pause.
 const pauserInterval = time.Second
 
-// startPauser starts a background process that runs PauseIdle, unless one is running. Failure is
-// only reported, because it leaves the clusters usable.
+// startPauser starts a background process that pauses idle clusters, unless one is running. A
+// failure only prints a warning, because the clusters are still usable.
 func (p *Pools) startPauser() {
 	unlock, err := p.store.tryLock(pauserLock)
 	if err == nil {
@@ -58,8 +58,8 @@ func (p *Pools) PauseIdle(ctx context.Context) error {
 	}
 }
 
-// claimDue claims a cluster that is due to be paused, if there is one. If no cluster is idle, it
-// calls quit under the records' lock, so that any later release starts a new process.
+// claimDue reserves a cluster that has been idle long enough to pause, if any. If none is idle, it
+// calls quit before unlocking the store, so that the next Release starts a new PauseIdle process.
 func (p *Pools) claimDue(ctx context.Context, quit func()) (due record, more bool, err error) {
 	err = p.store.locked(ctx, func(all []record) error {
 		idle := xslices.Filter(all, func(r record) bool { return r.State == Idle && r.Complete })
@@ -76,8 +76,8 @@ func (p *Pools) claimDue(ctx context.Context, quit func()) (due record, more boo
 	return due, more, err
 }
 
-// pause pauses a claimed cluster. It records the cluster as paused even on failure, so that the
-// process does not retry forever. The next reset copes with any state.
+// pause pauses a reserved cluster. It marks the cluster as paused even on failure, to avoid endless
+// retries. This is safe because a reset works on both paused and running clusters.
 func (p *Pools) pause(ctx context.Context, r record) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

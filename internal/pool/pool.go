@@ -55,8 +55,8 @@ func Open(ctx context.Context, env *cluster.Env) (*Pools, error) {
 	}, nil
 }
 
-// scopeOf separates the pools of hosts that share a cache or an engine, because one host cannot
-// check whether another's processes are alive. It also separates the pools of different engines.
+// scopeOf returns a hash of the host name, cache directory and container engine or host cluster.
+// Each combination has its own pools, since a host cannot see another host's processes.
 func scopeOf(ctx context.Context, env *cluster.Env, cache string) (string, error) {
 	hostname, err := os.Hostname()
 	if err != nil {
@@ -72,7 +72,7 @@ func scopeOf(ctx context.Context, env *cluster.Env, cache string) (string, error
 // State is the state of a cluster in a pool.
 type State string
 
-// In the states Leased, Pausing and Deleting, a process holds the cluster.
+// A cluster that is Leased, Pausing or Deleting is reserved by one process.
 const (
 	Leased   State = "leased"
 	Idle     State = "idle"

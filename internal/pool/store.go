@@ -26,23 +26,24 @@ const (
 	kubeconfigSuffix = ".kubeconfig"
 )
 
-// record is the lease record of one cluster. It is a stored format: fields may be added but never
-// changed.
+// record is the state of one pooled cluster, stored as a JSON file. For compatibility, fields may
+// be added but never changed.
 type record struct {
 	Version int    `json:"version"`
 	Name    string `json:"name"`
 	Pool    string `json:"pool"`
-	// Family is shared by the pools whose configurations differ only in the content of their inputs.
+	// Family is a hash of the configuration alone. Unlike Pool, it stays the same when the images or
+	// files that the configuration refers to change.
 	Family string `json:"family,omitempty"`
-	// Creation is the cluster's creation ID, which distinguishes it from another cluster of the same
-	// name. It is recorded before the cluster is created, in case that process is killed.
+	// Creation is a unique ID that distinguishes the cluster from others of the same name. It is saved
+	// first, so that the pool recognizes the cluster even if its creation is interrupted.
 	Creation string `json:"creation"`
-	// Complete is true from the end of the create until the start of the delete.
+	// Complete is true if the cluster is reusable: it was fully created and is not being deleted.
 	Complete bool      `json:"complete"`
 	State    State     `json:"state"`
 	Since    time.Time `json:"since"`
-	// Holder is a cluster.Creator. Claim distinguishes the leases of one holder. Both are empty if
-	// the cluster is free.
+	// Holder identifies the process that has reserved the cluster (see cluster.Creator). Claim is a
+	// random ID for that reservation. Both are empty if the cluster is free.
 	Holder string `json:"holder,omitempty"`
 	Claim  string `json:"claim,omitempty"`
 }
@@ -54,13 +55,13 @@ func (r record) holder() cluster.Creator {
 	return c
 }
 
-// heldBy returns r with a new claim.
+// heldBy returns a copy of r that is reserved for the given process, with a new reservation ID.
 func (r record) heldBy(holder cluster.Creator, state State) record {
 	r.Holder, r.Claim, r.State = holder.String(), rand.Text(), state
 	return r
 }
 
-// freed returns r without its claim. Pausing or deleting a cluster does not restart its idle time.
+// freed returns a copy of r with no holder. It restarts the idle timer only if r was leased.
 func (r record) freed(state State) record {
 	if r.State == Leased {
 		r.Since = time.Now()
@@ -69,7 +70,7 @@ func (r record) freed(state State) record {
 	return r
 }
 
-// store is the directory that holds the records and the kubeconfigs of leased clusters.
+// store is the directory with each pooled cluster's lease record and kubeconfig.
 type store struct {
 	dir  string
 	self cluster.Creator
@@ -77,8 +78,8 @@ type store struct {
 
 func (s store) file(name string) string { return filepath.Join(s.dir, name+recordSuffix) }
 
-// kubeconfig returns a different path for each lease, so that a former holder fails instead of
-// changing the next holder's cluster.
+// kubeconfig returns the path of a lease's kubeconfig. The path is unique to the lease, so that a
+// process cannot keep using it after the cluster is leased to someone else.
 func (s store) kubeconfig(r record) string {
 	return filepath.Join(s.dir, r.Name+"."+r.Claim+kubeconfigSuffix)
 }
@@ -108,7 +109,8 @@ func (s store) tryLock(name string) (unlock func(), err error) {
 	return func() { f.Close() }, nil
 }
 
-// locked calls do with all records while it holds their lock. do must not wait for a cluster.
+// locked takes the store's file lock and passes all lease records to the callback. The callback
+// blocks other processes, so it must not wait for a cluster.
 func (s store) locked(ctx context.Context, do func([]record) error) error {
 	unlock, err := s.tryLock("records")
 	for errors.Is(err, host.ErrLocked) {
@@ -134,7 +136,7 @@ func (s store) all(ctx context.Context) (records []record, err error) {
 	return records, err
 }
 
-// load reads the records, and frees those whose holder has died.
+// load reads all lease records, and marks a cluster as idle if the process holding it has died.
 func (s store) load() ([]record, error) {
 	entries, err := os.ReadDir(s.dir)
 	if err != nil {
@@ -168,13 +170,13 @@ func (s store) read(name string) (r record, err error) {
 		err = json.Unmarshal(data, &r)
 	}
 	if err == nil && (r.Version != recordVersion || r.Name != name || r.Creation == "") {
-		err = fmt.Errorf("not a lease record of version %d", recordVersion)
+		err = fmt.Errorf("invalid lease file: want format version %d, a matching cluster name and a creation ID", recordVersion)
 	}
 	return r, err
 }
 
-// alive reports whether a holder is running. A process in another PID namespace cannot be checked,
-// so it counts as alive.
+// alive reports whether a process is running. A process in another PID namespace cannot be checked,
+// so it is assumed to be running.
 func (s store) alive(holder cluster.Creator) bool {
 	if holder.Boot != s.self.Boot {
 		return false
@@ -186,7 +188,7 @@ func (s store) alive(holder cluster.Creator) bool {
 	return err == nil && started == holder.Started
 }
 
-// save writes a record. The kubeconfig ends with the lease.
+// save writes a lease record. If the cluster is not leased, save also deletes its kubeconfig.
 func (s store) save(r record) error {
 	if r.State != Leased {
 		s.removeKubeconfigs(r.Name)
@@ -202,7 +204,7 @@ func (s store) remove(name string) error {
 	return nil
 }
 
-// exists reports whether a name has a record, even one that this release cannot read.
+// exists reports whether the named cluster has a lease record file, even an unreadable one.
 func (s store) exists(name string) bool {
 	_, err := os.Lstat(s.file(name))
 	return !errors.Is(err, fs.ErrNotExist)
@@ -211,8 +213,8 @@ func (s store) exists(name string) bool {
 // errClaimLost means that a cluster was released, possibly by another process.
 var errClaimLost = errors.New("the lease has ended")
 
-// whileHeld calls do under the lock if r's claim is still current. It ignores the cancellation of
-// ctx, because an interrupted operation must still record its outcome.
+// whileHeld runs the callback under the store's lock, or fails if the reservation in r has ended.
+// It ignores the cancellation of ctx, so that an interrupted command can still save its result.
 func (s store) whileHeld(ctx context.Context, r record, do func() error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
@@ -226,12 +228,12 @@ func (s store) whileHeld(ctx context.Context, r record, do func() error) error {
 	})
 }
 
-// update replaces the record whose claim r has.
+// update replaces the lease record r with next. It fails if the reservation in r has ended.
 func (s store) update(ctx context.Context, r, next record) error {
 	return s.whileHeld(ctx, r, func() error { return s.save(next) })
 }
 
-// forget removes the record whose claim r has.
+// forget deletes the lease record r. It fails if the reservation in r has ended.
 func (s store) forget(ctx context.Context, r record) error {
 	return s.whileHeld(ctx, r, func() error { return s.remove(r.Name) })
 }

@@ -26,12 +26,12 @@ const (
 
 	// RuntimeFile is the Go runtime source file that maps the heap.
 	RuntimeFile = "src/runtime/mem_linux.go"
-	// Mapped is the line of RuntimeFile before which the huge page request is inserted.
+	// Mapped is a line in RuntimeFile. The patch inserts its huge page request above this line.
 	Mapped     = "\t// Disable huge pages if the GODEBUG for it is set.\n"
 	askForHuge = "\tsysHugePageOS(v, n)\n"
 
-	// toolexec is a -toolexec wrapper that substitutes the rebuilt compiler. It disables garbage
-	// collection below 512 MiB, which most compiler processes never reach.
+	// toolexec is a -toolexec script that runs the rebuilt compiler. It turns off the compiler's
+	// garbage collector until memory use reaches 512 MiB, which is rare.
 	toolexec = `#!/bin/sh
 case $1 in */compile) shift; GOGC=off GOMEMLIMIT=512MiB exec "${0%/*}/compile" "$@" ;; esac
 exec "$@"
@@ -50,7 +50,7 @@ func Disabled() bool {
 	return off
 }
 
-// Output returns the name of the compiler's directory in the build outputs.
+// Output returns the name of the cache subdirectory that holds the rebuilt compiler.
 func Output(toolchain string) string {
 	digest := sha256.Sum256([]byte(strings.Join([]string{toolchain, runtime.GOARCH, toolexec, askForHuge}, "\n")))
 	return "compiler-" + hex.EncodeToString(digest[:])[:20]

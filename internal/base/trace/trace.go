@@ -18,9 +18,9 @@ type Kind string
 
 // These are the kinds of span. They nest: a Step contains Acts, and an Act contains Details.
 const (
-	// Detail is part of an Act.
+	// Detail is the smallest kind of span. It times one part of an Act.
 	Detail Kind = "detail"
-	// Step is a step of a plan.
+	// Step is a top-level phase of a command, such as starting the nodes.
 	Step Kind = "step"
 	// Act is an operation or a wait within a step.
 	Act Kind = "act"
@@ -29,8 +29,7 @@ const (
 // Span is a timed operation.
 type Span struct {
 	Kind Kind
-	// Lane is the track that shows the span. It is a node name, or a label such as "plan" for a
-	// span that is not about a node.
+	// Lane names the span's track in the trace viewer. It is a node name, or a label such as "API".
 	Lane, Name string
 	// Within names the step that an Act span belongs to. It is "" if the step is unknown.
 	Within     string

@@ -31,8 +31,8 @@ func (b *Batch) IsDeleted(ctx context.Context) bool {
 		if slices.ContainsFunc(nodes, isRemoving) || !slices.EqualFunc(nodes, last, sameState) {
 			last, changed = nodes, time.Now()
 		}
-		// "kluster delete" removes machines in parallel, so the load balancer may be the last to
-		// go.
+		// "kluster delete" may remove the load balancer last, so keep polling while other machines are
+		// disappearing.
 		if !b.anyRemoved(nodes) || time.Since(changed) >= removalSettleTime || !wait.For(ctx, removalPoll) {
 			return false
 		}
@@ -40,7 +40,7 @@ func (b *Batch) IsDeleted(ctx context.Context) bool {
 }
 
 const (
-	// removalSettleTime is how long IsDeleted waits for another machine to be removed.
+	// removalSettleTime is how long IsDeleted keeps polling after the machines last changed.
 	removalSettleTime = 2 * time.Second
 	// removalPoll is the poll interval while machines are being removed.
 	removalPoll = 250 * time.Millisecond

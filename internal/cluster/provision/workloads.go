@@ -42,8 +42,8 @@ type Workloads struct {
 	BootedAt map[string]time.Time
 }
 
-// WaitWorkloads waits until the expected pods are Ready, and the pods in w.Serving are also Service
-// endpoints. An unschedulable pod produces a note for the user instead of an error.
+// WaitWorkloads waits until the expected pods are Ready and those in w.Serving are Service
+// endpoints. An unschedulable pod causes a warning, not an error.
 func (b *Batch) WaitWorkloads(ctx context.Context, step status.Step, w Workloads) error {
 	var now pendingPods
 	began, active := time.Now(), metav1.ListOptions{FieldSelector: "status.phase!=Succeeded,status.phase!=Failed"}
@@ -76,8 +76,8 @@ type pendingPods struct {
 	notServing              map[types.UID]*corev1.Pod // Ready, but not yet seen in an EndpointSlice
 }
 
-// reasons returns a "name: reason" line for each pending pod. It omits pods that only lack a
-// Service endpoint, as long as any other pod is still waiting to become Ready.
+// reasons returns a "name: reason" line for each pending pod. Missing Service endpoints are
+// reported only after all schedulable pods are Ready.
 func (p pendingPods) reasons() []string {
 	if len(p.notReady) > 0 {
 		return slices.Concat(p.notReady, p.unschedulable)

@@ -62,10 +62,11 @@ type Info struct {
 	Undone string
 	// Takes lists the node roles that the fault can target.
 	Takes []nodespec.Role
-	// Between is true for faults that affect the traffic between the target nodes and their peers.
-	// Either the targets or the peers can apply such a fault.
+	// Between is true for network faults, which affect traffic between the target nodes and other
+	// nodes. The fault can be applied on either end.
 	Between bool
-	// Once is true for one-shot faults. They need to be undone only if the user sets a duration.
+	// Once is true if the fault happens only once by default, like killing a process. It repeats, and
+	// needs undoing, only if the user sets a duration.
 	Once bool
 	// Shortest raises the minimum duration for a fault that is slow to set up. The duration
 	// includes the setup, so a shorter fault would expire before it takes effect.
@@ -91,11 +92,11 @@ type Param struct {
 	// Needed is true for a required parameter.
 	Needed bool
 	Help   string
-	// Check validates a value. If Check is nil, the value is checked only against the Words field.
+	// Check validates a value. If it is nil, only the list of allowed values (Words) is checked.
 	Check func(value string) error
 }
 
-// Names of the parameters that all network faults (Info.Between) accept.
+// Names of the parameters that all network faults accept.
 const (
 	ParamFrom      = "from"
 	ParamDirection = "direction"
@@ -117,7 +118,7 @@ var between = []Param{
 	{Name: ParamDirection, Words: []string{Both, In, Out}, Default: Both, Help: "direction of the affected traffic, as seen from the target nodes"},
 }
 
-// These sets of node roles are used in Info.Takes.
+// The sets of node roles that a fault can target.
 var (
 	nodes    = []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker}
 	machines = append(slices.Clone(nodes), nodespec.RoleLoadBalancer)

@@ -35,7 +35,7 @@ type Order struct {
 	Active
 	// Node is the name of the node that must apply the fault.
 	Node string `json:"node"`
-	// Peers are the nodes on the other side of a network fault (Info.Between).
+	// Peers are the nodes on the other side of a network fault.
 	Peers []Peer `json:"peers,omitempty"`
 }
 
@@ -67,7 +67,7 @@ func CheckID(id string) error {
 	return nil
 }
 
-// Check validates an Order, which is treated as untrusted input.
+// Check validates a fault request sent to a node. The request is treated as untrusted input.
 func (o Order) Check() error {
 	if err := CheckID(o.ID); err != nil {
 		return err

@@ -22,7 +22,7 @@ type Spec struct {
 	Nodes []string
 	// For is the fault's duration. Zero selects the default for the fault kind.
 	For time.Duration
-	// Params are the kind's parameters. Omitted parameters get their defaults.
+	// Params are the fault's parameters, such as "delay". Omitted parameters get their defaults.
 	Params map[string]string
 }
 

@@ -40,10 +40,9 @@ func ownCgroups() error {
 	return leaveRootCgroup()
 }
 
-// leaveRootCgroup moves all processes to systemd's init.scope. It then enables a controller in the
-// root cgroup, which stops new processes from entering the root. A process started by "kubectl
-// exec" then lands in PID 1's cgroup. In the root cgroup, it would stop systemd from delegating
-// controllers.
+// leaveRootCgroup empties the root cgroup, because systemd cannot delegate controllers while
+// processes are in it. It moves them to init.scope, then enables a controller in the root so that
+// the kernel rejects new ones. Later "kubectl exec" processes join PID 1's cgroup instead.
 func leaveRootCgroup() (err error) {
 	const scope, tries = cgroupDir + "/init.scope", 100
 	if err := os.MkdirAll(scope, 0o755); err != nil {

@@ -45,8 +45,8 @@ func execIn(id, dir string, args []string) error {
 	return execute(args[i+1:])
 }
 
-// execute execs a command. It first removes the environment variables that point to the host
-// cluster's API server.
+// execute replaces this process with a command. It first removes the environment variables that
+// point to the host cluster's API server.
 func execute(args []string) error {
 	binary, err := exec.LookPath(args[0])
 	if err != nil {

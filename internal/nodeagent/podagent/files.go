@@ -20,7 +20,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// serialFile holds the highest nodespec.PodSerial that has been restored to the disk.
+// serialFile holds the highest serial number of the files extracted from the pod's Secret, so that
+// a restart extracts only newer files.
 const serialFile = "/.kluster/serial"
 
 // errDiskLost prevents a control plane from starting after it has lost its disk. Without this

@@ -133,8 +133,8 @@ func setPeers(named []netip.Addr) error {
 	return errors.Join(append(errs, announce(link.Index))...)
 }
 
-// peerChanges returns the changes to the broadcast destinations: true to add, false to remove.
-// Peers that the kernel has learned are included, since DNS answers may be stale.
+// peerChanges returns the pod IPs to add to (true) or remove from (false) the VXLAN broadcast list.
+// Peers come from DNS, which may be stale, and from the FDB entries that the kernel has learned.
 func peerChanges(table []netlink.Neigh, named, own []netip.Addr) map[netip.Addr]bool {
 	changes, have, want := map[netip.Addr]bool{}, map[netip.Addr]bool{}, map[netip.Addr]bool{}
 	for _, addr := range named {

@@ -52,8 +52,8 @@ func run(ctx context.Context, args []string) error {
 	}
 	// Namespaces and capabilities are per thread, so stay on the thread that will call exec.
 	runtime.LockOSThread()
-	// Kubernetes allows execs as soon as the container starts, so wait until init has switched the
-	// root.
+	// Kubernetes allows execs as soon as the container starts, so wait until "pod init" has switched
+	// to the node's root file system.
 	for args[0] != "init" && !files.Exists(nodespec.PodFile) {
 		if !wait.For(ctx, pollInterval) {
 			return context.Cause(ctx)

@@ -49,8 +49,8 @@ func (m *machine) mountDirs() error {
 	for _, dir := range []string{"/proc", "/sys", "/dev"} {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND|unix.MS_REC, ""))
 	}
-	// Bind-mount these directories from the image, bypassing the overlay. The kernel can stack only
-	// two levels of file systems, and the new root already uses both.
+	// Bind-mount these directories straight from the image, so that they can be overlayfs layers. The
+	// kernel allows only two nested overlays, and the new root already uses both.
 	for _, dir := range m.FromImage {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND, ""), mount("", dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, ""))
 	}

@@ -97,9 +97,9 @@ func (m *machine) setNames() error {
 	return unix.Sethostname([]byte(m.Hostname))
 }
 
-// startPeers starts the peer discovery process, which runs for the life of the container. That
-// process also holds the disk lock. PID 1 cannot hold the lock, because systemd closes inherited
-// file descriptors.
+// startPeers starts the process that discovers the other nodes. It runs as long as the container,
+// so it also holds the file lock on the node's volume. PID 1 cannot hold that lock, because systemd
+// closes inherited file descriptors.
 func (m *machine) startPeers() error {
 	_, err := os.StartProcess(nodespec.NodeBinary, []string{nodespec.NodeBinary, "pod", "peers", fullName(m.Peers, m.resolver)},
 		&os.ProcAttr{Files: []*os.File{os.Stdin, os.Stdout, os.Stderr, m.lock}, Sys: &syscall.SysProcAttr{Setsid: true}})

@@ -43,8 +43,8 @@ const owned = `jsonpath={.metadata.name} {.metadata.labels.app\.kubernetes\.io/m
 // other namespaces. Installations that kluster does not manage are left alone.
 var markers = [][]string{{"namespace", namespace}, {"customresourcedefinition", "ipaddresspools.metallb.io"}}
 
-// State checks who manages MetalLB's marker objects. It also checks whether the installation is
-// complete, by looking for the object that Apply creates last.
+// State reads the managed-by label of MetalLB's namespace and CRD to see who installed it.
+// kluster's installation is complete if the L2Advertisement exists, because Apply creates it last.
 func (k Kubectl) State(ctx context.Context) (State, error) {
 	complete := true
 	for _, mark := range markers {

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// turn staggers the control planes: the one at index n waits n*turn before it acts. An
-	// installation takes less than one turn, even on a busy host.
+	// turn keeps control planes from installing MetalLB at the same time: the nth one waits n*turn. An
+	// installation takes less than this, even on a busy host.
 	turn = 10 * time.Second
 	// retry is the delay between installation attempts.
 	retry = 3 * time.Second

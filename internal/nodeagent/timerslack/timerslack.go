@@ -28,8 +28,8 @@ const (
 	bootSlack      = "10000001" // distinct, so that Restore can find the threads that inherited it
 )
 
-// components lists the processes that keep the higher slack after boot. Names are truncated to 15
-// characters. Container runtimes are excluded because pods would inherit their slack.
+// components lists the processes that keep a raised timer slack after boot. Names are truncated to
+// 15 characters. Container runtimes are excluded because pods would inherit their timer slack.
 var components = []string{"etcd", "kube-apiserver", "kube-controller", "kube-scheduler", "kubelet"}
 
 // scanInterval is the interval between scans for new processes.
