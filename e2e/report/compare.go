@@ -84,7 +84,7 @@ type Compared struct {
 type ComparedSpec struct {
 	Name       string     `json:"name"`
 	Difference Difference `json:"difference"`
-	// DependsOn is the smallest set of matrix fields that explains the different results.
+	// DependsOn is the smallest set of test matrix settings that predicts whether the spec passes.
 	DependsOn []string `json:"dependsOn,omitempty"`
 	// Results has one entry per report, in order.
 	Results []Result `json:"results"`
@@ -315,8 +315,8 @@ func (c *Comparison) Headline() string {
 // JSON returns the comparison as JSON.
 func (c *Comparison) JSON() ([]byte, error) { return marshal(c) }
 
-// Err returns an error if a spec passed in one report but not in another, unless the failure is
-// known. Scripts can use it to require equal results.
+// Err returns an error if a spec passed in one report but not in another. It ignores expected
+// failures. Scripts can use it to require equal results.
 func (c *Comparison) Err() error {
 	if c.Count(StateDiffers) == 0 {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// variedFields returns the sorted matrix fields whose values differ between the reports.
+// variedFields returns the sorted names of the test matrix settings that differ between reports.
 func variedFields(reports []Named) []string {
 	fields := xslices.FlatMap(reports, func(n Named) []string { return slices.Collect(maps.Keys(n.Fields)) })
 	slices.Sort(fields)
@@ -18,9 +18,9 @@ func variedFields(reports []Named) []string {
 	})
 }
 
-// dependsOn returns the smallest set of matrix fields whose values predict whether a spec passes.
-// That is, reports with the same values for those fields must agree on the outcome. It returns nil
-// if no such set exists, for example because the spec is flaky.
+// dependsOn returns the smallest set of test matrix settings that predicts whether a spec passes:
+// any two reports that agree on those settings also agree on the outcome. It returns nil if no such
+// set exists, for example because the spec is flaky.
 func dependsOn(fields []string, reports []Named, results []Result) []string {
 	for size := 1; size <= len(fields); size++ {
 		for set := range 1 << len(fields) {

@@ -12,10 +12,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// evidenceFiles is the maximum number of files listed per evidence directory.
+// evidenceFiles is the maximum number of diagnostic files listed per attempt.
 const evidenceFiles = 100
 
-// evidence describes an evidence directory for the HTML page.
+// evidence describes a failed attempt's directory of diagnostic files, for the HTML page.
 type evidence struct {
 	Folder string
 	Link   string // empty if the page must not link to the directory
@@ -37,8 +37,8 @@ type evidenceFile struct {
 // fileRank moves these files to the top of the listing. Lower ranks come first.
 var fileRank = map[string]int{"again.sh": -2, "summary.txt": -1}
 
-// readEvidence lists an evidence directory and inlines its small files. It returns nil if the
-// attempt has no evidence.
+// readEvidence lists an attempt's diagnostic files and inlines the small ones. It returns nil if
+// the attempt has no diagnostics directory.
 func readEvidence(root fs.FS, dir string, budget *int64) *evidence {
 	if dir == "" {
 		return nil

@@ -40,5 +40,4 @@ func (s State) Words() string {
 
 func (e Expectation) text() string { return fmt.Sprintf("%s (%s)", e.Reason, e.Issue) }
 
-// known returns the first line of the message for an expected failure.
 func (e Expectation) known() string { return "known failure: " + e.text() }

@@ -102,7 +102,7 @@ func TestKnownFailuresCompared(t *testing.T) {
 
 func TestStateWithoutExpectation(t *testing.T) {
 	_, err := Parse([]byte(`{"apiVersion":"kluster.dev/v1alpha1","kind":"E2EReport","specs":[{"name":"a","state":"unexpected-pass"}]}`))
-	if err == nil || !strings.Contains(err.Error(), "requires an expectation") {
+	if err == nil || !strings.Contains(err.Error(), `requires the "expectation" field`) {
 		t.Error(err)
 	}
 }

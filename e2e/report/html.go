@@ -43,8 +43,8 @@ func asset(name string) (string, error) {
 func shortSeconds(s float64) string { return status.Short(time.Duration(s * float64(time.Second))) }
 
 // WriteHTML writes the report as a self-contained HTML page that needs no network access. The page
-// links to the evidence files and inlines the small ones. It finds them in the evidence argument,
-// which is the directory that will hold the page. That argument may be nil.
+// links to the diagnostic files of failed specs and inlines the small ones. The evidence argument
+// is the report directory, which holds those files and the page; it may be nil.
 func (r *Report) WriteHTML(w io.Writer, evidence fs.FS) error {
 	return writePage(w, "report.html.tmpl", newPage(r, evidence))
 }

@@ -80,7 +80,7 @@ func (r *Report) check() error {
 		case !slices.Contains(states, s.State):
 			return fmt.Errorf("specs[%d] (%s): invalid state %q: must be one of %q", i, s.Name, s.State, states)
 		case s.Expectation == nil && (s.State == ExpectedFailure || s.State == UnexpectedPass):
-			return fmt.Errorf("specs[%d] (%s): state %s requires an expectation", i, s.Name, s.State)
+			return fmt.Errorf(`specs[%d] (%s): state %s requires the "expectation" field`, i, s.Name, s.State)
 		}
 		for j, a := range s.Attempts {
 			if a.Seconds < 0 {

@@ -115,7 +115,7 @@ func newPage(r *Report, dir fs.FS) *page {
 	return p
 }
 
-// notices adds to the page the caveats that explain the spec counts.
+// notices adds warnings to the page, for example that the run ended early or had flaky specs.
 func (p *page) notices() {
 	add := func(format string, args ...any) { p.Notices = append(p.Notices, fmt.Sprintf(format, args...)) }
 	if p.Report.Interrupted != "" {
@@ -137,7 +137,8 @@ func (p *page) notices() {
 	}
 }
 
-// specs builds the table rows and cards, ordered by severity and then by name.
+// specs adds a table row for each spec, ordered by severity and then by name. It also adds a
+// details section for each spec that needs one, such as a failed spec.
 func (p *page) specs(dir fs.FS) {
 	longest := 0.0
 	for _, s := range p.Report.Specs {
@@ -284,7 +285,6 @@ func words(name string, common []string) []word {
 	return all
 }
 
-// text describes the filter for display.
 func (f Filter) text() string {
 	var parts []string
 	if f.Labels != "" {

@@ -38,8 +38,8 @@ type Summary struct {
 	Flaky    int `json:"flaky"`
 	Skipped  int `json:"skipped"`
 	Missing  int `json:"missing"`
-	// These fields count the specs on a list of known failures. Failed and Passed exclude those
-	// specs.
+	// ExpectedFailures and UnexpectedPasses count the specs that are listed as known failures.
+	// Those specs are not counted in Failed or Passed.
 	ExpectedFailures int `json:"expectedFailures,omitempty"`
 	UnexpectedPasses int `json:"unexpectedPasses,omitempty"`
 	// Unproven counts the skipped and missing conformance specs. It does not count specs that the
@@ -72,7 +72,6 @@ func (r *Report) Summarize() Summary {
 	return s
 }
 
-// count returns a pointer to the counter for state.
 func (s *Summary) count(state State) *int {
 	counts := map[State]*int{
 		Passed: &s.Passed, Failed: &s.Failed, Flaky: &s.Flaky, Skipped: &s.Skipped,
@@ -95,7 +94,6 @@ func (s Summary) Headline() string {
 	return words
 }
 
-// passed describes how many specs passed.
 func (s Summary) passed() string {
 	switch {
 	case s.Planned == 0:
@@ -185,7 +183,7 @@ type mergedPart struct {
 	Digests []string
 }
 
-// mergeParts merges parts that differ only in their digest.
+// mergeParts groups the binaries and images that differ only in their digest.
 func mergeParts(parts []Part) []mergedPart {
 	var all []mergedPart
 	for _, p := range parts {

@@ -27,7 +27,7 @@ type timeline struct {
 	Lanes   []lane
 	Bars    []bar
 	Marks   []tick // incidents
-	// Busy is the percentage of process time spent running specs.
+	// Busy is the percentage of the run that the parallel Ginkgo processes spent running specs.
 	Busy int
 }
 
@@ -49,7 +49,8 @@ type bar struct {
 	Text     string
 }
 
-// timelines builds one timeline per cluster. r.Specs must already be in page order.
+// timelines builds one timeline per cluster. r.Specs must already be sorted by name, because each
+// bar refers to its spec by index.
 func timelines(r *Report) []timeline {
 	from, to := r.span()
 	if !to.After(from) {

@@ -3,7 +3,7 @@
 // runner when each spec starts, fails and ends (package event), and starts the longest specs first.
 //
 // The source is compiled with "go test -c" in a module that requires k8s.io/kubernetes. kluster's
-// module does not, so the directory name starts with an underscore to hide it from the go tool.
+// module lacks that dependency, so the source is in _kubernetes, which the go tool ignores.
 package suite
 
 import (
@@ -23,8 +23,8 @@ const sourceDir = "_kubernetes"
 //go:embed _kubernetes/*.go
 var files embed.FS
 
-// These maps list the version-specific files. The "since" map gives the first Kubernetes version
-// that includes a file, and the "before" map gives the first version that omits it.
+// Some source files apply only to certain Kubernetes versions. A file is included starting with its
+// version in the "since" map, and omitted starting with its version in the "before" map.
 var (
 	since = map[string]string{
 		"invariants_test.go": "v1.35.0",

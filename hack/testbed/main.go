@@ -1,9 +1,9 @@
-// Command testbed serves a local stand-in for upstream's download servers until it is interrupted.
-// The files and images come from the source build:
+// Command testbed runs a local fake of the servers that kluster downloads from, until interrupted.
+// It serves binaries and images that were compiled from source:
 //
 //	go run ./hack/testbed [-listen ADDRESS] [-fault KIND:COUNT:REGEXP]... [PART...]
 //
-// It prints the variables that point kluster at it. See docs/testing.md.
+// It prints the environment variables that point kluster at it. See docs/testing.md.
 package main
 
 import (

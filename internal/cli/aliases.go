@@ -108,8 +108,8 @@ func clusterWord(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// notAGroup rejects a cluster name that is also a command group. For example, a user who types
-// "kluster create registry" probably means "kluster registry create".
+// notAGroup catches command words in the wrong order. For example, "kluster create registry"
+// probably means "kluster registry create", not a cluster named "registry".
 func notAGroup(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

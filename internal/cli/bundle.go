@@ -88,7 +88,7 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// oneFile requires exactly one file name. Its argument describes the file in the error message.
+// oneFile returns a validator that requires exactly one argument, a file name.
 func oneFile(what string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" {

@@ -191,7 +191,7 @@ func newComponentResetCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// completeSource completes "NAME=". The shell completes the path.
+// completeSource provides shell completion for NAME=PATH, where NAME is a component.
 func completeSource(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	if strings.Contains(prefix, "=") {
 		return nil, cobra.ShellCompDirectiveDefault

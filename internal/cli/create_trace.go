@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
-// traced calls the create function and records a trace of the call. It writes the trace file even
-// if the call fails. If no trace file was requested, nothing is recorded.
+// traced runs the create callback and, if --trace is set, writes a timing trace to that file. The
+// trace is written even if the callback fails.
 func (a *app) traced(ctx context.Context, out command.OutFile, create func(context.Context) error) error {
 	file := out.Path
 	if file == "" {

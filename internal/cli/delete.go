@@ -83,7 +83,8 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 		return failure.New(fmt.Sprintf("refusing to delete cluster %q by default: it is not the cluster of the current context", name),
 			failure.Hint("specify the cluster name, and add --provider kubernetes if its nodes are pods"), failure.Exit(failure.CodeUsage))
 	}
-	// A cluster that is not listed may still have leftover volumes or a kubeconfig context.
+	// Run the deletion even if the cluster was not found, to remove any leftover volumes or
+	// kubeconfig context.
 	done := func(error) {}
 	if slices.Contains(names, name) {
 		done = a.Reporter().Start("Deleting cluster "+name, 0)
@@ -100,9 +101,10 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	return a.PrintNames([]string{name}, nil)
 }
 
-// safeToDeleteUnnamed reports whether "kluster delete" without a name may delete the only cluster.
-// There are two risks. If the nodes are pods, the cluster may belong to another user. If the nodes
-// are containers, the cluster may be hosting the cluster that the user meant to delete.
+// safeToDeleteUnnamed reports whether "kluster delete" without a name may delete the only cluster
+// found. A cluster whose nodes are pods may belong to another user, so it must be the current
+// context. A container-based cluster is not deleted while the current context is a pod-based
+// cluster, because it may be hosting the cluster that the user meant to delete.
 func safeToDeleteUnnamed(only, current string, pods bool) bool {
 	host := naming.HostOf(current)
 	if pods {

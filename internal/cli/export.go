@@ -137,7 +137,6 @@ func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	return a.Print(opts.output.Value, s, s.Dir)
 }
 
-// defaultLogDir returns the default name of the export directory.
 func defaultLogDir(cluster string) string {
 	return fmt.Sprintf("kluster-logs-%s-%s", cluster, time.Now().UTC().Format("20060102T150405"))
 }

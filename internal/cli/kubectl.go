@@ -106,9 +106,9 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	return a.execIn(ctx, env, name, node, process, tty)
 }
 
-// kubectlCluster selects the cluster like App.Existing, but also honors a --cluster flag among the
-// kubectl arguments. kubectl receives that flag too, so runHostKubectl adds a matching cluster
-// entry to the kubeconfig.
+// kubectlCluster selects the cluster to run kubectl against. It also honors a --cluster flag among
+// kubectl's own arguments. That flag is still passed on to kubectl, so runHostKubectl adds a
+// cluster of that name to the kubeconfig.
 func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluster.Env, string, error) {
 	env, err := a.Env(ctx)
 	if err != nil {
@@ -162,8 +162,8 @@ func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	return a.Print(command.FormatName, nil, opts.save.Path)
 }
 
-// isKubectl reports whether f is a kubectl binary. This includes the combined kubelet and kubectl
-// binary that earlier source builds produced.
+// isKubectl reports whether f is a kubectl binary. It also accepts the combined kubelet and kubectl
+// binary that older kluster versions compiled.
 func isKubectl(f *os.File) bool {
 	info, err := buildinfo.Read(f)
 	return err == nil && (info.Path == "k8s.io/kubernetes/cmd/kubectl" || strings.HasPrefix(info.Path, "kluster.dev/build/kubernetes"))

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// kubectlArgs returns the arguments before "--". Later arguments form a container's command.
+// kubectlArgs returns the arguments before "--". The rest are the command to run in a container.
 func kubectlArgs(args []string) []string {
 	if i := slices.Index(args, "--"); i >= 0 {
 		return args[:i]

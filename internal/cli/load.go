@@ -79,9 +79,8 @@ func newLoadCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// loadSources returns the image sources that the flags or arguments select. With positional
-// arguments, it follows kind and treats --name as the cluster name, which it copies to
-// opts.Cluster.
+// loadSources returns the images, archives or OCI layouts to load. If they are given as positional
+// arguments, --name means the cluster name, as in kind, and is copied to opts.Cluster.
 func loadSources(cmd *cobra.Command, opts *load.Options, args []string) ([]load.Options, error) {
 	hasFlag := opts.Archive != "" || opts.Layout != ""
 	switch {

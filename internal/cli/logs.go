@@ -96,8 +96,8 @@ func runLogs(ctx context.Context, a *app, opts *logsOptions) error {
 	return err
 }
 
-// unitNames completes the systemd units of the node in args. If no node is given, it offers the
-// units of all container runtimes.
+// unitNames provides shell completion for the systemd units of the node in args. If no node is
+// given, it offers the units of all container runtimes.
 func (a *app) unitNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) == 0 {
 		return cri.LogUnits(cri.All()...), cobra.ShellCompDirectiveNoFileComp

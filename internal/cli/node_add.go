@@ -66,7 +66,7 @@ func newNodeAddCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// imageNames completes node images.
+// imageNames provides shell completion for node image names.
 func (a *app) imageNames(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
 		images, err := nodeimages.List(ctx, env)

@@ -116,7 +116,7 @@ func newPoolDeleteCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// printPoolNames prints the clusters that a command changed, even if it failed for others.
+// printPoolNames prints the names of the changed clusters, even if the command partly failed.
 func (a *app) printPoolNames(output command.Choice, names []string, err error) error {
 	if err != nil && len(names) == 0 {
 		return err
@@ -124,7 +124,8 @@ func (a *app) printPoolNames(output command.Choice, names []string, err error) e
 	return errors.Join(err, a.Print(output.Value, command.ListOf(names), names...))
 }
 
-// newPoolPauseCmd returns the hidden command that a release starts in the background.
+// newPoolPauseCmd returns the hidden command that pauses a pool's idle clusters. kluster runs it in
+// the background when a leased cluster is released.
 func newPoolPauseCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:    pool.PauseVerb,

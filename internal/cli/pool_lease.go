@@ -45,7 +45,7 @@ func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
 	command.Complete(cmd, "addon", a.AddonNames)
 }
 
-// lease leases a cluster for holder, or for this process if holder is zero.
+// lease takes a cluster from the pool on behalf of the holder process (by default, this process).
 func (a *app) lease(cmd *cobra.Command, o *leaseOptions, holder cluster.Creator) (*pool.Lease, error) {
 	if o.size < 1 {
 		return nil, command.UsageError(cmd, "invalid --size %d: must be at least 1", o.size)
@@ -78,7 +78,7 @@ func addHolder(cmd *cobra.Command, pid *int) {
 	cmd.Flags().IntVar(pid, "pid", 0, "process that holds the lease (default: the calling process)")
 }
 
-// holderOf returns the process that --pid selects.
+// holderOf returns the process that will hold the lease: --pid, or else the parent process.
 func holderOf(cmd *cobra.Command, pid int) (cluster.Creator, error) {
 	if !cmd.Flags().Changed("pid") {
 		pid = os.Getppid()

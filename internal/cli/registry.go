@@ -157,8 +157,8 @@ registries.credentials in the configuration file.`,
 	}, registry.SetCredentials)
 }
 
-// newRegistryUseCmd sets up cmd to call the do function and print its result. The function receives
-// the selected cluster and the registry names from the arguments.
+// newRegistryUseCmd sets up a registry subcommand that acts on one cluster. The subcommand passes
+// the cluster name and the registry names to the callback, and prints the names that it returns.
 func newRegistryUseCmd(a *app, cmd *cobra.Command, do func(context.Context, *cluster.Env, string, []string) ([]string, error)) *cobra.Command {
 	var name string
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -198,7 +198,7 @@ func newRegistryDeleteCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// registryNames completes registry names.
+// registryNames provides shell completion for registry names.
 func (a *app) registryNames(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
 		infos, err := registry.List(ctx, env)

@@ -26,7 +26,6 @@ const rootExample = `  # Create a three-node cluster, list its nodes and delete 
   kluster kubectl -- get nodes
   kluster delete`
 
-// newRootCmd builds the command tree.
 func newRootCmd(a *app) *cobra.Command {
 	var showVersion, offline bool
 	cmd := &cobra.Command{
@@ -112,7 +111,8 @@ func isCompletion(cmd *cobra.Command) bool {
 // host's images and registries.
 var engineCommands = []string{"build", "bundle", "prune", "get images", "registry create", "registry list", "registry delete"}
 
-// chooseProvider validates the provider flags, and overrides them for the commands in engineCommands.
+// chooseProvider validates the provider flags. The commands in engineCommands use the container
+// engine regardless of those flags.
 func (a *app) chooseProvider(cmd *cobra.Command) error {
 	_, err := a.Target.InHostCluster()
 	if slices.ContainsFunc(engineCommands, func(verb string) bool { return strings.HasPrefix(cmd.CommandPath(), "kluster "+verb) }) {

@@ -15,25 +15,23 @@ func allBut(refused ...cluster.State) []cluster.State {
 
 // These variables are the sets of cluster states that several commands share.
 var (
-	// anyState is for commands that work in every state or do not act on an existing cluster.
+	// States for commands that always work or do not act on an existing cluster.
 	anyState = cluster.States
-	// filesOnly is for commands that only read or write files in nodes. The nodes may be stopped.
+	// States for commands that only read or write files in nodes. The nodes may be stopped.
 	filesOnly = allBut(cluster.Creating)
-	// someNode is for commands that run a process in a node. They are allowed during cluster
-	// creation, for debugging.
+	// States for commands that run a process in a node. Creating is included to allow debugging.
 	someNode = allBut(cluster.Stopped, cluster.Paused)
-	// liveNodes is for commands that need running nodes, but not the API server.
+	// States for commands that need running nodes, but not the API server.
 	liveNodes = allBut(cluster.Stopping, cluster.Stopped, cluster.Paused)
-	// usesAPI is for commands that need the API server.
+	// States for commands that need the API server.
 	usesAPI = []cluster.State{cluster.Running, cluster.Degraded, cluster.Incomplete, cluster.Locked}
-	// "changes" is for commands that take the cluster lock and need the API server.
+	// States for commands that take the cluster lock and need the API server.
 	changes = []cluster.State{cluster.Running, cluster.Degraded}
-	// "repairs" is for commands that work without etcd quorum or that explain how to restore
-	// quorum.
+	// States for commands that work without etcd quorum, or tell the user how to restore quorum.
 	repairs = []cluster.State{cluster.Running, cluster.Degraded, cluster.Unreachable}
-	// "power" is for commands that stop or start nodes.
+	// States for commands that stop or start nodes.
 	power = allBut(cluster.Creating, cluster.Locked)
-	// powerUnlessStopped is like "power", but for commands that cannot act on a stopped cluster.
+	// States for "resume" and "node reboot", which cannot act on a stopped cluster.
 	powerUnlessStopped = allBut(cluster.Creating, cluster.Locked, cluster.Stopping, cluster.Stopped)
 )
 

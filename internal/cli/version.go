@@ -22,8 +22,8 @@ type buildInfo struct {
 	Commit   string `json:"commit,omitempty"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
-	// Protocol is the version of the contract between kluster and node images; see
-	// nodespec.Protocol.
+	// Protocol is the version of the interface between kluster and the kluster-node binary in a
+	// node image.
 	Protocol int `json:"protocol"`
 	// Kubernetes lists the known Kubernetes versions, with the default first.
 	Kubernetes []string `json:"kubernetes"`

@@ -35,8 +35,8 @@ func balancerPorts(w *rawConfig, balancer string, p *problems) []PortMapping {
 	if kind := loadbalancer.Get(w.Networking.APIBalancer); len(specs) > 0 && !kind.Services {
 		p.add(item(balancerPortsField, 0), "add them afterwards with kluster port add", "cannot publish Service ports during cluster creation when networking.apiBalancer is %s", kind.Name)
 	}
-	// These ports default to loopback even in a kind file. kind's default of all addresses does not
-	// apply, because kind has no load balancer ports.
+	// Load balancer ports listen on loopback by default, even with a kind configuration file. kind
+	// has no such ports, so there is no need to match its default of listening on all addresses.
 	native := *w
 	native.kind = false
 	out := ports(&native, specs, balancerPortsField, p)
@@ -59,8 +59,8 @@ func (w *rawConfig) portsFromFlags(flags []string, p *problems) {
 	}
 }
 
-// addPort parses a port and appends it to the load balancer's ports. The "field" and "written"
-// arguments are for error messages: they hold the field's name and the user's original text.
+// addPort parses a port and appends it to the load balancer's ports. If the port is invalid, the
+// error message quotes the user's original text (written).
 func (w *rawConfig) addPort(field, written, port string, p *problems) {
 	m, complaint := parsePort(port)
 	if complaint != "" {
@@ -84,7 +84,7 @@ var serviceInPort = regexp.MustCompile(`(?:^|:)(?:svc|services?)/([^:]*)`)
 
 // CheckPorts parses ports to add to an existing cluster. Each has the form
 // "[ADDRESS:]HOSTPORT:[svc/[NAMESPACE/]NAME:]PORT". NAMESPACE defaults to the namespace argument.
-// ADDRESS gets no default here, because that depends on the cluster. The error is an *Invalid.
+// The default ADDRESS depends on the cluster, so it is not set here. Errors are of type *Invalid.
 func CheckPorts(texts []string, namespace string) ([]ServicePort, error) {
 	p, c, w := &problems{}, Cluster{}, rawConfig{}
 	out := make([]ServicePort, len(texts))

@@ -25,8 +25,8 @@ type Cluster struct {
 	// both are set, they must agree.
 	KubernetesVersion string
 	Image             string
-	// Substitutes maps a requested version to a fallback patch release, which is used if the
-	// download fails. Only versions taken from kindest/node tags have a fallback.
+	// Substitutes maps a requested Kubernetes version to another patch release to use if its
+	// download fails. Only versions taken from kindest/node image tags have such a fallback.
 	Substitutes map[string]string `json:"-"`
 	// ImageFrom selects where the node image comes from. If empty, the fastest available source is
 	// used.
@@ -35,7 +35,7 @@ type Cluster struct {
 	Runtime, OCIRuntime string
 	// Ephemeral means the cluster need not survive a power failure on the host.
 	Ephemeral bool
-	// Hardened enables the settings described in docs/security.md.
+	// Hardened enables stricter security, such as Secret encryption; see docs/security.md.
 	Hardened bool `json:",omitempty"`
 	// KubeadmDefaults turns off the tuning that docs/differences.md lists.
 	KubeadmDefaults bool `json:",omitempty"`
@@ -57,8 +57,9 @@ type Cluster struct {
 	SimulatedNodes int `json:",omitempty"`
 	// Addons are the names of the requested add-ons, without duplicates.
 	Addons []string `json:",omitempty"`
-	// Prepare is what to install after the add-ons. Its paths are absolute, so an image or chart is
-	// local exactly if filepath.IsAbs reports true. Every chart has a name and a namespace.
+	// Prepare lists the images, manifests and charts to install after the add-ons. Local paths are
+	// always absolute, so filepath.IsAbs distinguishes them from image and chart names. Every chart
+	// has a name and a namespace.
 	Prepare v1alpha1.Prepare `json:",omitzero"`
 	// Notes are messages for the user about how the configuration was interpreted.
 	Notes []string `json:"-"`
@@ -77,8 +78,8 @@ func (c *Cluster) OCIRuntimes() []string {
 	return c.defaultImageValues(c.OCIRuntime, func(n Node) string { return n.OCIRuntime })
 }
 
-// defaultImageValues returns the distinct values of get(node) over all nodes that use the default
-// image. If no node uses that image, it returns the fallback value.
+// defaultImageValues returns the distinct values of one setting, such as the runtime, among the
+// nodes that use the default node image. If there are no such nodes, it returns fallback.
 func (c *Cluster) defaultImageValues(fallback string, get func(Node) string) []string {
 	var names []string
 	for _, n := range c.Nodes {
@@ -144,7 +145,7 @@ type Networking struct {
 	NodeSubnets   []netip.Prefix
 	IPFamily      string // "ipv4", "ipv6", "dual"
 	KubeProxyMode string // "iptables", "nftables", "ipvs", "none"
-	// CNI is the pod network: nodespec.OwnNetwork, nodespec.NoNetwork or an add-on.
+	// CNI is the pod network: "default" (built into kluster), "none", or the name of an add-on.
 	CNI string
 	// APIBalancer names the API load balancer (see internal/kube/loadbalancer), or is "" for the
 	// default.
@@ -158,16 +159,15 @@ type Networking struct {
 	DNSSearch *[]string
 }
 
-// Patches modify the configuration that kluster and kubeadm generate.
+// Patches holds the user's changes to the generated kubeadm and containerd configuration.
 type Patches struct {
-	// Kubeadm are YAML merge patches (RFC 7386) for the generated document of the same kind:
-	// InitConfiguration, ClusterConfiguration, JoinConfiguration, KubeletConfiguration or
-	// KubeProxyConfiguration. They are in v1beta4 form, with v1beta3's extraArgs maps already
-	// converted to lists.
+	// Kubeadm holds YAML merge patches (RFC 7386). Each patch's "kind" field selects the document
+	// to patch: InitConfiguration, ClusterConfiguration, JoinConfiguration, KubeletConfiguration or
+	// KubeProxyConfiguration. The patches are already converted to v1beta4, so extraArgs is a list.
 	//
-	// Lists are replaced, with two exceptions: extraArgs and kubeletExtraArgs are merged by name (a
-	// null value removes the argument), and certSANs is extended. JoinConfiguration applies to
-	// every node except the first control plane node.
+	// A list in a patch replaces the original list, with two exceptions: extraArgs and
+	// kubeletExtraArgs are merged by name (a null value removes the argument), and certSANs is
+	// extended. JoinConfiguration applies to every node except the first control plane node.
 	Kubeadm []string
 	// KubeadmJSON6902 holds RFC 6902 patches, which are applied after the merge patches. A node's
 	// patches are applied after the cluster's patches.

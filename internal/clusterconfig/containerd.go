@@ -96,8 +96,8 @@ func containerdPatches(texts []patchText, p *problems) []string {
 	return out
 }
 
-// readTOMLPatch parses and validates a TOML patch, and returns an empty patch if it is invalid.
-// Problems that come with a hint are added to p. Other problems are returned as the error.
+// readTOMLPatch parses and validates a TOML patch. Syntax and size errors are returned. Unsupported
+// settings are recorded in p instead, with a hint. In both cases the returned patch is empty.
 func readTOMLPatch(t patchText, p *problems) (tomlPatch, error) {
 	if err := p.budget.checkTOMLText(t.text); err != nil {
 		return tomlPatch{}, err
@@ -132,7 +132,7 @@ func readTOMLPatch(t patchText, p *problems) (tomlPatch, error) {
 	return tomlPatch{version, string(text)}, nil
 }
 
-// nodeSnapshotter is the snapshotter for which the preloaded images are unpacked.
+// nodeSnapshotter is the containerd snapshotter that holds a node's preloaded images.
 const nodeSnapshotter = "overlayfs"
 
 // checkSnapshotter reports whether pods can start with the named snapshotter, and records a problem
@@ -191,8 +191,8 @@ func eachLeaf(t table, path []string, f func([]string, any)) {
 	}
 }
 
-// put sets the value at path, unless a value already exists there. This way, a version 3 setting
-// takes precedence over a converted version 2 setting.
+// put sets the value at path, unless one is already set. If a patch has a setting in both
+// containerd's version 2 and version 3 formats, the version 3 value therefore wins.
 func put(t table, path []string, value any) {
 	for _, key := range path[:len(path)-1] {
 		sub, ok := t[key].(table)

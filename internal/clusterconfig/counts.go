@@ -22,7 +22,7 @@ func (w *rawConfig) nodesFromFlags(f Flags, p *problems) {
 	case f.Nodes != nil && len(given) > 1:
 		p.add("--nodes", "remove one of the flags", "cannot be combined with %s", given[1])
 	case f.Nodes != nil:
-		// --nodes creates one or three control plane nodes, which are schedulable.
+		// --nodes N creates three schedulable control plane nodes, or one if N < 3.
 		w.shorthand = true
 		n, controlPlanes := bounded("--nodes", f.Nodes, 1, MaxNodes, 1, p), 1
 		if n >= 3 {

@@ -67,7 +67,7 @@ func (s *budget) checkTOMLText(text string) error {
 		s.tomlKeys += strings.Count(text, mark)
 	}
 	if s.tomlKeys > maxTOMLKeys {
-		return fmt.Errorf("too large: more than %d keys, tables and dots", maxTOMLKeys)
+		return fmt.Errorf("too large: more than %d TOML keys and tables (each part of a dotted key counts)", maxTOMLKeys)
 	}
 	return nil
 }

@@ -25,11 +25,11 @@ type Flags struct {
 	// Load, Manifests and Charts are added to the file's prepare section. Each chart has the form
 	// [RELEASE=]CHART.
 	Load, Manifests, Charts []string
-	// Ports (--port) forward host ports to LoadBalancer Services, each as
-	// "[ADDRESS:]HOSTPORT:PORT". They are added to the file's ports.
+	// Ports holds the --port values, "[ADDRESS:]HOSTPORT:PORT", which forward host ports to
+	// LoadBalancer Services. They are added to the ports in the configuration file.
 	Ports []string
-	// Registry enables the local registry. The Caches field replaces the file's pull-through
-	// caches, and each of its entries has the form REGISTRY or REGISTRY=URL.
+	// Registry enables the local registry. Caches lists pull-through caches, as REGISTRY or
+	// REGISTRY=URL; the list replaces the one in the configuration file.
 	Registry bool
 	Caches   []string
 	// Mirrors holds REGISTRY=URL entries. They replace the file's mirrors for the same registry.
@@ -42,8 +42,7 @@ type Flags struct {
 type Options struct {
 	// Naming determines the names of the cluster's containers.
 	Naming naming.Scheme
-	// KubernetesVersions are the versions in the version table, such as "v1.36.3". The first is the
-	// default.
+	// KubernetesVersions lists the versions that kluster knows, such as "v1.36.3", default first.
 	KubernetesVersions []string
 	// LookupVersion resolves version labels such as "stable". If it is nil, labels are rejected.
 	// Its errors are returned directly, not wrapped in an *Invalid.
@@ -59,8 +58,8 @@ type Options struct {
 	Addons, PodNetworks []string
 	// AddonOCIRuntimes maps an add-on name to the OCI runtime that the add-on requires.
 	AddonOCIRuntimes map[string]string
-	// IsNodeImage reports whether the container engine has a kluster node image named ref, even if
-	// that name is kindest/node. A nil function is treated as always returning false.
+	// IsNodeImage reports whether ref is a local kluster node image. It is used to recognize a
+	// kluster image that has been tagged as kindest/node. It may be nil.
 	IsNodeImage func(ref string) bool
 	// PathExists reports whether a path on the host exists. If the function is nil, paths are not
 	// checked. Paths in a kind file are never checked, because kind lets the container engine
@@ -70,12 +69,12 @@ type Options struct {
 	ReadFile func(path string) ([]byte, error)
 	// WorkDir is the base for relative host paths in a kind file, or "" for the current directory.
 	WorkDir string
-	// fileDir is the base for relative paths in the prepare section, or "" for the current
-	// directory. Load sets it.
+	// fileDir is the configuration file's directory, or "" for the current directory. Relative
+	// paths in the file's "prepare" section are resolved against it.
 	fileDir string
 }
 
-// FromFlags resolves a cluster without a file. The error is an *Invalid.
+// FromFlags builds a cluster configuration from flags alone. Validation errors have type *Invalid.
 func FromFlags(f Flags, o Options) (*Cluster, error) {
 	p := &problems{at: map[string]position{}, broken: map[string]bool{}}
 	w := rawConfig{}

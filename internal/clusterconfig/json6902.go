@@ -88,7 +88,6 @@ func joinPointer(parts []string) string {
 	return b.String()
 }
 
-// encodeOperations encodes a patch as JSON.
 func encodeOperations(ops []operation) (string, error) {
 	list := []map[string]any{}
 	for _, op := range ops {

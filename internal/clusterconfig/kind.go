@@ -46,12 +46,12 @@ type kindNetworking struct {
 
 // fromKind converts a kind file to an unresolved configuration. It differs from kind as follows:
 //   - The default cluster name is kluster.
-//   - Two control plane nodes are rejected.
+//   - A cluster with exactly two control plane nodes is rejected.
 //   - A kindest/node image only selects the Kubernetes version.
 //   - Without workers, all control plane nodes are schedulable.
 //   - Port -1 means a free port that kluster picks once and keeps.
-//   - A kubeadm patch for an older API version applies unless the list has a newer one.
-//   - A patch for an unknown kind is an error instead of being ignored.
+//   - A kubeadm patch for an older API version is applied unless a patch for a newer one exists.
+//   - A patch with an unknown "kind" field is an error instead of being ignored.
 func fromKind(k kindCluster, p *problems) rawConfig {
 	w := rawConfig{kind: true}
 	w.Name, w.FeatureGates, w.RuntimeConfig = k.Name, k.FeatureGates, k.RuntimeConfig

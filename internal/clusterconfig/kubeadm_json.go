@@ -60,9 +60,9 @@ func readJSONPatch(spec kindJSON6902, field string, p *problems) (jsonPatch, boo
 	return jsonPatch{field, spec.Kind, age, ops}, ok
 }
 
-// version returns the kubeadm API version that the patch is applied to. This is normally the newest
-// version. It is v1beta3 in two cases: the patch targets v1beta3 or older, or the patch has no
-// version and treats extraArgs as a map.
+// version returns the kubeadm API version to use when applying the patch. It returns v1beta3 if the
+// patch names v1beta3 or older, or if it names no version but treats extraArgs as a map. Otherwise
+// it returns the newest version.
 func (j jsonPatch) version() string {
 	known := patchKinds[j.kind].versions
 	newest := len(known) - 1

@@ -21,7 +21,7 @@ func bombs() map[string]struct{ file, says string } {
 		"aliases in each patch":  {clusterHead + "patches: {kubeadm: [&p '" + laughs + "', " + r("*p,", 2000) + "]}", "YAML nodes"},
 		"a large patch":          {clusterHead + "patches: {kubelet: {a: [" + r("1,", 90000) + "]}}", "YAML nodes"},
 		"depth":                  {clusterHead + "patches: {kubelet: {a: " + r("[", 200) + r("]", 200) + "}}", "100 levels"},
-		"dots of a TOML key":     {clusterHead + "patches: {containerd: ['" + r("a.", 100000) + "a = 1']}", "keys, tables and dots"},
+		"dots of a TOML key":     {clusterHead + "patches: {containerd: ['" + r("a.", 100000) + "a = 1']}", "TOML keys and tables"},
 		"depth of a TOML key":    {clusterHead + "patches: {containerd: ['" + r("a.", 9000) + "a = 1']}", "full names"},
 		"name of a TOML table":   {clusterHead + "patches: {containerd: ['" + r("a", 500000) + " = [" + r("{},", 5000) + "]']}", "full names"},
 		"JSON operations": {

@@ -81,8 +81,8 @@ func Parse(name string, data []byte, f Flags, o Options) (*Cluster, error) {
 	return resolve(w, o, p)
 }
 
-// readRoot parses a file that must contain exactly one document. The "begin" argument is the hint
-// for an empty file, and "single" is the hint for a file with several documents.
+// readRoot parses a file that must contain exactly one YAML document. The last two arguments are
+// the error hints to show for an empty file and for a file with several documents.
 func readRoot(data []byte, p *problems, begin, single string) (*yaml.Node, bool) {
 	data = PlainText(data)
 	switch {

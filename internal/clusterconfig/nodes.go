@@ -53,8 +53,8 @@ func checkCounts(controlPlanes, workers int, p *problems) {
 	}
 }
 
-// schedule adds the default NoSchedule taint to control plane nodes that have no explicit taint
-// list. If open is true, it adds no taint, so those nodes can run workloads.
+// schedule decides whether control plane nodes can run workloads. Unless open is true, it adds the
+// default NoSchedule taint to each control plane node whose taints the user left unset.
 func schedule(nodes []Node, open bool) {
 	for i := range nodes {
 		n := &nodes[i]

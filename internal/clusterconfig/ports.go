@@ -31,7 +31,7 @@ func ports(w *rawConfig, specs []v1alpha1.PortMapping, field string, p *problems
 	return out
 }
 
-// hostPort validates a host port. Port 0 requests any free port. In a kind file, so does -1.
+// hostPort validates a host port. 0 means any free port; kind configuration files may also use -1.
 func hostPort(w *rawConfig, port int, field string, p *problems) int {
 	if w.kind && port == -1 {
 		return 0

@@ -104,7 +104,7 @@ func (r prepareResolver) isLocalChart(chart, field string) bool {
 	return isPath(chart) || strings.Count(chart, "/") != 1 || r.o.PathExists != nil && r.o.PathExists(r.absolute(chart, field))
 }
 
-// isPath reports whether text must be a path, rather than the name of an image or chart.
+// isPath reports whether text is clearly a file path, rather than the name of an image or chart.
 func isPath(text string) bool {
 	return filepath.IsAbs(text) || relativePath.MatchString(text) || archiveName.MatchString(text)
 }
@@ -130,7 +130,8 @@ func (r prepareResolver) path(written, field string) string {
 	return absolute
 }
 
-// absolute resolves a path against the file's directory or, for a flag, the working directory.
+// absolute makes a path absolute. A path from the configuration file is relative to that file's
+// directory, and a path from a flag is relative to the working directory.
 func (r prepareResolver) absolute(written, field string) string {
 	if fromFlag := r.p.displayName(field) != field; !fromFlag && !filepath.IsAbs(written) {
 		written = filepath.Join(r.o.fileDir, written)

@@ -16,7 +16,7 @@ import (
 // a persistent format, so fields may be added but never changed.
 type Record struct {
 	// Cluster is the configuration without patches, CAs and nodes, which have their own fields. It
-	// also omits add-ons and the prepare section, because the cluster already holds their results.
+	// also omits the add-ons and the "prepare" section, because those are already installed.
 	Cluster     v1alpha1.Cluster `json:"cluster"`
 	Patches     Patches          `json:"patches"`
 	Authorities []CAFile         `json:"authorities,omitempty"`
@@ -30,8 +30,8 @@ type RecordedNode struct {
 	Patches Patches       `json:"patches"`
 }
 
-// Record returns the configuration to store. It includes the default values that the cluster's API
-// objects depend on. A later release can then restore the cluster even if its defaults differ.
+// Record returns the configuration to store on nodes and in snapshots. Defaults such as the pod
+// subnet are written out, so that a kluster release with other defaults can restore the cluster.
 func (c *Cluster) Record() Record {
 	file, _ := c.File() // fails only for JSON patches, which are recorded separately
 	file.Nodes, file.Patches, file.CertificateAuthorities = nil, v1alpha1.Patches{}, nil
@@ -60,8 +60,8 @@ func written(subnets []netip.Prefix) string {
 	return strings.Join(texts, ",")
 }
 
-// Another returns the configuration for an additional node with the given role. A new control plane
-// node copies the first node's configuration, because its components may need the same mounts.
+// Another returns the configuration for a new node with the given role. A control plane node copies
+// the first node's configuration, because its static pods may need the same mounts.
 func (r Record) Another(role nodespec.Role) RecordedNode {
 	if role != nodespec.RoleControlPlane || len(r.Nodes) == 0 {
 		return RecordedNode{Spec: v1alpha1.Node{Role: string(role)}}
@@ -75,7 +75,7 @@ func (r Record) withRole(role nodespec.Role) []RecordedNode {
 	return slices.DeleteFunc(slices.Clone(r.Nodes), func(n RecordedNode) bool { return n.Spec.Role != string(role) })
 }
 
-// Resolve returns the recorded cluster with the flags applied. The error is an *Invalid.
+// Resolve applies the flags to the stored configuration. Validation errors have type *Invalid.
 func (r Record) Resolve(f Flags, o Options) (*Cluster, error) {
 	var own Record // deep copy, since r may be reused for other clusters
 	if err := json.Unmarshal(encode.JSON(r), &own); err != nil {
@@ -121,8 +121,8 @@ func (r Record) resized(f Flags, p *problems) []RecordedNode {
 	return all
 }
 
-// clearHostResources clears the host ports and the node subnet, which the original cluster may still be
-// using.
+// clearHostResources clears the host ports and the node subnet, so that a copy of a cluster does
+// not conflict with the original.
 func (w *rawConfig) clearHostResources() {
 	w.Networking.NodeSubnet, w.Networking.APIServerPort = "", 0
 	lists := [][]v1alpha1.PortMapping{w.Networking.LoadBalancerPorts}
@@ -136,8 +136,8 @@ func (w *rawConfig) clearHostResources() {
 	}
 }
 
-// fixedFields are the fields that a cluster's API objects depend on, so a restore cannot change
-// them.
+// fixedFields are the settings that cannot change when a snapshot is restored, because the saved
+// Kubernetes objects depend on them.
 var fixedFields = []struct {
 	name string
 	of   func(v1alpha1.Cluster) any
@@ -151,7 +151,7 @@ var fixedFields = []struct {
 	{"networking.kubeProxyMode", func(c v1alpha1.Cluster) any { return c.Networking.KubeProxyMode }},
 }
 
-// Fits returns an error if the recorded cluster's API objects cannot be restored into c.
+// Fits checks that a snapshot with configuration r can be restored into the cluster c.
 func (r Record) Fits(c *Cluster) error {
 	p, asked := &problems{}, c.Record().Cluster
 	for _, field := range fixedFields {

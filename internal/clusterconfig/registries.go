@@ -22,7 +22,7 @@ type Registries struct {
 	Credentials []string
 }
 
-// These settings are used exactly as they appear in the configuration file.
+// These types are aliases of the configuration file's types, because they need no conversion.
 type (
 	// LocalRegistry is the registry on the host. A HostPort of 0 means the default port.
 	LocalRegistry = v1alpha1.LocalRegistry
@@ -107,7 +107,7 @@ func (w *rawConfig) cachesFromFlags(texts []string, p *problems) {
 	}
 }
 
-// CheckCaches parses and validates cache flags. The error is an *Invalid.
+// CheckCaches parses and validates pull-through cache flags. Errors are of type *Invalid.
 func CheckCaches(texts []string) ([]Cache, error) {
 	p, c, w := &problems{}, Cluster{}, rawConfig{}
 	w.cachesFromFlags(texts, p)
@@ -115,7 +115,7 @@ func CheckCaches(texts []string) ([]Cache, error) {
 	return c.Registries.Caches, p.err()
 }
 
-// checkProxy validates the proxy settings. nil is valid and means the host's proxy.
+// checkProxy validates the proxy settings. A nil spec is valid: nodes then use the host's proxy.
 func checkProxy(spec *Proxy, p *problems) {
 	if spec == nil {
 		return

@@ -26,8 +26,8 @@ type rawConfig struct {
 	notes []string
 }
 
-// resolve applies defaults to a configuration and validates it. The error is an *Invalid that
-// includes the problems already in p.
+// resolve applies defaults to a configuration and validates it. It returns all problems, including
+// those already in p, as one *Invalid error.
 func resolve(w rawConfig, o Options, p *problems) (*Cluster, error) {
 	c := &Cluster{
 		Naming:       o.Naming,

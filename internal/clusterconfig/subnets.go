@@ -53,8 +53,8 @@ func resolveSubnets(spec v1alpha1.Networking, c *Cluster, p *problems) {
 	checkOverlaps(uses, p)
 }
 
-// startsWithIPv6 reports whether IPv6 is the primary IP family. The first dual-stack subnet setting
-// decides. If no setting is dual-stack, the first non-empty setting decides.
+// startsWithIPv6 reports whether IPv6 is the primary IP family. It checks the first CIDR of the
+// first dual-stack subnet setting or, if there is none, of the first non-empty setting.
 func startsWithIPv6(uses []subnetUse) bool {
 	var primary netip.Prefix
 	maximum := 0
@@ -196,8 +196,8 @@ func checkNodeSubnet(s netip.Prefix, c *Cluster) string {
 	if need := len(c.Nodes) + extraNodeAddrs; 1<<host < need {
 		return fmt.Sprintf("is too small: %d addresses are needed (%d for nodes, %d reserved)", need, len(c.Nodes), extraNodeAddrs)
 	}
-	// Node addresses must stay below the virtual IP, which is the address just before the subnet's
-	// last quarter. The container engine assigns the addresses in that quarter.
+	// The container engine assigns addresses from the last quarter of the subnet. The API server's
+	// virtual IP is just below that quarter, and all node addresses must fit below the virtual IP.
 	if maximum := 3<<host/4 - 3; loadbalancer.Get(c.Networking.APIBalancer).Virtual && len(c.Nodes) > maximum {
 		return fmt.Sprintf("is too small: the %s virtual IP leaves room for only %d nodes", c.Networking.APIBalancer, maximum)
 	}

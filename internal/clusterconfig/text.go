@@ -62,8 +62,8 @@ func nearestOrAll(written string, known []string) string {
 	return "known: " + strings.Join(known, ", ")
 }
 
-// nearest returns a hint for an unknown value, or "" if it has none. The hint is either `did you
-// mean "x"?` or, for a value that kluster does not support, a workaround.
+// nearest returns a hint for an unrecognized value: `did you mean "x"?` for a typo, or a workaround
+// for a well-known unsupported value. Otherwise it returns "".
 func nearest(written string, known []string) string {
 	if hint := unsupportedHints[written]; hint != "" {
 		return hint

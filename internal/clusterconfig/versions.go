@@ -16,8 +16,8 @@ import (
 
 var (
 	kindImage = regexp.MustCompile(`^(?:.*/)?kindest/node(?::([^@]*))?(?:@.*)?$`)
-	// klusterImage matches kluster's image tags, which consist of the Kubernetes version and the
-	// recipe digest. CI builds use "_" in place of "+".
+	// klusterImage matches kluster's node image names. The tag is the Kubernetes version plus a
+	// hash of the build inputs. The "+" in a Kubernetes CI version is written as "_".
 	klusterImage = regexp.MustCompile(`^` + regexp.QuoteMeta(nodespec.ImageRepository) +
 		`:(v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+|-[a-z0-9.]+_[0-9a-f]+)?)(?:-[0-9a-f]+)?(?:@.*)?$`)
 )
@@ -84,9 +84,8 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 	}
 }
 
-// kindKubelet returns the kubelet version that a worker's kindest/node image requests. In kind, a
-// per-node image is the way to get an older kubelet. The result is "" if the worker runs the
-// cluster's version.
+// kindKubelet returns the kubelet version for a worker that has its own kindest/node image, which
+// is how kind users request an older kubelet. It returns "" to mean the cluster's version.
 func (w *rawConfig) kindKubelet(v versionRequest, cluster string, c *Cluster, o Options) string {
 	if v.version == cluster || semver.Compare(v.version, cluster) > 0 && w.overridden(v, cluster) {
 		return ""
@@ -95,8 +94,8 @@ func (w *rawConfig) kindKubelet(v versionRequest, cluster string, c *Cluster, o 
 	return v.version
 }
 
-// overridden reports whether the cluster's version replaces the requested version, and warns if so.
-// This applies to a kindest/node tag of the same minor version, because kind allows such a mix.
+// overridden reports whether to ignore v and use the cluster's version, and warns the user if so.
+// It is true for a kindest/node tag that differs only in the patch version, which kind allows.
 func (w *rawConfig) overridden(v versionRequest, cluster string) bool {
 	if !v.fromKindImage || semver.MajorMinor(v.version) != semver.MajorMinor(cluster) {
 		return false
@@ -111,8 +110,8 @@ func (w *rawConfig) note(text string) {
 	}
 }
 
-// allowSubstitute records a fallback for a version that is not in the version table. The fallback
-// is the table's newest patch release of the same minor version.
+// allowSubstitute records a fallback for a Kubernetes version that kluster does not know. The
+// fallback is the newest known patch release of the same minor version.
 func (c *Cluster) allowSubstitute(version string, o Options) {
 	row := kubeversion.NewestOfMinor(version, o.KubernetesVersions)
 	if row == "" || slices.Contains(o.KubernetesVersions, version) {
@@ -154,8 +153,8 @@ func (o Options) lookupVersion(label string) (string, error) {
 	return o.LookupVersion(label)
 }
 
-// versionOfImage returns the Kubernetes version in an image's name, if any. For a kindest/node
-// image, it also sets *image to "", unless a local kluster node image has that name.
+// versionOfImage returns the Kubernetes version in an image's tag, if any. kluster cannot run
+// kind's images, so it clears *image for kindest/node, unless that is a retagged kluster image.
 func (w *rawConfig) versionOfImage(image *string, field string, o Options, p *problems) versionRequest {
 	if m := klusterImage.FindStringSubmatch(*image); m != nil {
 		return versionRequest{version: kubeversion.Normalize(m[1]), field: field}

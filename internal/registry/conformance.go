@@ -72,7 +72,7 @@ func EnsureRegistry(ctx context.Context, env *cluster.Env, cluster string) (err 
 	return r.mirror(ctx)
 }
 
-// pulledImages returns the conformance images that tests always pull.
+// pulledImages returns the images that conformance tests pull even if a node already has them.
 func pulledImages(kubernetes string) ([]string, error) {
 	all, err := nodeimage.ConformanceImages(kubernetes)
 	if err != nil {
@@ -144,8 +144,8 @@ func (r *registry) create(ctx context.Context) (err error) {
 	return nil
 }
 
-// fill starts a new registry and streams the images into it. It starts the registry first because
-// files can be copied only into a running pod.
+// fill starts the registry's container and then copies the images into it. The order matters when
+// nodes run as pods, because files can be copied only into a running pod.
 func (r *registry) fill(ctx context.Context, n provider.Node) error {
 	if err := r.env.Provider.StartNode(ctx, n.ID); err != nil {
 		return err
@@ -209,9 +209,9 @@ func (r *registry) checkRunning(ctx context.Context, n provider.Node) error {
 	return err
 }
 
-// addrs returns the registry's static addresses, one per subnet. Each is just below the subnet's
-// LoadBalancer range. Static addresses survive restarts and bypass HTTP proxies. If a node already
-// uses one of them, addrs returns nil and the container engine assigns addresses.
+// addrs picks a static IP for the registry in each subnet, just below the range for LoadBalancer
+// Services. A static IP survives restarts, and requests to it bypass the HTTP proxy. If one of the
+// IPs is taken, addrs returns nil, which lets the container engine choose.
 func (r *registry) addrs() []netip.Addr {
 	var addrs []netip.Addr
 	for _, p := range r.facts.Subnets {

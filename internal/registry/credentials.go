@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// dockerHub is the key under which the kubelet looks up credentials for hubName.
+// The kubelet looks up credentials for docker.io under this URL, not under the registry's name.
 const (
 	dockerHub = "https://index.docker.io/v1/"
 	hubName   = "docker.io"
@@ -29,8 +29,8 @@ type DockerConfig struct {
 	Auths map[string]Auth `json:"auths"`
 }
 
-// Auth holds the credentials for one registry. kluster sets only Auth, which is "USER:PASSWORD" in
-// base64. The other fields may appear in user-written files.
+// Auth is one registry's entry in a Docker config.json. kluster writes only the "auth" field, which
+// is "USER:PASSWORD" in base64. The other fields may appear in user-written files.
 type Auth struct {
 	Auth          string `json:"auth,omitempty"`
 	Password      string `json:"password,omitempty"`
@@ -45,11 +45,11 @@ func UserAuths(ctx context.Context, env *cluster.Env, registries []string) (map[
 	for _, registry := range registries {
 		found, err := env.Provider.Abilities().Credentials(ctx, registry)
 		if err != nil {
-			return nil, &cluster.InputError{Err: failure.With(err, failure.Hint("log in to %s, or do not request its credentials", registry))}
+			return nil, &cluster.InputError{Err: failure.With(err, failure.Hint("log in to %s, or remove it from the list of registries", registry))}
 		}
 		if why := whyUnusable(found); why != "" {
 			return nil, &cluster.InputError{Err: failure.New(fmt.Sprintf("cannot use credentials for %s: %s", registry, why),
-				failure.Hint("log in to %s with a username and password, or do not request its credentials", registry))}
+				failure.Hint("log in to %s with a username and password, or remove it from the list of registries", registry))}
 		}
 		key := registry
 		if registry == hubName {
@@ -136,7 +136,7 @@ func parseSecretsFile(text []byte) (s secretsFile, err error) {
 	return s, err
 }
 
-// The with method returns a copy of the file in which only the "auths" field is replaced.
+// The with method returns a copy of the credentials file with a new "auths" field.
 func (s secretsFile) with(auths map[string]json.RawMessage) nodespec.File {
 	fields := map[string]json.RawMessage{}
 	maps.Copy(fields, s.fields)

@@ -11,9 +11,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// SetMirrors replaces the registry mirrors that the given source configured. An empty list removes
-// them. It updates both running and stopped nodes, but skips load balancers and registries. The
-// change applies to later pulls.
+// SetMirrors replaces one group of registry mirrors on the nodes; an empty list removes the group.
+// The source argument names the group, such as nodespec.MirrorsOfCaches. Stopped nodes are updated
+// too, but load balancers and registries are skipped. The change applies to later pulls.
 func SetMirrors(ctx context.Context, env *cluster.Env, nodes []provider.Node, source string, list []nodespec.Mirror) error {
 	file, err := nodespec.MirrorsFile(source, list)
 	if err != nil {
@@ -31,7 +31,7 @@ func SetMirrors(ctx context.Context, env *cluster.Env, nodes []provider.Node, so
 	})
 }
 
-// eachNode runs the callback in parallel for each machine except load balancers and registries.
+// eachNode runs the callback on all nodes in parallel, skipping load balancers and registries.
 func eachNode(ctx context.Context, machines []provider.Node, do func(context.Context, provider.Node) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	for _, n := range machines {

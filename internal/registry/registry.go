@@ -152,8 +152,8 @@ func Disconnect(ctx context.Context, env *cluster.Env, cluster string, names []s
 	return forEach(ctx, env, cluster, nodes, infos, "disconnecting %s from cluster %q: %w", disconnectRegistry)
 }
 
-// disconnectRegistry undoes connectRegistry. It disconnects the network last, so that a failure can
-// be retried. On a shared network the registry stays attached for the other clusters.
+// disconnectRegistry undoes connectRegistry. It detaches the registry from the cluster's network
+// last, so that a failed call can be retried. It skips that step if the network is shared.
 func disconnectRegistry(ctx context.Context, env *cluster.Env, name string, s registryserver.Spec, nodes []provider.Node) error {
 	if !s.IsCache() {
 		if err := deleteHostingConfigMap(ctx, env, name); err != nil {
@@ -234,10 +234,9 @@ func Servers(env *cluster.Env) *registryserver.Servers {
 	return registryserver.New(env.Provider, env.Reporter)
 }
 
-// ServerImage returns a function that finds a node image containing the registry binary. The
-// function first tries the preferred image. If no image has the binary, it builds one. The new
-// image uses the same Kubernetes version and runtimes as the preferred image, so that they share
-// layers.
+// ServerImage returns a function that finds a node image containing the registry binary, trying the
+// preferred image first. If there is none, the function builds an image with the preferred image's
+// Kubernetes version and runtimes, so that the two images share layers.
 func ServerImage(env *cluster.Env, prefer string, to status.Reporter) func(context.Context) (string, error) {
 	return func(ctx context.Context) (ref string, err error) {
 		held, err := nodeimages.List(ctx, env)
@@ -285,13 +284,13 @@ func MirrorsOf(specs []registryserver.Spec) []nodespec.Mirror {
 	return list
 }
 
-// registrySocket returns the systemd socket unit that exposes the local registry on a node's
-// loopback interface. The address is the same as on the host.
+// registrySocket returns the name of the systemd socket unit that exposes the local registry inside
+// a node, at the same localhost port as on the host.
 func registrySocket(s registryserver.Spec) string {
 	return "kluster-registry@" + strconv.Itoa(s.HostPort) + ".socket"
 }
 
-// Files returns the node files that enable the local registry, or nil if local is nil.
+// Files returns the files that a node needs to use the local registry, or nil if it is disabled.
 func Files(local *clusterconfig.LocalRegistry) []nodespec.File {
 	if local == nil {
 		return nil

@@ -4,8 +4,8 @@ package suggest
 import "strings"
 
 // Nearest returns the known word that is closest to the input, or "" if none is close. It ignores
-// case and prefers the earlier word in a tie. Two words are close if at most a third of their
-// letters differ. Short words may differ in one letter, unless that is their only letter.
+// case and prefers the earlier word in a tie. It tolerates one typo per three letters of input. A
+// two-letter input may have one typo, and a one-letter input must match exactly.
 func Nearest(written string, known []string) string {
 	best, distance := "", min(max(1, len(written)/3)+1, len(written))
 	for _, k := range known {

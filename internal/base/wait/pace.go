@@ -8,20 +8,20 @@ import (
 )
 
 const (
-	// rest is the ratio of the pause to the time that a poll takes. Polling therefore uses at most
-	// 1/30 of a CPU and does not slow down the awaited work.
+	// After each poll, pause for 29 times as long as the poll took. Polling then uses at most 1/30
+	// of a CPU and does not slow down the work being waited for.
 	rest = 29
-	// slowRest replaces "rest" once a wait lasts longer than "brief", which happens only on a slow
-	// or busy host. The goal is at most 1/20 of a CPU for all polling during cluster creation, when
-	// up to five processes each poll one or more conditions.
+	// A wait of over 20 seconds indicates a slow or busy host, so the pause grows to 199 times the
+	// poll's duration. Up to five processes poll during cluster creation, and together they should
+	// use at most 1/20 of a CPU.
 	brief    = 20 * time.Second
 	slowRest = 199
 	// waitedPerPause makes the pause at least 1/200 of the time waited so far (0.3 s after a
 	// minute). This minimum is capped at longestOthers, so that nodes quickly detect a recovered
 	// API server even after a long outage.
 	waitedPerPause = 200
-	// "longest" caps a pause that is based on this process's CPU time. longestOthers caps a pause
-	// that is meant to reduce the load on other processes.
+	// A pause computed from a poll's CPU time is capped at 10 seconds. A pause computed from
+	// wall-clock time is capped at 2 seconds.
 	longest, longestOthers = 10 * time.Second, 2 * time.Second
 )
 
@@ -41,8 +41,8 @@ func Every(pause time.Duration) *Pacer {
 	return (&Pacer{every: pause, first: time.Now()}).start()
 }
 
-// EveryExpensive is like Every, for polls that also load other local processes, such as the container
-// engine. The pause also grows with the poll's wall-clock time.
+// EveryExpensive is like Every, but the pause also grows with each poll's wall-clock time. Use it
+// if polling costs CPU time in other local processes, such as the container engine.
 func EveryExpensive(pause time.Duration) *Pacer {
 	return (&Pacer{every: pause, others: true, first: time.Now()}).start()
 }
@@ -65,7 +65,7 @@ func (p *Pacer) ForOr(ctx context.Context, nudge <-chan struct{}) bool {
 }
 
 // pause returns the delay after a poll, given the poll's wall-clock time (took) and CPU time
-// (used). The CPU time includes other goroutines, so it is capped at the wall-clock time.
+// (used). CPU time is measured for the whole process, so it is capped at the wall-clock time.
 func (p *Pacer) pause(waited, took, used time.Duration) time.Duration {
 	times := time.Duration(rest)
 	if waited > brief {

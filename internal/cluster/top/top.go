@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// NodeUse is a sample of one machine's resource usage and health.
+// NodeUse is a sample of the resource usage and health of one node or load balancer.
 type NodeUse struct {
 	Name    string `json:"name"`
 	Role    string `json:"role"`
@@ -31,14 +31,14 @@ type NodeUse struct {
 	// Pods is the number of pods on the node that have not terminated, or nil if the API server
 	// does not report it.
 	Pods *int `json:"pods"`
-	// Ready is the status of the node's Ready condition: "True", "False" or "Unknown". It is empty
-	// if the API server does not report the condition. The Conditions field lists the node's other
-	// true conditions, such as "MemoryPressure", and the reason if the node is not Ready.
+	// Ready is the status of the node's Ready condition: "True", "False", "Unknown", or "" if it is
+	// not reported. Conditions lists the other conditions that are true, such as "MemoryPressure".
+	// For a node that is not Ready, the list also includes the reason.
 	Ready      string   `json:"ready"`
 	Conditions []string `json:"conditions,omitempty"`
 	// Faults lists the kinds of the active faults. The caller fills it in.
 	Faults []string `json:"faults,omitempty"`
-	// Problem is the error from reading the machine's usage, if any.
+	// Problem is the error from reading the node's CPU and memory usage, if any.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -46,7 +46,7 @@ type NodeUse struct {
 type Use struct {
 	Cluster string    `json:"cluster"`
 	Time    time.Time `json:"time"`
-	// CPU and Memory (in bytes) are totals over all machines. CPUs and HostMemory are the capacity
+	// CPU and Memory (in bytes) are the cluster's total usage. CPUs and HostMemory are the capacity
 	// of the container engine's host.
 	CPU        float64   `json:"cpu"`
 	CPUs       int       `json:"cpus"`
@@ -83,8 +83,8 @@ func NewSampler(ctx context.Context, env *cluster.Env, cluster string) (*Sampler
 	return &Sampler{env: env, cluster: cluster, host: host, before: map[string]provider.Use{}}, err
 }
 
-// Sample takes a sample. Stopped machines and an unresponsive API server are recorded in the sample
-// and are not errors. Sample fails only if the provider fails or the cluster is not found.
+// Sample measures the cluster's current usage and health. It fails only if the provider fails or
+// the cluster is not found. Stopped nodes and API server errors are reported in the result.
 func (s *Sampler) Sample(ctx context.Context) (*Use, error) {
 	machines, err := s.env.Machines(ctx, s.cluster)
 	if err != nil {
@@ -116,7 +116,7 @@ func (s *Sampler) Sample(ctx context.Context) (*Use, error) {
 	return u, nil
 }
 
-// uses reads the usage of all machines in parallel.
+// uses reads the CPU and memory usage of all nodes in parallel.
 func (s *Sampler) uses(ctx context.Context, machines []provider.Node) []NodeUse {
 	uses, now := make([]NodeUse, len(machines)), make([]provider.Use, len(machines))
 	infos := s.env.DescribeLive(ctx, machines)

@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/host"
 )
 
-// Check returns an error if an entry with the given name could not be merged into the file at path.
-// It writes nothing, so a later Merge can still fail.
+// Check tests whether Merge could add the named entry to the kubeconfig file at path. It does not
+// try to write the file, so Merge can still fail.
 func Check(path, name string) error {
 	if err := check(path, name); err != nil {
 		return fmt.Errorf("kubeconfig %s cannot be used: %w", path, err)

@@ -71,9 +71,9 @@ func withoutEntry(data []byte, name string) ([]byte, error) {
 	return out, nil
 }
 
-// hostIn returns the context of a nested cluster's host cluster, or "" if that context is missing.
-// When the nested cluster is removed, the host's context becomes current, so that the next command
-// still has a context to use.
+// hostIn returns the context to switch to when the named context is removed. If that cluster's
+// nodes are pods, this is the context of the cluster that runs the pods. It returns "" if the
+// kubeconfig has no such context.
 func hostIn(data []byte, name string) string {
 	if c, err := clientcmd.Load(data); err != nil || c.Contexts[naming.HostOf(name)] == nil {
 		return ""

@@ -35,9 +35,9 @@ func Merge(ctx context.Context, path string, conf []byte) (warning string, err e
 }
 
 // Remove deletes the named cluster, user and context from the file at path, and resets
-// current-context if it pointed to them. An entry with a creation ID is deleted only if that ID is
-// in the creations argument. If the file or the entry does not exist, nothing is written. Like
-// Merge, Remove may return a warning even if it fails.
+// current-context if it pointed to them. It keeps an entry whose ID (Entry.Creation) is set but not
+// listed in creations, because that entry belongs to another cluster with the same name. If there
+// is no entry, nothing is written. Remove may return both a warning and an error.
 func Remove(ctx context.Context, path, name string, creations []string) (warning string, err error) {
 	old, err := os.ReadFile(path)
 	// ENOTDIR means that a parent of path is a file.

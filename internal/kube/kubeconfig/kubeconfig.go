@@ -22,8 +22,8 @@ type Entry struct {
 	Server string // "https://127.0.0.1:40123"
 	// CA, ClientCertificate and ClientKey are PEM-encoded.
 	CA, ClientCertificate, ClientKey []byte
-	// Creation is the cluster's creation ID, if known. The ID ensures that deleting a cluster does
-	// not remove the entry of a newer cluster with the same name.
+	// Creation is the random ID that the cluster got when it was created, if known. It ensures that
+	// deleting a cluster does not remove the entry of a newer cluster with the same name.
 	Creation string
 }
 
@@ -97,7 +97,7 @@ func Rewrite(conf []byte, name, server string) ([]byte, error) {
 	return Render(e)
 }
 
-// WithAlias adds a copy of the current context's cluster entry to conf, under the given name.
+// WithAlias returns conf with the current cluster's entry duplicated under the given name.
 func WithAlias(conf []byte, name string) ([]byte, error) {
 	c, err := clientcmd.Load(conf)
 	if err != nil {
@@ -109,7 +109,7 @@ func WithAlias(conf []byte, name string) ([]byte, error) {
 	return clientcmd.Write(*c)
 }
 
-// Mark returns a kubeconfig with only the current context of conf, tagged with a creation ID.
+// Mark returns a kubeconfig with only conf's current context, tagged with the cluster's unique ID.
 func Mark(conf []byte, creation string) ([]byte, error) {
 	e, err := Parse(conf)
 	if err != nil {

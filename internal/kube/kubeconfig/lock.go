@@ -81,7 +81,7 @@ func lock(ctx context.Context, path string) (unlock func(), notes []string, err 
 // sign marks a lock file as held by kluster. A failure, such as a full disk, is harmless, because
 // the file still works as a plain client-go lock.
 func sign(f *os.File) {
-	// Wait for the advisory lock, because another process may hold it briefly in holderDied.
+	// Wait for the advisory lock: other processes take it briefly to check for a stale lock file.
 	if (host.Lock{Wait: true}).Take(f) == nil {
 		_, _ = f.WriteString(heldByKluster)
 	}

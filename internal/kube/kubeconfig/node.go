@@ -53,7 +53,7 @@ func sequence(m *yaml.Node, key string) (*yaml.Node, error) {
 		set(m, key, n)
 	}
 	if n.Kind != yaml.SequenceNode {
-		return nil, fmt.Errorf("not a kubeconfig: %s (line %d) is not a plain list", key, n.Line)
+		return nil, fmt.Errorf("not a kubeconfig: %s (line %d) must be a list (YAML aliases are not supported)", key, n.Line)
 	}
 	return n, nil
 }

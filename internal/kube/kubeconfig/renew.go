@@ -9,8 +9,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// HasAdminOf reports whether conf has an entry for e's cluster. The user and the cluster must both
-// be named e.Name, and the cluster must use e's CA.
+// HasAdminOf reports whether conf has admin credentials for the same cluster as e. It looks for a
+// user and a cluster named e.Name, and checks that the cluster has e's CA.
 func HasAdminOf(conf []byte, e Entry) bool {
 	c, err := clientcmd.Load(conf)
 	return err == nil && c.AuthInfos[e.Name] != nil && c.Clusters[e.Name] != nil && bytes.Equal(c.Clusters[e.Name].CertificateAuthorityData, e.CA)

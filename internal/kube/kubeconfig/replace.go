@@ -15,8 +15,8 @@ import (
 type content struct {
 	data []byte
 	mode fs.FileMode
-	// uid and gid identify the file's owner. They are valid only if the owned field is true, that is,
-	// if the file exists and the OS has numeric user IDs.
+	// uid and gid identify the file's owner. The "owned" field is false if they are unknown,
+	// because the file does not exist or the OS has no numeric user IDs.
 	uid, gid int
 	owned    bool
 }

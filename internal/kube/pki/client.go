@@ -74,7 +74,7 @@ func (a *CAs) SuperAdmin() (Credentials, error) {
 	return c, nil
 }
 
-// leaf signs a certificate with kubeadm's validity period. Any SANs come from the template c.
+// leaf issues a leaf certificate from the template c, with kubeadm's default validity period.
 func (a *CAs) leaf(user, group string, usage x509.ExtKeyUsage, c *x509.Certificate) (Credentials, error) {
 	c.Subject = pkix.Name{CommonName: user, Organization: []string{group}}
 	c.KeyUsage, c.ExtKeyUsage = x509.KeyUsageKeyEncipherment|x509.KeyUsageDigitalSignature, []x509.ExtKeyUsage{usage}

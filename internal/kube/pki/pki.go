@@ -45,8 +45,8 @@ var Shared = []string{
 }
 
 // New generates the CAs and the service account key for a new cluster. The CAs are backdated by an
-// hour and valid for ten years. To reuse existing files instead, pass them in the map argument,
-// keyed by the file names in Shared.
+// hour and valid for ten years. To use existing certificates and keys instead, pass their contents
+// in the "given" map, keyed by file name, such as "ca.crt".
 func New(now time.Time, given map[string][]byte, caKeys KeyType) (*CAs, error) {
 	a := &CAs{now: now.UTC().Truncate(time.Second)}
 	for _, ca := range []struct {

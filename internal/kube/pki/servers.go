@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Servers is a CA that only signs TLS server certificates.
+// Servers represents a CA that is used only to sign TLS server certificates.
 type Servers struct{ ca *pair }
 
 // NewServers generates a CA that is backdated by an hour and valid for ten years.

@@ -21,8 +21,8 @@ import (
 // Options configures Renew.
 type Options struct {
 	Cluster string
-	// Kubeconfig, if set, is updated instead of the default kubeconfig files. In either case, Renew
-	// also updates the file that "kluster create" wrote.
+	// Kubeconfig is the file to update with the new admin certificate, or "" for the default
+	// kubeconfig files. The file that "kluster create" wrote is always updated too.
 	Kubeconfig string
 	Timeout    time.Duration
 }

@@ -28,13 +28,13 @@ type Result struct {
 	Error string `json:"error,omitempty"`
 }
 
-// poll is how often Wait checks for the result. Pods start in the meantime, so the interval does
-// not slow down cluster creation.
+// poll is how often Wait checks for the result. A shorter interval would not speed up cluster
+// creation, which has to wait for pods to start anyway.
 const poll = 250 * time.Millisecond
 
-// Run executes the bootstrap commands in order, writes their output to out, and records the result.
-// It reads them from under root ("" on a node). It does nothing if there are no commands, or if an
-// earlier boot already recorded a result.
+// Run executes the bootstrap commands in order, writes their output to out, and saves the result.
+// It does nothing if there are no commands, or if an earlier boot already saved a result. File
+// paths are prefixed with root, which is "" on a real node.
 func Run(ctx context.Context, root string, out io.Writer) error {
 	commands, err := read(root)
 	if err != nil || len(commands) == 0 {

@@ -23,8 +23,8 @@ const (
 	// A component that exits within crashWindow is considered to have crashed on startup. A
 	// component that times out waiting for another one runs for longer than this.
 	crashWindow = 3 * time.Second
-	// restarts is the number of kubelet restarts that indicates a crash loop. A slow container
-	// runtime also causes restarts, but fewer.
+	// After this many restarts, the kubelet is considered to be crash-looping. The threshold allows
+	// for the few restarts that a slow container runtime can cause.
 	restarts = 10
 	// logLines is the number of log lines to include in the error.
 	logLines = 5
@@ -50,8 +50,8 @@ func watch(ctx context.Context, root string) error {
 	return nil
 }
 
-// staticPod returns an error if a control plane container has been restarted at least twice and its
-// last two runs exited quickly with the same message. The kubelet keeps the logs of those two runs.
+// staticPod returns an error if a control plane container is crash-looping: it has restarted at
+// least twice, and its last two logs (all that the kubelet keeps) show the same early exit.
 func staticPod(root string) error {
 	containers, _ := filepath.Glob(filepath.Join("/", root, "var/log/pods/kube-system_*/*")) // the pattern is valid
 	for _, dir := range containers {

@@ -11,10 +11,10 @@ import (
 // stateListen is TCP_LISTEN as it appears in /proc/net/tcp.
 const stateListen = "0A"
 
-// Ports holds a server's ports on one address. Zero means not bound.
+// Ports holds the UDP and TCP ports that a server listens on. A port is 0 if there is no listener.
 type Ports struct{ UDP, TCP uint16 }
 
-// PortsOn returns the first UDP and TCP ports bound on an IPv4 address. It reads files under root.
+// PortsOn returns the first UDP and TCP ports bound on an IPv4 address, according to root/proc/net.
 func PortsOn(root string, addr netip.Addr) (Ports, error) {
 	udp, err := portOn(root, "/proc/net/udp", addr, "")
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 	rateQueue, rateClass = "1f:", "1f:1"
 	// burst is the burst size in bytes. Packets between containers can be up to 64 KiB.
 	burst = 64 << 10
-	// The queue holds 1/queueDivisor seconds of traffic, and at least minQueueBytes.
+	// The queue holds a quarter of a second of traffic, but at least minQueueBytes.
 	queueDivisor  = 4
 	minQueueBytes = 2 * burst
 )
@@ -111,7 +111,7 @@ func undoBandwidth(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return nil
 }
 
-// withQueue parses the output of "tc qdisc show" and returns the links that have the fault's qdisc.
+// withQueue parses "tc qdisc show" output and returns the interfaces with a bandwidth fault qdisc.
 func withQueue(text string) []string {
 	var links []string
 	for line := range strings.Lines(text) {

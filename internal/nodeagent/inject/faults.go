@@ -107,8 +107,8 @@ func (m *Machine) Check(ctx context.Context, o faultspec.Order) error {
 // Start creates the timer that reverts a fault, and then injects the fault. If the injection fails,
 // Start reverts it immediately.
 func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
-	// A one-shot fault needs no record. On a load balancer, there is nowhere to store a record
-	// anyway.
+	// A one-shot fault has nothing to revert, so it needs no state file. It can therefore also run
+	// on a load balancer, which has nowhere to store one.
 	if !o.Lasts() {
 		if err := m.Check(ctx, o); err != nil {
 			return err
@@ -126,7 +126,7 @@ func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
 	})
 }
 
-// The do method records a fault, creates the timer that reverts it, and then injects it.
+// The do method writes a fault's state file, starts the revert timer, and then injects the fault.
 func (m *Machine) do(ctx context.Context, k kind, o faultspec.Order) error {
 	if err := m.record(o); err != nil {
 		return err
@@ -159,7 +159,7 @@ func (m *Machine) Undo(ctx context.Context, id string) error {
 	})
 }
 
-// undo reverts a fault. It removes the timer and the record last, so that a failed undo is retried.
+// undo reverts a fault. It removes the timer and state file last, so that a failure is retried.
 func (m *Machine) undo(ctx context.Context, o faultspec.Order) error {
 	k, err := kindOf(o)
 	if err != nil {

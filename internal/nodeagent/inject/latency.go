@@ -32,8 +32,8 @@ var families = []struct {
 	name, restore string
 }{{true, "iptables", "iptables-restore"}, {false, "ip6tables", "ip6tables-restore"}}
 
-// checkLatency tests kernel support in the only possible way: it adds the rules and removes them.
-// The rules do not affect traffic, because no process reads the queue yet.
+// checkLatency tests for kernel support by adding and removing the NFQUEUE rules; there is no other
+// way to check. The rules do not affect traffic, because no process reads the queue yet.
 func checkLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
 	if c, err := delayOf(o); err != nil {
 		return err

@@ -33,8 +33,8 @@ func deleteLossTables(id string) string {
 // in steps of 0.01%.
 const lossParts = 10_000
 
-// lossRules returns nft input that drops a percentage of the traffic to and from the peers.
-// sinkLink is the link that discards outgoing packets.
+// lossRules returns nftables rules that drop a percentage of the traffic to and from the peer
+// nodes. Outgoing packets are dropped by forwarding them to the interface sinkLink.
 func lossRules(o faultspec.Order, sinkLink string) (string, error) {
 	percent, err := strconv.ParseFloat(o.Params[faultspec.ParamPercent], 64)
 	if err != nil {

@@ -68,8 +68,8 @@ func partitionRules(o faultspec.Order) (string, error) {
 	return filterRules(o, "counter drop", "counter drop")
 }
 
-// filterRules returns nft input that applies two statements. The "arrival" statement handles
-// traffic from the peers and their pods. The "leaving" statement handles traffic to them.
+// filterRules returns nftables rules for traffic between this node and the peer nodes or their
+// pods. The last two arguments are the actions, such as "drop", for incoming and outgoing packets.
 func filterRules(o faultspec.Order, arrival, leaving string) (string, error) {
 	from, to, err := peerPrefixes(o)
 	if err != nil {

@@ -60,8 +60,8 @@ func killAgain(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return nil
 }
 
-// restart starts a process again right after a repeated-kill fault. Without this, systemd would
-// leave some units failed, and the kubelet would back off for up to five minutes.
+// restart brings a process back when the fault that kept killing it ends. Otherwise, systemd would
+// leave some units failed, and a static pod would stay in CrashLoopBackOff for up to five minutes.
 func restart(ctx context.Context, m *Machine, o faultspec.Order) error {
 	p, _ := faultspec.GetProcess(o.Params[faultspec.ParamProcess])
 	units, err := m.unitsOf(p)

@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// dir holds the records of the node's active faults.
+// dir holds a state file for each active fault on the node.
 const dir = "/run/kluster/faults"
 
 func (m *Machine) path(p string) string { return filepath.Join("/", m.Root, p) }
@@ -37,7 +37,7 @@ func (m *Machine) locked(f func() error) error {
 	return f()
 }
 
-// record saves a fault before it is injected.
+// record writes a fault's state file. It is called before the fault is injected.
 func (m *Machine) record(o faultspec.Order) error {
 	if err := files.Write(m.file(o.ID), encode.JSON(o), 0o600); err != nil {
 		return fmt.Errorf("recording fault %s: %w", o.ID, err)
@@ -51,7 +51,7 @@ func (m *Machine) read(id string) (o faultspec.Order, found bool, err error) {
 		return o, false, nil
 	}
 	if err != nil {
-		return o, false, fmt.Errorf("reading the record of fault %s: %w", id, err)
+		return o, false, fmt.Errorf("reading the state file for fault %s: %w", id, err)
 	}
 	return o, true, nil
 }

@@ -31,8 +31,8 @@ func (m *Machine) arm(ctx context.Context, o faultspec.Order) error {
 		"--", m.Self, "fault", "undo", o.ID)
 }
 
-// disarm stops the timer. It ignores errors: the timer may already have fired and been removed, and
-// a leftover timer finds nothing to undo.
+// disarm stops the timer that reverts a fault. Errors are ignored: the timer may already have fired
+// and been removed, and a leftover timer is harmless.
 func (m *Machine) disarm(ctx context.Context, o faultspec.Order) {
 	_ = m.run(ctx, "systemctl", "stop", faultspec.UndoUnit(o.ID)+".timer")
 }

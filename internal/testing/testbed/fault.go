@@ -12,9 +12,8 @@ import (
 // Kind is a way in which a server misbehaves.
 type Kind string
 
-// Kinds of fault. Stall, Truncate and Corrupt take effect in the middle of the file, even if the
-// request starts at an offset. A client therefore cannot avoid a persistent fault by resuming the
-// download.
+// Kinds of fault. Stall, Truncate and Corrupt take effect halfway through the file, not halfway
+// through the requested range. A client therefore cannot get past the fault by resuming a download.
 const (
 	Stall       Kind = "stall"    // stops sending and keeps the connection open
 	Truncate    Kind = "truncate" // closes the connection

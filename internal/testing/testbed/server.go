@@ -42,7 +42,7 @@ func New(store Store) *Server {
 	return s
 }
 
-// Start serves an empty store on loopback until the test ends.
+// Start runs a server on localhost, initially without any files or images, until the test ends.
 func Start(t interface {
 	TempDir() string
 	Cleanup(func())

@@ -1,6 +1,6 @@
-// Package testbed replaces the internet in tests. It serves files and container images and can
-// inject faults. Its URLs preserve upstream's paths, as kluster expects when KLUSTER_UPSTREAM is a
-// bare URL.
+// Package testbed is a fake download server and image registry for tests, with fault injection. It
+// serves https://HOST/PATH at /HOST/PATH, which is where kluster looks when KLUSTER_UPSTREAM is set
+// to the server's URL.
 package testbed
 
 import (
@@ -23,8 +23,8 @@ import (
 	"github.com/opencontainers/go-digest"
 )
 
-// Store is a directory with the content of a test bed: files/HOST/PATH, blobs/SHA256 and
-// tags/HOST/REPOSITORY/_TAG.
+// Store is the directory that holds the files and images to serve. Its layout is files/HOST/PATH,
+// blobs/SHA256 and tags/HOST/REPOSITORY/_TAG.
 type Store string
 
 // Path returns the file that is served for an upstream URL.

@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// lockParent locks the parent directory of base, waiting for other holders. Never hold the lock
-// while reading stdin: a sender streams to several nodes in lockstep, so two loads that block each
-// other on different nodes would deadlock.
+// lockParent takes a blocking, exclusive lock on the parent directory of base. Never read stdin
+// while holding it. kluster streams an image to all nodes in lockstep, so two concurrent imports
+// that each held the lock on a different node would deadlock.
 func lockParent(base string) (unlock func(), err error) {
 	parent := filepath.Dir(base)
 	if err := os.MkdirAll(parent, 0o711); err != nil {
@@ -35,8 +35,8 @@ func lockFolder(dir string, how int) (*os.File, error) {
 	return f, nil
 }
 
-// ownFolder creates and locks a directory under base for this load. It also removes unlocked
-// directories, which killed loads have left.
+// ownFolder creates and locks a staging directory under base for this process. It also removes
+// unlocked directories there, which are leftovers from killed processes.
 func ownFolder(base string) (dir string, free func() error, err error) {
 	unlock, err := lockParent(base)
 	if err != nil {

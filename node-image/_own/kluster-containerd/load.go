@@ -35,7 +35,7 @@ const (
 	snapshotter = "overlayfs"
 	// base is the staging directory. It must be on the same file system as the snapshots.
 	base = "/var/lib/containerd/kluster-load"
-	// leaseTime is how long containerd keeps the snapshots of a killed load.
+	// leaseTime is how long containerd keeps unreferenced snapshots if this process is killed.
 	leaseTime = time.Hour
 	// endTime is the timeout for deleting the lease.
 	endTime = 10 * time.Second
@@ -68,7 +68,7 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// Serialize loads, because those that share layers would create the same snapshots.
+	// Run one import at a time, because imports that share layers would create the same snapshots.
 	unlock, err := lockParent(base)
 	if err != nil {
 		return fmt.Errorf("waiting for other loads: %w", err)

@@ -20,15 +20,15 @@ import (
 )
 
 const (
-	// planFile lists each image's layers in order.
+	// planFile is the tar entry that lists each image's layers in order.
 	planFile = "layers.json"
-	// layerMark is the tar owner name that marks an entry as a layer.
+	// A tar entry is an image layer if the user name in its header is layerMark.
 	layerMark = "layer"
 	// maxTexts limits the total size of the other entries, which are kept in memory.
 	maxTexts = 64 << 20
 )
 
-// content holds the entries read from the stream.
+// content holds the layers and metadata files read from the image archive.
 type content struct {
 	texts  []text
 	layers map[string]*layer // by entry name
@@ -113,7 +113,8 @@ func decompressed(r io.Reader) (io.Reader, error) {
 	return gzip.NewReader(ahead)
 }
 
-// noteImplied returns a filter that records parent directories that have had no entry of their own.
+// noteImplied returns a tar filter that collects, in l.implied, each parent directory that has no
+// earlier tar entry of its own.
 func (l *layer) noteImplied(named map[string]bool) archive.Filter {
 	return func(h *tar.Header) (bool, error) {
 		name := path.Clean(strings.TrimPrefix(path.Clean("/"+h.Name), "/"))
@@ -139,7 +140,7 @@ func (c *content) text(name string) []byte {
 	return nil
 }
 
-// name imports the metadata files with ctr, which creates the images.
+// The name method creates the named images in containerd by importing their metadata with ctr.
 func (c *content) name(ctx context.Context) error {
 	var stream bytes.Buffer
 	out := tar.NewWriter(&stream)

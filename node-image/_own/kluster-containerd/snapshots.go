@@ -29,7 +29,7 @@ type link struct {
 	id     string // chain ID
 }
 
-// images reads the stream's manifest.json, which comes last.
+// images returns the images listed in manifest.json, which is the last file in the archive.
 func (c *content) images() ([]image, error) {
 	var entries []struct {
 		Config string
@@ -68,7 +68,7 @@ func (c *content) images() ([]image, error) {
 	return all, nil
 }
 
-// chainID returns the OCI chain ID of a layer on top of the chain below.
+// chainID computes a layer's OCI chain ID from its parent's chain ID and its own diff ID.
 func chainID(below, diffID string) string {
 	if below == "" {
 		return diffID
@@ -96,9 +96,9 @@ func (l link) snapshot(ctx context.Context, s snapshots.Snapshotter, parent stri
 	case !errdefs.IsNotFound(err):
 		return err
 	case unpacked == nil:
-		return errors.New("not found in containerd or in the stream")
+		return errors.New("not found in containerd or in the image archive")
 	case unpacked.dir == "":
-		return errors.New("used twice with different parent layers")
+		return errors.New("cannot import the same layer on top of two different parent layers")
 	}
 	key := "kluster-load " + l.id
 	if err := s.Remove(ctx, key); err != nil && !errdefs.IsNotFound(err) { // left by a killed load
@@ -152,12 +152,13 @@ func folders(mounts []mount.Mount) (upper string, lower []string, err error) {
 		}
 	}
 	if upper == "" {
-		return "", nil, fmt.Errorf("snapshot has no single upper directory: %+v", mounts)
+		return "", nil, fmt.Errorf("cannot find the overlayfs upper directory in the snapshot's mounts: %+v", mounts)
 	}
 	return upper, lower, nil
 }
 
-// complete copies an implied directory's owner, mode and modification time from the lower layers.
+// complete sets the owner, mode and modification time of a directory that had no tar entry. It
+// copies them from the same directory in the lower layers.
 func (l *layer) complete(name string, lower []string) error {
 	own, err := os.OpenRoot(l.dir) // a symlink in the layer could point into the node's file system
 	if err != nil {
@@ -165,7 +166,7 @@ func (l *layer) complete(name string, lower []string) error {
 	}
 	defer own.Close()
 	if info, err := own.Lstat(name); err != nil || !info.IsDir() {
-		return errors.Join(errors.New("not a directory in the layer"), err)
+		return errors.Join(errors.New("the path is not a directory in the unpacked layer"), err)
 	}
 	for _, dir := range lower {
 		info, err := statIn(dir, name)
@@ -177,7 +178,7 @@ func (l *layer) complete(name string, lower []string) error {
 		}
 		owner, ok := info.Sys().(*syscall.Stat_t)
 		if !info.IsDir() || !ok {
-			return errors.New("not a directory in the lower layers")
+			return errors.New("the path exists in a lower layer but is not a directory")
 		}
 		return errors.Join(own.Lchown(name, int(owner.Uid), int(owner.Gid)), own.Chmod(name, info.Mode()), own.Chtimes(name, info.ModTime(), info.ModTime()))
 	}

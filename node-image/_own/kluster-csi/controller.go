@@ -71,8 +71,8 @@ func (c *controller) CreateVolume(ctx context.Context, req *csi.CreateVolumeRequ
 	}}, nil
 }
 
-// wanted returns the record for a new volume, and the directory that holds the volume's initial
-// data. The directory is "" if the volume starts empty.
+// wanted returns the metadata for the requested volume, and the directory to copy its initial data
+// from. The directory is "" if the volume starts empty.
 func (c *controller) wanted(req *csi.CreateVolumeRequest) (r record, from string, err error) {
 	r = record{Bytes: cmp.Or(req.GetCapacityRange().GetRequiredBytes(), defaultBytes), Created: time.Now()}
 	if req.GetVolumeContentSource() != nil {

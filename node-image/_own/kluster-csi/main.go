@@ -1,7 +1,8 @@
 // Command kluster-csi is a CSI driver for node-local volumes. A volume is a directory whose size is
 // recorded but not enforced. A snapshot is a copy of that directory.
 //
-// The driver runs on every node next to upstream's sidecars, and once per cluster with --place.
+// The driver runs on every node with the standard CSI sidecars. One more instance runs with --place
+// and assigns clones, restores and snapshots to the node that holds their source data.
 package main
 
 import (

@@ -30,7 +30,7 @@ var (
 const (
 	// selectedNode is the PVC annotation that selects the node on which the volume is provisioned.
 	selectedNode = "volume.kubernetes.io/selected-node"
-	// managedBy is the label that assigns a VolumeSnapshotContent to one node's snapshotter.
+	// managedBy is the label that assigns a VolumeSnapshotContent to one node's csi-snapshotter.
 	managedBy = "snapshot.storage.kubernetes.io/managed-by"
 	// resyncPeriod is the informer's resync period. Each resync retries the failed patches.
 	resyncPeriod = 10 * time.Second
@@ -118,8 +118,8 @@ func (p *placer) sourceOf(claim *unstructured.Unstructured) string {
 	return ""
 }
 
-// mark records, in a label or annotation on o, which node holds the volume or snapshot with the
-// given ID. If the scheduler has selected a node in the meantime, the patch fails with a conflict.
+// mark assigns o to the node that holds the given volume or snapshot ID, by patching a label or
+// annotation. If the scheduler has selected a node in the meantime, the patch gets a conflict.
 func (p *placer) mark(ctx context.Context, r schema.GroupVersionResource, o *unstructured.Unstructured, field, key, id string) {
 	node, _, ok := strings.Cut(id, "/")
 	if !ok {

@@ -51,7 +51,7 @@ type record struct {
 	Created time.Time `json:"created"`
 }
 
-// openStore opens the store in dir and removes temporary files that a killed driver has left.
+// openStore opens the store in dir and removes any temporary files left by a previous run.
 func openStore(dir, node string) (*store, error) {
 	if err := os.RemoveAll(filepath.Join(dir, string(staging))); err != nil {
 		return nil, err
@@ -102,8 +102,8 @@ type entry struct {
 
 func (e entry) data() string { return filepath.Join(e.dir, "data") }
 
-// find returns the entry for an ID. It returns codes.NotFound if the entry does not exist, and
-// passes on errors from store.dirOf.
+// find looks up a volume or snapshot by ID. It returns codes.NotFound if there is none, and
+// codes.ResourceExhausted if the ID belongs to another node.
 func (s *store) find(k kind, id string) (e entry, err error) {
 	if e.dir, err = s.dirOf(k, id); err != nil {
 		return e, err
@@ -134,8 +134,7 @@ func (s *store) lock(k kind, id string) (release func(), err error) {
 	}, nil
 }
 
-// create creates a volume or snapshot. If the from argument is not empty, it names the directory to
-// copy the data from.
+// create creates a volume or snapshot, as a copy of the "from" directory if one is given.
 func (s *store) create(ctx context.Context, k kind, id string, r record, from string) error {
 	dir, err := s.dirOf(k, id)
 	if err != nil {
@@ -170,7 +169,7 @@ func copyDir(ctx context.Context, from, to string) error {
 	return nil
 }
 
-// write atomically replaces the record in dir.
+// write atomically replaces the metadata file in dir.
 func (r record) write(dir string) error {
 	text, err := json.Marshal(r)
 	if err != nil {
