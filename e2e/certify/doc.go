@@ -43,7 +43,7 @@ func (r reasons) err() error {
 	return &Refusal{r}
 }
 
-// maxNames is the maximum number of specs named in one reason.
+// maxNames is the maximum number of spec names to list in one message.
 const maxNames = 5
 
 // specs formats the number of specs, followed by the first few names.

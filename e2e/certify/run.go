@@ -17,8 +17,8 @@ const (
 	conformanceFocus = `\[Conformance\]`
 )
 
-// checkRun adds the refusal reasons that the report reveals. It does not check the log or the JUnit
-// file.
+// checkRun checks the run's report against the certification rules and adds each violation to r. It
+// does not check the log or the JUnit file.
 func checkRun(r *reasons, run *report.Report, required []string) {
 	checkSelection(r, run)
 	checkResults(r, run, required)

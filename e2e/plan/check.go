@@ -12,9 +12,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// Check verifies that the planned specs match the suite's definition. The filter f selected those
-// specs and must come from Suite.Filter. The list argument is the Kubernetes conformance list for
-// the suite's version, or nil for a suite of Go packages.
+// Check verifies that planned, the specs selected by f, match the suite's definition. f must come
+// from Suite.Filter. list is the Kubernetes conformance list for the suite's version, or nil for a
+// suite of Go packages.
 func (s Suite) Check(f report.Filter, planned, list []string) error {
 	if len(planned) == 0 && len(s.Specs) > 0 {
 		f = report.Filter{Labels: f.Labels} // omit the focus from the error, because the user did not set it

@@ -23,8 +23,8 @@ func (s Suite) Filter(flags report.Filter) (report.Filter, error) {
 	if len(s.Specs) == 0 {
 		return out, nil
 	}
-	// Ginkgo runs the specs that match any focus expression, so a user's focus would add specs to the
-	// suite. Filter the suite's spec names here instead.
+	// Ginkgo ORs focus expressions, so passing on the user's --focus would widen the selection rather
+	// than narrow it. Filter the suite's spec names here instead.
 	names := matching(s.Specs, flags)
 	if len(names) == 0 {
 		return report.Filter{}, s.noMatchError(flags, s.Specs)

@@ -25,7 +25,7 @@ type Program string
 const (
 	// Own is the binary that links kluster's TestMain with the unmodified Kubernetes e2e packages.
 	Own Program = "own"
-	// Stock is upstream's e2e.test.
+	// Stock is the unmodified Kubernetes e2e.test binary.
 	Stock Program = "stock"
 	// CRI is critest from cri-tools. It runs inside a node and talks only to the container runtime.
 	CRI Program = "cri"
@@ -50,7 +50,7 @@ type Suite struct {
 	Environment map[string]string `yaml:"environment"`
 	// MakesClusters is true if the specs create their own clusters.
 	MakesClusters bool `yaml:"makesClusters"`
-	// OneNode is true if the specs need a dedicated node in a cluster created for the run.
+	// OneNode is true if the suite must run on a single-node cluster created for the run.
 	OneNode bool `yaml:"oneNode"`
 	// Cluster holds the default "kluster e2e run" flags for creating a temporary cluster. The run uses
 	// an existing cluster instead if the map is empty or the user names a cluster.

@@ -185,7 +185,7 @@ func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	return nil
 }
 
-// selectForUninstall returns the records of the named add-ons, each before its dependencies.
+// selectForUninstall returns the named add-ons in uninstall order: dependents first.
 func selectForUninstall(have []record, names []string) ([]record, error) {
 	var installed []string
 	for _, r := range have {

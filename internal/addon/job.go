@@ -68,7 +68,7 @@ func moduleFilesOf(files []addonspec.File) []build.ModuleFile {
 	return out
 }
 
-// Close releases the build cache.
+// Close releases the job's lock on the build cache.
 func (j *Job) Close() {
 	if j != nil {
 		j.release()

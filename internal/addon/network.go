@@ -86,9 +86,9 @@ func LoadInstalled(ctx context.Context, env *cluster.Env, client dynamic.Interfa
 	return loadImages(ctx, env, names, nil, nodes, step)
 }
 
-// loadImages loads the images of the named add-ons and renames them to match the references in
-// inUse. Renaming is needed if the cluster was created with an upstream image but only kluster's
-// substitute image is available now, or vice versa.
+// loadImages loads the named add-ons' images into nodes, retagged to match inUse, the references
+// that the cluster already uses. The tags differ if the cluster was created with an upstream image
+// but only kluster's own build of it is available now, or vice versa.
 func loadImages(ctx context.Context, env *cluster.Env, names, inUse []string, nodes []provider.Node, step status.Step) error {
 	j, err := NewJob(env, names)
 	if err != nil || len(j.Refs) == 0 {

@@ -69,7 +69,7 @@ func (r objectReference) sameObject(o objectReference) bool {
 	return r.groupVersionKind().GroupKind() == o.groupVersionKind().GroupKind() && r.Namespace == o.Namespace && r.Name == o.Name
 }
 
-// without returns the objects in r that are missing from the other record. r may be nil.
+// without returns the objects that are listed in r but not in other. r may be nil.
 func (r *record) without(other record) [][]objectReference {
 	if r == nil {
 		return nil
@@ -87,7 +87,7 @@ func (r *record) without(other record) [][]objectReference {
 	return out
 }
 
-// readRecord returns an add-on's record, or nil if the add-on is not installed.
+// readRecord reads the ConfigMap that tracks an installed add-on. It returns nil if there is none.
 func readRecord(ctx context.Context, client dynamic.Interface, name string) (*record, error) {
 	var found *record
 	err := cluster.Persist(ctx, "reading installed add-ons", func(ctx context.Context) error {
@@ -103,7 +103,7 @@ func readRecord(ctx context.Context, client dynamic.Interface, name string) (*re
 	return found, err
 }
 
-// readRecords returns the records of all installed add-ons, sorted by name.
+// readRecords reads the ConfigMaps that track the installed add-ons. The result is sorted by name.
 func readRecords(ctx context.Context, client dynamic.Interface) ([]record, error) {
 	var all []record
 	err := cluster.Persist(ctx, "reading installed add-ons", func(ctx context.Context) error {

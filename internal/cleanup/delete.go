@@ -19,14 +19,14 @@ import (
 // from kubeconfigPath (or the default files if that is empty) and from the file given at creation.
 // If there is nothing to remove, existed is false and err is nil.
 //
-// Delete does not touch a cluster whose nodes are being added, removed or swapped, or a cluster of
-// the same name that another process starts creating concurrently.
+// Delete fails while nodes are being added, removed or switched to another container runtime. If
+// another process starts creating a cluster of the same name meanwhile, that cluster is kept.
 func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) (existed bool, err error) {
 	if name == "" { // an empty name would select every cluster
 		return false, &cluster.NotFoundError{Kind: "cluster"}
 	}
-	// Read the kubeconfig entries before listing the nodes. An entry written after this point
-	// belongs either to a newer cluster or to a cluster whose nodes are found below.
+	// Read the kubeconfig entries before listing the nodes. Otherwise, Delete could remove the entry
+	// of a new cluster with the same name that was created between the two steps.
 	paths := cluster.CandidateKubeconfigs(kubeconfigPath)
 	ids := env.EntryCreations(paths, name)
 	sel := provider.Selector{nodespec.LabelCluster: name}
@@ -46,8 +46,8 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 		return len(left) > 0, err
 	}
 	ids = append(ids, created...)
-	// Try both removals even if one of them fails. The kubeconfig path is recorded only on the
-	// nodes, so it is lost once they are gone.
+	// Remove the kubeconfig entry even if removing the resources fails. A retry might not find the
+	// entry, because the kubeconfig path is stored only on the nodes.
 	err = errors.Join(removeCreated(ctx, env, sel, created), env.RemoveEntry(ctx, cluster.WithRecordedKubeconfig(paths, nodes), name, ids))
 	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // an interrupted snapshot restore may have left a container that uses these volumes
 		err = errors.Join(err, nodeimages.SweepBuilds(ctx, env), env.ReleaseUnpacked(ctx, facts))
@@ -55,8 +55,8 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 	return len(left) > 0, err
 }
 
-// checkUnlocked fails if another process is changing the cluster. It first waits to see whether
-// that process renews its lease. CI cleanup can therefore delete a cluster whose job was killed.
+// checkUnlocked fails if a live process is changing the cluster. It waits for that process's lock
+// to be renewed or to expire, so that a lock left by a killed CI job does not block deletion.
 func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node) error {
 	first, err := env.Underway(ctx, nodes)
 	if first == nil || first.Work.Yields {
@@ -82,8 +82,8 @@ func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 	return nil
 }
 
-// removeCreated removes the resources with the given creation IDs. It then removes anything else
-// that matches sel, such as orphaned volumes. It skips that step if a new cluster has appeared.
+// removeCreated removes the resources whose LabelCreation value is in ids. Unless a new cluster has
+// appeared meanwhile, it then removes anything else that matches sel, such as orphaned volumes.
 func removeCreated(ctx context.Context, env *cluster.Env, sel provider.Selector, ids []string) error {
 	remove := func(id string) error { return env.Provider.Remove(ctx, withCreation(sel, id)) }
 	if err := errors.Join(xslices.Map(ids, remove)...); err != nil {
@@ -99,7 +99,6 @@ func removeCreated(ctx context.Context, env *cluster.Env, sel provider.Selector,
 	return env.Provider.Remove(ctx, sel)
 }
 
-// withCreation narrows sel to the resources with the given creation ID.
 func withCreation(sel provider.Selector, id string) provider.Selector {
 	own := maps.Clone(sel)
 	own[nodespec.LabelCreation] = id

@@ -54,9 +54,9 @@ type Pruned struct {
 	CacheBytes int64 `json:"cacheBytes"`
 }
 
-// Prune removes unused data from the container engine and the cache. This covers outdated node
-// images (except images from bundles), leftovers of killed builds, build outputs, and the logs of
-// failed cluster creations. On error, the result lists the items removed so far.
+// Prune removes outdated node images, leftovers of killed builds, cached build outputs and the logs
+// of failed cluster creations. It keeps images from "kluster bundle load" unless opt.Unused is
+// zero. On error, the result lists the items removed so far.
 func Prune(ctx context.Context, env *cluster.Env, opt PruneOptions) (*Pruned, error) {
 	p := &pruner{env: env, opt: opt, result: &Pruned{Items: []PrunedItem{}, DryRun: opt.DryRun}}
 	release, err := cache.Alone(env.CacheDir) // blocks concurrent cluster creation, which also uses the cache
@@ -129,8 +129,8 @@ func (p *pruner) failures(context.Context) error {
 	return nil
 }
 
-// images removes unused node images. Up-to-date images and images from a bundle are removed only if
-// PruneOptions.Unused is zero.
+// images removes unused node images. It keeps up-to-date images and images imported by "kluster
+// bundle load", unless PruneOptions.Unused is zero.
 func (p *pruner) images(ctx context.Context) error {
 	held, err := p.env.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
 	if err != nil {
@@ -170,7 +170,7 @@ func (p *pruner) images(ctx context.Context) error {
 	return nil
 }
 
-// fromBundle reports whether the image came from a bundle, whichever kluster version wrote it.
+// fromBundle reports whether img was imported from an offline bundle of any kluster version.
 func (p *pruner) fromBundle(img provider.Image) (bool, error) {
 	for _, ref := range img.Refs {
 		if yes, err := build.Brought(p.env.CacheDir, ref); yes || err != nil {

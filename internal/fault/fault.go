@@ -149,7 +149,7 @@ func checkProcess(spec faultspec.Spec, targets []provider.Node) error {
 		case p.Balancer != balancer, p.ControlPlane && n.Labels[nodespec.LabelRole] != string(nodespec.RoleControlPlane):
 			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("%s (role %s) does not run %s", n.Name, n.Labels[nodespec.LabelRole], p.Name)})
 		case balancer && spec.For > 0:
-			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("%s in %s can only be killed once, not for a duration", p.Name, n.Name)})
+			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("cannot keep %s down on load balancer %s; omit the duration to kill it once", p.Name, n.Name)})
 		}
 	}
 	return errors.Join(errs...)
@@ -188,8 +188,8 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 	if err := checkIDs(ctx, env, cluster, guarded, ids); err != nil {
 		return nil, err
 	}
-	// Clear host-managed faults first. They may have paused a node, and a paused node cannot run
-	// the commands that clear the other faults.
+	// First clear the faults that are undone from the host. One of them may have paused a node, and a
+	// paused node cannot run the commands that clear the other faults.
 	cleared, errs := clearAll(ctx, env, guarded, ids)
 	if onlyGuarded(guarded, ids) {
 		return cleared, errors.Join(errs...)
@@ -199,8 +199,8 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 	return append(cleared, more...), errors.Join(slices.Concat(errs, failed, []error{err})...)
 }
 
-// checkIDs checks that all fault IDs exist, before any fault is undone. It queries the nodes only
-// for IDs that are not among the host-managed faults (the guarded argument).
+// checkIDs returns an error if an ID matches no active fault. It looks in guarded, the faults that
+// are undone from the host, and queries the nodes only if an ID is not found there.
 func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faultspec.Active, ids []string) error {
 	if len(ids) == 0 || onlyGuarded(guarded, ids) {
 		return nil
@@ -222,7 +222,7 @@ func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faul
 	return nil
 }
 
-// onlyGuarded reports whether ids is non-empty and names only faults in the guarded slice.
+// onlyGuarded reports whether ids is non-empty and every ID in it matches a fault in guarded.
 func onlyGuarded(guarded []faultspec.Active, ids []string) bool {
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id string) bool {
 		return !slices.ContainsFunc(guarded, hasID(id))
@@ -296,7 +296,7 @@ func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, er
 	if err != nil {
 		return false, err
 	}
-	// Skip unrelated nodes, which may hang for other reasons.
+	// Query only the nodes that may have this fault, so that an unrelated hung node causes no delay.
 	nodes = slices.DeleteFunc(nodes, func(n provider.Node) bool { return !mayHaveFault(n, a) })
 	inside, err := faultsIn(ctx, env, nodes)
 	if slices.ContainsFunc(inside, hasID(a.ID)) {

@@ -37,7 +37,7 @@ type guardAnswer struct {
 // container engine does not respond. After that, the next kluster command undoes the fault.
 const guardRetryLimit = time.Hour
 
-// Intervals for polling the fault's record and for retrying the undo.
+// How often to check whether the fault was cleared early, and how often to retry a failed undo.
 const (
 	guardPoll  = time.Second
 	guardRetry = time.Second
@@ -60,7 +60,7 @@ func (h *injection) underGuard(ctx context.Context) error {
 	defer stop()
 	err = awaitGuard(guard.answers)
 	if ctx.Err() != nil {
-		// The fault may already be in effect. Wait for the guard to undo it before returning.
+		// The fault may already be in effect, so wait for the background process to undo it.
 		select {
 		case <-guard.ended:
 		case <-time.After(UndoTimeout(h.Kind)):
@@ -79,7 +79,7 @@ func awaitGuard(answers io.ReadCloser) error {
 		err := d.Decode(&a)
 		switch {
 		case err != nil:
-			return fmt.Errorf("the guard process exited before the fault took effect (armed: %t): %w", armed, err)
+			return fmt.Errorf("the background process exited before the fault took effect (injection started: %t): %w", armed, err)
 		case a.Error != "":
 			return failure.New(a.Error, failure.Exit(a.Code))
 		case a.State == guardHolds:
@@ -109,9 +109,9 @@ func checkDuplicate(ctx context.Context, env *cluster.Env, a faultspec.Active) e
 }
 
 // Guard is the main function of the background process that applies a fault and later undoes it. It
-// reads the fault from the order argument, records it and applies it. It reports progress on the
-// answers argument, which it then closes. Guard undoes the fault when the fault expires or ctx is
-// canceled. It returns early if another process undoes the fault.
+// reads the fault as JSON from order, writes status messages to answers, and closes answers once
+// the fault is applied. It undoes the fault on expiry or when ctx is canceled, and returns early if
+// another process undoes it first.
 func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.WriteCloser) error {
 	var g cluster.GuardedFault
 	err := json.NewDecoder(order).Decode(&g)
@@ -133,11 +133,11 @@ func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.Wr
 func reply(answers io.Writer, a guardAnswer) { _ = json.NewEncoder(answers).Encode(a) }
 
 // beginGuarded records a fault and then applies it. On failure, it rolls back only the nodes that
-// it changed, so that it does not undo another fault on the remaining nodes.
+// it changed, because rolling back the others could undo a different fault.
 func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault, answers io.Writer) error {
 	remedy, ok := cluster.Remedies[g.Kind]
 	if !ok {
-		return fmt.Errorf("fault kind %q does not use a guard process", g.Kind)
+		return fmt.Errorf("fault kind %q cannot be applied by a background process on the host", g.Kind)
 	}
 	var hit []string
 	apply := func(id string) error {
@@ -145,7 +145,7 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault,
 			return context.Cause(ctx)
 		}
 		err := remedy.Hit(ctx, env.Provider, id)
-		// Unless the node is stopped or gone, the fault may have taken effect despite the error.
+		// A failed call may still have affected the node, unless the node is stopped or gone.
 		if !errors.Is(err, provider.ErrNotRunning) && !errors.Is(err, provider.ErrNotFound) {
 			hit = append(hit, id)
 		}

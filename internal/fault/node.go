@@ -168,13 +168,13 @@ func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error
 		orders = append(orders, faultspec.Order{Active: h.Active, Node: n.Name, Peers: peers[n.Name]})
 	}
 	if len(orders) == 0 {
-		return nil, &cluster.InputError{Err: errors.New("no peer nodes found on the other side of the fault")}
+		return nil, &cluster.InputError{Err: errors.New("no running node found at the other end of the network fault")}
 	}
 	return orders, nil
 }
 
-// mayHaveFault reports whether a node may have applied the fault, either as a target or on behalf
-// of the load balancer.
+// mayHaveFault reports whether n may have applied the fault. Besides the targets, this includes the
+// peers of a targeted load balancer, which apply network faults for it.
 func mayHaveFault(n provider.Node, a faultspec.Active) bool {
 	facts, _ := cluster.FactsOf([]provider.Node{n}) // on error, the default naming applies
 	switch info, err := faultspec.Get(a.Kind); {
@@ -224,7 +224,7 @@ func nodeFaults(ctx context.Context, env *cluster.Env, cluster string) ([]faults
 	return faultsIn(ctx, env, nodes)
 }
 
-// faultsIn is like nodeFaults for a subset of the cluster's machines.
+// faultsIn asks the given nodes for their active faults and removes duplicates.
 func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]faultspec.Active, error) {
 	found := make([][]faultspec.Active, len(nodes))
 	err := inEach(ctx, env, nodes, func(i int, n provider.Node) (err error) {

@@ -17,9 +17,9 @@ import (
 // guardProcess is a handle to a guard, the background process that applies and undoes a fault.
 type guardProcess struct {
 	answers io.ReadCloser
-	// stop asks the guard to undo its fault and exit.
+	// stop asks the process to undo its fault and exit.
 	stop func()
-	// ended is closed when the guard exits.
+	// ended is closed when the process exits.
 	ended <-chan struct{}
 }
 
@@ -32,11 +32,11 @@ var GuardArgs = []string{"fault", "guard"}
 // is not used, because writing to it after the parent exits would kill the guard with SIGPIPE.
 const GuardAnswers = 3
 
-// startGuardProcess starts kluster as a guard in a new session, detached from the terminal and its
-// signals.
+// startGuardProcess starts the background kluster process that applies a fault and later undoes it.
+// The process runs in a new session, so that terminal signals do not reach it.
 func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
 	if env.Binary == "" {
-		return guardProcess{}, failure.New("kluster binary not found; it is required to undo this kind of fault if this process exits",
+		return guardProcess{}, failure.New("kluster binary not found; this kind of fault needs a background kluster process to undo it",
 			failure.Exit(failure.CodeHost), failure.Hint("install kluster in a directory on your PATH"))
 	}
 	var guarded faultspec.Active
@@ -45,7 +45,7 @@ func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
 	}
 	answers, theirs, err := os.Pipe()
 	if err != nil {
-		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
+		return guardProcess{}, fmt.Errorf("starting the background process for the fault: %w", err)
 	}
 	defer theirs.Close()
 	cmd := env.Background(append(slices.Clone(GuardArgs), guarded.Cluster)...)
@@ -53,7 +53,7 @@ func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
 	cmd.ExtraFiles = []*os.File{theirs}
 	if err := cmd.Start(); err != nil {
 		answers.Close()
-		return guardProcess{}, fmt.Errorf("starting the guard process: %w", err)
+		return guardProcess{}, fmt.Errorf("starting the background process for the fault: %w", err)
 	}
 	// Wait for the guard in the background, so that it does not become a zombie process.
 	ended := make(chan struct{})

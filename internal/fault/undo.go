@@ -49,7 +49,7 @@ func undoIn(ctx context.Context, env *cluster.Env, n provider.Node, a faultspec.
 		if _, noUnit := errors.AsType[*provider.ExecError](err); !noUnit {
 			return err
 		}
-		// The undo unit does not exist, so the fault has not been set up yet or is already undone.
+		// The systemd unit does not exist, so the fault is not set up yet or is already undone.
 	}
 	return runAgent(ctx, env, n, nil, nil, "undo", a.ID)
 }

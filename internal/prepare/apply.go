@@ -24,12 +24,12 @@ const (
 	settleTime = 30 * time.Second
 )
 
-// tooEarly matches the errors for an object that needs something which may still be starting.
+// tooEarly matches kubectl errors caused by an unready dependency, such as a webhook or CRD.
 var tooEarly = regexp.MustCompile(`failed calling webhook|no matches for kind|could not find the requested resource|` +
 	`unable to handle the request|error looking up service account`)
 
-// apply applies objects in order. It retries those that came too early, until settleTime after the
-// other objects are ready.
+// apply applies objects in order, retrying those whose dependencies are not ready yet. It gives up
+// once all accepted objects have been ready for settleTime.
 func (r *run) apply(ctx context.Context, objects []object) error {
 	rejected, err := r.kubectlApply(ctx, objects)
 	for deadline := time.Now().Add(settleTime); err != nil; {
@@ -45,7 +45,7 @@ func (r *run) apply(ctx context.Context, objects []object) error {
 		if slices.ContainsFunc(pending, state.hasFailed) || !wait.For(ctx, applyRetryInterval) {
 			return errors.Join(err, r.explain(ctx, accepted))
 		}
-		// If the timeout interrupts kubectl, the previous error is the useful one.
+		// If ctx ends during the retry, keep the previous error, which says why the apply failed.
 		if still, again := r.kubectlApply(ctx, rejected); again == nil || ctx.Err() == nil {
 			rejected, err = still, again
 		}
@@ -85,7 +85,7 @@ func (r *run) kubectlApply(ctx context.Context, objects []object) (rejected []ob
 }
 
 // notListed returns the objects that are missing from the output of "kubectl apply -o name". The
-// output has no namespaces, so objects with the same kind and name are returned together.
+// output omits namespaces, so if one object is missing, all with its kind and name are returned.
 func notListed(objects []object, output string) []object {
 	name := func(o object) string { return strings.ToLower(o.groupKind()) + "/" + o.GetName() }
 	missing := map[string]int{}

@@ -23,8 +23,8 @@ const (
 	maxEvents      = 10 // per object
 )
 
-// forExplaining returns a context for finding the cause of a failure. It outlives the deadline of
-// ctx, but is already canceled after an interrupt.
+// forExplaining returns a context for diagnosing a failure. It has a fresh timeout, so it is usable
+// after ctx has timed out. If ctx was already canceled, as by Ctrl-C, so is the result.
 func forExplaining(ctx context.Context) (context.Context, context.CancelFunc) {
 	if !errors.Is(ctx.Err(), context.Canceled) {
 		ctx = context.WithoutCancel(ctx)
@@ -39,7 +39,7 @@ func (r *run) explain(ctx context.Context, objects []object) error {
 	return r.describe(ctx, slices.DeleteFunc(r.unready(ctx, objects), func(s state) bool { return s.live == nil }))
 }
 
-// describe returns an error that names each object, with its pods and events as far as available.
+// describe returns an error that says why each object is not ready and lists its pods and events.
 func (r *run) describe(ctx context.Context, states []state) error {
 	var errs []error
 	for _, s := range states {
@@ -54,8 +54,8 @@ func (r *run) describe(ctx context.Context, states []state) error {
 	return errors.Join(errs...)
 }
 
-// podsOf describes a workload's pods. It also returns the UIDs of the workload, its pods and its
-// ReplicaSets, whose events report why pods could not be created.
+// podsOf returns a status line for each pod of a workload, and the UIDs of the workload, its pods
+// and its ReplicaSets. ReplicaSets are included because their events explain failed pod creations.
 func (r *run) podsOf(ctx context.Context, o *unstructured.Unstructured) (lines []string, related sets.Set[types.UID]) {
 	related = sets.New(o.GetUID())
 	fields, found, _ := unstructured.NestedMap(o.Object, "spec", "selector")

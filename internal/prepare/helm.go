@@ -28,8 +28,8 @@ func findHelm() (string, error) {
 	return path, nil
 }
 
-// installChart installs a chart and waits until it is ready. It upgrades a release that a restored
-// snapshot already contains.
+// installChart installs a chart and waits until it is ready. If the Helm release already exists, as
+// in a cluster restored from a snapshot, it is upgraded.
 func (r *run) installChart(ctx context.Context, chart v1alpha1.Chart) error {
 	args := []string{"upgrade", "--install", "--create-namespace", "--wait", "--wait-for-jobs"}
 	if deadline, ok := ctx.Deadline(); ok { // Helm's default would end a longer --wait after five minutes
@@ -54,8 +54,8 @@ func (r *run) installChart(ctx context.Context, chart v1alpha1.Chart) error {
 	return nil
 }
 
-// explainRelease describes the objects of a failed release that are not ready, because Helm often
-// reports only that it timed out.
+// explainRelease reports which objects of a failed Helm release are not ready. Helm itself often
+// reports only a timeout.
 func (r *run) explainRelease(ctx context.Context, chart v1alpha1.Chart) error {
 	ctx, cancel := forExplaining(ctx)
 	defer cancel()
@@ -88,7 +88,7 @@ func (r *run) runHelm(ctx context.Context, stdin string, args ...string) ([]byte
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, r.helm, args...)
 	cmd.Dir = dir // Helm would prefer a path in the working directory to a chart reference
-	// Variables such as HELM_KUBEAPISERVER would send Helm to another cluster.
+	// Drop variables such as HELM_KUBEAPISERVER, which would point Helm at another cluster.
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "HELM_KUBE") })
 	cmd.Env = append(cmd.Env, "KUBECONFIG="+kubeconfig)
 	cmd.Stdin, cmd.Stderr = strings.NewReader(stdin), &stderr

@@ -7,17 +7,17 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 )
 
-// Inputs is what a prepare section reads from the host. Both lists are sorted and distinct. Remote
-// charts and remote kustomize bases are not included.
+// Inputs lists the local files and images that a config file's "prepare" section uses, sorted and
+// without duplicates. Remote charts and remote kustomize bases are not included.
 type Inputs struct {
-	// Paths are absolute. They include every file that a kustomization refers to. A directory is a
-	// chart or an OCI layout, and everything below it is an input.
+	// Paths holds absolute paths, including every file that a kustomization refers to. A directory (a
+	// chart or an OCI layout) stands for all the files in it.
 	Paths []string
 	// Images are names of images in the container engine.
 	Images []string
 }
 
-// InputsOf lists the inputs of a prepare section, so that a caller can detect changes to them.
+// InputsOf lists the local files and images that spec uses, so that a caller can detect changes.
 func InputsOf(spec v1alpha1.Prepare) (Inputs, error) {
 	manifests, err := readManifests(spec.Manifests)
 	if err != nil {

@@ -23,7 +23,7 @@ import (
 
 var (
 	kustomizationNames = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
-	// notLocal matches the entries of a kustomization that are remote or inline.
+	// notLocal matches kustomization entries that are URLs or inline YAML rather than local paths.
 	notLocal = regexp.MustCompile(`://|^git@|^github\.com[/:]|\n|^\{`)
 )
 
@@ -37,8 +37,8 @@ func kustomizationIn(dir string) string {
 	return ""
 }
 
-// readKustomization finds the files that a kustomization needs. Copying a common parent directory
-// instead could send a whole repository to the node.
+// readKustomization lists the files that a kustomization needs, so that only those are copied to
+// the node. Their common parent directory could be a whole repository.
 func readKustomization(dir string) (manifest, error) {
 	dir, err := filepath.EvalSymlinks(dir) // kustomize resolves ".." from the real directory
 	if err != nil {
@@ -73,7 +73,7 @@ func (r references) addKustomization(dir string) error {
 	})
 }
 
-// addEntry adds an entry of a field that can list both files and other kustomizations.
+// addEntry adds the files needed by one entry of a kustomization field such as "resources".
 func (r references) addEntry(dir, field, entry string) error {
 	switch path := filepath.Join(dir, entry); {
 	case notLocal.MatchString(entry):
@@ -90,7 +90,8 @@ func (r references) addEntry(dir, field, entry string) error {
 	}
 }
 
-// addDocuments adds a YAML file and the files in dir that it names, and visits each document.
+// addDocuments adds a YAML file and the files in dir that it refers to. It calls visit for each
+// YAML document.
 func (r references) addDocuments(dir, file string, visit func(map[string]any) error) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -112,8 +113,8 @@ func (r references) addDocuments(dir, file string, visit func(map[string]any) er
 	}
 }
 
-// addNamed adds each file below dir that a string in value names, as PATH or KEY=PATH. This covers
-// patches, generators and replacements without depending on the fields of one kustomize version.
+// addNamed searches value for strings of the form PATH or KEY=PATH and adds the files under dir
+// that they refer to. This covers patches, generators and replacements in any kustomize version.
 func (r references) addNamed(dir string, value any) {
 	switch value := value.(type) {
 	case map[string]any:
@@ -133,11 +134,11 @@ func (r references) addNamed(dir string, value any) {
 	}
 }
 
-// kustomizeScript unpacks an archive into a temporary directory, and builds the directory $1 of it.
+// kustomizeScript untars stdin into a temporary directory and runs kustomize on subdirectory $1.
 const kustomizeScript = `set -e; dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; tar -xf - -C "$dir"; kubectl kustomize "$dir$1"`
 
-// kustomize builds a kustomization with a node's kubectl. The files keep their paths below the
-// temporary directory, so that references such as ../base still work.
+// kustomize copies a kustomization's files to a node and runs "kubectl kustomize" there. It keeps
+// the directory structure, so that references such as ../base still work.
 func (r *run) kustomize(ctx context.Context, m manifest) ([]object, error) {
 	var files []nodespec.File
 	for _, file := range m.files {

@@ -148,7 +148,7 @@ func parseObjects(text []byte, source string) (objects []object, err error) {
 	}
 }
 
-// decodeNext decodes in two steps, because the stream decoder would round large integers.
+// decodeNext decodes the next document via raw JSON. Decoding directly would round large integers.
 func decodeNext(decoder *yaml.YAMLOrJSONDecoder) (*unstructured.Unstructured, error) {
 	var raw json.RawMessage
 	u := &unstructured.Unstructured{}

@@ -1,7 +1,7 @@
-// Package prepare applies the prepare section of a configuration to a cluster: it loads images,
-// installs Helm charts, applies manifests, and waits until the objects are ready.
+// Package prepare applies a config file's "prepare" section to a cluster: it loads images, installs
+// Helm charts, applies manifests, and waits until the objects are ready.
 //
-// All functions take a section that clusterconfig has resolved, in which every path is absolute.
+// All paths in the section must already be absolute; package clusterconfig resolves them.
 package prepare
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Job is a prepare section whose inputs have been checked.
+// Job holds the validated images, charts and manifests to install into a cluster.
 type Job struct {
 	env       *cluster.Env
 	images    []imagestream.Source
@@ -65,7 +65,8 @@ func NewJob(ctx context.Context, env *cluster.Env, spec v1alpha1.Prepare) (_ *Jo
 	return j, nil
 }
 
-// imageSources returns one source for each archive or layout, and one for all image names.
+// imageSources groups images for loading. Each archive or OCI layout is loaded separately, and all
+// images given by name are loaded together.
 func imageSources(images []string) (sources []load.Options) {
 	var names []string
 	for _, image := range images {
@@ -119,7 +120,7 @@ func (j *Job) Run(ctx context.Context, to Target, step status.Step) error {
 	return r.install(ctx, "Applying manifests", slices.DeleteFunc(objects, object.isDefinition))
 }
 
-// install applies all objects before it waits for any, because a workload may need a later object.
+// install applies all objects and only then waits for them, because they may depend on each other.
 func (r *run) install(ctx context.Context, title string, objects []object) error {
 	if len(objects) == 0 {
 		return nil

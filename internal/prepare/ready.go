@@ -23,8 +23,8 @@ const (
 	readyPollInterval = 200 * time.Millisecond
 )
 
-// awaited lists the kinds to wait for. A check returns why an object is not ready, or "" if it is
-// ready, and whether it has failed for good.
+// awaited holds the readiness check for each supported kind. A check returns why the object is not
+// ready ("" if it is), and whether the failure is permanent.
 var awaited = map[string]struct {
 	namespaced bool
 	check      func(*unstructured.Unstructured) (why string, failed bool)
@@ -129,7 +129,7 @@ func (r *run) stateOf(ctx context.Context, o object) state {
 	return state{o, live, why, failed}
 }
 
-// waitReady waits until all objects have been ready, one has failed, or ctx is done.
+// waitReady waits until each object has become ready. It stops early if one fails or ctx is done.
 func (r *run) waitReady(ctx context.Context, objects []object) error {
 	for pace := wait.Every(readyPollInterval); ; {
 		pending := r.unready(ctx, objects)

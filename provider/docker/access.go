@@ -35,7 +35,7 @@ func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 	if err != nil {
 		return provider.Access{}, fmt.Errorf("getting the engine's system info: %w", explain(err))
 	}
-	// Rootless Docker is exempt: it has its own network namespace, but forwards published ports.
+	// Rootless Docker always has its own network namespace, but its published ports are reachable.
 	apart := !isRootless(info) && inOtherNetwork(p.daemonPID(ctx))
 	return provider.Access{Apart: apart, Unrouted: apart || !routesToContainers(info, shared)}, nil
 }
@@ -75,12 +75,13 @@ func (p *Provider) networkOwner(ctx context.Context, id string) (string, error) 
 // inOtherNetwork reports whether pid is known to be in a different network namespace from this
 // process. The check needs root.
 func inOtherNetwork(pid int) bool {
-	// "self" is the main thread, which a caller of the Go API may have left in another namespace.
+	// Read thread-self, not self (the main thread): a program that imports kluster may have moved its
+	// main thread to another namespace.
 	own, err := os.Readlink(filepath.Join(procDir, "thread-self/ns/net"))
 	if err != nil || pid == 0 {
 		return false
 	}
-	// Podman leaves some threads, sometimes its main one, in the namespaces that it creates.
+	// Check all threads, because Podman leaves some, even its main thread, in other namespaces.
 	links, _ := filepath.Glob(filepath.Join(procDir, strconv.Itoa(pid), "task/*/ns/net")) // the pattern is valid
 	its := xslices.Distinct(xslices.Map(links, func(link string) string {
 		ns, _ := os.Readlink(link) // Distinct drops the empty result

@@ -54,7 +54,7 @@ func newArchive(ref string, img v1.Image) (*archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Podman would put a short name under localhost/.
+	// Use the fully qualified name, because Podman would prefix a short name with localhost/.
 	a := &archive{ref: tag.String(), config: config, configName: digest.FromBytes(config).Encoded() + ".json", layers: layers}
 	for _, id := range file.RootFS.DiffIDs {
 		a.diffIDs = append(a.diffIDs, id.String())

@@ -27,9 +27,9 @@ func readProc(name string) []byte {
 // processFile is like readProc for the file /proc/PID/name.
 func processFile(pid int, name string) []byte { return readProc(strconv.Itoa(pid) + "/" + name) }
 
-// findMissingCaps returns the capabilities that the Docker daemon lacks. If the daemon's process is
-// visible, they are read from /proc. Otherwise they are found by starting probe containers, which
-// requires at least one image. An engine that skips the capabilities it lacks needs no probe.
+// findMissingCaps returns the capabilities that the daemon lacks, read from /proc if its process is
+// visible. Otherwise, on Docker before API 1.42, it starts probe containers, which requires an
+// image. Other engines are not probed, because they leave missing capabilities out of "ALL".
 func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	if pid := p.daemonPID(ctx); pid != 0 {
 		missing, _ := parseMissing(processFile(pid, "status"), readProc("sys/kernel/cap_last_cap")) // on error, assume none
@@ -54,7 +54,7 @@ func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	return refusedCaps(wanted, func(caps []string) bool { return p.canGrantCaps(ctx, images[0].ID, caps) }), nil
 }
 
-// limitsCaps reports whether the capability "ALL" omits those that the engine lacks.
+// limitsCaps reports whether --cap-add=ALL adds only the capabilities that the engine itself has.
 func (p *Provider) limitsCaps() bool { return p.traits.limitsCaps || !p.apiBefore("1.42") }
 
 // oldCaps is the number of Linux capabilities that Docker recognizes before API 1.42.
@@ -80,9 +80,8 @@ func refusedCaps(caps []string, canGrant func([]string) bool) []string {
 	return append(refusedCaps(caps[:half], canGrant), refusedCaps(caps[half:], canGrant)...)
 }
 
-// canGrantCaps reports whether Docker can grant caps to a container. The probe container never has
-// to run, because runc applies capabilities before it looks for the entrypoint. The probe therefore
-// uses an entrypoint that does not exist.
+// canGrantCaps reports whether Docker can grant caps, by starting a container that requests them.
+// Its entrypoint need not exist, because runc applies capabilities before looking for it.
 func (p *Provider) canGrantCaps(ctx context.Context, id string, caps []string) bool {
 	created, err := p.api.ContainerCreate(ctx, &container.Config{Image: id, Entrypoint: []string{"/none"}},
 		&container.HostConfig{NetworkMode: network.NetworkNone, CapDrop: []string{"ALL"}, CapAdd: caps}, nil, nil, "")

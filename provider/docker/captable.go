@@ -59,7 +59,7 @@ var capabilities = []capability{
 	{"CHECKPOINT_RESTORE", false, "container checkpoints; requires a Docker version newer than 20.10"},
 }
 
-// withheldCaps returns the CAP_ names of the withheld capabilities.
+// withheldCaps returns the capabilities that nodes are not granted, with the CAP_ prefix.
 func withheldCaps() []string {
 	var names []string
 	for _, c := range capabilities {

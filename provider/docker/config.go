@@ -82,7 +82,7 @@ func Credentials(ctx context.Context, registry string) (provider.Credentials, er
 	return provider.Credentials{Username: auth.Username, Password: auth.Password, IdentityToken: auth.IdentityToken}, nil
 }
 
-// credentials is like Credentials, but prefers those of the engine's own login command.
+// credentials is like Credentials, but on Podman it first checks the files of "podman login".
 func (p *Provider) credentials(ctx context.Context, registry string) (provider.Credentials, error) {
 	if p.traits.authFiles == nil {
 		return Credentials(ctx, registry)
@@ -110,7 +110,7 @@ func credentialsInFile(path, registry string) (provider.Credentials, error) {
 	return provider.Credentials{Username: auth.Username, Password: auth.Password, IdentityToken: auth.IdentityToken}, err
 }
 
-// podmanAuthFiles follows containers-auth.json(5).
+// podmanAuthFiles returns the paths of Podman's credential files; see containers-auth.json(5).
 func podmanAuthFiles() []string {
 	if path := os.Getenv("REGISTRY_AUTH_FILE"); path != "" {
 		return []string{path}

@@ -13,7 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
-// copyPerMount is CopyTo for an engine with traits.copiesPerMount.
+// copyPerMount implements CopyTo for Podman. If the container is not running, it copies into each
+// mount separately, because the files would otherwise end up hidden under the mounts.
 func (p *Provider) copyPerMount(ctx context.Context, id, dir string, stream io.Reader) error {
 	c, err := p.api.ContainerInspect(ctx, id)
 	if err == nil && dir != "/" {
@@ -45,7 +46,7 @@ func below(dir, file string) (string, bool) {
 	return strings.CutPrefix(file, strings.TrimSuffix(dir, "/")+"/")
 }
 
-// splitArchive distributes the entries of an archive for dir over one archive per mount point.
+// splitArchive splits a tar stream destined for dir into one archive per mount point.
 func splitArchive(stream io.Reader, dir string, mounts []string) (map[string]*bytes.Buffer, error) {
 	parts, writers := map[string]*bytes.Buffer{}, map[string]*tar.Writer{}
 	slices.Sort(mounts) // nested mounts come after their parents

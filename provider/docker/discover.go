@@ -32,8 +32,8 @@ type discovery struct {
 
 func thisHost() discovery { return discovery{runtime.GOOS, os.Geteuid(), client.DefaultDockerHost} }
 
-// find returns the endpoint of the named engine. Without a name, it selects Podman only if Docker is
-// neither installed nor configured, so that clusters do not seem to vanish while Docker is stopped.
+// find returns the endpoint of the named engine. If engine is "", it prefers Docker whenever Docker
+// is installed or configured. A stopped Docker is thus an error, not an empty list of clusters.
 func (d discovery) find(ctx context.Context, file *configfile.ConfigFile, engine string) (endpoint, error) {
 	if engine == Podman {
 		return d.podman(ctx)
@@ -48,8 +48,8 @@ func (d discovery) find(ctx context.Context, file *configfile.ConfigFile, engine
 	return docker, nil
 }
 
-// hasDocker ignores the docker command, which is often an alias of podman. On Windows, Podman serves
-// Docker's named pipe if Docker does not.
+// hasDocker looks for the Docker socket or dockerd, not "docker", which may be a podman alias. On
+// Windows it returns true, because Podman serves Docker's named pipe if Docker is absent.
 func (d discovery) hasDocker() bool {
 	socket, isFile := socketPath(d.dockerHost)
 	return !isFile || exists(socket) || installed(engines[Docker].daemon)
@@ -60,7 +60,7 @@ func installed(binary string) bool {
 	return err == nil
 }
 
-// podman returns the first of Podman's sockets that accepts connections, or else the usual one.
+// podman returns CONTAINER_HOST if set, else the first live Podman socket, else the default one.
 func (d discovery) podman(ctx context.Context) (endpoint, error) {
 	end := endpoint{host: os.Getenv(podmanHostVariable), startPodman: d.startCommand()}
 	switch {
@@ -80,7 +80,7 @@ func (d discovery) podman(ctx context.Context) (endpoint, error) {
 	return end, nil
 }
 
-// podmanSockets returns the usual socket, followed by those of "podman machine".
+// podmanSockets returns Podman's default socket path, followed by any "podman machine" sockets.
 func (d discovery) podmanSockets() []string {
 	dir, usual := cmp.Or(os.Getenv("XDG_RUNTIME_DIR"), "/run/user/"+strconv.Itoa(d.uid)), "podman.sock"
 	switch {

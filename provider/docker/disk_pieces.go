@@ -20,8 +20,8 @@ type diskPart struct {
 	size int64 // file size
 }
 
-// add appends a tar-split entry to the layer's parts. It ignores the entry's checksum, because
-// consumers verify the digest of the whole layer.
+// add appends a tar-split entry to l.parts. It ignores the entry's checksum, because consumers
+// verify the digest of the whole layer.
 func (l *diskLayer) add(entry *storage.Entry) {
 	if entry.Type != storage.SegmentType {
 		if entry.Size > 0 {
@@ -57,7 +57,7 @@ func (l *diskLayer) pieces(ctx context.Context) splice.Seq {
 	}
 }
 
-// open checks the type and size of the part's file, and then passes the open file to yield.
+// open opens p.file, checks its type and size, and passes it to yield.
 func (p diskPart) open(dir *os.Root, yield func(splice.Piece, error) bool) bool {
 	f, err := dir.Open(p.file)
 	if err != nil {

@@ -39,8 +39,8 @@ var _ provider.Provider = (*Provider)(nil)
 // it connects to Podman. It returns provider.ErrUnavailable if the engine is unreachable or too old.
 func New(ctx context.Context) (*Provider, error) { return NewFor(ctx, "") }
 
-// NewFor is like New, but looks only for the named engine, Docker or Podman, unless the name is empty.
-// It finds Podman at CONTAINER_HOST, the user's socket or the socket of a Podman machine.
+// NewFor is like New, but connects only to the given engine: Docker, Podman, or "" for either. It
+// looks for Podman at CONTAINER_HOST, the user's socket and the sockets of "podman machine".
 func NewFor(ctx context.Context, engine string) (*Provider, error) {
 	file, err := loadConfig()
 	if err != nil {

@@ -30,7 +30,7 @@ const dockerEndpoint = "docker"
 type endpoint struct {
 	host string // "unix:///var/run/docker.sock"
 	tls  *tls.Config
-	// isDefault is true for Docker's default address, if the user did not select it.
+	// isDefault is true if the user configured no address, so host is Docker's default.
 	isDefault bool
 	// startPodman is the command that starts Podman's socket. It is empty if the address comes from
 	// Docker's settings.

@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// examine implements provider.Abilities.Examine. An engine without a daemon depends on the host's
-// systemd and firewall settings.
+// examine implements provider.Abilities.Examine. It checks the host's systemd and firewall settings
+// that Podman depends on. For Docker, it checks nothing.
 func (p *Provider) examine(ctx context.Context, host provider.Host) []provider.Finding {
 	if p.traits.restartUnit == "" {
 		return nil
@@ -21,12 +21,12 @@ func (p *Provider) examine(ctx context.Context, host provider.Host) []provider.F
 	return []provider.Finding{processLimit(host, os.DirFS("/sys/fs/cgroup"), os.Geteuid()), afterReboot(ctx, host, p.traits.restartUnit), firewall(ctx, host)}
 }
 
-// minTasks leaves room for the processes and threads of a few nodes and their pods.
+// minTasks is the lowest recommended systemd TasksMax, enough for a few nodes and their pods.
 const minTasks = 8192
 
 const notVisible = "not checked: the engine's host is not visible"
 
-// processLimit checks the systemd slice that contains the nodes. The nodes have no limit of their own.
+// processLimit checks TasksMax of the nodes' systemd slice. Nodes have no PID limit of their own.
 func processLimit(host provider.Host, cgroups fs.FS, uid int) provider.Finding {
 	f := provider.Finding{Name: "process limit", Found: notVisible}
 	if !host.SharesFiles {
@@ -50,7 +50,7 @@ func processLimit(host provider.Host, cgroups fs.FS, uid int) provider.Finding {
 	return f
 }
 
-// afterReboot checks whether the unit starts the nodes after a reboot.
+// afterReboot checks whether the given systemd unit will start the nodes after a host reboot.
 func afterReboot(ctx context.Context, host provider.Host, unit string) provider.Finding {
 	f := provider.Finding{Name: "after a reboot", Found: "clusters start again"}
 	switch {
@@ -65,8 +65,8 @@ func afterReboot(ctx context.Context, host provider.Host, unit string) provider.
 	return f
 }
 
-// firewall checks for the policy that Docker sets. Podman's own rules accept only the addresses of
-// containers, and not those of the pods in them.
+// firewall checks whether the iptables FORWARD policy is DROP, as Docker sets it. That blocks pod
+// traffic under Podman, whose own rules accept only container IPs and not pod IPs.
 func firewall(ctx context.Context, host provider.Host) provider.Finding {
 	const accept = "-A FORWARD -i podman+ -j ACCEPT"
 	f := provider.Finding{Name: "firewall", Found: "no known conflict"}

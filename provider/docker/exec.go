@@ -83,7 +83,7 @@ func (p *Provider) runExec(ctx context.Context, execID string, cmd provider.Comm
 		defer func() { endResizing(); <-resized }()
 	}
 	err = out.receive(conn.Reader, cmd.TTY)
-	// A Unix socket that is closed with unread input reports a reset after the last of its output.
+	// Ignore the ECONNRESET that a Unix socket returns if stdin was left unread. No output is lost.
 	if unread := cmd.Stdin != nil && p.endpoint.isSocket() && errors.Is(err, syscall.ECONNRESET); err != nil && !unread {
 		return 0, fmt.Errorf("reading command output: %w", err)
 	}

@@ -19,8 +19,8 @@ import (
 // assign them. In the latter case, the node configures the addresses itself at boot.
 const addrsLabel = "io.kluster.docker.addresses"
 
-// fitNetwork adapts a request to the node's network, which may not exist yet. Before 29.1, Docker rejects
-// fixed addresses if the network was created without an explicit subnet, as kind's is.
+// fitNetwork adjusts req if the node's network does not exist yet or does not allow fixed IPs.
+// Docker before 29.1 rejects fixed IPs on a network without an explicit subnet, such as kind's.
 func (p *Provider) fitNetwork(ctx context.Context, spec provider.NodeSpec, req *request) error {
 	interim := p.traits.interimNetwork
 	if spec.Network == "" || len(spec.Addrs) == 0 && interim == "" {
@@ -44,9 +44,9 @@ func (p *Provider) fitNetwork(ctx context.Context, spec provider.NodeSpec, req *
 	return nil
 }
 
-// allowsFixedAddrs reports whether a network's subnet was definitely configured by the user. A
-// subnet with a gateway and no IP range is ambiguous, because Docker's automatic subnets look like
-// that. The result is then false, which is safe: nodes configure their addresses themselves.
+// allowsFixedAddrs reports whether a network has an explicit subnet, which fixed IPs require. A
+// subnet with a gateway and no IP range may have been chosen by Docker, so it does not count. A
+// false negative is harmless: the nodes then configure their addresses themselves.
 func allowsFixedAddrs(n network.Inspect) bool {
 	return slices.ContainsFunc(n.IPAM.Config, func(pool network.IPAMConfig) bool {
 		subnet, err := netip.ParsePrefix(pool.Subnet)

@@ -61,7 +61,7 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 	}, nil
 }
 
-// details holds the properties that each engine reports in its own way.
+// details holds the engine information that Docker and Podman report through different APIs.
 type details struct {
 	version        string
 	arch           string // empty if system.Info has it

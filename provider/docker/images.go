@@ -77,12 +77,12 @@ func (p *Provider) RemoveImage(ctx context.Context, ref string) error {
 	return nil
 }
 
-// realTags returns the familiar form of tags, without Docker's placeholder for untagged images.
+// realTags returns tags without their docker.io prefix, and drops the "<none>:<none>" placeholder.
 func realTags(tags []string) []string {
 	return slices.DeleteFunc(xslices.Map(tags, familiar), func(t string) bool { return t == "<none>:<none>" })
 }
 
-// familiar omits Docker Hub from an image name, as Docker does. Podman reports full names.
+// familiar converts a full name from Podman ("docker.io/library/app") to the Docker form ("app").
 func familiar(ref string) string {
 	if named, err := reference.ParseNamed(ref); err == nil {
 		return reference.FamiliarString(named)

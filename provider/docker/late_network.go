@@ -8,17 +8,17 @@ import (
 	"github.com/docker/docker/api/types/network"
 )
 
-// networkLabel names the network of a container that was created on traits.interimNetwork. A cluster's
-// first container reserves the cluster's name, so it is created before the network.
+// networkLabel names the network that a container must join when it first starts. A cluster's first
+// container is created before that network exists, in order to reserve the cluster's name.
 const networkLabel = "io.kluster.docker.network"
 
-// deferNetwork moves the request to an interim network.
+// deferNetwork makes r use the network interim for now, and saves the intended network in a label.
 func (r *request) deferNetwork(interim string) {
 	r.addLabel(networkLabel, string(r.host.NetworkMode))
 	r.host.NetworkMode, r.network = container.NetworkMode(interim), &network.NetworkingConfig{}
 }
 
-// joinNetwork moves a container from the interim network to its own. It completes an interrupted move.
+// joinNetwork moves a new container to the network named by its networkLabel. It is safe to retry.
 func (p *Provider) joinNetwork(ctx context.Context, c container.InspectResponse) error {
 	if c.Config == nil || c.Config.Labels[networkLabel] == "" || c.State.Status != container.StateCreated {
 		return nil
@@ -26,7 +26,7 @@ func (p *Provider) joinNetwork(ctx context.Context, c container.InspectResponse)
 	own, attached := c.Config.Labels[networkLabel], c.NetworkSettings.Networks
 	for name := range attached {
 		if name != own {
-			// Podman still lists the default network for a container without networks.
+			// Ignore NotFound: Podman lists the default network even if the container has no network.
 			if err := p.api.NetworkDisconnect(ctx, name, c.ID, true); err != nil && !errdefs.IsNotFound(err) {
 				return explain(err)
 			}

@@ -48,7 +48,7 @@ func (p *Provider) findSharing(ctx context.Context) (sharing, error) {
 	if err != nil {
 		return sharing{}, fmt.Errorf("getting the engine's system info: %w", explain(err))
 	}
-	// On error these values stay empty and match no daemon.
+	// Ignore errors: an empty hostname or kernel release never matches the daemon's.
 	hostname, _ := os.Hostname()
 	c := clientFacts{kernel: strings.TrimSpace(string(readProc("sys/kernel/osrelease"))), hostname: hostname, seesDataRoot: exists(info.DockerRootDir)}
 	if path, ok := socketPath(p.endpoint.host); ok {

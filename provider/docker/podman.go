@@ -15,12 +15,12 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// minPodman is the oldest tested Podman. Version 4.3 drops device rules, which privileged pods such as
-// kube-proxy need, and versions before 5.1 cannot change a restart policy.
+// minPodman is the oldest tested Podman version. Podman 4.3 ignores device cgroup rules, which
+// privileged pods such as kube-proxy need. Versions before 5.1 cannot change a restart policy.
 const minPodman = "5.4"
 
-// identify selects the engine's traits. It reads a response header, because both engines start
-// several processes to answer a request for their version.
+// identify detects whether the engine is Docker or Podman from a /_ping response header. It avoids
+// /version, which makes both engines start several processes.
 func (p *Provider) identify(ctx context.Context) error {
 	resp, err := p.get(ctx, "/_ping")
 	if err != nil {

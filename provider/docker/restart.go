@@ -40,8 +40,8 @@ func (p *Provider) setPolicy(ctx context.Context, c container.InspectResponse, p
 	return explain(err)
 }
 
-// needsPolicyUpdate reports whether kluster should change a container's restart policy to the given
-// one. Any policy other than policyUp and policyDown was set by the user, so it is left alone.
+// needsPolicyUpdate reports whether a container's restart policy should be changed to policy.
+// kluster sets only "always" and "unless-stopped", so any other policy is the user's and is kept.
 func needsPolicyUpdate(c container.InspectResponse, policy container.RestartPolicyMode) bool {
 	if c.Config == nil || c.HostConfig == nil || c.State == nil {
 		return false
@@ -63,5 +63,5 @@ func (p *Provider) disableRestart(ctx context.Context, id string) error {
 	if err == nil || errors.Is(err, provider.ErrNotFound) {
 		return nil // a removed container cannot restart
 	}
-	return fmt.Errorf("the node is stopped, but will restart with Docker unless you stop it again: %w", err)
+	return fmt.Errorf("the node is stopped, but will restart with Docker unless you stop it again: updating its restart policy: %w", err)
 }

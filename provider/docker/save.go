@@ -170,10 +170,10 @@ const (
 	legacyLayer    = "layer.tar"
 )
 
-// legacy identifies the layer in a directory of a pre-25 archive, using its "json" metadata file.
-// The directory name is a digest of that metadata, the layer's chain ID and the parent's directory
-// name, so it can be recomputed. The top layer is the exception: its digest also covers the image
-// config, so it is identified by elimination.
+// legacy finds which layer is stored in dir, in an archive saved by Docker before version 25. The
+// directory name is a digest of its "json" file, the layer's chain ID and the parent directory's
+// name, so legacy computes that digest for each layer until one matches. If none does, dir holds
+// the top layer, whose digest also covers the image config.
 func (s *saved) legacy(dir string, text []byte) (provider.ImageLayer, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {

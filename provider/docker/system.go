@@ -12,19 +12,19 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// facts holds the host properties needed to create a node with NodeSpec.System set.
+// facts holds the host properties needed to create a container that runs systemd.
 type facts struct {
 	// rootless is true for a rootless engine. The node must then be privileged, or its pods cannot mount
 	// /sys. This is safe, because the node has no more privileges than the daemon's user.
 	rootless bool
-	// dropCaps lists the capabilities to drop from a container that starts with "ALL".
+	// dropCaps lists the capabilities to drop after adding "ALL".
 	dropCaps []string
 	// devices lists the devices known to exist on the Docker host. Only these are requested, because a
 	// missing device makes the container fail to start. The node creates the others at boot.
 	devices []string
 	// noCgroupNS is true if the daemon's kernel is known to lack cgroup namespaces.
 	noCgroupNS bool
-	// missingDirs lists the hostDirs that are known not to exist. Podman would try to create them.
+	// missingDirs lists the hostDirs that the host lacks and that Podman would try to create.
 	missingDirs []string
 	unmask      []string // see traits
 }
@@ -55,8 +55,8 @@ func union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
-// grant is a privilege or resource given to nodes that have NodeSpec.System set. Capabilities are
-// listed separately. docs/security.md contains a copy of the tables below.
+// grant is a privilege or resource, other than a capability, given to containers that run systemd.
+// docs/security.md contains a copy of the tables below.
 type grant struct {
 	what string // in Docker's syntax
 	why  string
@@ -135,8 +135,8 @@ func (r *request) system(spec provider.NodeSpec, f facts) {
 	}
 	for _, dir := range grantValues(hostDirs) {
 		if !slices.Contains(f.missingDirs, dir) && !slices.ContainsFunc(spec.Mounts, func(m provider.Mount) bool { return path.Clean(m.Path) == dir }) {
-			// Use Mounts rather than Binds, so that Docker rejects a missing source directory. See
-			// Provider.create.
+			// Use Mounts, because Binds would create a missing host directory. With Mounts, Docker returns
+			// an error instead, and Provider.create retries without the mount.
 			h.Mounts = append(h.Mounts, mount.Mount{Type: mount.TypeBind, Source: dir, Target: dir, ReadOnly: true})
 		}
 	}

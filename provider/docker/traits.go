@@ -6,32 +6,33 @@ const (
 	Podman = "podman"
 )
 
-// traits lists the differences between the engines that serve the Docker API. Code tests a trait,
-// never an engine's name. Docker has the zero value of every trait below the names.
+// traits describes how an engine differs from Docker. Check these fields rather than the engine's
+// name. For Docker, only command, product and daemon are set.
 type traits struct {
 	command, product string
 	daemon           string // the process that serves the API
 
-	// libpodInfo is true if only Podman's own API reports the engine's version and cgroup controllers
-	// correctly.
+	// libpodInfo is true if the version and cgroup controllers must be read from Podman's native API,
+	// because its Docker-compatible API reports them incorrectly.
 	libpodInfo bool
-	// limitsCaps is true if the capability "ALL" omits those that the engine lacks, in any API version.
+	// limitsCaps is true if --cap-add=ALL always adds only the capabilities that the engine has.
 	limitsCaps bool
-	// unmask holds the security options that replace empty MaskedPaths and ReadonlyPaths.
+	// unmask holds the security options that unmask /proc and /sys if empty MaskedPaths and
+	// ReadonlyPaths have no effect.
 	unmask []string
-	// volumeOptions is set if the engine ignores the labels and options of volume mounts. Volumes are
-	// then created by name, and mounted with these options.
+	// volumeOptions holds mount options for named volumes. It is set if the engine ignores the labels
+	// and options in a volume mount, so that kluster must create each volume separately.
 	volumeOptions string
-	// interimNetwork is set if a container cannot be created before its network. The container is then
-	// created on this network, and moves to its own when it first starts.
+	// interimNetwork is the network to use for a new container whose own network does not exist yet.
+	// The container is moved when it first starts. Empty means that the engine does not need this.
 	interimNetwork string
-	// bridgeAlias is the name under which containers report the network that is listed as "bridge".
+	// bridgeAlias is the name of the default "bridge" network in container inspect output.
 	bridgeAlias string
-	// hidesFixedAddrs is true if the engine accepts fixed addresses on every network, but does not
-	// report them.
+	// hidesFixedAddrs is true if the engine accepts fixed IPs on every network, but omits the
+	// requested IPs from container inspect output.
 	hidesFixedAddrs bool
-	// copiesPerMount is true if an archive for a stopped container is extracted into a single file
-	// system, so that volumes hide the files below them. Such an engine also creates a missing directory.
+	// copiesPerMount is true if files must be copied into each volume of a stopped container
+	// separately. Such an engine also creates a missing destination directory instead of failing.
 	copiesPerMount bool
 	// loadsAllLayers is true if an image archive must include the layers that the engine already has.
 	loadsAllLayers bool
@@ -39,10 +40,9 @@ type traits struct {
 	ignoresConsoleSize bool
 	// bindsAsUser is true if the rootless engine can publish only the ports that its user can bind.
 	bindsAsUser bool
-	// restartUnit is the systemd unit that starts containers after a reboot, if no daemon does.
+	// restartUnit is the systemd unit that starts a daemonless engine's containers after a reboot.
 	restartUnit string
-	// authFiles returns the files in which the engine's login command stores credentials, other than
-	// Docker's config file.
+	// authFiles returns the registry credential files to check before Docker's config file.
 	authFiles func() []string
 }
 

@@ -26,7 +26,7 @@ func (p *Provider) Use(ctx context.Context, id string) (provider.Use, error) {
 	return useOf(stats, time.Now()), nil
 }
 
-// useOf converts Docker's stats. A container that is not running has empty stats with no timestamp.
+// useOf converts Docker's stats to a provider.Use. A stopped container's stats have no timestamp.
 func useOf(stats container.StatsResponse, now time.Time) provider.Use {
 	if stats.Read.IsZero() {
 		return provider.Use{}

@@ -39,9 +39,9 @@ func (p *Provider) RemoveUnused(ctx context.Context, name string) error {
 	return nil
 }
 
-// nameVolumes creates the volumes of a request and mounts them by name, if the engine requires that.
-// It returns the names of the node's own volumes. They are random, so that a node never gets the data
-// of an earlier node with the same name.
+// nameVolumes replaces req's volume mounts with named volumes that it creates, as Podman requires.
+// It returns the names that it generated for anonymous volumes. These have a random suffix, so that
+// a node never gets the data of an earlier node with the same name.
 func (p *Provider) nameVolumes(ctx context.Context, node string, req *request) (own []string, err error) {
 	if p.traits.volumeOptions == "" {
 		return nil, nil

@@ -1,5 +1,5 @@
-// Package upstream fills a test bed, which is a local substitute for the upstream download servers.
-// The test bed serves the files and images in the component catalog, built from source.
+// Package upstream populates a test bed: a local server that imitates the sites kluster downloads
+// from. It builds the binaries and images from source and serves them in place of the real ones.
 package upstream
 
 import (
@@ -29,8 +29,8 @@ import (
 // Bed is a test bed server together with the content that it serves.
 type Bed struct {
 	*testbed.Server
-	// Patch is an extra Kubernetes patch release that is not in kluster's version table. It is served
-	// only if "patch" is passed to Open.
+	// Patch is a fake Kubernetes patch release that kluster does not list as a known version. It is
+	// served only if "patch" is passed to Open.
 	Patch string
 
 	log     io.Writer
@@ -52,7 +52,7 @@ func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err erro
 	steps := []part{(*Bed).addBase, nodePart(nodeimage.Spec{})}
 	for _, name := range names {
 		if table[name] == nil {
-			return nil, fmt.Errorf("unknown part %q: must be one of %s", name, strings.Join(slices.Sorted(maps.Keys(table)), ", "))
+			return nil, fmt.Errorf("unknown test bed content %q: must be one of %s", name, strings.Join(slices.Sorted(maps.Keys(table)), ", "))
 		}
 		steps = append(steps, table[name])
 	}
@@ -101,11 +101,11 @@ func (b *Bed) Close() {
 	b.release()
 }
 
-// PinsFile returns the path to set in KLUSTER_PINS. The file replaces the pinned checksums and the
-// signatures that kluster expects of the real upstream files.
+// PinsFile returns the path to set in KLUSTER_PINS. The file lists the checksums of the test bed's
+// files, which kluster then checks instead of the upstream checksums and signatures.
 func (b *Bed) PinsFile() string { return filepath.Join(string(b.Store), "pins") }
 
-// Env returns the environment variables that point kluster at a bed listening on address.
+// Env returns the environment variables that make kluster download from the test bed at address.
 func (b *Bed) Env(address net.Addr) []string {
 	return []string{download.UpstreamVariable + "=http://" + address.String(), nodeimages.PinsVariable + "=" + b.PinsFile()}
 }
@@ -126,7 +126,7 @@ func (b *Bed) tempDir() (string, error) {
 	return os.MkdirTemp(parent, "testbed-")
 }
 
-// format is part of the cache key. Increment it when the same inputs produce different content.
+// format is part of the cache key. Increment it when a code change alters the served content.
 const format = 1
 
 // publish serves the content that the fill function writes. The content is cached, keyed by inputs.

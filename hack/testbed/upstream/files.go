@@ -20,7 +20,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// binary is a file produced by the source build.
+// binary is an executable that was built from source.
 type binary struct {
 	digest string
 	read   func() ([]byte, error)
@@ -40,7 +40,7 @@ func (b *Bed) addBinaries(ctx context.Context, components []nodeimage.Program, b
 			}
 			built, ok := binaries[other.Name]
 			if !ok {
-				return fmt.Errorf("the source build has no %s for %s", other.Name, p.URL)
+				return fmt.Errorf("binary %s was not built from source, so %s cannot be served", other.Name, p.URL)
 			}
 			members[other.Member], digests[other.Member] = built, built.digest
 		}
@@ -76,8 +76,8 @@ func addFile(store testbed.Store, url string, members map[string]binary, version
 	return err
 }
 
-// addChecksum publishes a file's checksum as the catalog expects it. If the real upstream file has
-// a pinned checksum or a signature, addChecksum instead pins the checksum of the substitute file.
+// addChecksum publishes the checksum file for p's download. If kluster verifies that download with
+// a hard-coded checksum or a signature, the checksum goes into PinsFile instead.
 func (b *Bed) addChecksum(p nodeimage.Program) error {
 	pinned, algorithm := p.Sums == nil || p.Sums.Signature != "", digest.SHA256
 	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {
@@ -123,7 +123,7 @@ func readBinary(image v1.Image, p *nodeimage.Program) ([]byte, error) {
 			return data, err
 		}
 	}
-	return nil, fmt.Errorf("the node image has no %s", file)
+	return nil, fmt.Errorf("file %s not found in the node image", file)
 }
 
 // readMember returns the content of a file in a layer, or nil if the layer does not have it.

@@ -26,8 +26,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// addImages publishes the images that a node image recipe pulls. It uses the source-built images in
-// the archive in place of the upstream images.
+// addImages publishes the wanted images under their upstream names. Their content comes from
+// archive, which holds the same images built from source.
 func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, archive *build.Archive, version stamp) error {
 	standIns := map[string]string{} // manifest digests, keyed by upstream image reference
 	var first string
@@ -37,7 +37,7 @@ func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, 
 		}
 		i := slices.IndexFunc(archive.Images(), func(r nodespec.ImageRecord) bool { return string(version.apply([]byte(r.Ref))) == image.Ref })
 		if i < 0 {
-			return fmt.Errorf("the source build has no image %s", image.Ref)
+			return fmt.Errorf("image %s not found among the images built from source", image.Ref)
 		}
 		if standIns[image.Upstream] = archive.Images()[i].Digest; first == "" {
 			first = image.Upstream
@@ -62,8 +62,8 @@ func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, 
 	return nil
 }
 
-// pinImage marks an image as served. If the catalog pins the upstream image by digest, pinImage
-// overrides the pin with the digest of the served image.
+// pinImage marks an image as served. If kluster pulls the image by a hard-coded digest, pinImage
+// overrides that digest with the served image's.
 func (b *Bed) pinImage(image nodeimage.ContainerImage) (err error) {
 	b.served[image.Upstream] = true
 	if image.Digest != "" {

@@ -35,7 +35,7 @@ func (b *Bed) addMirrors(ctx context.Context) error {
 	return nil
 }
 
-// debianMirrors returns the URLs of the Debian archives that the source build uses, keyed by name.
+// debianMirrors returns the mirror URLs for the "debian" and "debian-security" apt repositories.
 func debianMirrors(ctx context.Context) (map[string]string, error) {
 	sources, err := nodeimage.Env{}.Mirrors(ctx, "stable")
 	mirrors := map[string]string{}

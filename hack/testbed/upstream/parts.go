@@ -52,7 +52,7 @@ func nodePart(spec nodeimage.Spec) part {
 	return func(b *Bed, ctx context.Context) error { return b.addNode(ctx, spec, stamp{}) }
 }
 
-// addNode publishes the downloads of a node image.
+// addNode publishes the binaries and images that kluster downloads to build a node image.
 func (b *Bed) addNode(ctx context.Context, spec nodeimage.Spec, version stamp) error {
 	spec.Source = nodeimage.SourceModules
 	source, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
@@ -122,7 +122,7 @@ func (b *Bed) addSuite(ctx context.Context) error {
 	return b.addSelected(ctx, archive, refs)
 }
 
-// addSelected publishes only those images from the archive that refs lists.
+// addSelected publishes the images named in refs, taking their content from archive.
 func (b *Bed) addSelected(ctx context.Context, archive *build.Archive, refs []string) error {
 	x, err := beginRelease(ctx)
 	if err != nil {
@@ -142,7 +142,7 @@ func beginRelease(ctx context.Context) (*nodeimage.Resolver, error) {
 	return nodeimage.Begin(ctx, nodeimage.Spec{Source: nodeimage.SourceRelease}, nodeimage.Env{})
 }
 
-// addPatch republishes the default version as a patch release that is not in the version table.
+// addPatch republishes the default Kubernetes release under a patch version unknown to kluster.
 func (b *Bed) addPatch(ctx context.Context) error {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 // same length, so the binaries need no relinking. The zero value changes nothing.
 type stamp struct{ Old, New string }
 
-// unlisted returns a stamp that rewrites versions[0] to a patch release that is not in versions. It
-// prefers the next patch release.
+// unlisted picks a patch release that is not in versions, preferably the one after versions[0]. The
+// returned stamp replaces versions[0] with that release.
 func unlisted(versions []string) (stamp, error) {
 	old := versions[0]
 	prefix, last := old[:len(old)-1], int(old[len(old)-1]-'0')

@@ -13,8 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
-// until is a polling loop that ends when a condition is true or the limit expires. It always checks
-// at least once.
+// until polls c until it is true or the time limit expires. It checks at least once.
 func (r *run) until(ctx context.Context, c Condition, limit time.Duration, progress status.Step) error {
 	end := time.Now().Add(limit)
 	for {
@@ -100,13 +99,13 @@ func (r *run) ready(ctx context.Context, selectors []string, want bool) error {
 		case is && want:
 			errs = append(errs, fmt.Errorf("%s is not Ready: %s", m.Name, why))
 		case !is && !want:
-			errs = append(errs, fmt.Errorf("%s is Ready", m.Name))
+			errs = append(errs, fmt.Errorf("%s is Ready, expected NotReady", m.Name))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// each is a helper that runs a check concurrently on all selected machines.
+// each runs a check concurrently on all selected machines.
 func (r *run) each(ctx context.Context, selectors []string, ask func(context.Context, Machine) error) error {
 	machines, err := r.find(ctx, selectors)
 	if err != nil {
@@ -117,7 +116,7 @@ func (r *run) each(ctx context.Context, selectors []string, ask func(context.Con
 	for i, m := range machines {
 		all.Go(func() {
 			if err := ask(ctx, m); err != nil {
-				errs[i] = fmt.Errorf("API through %s: %w", m.Name, err)
+				errs[i] = fmt.Errorf("API request to %s: %w", m.Name, err)
 			}
 		})
 	}

@@ -189,8 +189,7 @@ func hasAPI(m Machine) error {
 	return nil
 }
 
-// Real.Write checks that the API accepts writes by updating this annotation. The annotated
-// namespace exists in every cluster.
+// Real.Write updates this annotation on this namespace to check that the API server accepts writes.
 const (
 	writeAnnotation = "kluster.dev/scenario"
 	writeNamespace  = "default"

@@ -30,8 +30,8 @@ type Cluster interface {
 
 	// Unready returns the Nodes that are not Ready, as a map from name to reason.
 	Unready(ctx context.Context) (map[string]string, error)
-	// Answers returns nil if the API's readiness endpoint responds successfully through the given
-	// control plane node or load balancer. The Write method does the same for a write request.
+	// Answers sends an API server readiness check to the given control plane node or load balancer.
+	// Write sends a write request instead. Both return nil if the request succeeds.
 	Answers(ctx context.Context, by Machine) error
 	Write(ctx context.Context, by Machine) error
 	// PodsReady returns nil if at least one pod matches and all matching pods are Ready.

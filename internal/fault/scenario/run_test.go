@@ -193,7 +193,7 @@ func TestRunFails(t *testing.T) {
 	}{
 		{"not ready", "check: {that: {ready: [worker/1]}, within: 5s}", "condition not met within 5s: c-worker-1 is not Ready: asleep", func(f *fake) { f.unready["c-worker-1"] = "asleep" }},
 		{"ready", "check: {that: {notReady: [worker/1]}}", "c-worker-1 is Ready", nil},
-		{"silence", "check: {that: {answers: [control-plane/1]}}", "API through c-control-plane-1: connection refused", func(f *fake) { f.down["c-control-plane-1"] = true }},
+		{"silence", "check: {that: {answers: [control-plane/1]}}", "API request to c-control-plane-1: connection refused", func(f *fake) { f.down["c-control-plane-1"] = true }},
 		{"answers", "check: {that: {silent: [control-plane/1]}}", "unexpectedly answers", nil},
 		{"writes", "check: {that: {refuses: [load-balancer]}}", "unexpectedly acknowledges writes", nil},
 		{"pods", "check: {that: {pods: {namespace: a}}}", "none", func(f *fake) { f.pods = errors.New("none") }},

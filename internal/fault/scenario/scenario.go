@@ -46,7 +46,7 @@ type Fault struct {
 	As string `json:"as"`
 	// For is the fault's duration. If empty, the default for the fault kind is used.
 	For string `json:"for"`
-	// From selects the peers for a network fault. The fault's target nodes are never peers.
+	// From selects the nodes at the other end of a network fault, excluding the fault's targets.
 	From []string `json:"from"`
 	// Params holds the remaining parameters, which depend on the fault kind.
 	Params map[string]string `json:"params"`
@@ -76,12 +76,12 @@ type Condition struct {
 	// Ready.
 	Ready    []string `json:"ready"`
 	NotReady []string `json:"notReady"`
-	// Answers selects control plane nodes or the load balancer. The API's readiness check must
-	// succeed through each of them. For the Silent field, the check must fail.
+	// Answers selects the control plane nodes or load balancer on which the API server's readiness
+	// check must succeed. Silent selects those on which it must fail.
 	Answers []string `json:"answers"`
 	Silent  []string `json:"silent"`
-	// Writes selects machines through which an API write must succeed. For the Refuses field, the
-	// write must fail.
+	// Writes selects the control plane nodes or load balancer on which an API write must succeed.
+	// Refuses selects those on which it must fail.
 	Writes  []string `json:"writes"`
 	Refuses []string `json:"refuses"`
 	// Pods selects pods that must all be Ready. At least one pod must match.

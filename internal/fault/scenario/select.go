@@ -99,7 +99,7 @@ func selectByRole(machines []Machine, role nodespec.Role, which string) ([]Machi
 	}
 	n, _ := strconv.Atoi(which) // selectorForm allows only a positive number
 	if n > len(all) {
-		return nil, fmt.Errorf("node %s/%d not found: the cluster has %d of that role", role, n, len(all))
+		return nil, fmt.Errorf("node %s/%d not found: the cluster has %d node(s) with that role", role, n, len(all))
 	}
 	return all[n-1 : n], nil
 }

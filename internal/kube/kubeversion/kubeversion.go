@@ -33,7 +33,7 @@ func Parse(version string) (minor, patch int, ok bool) {
 	return minor, patch, true
 }
 
-// Supported reports whether version is a full version whose minor version is Oldest or later.
+// Supported reports whether version is complete (v1.36.1, not v1.36) and not older than Oldest.
 func Supported(version string) bool {
 	_, _, ok := Parse(version)
 	return ok && semver.Compare(semver.MajorMinor(version), Oldest) >= 0

@@ -9,8 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/download"
 )
 
-// NewestOfMinor returns the newest version in rows with the same minor version as the given one. It
-// returns "" if no version matches.
+// NewestOfMinor returns the newest entry in rows that has the same major.minor as version, or "".
 func NewestOfMinor(version string, rows []string) string {
 	newest := ""
 	for _, row := range rows {

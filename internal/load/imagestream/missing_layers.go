@@ -34,7 +34,7 @@ type Listed struct {
 	Tags, Digests []string
 }
 
-// importName is the prefix of the digest references that containerd generates on import.
+// importName is the prefix of the names that containerd generates for imported images.
 const importName = "docker.io/library/import-"
 
 // imagesLine marks the start of crictl's image list in the input of ParseInventory.

@@ -20,7 +20,7 @@ type Opener interface {
 	Open(ctx context.Context, wanted map[v1.Hash]bool) (Opened, error)
 }
 
-// Opened is a set of open layer files. The receiver of the layers must verify their digests.
+// Opened is a set of open layer files. Whoever consumes the layers must verify their digests.
 type Opened interface {
 	// Layer returns the content of a wanted layer.
 	Layer(ctx context.Context, l Layer) splice.Seq
@@ -51,8 +51,8 @@ func Pieces(ctx context.Context, all []*Image, wanted map[v1.Hash]bool, from Ope
 	}
 }
 
-// layer yields the pieces of a layer, and checks that their total size equals the layer's size. It
-// stops early if ctx is canceled.
+// layer passes a layer's content to yield chunk by chunk, and checks that the total size equals
+// l.Size. It stops early if ctx is canceled.
 func layer(ctx context.Context, l Layer, content splice.Seq, yield func(splice.Piece, error) bool) bool {
 	left := l.Size
 	for p, err := range content {
@@ -107,9 +107,9 @@ type openFiles struct {
 
 func (o openFiles) Layer(_ context.Context, l Layer) splice.Seq { return o.content(o.layer[l.Digest]) }
 
-// shared is a tree that supports concurrent reads.
+// shared is an image archive or directory that is open for concurrent reads.
 type shared interface {
-	// content returns a file as a single piece.
+	// content returns the named file's content as a one-element sequence.
 	content(name string) splice.Seq
 	io.Closer
 }

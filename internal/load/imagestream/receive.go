@@ -54,7 +54,7 @@ func (c *Receiver) Next() (Received, error) {
 // ParsePlan parses PlanFile, which lists each image's layers from the base layer up.
 func ParsePlan(text []byte) (plan [][]Planned, err error) {
 	if err := json.Unmarshal(text, &plan); err != nil {
-		return nil, fmt.Errorf("parsing the stream's layer plan: %w", err)
+		return nil, fmt.Errorf("parsing the list of image layers: %w", err)
 	}
 	return plan, nil
 }

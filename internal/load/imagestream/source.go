@@ -96,8 +96,8 @@ func (s *files) Read(ctx context.Context, wanted map[v1.Hash]bool, put func(l La
 	})
 }
 
-// name gives the name to the source's image, provided that it is the only image and is
-// unnamed. It returns an error if any image remains unnamed.
+// name sets the image's name if the source holds a single, unnamed image. It returns an error if
+// any image remains unnamed.
 func (s *files) name(name string) error {
 	if len(s.images) == 0 {
 		return errors.New("no images found")

@@ -33,8 +33,8 @@ type tree interface {
 }
 
 const (
-	// maxText is the size limit for a small file. maxTexts is the limit for the total size of an
-	// archive's small files.
+	// maxText limits the size of a file that is read into memory, such as a manifest. maxTexts limits
+	// the total size of such files in an archive.
 	maxText  = 4 << 20
 	maxTexts = 64 << 20
 	// headSize is the number of bytes needed to detect a file's compression format.
@@ -234,9 +234,9 @@ func (t *archiveTree) read(ctx context.Context, names map[string]bool, do func(n
 	})
 }
 
-// dirTree is a tree backed by a directory. It follows symlinks even if they point outside the
-// directory, because Bazel writes layouts that consist of symlinks. This is safe because the
-// content must match the digests in the layout.
+// dirTree reads images from a directory. It follows symlinks even outside the directory, because
+// Bazel writes OCI layouts that consist of symlinks. This is safe because the content must match
+// the digests in the layout.
 type dirTree string
 
 func (t dirTree) path(name string) string {

@@ -24,8 +24,8 @@ const named = `client-key-data|certificate-?key|[a-z0-9_-]*(?:token|api[-_]?key|
 // passwords matches the names of password fields, whose values are redacted regardless of length.
 const passwords = `[a-z0-9_-]*(?:password|passwd|passphrase)`
 
-// whole lists the rules whose matches may span lines, and which therefore run on the entire text.
-// Each rule has a hint string that occurs in every match. Texts without the hint are skipped.
+// whole lists the rules that run on the entire text, because their matches may span lines. For
+// speed, a rule runs only if the text contains its hint, a substring of every match.
 var whole = []struct {
 	hint string
 	rule
@@ -113,8 +113,8 @@ const (
 	tokenSecret = 16
 )
 
-// bootstrapTokens redacts bootstrap tokens that appear as separate words. Event names can look like
-// tokens, so it skips matches that follow a dash or a slash, as Event names usually do.
+// bootstrapTokens redacts bootstrap tokens that appear as separate words. It skips matches after a
+// dash or slash, because those are usually Kubernetes Event names, which look like tokens.
 func bootstrapTokens(text []byte) []byte {
 	var out []byte
 	done := 0

@@ -19,14 +19,15 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// RegistryDir is the directory that the kubelet watches for plugin sockets. The kubelet registers them
-// again after it restarts.
+// RegistryDir is the directory that the kubelet watches for plugin sockets. A restarted kubelet
+// finds the plugins there and registers them again.
 const RegistryDir = "/var/lib/kubelet/plugins_registry"
 
-// sharedUnits is the number of containers that can share a device file: the kubelet's default pod limit.
+// sharedUnits is how many containers can share a device file. It matches the default maxPods.
 const sharedUnits = 110
 
-// Serve serves each resource of a nodespec.Devices file on its own socket in dir, until ctx is done.
+// Serve reads a nodespec.Devices from file and runs a device plugin for each resource in it until
+// ctx is done. The plugins' sockets are created in dir.
 func Serve(ctx context.Context, file, dir string) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -95,7 +96,7 @@ func (p *plugin) ListAndWatch(_ *api.Empty, stream api.DevicePlugin_ListAndWatch
 	return nil
 }
 
-// units returns the IDs that the kubelet assigns to containers.
+// units returns the device IDs to advertise to the kubelet.
 func (p *plugin) units() (ids []string) {
 	if len(p.resource.CDI) > 0 {
 		return p.resource.CDI
@@ -125,7 +126,7 @@ func (p *plugin) allocate(ids []string) *api.ContainerAllocateResponse {
 	for _, id := range ids {
 		out.CdiDevices = append(out.CdiDevices, &api.CDIDevice{Name: id})
 	}
-	// Kubelets before v1.29 pass on only the annotation.
+	// Kubelets before v1.29 ignore CdiDevices, so also list the devices in an annotation.
 	out.Annotations = map[string]string{"cdi.k8s.io/" + p.id: strings.Join(ids, ",")}
 	return out
 }

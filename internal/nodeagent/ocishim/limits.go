@@ -19,9 +19,8 @@ func NodeLimits() Limits {
 	}
 }
 
-// mayLowerOOMScore reports whether this process can lower its oom_score_adj. It tests this by
-// trying. The attempt fails without the capability or in a user namespace. The attempt has no
-// lasting effect, since runc sets the container's score itself.
+// mayLowerOOMScore tries to lower this process's oom_score_adj, restores it, and reports whether
+// that worked. Lowering fails without CAP_SYS_RESOURCE or in a user namespace.
 func mayLowerOOMScore() bool {
 	const file = "/proc/self/oom_score_adj"
 	before, err := os.ReadFile(file)

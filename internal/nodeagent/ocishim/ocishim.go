@@ -95,7 +95,7 @@ func Adapt(bundle string, l Limits) error {
 	return rewrite(filepath.Join(bundle, "config.json"), l, adapt)
 }
 
-// AdaptProcess is like Adapt, but for the process file of an exec.
+// AdaptProcess is like Adapt, but rewrites the file passed to "runc exec --process".
 func AdaptProcess(file string, l Limits) error { return rewrite(file, l, adaptProcess) }
 
 func rewrite(path string, l Limits, adapt func([]byte, Limits) ([]byte, error)) error {
