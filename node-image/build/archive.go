@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Archive is a set of built container images that can be written as an OCI archive. Its layers are
-// files in the cache; see cache.UseCache.
+// Archive is a set of container images that can be written as an OCI archive. Its layers are read
+// from the cache, so hold the cache lock (cache.UseCache) while using it.
 type Archive struct {
 	records []nodespec.ImageRecord
 	layout  ociLayout
@@ -50,9 +50,8 @@ func Preloaded(ctx context.Context, spec nodeimage.Spec, opts Options) (*Archive
 	return PreloadedAs(ctx, spec, nil, opts)
 }
 
-// PreloadedAs is like Preloaded, but for an existing node image whose manifest lists the images in
-// refs. If the Kubernetes version is not in the version table, refs override the catalog's image
-// references.
+// PreloadedAs is like Preloaded, but takes the image references listed in an existing node image.
+// They replace the default references if the Kubernetes version is not in kluster's version table.
 func PreloadedAs(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
 		x, err := nodeimage.Begin(ctx, spec, opts.env)
@@ -71,7 +70,6 @@ func PreloadedAs(ctx context.Context, spec nodeimage.Spec, refs []string, opts O
 	})
 }
 
-// allImages returns the set of all images in a recipe.
 func allImages(r *nodeimage.Recipe) imageSet {
 	s := imageSet{recipe: r}
 	for _, img := range r.Images {
@@ -105,8 +103,8 @@ func (s imageSet) build(ctx context.Context, opts Options) (*Archive, error) {
 // Images returns the images in the archive.
 func (a *Archive) Images() []nodespec.ImageRecord { return a.records }
 
-// Rename finds the image that has the same short name as ref, and changes its reference to ref. It
-// does nothing if the archive has no such image.
+// Rename retags an image as ref. It picks the image whose repository ends in the same name as
+// ref's, such as "pause", and does nothing if there is none.
 func (a *Archive) Rename(ref string) error {
 	index, err := v1.ParseIndexManifest(bytes.NewReader(a.layout.index))
 	if err != nil {

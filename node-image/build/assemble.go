@@ -63,8 +63,8 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 	return img, manifest, err
 }
 
-// addStores adds a layer of preloaded images for each runtime. Each layer is built with only that
-// runtime's binaries, so that it does not depend on the rest of the node image.
+// addStores adds a layer of preloaded images for each container runtime. Each layer is built in a
+// container with only that runtime installed, so changes to other binaries do not rebuild it.
 func (b *builder) addStores(ctx context.Context, p *parts, s *stack, images []clusterImage) error {
 	for _, name := range b.r.Runtimes {
 		runtime, err := cri.Get(name)
@@ -89,7 +89,7 @@ func (b *builder) addStores(ctx context.Context, p *parts, s *stack, images []cl
 	return nil
 }
 
-// addBinaries adds the named layers, each with the components that are assigned to it.
+// addBinaries builds the named layers of binaries and appends them to s.
 func (b *builder) addBinaries(ctx context.Context, p *parts, s *stack, names []string) error {
 	for _, name := range names {
 		var files []placedFile
@@ -138,7 +138,7 @@ func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage)
 	return m, err
 }
 
-// records returns the manifest records of the images that are in at least one runtime's store.
+// records returns manifest entries for the images that at least one container runtime preloads.
 func records(runtimes []string, images []clusterImage) ([]nodespec.ImageRecord, error) {
 	var all []nodespec.ImageRecord
 	for _, img := range images {

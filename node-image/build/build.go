@@ -1,6 +1,6 @@
-// Package build builds node images from recipes. Each layer is cached by the content of its inputs,
-// and a manifest in the image's labels lists the contents. The package also builds the files that
-// Kubernetes e2e suites and add-ons need.
+// Package build builds node images from pinned inputs (a nodeimage.Recipe). Each layer is cached
+// by a hash of its inputs, and the image's labels list what it contains. The package also builds
+// the files that Kubernetes e2e suites and add-ons need.
 //
 // It never calls a container engine directly: commands that need a container run in a Sandbox that
 // the caller provides.
@@ -32,13 +32,13 @@ type Options struct {
 	// Sandbox runs the build commands that need a container.
 	Sandbox  Sandbox
 	Progress Progress // may be nil
-	// Published, if not nil, downloads the named prebuilt output into dir and reports whether the
-	// output exists. Outputs that are not found are built locally.
+	// Published, if not nil, downloads a prebuilt cache entry into dir and reports whether it was
+	// found. Entries that are not found are built locally.
 	Published func(ctx context.Context, name, dir string) (found bool, err error)
 	// Offline forbids all network access: only cached inputs are used.
 	Offline bool
-	// Downloads is the client for upstream files and images. If it is nil, a source build downloads
-	// nothing from upstream, and other builds use a default client.
+	// Downloads is the client for upstream files and images. If nil, a default client is used,
+	// which stays offline when everything is built from source.
 	Downloads *download.Client
 	// Reporter shows download progress and announces compilation. It may be nil.
 	Reporter status.Reporter
@@ -59,13 +59,13 @@ type builder struct {
 	stepTimer *stepTimer
 	transfers *transfers
 	carried   map[string][]string // names of embedded binaries, by graph
-	// noToolchain is the error from looking for Go. Reporting it is delayed until a download has
-	// succeeded, because an unreachable upstream would be the more relevant error.
+	// noToolchain is set if Go is needed but unusable. It is reported only after a download has
+	// succeeded, because a network error would be more useful to the user.
 	noToolchain error
 }
 
-// Make resolves spec and builds its image. With nodeimage.SourceAuto, components that cannot be
-// downloaded are compiled, so the returned recipe may differ from the result of Resolve.
+// Make builds the node image that spec describes, and also returns the pinned inputs that it used.
+// They can differ from Resolve's result, because SourceAuto compiles whatever cannot be downloaded.
 func Make(ctx context.Context, spec nodeimage.Spec, opts Options) (*nodeimage.Recipe, v1.Image, error) {
 	var r *nodeimage.Recipe
 	img, err := withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (img v1.Image, err error) {
@@ -77,8 +77,8 @@ func Make(ctx context.Context, spec nodeimage.Spec, opts Options) (*nodeimage.Re
 	return r, img, err
 }
 
-// Build builds a recipe's image, using the cache if possible. The layers are read lazily from the
-// cache; see cache.UseCache.
+// Build builds the node image that r describes, using the cache if possible. Its layers are read
+// lazily from the cache, so hold the cache lock (cache.UseCache) while using the image.
 func Build(ctx context.Context, r *nodeimage.Recipe, opts Options) (v1.Image, nodespec.Manifest, error) {
 	b, err := newBuilder(ctx, r, opts)
 	if err != nil {
@@ -121,8 +121,8 @@ type parts struct {
 	mu sync.Mutex
 }
 
-// binaryKey returns the key in parts.outputs for a binary that is built on its own. The prefix
-// avoids a collision with a module graph of the same name.
+// binaryKey returns the parts.outputs key of a downloaded binary or C binary. The prefix avoids a
+// collision with a Go build of the same name.
 func binaryKey(prog *nodeimage.Program) string { return "binary " + prog.Name }
 
 // setPart sets an entry in one of p's maps while holding p.mu.
@@ -132,9 +132,9 @@ func setPart[T any](p *parts, m map[string]T, key string, value T) {
 	m[key] = value
 }
 
-// parts downloads and builds the contents of all layers. Compilation waits for all downloads,
-// because an unavailable download changes what must be compiled. Root file systems start building
-// as soon as the first download succeeds.
+// parts downloads and builds the contents of all layers. Compilation starts after all downloads,
+// because anything that is unavailable may have to be compiled too. Root file systems start
+// building as soon as the first download succeeds.
 func (b *builder) parts(ctx context.Context) (*parts, error) {
 	p := &parts{outputs: map[string]string{}, roots: map[string]root{}, pulled: map[string]clusterImage{}}
 	g, ctx := errgroup.WithContext(ctx)
@@ -167,9 +167,9 @@ func (b *builder) parts(ctx context.Context) (*parts, error) {
 	return p, g.Wait()
 }
 
-// compileGraphs compiles module graphs. Given a builder image, it compiles the cgo graphs in that
-// image. Otherwise it compiles the non-cgo graphs on the host. Graphs are compiled one at a time,
-// because each build uses all CPUs and reuses packages from earlier builds.
+// compileGraphs runs the pure Go builds on the host if builder is nil. Otherwise it runs the cgo
+// builds in a container of that image. Builds run one at a time, because each uses all CPUs and
+// reuses packages that earlier ones compiled.
 func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image) error {
 	for i := range b.r.Graphs {
 		if graph := &b.r.Graphs[i]; graph.CGO == (builder != nil) && len(graph.Packages) > 0 {
@@ -183,8 +183,8 @@ func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image)
 	return nil
 }
 
-// makeRoot builds a root file system. For nodeimage.BuilderRoot, it then waits until the downloads
-// have finished (fetched is closed) and compiles the C and cgo components.
+// makeRoot builds a Debian root file system. If it is the one with the C compiler, makeRoot then
+// waits for all downloads to finish and compiles the C and cgo binaries in it.
 func (b *builder) makeRoot(ctx context.Context, p *parts, r nodeimage.Root, fetched <-chan struct{}) error {
 	made, err := b.debianRoot(ctx, r)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// inSandbox builds the C and cgo components in a container of the node's distribution.
+// inSandbox compiles the C and cgo binaries in a container with the same Debian release as a node.
 func (b *builder) inSandbox(ctx context.Context, p *parts, builder root) error {
 	image, err := plainImage(builder.layer)
 	if err != nil {

@@ -10,18 +10,17 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// manyPackages is the number of packages to compile above which it pays off to build the patched
-// compiler first (see package quickgo). Building that compiler takes as long as compiling 100
-// Kubernetes packages.
+// manyPackages is the minimum build size, in packages, for using quickgo's faster Go compiler. That
+// compiler must be built first, which takes as long as compiling 100 Kubernetes packages.
 const manyPackages = 500
 
-// patchedCompilerFlags returns the go flags that select the patched compiler. It returns nil if
-// that compiler would save no time or cannot be built. The stock compiler is slower but equivalent.
+// patchedCompilerFlags returns the go flags that select quickgo's faster, patched Go compiler. If
+// that would save no time or cannot be built, it returns nil to use the equivalent stock compiler.
 func (b *builder) patchedCompilerFlags(ctx context.Context, packages int) []string {
 	if packages < manyPackages || quickgo.Disabled() || !b.r.Env.HugePages() {
 		return nil
 	}
-	// Use the cache directly instead of starting a step, because the graph's step is already running.
+	// Do not call b.step here: it would wait for a job slot while the caller already holds one.
 	dir, err := b.cache.Get(ctx, quickgo.Output(b.r.Toolchain), func(dir string) error {
 		dirs, err := b.goDirs(ctx)
 		if err != nil {
@@ -38,8 +37,8 @@ func (b *builder) patchedCompilerFlags(ctx context.Context, packages int) []stri
 	return []string{quickgo.Flag(dir)}
 }
 
-// toCompile returns the number of a graph's packages that are missing from the Go build cache, or 0
-// on error. As a side effect, go downloads the graph's modules.
+// toCompile returns the number of packages that g needs but the Go build cache lacks, or 0 on
+// error. As a side effect, it downloads the required Go modules.
 func (b *builder) toCompile(ctx context.Context, g *nodeimage.GraphInput, work string, env []string) int {
 	var stale nodeimage.Counter
 	cmd := b.goCommand(ctx, g, work, env, append([]string{"list", "-deps", "-f", "{{if .Stale}}.{{end}}"}, g.BuildFlags()...))

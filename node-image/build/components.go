@@ -68,7 +68,7 @@ func cachedDigest(file string) (string, error) {
 	return digest, os.WriteFile(kept, []byte(digest), 0o644)
 }
 
-// placedFile is a component's file in a layer. Link is an optional symlink to Path.
+// placedFile is a file to add to an image layer. Link is an optional symlink to Path.
 type placedFile struct {
 	Path, Digest string
 	Link         string `json:",omitempty"`
@@ -78,8 +78,8 @@ type placedFile struct {
 	from string
 }
 
-// place returns a component's location in its layer. If the component is marked Shared, its target
-// path is a symlink to that location.
+// place decides where to install p in the node image. A binary that nodes can share goes in a
+// per-layer directory, with a symlink at its usual path.
 func place(p nodeimage.Program, from, digest string) placedFile {
 	if p.Kind == nodeimage.KindText {
 		return placedFile{Path: p.Target, Digest: digest, Mode: 0o644, from: from}

@@ -9,7 +9,7 @@ import (
 // CRIImages holds substitutes for the container images that the cri-tools tests pull.
 type CRIImages struct {
 	*Archive
-	// Placed lists the images in Archive.
+	// Placed describes each image in the archive, including the reference that the tests use.
 	Placed []CRIImage
 	// Registries are the hosts from which the tests pull the images ("gcr.io").
 	Registries []string

@@ -20,7 +20,7 @@ type root struct {
 	packages []nodespec.PackageRecord
 }
 
-// nodeRoot is the root file system of a node.
+// nodeRoot is the name of the Debian root file system that nodes run on.
 const nodeRoot = "node"
 
 // debianRoot builds a root file system. Its packages are verified by Debian's signatures, and their
@@ -51,7 +51,7 @@ func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error
 	return built, err
 }
 
-// packagesFile lists a root's packages. It is stored next to the layer.
+// packagesFile lists the Debian packages in a root file system. It is stored next to layer.tar.
 const packagesFile = "packages.json"
 
 // install writes a root file system as a tar archive by running apt in a container. If the Debian

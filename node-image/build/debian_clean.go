@@ -24,8 +24,8 @@ var dropped = regexp.MustCompile(`^(dev/.+|etc/apt/sources\.list|etc/apt/apt\.co
 	`var/lib/apt/.+|var/cache/(apt|debconf|ldconfig)/.+|var/log/.+|etc/hostname|etc/resolv\.conf|etc/fstab|usr/share/(doc|man|info|locale|lintian|bash-completion)/.+|(etc|usr/lib)/udev/hwdb\..+|run/.+|tmp/.+|var/lib/dpkg/.*-old|` +
 	`usr/lib/[^/]+/gconv/.+|usr/share/zoneinfo/(right|posix)/.+)$`)
 
-// cleanRoot converts the raw archive to a layer in dir, and records the packages in
-// dir/packages.json. The without argument is a regular expression for paths to omit.
+// cleanRoot converts a root file system tarball to an image layer in dir, and lists its Debian
+// packages in dir/packages.json. The last argument is a regexp of additional paths to omit.
 func cleanRoot(ctx context.Context, raw, dir, without string) error {
 	unwanted, err := regexp.Compile("^(" + without + ")$")
 	if err != nil {
@@ -57,8 +57,8 @@ func cleanRoot(ctx context.Context, raw, dir, without string) error {
 	return writeJSON(filepath.Join(dir, packagesFile), packages)
 }
 
-// copyCleaned copies one entry unless it is excluded, and returns any package records in its
-// content.
+// copyCleaned copies a tar entry to w unless its path is excluded. If the entry is dpkg's status
+// file or a package changelog, it also returns the Debian packages listed there.
 func copyCleaned(w *layerWriter, h *tar.Header, r io.Reader, unwanted *regexp.Regexp) ([]nodespec.PackageRecord, error) {
 	name := strings.Trim(strings.TrimPrefix(h.Name, "./"), "/")
 	if name == "" || name == "." {

@@ -13,7 +13,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// embedded holds kluster's in-node binaries in a release build, so that users need no Go.
+// Release builds embed the kluster binaries that run inside nodes, so that users do not need Go.
 //
 //go:embed carried
 var embedded embed.FS
@@ -22,8 +22,8 @@ var embedded embed.FS
 // relative to this package's directory.
 func CarriedFile(arch, name string) string { return path.Join("carried", name+"."+arch+".zst") }
 
-// Carries reports whether this kluster binary embeds the in-node binaries for arch. If it does, it
-// can assemble a default node image without Go.
+// Carries reports whether this executable embeds the kluster binaries that run inside nodes of the
+// given architecture. If so, building a default node image does not require Go.
 func Carries(arch string) bool {
 	_, err := fs.Stat(embedded, CarriedFile(arch, nodeimage.NodeLayer))
 	return err == nil
@@ -36,8 +36,8 @@ func (o Options) embeddedFiles() fs.FS {
 	return embedded
 }
 
-// withoutEmbedded returns a copy of r that skips compiling a module graph if all of the graph's
-// binaries are embedded. It also returns the names of those binaries, keyed by graph.
+// withoutEmbedded returns a copy of r that skips each Go build whose binaries are all embedded in
+// kluster. It also returns the names of those binaries, keyed by the name of the skipped build.
 func withoutEmbedded(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[string][]string) {
 	out, carried := *r, map[string][]string{}
 	out.Graphs = slices.Clone(r.Graphs)
@@ -56,7 +56,7 @@ func withoutEmbedded(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[s
 	return &out, carried
 }
 
-// unpackEmbedded unpacks the embedded binaries, which stand in for their graphs' compiled output.
+// unpackEmbedded extracts the binaries embedded in kluster, so that they need not be compiled.
 func (b *builder) unpackEmbedded(ctx context.Context, p *parts) error {
 	for graph, names := range b.carried {
 		dir, err := b.step(ctx, "carried-"+graph, goBuildInputs{Graph: *b.r.Graph(graph), Arch: b.r.Arch}, func(dir string) error {
@@ -76,8 +76,8 @@ func (b *builder) unpackEmbedded(ctx context.Context, p *parts) error {
 	return nil
 }
 
-// CompileOwn compiles the named in-node binaries, for embedding in a release, and returns their
-// paths keyed by name. If names is empty, it compiles all of them.
+// CompileOwn compiles the kluster binaries that run inside nodes, for embedding in a release. It
+// returns their paths keyed by name. If names is empty, it compiles all of them.
 func CompileOwn(ctx context.Context, names []string, opts Options) (map[string]string, error) {
 	x, err := nodeimage.Begin(ctx, nodeimage.Spec{Source: nodeimage.SourceRelease, Arch: opts.Arch}, opts.env)
 	if err != nil {

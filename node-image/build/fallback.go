@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// missingError lists the files and images that a recipe needs but upstream does not provide.
+// missingError lists the files and images that a build needs but cannot download.
 type missingError struct {
 	refs  []string // URLs and image references
 	cause error    // error of the first ref
@@ -30,8 +30,8 @@ type missingError struct {
 func (e *missingError) Error() string { return e.cause.Error() }
 func (e *missingError) Unwrap() error { return e.cause }
 
-// withFallback calls try(). If a download is missing and the spec uses nodeimage.SourceAuto, it
-// retries with a spec that builds the missing files from source, as often as necessary.
+// withFallback runs a build function. With nodeimage.SourceAuto, each time a download turns out to
+// be unavailable, it retries with a spec that builds the missing files from source.
 func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.Spec, Options) (T, error)) (T, error) {
 	spec = opts.complete(spec)
 	for {
@@ -80,8 +80,8 @@ func (o Options) complete(spec nodeimage.Spec) nodeimage.Spec {
 	return spec
 }
 
-// fetch downloads the recipe's binaries and images in parallel, and calls the callback after each
-// successful download. It returns *missingError if upstream does not provide some of them.
+// fetch downloads the release binaries and container images in parallel, and calls reached() after
+// each success. It returns a *missingError if any are unavailable.
 func (b *builder) fetch(ctx context.Context, p *parts, reached func()) (err error) {
 	end := b.transfers.hold()
 	defer func() { end(err) }()
@@ -139,7 +139,7 @@ func missingOf(all []string, failed map[string]error) *missingError {
 	return e
 }
 
-// announceGraphs reports the graphs that are about to be compiled.
+// announceGraphs tells the user which Go builds are about to run.
 func (b *builder) announceGraphs() {
 	var names []string
 	var estimate time.Duration

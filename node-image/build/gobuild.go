@@ -21,7 +21,7 @@ import (
 
 const moduleProxy = "the Go module proxy"
 
-// goBuildInputs is the cache key of a graph's build.
+// goBuildInputs is the cache key of one "go build" run.
 type goBuildInputs struct {
 	Graph    nodeimage.GraphInput
 	Go, Arch string
@@ -32,8 +32,8 @@ func (b *builder) inputsOf(g nodeimage.GraphInput) goBuildInputs {
 	return goBuildInputs{g, b.r.Toolchain, b.r.Arch, b.r.OS}
 }
 
-// goBuild compiles a graph and returns the directory that holds its binaries. Graphs that need cgo
-// are built in the builder image.
+// goBuild compiles g's packages and returns the directory that holds the binaries. Builds that need
+// cgo run in a container of the builder image.
 func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder v1.Image) (string, error) {
 	return b.step(ctx, "build-"+g.Name, b.inputsOf(*g), func(dir string) error {
 		if g.CGO {
@@ -52,8 +52,8 @@ func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder 
 	})
 }
 
-// goCompile runs the go command in the work directory and reports progress for the named step. The
-// graph's flags and packages are appended to args.
+// goCompile runs go with args, followed by g's build flags and packages. It reports progress under
+// the given step name.
 func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.GraphInput, work string, args ...string) error {
 	env, err := b.goEnv(ctx, b.r.Toolchain)
 	if err != nil {
@@ -75,7 +75,7 @@ func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.Graph
 	return g.Tree.Unchanged(ctx)
 }
 
-// goCommand returns a go command for a graph's packages and the recipe's platform.
+// goCommand returns the command "go ARGS PACKAGES" for the target OS and architecture.
 func (b *builder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work string, env, args []string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, b.r.Env.Go, append(args, g.Packages...)...)
 	cmd.Dir = work
@@ -89,7 +89,7 @@ func (b *builder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work s
 }
 
 // workDir returns the directory in which to run go, and a cleanup function. The directory is the
-// user's checkout if there is one, or else a temporary directory with the graph's main module.
+// user's Kubernetes checkout if there is one, or else a temporary directory with g's go.mod.
 func workDir(g *nodeimage.GraphInput, c *cache.Store) (string, func(), error) {
 	if g.Tree != nil {
 		return g.Tree.Dir, func() {}, nil
@@ -106,7 +106,7 @@ func workDir(g *nodeimage.GraphInput, c *cache.Store) (string, func(), error) {
 	return dir, cleanup, nil
 }
 
-// moduleDir downloads and verifies one of the graph's modules, and returns its directory.
+// moduleDir downloads a Go module, verifies it against g's go.sum and returns its directory.
 func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module string) (string, error) {
 	if g.Tree != nil {
 		return g.Tree.Dir, nil
@@ -116,7 +116,7 @@ func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module
 		return "", err
 	}
 	defer cleanup()
-	// Use the graph's Go version, because a recipe that compiles nothing has no toolchain.
+	// Take the Go version from g's go.mod, because b.r.Toolchain is empty if nothing is compiled.
 	need, err := requiredGo(*g)
 	if err != nil {
 		return "", err
@@ -129,7 +129,7 @@ func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module
 	return out.String(), err
 }
 
-// goRun runs a go command with the recipe's toolchain.
+// goRun runs a go command with the Go version selected for this build.
 func (b *builder) goRun(ctx context.Context, dir string, stdout io.Writer, args ...string) error {
 	return b.goRunWith(ctx, b.r.Toolchain, dir, stdout, args...)
 }

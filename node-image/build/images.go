@@ -25,7 +25,7 @@ type clusterImage struct {
 	record nodespec.ImageRecord
 }
 
-// clusterImages returns the recipe's container images, assembling those that were not pulled.
+// clusterImages returns all of the build's container images, building those that were not pulled.
 func (b *builder) clusterImages(ctx context.Context, p *parts) ([]clusterImage, error) {
 	var out []clusterImage
 	for _, spec := range b.r.Images {

@@ -20,7 +20,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Kept is a cached output that can be copied to a host without Go.
+// Kept is a build cache directory that can be copied to another host, which then does not need Go.
 type Kept struct {
 	Name string // "suite-0123456789abcdef0123"
 	Dir  string // see cache.UseCache
@@ -45,8 +45,8 @@ func KeepE2E(ctx context.Context, spec SuiteSpec, opts Options) ([]Kept, error) 
 	return []Kept{keptIn(suite.Dir), images}, err
 }
 
-// NoteImage marks an image in the container engine as imported rather than built; see
-// cache.Store.Brought. dir is the cache directory, or "" for the default.
+// NoteImage records in the cache that a Docker or Podman image was imported, not built on this
+// host. dir is the cache directory, or "" for the default.
 func NoteImage(dir, ref string) error {
 	note, err := importMarker(dir, ref)
 	if err == nil {
@@ -68,20 +68,20 @@ func Brought(dir, ref string) (bool, error) {
 	return err == nil, err
 }
 
-// ForgetImage removes the import marker of a deleted image, if it has one.
+// ForgetImage undoes NoteImage. Call it after deleting the image.
 func ForgetImage(dir, ref string) error {
 	note, err := importMarker(dir, ref)
 	if err == nil {
 		err = os.Remove(note)
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("removing the cache record of image %s: %w", ref, err)
+		return fmt.Errorf("removing the file that marks image %s as imported: %w", ref, err)
 	}
 	return nil
 }
 
-// importMarker returns the path of the file that marks an image as imported. Its name cannot
-// collide with the marker of a build output.
+// importMarker returns the path of the file that marks an image as imported. The "image@" prefix
+// distinguishes it from the files that mark cache entries as imported.
 func importMarker(dir, ref string) (string, error) {
 	c, err := cache.Open(dir)
 	if err != nil {
@@ -90,11 +90,11 @@ func importMarker(dir, ref string) (string, error) {
 	return c.Brought("image@" + strings.ReplaceAll(ref, "/", "_")), nil
 }
 
-// errUnpublished aborts cache.Store.Get when no prebuilt output is published.
+// errUnpublished stops cache.Store.Get from creating an entry when there is nothing to download.
 var errUnpublished = errors.New("artifact is not published")
 
-// publishedOutput pulls a prebuilt output into the cache and returns its directory. It returns ""
-// if the output must be built instead. Only a checksum mismatch is reported as an error.
+// publishedOutput downloads a prebuilt cache entry and returns its directory. A checksum mismatch
+// is an error. After any other failure it returns "", and the caller builds the entry locally.
 func publishedOutput(ctx context.Context, c *cache.Store, step string, opts Options) (string, error) {
 	if opts.Published == nil {
 		return "", nil
@@ -115,13 +115,13 @@ func publishedOutput(ctx context.Context, c *cache.Store, step string, opts Opti
 	return "", nil
 }
 
-// imageSet is a set of container images with pinned inputs.
+// imageSet lists container images and the exact sources to build or pull them from.
 type imageSet struct {
 	recipe *nodeimage.Recipe
 	refs   []string
 }
 
-// pick selects images with PickImages and pins their inputs.
+// pick selects the container images named by refs and resolves their exact sources.
 func pick(x *nodeimage.Resolver, refs []string, kind string, among func(nodeimage.ContainerImage) bool) (imageSet, error) {
 	if err := x.PickImages(refs, kind, among); err != nil {
 		return imageSet{}, err
@@ -148,7 +148,7 @@ func conformanceSet(ctx context.Context, spec nodeimage.Spec, refs []string, opt
 	return pick(x, refs, "conformance images", func(img nodeimage.ContainerImage) bool { return img.Conformance != "" && x.C.Uses(x.K, img) })
 }
 
-// output opens the cache. It returns the cache and the name of the image set's cache entry.
+// output returns the build cache and the name under which these images are cached.
 func (s imageSet) output(opts Options) (*cache.Store, string, error) {
 	outputs, err := cache.Open(opts.CacheDir)
 	if err != nil {
@@ -158,7 +158,7 @@ func (s imageSet) output(opts Options) (*cache.Store, string, error) {
 	return outputs, cache.OutputName("images", s.recipe.Digest()), nil
 }
 
-// recordsFile lists the images in a directory written by imageSet.keep.
+// recordsFile is the file that lists the container images stored in a cache directory.
 const recordsFile = "images.json"
 
 // keep builds the set's images and stores them in one cache directory.
@@ -180,8 +180,8 @@ func (s imageSet) keep(ctx context.Context, opts Options) (Kept, error) {
 	return keptIn(dir), err
 }
 
-// kept loads the images named by refs from a cache directory that imageSet.keep wrote. It returns
-// nil if no single directory has all of the images.
+// kept loads the images named by refs from the cache, downloading a prebuilt cache entry if needed.
+// It returns nil unless one entry has all of the images.
 func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archive, error) {
 	outputs, name, err := s.output(opts)
 	if err != nil {
@@ -205,7 +205,7 @@ func (s imageSet) kept(ctx context.Context, refs []string, opts Options) (*Archi
 	return a, nil
 }
 
-// recordsOf reads the image records in dir and returns those named by refs.
+// recordsOf returns the entries of dir/images.json that match refs.
 func recordsOf(dir string, refs []string) []nodespec.ImageRecord {
 	var all []nodespec.ImageRecord
 	if readJSON(filepath.Join(dir, recordsFile), &all) != nil {

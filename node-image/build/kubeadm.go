@@ -11,8 +11,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// applyKubeadmImages handles Kubernetes versions that are not in the version table. It asks kubeadm
-// for its default etcd, CoreDNS and pause images, and puts them in the recipe.
+// applyKubeadmImages asks kubeadm which etcd, CoreDNS and pause images to preload. This is needed
+// only for Kubernetes versions that are missing from kluster's version table.
 func (b *builder) applyKubeadmImages(ctx context.Context) error {
 	kubeadm := b.r.Program("kubeadm")
 	if !b.r.AskKubeadm || kubeadm.Kind != nodeimage.KindRelease {

@@ -25,7 +25,7 @@ func Kubectl(ctx context.Context, spec nodeimage.Spec, opts Options) (string, er
 	})
 }
 
-// buildSelected builds or downloads the components that x has selected.
+// buildSelected builds or downloads the binaries listed in x.Components.
 func buildSelected(ctx context.Context, x *nodeimage.Resolver, opts Options) ([]suiteFile, error) {
 	x.Compiled = x.Components
 	if err := x.Pin(); err != nil {

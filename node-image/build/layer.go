@@ -50,7 +50,7 @@ const (
 	metaFile  = "layer.json"
 )
 
-// layer returns a step's layer. If the layer is not cached, it calls fill to write the entries.
+// layer returns a cached image layer. On a cache miss, it calls fill to write the layer's files.
 func (b *builder) layer(ctx context.Context, step string, inputs any, fill func(*layerWriter)) (*fileLayer, error) {
 	dir, err := b.step(ctx, step, inputs, func(dir string) error { return writeLayer(dir, fill) })
 	if err != nil {

@@ -22,7 +22,7 @@ type ociLayout struct {
 	blobs  []blob
 }
 
-// blob is a layer stored in a file, or a small document held in memory.
+// blob is an OCI blob: either a layer on disk, or a manifest or config in memory.
 type blob struct {
 	hex  string // sha256 in hex
 	path string // "" if the content is in data

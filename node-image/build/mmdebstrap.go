@@ -108,8 +108,8 @@ func writeDebianKeyring() (string, error) {
 	return f.Name(), err
 }
 
-// defaultMirrors returns the apt sources to use if the host has no Debian mirrors. They match
-// mmdebstrap's defaults, but older mmdebstrap versions would verify those with the host's keyring.
+// defaultMirrors returns the apt sources to use if the host has no Debian mirrors. They are
+// mmdebstrap's defaults plus signed-by, which stops older versions from using the host's keyring.
 func defaultMirrors(keyring, suite string) []string {
 	deb := "deb [signed-by=" + keyring + "] "
 	return []string{

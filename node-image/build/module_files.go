@@ -18,9 +18,9 @@ import (
 
 // ModuleFile selects a file in a Go module, or several files in one directory.
 type ModuleFile struct {
-	// Graph names the module graph whose go.mod and go.sum pin the module.
+	// Graph names the go.mod and go.sum in configs/modules that pin the module's version.
 	Graph string
-	// Module defaults to the graph's first module.
+	// Module is the module path. It defaults to the first one listed for Graph in components.yaml.
 	Module string
 	// Path is the slash-separated path in the module. Its last element may be a path.Match pattern.
 	Path string
@@ -96,8 +96,8 @@ func moduleFileDirs(ctx context.Context, wanted []ModuleFile, opts Options) ([]s
 	return dirs, nil
 }
 
-// moduleFiles returns a cache directory with the files that match pattern in one of g's modules. If
-// module is empty, it uses g's first module.
+// moduleFiles copies the files that match pattern from a Go module to a cache directory, and
+// returns that directory. The module defaults to g.Modules[0].
 func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, module, pattern string) (string, error) {
 	name, inputs, err := filesStep(g, module, pattern)
 	if err != nil {
@@ -118,8 +118,8 @@ func (b *builder) moduleFiles(ctx context.Context, g *nodeimage.GraphInput, modu
 	})
 }
 
-// earlierFiles returns the directory in which an earlier kluster release cached the same files, or
-// "".
+// earlierFiles looks for module files under the cache keys that earlier kluster releases used. It
+// returns their directory, or "" if they are not cached.
 func (b *builder) earlierFiles(g nodeimage.GraphInput, module, pattern string) string {
 	for _, g.Sum = range g.EarlierSums {
 		name, inputs, err := filesStep(&g, module, pattern)
@@ -130,8 +130,8 @@ func (b *builder) earlierFiles(g nodeimage.GraphInput, module, pattern string) s
 	return ""
 }
 
-// copyFromModule copies files out of a module. If the module is not being compiled, it first tries
-// to download the module without the go command.
+// copyFromModule copies the matching files from a Go module. If g has nothing to compile, it first
+// tries to download the module's zip file directly, which works without Go installed.
 func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, module, pattern, to string) error {
 	var missing error
 	if g.Tree == nil && len(g.Packages) == 0 {
@@ -149,7 +149,7 @@ func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, m
 	return copyMatching(os.DirFS(from), pattern, to)
 }
 
-// filesStep returns the step name and cache inputs for moduleFiles.
+// filesStep returns the name and cache key of the build step that copies files from a Go module.
 func filesStep(g *nodeimage.GraphInput, module, pattern string) (name string, inputs []string, err error) {
 	key, err := g.FileKey(pattern)
 	inputs = []string{pattern, key}

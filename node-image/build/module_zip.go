@@ -19,7 +19,7 @@ import (
 
 const publicModuleProxy = "https://proxy.golang.org/"
 
-// copyFromZip verifies a module's zip file against the graph's go.sum and copies files out of it.
+// copyFromZip downloads a module's zip file, checks it against go.sum and extracts matching files.
 func (b *builder) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path, pattern, to string) error {
 	mod, err := requiredVersion(g, path)
 	if err != nil {
@@ -50,7 +50,7 @@ func (b *builder) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path
 	return copyMatching(files, pattern, to)
 }
 
-// requiredVersion returns the module that a graph uses for a module path.
+// requiredVersion looks up a module's version in g's go.mod, honoring replace directives.
 func requiredVersion(g *nodeimage.GraphInput, path string) (module.Version, error) {
 	f, err := modfile.Parse(g.Name, g.ModFile, nil)
 	if err != nil {

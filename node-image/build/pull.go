@@ -124,7 +124,7 @@ func Blobs(ctx context.Context, ref string, blobs []v1.Descriptor, opts Options)
 	return files, err
 }
 
-// unpackLayer stores a compressed layer in dir, and returns its diff ID.
+// unpackLayer decompresses a layer into dir and returns its diff ID.
 func unpackLayer(packed, dir string) (diffID v1.Hash, err error) {
 	err = readDecompressed(os.Open, packed, func(r io.Reader) (err error) {
 		diffID, err = storeLayerFile(dir, func(w io.Writer) error {

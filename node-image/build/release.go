@@ -37,8 +37,8 @@ func (b *builder) published(ctx context.Context, prog *nodeimage.Program) (strin
 	})
 }
 
-// download returns the path of the cached copy of url, using inputs as the cache key. It calls
-// expected() for the digest only if the file must be downloaded.
+// download fetches url into the cache, keyed by inputs, and returns the file's path. On a cache
+// miss, it calls expected() to get the digest that the file must have.
 func (b *builder) download(ctx context.Context, url string, inputs any, expected func() (digest.Digest, error)) (string, error) {
 	return b.downloadOnce(ctx, cache.OutputName("download-"+path.Base(url), inputs), 0, func(to string, progress download.Progress) error {
 		want, err := expected()
@@ -66,8 +66,8 @@ func (b *builder) downloadDigest(ctx context.Context, url string, want digest.Di
 	return b.download(ctx, url, want, func() (digest.Digest, error) { return want, nil })
 }
 
-// resumable returns the temporary download path of a cache output. The path is the same in every
-// run, so that an interrupted download can resume. The output's lock protects the file.
+// resumable returns the temporary path for downloading a cache entry. The path is the same in every
+// run, so that an interrupted download can resume. The cache entry's lock also protects this file.
 func (b *builder) resumable(output string) string { return filepath.Join(b.cache.Dir, "tmp", output) }
 
 // expectedDigest returns the pinned digest of a released binary. If no digest is pinned, it reads

@@ -41,7 +41,7 @@ type SandboxRun struct {
 	// Outputs maps paths in the container to writers. If the command succeeds, each path is written as
 	// a tar stream. Entry names start with the path's last element ("/out" -> "out/x").
 	Outputs map[string]io.Writer
-	// KeepOwners guarantees that Outputs have the files' owners. Image must contain GNU tar.
+	// KeepOwners preserves file ownership in Outputs. It requires GNU tar in Image.
 	KeepOwners bool
 }
 

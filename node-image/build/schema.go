@@ -19,9 +19,9 @@ const (
 	schemaMark    = "+k8s:openapi-gen=true"
 )
 
-// addSchema generates the OpenAPI schema if a graph's module lacks one. It returns the go flags
-// that add the schema as an overlay. Because go ignores overlays in the module cache, the module is
-// replaced by a symlink in the work directory.
+// addSchema generates the OpenAPI schema for Kubernetes versions whose Go module lacks it, and
+// returns the -overlay flag that adds it to the build. Overlays do not apply in the module cache,
+// so addSchema also points go.mod at a symlink to the module.
 func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]string, error) {
 	if g.Schema == "" {
 		return nil, nil
@@ -50,8 +50,7 @@ func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work s
 	return []string{"-overlay=" + overlay}, nil
 }
 
-// makeSchema runs the graph's generator on all packages tagged with schemaMark and returns the
-// generated source.
+// makeSchema runs the OpenAPI generator on the packages tagged for it, and returns the Go source.
 func (b *builder) makeSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]byte, error) {
 	marked, err := b.markedPackages(ctx, work)
 	if err != nil {

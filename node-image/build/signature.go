@@ -39,7 +39,7 @@ func (b *builder) verified(ctx context.Context, s *nodeimage.SumFile, data []byt
 		err = checkSignature(keys, s.Fingerprints, data, signaturePackets(signature))
 	}
 	if err != nil {
-		return nil, &nodeimage.ChecksumError{What: s.URL, Err: fmt.Errorf("signature %w", err)}
+		return nil, &nodeimage.ChecksumError{What: s.URL, Err: fmt.Errorf("untrusted checksum file: %w", err)}
 	}
 	return data, nil
 }
@@ -75,23 +75,23 @@ func checkSignature(keys openpgp.EntityList, pinned []string, text []byte, signa
 	}
 	switch {
 	case errors.Is(err, pgperrors.ErrUnknownIssuer):
-		return errors.New("was not made by a known key")
+		return errors.New("signature was not made by a known key")
 	case errors.Is(err, pgperrors.ErrKeyRevoked):
-		return fmt.Errorf("was made by the revoked key %s", fingerprint(signer))
+		return fmt.Errorf("signature was made by the revoked key %s", fingerprint(signer))
 	case errors.Is(err, pgperrors.ErrKeyExpired):
-		return fmt.Errorf("was made by the expired key %s", fingerprint(signer))
+		return fmt.Errorf("signature was made by the expired key %s", fingerprint(signer))
 	case errors.Is(err, pgperrors.ErrSignatureExpired):
-		return errors.New("has expired or is not valid yet (check the system clock)")
+		return errors.New("signature has expired or is not valid yet (check the system clock)")
 	case err != nil:
-		return fmt.Errorf("is invalid: %w", err)
+		return fmt.Errorf("signature is invalid: %w", err)
 	case !slices.Contains(pinned, fingerprint(signer)):
-		return fmt.Errorf("was made by %s, not by a pinned key", fingerprint(signer))
+		return fmt.Errorf("signature was made by %s, not by a pinned key", fingerprint(signer))
 	}
 	return nil
 }
 
-// validWhenSigned reports whether neither the primary key nor the signing subkey had expired
-// when sig was made.
+// validWhenSigned reports whether the primary key and signing subkey were both still valid when sig
+// was created.
 func validWhenSigned(signer *openpgp.Entity, sig *packet.Signature) bool {
 	ring := openpgp.EntityList{signer}
 	used := slices.Concat(ring.KeysById(signer.PrimaryKey.KeyId), ring.KeysById(*sig.IssuerKeyId))

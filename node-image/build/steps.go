@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// step returns a step's output directory. If it is not cached, step waits for a job slot and calls
-// fill.
+// step runs a cached build step and returns its output directory. On a cache miss, it calls fill to
+// populate the directory. b.jobs limits how many steps run at once.
 func (b *builder) step(ctx context.Context, name string, inputs any, fill func(dir string) error) (string, error) {
 	dir, err := b.cache.Get(ctx, cache.OutputName(name, inputs), func(dir string) error {
 		if err := b.jobs.Acquire(ctx, 1); err != nil {
@@ -70,7 +70,7 @@ func title(step string) string {
 	return step
 }
 
-// estimatesOf returns the catalog's estimates for the recipe's long-running steps.
+// estimatesOf returns the default time estimate of each slow build step, keyed by step name.
 func estimatesOf(r *nodeimage.Recipe) map[string]time.Duration {
 	out := map[string]time.Duration{}
 	maps.Copy(out, r.Steps)

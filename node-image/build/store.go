@@ -15,8 +15,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// store builds the layer of preloaded images, unpacked in a runtime's storage format. The build
-// runs in a sandbox based on the given image, which must have the runtime's binaries.
+// store builds the layer that holds the preloaded images in a container runtime's on-disk format.
+// It unpacks them in a container of the given base image, which must include that runtime.
 func (b *builder) store(ctx context.Context, runtime cri.Runtime, under v1.Image, images []clusterImage) (*fileLayer, error) {
 	config, err := under.ConfigName()
 	if err != nil {
@@ -38,10 +38,9 @@ func (b *builder) store(ctx context.Context, runtime cri.Runtime, under v1.Image
 	return openLayer(dir)
 }
 
-// stored returns the images to preload for a runtime. CRI-O reads the preloaded store in place. It
-// can run containers from that store, but cannot mount its images as volumes, even after pulling
-// them again ("layer not known", github.com/containers/storage/issues/1864). For such a runtime,
-// the images that tests mount as volumes are therefore omitted.
+// stored returns the images to preload for a container runtime. For CRI-O, it omits the images that
+// tests mount as volumes. CRI-O reads preloaded images in place and cannot mount them, even after
+// pulling them again ("layer not known", github.com/containers/storage/issues/1864).
 func stored(runtime cri.Runtime, images []clusterImage) []clusterImage {
 	if !runtime.Store.InPlace {
 		return images

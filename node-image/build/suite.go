@@ -24,14 +24,14 @@ type SuiteSpec struct {
 	Checkout string
 	Arch     string // GOARCH; "" for the host's
 	OS       string // GOOS; "" for linux
-	// Main holds the source files, keyed by name, of kluster's wrapper around the Kubernetes test
-	// packages. The wrapper is not built if Main is nil or the suite is downloaded.
+	// Main holds the Go source files of kluster-e2e.test, kluster's wrapper around the Kubernetes
+	// tests, keyed by file name. The wrapper is skipped if Main is nil or e2e.test is downloaded.
 	Main map[string][]byte
 }
 
 // Suite is the set of files that an e2e run needs on the host.
 type Suite struct {
-	// Dir is the cache directory that holds the parts. See cache.UseCache.
+	// Dir is the cache directory with the suite's files. Hold the cache.UseCache lock to read it.
 	Dir        string `json:"-"`
 	Kubernetes string // "v1.36.3"
 	Parts      []SuitePart
@@ -40,7 +40,7 @@ type Suite struct {
 	OS, Arch string `json:",omitempty"`
 }
 
-// Path returns the path of a part, or "" if the suite does not have it.
+// Path returns the path of a suite file such as "e2e.test", or "" if the suite does not have it.
 func (s Suite) Path(part string) string {
 	if !slices.ContainsFunc(s.Parts, func(p SuitePart) bool { return p.Name == part }) {
 		return ""
@@ -57,15 +57,15 @@ type SuitePart struct {
 	Version string
 	Source  string // as in ComponentRecord.Source
 	Digest  string // "sha256:..."
-	// StandIn describes how the part differs from upstream's, if it does.
+	// StandIn describes how this file differs from the upstream release, or is empty if it does not.
 	StandIn string
 }
 
-// Names of the suite parts that are not listed in SuiteTable.Programs.
+// Names of files in an e2e suite. Helper binaries, such as ginkgo, are in SuiteTable.Programs.
 const (
 	// PartTests is upstream's e2e test binary.
 	PartTests = "e2e.test"
-	// PartMain is the test binary built from SuiteSpec.Main.
+	// PartMain is the test binary of kluster's wrapper around the Kubernetes tests.
 	PartMain = "kluster-e2e.test"
 	// PartSpecs lists the conformance specs.
 	PartSpecs = "conformance.yaml"
@@ -73,8 +73,8 @@ const (
 
 const mainStandIn = "kluster's main package around the unmodified Kubernetes test packages; it reports the running spec and orders specs by duration"
 
-// MakeSuite builds or downloads the parts of an e2e suite, using the cache if possible. It returns
-// the same errors as Resolve and Build.
+// MakeSuite builds or downloads the binaries and other files of an e2e suite, using the cache if
+// possible. It returns the same errors as Resolve and Build.
 func MakeSuite(ctx context.Context, spec SuiteSpec, opts Options) (Suite, error) {
 	opts.Arch = "" // opts.Arch is for nodes, but the suite runs on the host
 	wanted := nodeimage.Spec{Kubernetes: spec.Kubernetes, Source: spec.Source, Checkout: spec.Checkout, Arch: spec.Arch, OS: spec.OS}
@@ -117,7 +117,7 @@ func makeSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte,
 	return openSuite(dir)
 }
 
-// suiteOutput returns a suite's cache output name, derived from all of its inputs.
+// suiteOutput returns the name of an e2e suite's cache entry, which includes a hash of its inputs.
 func suiteOutput(x *nodeimage.Resolver, main map[string][]byte) string {
 	x.R.Seal()
 	return cache.OutputName("suite", struct {
@@ -127,7 +127,7 @@ func suiteOutput(x *nodeimage.Resolver, main map[string][]byte) string {
 	}{x.R.Digest(), x.C.Suite, main})
 }
 
-// suiteFileName is the file in a suite's directory that describes its parts.
+// suiteFileName is the JSON file that lists the contents of a cached e2e suite.
 const suiteFileName = ".suite.json"
 
 // openSuite reads a cached suite.
@@ -139,7 +139,7 @@ func openSuite(dir string) (Suite, error) {
 	return s, nil
 }
 
-// resolveSuite pins the inputs of a suite.
+// resolveSuite decides which e2e binaries to download or compile, and at which versions.
 func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte, env nodeimage.Env) (*nodeimage.Resolver, error) {
 	x, err := nodeimage.Begin(ctx, spec, env)
 	if err != nil {
@@ -147,7 +147,7 @@ func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]by
 	}
 	for name := range main {
 		if !filepath.IsLocal(name) {
-			return nil, fmt.Errorf("source of %s: %q is not a relative path inside the package directory", PartMain, name)
+			return nil, fmt.Errorf("building %s: source file name %q is not a relative path inside the package directory", PartMain, name)
 		}
 	}
 	x.Components = x.C.Suite.Programs
@@ -167,8 +167,8 @@ func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]by
 	return x, setDependencyVersions(x.R)
 }
 
-// setDependencyVersions sets the version and source of binaries that come from a dependency of the
-// suite's module, such as ginkgo.
+// setDependencyVersions handles binaries such as ginkgo that come from a dependency of Kubernetes.
+// It sets their version and source from the dependency's line in go.mod.
 func setDependencyVersions(r *nodeimage.Recipe) error {
 	for i := range r.Programs {
 		p := &r.Programs[i]
@@ -198,14 +198,14 @@ type suiteBuild struct {
 	main  map[string][]byte
 }
 
-// suiteFile is a part and the path of its cached file.
+// suiteFile is a built or downloaded file and its path in the cache.
 type suiteFile struct {
 	SuitePart
 	from string
 }
 
-// build builds the suite's parts and links them into dir. It builds them sequentially, so that
-// later parts reuse the Go build cache.
+// build builds or downloads the e2e suite's files and hard-links them into dir. Binaries are
+// compiled one at a time, so that later ones reuse the Go build cache.
 func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	files, err := s.components(ctx)
 	if err != nil {
@@ -231,7 +231,7 @@ func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	return writeJSON(filepath.Join(dir, suiteFileName), out)
 }
 
-// compile builds the parts that are not downloaded.
+// compile builds the e2e test binaries from source and copies the list of conformance specs.
 func (s *suiteBuild) compile(ctx context.Context) ([]suiteFile, error) {
 	tests, err := s.testBinary(ctx, PartTests, s.table.Test, nil)
 	if err != nil {
@@ -251,7 +251,7 @@ func (s *suiteBuild) compile(ctx context.Context) ([]suiteFile, error) {
 	return append(files, suiteFile{part, specs.from}), err
 }
 
-// components builds or downloads the recipe's components.
+// components builds or downloads every binary in b.r.Programs.
 func (b *builder) components(ctx context.Context) ([]suiteFile, error) {
 	p, err := b.parts(ctx)
 	if err != nil {
@@ -270,8 +270,8 @@ func (b *builder) components(ctx context.Context) ([]suiteFile, error) {
 
 func testStep(name string) string { return "test-" + name }
 
-// testBinary compiles a package's test binary. For a package outside the module graph, pass its
-// files in the source argument.
+// testBinary compiles a package's test binary. If the package is not part of Kubernetes, pass its
+// Go files in the source argument.
 func (s *suiteBuild) testBinary(ctx context.Context, name, pkg string, source map[string][]byte) (suiteFile, error) {
 	graph := *s.graph
 	graph.Packages = []string{pkg}

@@ -10,12 +10,11 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// mainDir is the directory where the files of SuiteSpec.Main are placed, relative to the module
-// graph's go.mod.
+// mainDir is the package directory of kluster-e2e.test, relative to the go.mod used to build it.
 const mainDir = "test/kluster-e2e"
 
-// compileTests compiles the test binary for g's package. Any files in the source argument are added
-// to mainDir through a Go build overlay.
+// compileTests runs "go test -c" on g's package. Any given source files are added to
+// test/kluster-e2e with go's -overlay flag.
 func (b *builder) compileTests(ctx context.Context, g *nodeimage.GraphInput, binary string, source map[string][]byte) error {
 	work, cleanup, err := workDir(g, b.cache)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 // runtime to run.
 const PartCRI = "critest.test"
 
-// MakeCRITests builds or downloads PartCRI, using the cache if possible. It returns the same errors
-// as Resolve and Build.
+// MakeCRITests builds or downloads critest, the CRI validation test binary, using the cache if
+// possible. It returns the same errors as Resolve and Build.
 func MakeCRITests(ctx context.Context, opts Options) (Suite, error) {
 	return withFallback(nodeimage.Spec{}, opts, func(spec nodeimage.Spec, opts Options) (Suite, error) {
 		x, err := nodeimage.Begin(ctx, spec, opts.env)

@@ -69,8 +69,7 @@ func CheckToolchain(ctx context.Context, env nodeimage.Env, offline bool) (Toolc
 	return t, err
 }
 
-// findToolchain sets r.Toolchain to the Go version that will compile the recipe. It downloads
-// nothing.
+// findToolchain sets r.Toolchain to the Go version to compile with. It downloads nothing.
 func findToolchain(ctx context.Context, r *nodeimage.Recipe) error {
 	if !slices.ContainsFunc(r.Graphs, func(g nodeimage.GraphInput) bool { return len(g.Packages) > 0 }) {
 		return nil
@@ -84,9 +83,9 @@ func findToolchain(ctx context.Context, r *nodeimage.Recipe) error {
 	return err
 }
 
-// selectToolchain returns the installed Go toolchain if it is new enough. Otherwise it selects one
-// version that satisfies every module graph, so that all graphs share one toolchain download and
-// one build cache.
+// selectToolchain returns the installed Go toolchain if it is new enough. Otherwise it selects a
+// version that can compile every component, so that all builds share one toolchain download and one
+// build cache.
 func selectToolchain(ctx context.Context, goCmd, need string) (Toolchain, error) {
 	installed, err := goVersion(ctx, goCmd)
 	if err != nil || version.Compare(installed, need) >= 0 {
@@ -168,7 +167,7 @@ func goSetting(ctx context.Context, goCmd, name string, env []string) (string, e
 	return out.String(), err
 }
 
-// requiredGo returns the oldest Go version that can build all the given graphs.
+// requiredGo returns the oldest Go version that satisfies the go.mod of every given build.
 func requiredGo(graphs ...nodeimage.GraphInput) (string, error) {
 	var need string
 	for _, g := range graphs {

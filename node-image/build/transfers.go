@@ -20,7 +20,7 @@ type transfers struct {
 	done, total int64
 }
 
-// hold keeps the step open until the returned function is called.
+// hold keeps the download progress bar from finishing until the returned function is called.
 func (t *transfers) hold() (end func(error)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

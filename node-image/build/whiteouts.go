@@ -22,9 +22,9 @@ const (
 	opaqueWhiteout = ".wh..wh..opq"
 )
 
-// applyDeletions returns an equivalent image in which no layer deletes a file. Deletions are
-// unpacked as overlayfs whiteouts, which do not survive inside a node image: the container engine's
-// own overlayfs would consume them, and the deleted files would reappear in pods.
+// applyDeletions rewrites an image's layers to omit deleted files instead of hiding them with
+// whiteouts. Whiteouts do not work inside a node image: the container engine's overlayfs treats
+// them as its own, so the deleted files would reappear in pods.
 func (b *builder) applyDeletions(ctx context.Context, img clusterImage) (clusterImage, error) {
 	layers := slices.Clone(img.layers)
 	var above []string // the whiteouts of higher layers

@@ -34,8 +34,7 @@ func readTree(archive []byte, dir string) (tree, error) {
 	return t, err
 }
 
-// archive returns the tree as a tar archive. Entry names are relative to the given parent
-// directory.
+// archive returns t's files as a tar archive, with names relative to the given directory.
 func (t tree) archive(from string) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)
@@ -52,9 +51,9 @@ func (t tree) archive(from string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// merge adds the files of an archive, under dir, to the archive stored in a node's Secret. Each
-// file has a serial number. If pending is true, the files are not yet on the node's disk, and they
-// get a new, higher number. Otherwise they keep their old number, so numbers never decrease.
+// merge adds an archive's files, under dir, to the tar archive stored in a node's Secret. If
+// pending is true, the files get a new, higher serial number, which makes the node extract them on
+// its next start. Otherwise they are already on the node's disk and keep their old numbers.
 func merge(stored []byte, dir string, archive []byte, pending bool) ([]byte, error) {
 	all, err := readTree(stored, "/")
 	if err != nil {

@@ -40,8 +40,8 @@ func (p *Provider) ShareKubeconfig(ctx context.Context, balancerID string, conf 
 	return explain(err, "writing Secret %s", kubeconfigSecret)
 }
 
-// owned returns object metadata that names the record as the owner, so that Kubernetes deletes the
-// object when the record is deleted.
+// owned returns object metadata with an owner reference to r's ConfigMap, so that Kubernetes
+// deletes the object along with the ConfigMap.
 func (r *record) owned(name string) metav1.ObjectMeta {
 	meta := r.meta()
 	meta.Name, meta.OwnerReferences = name, []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: r.at.Name, UID: r.at.UID}}

@@ -24,9 +24,9 @@ const maxStoredSize = 512 << 10
 // the node has stopped.
 var mutableFiles = []string{nodespec.NodeFile, nodespec.ManifestFile, nodespec.AdminConf}
 
-// CopyTo implements provider.Provider. It also stores small archives in the node's Secret. A
-// stopped node extracts these archives on its next start. Until then, CopyFrom reads the files from
-// the Secret.
+// CopyTo implements provider.Provider. Small archives are also saved in the node's Secret, so they
+// can be copied to a stopped node, which extracts them on its next start. CopyFrom reads a stopped
+// node's files from the same Secret.
 func (p *Provider) CopyTo(ctx context.Context, id, dir string, archive io.Reader) error {
 	r, pod, err := p.lookUp(ctx, id)
 	if err != nil {
@@ -39,7 +39,7 @@ func (p *Provider) CopyTo(ctx context.Context, id, dir string, archive io.Reader
 	case isRunning(pod):
 		err = pathError(p.stream(ctx, r, agent("unpack", dir), provider.Command{Stdin: io.MultiReader(bytes.NewReader(head), archive)}))
 	case !small:
-		err = fmt.Errorf("%w: a stopped node accepts at most %d KiB", provider.ErrNotRunning, maxStoredSize>>10)
+		err = fmt.Errorf("%w: cannot copy more than %d KiB to a stopped node", provider.ErrNotRunning, maxStoredSize>>10)
 	}
 	if err == nil && small {
 		err = p.storeFiles(ctx, r, dir, head, !isRunning(pod))
@@ -95,7 +95,7 @@ func (p *Provider) readStored(ctx context.Context, r *record, file string) (io.R
 	return io.NopCloser(bytes.NewReader(archive)), err
 }
 
-// pathError maps the agent's not-found exit code to ErrNotFound.
+// pathError returns ErrNotFound if a copy command in the pod failed because of a missing path.
 func pathError(err error) error {
 	if failed, ok := errors.AsType[*provider.ExecError](err); ok && failed.Code == nodespec.PodNotFound {
 		return provider.ErrNotFound
@@ -103,7 +103,7 @@ func pathError(err error) error {
 	return err
 }
 
-// storeMutableFiles copies mutableFiles from a running node to its Secret.
+// storeMutableFiles saves a node's config files in its Secret, so they can be read after it stops.
 func (p *Provider) storeMutableFiles(ctx context.Context, r *record) error {
 	var archive bytes.Buffer
 	if err := p.stream(ctx, r, append(agent("pack", "/"), mutableFiles...), provider.Command{Stdout: &archive}); err != nil {

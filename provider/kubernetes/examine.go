@@ -28,9 +28,8 @@ import (
 //go:embed role.yaml
 var Role []byte
 
-// checks lists the checks to run on the host cluster. Each function returns what it found, and
-// optionally a warning. If a function returns an error, the check has failed and the entry's advice
-// is shown.
+// checks lists the checks to run on the host cluster. Each returns a summary and an optional
+// warning, or an error if it fails. The advice field tells the user how to fix a failure.
 var checks = []struct {
 	name   string
 	run    func(*Provider, context.Context) (found, warning string, err error)
@@ -125,7 +124,7 @@ func (p *Provider) checkKernels(ctx context.Context) (found, warning string, err
 	for _, n := range schedulable(all) {
 		info := n.Status.NodeInfo
 		if v := "v" + kernelRelease.FindString(info.KernelVersion); semver.IsValid(v) && semver.Compare(v, "v"+oldestKernel) < 0 {
-			return "", "", fmt.Errorf("host node %s runs kernel %s", n.Name, info.KernelVersion)
+			return "", "", fmt.Errorf("host node %s runs kernel %s, which is too old", n.Name, info.KernelVersion)
 		}
 		kernels[info.KernelVersion+" on "+info.Architecture] = true
 	}

@@ -89,8 +89,8 @@ func (p *Provider) stream(ctx context.Context, r *record, args []string, cmd pro
 	return err
 }
 
-// session records whether the kubelet sent the command's exit status. This is how a broken
-// connection is detected, because client-go reports it as success.
+// session records whether the kubelet sent the command's exit status. A missing status means that
+// the connection broke, which client-go would report as success.
 type session struct {
 	spdy.Upgrader
 	httpstream.Connection

@@ -128,8 +128,8 @@ func (f *forwarder) ready(ctx context.Context) ([]string, error) {
 	return pods, nil
 }
 
-// firstOf dials the pods in order, staggered by headStart, and returns the first connection that
-// succeeds.
+// firstOf dials the pods in order and returns the first connection that succeeds. If a pod is slow
+// to answer, it dials the next one in parallel.
 func firstOf(ctx context.Context, pods []string, dial func(pod string) (io.ReadWriter, error)) (io.ReadWriter, error) {
 	answers, failures := make(chan io.ReadWriter, len(pods)), make(chan error, len(pods))
 	err := errors.New("no control plane is ready")

@@ -85,8 +85,8 @@ func (p *Provider) Ranges(ctx context.Context) ([]netip.Prefix, error) {
 	return rangesAround(seen), nil
 }
 
-// rangesAround returns the IPv4 ranges that contain the given addresses and prefixes. It ignores
-// other strings.
+// rangesAround widens each IPv4 address or CIDR to at least a /16, and returns the distinct ranges.
+// It ignores strings that are not IPv4.
 func rangesAround(seen []string) []netip.Prefix {
 	var ranges []netip.Prefix
 	for _, text := range seen {

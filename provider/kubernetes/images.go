@@ -34,10 +34,9 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 	return img.Image, err
 }
 
-// resolve looks for an image in the registries first. It falls back to the local container engine,
-// because the user may have preloaded a local image on the host nodes. A local image gets the
-// PullNever policy. Otherwise a privileged pod could run an unrelated Docker Hub image of that
-// name.
+// resolve looks up an image in the registries, and then in the local container engine, in case the
+// user has preloaded it on the host nodes. A local image gets the PullNever policy, so that a
+// privileged pod never runs an unrelated Docker Hub image with the same name.
 func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	if known, ok := p.images.Load(ref); ok {
 		return known.(image), ctx.Err()
@@ -67,8 +66,8 @@ func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	return img, nil
 }
 
-// location is a place where an image may be found. If the user gave a fully qualified reference,
-// both boolean fields are false.
+// location is a registry reference to try when looking up an image. Both booleans are false if the
+// user's image name already includes a registry.
 type location struct {
 	provider.Registry
 	own       bool // in the host cluster's registry, which the user pushes to
@@ -92,8 +91,8 @@ func (p *Provider) locationsOf(ctx context.Context, ref string) ([]location, err
 	return locations, err
 }
 
-// pulled looks up an image in a registry and pins it by digest. The image must never change,
-// because a node's disk holds only an overlay on top of it.
+// pulled looks up an image in a registry and pins it by digest. A node must always restart with the
+// same image, because its disk stores only the overlayfs changes to that image.
 func (p *Provider) pulled(ctx context.Context, at location) (image, error) {
 	h, err := p.Host(ctx)
 	if err != nil {

@@ -65,10 +65,10 @@ type Options struct {
 	Credentials func(ctx context.Context, registry string) (provider.Credentials, error)
 	// Reporter, if not nil, receives the reason why a pod is slow to start.
 	Reporter status.Reporter
-	// Published is the repository of released node images. It may be empty.
+	// Published is the registry repository of prebuilt node images. It may be empty.
 	Published string
-	// ClusterLabel is the key of the label that decides which namespace an object is created in. It
-	// defaults to the label that holds the cluster name.
+	// ClusterLabel is a label key. Nodes and networks with the same value for it share a namespace.
+	// The key defaults to the cluster name label.
 	ClusterLabel string
 }
 
@@ -191,7 +191,7 @@ func (p *Provider) Env() []string {
 	}
 }
 
-// explain wraps err with the operation and maps Kubernetes API errors to provider errors.
+// explain prefixes err with a formatted message and maps Kubernetes API errors to provider errors.
 func explain(err error, doing string, args ...any) error {
 	var dial *net.OpError
 	switch {

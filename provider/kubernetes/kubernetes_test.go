@@ -224,7 +224,7 @@ func TestExamineUnsupportedHost(t *testing.T) {
 		}
 	}
 	want := []string{
-		"missing permissions: create pods/exec true", "no privileged pods true", "host node old runs kernel 3.10.0-1160.el7.x86_64 true",
+		"missing permissions: create pods/exec true", "no privileged pods true", "host node old runs kernel 3.10.0-1160.el7.x86_64, which is too old true",
 		"no registry configured false", "no default StorageClass false", "1 control planes or 2 workers on 1 host nodes false",
 	}
 	if !slices.Equal(got, want) {

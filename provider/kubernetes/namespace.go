@@ -47,15 +47,15 @@ func newNamespace(name string) *corev1.Namespace {
 	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{managedLabel: managedBy, securityLabel: "privileged"}}}
 }
 
-// ensureNamespace creates a record's namespace if needed. It fails if the namespace exists but is
-// not managed by kluster, because deleting the cluster would also delete that namespace.
+// ensureNamespace creates the namespace of r's cluster if needed. It rejects an existing namespace
+// that kluster does not manage, because deleting the cluster would also delete that namespace.
 func (p *Provider) ensureNamespace(ctx context.Context, r *record) error {
 	if r.at.Namespace == "" {
 		return provider.Unable("a host cluster can only run nodes that belong to a cluster")
 	}
 	want := newNamespace(r.at.Namespace)
-	// These annotations show which cluster owns the namespace, in case kluster is killed before it
-	// writes the first record.
+	// These annotations identify the namespace's cluster, in case kluster is killed while the
+	// namespace is still empty.
 	want.Annotations = map[string]string{p.opt.ClusterLabel: r.Labels[p.opt.ClusterLabel], nodespec.LabelCreation: r.Labels[nodespec.LabelCreation]}
 	return pollUntil(ctx, func() (bool, error) {
 		have, err := p.api.CoreV1().Namespaces().Get(ctx, want.Name, metav1.GetOptions{})

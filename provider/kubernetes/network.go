@@ -58,8 +58,8 @@ var (
 	controlPlanes = map[string]string{managedLabel: managedBy, nodespec.LabelRole: string(nodespec.RoleControlPlane)}
 )
 
-// peers returns the headless Service. It publishes unready pods, because etcd members must find
-// each other before any of them is ready.
+// peers returns the headless Service through which nodes discover each other. It includes unready
+// pods, because etcd members must find each other before any of them is ready.
 func (r *record) peers() *corev1.Service {
 	return &corev1.Service{ObjectMeta: r.meta(), Spec: corev1.ServiceSpec{
 		ClusterIP: corev1.ClusterIPNone, PublishNotReadyAddresses: true, Selector: allNodes, IPFamilies: []corev1.IPFamily{corev1.IPv4Protocol},
@@ -87,7 +87,7 @@ func (r *record) budget() *policyv1.PodDisruptionBudget {
 	}}
 }
 
-// onNetwork returns the config of a node's pod agent, with the overlay addresses filled in.
+// onNetwork returns the startup config of a node's pod, with the VXLAN network settings filled in.
 func (p *Provider) onNetwork(ctx context.Context, r *record) (nodespec.Pod, error) {
 	pod := *r.Pod
 	if r.Network == "" {

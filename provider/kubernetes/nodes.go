@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// withoutPod lists the node roles that run no pod. They consist only of a record or a Service.
+// withoutPod lists the node roles that have a ConfigMap (and possibly a Service) but no pod.
 var withoutPod = []nodespec.Role{nodespec.RoleLock, nodespec.RoleFault, nodespec.RoleLoadBalancer}
 
 // CreateNode implements provider.Provider.
@@ -36,7 +36,7 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return r.node(nil), explain(err, "creating node %q", spec.Name)
 }
 
-// createLeased creates a record and keeps renewing its lease while this process runs.
+// createLeased stores r in a ConfigMap and keeps extending r.HeldUntil while this process runs.
 func (p *Provider) createLeased(ctx context.Context, r *record, part string) error {
 	r.HeldUntil = time.Now().Add(leaseDuration)
 	if err := p.createRecord(ctx, r, part); err != nil {
@@ -65,8 +65,8 @@ func (p *Provider) createWithPod(ctx context.Context, r *record, part string, sp
 		return err
 	}
 	set, ns, create := r.statefulSet(spec, img), r.at.Namespace, metav1.CreateOptions{}
-	// Dry-run the pod's creation to catch admission errors. The real pod is created by the StatefulSet
-	// controller, so kluster would not see them.
+	// Create the pod as a dry run to catch admission errors. kluster would otherwise miss them,
+	// because the StatefulSet controller creates the real pod.
 	if err = p.admits(ctx, ns, set.Spec.Template.Spec); err == nil && r.Claim {
 		err = errorOf(p.api.CoreV1().PersistentVolumeClaims(ns).Create(ctx, r.claim(class, p.diskSize), create))
 	}
@@ -115,7 +115,7 @@ func (p *Provider) Nodes(ctx context.Context, sel provider.Selector) ([]provider
 	return nodes, nil
 }
 
-// node builds a provider.Node from the record and its pod, which may be nil.
+// node builds a provider.Node from the node's stored state and its pod, which may be nil.
 func (r *record) node(pod *corev1.Pod) provider.Node {
 	n := provider.Node{
 		ID: r.id(), Name: r.Name, Image: r.Image, Labels: r.Labels, State: r.Wanted, ExitCode: r.ExitCode, Addrs: r.Addrs, Ports: r.Ports,
@@ -133,7 +133,7 @@ func (r *record) node(pod *corev1.Pod) provider.Node {
 	return n
 }
 
-// lookUp returns a node's record and its pod. The pod is nil if it does not currently exist.
+// lookUp returns a node's stored state and its pod. The pod is nil if it does not exist.
 func (p *Provider) lookUp(ctx context.Context, id string) (*record, *corev1.Pod, error) {
 	r, err := p.find(ctx, id)
 	if err != nil || r.Pod == nil {

@@ -28,7 +28,7 @@ var (
 	otherRequests        = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("192Mi")}
 )
 
-// podOf returns the pod agent's config, without the network settings that onNetwork adds.
+// podOf returns the startup config of a node's pod. The network settings are added later.
 func podOf(spec provider.NodeSpec, command []string) *nodespec.Pod {
 	if len(spec.Command) > 0 {
 		command = spec.Command
@@ -100,7 +100,7 @@ func (r *record) container(spec provider.NodeSpec, img image) corev1.Container {
 	}
 	if r.role() == nodespec.RoleControlPlane {
 		c.Resources = resourcesOf(spec, controlPlaneRequests)
-		// The API Service and the PodDisruptionBudget use this probe. It tolerates slow responses.
+		// The API servers' Service and PodDisruptionBudget rely on this probe. Allow slow responses.
 		c.ReadinessProbe = &corev1.Probe{PeriodSeconds: 2, TimeoutSeconds: 5, FailureThreshold: 3, ProbeHandler: corev1.ProbeHandler{
 			HTTPGet: &corev1.HTTPGetAction{Scheme: corev1.URISchemeHTTPS, Port: intstr.FromInt32(nodespec.APIServerPort), Path: "/readyz"},
 		}}

@@ -27,7 +27,7 @@ import (
 const (
 	managedLabel, managedBy = "app.kubernetes.io/managed-by", "kluster"
 	managed                 = managedLabel + "=" + managedBy
-	// partLabel holds the name of the record that an object belongs to.
+	// partLabel links an object to its node or network. The value is that owner's ConfigMap name.
 	partLabel = "io.kluster.part"
 )
 
@@ -35,7 +35,7 @@ const (
 // filter by them. Other node labels are too long to be Kubernetes labels.
 var indexed = []string{nodespec.LabelCluster, nodespec.LabelCreation, nodespec.LabelRole, nodespec.LabelNode}
 
-// recordKey is the ConfigMap key that holds a record. It includes the format version.
+// recordKey is the ConfigMap key for the state of a node or network. "v1" is the format version.
 const recordKey = "record.v1.json"
 
 // record holds the state of a node or network. It is stored in a ConfigMap, so it persists while no
@@ -44,7 +44,7 @@ type record struct {
 	Name   string            `json:"name"`
 	Labels map[string]string `json:"labels"`
 
-	// Subnets and VNI are set only for a network.
+	// Subnets and VNI (the VXLAN network identifier) are set for networks, not for nodes.
 	Subnets []netip.Prefix `json:"subnets,omitempty"`
 	VNI     int            `json:"vni,omitempty"`
 
@@ -69,7 +69,7 @@ func (r *record) isNetwork() bool     { return r.at.Name == peersService }
 func (r *record) role() nodespec.Role { return nodespec.Role(r.Labels[nodespec.LabelRole]) }
 func (r *record) podName() string     { return r.at.Name + "-0" }
 
-// meta returns the metadata shared by all of a record's objects.
+// meta returns the metadata shared by all Kubernetes objects of this node or network.
 func (r *record) meta() metav1.ObjectMeta {
 	labels := map[string]string{managedLabel: managedBy, partLabel: r.at.Name}
 	for _, key := range indexed {
@@ -92,8 +92,7 @@ func recordOf(c *corev1.ConfigMap) (*record, error) {
 	return r, nil
 }
 
-// createRecord stores a new record in its cluster's namespace. The part argument is the name of the
-// record's ConfigMap.
+// createRecord stores r in a new ConfigMap with the given name, in its cluster's namespace.
 func (p *Provider) createRecord(ctx context.Context, r *record, part string) error {
 	r.at = metav1.ObjectMeta{Namespace: p.namespaceOf(r.Labels), Name: part}
 	if err := p.ensureNamespace(ctx, r); err != nil {
@@ -106,8 +105,8 @@ func (p *Provider) createRecord(ctx context.Context, r *record, part string) err
 	return err
 }
 
-// find returns the record with the given ID. It returns ErrNotFound if that record has been
-// replaced by a new one with the same name.
+// find loads the state of a node or network from its ConfigMap. The ID is NAMESPACE/NAME[/UID]. If
+// the ConfigMap has been recreated with a different UID, find returns ErrNotFound.
 func (p *Provider) find(ctx context.Context, id string) (*record, error) {
 	parts := strings.SplitN(id, "/", 3)
 	if len(parts) < 2 {
@@ -123,7 +122,7 @@ func (p *Provider) find(ctx context.Context, id string) (*record, error) {
 	return recordOf(c)
 }
 
-// change applies edit to the latest version of a record, retrying on conflict.
+// change applies edit to the stored state of a node or network, retrying on conflict.
 func (p *Provider) change(ctx context.Context, id string, edit func(*record)) error {
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		r, err := p.find(ctx, id)
@@ -135,7 +134,7 @@ func (p *Provider) change(ctx context.Context, id string, edit func(*record)) er
 	})
 }
 
-// records returns the records whose labels match sel, sorted by name.
+// records returns the stored state of the nodes and networks that match sel, sorted by name.
 func (p *Provider) records(ctx context.Context, sel provider.Selector) ([]*record, error) {
 	list, err := p.api.CoreV1().ConfigMaps(p.namespaceOf(sel)).List(ctx, listOptions(sel))
 	if err != nil {
@@ -143,7 +142,7 @@ func (p *Provider) records(ctx context.Context, sel provider.Selector) ([]*recor
 	}
 	var found []*record
 	for i := range list.Items {
-		// Ignore namespaces that are not kluster's, because any user can put these labels on a
+		// Ignore namespaces that are not kluster's, because any user can put kluster's labels on a
 		// ConfigMap in their own namespace.
 		if !strings.HasPrefix(list.Items[i].Namespace, namespacePrefix) {
 			continue
@@ -174,8 +173,8 @@ func listOptions(sel provider.Selector) metav1.ListOptions {
 // The lease is long enough to tolerate clock skew and one or two failed renewals.
 const leaseDuration, renewInterval = time.Minute, 15 * time.Second
 
-// renewLease renews a record's lease until the record is removed or this process exits. The lease
-// shows other machines that this process is alive.
+// renewLease keeps extending the HeldUntil time in a ConfigMap until the ConfigMap is deleted. This
+// shows kluster processes on other hosts that this process is still alive.
 func (p *Provider) renewLease(ctx context.Context, id string) {
 	for wait.For(ctx, renewInterval) {
 		try, cancel := context.WithTimeout(ctx, renewInterval)

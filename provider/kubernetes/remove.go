@@ -19,11 +19,11 @@ const removeTimeout = 5 * time.Minute
 
 var errEmptySelector = errors.New("refusing an empty selector: it would match everything")
 
-// namespaceRecords holds the records that a selector matches in one namespace.
+// namespaceRecords holds the nodes and networks that a selector matches in one namespace.
 type namespaceRecords struct {
 	namespace string
 	records   []*record
-	// whole is true if the selector matches every record in the namespace.
+	// whole is true if the selector matches every node and network in the namespace.
 	whole bool
 }
 
@@ -31,8 +31,8 @@ func (p *Provider) recordsByNamespace(ctx context.Context, sel provider.Selector
 	if len(sel) == 0 {
 		return nil, errEmptySelector
 	}
-	// List namespaces before records, so that a namespace created between the two calls does not
-	// look empty.
+	// List namespaces before their ConfigMaps. In the opposite order, a namespace created between the
+	// two calls would look empty.
 	list, err := p.api.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: managed})
 	if err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func (r *record) holds() []string {
 	return []string{"node " + r.Name}
 }
 
-// Remove implements provider.Provider. If no record would remain, it deletes the whole namespace.
+// Remove implements provider.Provider. It deletes the namespace if no node or network would remain.
 func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, removeTimeout, fmt.Errorf("timed out after %v waiting for deletion; check for stuck finalizers with kubectl describe", removeTimeout))
 	defer cancel()
@@ -126,8 +126,8 @@ func (p *Provider) removeNamespace(ctx context.Context, s namespaceRecords) erro
 	})
 }
 
-// removeRecord deletes a record's objects and then the record itself, so that an interrupted
-// removal can be retried.
+// removeRecord deletes the Kubernetes objects of a node or network. The ConfigMap with its state is
+// deleted last, so that an interrupted removal can be retried.
 func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 	ns := r.at.Namespace
 	claims := p.api.CoreV1().PersistentVolumeClaims(ns)
@@ -155,7 +155,7 @@ func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 	return p.deleteRecord(ctx, r)
 }
 
-// deleteRecord deletes a record. A UID precondition protects a newer record with the same name.
+// deleteRecord deletes r's ConfigMap, unless it has been replaced by a new one with the same name.
 func (p *Provider) deleteRecord(ctx context.Context, r *record) error {
 	err := p.api.CoreV1().ConfigMaps(r.at.Namespace).Delete(ctx, r.at.Name, *metav1.NewPreconditionDeleteOptions(string(r.at.UID)))
 	return ignore(ignore(err, apierrors.IsNotFound), apierrors.IsConflict)

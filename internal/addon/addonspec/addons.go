@@ -88,8 +88,8 @@ func (t *Table) RuntimeClasses(names []string) ([]*unstructured.Unstructured, er
 	return t.find("runtime-classes").Render(Values{OCIRuntimes: names}, nil)
 }
 
-// Render returns an add-on's objects in the order in which to apply them. Each pattern a.Files[i]
-// can match several files, and files[i] holds their contents.
+// Render returns an add-on's Kubernetes objects in apply order. files[i] must hold the contents of
+// the manifests that match the pattern a.Files[i].
 func (a *Addon) Render(v Values, files [][][]byte) ([]*unstructured.Unstructured, error) {
 	if len(files) != len(a.Files) {
 		return nil, fmt.Errorf("add-on %s needs %d files, got %d", a.Name, len(a.Files), len(files))

@@ -33,7 +33,6 @@ type Output struct {
 	from  blobOpener
 }
 
-// file is a file in an Output.
 type file struct {
 	title string
 	mode  fs.FileMode
@@ -180,7 +179,7 @@ func (l layer) UncompressedSize() (int64, error) { return l.plain, nil }
 
 func (l layer) Compressed() (io.ReadCloser, error) { return l.from(l.d.Digest) }
 
-// Size returns the total size of the output's files in bytes.
+// Size returns the total uncompressed size of o's files in bytes.
 func (o Output) Size() (bytes int64) {
 	for _, f := range o.files {
 		bytes += f.size

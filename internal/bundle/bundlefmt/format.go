@@ -52,7 +52,7 @@ const (
 	sumsFile     = "SHA256SUMS"
 )
 
-// binaryFile is the name of the member that holds the kluster binary.
+// binaryFile is the name of the kluster binary in a bundle's tar archive.
 const binaryFile = "kluster"
 
 // Older bundles contained a second binary, kluster-node. Bundles still include a stub with that
@@ -78,11 +78,11 @@ const (
 	titleKey = "org.opencontainers.image.title"
 )
 
-// outputPattern matches valid output names, which are used as directory names.
+// outputPattern matches the name of a build cache directory: NAME-HASH.
 var outputPattern = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]*-[0-9a-f]{20}$`)
 
-// maxText limits the size of a member that is read into memory. maxMembers limits the number of
-// members.
+// maxText is the size limit for a tar entry that is read into memory. maxMembers is the maximum
+// number of tar entries in a bundle.
 const (
 	maxText    = 8 << 20
 	maxMembers = 100_000

@@ -32,8 +32,8 @@ type Bundle struct {
 // member is the offset and size of a file in the archive.
 type member struct{ at, size int64 }
 
-// Open indexes the members of a bundle and reads only its Contents. It returns a *ForeignError, a
-// *DamagedError, or an error for an unsupported format version.
+// Open scans a bundle's tar headers and parses its kluster.json. It fails if r is not a bundle
+// (*ForeignError), is corrupt (*DamagedError) or has an unsupported format version.
 func Open(r io.ReaderAt, size int64) (*Bundle, error) {
 	b := &Bundle{r: r, members: map[string]member{}}
 	section := io.NewSectionReader(r, 0, size)
@@ -72,7 +72,7 @@ func Open(r io.ReaderAt, size int64) (*Bundle, error) {
 	return b, nil
 }
 
-// add validates a member and records its position.
+// add validates a tar entry and records its position in the bundle.
 func (b *Bundle) add(h *tar.Header, at, size int64) error {
 	_, twice := b.members[h.Name]
 	switch {

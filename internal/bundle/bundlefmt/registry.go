@@ -19,8 +19,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Registry is a registry repository that holds the contents of bundles. Node images are stored
-// under their own tags, and outputs are tagged with their names.
+// Registry is an OCI repository that stores the contents of bundles. Node images keep their tags.
+// Each build cache directory is stored as an artifact, tagged with the directory's name.
 type Registry struct {
 	repo name.Repository
 	// Login holds the user's credentials for Host. The zero value is anonymous.
@@ -49,7 +49,7 @@ func (r *Registry) Host() string { return r.repo.RegistryStr() }
 // because those methods detect whether the registry uses HTTP or HTTPS.
 func (r *Registry) URL() string { return *r.scheme.Load() + "://" + r.Host() }
 
-// RoundTrip records the URL scheme of manifest requests.
+// RoundTrip implements http.RoundTripper. It records whether the registry uses HTTP or HTTPS.
 func (r *Registry) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.URL.Host == r.Host() && strings.Contains(req.URL.Path, "/manifests/") {
 		r.scheme.Store(&req.URL.Scheme)
@@ -60,7 +60,7 @@ func (r *Registry) RoundTrip(req *http.Request) (*http.Response, error) {
 // manifestTimeout limits a manifest request, in case the registry connects but never responds.
 const manifestTimeout = 30 * time.Second
 
-// tagOf returns the tag under which an image or output is stored in a repository.
+// tagOf returns the tag of an image reference. A name without a colon is returned unchanged.
 func tagOf(ref string) string { return ref[strings.LastIndexByte(ref, ':')+1:] }
 
 func (r *Registry) options(ctx context.Context) []remote.Option {
@@ -85,7 +85,7 @@ func (r *Registry) Image(ctx context.Context, ref string) (img Image, ok bool, e
 	return img, true, nil
 }
 
-// Output returns the named output. ok is false if the registry does not have it.
+// Output looks up a published build cache directory by name. ok is false if it is not found.
 func (r *Registry) Output(ctx context.Context, output string) (out Output, ok bool, err error) {
 	m, raw, err := r.manifest(ctx, output)
 	if m == nil || err != nil {
@@ -123,8 +123,8 @@ func (open blobOpener) text(digest v1.Hash) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(r, maxText))
 }
 
-// Push uploads all images and outputs of a verified bundle. It calls progress with the number of
-// bytes sent.
+// Push uploads a bundle's images and build cache directories. Call b.Verify first. Push calls
+// progress with the number of bytes sent.
 func (r *Registry) Push(ctx context.Context, b *Bundle, progress func(done, total int64)) error {
 	for _, img := range b.Images {
 		if err := r.push(ctx, img.Ref, img.Image, progress); err != nil {
@@ -161,7 +161,7 @@ func (r *Registry) push(ctx context.Context, ref string, img v1.Image, progress 
 	return nil
 }
 
-// artifact returns the output as an OCI artifact that can be pushed.
+// artifact converts o to an OCI artifact that can be pushed to a registry.
 func (o Output) artifact() (v1.Image, error) {
 	img := image{raw: o.raw, config: []byte("{}"), layers: map[v1.Hash]layer{}}
 	m, err := v1.ParseManifest(bytes.NewReader(o.raw))

@@ -121,7 +121,7 @@ func (a *App) InHostCluster() bool {
 	return pods
 }
 
-// Reach connects to the provider and returns a new environment. Unlike Env, it does no cleanup.
+// Reach is like Env, but always returns a new cluster.Env and skips cleanup after killed commands.
 func (a *App) Reach(ctx context.Context) (*cluster.Env, error) {
 	p, err := a.Connect(ctx)
 	if err != nil {

@@ -24,7 +24,8 @@ func NoArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// SubcommandNeeded reports any argument as an unknown subcommand and suggests similar commands.
+// SubcommandNeeded validates the arguments of a command that only has subcommands. Any argument
+// causes an "unknown command" error, which suggests similar commands.
 func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil

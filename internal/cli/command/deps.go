@@ -15,7 +15,7 @@ import (
 type Deps struct {
 	// Connect connects to the container engine.
 	Connect func(ctx context.Context, engine string) (provider.Provider, error)
-	// Env returns the environment that operations run in.
+	// Env builds the dependencies for cluster operations such as create and delete.
 	Env func(p provider.Provider, r status.Reporter) (*cluster.Env, error)
 	// FreeSubnets returns subnets from the given pools, avoiding the prefixes that are already
 	// taken.

@@ -61,7 +61,7 @@ type interruptState struct {
 	say func(text string) // nil if no progress display is active
 }
 
-// print prints a line through the active display, or to w if there is none.
+// print shows a line in the progress display, or writes it to w if no display is active.
 func (s *interruptState) print(w io.Writer, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,8 +95,8 @@ type interruptKey struct{}
 // killTimeout is how long a forced exit waits for child processes to be killed.
 const killTimeout = 5 * time.Second
 
-// killChildren closes the channel that Killed returns, and waits up to killTimeout for the
-// receivers to finish.
+// killChildren tells the callers of Killed to kill their child processes, and waits up to
+// killTimeout for them to do so.
 func (s *interruptState) killChildren() {
 	close(s.kill)
 	done := make(chan struct{})
@@ -107,9 +107,9 @@ func (s *interruptState) killChildren() {
 	}
 }
 
-// Killed returns a channel that is closed on the second interrupt. The caller should then kill its
-// child process and call done. kluster waits for that call before exiting. The channel is nil if
-// ctx does not come from Interruptible.
+// Killed returns a channel that is closed on the second Ctrl-C or other interrupt. The caller must
+// then kill its child process and call done, so that kluster can exit. The channel is nil if ctx
+// does not come from Interruptible.
 func Killed(ctx context.Context) (kill <-chan struct{}, done func()) {
 	s, ok := ctx.Value(interruptKey{}).(*interruptState)
 	if !ok {

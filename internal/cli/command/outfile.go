@@ -23,9 +23,9 @@ func AddForce(cmd *cobra.Command, force *bool, what string) {
 	cmd.Flags().BoolVar(force, "force", false, "overwrite "+what+" regardless of its contents")
 }
 
-// Check returns an error if the file exists and isKind does not recognize its format. The kind
-// parameter names the expected format, such as "a kubeconfig". Check accepts devices, pipes and
-// invalid paths, because writing the file reports any problem with them.
+// Check prevents overwriting an unrelated file: it fails if isKind rejects the existing contents.
+// The kind argument names the expected format, such as "a kubeconfig". Devices, pipes and invalid
+// paths are not checked, because the later write reports any problem with them.
 func (o OutFile) Check(kind string, isKind func(*os.File) bool) error {
 	if info, err := os.Stat(o.Path); o.Force || err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return nil

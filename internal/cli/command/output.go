@@ -80,7 +80,7 @@ func (a *App) Print(format string, result any, names ...string) error {
 	return a.Emit(format, result, names...)
 }
 
-// Emit is like Print, for a command that keeps running.
+// Emit is like Print, but leaves the progress display running.
 func (a *App) Emit(format string, result any, names ...string) error {
 	if format == FormatJSON {
 		return PrintJSON(a.Streams.Out, result)

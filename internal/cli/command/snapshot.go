@@ -28,8 +28,8 @@ func (a *App) AddFrom(cmd *cobra.Command, from *From) {
 	Complete(cmd, "from", a.SnapshotsOrFiles)
 }
 
-// Check returns an error if --from is set but empty. Without --from, it rejects --identity and the
-// flags named in the "others" parameter.
+// Check returns a usage error if --from is set to "", or if a flag that requires --from is used
+// without it. Those flags are --identity and any that the caller names.
 func (f *From) Check(cmd *cobra.Command, others ...string) error {
 	for _, name := range append(others, "identity", "from") {
 		if f.Ref == "" && cmd.Flags().Changed(name) {
@@ -44,7 +44,7 @@ func (f *From) AddIdentity(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.Identity, "identity", "", "age identity `FILE` to decrypt the snapshot")
 }
 
-// AddEncrypt adds --encrypt; see Recipients.
+// AddEncrypt adds the --encrypt flag. Use App.Recipients to parse its values.
 func AddEncrypt(cmd *cobra.Command, words *[]string) {
 	cmd.Flags().StringArrayVar(words, "encrypt", nil,
 		"encrypt the snapshot file with an age public `KEY` (repeatable), or \"passphrase\" to use $"+passphraseVariable+" or a prompt")

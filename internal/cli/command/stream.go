@@ -12,9 +12,8 @@ import (
 // StandardStream is the file name that means standard input or output.
 const StandardStream = "-"
 
-// KeepStream opens a file so that it can be read more than once. It copies a pipe or standard input
-// ("-") to a temporary file in the cache. In that case the "kept" result is true, and the caller
-// must remove the temporary file.
+// KeepStream opens the named input as a seekable file. A pipe or standard input ("-") is first
+// copied to a temporary file. The boolean result is then true, and the caller must remove the file.
 func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, kept bool, err error) {
 	in := a.Streams.In
 	if name != StandardStream {

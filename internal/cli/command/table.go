@@ -103,8 +103,8 @@ func (t Table) widths() (widths []int, total int) {
 	return widths, total - columnGap
 }
 
-// wrap splits text into lines of at most width bytes, breaking after a space or comma. It prefers a
-// colon in the second half of a line, so that a command following the colon is not split.
+// wrap splits text into lines of at most width bytes, at spaces or commas. If the second half of a
+// line has a colon, it breaks there instead, to keep the command in "run: COMMAND" on one line.
 func wrap(text string, width int) (lines []string) {
 	for len(text) > width {
 		end := strings.LastIndex(text[:width+1], ": ") + 1

@@ -113,9 +113,8 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 // isForeign reports whether a node was created by kind rather than kluster.
 func isForeign(n provider.Node) bool { return n.Labels[nodespec.LabelCluster] == "" }
 
-// usesKindNames reports whether a cluster uses kind's naming scheme. Clusters from "kluster create"
-// use another scheme, and the kind command must not touch them. The result is also true if kluster
-// has no containers for the cluster.
+// usesKindNames reports whether kind commands may act on a cluster: either it uses kind's naming
+// scheme, or kluster has no containers for it. It returns false for clusters from "kluster create".
 func (a *app) usesKindNames(ctx context.Context, name string) (bool, error) {
 	p, err := a.provider(ctx)
 	if err != nil {

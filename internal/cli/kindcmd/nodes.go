@@ -51,9 +51,8 @@ func nodeNames(nodes []provider.Node) []string {
 	return names
 }
 
-// nativeHint returns a hint if the named cluster was created by "kluster create", and "" otherwise.
-// The hint explains that the kind command cannot see the cluster, and suggests the equivalent
-// kluster command.
+// nativeHint suggests the equivalent kluster command if the cluster was created by
+// "kluster create", because kind commands cannot see such clusters. Otherwise it returns "".
 func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
 	if kindNames, err := a.usesKindNames(ctx, name); kindNames || err != nil {
 		return ""
@@ -61,7 +60,7 @@ func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
 	return fmt.Sprintf(`cluster %q was created by "kluster create", and kind commands only see clusters from "kind create cluster"; run: kluster %s --cluster %[1]s`, name, equivalent)
 }
 
-// notFound adds the hint from nativeHint to a "cluster not found" error.
+// notFound adds a hint to a "cluster not found" error if "kluster create" created the cluster.
 func (a *app) notFound(ctx context.Context, err error, name, equivalent string) error {
 	if hint := a.nativeHint(ctx, name, equivalent); hint != "" {
 		return failure.With(err, failure.Hint("%s", hint))

@@ -1,4 +1,4 @@
-// Package naming defines a cluster's externally visible names: its machine names, kubeconfig
+// Package naming defines a cluster's externally visible names: its container names, kubeconfig
 // context and API port. A cluster keeps the names it was created with.
 package naming
 
@@ -23,12 +23,12 @@ const (
 type names struct {
 	cluster, contextPrefix, balancerSuffix string
 	node                                   func(cluster string, role nodespec.Role, number int) string
-	// apiPort is the load balancer's API port.
+	// apiPort is the port on which the load balancer serves the Kubernetes API.
 	apiPort int
 	// publishesOnNode is true if the control plane node, not the load balancer, publishes the API
 	// port. It applies only to clusters with one control plane.
 	publishesOnNode bool
-	// labels and files return the machine labels and node files that third-party tools expect.
+	// These functions return the container labels and in-node files that third-party tools expect.
 	labels func(cluster string, role nodespec.Role) map[string]string
 	files  func(kubernetes string, addrs []netip.Addr) []nodespec.File
 	// cniFile is the name of the CNI configuration file, or "" for the default.
@@ -73,8 +73,7 @@ func HostOf(context string) string {
 	return host
 }
 
-// Node returns the name of a node, which is also its machine's name. Numbers start at 1 for each
-// role.
+// Node returns the name of a node and of its container. Numbers start at 1 for each role.
 func (s Scheme) Node(cluster string, role nodespec.Role, number int) string {
 	return schemes[s].node(cluster, role, number)
 }
@@ -91,7 +90,7 @@ func (s Scheme) PublishesOnNode(controlPlanes int) bool {
 	return schemes[s].publishesOnNode && controlPlanes == 1
 }
 
-// Labels returns the labels that third-party tools use to find a machine.
+// Labels returns the labels that third-party tools use to find a cluster's containers.
 func (s Scheme) Labels(cluster string, role nodespec.Role) map[string]string {
 	return schemes[s].labels(cluster, role)
 }

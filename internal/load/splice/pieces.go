@@ -140,7 +140,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, r.failed(err, nil)
 }
 
-// take reads from the piece into the given buffer, and advances the piece past those bytes.
+// take consumes bytes from the start of p and copies them into the buffer.
 func (p *Piece) take(to []byte) (int, error) {
 	if p.File == nil {
 		n := copy(to, p.Text)
@@ -158,7 +158,6 @@ func (p *Piece) take(to []byte) (int, error) {
 	return n, err
 }
 
-// short returns the error to report when the file is too short to contain the piece.
 func (p *Piece) short() error {
 	return fmt.Errorf("%s is truncated by %d bytes: %w", p.File.Name(), p.Size, io.ErrUnexpectedEOF)
 }

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// splice moves as much of p as fits into the pipe. It returns errFull if nothing fits. Without
-// SPLICE_F_NONBLOCK, kernels before 5.1 would block even on a non-blocking pipe.
+// splice moves as much of p as fits into the pipe, or returns errFull if nothing fits. It passes
+// SPLICE_F_NONBLOCK because kernels before 5.1 otherwise block even on a non-blocking pipe.
 func splice(pipe syscall.RawConn, p *Piece) (n int64, err error) {
 	file, err := p.File.SyscallConn()
 	if err != nil {

@@ -19,9 +19,9 @@ const (
 	minSplice = 64 << 10
 	// maxSplice limits a single splice, so that progress is reported even if the pipe never fills.
 	maxSplice = 4 << 20
-	// fullPause is how long to sleep when the pipe is full. A node reads a few hundred kB in that
-	// time. Sleeping is cheaper than a blocking write, which wakes up for every page that the node
-	// reads (about 100,000 times a second with three nodes).
+	// fullPause is how long to sleep when the pipe is full; the reader drains a few hundred kB in that
+	// time. A blocking write would cost more, because it wakes up for every page read (about 100,000
+	// times a second when streaming to three nodes).
 	fullPause = 2 * time.Millisecond
 )
 
@@ -31,7 +31,7 @@ var (
 	errFull = errors.New("the pipe is full")
 )
 
-// writer writes pieces to an io.Writer, splicing where possible.
+// writer writes in-memory data and file ranges to an io.Writer, using splice(2) where possible.
 type writer struct {
 	to io.Writer
 	// pipe is the destination's raw connection, or nil if it does not support splice.

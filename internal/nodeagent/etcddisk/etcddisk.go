@@ -6,9 +6,9 @@
 // Exactly one copy of the data must therefore be authoritative at all times, even after a crash.
 // The image file in Dir is renamed atomically, and its name shows which copy is authoritative:
 //
-//	new-image  the volume; the image is still being populated
-//	image      the image; any member directory in the volume is stale
-//	old-image  the volume again: its member directory, or new-member until that is renamed
+//	new-image  use the volume's copy; the disk image is still being populated
+//	image      use the disk image's copy; any data left in the volume is stale
+//	old-image  use the volume's copy, which is in new-member/ until that is renamed to member/
 //
 // etcd must be stopped while its data moves. On boot, the data is moved back before anything
 // starts.
@@ -30,8 +30,7 @@ import (
 )
 
 const (
-	// DataDir is etcd's data directory, which is a node volume. member is etcd's subdirectory in
-	// it.
+	// DataDir is etcd's data directory, where a volume is mounted. etcd writes to DataDir/member.
 	DataDir = "/var/lib/etcd"
 	member  = "member"
 	// Dir is a directory in the volume. It exists from the start of MoveToImage until MoveBack completes.
@@ -40,17 +39,17 @@ const (
 	newImage, image, oldImage = "new-image", "image", "old-image"
 	newMember                 = "new-member"
 
-	// volume is a second mount point of etcd's volume. It stays accessible while the image is
-	// mounted over DataDir. copyMount is where the image is mounted for copying.
+	// volume is a bind mount that keeps etcd's volume reachable while the disk image is mounted over
+	// DataDir. copyMount is the disk image's mount point while data is copied in or out.
 	volume    = "/run/kluster/etcd-volume"
 	copyMount = "/run/kluster/etcd-image"
-	// Filler is the file that uses up the image's free space.
+	// Filler is the name of the file that uses up the disk image's free space.
 	Filler = "kluster-filler"
 )
 
 const (
-	// headroom is how much larger the image is than etcd's data. etcd preallocates a 64 MiB WAL
-	// segment when it starts. The image is sparse, so unused space costs the host nothing.
+	// headroom is the disk image's size beyond etcd's data. It must fit the 64 MiB WAL segment that
+	// etcd preallocates on startup. The image file is sparse, so unused space costs nothing.
 	headroom = 256 << 20
 	// HostReserve is the space that must remain free on the volume's file system.
 	HostReserve = 2 << 30
@@ -58,7 +57,7 @@ const (
 
 // Disk is etcd's storage on a node.
 type Disk struct {
-	// Root is the prefix of every path: "" on a node.
+	// Root is prepended to every path, for tests. It is empty on a real node.
 	Root string
 	// Output runs a command with the given stdin and returns its stdout.
 	Output func(ctx context.Context, stdin, name string, args ...string) (string, error)
@@ -68,7 +67,7 @@ func (d Disk) path(elements ...string) string {
 	return filepath.Join("/", d.Root, filepath.Join(elements...))
 }
 
-// volume returns a path to etcd's volume that works even while the image is mounted over it.
+// volume returns a path to etcd's volume that works even while the disk image is mounted over it.
 func (d Disk) volume() string {
 	if isMountPoint(d.path(volume)) {
 		return d.path(volume)
@@ -78,12 +77,12 @@ func (d Disk) volume() string {
 
 func (d Disk) in(name string) string { return filepath.Join(d.volume(), Dir, name) }
 
-// Moved reports whether MoveBack is needed, because MoveToImage has at least partly run.
+// Moved reports whether etcd's data has been fully or partly moved to the disk image.
 func (d Disk) Moved() bool {
 	return files.Exists(filepath.Join(d.volume(), Dir)) || isMountPoint(d.path(volume))
 }
 
-// covered reports whether the image is mounted over the volume.
+// covered reports whether the disk image is mounted over etcd's volume.
 func (d Disk) covered() bool {
 	return isMountPoint(d.path(volume)) && device(d.path(volume)) != device(d.path(DataDir))
 }
@@ -104,9 +103,9 @@ func (d Disk) Check() error {
 	return checkLoop()
 }
 
-// MoveToImage moves etcd's data into a disk image and mounts the image over the volume. Just before
-// the image becomes the authoritative copy, MoveToImage calls checkStopped, which must return an
-// error if etcd is running. After an error or interruption, MoveBack restores the original state.
+// MoveToImage moves etcd's data into a disk image and mounts it over etcd's volume. checkStopped is
+// called just before switching to the new copy, and must fail if etcd is running. After an error or
+// interruption, call MoveBack to restore the original state.
 func (d Disk) MoveToImage(ctx context.Context, checkStopped func() error) error {
 	if d.Moved() {
 		return errors.New("etcd's data is already on a temporary file system")
@@ -146,7 +145,7 @@ func (d Disk) createImage(ctx context.Context) error {
 	return err
 }
 
-// fillImage copies the data into the image and syncs it to disk.
+// fillImage copies etcd's data into the new disk image and syncs the image file.
 func (d Disk) fillImage(ctx context.Context) error {
 	if err := attach(d.in(newImage), d.path(copyMount)); err != nil {
 		return err
@@ -158,8 +157,8 @@ func (d Disk) fillImage(ctx context.Context) error {
 	return files.Sync(d.in(newImage))
 }
 
-// cover mounts the image over the volume, after bind-mounting the volume elsewhere. The bind mount
-// must be private, or the image's mount would propagate to it.
+// cover mounts the disk image over etcd's volume. It first bind-mounts the volume elsewhere to keep
+// it reachable. The bind mount is private, so that the disk image's mount does not propagate to it.
 func (d Disk) cover(ctx context.Context) error {
 	if err := os.MkdirAll(d.path(volume), 0o700); err != nil {
 		return fmt.Errorf("creating a mount point: %w", err)
@@ -200,8 +199,8 @@ func (d Disk) MoveBack(ctx context.Context) error {
 	return nil
 }
 
-// copyBack copies the data out of the image, mounting it if necessary, and then marks the image as
-// stale.
+// copyBack copies etcd's data from the disk image to the volume. It then renames the image file to
+// mark it as stale.
 func (d Disk) copyBack(ctx context.Context) error {
 	from := d.path(DataDir)
 	if !d.covered() {

@@ -10,12 +10,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// block is the allocation unit of the image's file system.
+// block is the block size of the disk image's file system.
 const block = 4 << 10
 
-// Fill uses up the image's free space, so that etcd's next write fails. It also deallocates etcd's
-// preallocated WAL space, which would let etcd keep writing for a long time. Fill assumes that
-// trailing zeros are unused, so etcd must be paused with SIGSTOP during the call.
+// Fill uses up the disk image's free space, so that etcd's next write fails. It first frees the
+// trailing zeros of each WAL file, because etcd could otherwise keep writing to that preallocated
+// space. Pause etcd with SIGSTOP during the call, or a concurrent write could be lost.
 func (d Disk) Fill() error {
 	if !d.covered() {
 		return errors.New("etcd's data is not on a temporary file system")
@@ -29,7 +29,7 @@ func (d Disk) Fill() error {
 	return d.fillUp()
 }
 
-// release punches a hole over the trailing zeros of a file. The content does not change.
+// release frees the disk blocks that hold a file's trailing zeros, without changing its content.
 func release(path string) error {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

@@ -23,13 +23,13 @@ const (
 	maxBackoff = 2 * time.Second
 )
 
-// Objects is an up-to-date cache of one resource type. It is the store of a cache.Reflector.
+// Objects caches the Kubernetes objects of one type. A cache.Reflector keeps it up to date.
 type Objects[T runtime.Object] struct {
 	cache.Store
 	keep   cache.TransformFunc
 	wake   chan<- struct{}
 	listed atomic.Bool
-	// relisted is true if a list has succeeded since the last attempt began.
+	// relisted is true if the current ListAndWatch call has listed the objects successfully.
 	relisted atomic.Bool
 	// Stop stops the watch and waits for it to exit.
 	Stop func()

@@ -17,11 +17,11 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// routeProtocol tags this service's routes, so that it only removes its own. The number is
-// unassigned in iproute2's rt_protos.
+// routeProtocol marks the routes that this package adds, so that it never removes other routes. The
+// number is unassigned in iproute2's rt_protos.
 const routeProtocol = 107
 
-// LinuxHost is the Host of a real node.
+// LinuxHost implements Host by changing the node's routing table, nftables rules and files.
 type LinuxHost struct {
 	// NetworkFile is where the pod CIDRs and MTU are published.
 	NetworkFile string

@@ -39,16 +39,17 @@ type Route struct {
 	Via netip.Addr
 }
 
-// Service is the pod network of one node.
+// Service maintains the pod network's routes and nftables rules on one node.
 type Service struct {
 	// Name is the node's name.
 	Name string
-	// Pods and Services are the cluster's subnets.
+	// Pods and Services are the cluster-wide pod CIDRs and Service CIDRs.
 	Pods, Services []netip.Prefix
-	// API is an API server address, preferably the node's own; see Rules.
+	// API is the address of an API server, preferably on this node. Connections to the "kubernetes"
+	// Service go there until kube-proxy handles them.
 	API netip.AddrPort
-	// Self watches only this Node object, which the kubelet's credentials always permit. The Nodes
-	// field watches all nodes. That may be forbidden until the cluster's bootstrap grants access.
+	// Self watches this node's Node object, and Nodes watches all of them. They are separate because
+	// the kubelet's credentials always allow the first watch, but may allow the second only later.
 	Self, Nodes cache.ListerWatcher
 	Host        Host
 	Log         *slog.Logger
@@ -57,9 +58,9 @@ type Service struct {
 // retry is the delay before a failed update is retried.
 const retry = time.Second
 
-// Prepare applies the rules that do not depend on the API server, unless the node already has
-// rules. Host-network pods need these rules early, because such pods start right after a restart or
-// restore, without waiting for a pod CIDR.
+// Prepare installs initial nftables rules without contacting the API server. Host-network pods need
+// them right after a restart or restore, before the pod CIDR is known. Do not call Prepare if the
+// node already has rules, because it replaces them.
 func (s *Service) Prepare(ctx context.Context) {
 	s.try("nftables rules", s.Host.Filter(ctx, Rules(nil, s.Pods, s.Services, s.API)))
 }
@@ -93,7 +94,7 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// strip keeps only the fields used here, so that frequent node status updates are ignored.
+// strip drops the Node fields that this package does not use, so that changes to them are ignored.
 func strip(o any) (any, error) {
 	node, ok := o.(*corev1.Node)
 	if !ok {
@@ -116,8 +117,8 @@ func ranges(node *corev1.Node) []netip.Prefix {
 	return all
 }
 
-// apply applies the desired state and reports whether all of it succeeded. Rules come first, so
-// that they cover a pod's first packet.
+// apply updates the nftables rules, routes and pod CIDR file, and reports whether all succeeded.
+// The rules come first, so that they are in place before any pod sends a packet.
 func (s *Service) apply(ctx context.Context, own []netip.Prefix, nodes []*corev1.Node, listed bool) bool {
 	ok := s.try("nftables rules", s.Host.Filter(ctx, Rules(own, s.Pods, s.Services, s.API)))
 	if listed {

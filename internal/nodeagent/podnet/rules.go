@@ -19,8 +19,8 @@ const Table = "kluster"
 //   - Traffic from this node's pods to non-pod addresses is masqueraded, since
 //     only the node's address is routable outside the cluster.
 //   - Packets to a Service IP that kube-proxy did not translate are rejected.
-//     The Service, port or endpoint does not exist, and something outside the
-//     node might answer for any address.
+//     Their Service, port or endpoint does not exist. If they left the node, an
+//     unrelated host might answer them.
 func Rules(own, pods, services []netip.Prefix, api netip.AddrPort) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%stable inet %s {\n", nft.Without("inet "+Table), Table)
@@ -46,8 +46,8 @@ func Rules(own, pods, services []netip.Prefix, api netip.AddrPort) string {
 	return b.String()
 }
 
-// afterProxy is the priority just after kube-proxy's dstnat chains. The first rule that translates
-// a connection wins.
+// afterProxy is the nftables priority just after kube-proxy's dstnat chains. The first matching NAT
+// rule wins, so kube-proxy's rules take precedence over kluster's.
 const afterProxy = -99
 
 // apiServicePort is the port of the "kubernetes" Service. That Service's IP is the first address of
