@@ -17,12 +17,12 @@ import (
 
 const (
 	artifactsVariable = "KLUSTER_ARTIFACTS"
-	// The diff has its own timeout, so that a broken API server leaves time for the logs.
+	// The timeouts are separate, so that logs are still collected if the API server hangs.
 	diffTimeout, logsTimeout = 30 * time.Second, 2 * time.Minute
 )
 
-// saveArtifacts logs the diff of a failed test, and saves it with the cluster's logs. It only logs
-// errors, because they would hide the test's own failure.
+// saveArtifacts logs what a failed test changed in the cluster, and saves that diff and the
+// cluster's logs. Errors are logged but not fatal, so that they do not hide the test's own failure.
 func saveArtifacts(ctx context.Context, t T, c *kluster.Cluster, parent string) {
 	t.Helper()
 	diff := diffOf(ctx, c)

@@ -49,10 +49,10 @@ type Options struct {
 	// Size is the maximum number of clusters in the pool. It defaults to 2. If all of them are in use,
 	// the test waits.
 	Size int
-	// Timeout limits a create or reset, and defaults to five minutes.
+	// Timeout limits the time to create or reset a cluster. It defaults to five minutes.
 	Timeout time.Duration
-	// ArtifactDir is where a failed test creates the directory for its diff and logs. It defaults to
-	// $KLUSTER_ARTIFACTS or, if that is unset, the system's temporary directory.
+	// ArtifactDir is where the cluster's logs and a diff of its state are saved if a test fails. It
+	// defaults to $KLUSTER_ARTIFACTS or, if that is unset, the system's temporary directory.
 	ArtifactDir string
 	// Engine configures the connection to the container engine. Its Log defaults to the test's output.
 	Engine kluster.Options
@@ -67,8 +67,8 @@ type Lease struct {
 	KubeconfigPath string
 }
 
-// Cluster leases a cluster until the test ends, or fails the test. The cluster is in the state at the
-// end of its create. If the test fails, Cluster logs what the test changed, and saves that diff and the
+// Cluster leases a cluster in its freshly created state until the test ends. It calls t.Fatalf on
+// error. If the test fails, Cluster logs what the test changed, and saves that diff and the
 // cluster's logs.
 func Cluster(t T, opt Options) *Lease {
 	t.Helper()

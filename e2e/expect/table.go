@@ -28,9 +28,9 @@ const (
 // Table holds lists of known failures for several runtimes. A nil Table expects no failures.
 type Table []*List
 
-// Load returns the built-in lists plus the lists in the given files. A file replaces the built-in
-// list for the same runtime and version. The argument [BuiltIn] alone selects just the built-in
-// lists. With [None] or no arguments, Load returns a nil Table.
+// Load reads lists of known failures from the given files, and adds the built-in lists that they do
+// not override. Pass [BuiltIn] for only the built-in lists. With [None] or no arguments, Load
+// returns nil.
 func Load(chosen ...string) (Table, error) {
 	if len(chosen) == 0 || slices.Equal(chosen, []string{None}) {
 		return nil, nil
@@ -66,7 +66,7 @@ func Load(chosen ...string) (Table, error) {
 
 func usage(err error) error {
 	return failure.With(err, failure.Exit(failure.CodeUsage),
-		failure.Hint("pass one file per runtime and version, %s for the built-in lists, or %s", BuiltIn, None))
+		failure.Hint("set --expectations to %s, %s, or one file per runtime and Kubernetes version", BuiltIn, None))
 }
 
 // parseAll reads the built-in lists and checks that each file name matches its contents.

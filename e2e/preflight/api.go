@@ -97,8 +97,8 @@ func (e *checker) notReadyPods(unready []corev1.Pod, all int) []Problem {
 	}}
 }
 
-// startupLevel returns the severity of a problem that would keep the Kubernetes suite from
-// starting. Such a problem is an error for upstream suites and a warning for others.
+// startupLevel returns Error for upstream suites and Warning for others. Use it for problems that
+// only keep the upstream Kubernetes e2e framework from starting.
 func (e *checker) startupLevel() Level {
 	if e.upstream() {
 		return Error

@@ -1,5 +1,5 @@
-// Package preflight checks a cluster before a run. It takes seconds and catches problems that would
-// otherwise waste the whole run. It does not modify the cluster.
+// Package preflight checks a cluster before an e2e test run. It takes seconds and catches problems
+// that would otherwise waste the whole run. It does not modify the cluster.
 package preflight
 
 import (
@@ -27,7 +27,7 @@ import (
 // requestTimeout is the timeout for each API request and each node inspection.
 const requestTimeout = 10 * time.Second
 
-// Target describes a cluster and the run's requirements for it.
+// Target describes the cluster to check and what the test run needs from it.
 type Target struct {
 	// Name is the cluster name shown in the report.
 	Name   string
@@ -56,7 +56,7 @@ const (
 type Problem struct {
 	Level Level
 	What  string
-	// Cause is optional.
+	// Cause explains why the problem occurred. It may be empty.
 	Cause string
 	Next  string
 }
@@ -180,8 +180,8 @@ func (e *checker) all(ctx context.Context) []Problem {
 	return append(problems, e.systemPods(ctx)...)
 }
 
-// upstream reports whether the suite runs upstream specs. This matters because the Kubernetes suite
-// waits up to 30 minutes at startup for unready nodes and pods.
+// upstream reports whether the suite runs upstream specs. Such suites need stricter checks, because
+// the Kubernetes e2e framework blocks for up to 30 minutes on unready nodes and pods.
 func (e *checker) upstream() bool { return e.Suite.Program != plan.Package }
 
 // cluster returns the cluster's description for the report.

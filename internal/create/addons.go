@@ -20,9 +20,9 @@ func (c *creation) installAddons(ctx context.Context) error {
 	return c.installBuiltIn(ctx, addonspec.Early)
 }
 
-// installLate applies the remaining built-in add-ons. It first waits until the DNS pods are
-// running, so that the add-ons do not compete with them for CPU. By then, the cluster is mostly
-// idle until DNS passes its readiness probe, and the storage provisioner can already reach the API.
+// installLate applies the built-in add-ons that nodes do not need to become Ready. It waits until
+// the DNS pods are running, so that the add-ons do not compete with them for CPU. The wait also
+// ensures that the storage provisioner can reach the API server when it starts.
 func (c *creation) installLate(ctx context.Context) error {
 	if c.restores() { // the snapshot already contains the add-ons, including the user's changes to them
 		return c.announceRegistry(ctx)
@@ -102,8 +102,8 @@ func (c *creation) prepareAddons(ctx context.Context, step status.Step) (err err
 	return c.addons.Prepare(ctx, c.addons.Refs, step)
 }
 
-// installChosen installs the requested add-ons. It resets the Options.Wait timeout, because
-// building the add-ons' images may have taken all of that time.
+// installChosen installs the add-ons that the user requested. It gets a fresh timeout, because
+// building their images may have used up the first one.
 func (c *creation) installChosen(ctx context.Context, step status.Step) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 	defer cancel()

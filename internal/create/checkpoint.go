@@ -7,8 +7,8 @@ import (
 	"github.com/kluster-project/kluster/internal/checkpoint"
 )
 
-// saveCheckpoint records the state that "kluster reset" returns to. A failure does not fail the
-// create, because some working clusters, such as those with an external etcd, cannot have one.
+// saveCheckpoint records the state that "kluster reset" returns to. Errors are only logged, because
+// some clusters, such as those with an external etcd, do not support checkpoints.
 func (c *creation) saveCheckpoint(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, c.opt.Wait)
 	defer cancel()

@@ -128,8 +128,8 @@ func (c *creation) checkLowPorts(ctx context.Context) error {
 	return c.CheckLowPorts(ctx, ports)
 }
 
-// checkSubnets checks that the requested node subnets are free. They may overlap the host's own
-// networks, since the user chose them.
+// checkSubnets checks that the node subnets that the user requested are free. Overlap with the
+// host's networks is allowed, and assumed to be intentional.
 func (c *creation) checkSubnets(ctx context.Context) error {
 	want := c.Cfg.Networking.NodeSubnets
 	if len(want) == 0 {

@@ -16,8 +16,8 @@ func (c *creation) removeNode(name string) func(context.Context) error {
 	}
 }
 
-// moveLoadBalancer recreates the load balancer with new host ports. It fails if another process
-// claims the cluster's name between removing the old container and creating the new one.
+// moveLoadBalancer recreates the load balancer with new host ports. Its container reserves the
+// cluster name, so this fails if another process takes the name in between.
 func (c *creation) moveLoadBalancer(ctx context.Context) error {
 	if err := c.removeNode(c.Balancer())(ctx); err != nil {
 		return err
@@ -26,7 +26,7 @@ func (c *creation) moveLoadBalancer(ctx context.Context) error {
 	return c.createLoadBalancer(ctx)
 }
 
-// choosesBalancerPort reports whether kluster picks any of the load balancer's host ports.
+// choosesBalancerPort reports whether the user left any load balancer host port unspecified.
 func (c *creation) choosesBalancerPort() bool {
 	return c.Cfg.Networking.APIServerPort == 0 && !c.publishesOnNode || hasChosenPort(c.Cfg.Networking.LoadBalancerPorts)
 }
@@ -36,8 +36,8 @@ func hasChosenPort(mappings []clusterconfig.PortMapping) bool {
 	return slices.ContainsFunc(mappings, func(m clusterconfig.PortMapping) bool { return m.HostPort == 0 })
 }
 
-// choosePort maps the API to the requested host port, or to a free port. It never lets the
-// container engine assign the port, because such a port changes on every restart.
+// choosePort returns the API server's port mapping, with a free host port if the user set none.
+// kluster picks the port itself, because one assigned by the container engine changes on restart.
 func (c *creation) choosePort(ctx context.Context, at int) (provider.Port, error) {
 	p := provider.Port{
 		NodePort: at, Protocol: "tcp",

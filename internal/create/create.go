@@ -31,7 +31,7 @@ import (
 // Options configures Run and Check.
 type Options struct {
 	Config *clusterconfig.Cluster
-	// ID is the creation ID that labels the cluster's containers. If empty, a random ID is used.
+	// ID identifies this attempt to create the cluster, in container labels. It is random if empty.
 	ID string
 	// Wait limits the time from starting the nodes until the cluster is ready.
 	Wait time.Duration
@@ -40,8 +40,8 @@ type Options struct {
 	ReadyLimit time.Duration
 	// Retain keeps the nodes of a failed create for debugging.
 	Retain bool
-	// KeepReady keeps a ready cluster if installing its add-ons or preparing it fails or is
-	// interrupted.
+	// KeepReady skips the rollback if the cluster is already ready when a later step fails or is
+	// interrupted, such as installing add-ons or applying the configuration's "prepare" section.
 	KeepReady bool
 	// Kubeconfig is the file to merge the cluster's entry into. If empty, the default kubeconfig is
 	// used.
@@ -58,7 +58,7 @@ type Options struct {
 type creation struct {
 	*provision.Batch
 	opt Options
-	// waitCtx returns a context with the timeout for the steps that wait. See creation.limit.
+	// waitCtx returns the context that enforces the Options.Wait timeout.
 	waitCtx     func() context.Context
 	diskWatcher sync.WaitGroup // the goroutine that polls free disk space
 	releaseTurn func()         // releases the concurrency slot (see turn.go); nil if none is held
@@ -96,8 +96,8 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 	if err != nil {
 		return nil, err
 	}
-	// Lock the cache so that a concurrent prune cannot remove the node image. A locking error is
-	// harmless, because a prune would fail to get the lock too.
+	// Lock the cache so that a concurrent prune cannot remove the node image. Ignore errors: if the
+	// cache cannot be locked, it cannot be pruned either.
 	if release, err := cache.UseCache(ctx, env.CacheDir); err == nil {
 		defer release()
 	}
@@ -118,8 +118,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 	}()
 	c.waitCtx = c.limit(bounded)
 	var s *cluster.Summary
-	// The steps do not undo themselves. On failure, c.fail collects the logs and then removes
-	// everything at once.
+	// There is no per-step rollback. On failure, c.fail collects the logs and removes everything.
 	if err = steps.Run(ctx, c, c.Reporter, steps.Back{}, c.plan()); err == nil {
 		s, err = c.summary(ctx)
 		err = steps.WithCause(ctx, err)
@@ -180,9 +179,8 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Fail if the cluster was deleted concurrently. Failing triggers the rollback, which removes
-	// the kubeconfig entry. The deletion misses that entry if it began before the entry was
-	// written.
+	// Missing containers mean that "kluster delete" ran concurrently, possibly before the kubeconfig
+	// entry was written. Return an error, so that the rollback removes that entry.
 	if len(nodes) <= len(c.Cfg.Nodes) {
 		return nil, fmt.Errorf("only %d of the cluster's %d containers still exist", len(nodes), len(c.Cfg.Nodes)+1)
 	}

@@ -50,14 +50,14 @@ func (c *creation) checkDevices(n clusterconfig.Node) error {
 	return err
 }
 
-// checkDevicePlugin returns an error if a node has devices, but its image cannot offer them to pods.
+// checkDevicePlugin returns an error if a node has devices but its image lacks the device plugin.
 func (c *creation) checkDevicePlugin(ctx context.Context, node provider.Node) error {
 	if _, has := c.Devices[node.Name]; !has {
 		return nil
 	}
 	err := c.Provider.Stat(ctx, node.ID, nodespec.DevicesUnit)
 	if errors.Is(err, provider.ErrNotFound) {
-		return cluster.PreconditionError(fmt.Errorf("node image %s is too old for devices", node.Image), "build a new one: kluster build node-image")
+		return cluster.PreconditionError(fmt.Errorf("node image %s is too old to support host devices", node.Image), "build a new one: kluster build node-image")
 	}
 	return err
 }

@@ -15,7 +15,7 @@ func TestRefusesWhatTheEngineCannotProvide(t *testing.T) {
 		"does not run on the container engine's host": func(h *provider.Host, n *clusterconfig.Node) {
 			h.SharesFiles, n.Devices = false, []string{"/dev/zero"}
 		},
-		"too old for devices": func(h *provider.Host, n *clusterconfig.Node) {
+		"too old to support host devices": func(h *provider.Host, n *clusterconfig.Node) {
 			h.SharesFiles, n.Devices = true, []string{"/dev/zero"}
 		},
 		"cannot publish host port 80": func(h *provider.Host, n *clusterconfig.Node) {

@@ -75,8 +75,8 @@ func (c *creation) cancelOnFullDisk(ctx context.Context) context.Context {
 	return ctx
 }
 
-// withDiskFull adds a "disk full" cause and hint to err if the container engine's disk is full. It
-// does not add them twice.
+// withDiskFull adds a "disk full" cause and hint to err if the container engine's disk is full,
+// unless err already has them.
 func (c *creation) withDiskFull(ctx context.Context, err error) error {
 	full := errors.Is(err, provider.ErrNoSpace)
 	if full && failure.Code(err) == failure.CodeHost {

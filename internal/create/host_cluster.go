@@ -73,6 +73,6 @@ func (c *creation) avoidHostRanges(field string, subnets *[]netip.Prefix, asked 
 		*subnets = []netip.Prefix{free}
 		return nil
 	}
-	return cluster.PreconditionError(fmt.Errorf("networking.%s %s overlaps the host cluster's %s", field, clash, cluster.Joined(c.hostRanges)),
+	return cluster.PreconditionError(fmt.Errorf("networking.%s %s overlaps the host cluster's subnets (%s)", field, clash, cluster.Joined(c.hostRanges)),
 		"choose another subnet, or omit the field")
 }

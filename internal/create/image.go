@@ -44,8 +44,8 @@ func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
 	if err := c.checkImages(ctx); err != nil || c.access.SeesFiles() {
 		return err
 	}
-	// Query the host again now that an image exists. If this process cannot see the container
-	// engine's files, the provider needs an image to detect some host details.
+	// Query the host again now that a node image exists. With a remote container engine, the provider
+	// needs an image to detect some host details.
 	var err error
 	c.host, err = c.Provider.Host(ctx)
 	return err
@@ -66,7 +66,7 @@ func DefaultImage(ctx context.Context, env *cluster.Env, config *clusterconfig.C
 }
 
 // findImage returns the node image for the cluster's Kubernetes version. If that version is
-// unavailable, findImage may switch the cluster to a substitute version.
+// unavailable, it may switch the cluster to a fallback patch release.
 func (c *creation) findImage(ctx context.Context, step status.Step) (ref string, err error) {
 	balancer := loadbalancer.Get(c.Cfg.Networking.APIBalancer).Name
 	asked := c.Cfg.KubernetesVersion

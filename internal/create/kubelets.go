@@ -18,9 +18,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// A worker with an older kubelet uses the same node image as the other nodes, so it has the
-// container images for the cluster's version. Before the kubelet first starts, its binary is
-// replaced with the binary from an older node image.
+// A worker can run an older kubelet than the rest of the cluster. It boots from the cluster's node
+// image, to get the same preloaded images. Its kubelet binary is then replaced with one from an
+// older node image.
 
 // kubeletLayer is the node image layer that contains kubelet and kubectl.
 const kubeletLayer = "kubelet"
@@ -29,7 +29,7 @@ func (c *creation) hasOlderKubelets() bool {
 	return slices.ContainsFunc(c.Cfg.Nodes, func(n clusterconfig.Node) bool { return n.KubernetesVersion != "" })
 }
 
-// findKubelets finds or builds the node images that provide the older kubelets.
+// findKubelets finds or builds a node image for each kubelet version older than the cluster's.
 func (c *creation) findKubelets(ctx context.Context, step status.Step) error {
 	c.kubelets = map[string]*nodeimages.Parts{}
 	return c.settleKubelets(func(version, runtime string) error {
@@ -42,8 +42,8 @@ func (c *creation) findKubelets(ctx context.Context, step status.Step) error {
 	})
 }
 
-// settleKubelets resolves the nodes' kubelet versions and stores them in the nodes' configuration.
-// It calls the open function for each version that differs from the cluster's.
+// settleKubelets resolves each node's kubelet version and stores it in the node's configuration. It
+// calls open() to fetch each kubelet whose version differs from the cluster's.
 func (c *creation) settleKubelets(open func(version, runtime string) error) error {
 	used := map[string]string{}
 	c.Cfg.Nodes = slices.Clone(c.Cfg.Nodes) // do not modify the caller's slice
@@ -60,9 +60,8 @@ func (c *creation) settleKubelets(open func(version, runtime string) error) erro
 	return nil
 }
 
-// settleKubelet returns a node's kubelet version, or "" if that equals the cluster's version. The
-// result is never newer than the cluster, even if an unavailable kubelet or cluster version was
-// replaced by a substitute.
+// settleKubelet returns a node's kubelet version, or "" if it is the cluster's version. An
+// unavailable version may fall back to another patch release, but never above the cluster's.
 func (c *creation) settleKubelet(n clusterconfig.Node, open func(version, runtime string) error) (string, error) {
 	own, asked, substitute := c.Cfg.KubernetesVersion, n.KubernetesVersion, c.Cfg.Substitutes[n.KubernetesVersion]
 	if semver.Compare(asked, own) > 0 {
@@ -84,7 +83,7 @@ func (c *creation) settleKubelet(n clusterconfig.Node, open func(version, runtim
 	return version, err
 }
 
-// startKubelets installs the older kubelets on their nodes and starts them.
+// startKubelets installs and starts the kubelet on nodes that use an older kubelet version.
 func (c *creation) startKubelets(ctx context.Context) error {
 	return xslices.Parallel(ctx, slices.Collect(maps.Keys(c.kubelets)), c.startKubeletsOf)
 }

@@ -84,9 +84,9 @@ func mountOf(n clusterconfig.Node, at string) (m clusterconfig.Mount, host strin
 	return m, host
 }
 
-// withoutMounted drops the files that a user's mount already provides, so that user files are never
-// overwritten. The user may replace a configuration file by mounting that single file. Any other
-// conflict is an error.
+// withoutMounted filters the files to copy into a node, so that none overwrites a file that the
+// user mounted. Users may mount their own CAs and keys, or override an individual configuration
+// file. Any other conflict is an error.
 func (c *creation) withoutMounted(n clusterconfig.Node, files []nodespec.File) ([]nodespec.File, error) {
 	var kept []nodespec.File
 	for _, f := range files {
@@ -104,7 +104,7 @@ func (c *creation) withoutMounted(n clusterconfig.Node, files []nodespec.File) (
 		_, err := os.Lstat(host)
 		switch {
 		case err == nil && slices.Contains(pki.Shared, strings.TrimPrefix(f.Path, pki.Dir+"/")):
-			// Skip the file. createCAs has already read the user's copy, which all nodes use.
+			// The user mounted this CA or key file. Keep it: createCAs already loaded it for all nodes.
 		case errors.Is(err, fs.ErrNotExist) && !m.ReadOnly:
 			kept = append(kept, f)
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -121,7 +121,6 @@ func isIdentity(file string) bool {
 	return path.Dir(file) == path.Dir(nodespec.NodeFile) || file == nodespec.KubeletConf || file == pki.KubeletClientPEM
 }
 
-// remoteMountError is the error for a mount that kluster must inspect but cannot access.
 func remoteMountError(n clusterconfig.Node, m clusterconfig.Mount) error {
-	return fmt.Errorf("cannot inspect the mount at %s of node %s: its source is on the container engine's host", m.ContainerPath, n.Name)
+	return fmt.Errorf("cannot inspect the mount at %s of node %s: kluster cannot read files on the container engine's host", m.ContainerPath, n.Name)
 }

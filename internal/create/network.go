@@ -133,8 +133,8 @@ func (c *creation) takenPrefixes(ctx context.Context) ([]netip.Prefix, error) {
 	return append(host, own...), err
 }
 
-// ownPrefixes is like takenPrefixes but omits the host's networks. Even a subnet that the user
-// chose must not overlap these prefixes.
+// ownPrefixes returns the CIDRs that no node subnet may overlap: the pod and Service subnets, and
+// the networks of the container engine or host cluster.
 func (c *creation) ownPrefixes(ctx context.Context) ([]netip.Prefix, error) {
 	taken := slices.Concat(c.Cfg.Networking.PodSubnets, c.Cfg.Networking.ServiceSubnets, c.hostRanges)
 	if c.HostCluster() != nil {

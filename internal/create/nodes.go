@@ -68,8 +68,7 @@ func (c *creation) nodeSpec(ctx context.Context, n clusterconfig.Node) (provider
 	return spec, err
 }
 
-// publishesAPI reports whether this node, rather than the load balancer, publishes the API on the
-// host.
+// publishesAPI reports whether the API server's host port maps to n instead of the load balancer.
 func (c *creation) publishesAPI(n clusterconfig.Node) bool {
 	return c.publishesOnNode && n.Role == nodespec.RoleControlPlane
 }
@@ -129,8 +128,8 @@ func (c *creation) nodeConf(n clusterconfig.Node) nodespec.Node {
 	return conf
 }
 
-// selfSignedKubelets reports whether kubelets use self-signed serving certificates, as they do by
-// default in kubeadm. Hardened clusters need signed certificates, which the API servers verify.
+// selfSignedKubelets reports whether kubelets use self-signed serving certificates, which is
+// kubeadm's default. Hardened clusters cannot, because their API servers verify the certificates.
 func (c *creation) selfSignedKubelets() bool { return c.Cfg.KubeadmDefaults && !c.Cfg.Hardened }
 
 // balancerAddrs returns the address pool for LoadBalancer Services.

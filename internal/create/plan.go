@@ -69,9 +69,8 @@ func Steps() []string {
 	return steps.Names(slices.DeleteFunc(c.plan(), func(s steps.Step[*creation]) bool { return s.When != nil }))
 }
 
-// limit returns a function that returns the context shared by all steps that wait. The context
-// times out Options.Wait after the first call to that function. It is also canceled if the
-// container engine's disk fills up.
+// limit returns a getter for the context that enforces the Options.Wait timeout. The timer starts
+// on the first call. The context is also canceled if the container engine's disk fills up.
 func (c *creation) limit(ctx context.Context) func() context.Context {
 	return sync.OnceValue(func() context.Context {
 		late, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
@@ -80,7 +79,7 @@ func (c *creation) limit(ctx context.Context) func() context.Context {
 	})
 }
 
-// withTimeout applies the shared timeout (see limit) to a step's context.
+// withTimeout applies the Options.Wait deadline, which the steps share, to a step's context.
 func (c *creation) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(ctx)
 	limit := c.waitCtx()

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/prepare"
 )
 
-// checkPrepare checks the inputs of the configuration's prepare section.
+// checkPrepare validates the "prepare" section of the cluster configuration.
 func (c *creation) checkPrepare(ctx context.Context) (err error) {
 	c.preparation, err = prepare.NewJob(ctx, c.Env, c.Cfg.Prepare)
 	return err
@@ -21,7 +21,8 @@ func (c *creation) checkPrepare(ctx context.Context) (err error) {
 
 func (c *creation) prepares() bool { return c.preparation != nil }
 
-// prepareCluster applies the prepare section. Like the add-ons, it gets its own Options.Wait.
+// prepareCluster installs the images, manifests and charts in the configuration's "prepare"
+// section. It gets a fresh timeout.
 func (c *creation) prepareCluster(ctx context.Context, step status.Step) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 	defer cancel()
@@ -31,9 +32,8 @@ func (c *creation) prepareCluster(ctx context.Context, step status.Step) error {
 	return steps.WithCause(ctx, err)
 }
 
-// unprepared wraps err to explain that the cluster was kept although it is not fully prepared.
 func (c *creation) unprepared(err error) error {
-	return failure.With(fmt.Errorf("cluster %q is running and was kept, but is not prepared: %w", c.Cfg.Name, err),
+	return failure.With(fmt.Errorf("cluster %q is running and was kept, but applying the prepare section of its config failed: %w", c.Cfg.Name, err),
 		failure.Hint("inspect it with: kluster kubectl --cluster %s get pods -A", c.Cfg.Name),
 		failure.Hint("to try again, run kluster delete %s and create it again", c.Cfg.Name))
 }

@@ -24,9 +24,8 @@ const (
 )
 
 // probeScript loops until kubernetes.default resolves. It uses only bash builtins: it opens a UDP
-// socket to trigger the lookup, and reads from an empty pipe to sleep. The lookup asks for both
-// IPv4 and IPv6 addresses. It therefore never falls back to the host's search domains, whose DNS
-// servers may not respond.
+// socket to trigger the lookup, and reads from an empty pipe to sleep. bash accepts either an A or
+// an AAAA record, so the lookup ends before it reaches the host's search domains, which may hang.
 const probeScript = `exec 3<> <(:); until : 2>/dev/null >/dev/udp/kubernetes.default/443; do read -t 0.1 -u 3; done; echo resolved`
 
 // verifyDNS runs a probe pod until it resolves kubernetes.default, and then deletes it.

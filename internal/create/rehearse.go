@@ -68,8 +68,8 @@ func (c *creation) renderRuntime(n clusterconfig.Node) error {
 	return err
 }
 
-// rehearseFiles does a dry run of the remaining steps before the nodes start. It checks the
-// configured images, reads the snapshot's etcd data and renders all files.
+// rehearseFiles generates every node's files as a dry run, to find errors without creating nodes.
+// It also checks the configured node images and, for a restore, the snapshot's etcd data.
 func (c *creation) rehearseFiles(ctx context.Context) error {
 	c.forgetSavedImage(ctx)
 	for _, n := range c.Cfg.Nodes {

@@ -33,7 +33,8 @@ var unpackScript string
 
 func (c *creation) restoresImages() bool { return c.restores() && len(c.opt.From.Content.Images) > 0 }
 
-// nameUnpacked returns the image volume for each combination of node image and container runtime.
+// nameUnpacked names the volumes into which the snapshot's container images will be unpacked. There
+// is one volume per combination of node image and container runtime.
 func (c *creation) nameUnpacked(ctx context.Context) ([]cluster.Unpacked, error) {
 	if !c.restoresImages() {
 		return nil, nil

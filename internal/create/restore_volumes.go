@@ -40,7 +40,8 @@ func (c *creation) checkVolumes() error {
 
 const extractVolume = snapshot.ExtractCommand + ` -C / -- "$1" && cat >/dev/null`
 
-// restoreVolumes fills the volumes and then lets etcd start, so that no pod sees a partial volume.
+// restoreVolumes copies the snapshot's volume data to the nodes. It then writes a marker file that
+// etcd's startup waits for, so that no pod runs before its data is complete.
 func (c *creation) restoreVolumes(ctx context.Context) error {
 	if err := xslices.Parallel(ctx, c.Cfg.Nodes, c.fillVolumes); err != nil {
 		return err

@@ -13,10 +13,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// reserveSubnets allocates the cluster's subnets if the cluster uses a shared network. It calls
-// reserve to create the container that claims the cluster name. That container has a label that
-// lists the subnets. If two processes pick the same subnet at once, they detect the conflict from
-// the labels and pick again.
+// reserveSubnets picks the cluster's subnets within a shared network, if it uses one. It then calls
+// reserve() to create the load balancer container, which lists the subnets in a label. If the
+// labels show that another process picked the same subnet concurrently, it tries again.
 func (c *creation) reserveSubnets(ctx context.Context, reserve func(context.Context) error) error {
 	if c.Cfg.SharedNetwork == "" {
 		return reserve(ctx)

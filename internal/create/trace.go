@@ -14,8 +14,8 @@ import (
 // engineLane is the row of the trace timeline for calls that are not specific to one node.
 const engineLane = "engine"
 
-// tracedProvider records each provider call as a trace span in the timeline row (lane) of the
-// affected node. It gets the trace recorder from the call's context.
+// tracedProvider records each provider call as a trace span, grouped by node. It gets the trace
+// recorder from the call's context.
 type tracedProvider struct {
 	provider.Provider
 	names sync.Map // node ID to name

@@ -10,16 +10,16 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Concurrent "kluster create" commands take turns, so that no more of them run than the container
-// engine has CPUs. A starting cluster polls and retries, so starting too many wastes CPU time.
+// The number of concurrent "kluster create" commands is limited to the container engine's CPU
+// count. Starting more clusters at once only wastes CPU time on polling and retries.
 
 const (
 	turnTimeout      = time.Minute
 	turnPollInterval = 200 * time.Millisecond
 )
 
-// lacksTurn tries to take a cluster creation slot without blocking. It returns true if none is
-// free.
+// lacksTurn reports whether this command must wait because too many clusters are being created. If
+// not, it takes one of the concurrency slots.
 func (c *creation) lacksTurn() bool {
 	c.releaseTurn = cache.Turns{Dir: c.CacheDir, Of: c.host.Endpoint, AtOnce: c.host.CPUs, Patience: turnTimeout}.Take()
 	return c.releaseTurn == nil

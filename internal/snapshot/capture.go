@@ -99,7 +99,7 @@ func ReadEtcd(ctx context.Context, env *cluster.Env, n cluster.Member) (db []byt
 	return db, err
 }
 
-// packCapture converts the data copied by saver.capture into layers.
+// packCapture compresses the copied etcd and volume data into snapshot layers.
 func (s *saver) packCapture(ctx context.Context) error {
 	db, err := etcddb.Open(bytes.NewReader(s.etcd), s.CacheDir)
 	if err != nil {

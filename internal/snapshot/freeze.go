@@ -17,8 +17,8 @@ import (
 //go:embed freeze.sh
 var freezeScript string
 
-// WhileFrozen calls the given function while the pods that use certain volumes are frozen. The dirs
-// map holds the base names of the volumes' directories, keyed by node ID.
+// WhileFrozen freezes the pods that use the given volumes, calls do(), and thaws the pods. The dirs
+// argument maps each node ID to the base names of its volume directories.
 func WhileFrozen(ctx context.Context, env *cluster.Env, dirs map[string][]string, do func() error) error {
 	// Do not kill the script when ctx is canceled, because that would leave the pods frozen.
 	scriptCtx, killScripts := context.WithCancel(context.WithoutCancel(ctx))

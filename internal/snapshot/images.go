@@ -29,7 +29,7 @@ type imageOnNode struct {
 	runtime cri.Runtime
 }
 
-// saveImages saves the container images that were not preloaded. Each is read from a single node.
+// saveImages saves one copy of each container image that was not preloaded in the node image.
 func (s *saver) saveImages(ctx context.Context, step status.Step) error {
 	found := make([][]imageOnNode, len(s.running))
 	group, groupCtx := errgroup.WithContext(ctx)
@@ -53,7 +53,7 @@ func (s *saver) saveImages(ctx context.Context, step status.Step) error {
 	return nil
 }
 
-// addedImages returns a node's images with the preloaded tags removed.
+// addedImages lists a node's container images, omitting the tags that came with the node image.
 func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]imageOnNode, error) {
 	runtime, err := cri.Get(n.NodeConf.Runtime)
 	if err != nil {
@@ -82,9 +82,9 @@ func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]imageOnNod
 	return all, nil
 }
 
-// preloadedOn returns a function that reports whether new nodes already have a given image under a
-// given tag. The function compares image IDs where possible, because a user may have loaded a
-// different image under a preloaded tag.
+// preloadedOn returns a function that reports whether an image was preloaded on n, and so need not
+// be saved. It compares image IDs where possible, because the user may have reused a preloaded tag
+// for a different image.
 func (s *saver) preloadedOn(ctx context.Context, n cluster.Member, runtime cri.Runtime) (func(tag, id string) bool, error) {
 	manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
 	if err != nil {
@@ -132,8 +132,8 @@ func distinct(all []imageOnNode, step status.Step) []imageOnNode {
 	})
 }
 
-// storedLayers returns the layers that are already in the store. Each layer appears under two keys:
-// its chain ID on the original node, and its chain ID after a restore.
+// storedLayers returns the image layers of existing snapshots, keyed by chain ID. Saving a layer
+// changes its chain ID, so each layer is listed under both the old and the new ID.
 func (s *saver) storedLayers() map[string]snapshotfmt.Layer {
 	known := map[string]snapshotfmt.Layer{}
 	if s.store == nil {

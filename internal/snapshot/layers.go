@@ -26,7 +26,7 @@ import (
 // Nodes store layers only as unpacked overlayfs directories. Repacking a layer yields the same
 // files but a different digest, so the image config is rewritten with the new digests.
 
-// saveImage adds the image's new layers to the draft and records them in the known map.
+// saveImage adds an image to the snapshot. The "known" map caches the layers already saved.
 func (s *saver) saveImage(ctx context.Context, img imageOnNode, known map[string]snapshotfmt.Layer) (saved snapshotfmt.Image, err error) {
 	var text bytes.Buffer
 	request := provider.Command{Args: []string{digest.Digest(img.ID).Encoded()}, Stdout: &text}

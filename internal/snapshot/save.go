@@ -55,8 +55,8 @@ var savePlan = []steps.Step[*saver]{
 	{Name: "cluster", Title: "Checking the cluster", Run: steps.Quiet((*saver).findCluster)},
 	{Name: "destination", Title: "Checking the destination", Run: steps.Quiet((*saver).openDestination)},
 	{Name: "keys and configuration", Title: "Reading keys and configuration", Run: steps.Quiet((*saver).readSetup)},
-	// Run this step alone and before saving the images. That captures the state early and keeps the
-	// pod freeze short.
+	// Pods are frozen during this step, so run nothing concurrently that would slow it down. It comes
+	// before the images, to capture the cluster's state as early as possible.
 	{Name: "etcd and volumes", Title: "Copying etcd and volumes", Run: (*saver).capture},
 	{Name: "compressing", Title: "Compressing", Run: steps.Quiet((*saver).packCapture)},
 	{Name: "container images", Title: "Saving container images", After: []string{"etcd and volumes"}, Run: (*saver).saveImages},
@@ -150,7 +150,7 @@ func (s *saver) findRunning() error {
 	return nil
 }
 
-// openDestination fails if the destination already exists. It runs before any pod is frozen.
+// openDestination sets up where the snapshot is written, and fails early if it already exists.
 func (s *saver) openDestination(ctx context.Context) (err error) {
 	switch {
 	case s.opt.To == "":

@@ -55,8 +55,8 @@ func (s *saver) readKeys(ctx context.Context, from provider.Node) error {
 	return err
 }
 
-// recordNodes updates the recorded configuration to match the current nodes. Nodes may have been
-// added, removed, swapped or upgraded since the cluster was created.
+// recordNodes updates the snapshot's cluster configuration to match the current nodes. Since the
+// cluster was created, nodes may have been added, removed, upgraded or switched to another runtime.
 func (s *saver) recordNodes(ctx context.Context) {
 	was, is := s.setup.Config, &s.setup.Config
 	upgraded := was.Cluster.KubernetesVersion != s.facts.Kubernetes
@@ -81,8 +81,8 @@ func (s *saver) recordNodes(ctx context.Context) {
 	is.Nodes[0].Patches = was.Nodes[0].Patches // the first node's patches apply to the whole cluster
 }
 
-// dropRemovedMetadata drops the recorded labels and taints that the user has since removed from the
-// nodes.
+// dropRemovedMetadata deletes labels and taints from the snapshot's cluster configuration if the
+// user has removed them from the Node objects.
 func dropRemovedMetadata(record *clusterconfig.Record, nodes map[string]*corev1.Node) {
 	for i, n := range record.Nodes {
 		if now := nodes[n.Name]; now != nil {

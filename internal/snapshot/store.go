@@ -65,7 +65,8 @@ func openStore(ctx context.Context, env *cluster.Env, image string) (*store, err
 	if err := provider.Lacks(env.Provider.Abilities().Volumes); err != nil {
 		return nil, err
 	}
-	// Ignore cancellation, because cleanup must open the store to see if the volume can be removed.
+	// Ignore cancellation: the cleanup after an interrupt needs the helper container to check whether
+	// the volume is empty and can be removed.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	helper, err := nodeimages.NewHelper(ctx, env, provider.NodeSpec{

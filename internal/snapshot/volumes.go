@@ -60,7 +60,7 @@ const TarCommand = `tar --create --blocking-factor=128 --sort=name --numeric-own
 const ExtractCommand = `tar --extract --numeric-owner --same-owner --preserve-permissions --delay-directory-restore ` +
 	`--xattrs --xattrs-include='*' --xattrs-exclude=security.selinux --warning=no-timestamp --no-unquote`
 
-// copyVolume archives a volume without compression, to keep the freeze short.
+// copyVolume archives a volume. It skips compression, because pods are frozen while it runs.
 func (s *saver) copyVolume(ctx context.Context, v *volume) (err error) {
 	if v.archive, err = host.Scratch(s.CacheDir); err != nil {
 		return err

@@ -100,7 +100,7 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 // matrixFlags lists the flags that apply to the whole matrix and are not passed to individual runs.
 var matrixFlags = []string{"runtimes", "oci-runtimes", "over", "at-once", "name"}
 
-// check validates the flags and parses the matrix fields.
+// check validates the flags and parses which configuration fields vary between the runs.
 func (o *e2eMatrixOptions) check(cmd *cobra.Command) error {
 	switch {
 	case o.atOnce < 1:

@@ -101,10 +101,11 @@ func (f matrixField) check() error {
 	return nil
 }
 
-// componentField is the prefix of the fields that select the build of a component.
+// componentField is the prefix of --over fields that compare builds, such as "component.kubelet".
 const componentField = "component."
 
-// componentArg returns the --component value for a local build, or "" for any other value.
+// componentArg returns the NAME=PATH argument of --component if value is the path of a user's
+// build. Otherwise it returns "".
 func (f matrixField) componentArg(value string) string {
 	name, ok := strings.CutPrefix(f.name, componentField)
 	if !ok || value == "stock" {
@@ -128,7 +129,7 @@ func (a *app) combinations(opts *e2eMatrixOptions) []e2e.Combination {
 	return xslices.Map(chosen, func(values []string) e2e.Combination { return a.combination(opts, values) })
 }
 
-// combination builds the combination for values, which has one value per field.
+// combination configures one run of the matrix, in which opts.fields[i] is set to values[i].
 func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combination {
 	c := e2e.Combination{Fields: map[string]string{}, Flags: maps.Clone(opts.given), Command: append(slices.Clone(opts.Command), "--create")}
 	flags := opts.flags

@@ -87,9 +87,9 @@ func commandLine(cmd *cobra.Command, suite string, without []string) []string {
 	return words
 }
 
-// restoreFlags fills in the flags that the user omitted, using the run record in the report
-// directory. Flags that the user set are resolved and compared with the record later. suiteIsDir is
-// true if the suite was given as a directory argument.
+// restoreFlags fills in the flags that the user omitted with those saved by the run being resumed.
+// Flags that the user set are checked for conflicts later. suiteIsDir is true if the suite was
+// given as a directory argument.
 func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error {
 	record, err := e2e.LoadRecord(o.Dir)
 	if err != nil {
@@ -125,17 +125,17 @@ func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error 
 	return nil
 }
 
-// recordedFlags returns the flags to store in the run record. Besides the flags that were set, it
-// includes the resolved cluster name and Kubernetes version, so that a resumed run keeps them.
+// recordedFlags returns the flags to save for --resume: those that the user set, plus the resolved
+// cluster name and Kubernetes version.
 func (o *e2eRunOptions) recordedFlags() map[string][]string {
 	flags := o.given
 	if _, given := flags["cluster"]; !given && o.Cluster != "" {
 		flags["cluster"] = []string{o.Cluster}
 	}
 	if len(o.Create) > 0 {
-		// Pin the version, because a label such as "stable" may resolve differently later. The
-		// exception is a version from a kindest/node tag that kluster may need to replace:
-		// --kubernetes-version would disable the replacement.
+		// Pin the version, because a label such as "stable" may resolve differently later. Skip a
+		// version that has a fallback patch release, as one from a kindest/node tag can, because
+		// --kubernetes-version would disable the fallback.
 		if cfg := o.Create[0]; cfg.KubernetesVersion != "" && cfg.Substitutes[cfg.KubernetesVersion] == "" {
 			flags["kubernetes-version"] = []string{cfg.KubernetesVersion}
 		}

@@ -178,8 +178,8 @@ func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 	command.Complete(cmd, "suite", suiteNames)
 }
 
-// addClusterFlags adds the flags that configure the clusters created for a run. The string argument
-// is a prefix for each flag's usage text.
+// addClusterFlags adds the flags that configure the clusters created for a test run. The "when"
+// argument is prepended to each flag's usage text.
 func (o *e2eRunOptions) addClusterFlags(a *app, cmd *cobra.Command, when string) {
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "config", "f", "", when+"cluster config `FILE`")
@@ -233,7 +233,7 @@ func (o *e2eRunOptions) applySuiteCluster(cmd *cobra.Command) error {
 	return nil
 }
 
-// applyGiven copies the values of flags that take effect only if the user set them explicitly.
+// applyGiven applies --control-planes, --workers and --source, but only if the user set them.
 func (o *e2eRunOptions) applyGiven(cmd *cobra.Command) {
 	o.flags.ControlPlanes = command.Given(cmd, "control-planes", &o.controlPlanes)
 	o.flags.Workers = command.Given(cmd, "workers", &o.workers)

@@ -7,7 +7,7 @@ const (
 	DevicesUnit = "/usr/lib/systemd/system/kluster-devices.service"
 )
 
-// Devices lists the extended resources that a node offers to pods. It is a stored format.
+// Devices lists the extended resources that a node offers to pods. Nodes store it as JSON.
 type Devices struct {
 	Version   int              `json:"version"`
 	Resources []DeviceResource `json:"resources"`
@@ -16,8 +16,8 @@ type Devices struct {
 // DeviceResource is an extended resource. It has either Paths or CDI.
 type DeviceResource struct {
 	Name string `json:"name"`
-	// Paths are device files that all containers with the resource share.
+	// Paths lists device files. Every container that requests the resource gets all of them.
 	Paths []string `json:"paths,omitempty"`
-	// CDI holds qualified CDI device names. Each is one unit of the resource.
+	// CDI lists fully qualified CDI device names. Each device is allocated separately.
 	CDI []string `json:"cdi,omitempty"`
 }

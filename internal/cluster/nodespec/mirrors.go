@@ -6,7 +6,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// MirrorsFile returns the file in MirrorsDir that lists the registry mirrors of the given source.
+// MirrorsFile encodes a list of registry mirrors as the file <source>.json in MirrorsDir.
 func MirrorsFile(source string, list []Mirror) (File, error) {
 	if list == nil {
 		list = []Mirror{}

@@ -28,9 +28,9 @@ const (
 	LabelManifest = "io.kluster.manifest"
 	// LabelProtocol, on images, holds the Protocol version of the image's kluster-node.
 	LabelProtocol = "io.kluster.protocol"
-	// LabelLayers, on images, holds a JSON object that maps directories to layer diff IDs. With it,
-	// a container engine can mount those layers separately. The object lists the subdirectories of
-	// StoreDir and the directories of large binaries. Each of them comes from a single layer.
+	// LabelLayers, on node images, holds a JSON map from a directory to the diff ID of the layer that
+	// contains it, so that the layer can be mounted on its own. It covers the directories of
+	// preloaded images and of large binaries.
 	LabelLayers = "io.kluster.layers"
 	// LabelKubernetes, on images, holds the Kubernetes version, such as "v1.36.3".
 	LabelKubernetes = "io.kluster.kubernetes"
@@ -40,26 +40,25 @@ const (
 // "kluster/node:v1.36.3-0123456789ab".
 const ImageRepository = "kluster/node"
 
-// Protocol is the version of the contract between kluster and the kluster-node binary in an image.
-// It covers the Node type and the paths.
+// Protocol is the version of the node configuration format and file paths in this package. kluster
+// and the kluster-node binary in a node image must agree on it.
 const Protocol = 6
 
-// Role is the role of a machine in a cluster.
+// Role is the purpose of a container that kluster creates, such as worker or load balancer.
 type Role string
 
-// Machine roles. RoleRegistry and the roles after it are for auxiliary containers that are not
-// cluster members.
+// Container roles. Those from RoleRegistry onward are helper containers, not cluster members.
 const (
 	RoleControlPlane Role = "control-plane"
 	RoleWorker       Role = "worker"
 	RoleLoadBalancer Role = "load-balancer"
 	// RoleRegistry is a registry that serves images to the nodes.
 	RoleRegistry Role = "registry"
-	// RoleLock is a container that never runs. It exists while an operation is changing the
-	// cluster's nodes.
+	// RoleLock is a container that serves as a lock while a command changes the cluster's nodes. It
+	// is never started.
 	RoleLock Role = "lock"
-	// RoleFault is a container that never runs. It records a fault that has to be reverted from
-	// outside the affected nodes.
+	// RoleFault is a container that records an injected fault which the affected nodes cannot revert
+	// themselves. It is never started.
 	RoleFault Role = "fault"
 	// RolePort forwards a host port to the cluster's Services.
 	RolePort Role = "port"
@@ -87,15 +86,15 @@ const InternalDomain = ".kluster.internal"
 const (
 	// NodeFile holds the Node as JSON. It is copied in before the node first starts.
 	NodeFile = "/etc/kluster/node.json"
-	// ManifestFile holds the node's Manifest. It exists only if components were added to the node.
+	// ManifestFile overrides the node image's Manifest once more components are installed on a node.
 	ManifestFile = "/etc/kluster/manifest.json"
 	// RecordFile holds the configuration that the cluster was created with. It is stored on control
 	// plane nodes and used for snapshots.
 	RecordFile = "/etc/kluster/cluster.json"
 	// KubeadmFile is the node's kubeadm configuration.
 	KubeadmFile = "/etc/kluster/kubeadm.yaml"
-	// ReadyFile is written on the first control plane node when cluster creation succeeds. A
-	// cluster without it is incomplete.
+	// ReadyFile is written on every control plane node when cluster creation succeeds. A cluster
+	// without it is incomplete.
 	ReadyFile = "/etc/kluster/created"
 	// BootedFile is written once systemd and the container runtime are up. It is a regular file on
 	// the root filesystem, so kluster can read it without "docker exec". On cgroup v2, an exec
@@ -106,8 +105,8 @@ const (
 	BootstrapFile   = "/etc/kluster/bootstrap.json"
 	BootstrapResult = "/etc/kluster/bootstrapped.json"
 	// JoinFile is the "kubeadm join" configuration of a new control plane node, and JoinConf is its
-	// discovery kubeconfig. To start the join, kluster writes both files and then the empty marker
-	// file JoinTurn. All three files are removed after the join.
+	// discovery kubeconfig. JoinTurn is an empty file, written last, that tells the node to join. All
+	// three files are removed afterwards.
 	JoinFile = "/etc/kluster/join.yaml"
 	JoinConf = "/etc/kluster/join.conf"
 	JoinTurn = "/etc/kluster/join"
@@ -123,9 +122,9 @@ const (
 	// NetworkFile holds the node's pod CIDRs as PodRanges JSON. The pod network service writes it
 	// for the CNI plugin.
 	NetworkFile = "/run/kluster/pod-ranges.json"
-	// PolicySocket is a Unix socket. The IPAM plugin uses it to wait until a new pod's
-	// NetworkPolicies are enforced. The socket and the PolicyMark file exist only while the cluster
-	// has NetworkPolicies. Unlike the socket, PolicyMark survives a node restart.
+	// PolicySocket is the Unix socket on which the IPAM plugin waits until a new pod's
+	// NetworkPolicies are enforced. It exists only while the cluster has NetworkPolicies. So does the
+	// marker file PolicyMark, which also survives a node restart.
 	PolicySocket = "/run/kluster/policy.sock"
 	PolicyMark   = "/var/lib/kluster/policies"
 	// BootRecord holds the timings of kluster-node's steps during the last boot, as one JSON object
@@ -143,11 +142,11 @@ const (
 	// AuthoritiesDir is Debian's directory for additional trusted CA certificates, stored as PEM
 	// files named NAME.crt.
 	AuthoritiesDir = "/usr/local/share/ca-certificates"
-	// MirrorsDir holds the node's registry mirrors: one NAME.json per source, containing a list of
-	// Mirror. Mirrors are tried in file name order.
+	// MirrorsDir holds the node's registry mirrors, as JSON files that each contain a []Mirror.
+	// Mirrors are tried in file name order.
 	MirrorsDir = "/etc/kluster/mirrors.d"
-	// MirrorsTrusted is a directory with one file, MirrorsAuthority, which is the mirror proxy's CA
-	// certificate. Runtimes that use the proxy trust this CA in addition to the system CAs.
+	// MirrorsTrusted is the directory of MirrorsAuthority, the CA certificate of the node's registry
+	// mirror proxy. Runtimes that use the proxy trust this CA in addition to the system CAs.
 	MirrorsTrusted   = "/run/kluster/mirrors/trusted"
 	MirrorsAuthority = MirrorsTrusted + "/kluster-mirrors.pem"
 	// BalancerManifests is the kustomization directory for MetalLB, which implements Services of
@@ -159,13 +158,12 @@ const (
 	LoadBalancerConfig = "/etc/haproxy/haproxy.cfg"
 )
 
-// Volumes lists the write-heavy directories of a node, which must not be on the container's root
-// filesystem. Container runtime directories also get volumes, because overlayfs cannot store its
-// upper layers on another overlayfs. The same limit applies to the PVC directory, because a nested
-// cluster may use a PVC as a node's disk.
+// Volumes lists the write-heavy directories of a node, which are mounted as volumes. The PVC
+// directory also needs a volume because nested clusters run overlayfs in PVCs, and overlayfs does
+// not work on top of overlayfs. Container runtimes list their own volumes in package cri.
 var Volumes = []string{"/var/lib/kubelet", "/var/lib/etcd", "/var/log", "/var/local-path-provisioner"}
 
-// Pod networks that are not provided by an add-on.
+// Special values of Node.CNI. Any other value is the name of a CNI add-on.
 const (
 	OwnNetwork = "default" // kluster's built-in network
 	NoNetwork  = "none"    // the user may install a CNI plugin
@@ -247,7 +245,7 @@ type Node struct {
 	Mounts []string `json:"mounts,omitempty"`
 }
 
-// Mirror sources, in the order they are tried; see MirrorsDir.
+// Base names of the files in MirrorsDir, in the order in which their mirrors are tried.
 const (
 	MirrorsOfCluster = "10-cluster"
 	MirrorsOfUser    = "20-user"
@@ -256,8 +254,8 @@ const (
 
 // Mirror lists the mirrors of one registry.
 type Mirror struct {
-	// Of is the host of the mirrored registry as it appears in image references, such as
-	// "docker.io" or "registry.example:5000". The default port, 443, is omitted.
+	// Of names the registry being mirrored, as in image references: "docker.io" or
+	// "registry.example:5000". The default port, 443, is omitted.
 	Of string `json:"of"`
 	// Endpoints are the mirror URLs, such as "http://cache.example:5000". They are tried in order
 	// before the registry itself. If a URL has a path, the path is prepended to repository names.
@@ -274,7 +272,7 @@ type AddrRange struct {
 // String returns "FIRST-LAST".
 func (r AddrRange) String() string { return r.First.String() + "-" + r.Last.String() }
 
-// PodRanges is the content of NetworkFile.
+// PodRanges holds a node's pod CIDRs and MTU for the CNI plugin. It is stored in NetworkFile.
 type PodRanges struct {
 	Ranges []netip.Prefix `json:"ranges"`
 	MTU    int            `json:"mtu"`
@@ -292,7 +290,7 @@ type Manifest struct {
 	// Unavailable lists the URLs and image references that could not be downloaded. Those artifacts
 	// were built from source instead.
 	Unavailable []string `json:"unavailable,omitempty"`
-	// KubeadmDefaults is set if the image honours Node.KubeadmDefaults.
+	// KubeadmDefaults is true if the node image supports --kubeadm-defaults.
 	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
 }
 
@@ -324,8 +322,8 @@ type ImageRecord struct {
 	Ref    string `json:"ref"` // "registry.k8s.io/pause:3.10.2"
 	Digest string `json:"digest"`
 	Size   int64  `json:"size"` // bytes, unpacked
-	// Upstream is the image's published digest, and ID is the digest of its config. Both are set
-	// only for pulled images.
+	// Upstream is the image's digest in its upstream registry, and ID is the digest of its config.
+	// Both are set only for images that were pulled rather than built.
 	Upstream string `json:"upstream,omitempty"`
 	ID       string `json:"id,omitempty"`
 	// Without lists the container runtimes for which the image is not preloaded. Nodes that use

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Pod configures "kluster-node pod init", which turns a pod into a machine with a disk and fixed
-// addresses.
+// Pod is the configuration of a node that runs as a pod in another cluster. "kluster-node pod init"
+// reads it to set up the node's disk and static IP addresses.
 type Pod struct {
 	Hostname string `json:"hostname"`
 	// Command runs as PID 1.
 	Command []string              `json:"command"`
 	Hosts   map[string]netip.Addr `json:"hosts,omitempty"`
-	// These fields list directories to mount. Volumes directories are stored on the pod's disk.
-	// Tmpfs directories are in memory. FromImage directories are mounted read-only from the image.
+	// Directories to mount: from the pod's disk (Volumes), in memory (Tmpfs), and read-only from the
+	// image (FromImage).
 	Volumes   []string `json:"volumes,omitempty"`
 	Tmpfs     []string `json:"tmpfs,omitempty"`
 	FromImage []string `json:"fromImage,omitempty"`
@@ -23,41 +23,41 @@ type Pod struct {
 	CPUs   float64 `json:"cpus,omitempty"`
 	Memory int64   `json:"memory,omitempty"`
 
-	// Addrs are the pod's addresses on the overlay network. VNI is the overlay's VXLAN ID. Peers is
-	// the headless Service that lists the pods on the overlay.
+	// Addrs are the pod's addresses on the VXLAN network that connects the nodes, and VNI is that
+	// network's ID. Peers is the headless Service that lists the pods on the network.
 	Addrs []netip.Prefix `json:"addrs,omitempty"`
 	VNI   int            `json:"vni,omitempty"`
 	Peers string         `json:"peers,omitempty"`
 }
 
-// A pod's mount points, and the keys of its Secret.
+// Mount points and Secret keys of a node that runs as a pod.
 const (
 	PodDisk   = "/.kluster/disk"
 	PodSecret = "/.kluster/secret"
 
-	// PodKey holds a Pod as JSON.
+	// PodKey is the Secret key for the JSON-encoded [Pod] configuration.
 	PodKey = "pod.json"
-	// PodFilesKey holds a tar archive. If the pod's disk is empty, all files are extracted.
-	// Otherwise, a file is extracted only if its serial number (the PAX record PodSerial) has
-	// increased since the pod last started.
+	// PodFilesKey is the Secret key for a tar archive of files to extract when the pod starts. On an
+	// empty disk, all files are extracted. Otherwise only the updated files are: those whose serial
+	// number, in the PAX header PodSerial, has increased.
 	PodFilesKey = "files.tar"
 	PodSerial   = "KLUSTER.serial"
-	// PodVotedKey is set once the pod has been a voting member of a quorum. From then on, the pod
-	// must not start with an empty disk.
+	// PodVotedKey is a Secret key that is set once a control plane pod has started. The pod then
+	// refuses to start with an empty disk, because its etcd member would have lost its data.
 	PodVotedKey = "voted"
 )
 
 const (
-	// PodFile holds the Pod as JSON once "pod init" has finished. It is in /dev so that it
-	// disappears when the container restarts.
+	// PodFile is where "kluster-node pod init" saves the [Pod] configuration when it finishes. It is
+	// in /dev so that it disappears when the container restarts.
 	PodFile = "/dev/.kluster-pod.json"
-	// OverlayLink is the interface that has a pod's fixed addresses.
+	// OverlayLink is the VXLAN interface with the static IPs of a node that runs as a pod.
 	OverlayLink = "kluster0"
-	// PodNotFound is the exit code of "pod pack" and "pod unpack" for a path that does not exist.
+	// PodNotFound is the exit status of "kluster-node pod pack" and "unpack" for a missing path.
 	PodNotFound = 44
 )
 
-// PodUse is the output of "kluster-node pod use"; see provider.Use.
+// PodUse is a pod's CPU and memory usage, as printed by "kluster-node pod use".
 type PodUse struct {
 	CPU                 time.Duration
 	Memory, MemoryLimit int64

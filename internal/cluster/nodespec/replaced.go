@@ -1,31 +1,31 @@
 package nodespec
 
 const (
-	// ReplacedFile holds Replaced as JSON. It exists only if the node has local binaries.
+	// ReplacedFile lists the binaries installed with "kluster component", if there are any.
 	ReplacedFile = "/etc/kluster/components.json"
-	// ReplacedBin is the directory of those binaries. It is on a volume.
+	// ReplacedBin is the directory, on a volume, where "kluster component" installs binaries.
 	ReplacedBin = "/var/lib/kubelet/kluster/components/bin"
 	// ReplacedVersion is the format version of ReplacedFile.
 	ReplacedVersion = 1
 )
 
-// Replaced lists the local binaries that "kluster component" installed in a node.
+// Replaced lists the user's own binaries that were installed in a node with "kluster component".
 type Replaced struct {
 	Version    int           `json:"version"`
 	Components []Replacement `json:"components"`
 }
 
-// Replacement describes one local binary.
+// Replacement describes one binary installed with "kluster component".
 type Replacement struct {
 	Name string `json:"name"`
-	// Source is the path of the binary or Go package on the host that installed it.
+	// Source is the path of the original binary or Go package on the user's machine.
 	Source string `json:"source"`
 	Digest string `json:"digest"` // "sha256:..."
-	// Handler is set for a runtime that has no stock binary.
+	// Handler is set if the binary is a new runtime, installed with "kluster component add".
 	Handler Handler `json:"handler,omitempty"`
 }
 
-// Handler is the kind of binary behind an added runtime handler.
+// Handler says whether a runtime that the user added is an OCI runtime or a containerd shim.
 type Handler string
 
 // Kinds of handlers.

@@ -121,9 +121,9 @@ func loadConformance(ctx context.Context, env *cluster.Env, cluster string) erro
 type Placed struct {
 	Ref string
 	ID  string // config digest, "sha256:..."
-	// StandIn describes how the image differs from upstream's, if it does.
+	// StandIn describes how kluster's build of the image differs from the upstream image, if at all.
 	StandIn string
-	// Upstream is the published digest. It is empty unless the image came from upstream.
+	// Upstream is the image's digest in its upstream registry, if it was pulled from there.
 	Upstream string
 }
 
@@ -140,8 +140,8 @@ func ConformanceImages(ctx context.Context, env *cluster.Env, cluster string) ([
 	return placed, err
 }
 
-// recordsOf returns the records of the given images. For preloaded images, it reads the node image
-// manifests. For images loaded later, it reads the image archive.
+// recordsOf returns metadata, such as upstream digests, for the given images. It comes from the
+// node image's manifest for preloaded images, and from the image archive for the others.
 func recordsOf(ctx context.Context, env *cluster.Env, c conformance, placed []Placed) ([]nodespec.ImageRecord, error) {
 	var known []nodespec.ImageRecord
 	for _, n := range c.nodes {
@@ -170,7 +170,7 @@ func recordsOf(ctx context.Context, env *cluster.Env, c conformance, placed []Pl
 	return append(known, archive.Images()...), nil
 }
 
-// markUpstream marks the images whose ID matches an image pulled from upstream.
+// markUpstream sets the upstream digest of each image that is identical to the upstream image.
 func markUpstream(placed []Placed, known []nodespec.ImageRecord) {
 	for i, img := range placed {
 		for _, r := range known {
@@ -206,8 +206,8 @@ func MissingImages(wanted []string, held map[string][]NodeImage) map[string][]st
 	return lacking
 }
 
-// is(name) reports whether the image has that name. It compares normalized references, because
-// Docker Engine omits the docker.io prefix.
+// is(name) reports whether name refers to img. It compares normalized references, because Docker
+// Engine omits the docker.io prefix.
 func (img NodeImage) is(name string) bool {
 	return slices.ContainsFunc(img.Refs, func(ref string) bool {
 		whole, err := imagestream.QualifiedName(ref)

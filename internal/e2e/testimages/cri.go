@@ -22,10 +22,9 @@ const (
 	criRegistryURL = "http://127.0.0.1:80"
 )
 
-// PrepareCRI starts a registry in every node and returns the cri-tools test images. The registry
-// serves those images under their original names. Each node resolves the upstream registry
-// hostnames to itself, so pulls do not depend on internet access. Afterwards the nodes can run only
-// the cri-tools specs.
+// PrepareCRI serves the cri-tools test images from a registry in every node, and returns the
+// images. It redirects the upstream registry hostnames to that registry, so tests need no internet
+// access. This makes the nodes unusable for other suites.
 func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Placed, err error) {
 	step := env.Reporter.Step("Loading cri-tools images", 0)
 	defer func() { step.End(err) }()

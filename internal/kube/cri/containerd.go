@@ -134,7 +134,7 @@ func containerdRuntime(s Settings) tomlTree {
 	return t
 }
 
-// defaultCNI returns containerd's CNI defaults, so that JSON patches can modify them.
+// defaultCNI returns containerd's default CNI settings. JSON patches need these keys to exist.
 func defaultCNI() tomlTree {
 	return tomlTree{"bin_dirs": []any{"/opt/cni/bin"}, "conf_dir": "/etc/cni/net.d"}
 }

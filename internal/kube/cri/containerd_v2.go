@@ -5,9 +5,8 @@ import (
 	"reflect"
 )
 
-// asVersion2 converts a version 3 configuration to version 2. Scripts written for kind append
-// version 2 tables to the file, and a version 3 table would override them when containerd migrates
-// the file at startup.
+// asVersion2 converts a containerd configuration from version 3 to version 2. Scripts written for
+// kind append version 2 settings to the file, and version 3 settings would override them.
 func asVersion2(conf tomlTree) tomlTree {
 	plugins := tableIn(conf, "plugins")
 	runtime, images := tableIn(plugins, pluginRuntime), tableIn(plugins, pluginImages)

@@ -22,8 +22,8 @@ const Default = "containerd"
 type Runtime struct {
 	// Name identifies the runtime in configuration files and in node.json.
 	Name string
-	// Reports is the runtime's name in a Node's status, such as "containerd" in
-	// "containerd://2.4.2".
+	// Reports is the name that the runtime reports in a Node's containerRuntimeVersion, such as
+	// "containerd" in "containerd://2.4.2".
 	Reports string
 	// Socket is the CRI endpoint as a URL ("unix:///run/...").
 	Socket string
@@ -40,33 +40,31 @@ type Runtime struct {
 	DefaultSpec []string
 	// Debug is the crictl command line for this runtime.
 	Debug []string
-	// These three fields are commands that run on a node.
+	// Holds is the command that lists a node's images and layers, for imagestream.ParseInventory.
 	//
-	// Holds lists the node's images and layers, in the format of imagestream.ParseInventory.
+	// Load is the command that imports an imagestream.Stream from stdin. The stream may omit layers
+	// that the node already has. If the command fails or is killed, it imports no images.
 	//
-	// Load imports an imagestream.Stream from stdin. The stream may omit layers that the node
-	// already has. If the command fails or is killed, it imports no images.
-	//
-	// Import is a slower fallback for streams that Load rejects. It may be nil.
+	// Import is a slower fallback command for streams that Load rejects. It may be nil.
 	Holds, Load, Import []string
 	// Pin is the command that protects images from being pruned. The caller appends the image
 	// names. Pin is nil if the runtime cannot protect images.
 	Pin []string
 	// Read is a bash script that defines functions for locating image content. See ReadScript.
 	Read string
-	// TakesDigestNames is true if the runtime lets an imported image be named REPOSITORY@DIGEST
-	// even when DIGEST is not the image's actual digest.
+	// TakesDigestNames is true if the runtime can import an image under a REPOSITORY@DIGEST name
+	// without checking that the digest matches the image.
 	TakesDigestNames bool
 	// Mirrors describes how to configure registry mirrors.
 	Mirrors Mirrors
-	// StateDir is the directory that stores images and containers. Volumes are the directories that
-	// must not be on the node's root file system. The first volume contains StateDir.
+	// StateDir is the directory that stores images and containers. Volumes lists the directories that
+	// must be mounted as volumes in the node. StateDir is in the first of them.
 	StateDir string
 	Volumes  []string
-	// StateAt returns a configuration file that makes the runtime store its state in dir, the
-	// target of the StateDir symlink. StateAt is nil if the runtime can follow the symlink.
+	// StateAt returns a configuration file that sets the runtime's state directory to dir. It is set
+	// only for runtimes that need the resolved path when StateDir is a symlink.
 	StateAt func(dir string) nodespec.File
-	// Store describes how preloaded images get into StateDir.
+	// Store describes the on-disk layout of the runtime's preloaded images.
 	Store Store
 	// Gates are the kubelet feature gates that this runtime requires.
 	Gates []Gate
@@ -79,10 +77,10 @@ type Runtime struct {
 	Sandboxes bool
 	// Limits lists the runtime's limitations, as text to show to users.
 	Limits []string
-	// KubeletArgs are the kubelet flags for a runtime whose CRI is built into the kubelet. For such
-	// a runtime, Socket works only while the kubelet runs. The Last field is the last Kubernetes
-	// minor version that supports the runtime, such as "v1.23". It is empty if support has not
-	// ended.
+	// KubeletArgs holds the kubelet flags for dockershim, which is built into the kubelet and serves
+	// Socket only while the kubelet runs.
+	//
+	// Last is the last Kubernetes minor version to support the runtime ("v1.23"), if support ended.
 	KubeletArgs map[string]string
 	Last        string
 }
@@ -127,30 +125,28 @@ func (r Runtime) KubeletGates(kubernetes string) map[string]bool {
 	return gates
 }
 
-// Store describes how preloaded images get from a node image into StateDir.
+// Store describes how a runtime's preloaded images are stored in a node image and used by nodes.
 type Store struct {
-	// Fill is the shell script that imports the OCI layout at /images. It runs as root in a
-	// container that has the runtime's binaries. Its arguments are the images to protect from
-	// garbage collection.
+	// Fill is the shell script that preloads the images from the OCI layout at /images. It runs as
+	// root in a container that has the runtime's binaries. Its arguments are the images to protect
+	// from garbage collection.
 	Fill string
-	// Parts lists the files and directories that make up the store. All paths in this struct are
-	// relative to StateDir.
+	// Parts lists the files and directories that make up the runtime's image store. All paths in this
+	// struct are relative to StateDir.
 	Parts []string
-	// Layers is the directory of image layers, and Blobs is a directory of other immutable files. A
-	// node symlinks each entry of these two directories. The paths in the Copied field are copied
-	// instead. Once the last of those paths exists, the store is complete.
+	// Layers and Blobs are the directories of image layers and of other immutable files. Nodes
+	// symlink their entries. Copied lists the paths that nodes copy instead, in order. The last path
+	// marks the image store as complete.
 	Layers, Blobs string
 	Copied        []string
-	// Inner is the subdirectory that holds a layer's files. A node symlinks only this subdirectory,
-	// because the runtime writes other files next to it. If Inner is empty, the files are directly
-	// in the layer's directory.
+	// Inner names the subdirectory of each layer that holds the layer's files, if there is one. Nodes
+	// symlink it instead of the whole layer directory, which must stay writable.
 	Inner string
-	// InPlace is true if the runtime reads the store directly from Settings.Store, so no links are
-	// needed.
+	// InPlace is true if the runtime can read preloaded images directly from the node image.
 	InPlace bool
 }
 
-// Unit returns the last of Units.
+// Unit returns the systemd unit of the runtime that starts last.
 func (r Runtime) Unit() string { return r.Units[len(r.Units)-1] }
 
 // drivers maps the cgroup version to the cgroup driver. All runtimes must use the same driver,
@@ -225,19 +221,19 @@ type Settings struct {
 	// RestrictOOM is true if processes on the node cannot lower their oom_score_adj. The runtime
 	// must then not try to lower it. NoHugetlb is true if the hugetlb cgroup controller is missing.
 	RestrictOOM, NoHugetlb bool
-	// LacksCaps is true if the node lacks some Linux capabilities. Such a node needs OCI.Shim,
-	// because runtimes request every capability for privileged containers.
+	// LacksCaps is true if the node lacks some Linux capabilities. Privileged containers request all
+	// capabilities, so a wrapper around the OCI runtime (OCI.Shim) must drop the missing ones.
 	LacksCaps bool
-	// Untuned is true if the runtime keeps its default settings. Defaults that do not work inside a
-	// node are still overridden.
+	// Untuned turns off kluster's tuning of the runtime. Settings that the runtime needs to work
+	// inside a node still apply.
 	Untuned bool
-	// BaseSpec is the path of the base OCI spec for containers, or "" for the runtime's default.
-	// Hook is an optional command to run after a container is created. A runtime supports either
-	// BaseSpec or Hook, but not both.
+	// BaseSpec is the path of the base OCI spec for containers, or "" for the runtime's default. Hook
+	// is an optional command to run after a container is created. Each runtime reads only one of the
+	// two fields.
 	BaseSpec string
 	Hook     []string
-	// Store is the directory of preloaded images. It is set only if the runtime reads them in place
-	// (see Store.InPlace). SnapshotStore is the equivalent directory for a snapshot's images.
+	// Store and SnapshotStore are the directories of preloaded images and of images restored from a
+	// snapshot. They apply only to runtimes that read such directories directly.
 	Store, SnapshotStore string
 	// Patches are merged into the configuration, and then JSONPatches (RFC 6902, as JSON or YAML)
 	// are applied.

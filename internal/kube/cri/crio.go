@@ -48,8 +48,8 @@ func configureCRIO(s Settings) ([]nodespec.File, error) {
 	conf, err := encodeTOML(tomlTree{"crio": tomlTree{
 		"root": crioStorage, "runroot": crioRun, "storage_driver": "overlay",
 		"log_dir": "/var/log/crio/pods",
-		// Stop CRI-O from wiping images at startup. Wiping is unnecessary: killing a node does not
-		// lose data in the page cache, and a new node gets its images from its own node image.
+		// Stop CRI-O from wiping its images after an unclean shutdown or an upgrade. The images stay
+		// valid: the host's page cache survives a killed node, and each node image has its own images.
 		"version_file_persist": "", "clean_shutdown_file": "", "internal_repair": false,
 		"api":     tomlTree{"listen": "/var/run/crio/crio.sock", "stream_address": "127.0.0.1", "stream_port": "0"},
 		"runtime": crioRuntime(s),

@@ -11,8 +11,7 @@ const KubeletUnit = "kubelet.service"
 // All returns the runtimes that current Kubernetes versions support, the default first.
 func All() []Runtime { return slices.Clone(table) }
 
-// LogUnits returns the systemd units to collect logs from: the kubelet and the LogUnits of the
-// given runtimes, without duplicates.
+// LogUnits returns the systemd units to collect logs from, for the kubelet and the given runtimes.
 func LogUnits(runtimes ...Runtime) []string {
 	units := []string{KubeletUnit}
 	for _, r := range runtimes {

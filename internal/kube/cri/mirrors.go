@@ -21,9 +21,8 @@ type Mirrors struct {
 	// Files returns the configuration files for the given mirrors. The list must have one entry per
 	// registry.
 	Files func([]nodespec.Mirror) ([]nodespec.File, error)
-	// Glob matches configuration files that may be stale. kluster deletes a matching file if it
-	// starts with the Mark line and the Files function no longer returns it. Glob is empty if that
-	// function always returns the same paths.
+	// Glob matches the mirror configuration files, so that kluster can delete those that it wrote
+	// earlier and no longer needs. It is empty if the runtime always uses the same files.
 	Glob string
 }
 
@@ -95,7 +94,7 @@ func containerdMirrors(list []nodespec.Mirror) ([]nodespec.File, error) {
 	return files, nil
 }
 
-// crioMirrors always returns one file, even without mirrors. CRI-O reloads it automatically.
+// crioMirrors returns CRI-O's mirrors.conf, even for an empty list. CRI-O reloads it automatically.
 func crioMirrors(list []nodespec.Mirror) ([]nodespec.File, error) {
 	text := Mark
 	for _, m := range list {

@@ -14,12 +14,11 @@ type OCI struct {
 	// Name identifies the runtime in configuration files. Binary is the path of its executable on a
 	// node.
 	Name, Binary string
-	// Shim is the path of a wrapper around Binary. The wrapper drops settings that the node cannot
-	// apply, for container runtimes that always pass them. Shim is empty if Sandbox is set.
+	// Shim is the path of kluster's wrapper around Binary. The wrapper removes settings that the node
+	// does not support from each container's OCI spec. Sandboxed runtimes have no wrapper.
 	Shim string
-	// Spec is the OCI spec version to write into each container's configuration. If Spec is set,
-	// the runtime is always invoked through Shim. It is empty if the runtime accepts newer
-	// versions.
+	// Spec is set for a runtime that rejects newer OCI spec versions. The wrapper (Shim) then writes
+	// this version into each container's config.json.
 	Spec string
 	// Sandbox is set if the runtime gives each pod its own kernel.
 	Sandbox *Sandbox
@@ -31,11 +30,11 @@ type Sandbox struct {
 	// Class is the name of the RuntimeClass.
 	Class string
 	// Type is containerd's runtime_type, such as "io.containerd.runsc.v1". File is the path of the
-	// shim's configuration file, and Config returns the file's content. Config is nil if the node
-	// image already includes the file.
+	// containerd shim's configuration file. Config generates that file, and is nil if the node image
+	// already includes it.
 	Type, File string
 	Config     func(Settings) tomlTree
-	// Path is the path of a shim that containerd cannot find by its Type. Such a shim has no File.
+	// Path locates a containerd shim that the user added. Such a shim has no configuration file.
 	Path string
 	// KVM is true if pods are virtual machines, which requires /dev/kvm on the nodes.
 	KVM bool
@@ -46,8 +45,8 @@ var runc = OCI{Name: "runc", Binary: "/usr/local/sbin/runc", Shim: "/usr/local/s
 // ociTable lists the OCI runtimes, the default first.
 var ociTable = []OCI{
 	runc,
-	// Debian 12's crun accepts only spec version 1.0. That is safe to claim, because newer spec
-	// versions only add fields.
+	// Debian 12's crun accepts only OCI spec version 1.0. Relabeling a newer spec as 1.0 is safe,
+	// because newer versions only add fields.
 	{Name: "crun", Binary: "/usr/bin/crun", Shim: "/usr/local/sbin/kluster-oci-crun", Spec: "1.0.2"},
 	runsc,
 	// Kata uses Cloud Hypervisor, which unlike QEMU does not need the host's vhost devices.
@@ -56,7 +55,7 @@ var ociTable = []OCI{
 	}},
 }
 
-// ShimPrefix is the path of an added OCI runtime's wrapper, without the runtime's name.
+// ShimPrefix followed by an OCI runtime's name is the path of kluster's wrapper for that runtime.
 const ShimPrefix = "/usr/local/sbin/kluster-oci-"
 
 // AddedOCI describes a runtime that "kluster component add" installed.
@@ -108,8 +107,8 @@ func (r Runtime) Runs(o OCI) bool { return o.Sandbox == nil || r.Sandboxes }
 // Selects reports whether pods can select an OCI runtime through a RuntimeClass.
 func (r Runtime) Selects(o OCI) bool { return r.Classes && r.Runs(o) }
 
-// Together returns an error if the container runtime does not support the OCI runtime. It ignores
-// unknown names.
+// Together checks that a container runtime and an OCI runtime work together. It returns nil if
+// either name is unknown.
 func Together(runtime, oci string) error {
 	r, unknown := Get(runtime)
 	o, unknownOCI := GetOCI(oci)
@@ -135,9 +134,8 @@ func (s Settings) allOCI() []OCI {
 
 func (s Settings) defaultOCI() OCI { return s.allOCI()[0] }
 
-// binary returns the executable that a container runtime must call: o.Shim or o.Binary. Pass true
-// if the container runtime cannot be configured for the node's restrictions. The shim then handles
-// them.
+// binary returns the path of the OCI runtime, or of kluster's wrapper if container specs need
+// editing. Set restricted if the specs may request features that the node lacks.
 func (o OCI) binary(restricted bool) string {
 	if restricted || o.Spec != "" {
 		return o.Shim

@@ -41,8 +41,7 @@ func encodeTOML(tree tomlTree) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// merge copies the values of the second table into base. Nested tables are merged recursively, and
-// other values are replaced.
+// merge merges its second argument into base. Tables merge recursively; other values are replaced.
 func merge(base, over tomlTree) {
 	for key, value := range over {
 		below, isTable := base[key].(tomlTree)

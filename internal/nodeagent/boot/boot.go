@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Step is one fix applied at boot.
+// Step is one setup task that runs when a node boots.
 type Step struct {
 	Name string
 	// Why describes what goes wrong without the step.

@@ -86,12 +86,12 @@ func (m *Machine) dropMount(target string) error {
 
 func dropUnified(_ context.Context, m *Machine) error { return m.dropMount(cgroupDir + "/unified") }
 
-// fakeCgroups is the path of a copy of /proc/cgroups that omits some controllers.
+// fakeCgroups is a filtered copy of /proc/cgroups that is mounted over the original.
 const fakeCgroups = "/etc/kluster/proc-cgroups"
 
-// hideControllers unmounts the misc controller, and hides it in /proc/cgroups so that systemd does not
-// mount it again. Without a cgroup namespace, it hides every unmounted controller, because systemd would
-// mount it for the whole host. FinishCgroups unhides them once systemd has started.
+// hideControllers removes cgroup controllers from /proc/cgroups until systemd has started, so that
+// systemd does not mount them. The misc controller is always unmounted and hidden. Without a cgroup
+// namespace, all unmounted controllers are hidden too, because mounting them would affect the host.
 func hideControllers(_ context.Context, m *Machine) error {
 	misc, shared := cgroupDir+"/misc", m.sharesCgroupNamespace()
 	if !shared && !m.exists(misc) {
@@ -114,9 +114,9 @@ func hideControllers(_ context.Context, m *Machine) error {
 	return m.bind(fakeCgroups, "/proc/cgroups", false)
 }
 
-// createKubeletCgroup creates the kubelet's root cgroup in every controller. It bind-mounts the
-// cgroup onto itself, so that systemd cannot remove it while it is empty. Only one cgroup is
-// mounted this way, because gVisor cannot handle two such mounts.
+// createKubeletCgroup creates the kubelet's root cgroup in every controller. The cgroup is
+// bind-mounted onto itself, so that systemd cannot remove it while it is empty. Do not mount a
+// second cgroup this way: gVisor cannot handle that.
 func createKubeletCgroup(_ context.Context, m *Machine) error {
 	if err := m.Kernel.Mount("", m.path(cgroupDir), "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
 		return err

@@ -26,8 +26,8 @@ func provideKmsg(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// devices lists the devices that pods commonly need. Each entry names the sysfs files that hold the
-// device numbers. The node gets the loop devices that exist on the host when the node boots.
+// devices lists the devices that pods commonly need. Each entry has a glob for the sysfs files with
+// the major and minor numbers. The node gets only the loop devices that exist when it boots.
 var devices = []struct{ numbers, dir string }{
 	{"/sys/class/misc/fuse/dev", "/dev"},
 	{"/sys/class/misc/tun/dev", "/dev/net"},

@@ -49,8 +49,8 @@ func exposeDNS(ctx context.Context, m *Machine) error {
 	return os.WriteFile(m.path(resolvConf), []byte(rewritten), 0o644)
 }
 
-// dnsAddress returns the address to advertise as the DNS server. DNS queries to it never leave the
-// node.
+// dnsAddress returns the nameserver address for resolv.conf: the gateway, or else the node's own
+// address. iptables rules redirect queries from there to the container engine's DNS server.
 func (m *Machine) dnsAddress() (netip.Addr, error) {
 	route, err := hostnet.DefaultRoute(m.Root)
 	if err == nil && route.Gateway.Is4() && !route.Gateway.IsUnspecified() {
@@ -73,9 +73,9 @@ func (m *Machine) redirectDNS(ctx context.Context, server netip.Addr, ports host
 	return err
 }
 
-// dnsRules returns iptables-restore input that redirects DNS queries to the container engine's DNS
-// server. The rules match queries that the node and its pods send to the given address. The "now"
-// argument holds the current NAT table, so that existing jump rules are not added again.
+// dnsRules returns iptables-restore input that redirects DNS queries for the given server address
+// to the container engine's DNS server. Jump rules are omitted if they are already in the current
+// NAT table, which is passed as "now".
 //
 // Copying the engine's own rules would not work: the copies lose their port number when the host
 // and the node have different iptables versions.

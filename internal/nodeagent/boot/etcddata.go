@@ -10,7 +10,7 @@ func (m *Machine) etcdDisk() etcddisk.Disk {
 	return etcddisk.Disk{Root: m.Root, Output: m.Kernel.Output}
 }
 
-// etcdDataMoved reports whether a disk-full fault left etcd's data outside its volume.
+// etcdDataMoved reports whether an injected disk-full fault moved etcd's data out of its volume.
 func (m *Machine) etcdDataMoved() bool { return m.etcdDisk().Moved() }
 
 func restoreEtcdData(ctx context.Context, m *Machine) error { return m.etcdDisk().MoveBack(ctx) }

@@ -25,7 +25,7 @@ var ProductFiles = map[string]string{
 	"/sys/devices/virtual/dmi/id/product_uuid": productUUIDFile,
 }
 
-// once returns a file's content. If the file is missing or empty, the create function generates it.
+// once reads a file. If the file is missing or empty, it first writes the result of create() to it.
 func (m *Machine) once(path string, create func() (string, error)) (string, error) {
 	text, err := os.ReadFile(m.path(path))
 	if err == nil && len(text) > 0 {
@@ -59,7 +59,7 @@ func setMachineID(_ context.Context, m *Machine) error {
 	return m.write("/etc/machine-id", id, 0o444)
 }
 
-// hideProduct mounts a fake product name and UUID over the host's.
+// hideProduct mounts fake DMI product_name and product_uuid files over the host's files in /sys.
 func hideProduct(_ context.Context, m *Machine) error {
 	if err := m.write(productNameFile, "kluster\n", 0o444); err != nil {
 		return err

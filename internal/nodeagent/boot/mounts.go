@@ -83,9 +83,9 @@ func fixMountBinaries(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// shareMounts sets shared propagation on all of the node's mounts. It first makes the node's
-// volumes private, because the container engine propagates them to the host if any other mount
-// propagates. Pod mounts would then leak to the host and prevent removal of the volumes.
+// shareMounts sets shared propagation on all of the node's mounts. It first disconnects the node's
+// volumes from the host by making them private. The container engine may have shared them with the
+// host, in which case pod mounts would leak to the host and prevent removal of the volumes.
 func shareMounts(_ context.Context, m *Machine) error {
 	mounts, err := m.mounts()
 	if err != nil {

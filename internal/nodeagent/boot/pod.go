@@ -21,8 +21,8 @@ var cgroupDrivers = map[int]string{1: "cgroupfs", 2: "systemd"}
 
 func (m *Machine) inPod() bool { return m.exists(nodespec.PodFile) }
 
-// configureKubeletInPod applies to nodes that run as pods. It sets the kubelet flags that depend on
-// the host node, which is unknown until the pod is scheduled.
+// configureKubeletInPod sets the kubelet's cgroup and resource flags on a node that runs as a pod.
+// The flags depend on the machine that the pod is scheduled to, so they are only known at boot.
 func configureKubeletInPod(_ context.Context, m *Machine) error {
 	var pod nodespec.Pod
 	var all unix.Sysinfo_t
@@ -36,8 +36,8 @@ func configureKubeletInPod(_ context.Context, m *Machine) error {
 	return m.writeChanged(kubeletDefaults, "KUBELET_EXTRA_ARGS="+flags+"\n", 0o644)
 }
 
-// beyondLimits returns a value for the kubelet's --system-reserved flag. The value reserves the
-// part of the host node's CPU and memory that exceeds the pod's limits.
+// beyondLimits returns the kubelet's --system-reserved value: the machine's CPU and memory minus
+// the pod's limits. This keeps the node's allocatable resources within those limits.
 func beyondLimits(pod nodespec.Pod, cpus int, memory int64) string {
 	var rest []string
 	if pod.CPUs > 0 && pod.CPUs < float64(cpus) {

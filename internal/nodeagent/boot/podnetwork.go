@@ -12,8 +12,7 @@ import (
 )
 
 const (
-	// With the default pod network, conflistDir holds a single CNI config. It is named conflistName
-	// unless the node config overrides the name.
+	// The directory and default file name of the CNI config for kluster's built-in pod network.
 	conflistDir  = "/etc/cni/net.d"
 	conflistName = "10-kluster.conflist"
 	// engineMTU is the fallback MTU for a node without a default route.

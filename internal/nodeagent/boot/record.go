@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Record is one line of nodespec.BootRecord.
+// Record holds the timing and error of one boot step.
 type Record struct {
 	Name  string    `json:"name"`
 	Start time.Time `json:"start"`
@@ -17,8 +17,7 @@ type Record struct {
 	Error string    `json:"error,omitempty"`
 }
 
-// record appends a step's timing to the boot record. Errors are ignored, so they never fail the
-// boot.
+// record appends a step's timing to the file at nodespec.BootRecord. Write errors are ignored.
 func (m *Machine) record(step string, start time.Time, err error) {
 	r := Record{Name: step, Start: start, End: time.Now()}
 	if err != nil {

@@ -71,8 +71,8 @@ func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri
 	return settings, err
 }
 
-// ociRuntimes returns the OCI runtimes installed on the node, with the default first. The node's
-// configured OCI runtime is the default, but a sandboxed runtime never is.
+// ociRuntimes returns the OCI runtimes installed on the node, with the default first. If the node
+// is configured with a sandboxed runtime such as gVisor, the default is still runc.
 func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
 	first, err := cri.GetOCI(m.Node.OCIRuntime)
 	if err != nil {
@@ -112,8 +112,8 @@ func (m *Machine) addedRuntimes() (added []cri.OCI, err error) {
 	return added, err
 }
 
-// storeInPlace returns the directory from which the runtime reads preloaded images directly. It
-// returns "" if the runtime cannot do so, or if the images are on FUSE (see package store).
+// storeInPlace returns the directory of preloaded images if the runtime can read it directly. It
+// returns "" otherwise, and also if the directory is on FUSE, where using it can deadlock.
 func (m *Machine) storeInPlace(runtime cri.Runtime) (string, error) {
 	dir := store.Dir(runtime)
 	if !runtime.Store.InPlace || !m.exists(dir) {

@@ -14,7 +14,7 @@ var kubeletCgroups = []string{"kubelet", "kubelet.slice"}
 
 // FinishCgroups finishes the cgroup setup after systemd has started, and before the container
 // runtime and the kubelet start. On cgroup v2 it creates the kubelet's root cgroups with all
-// controllers. On v1 it undoes hideControllers. FinishCgroups is idempotent.
+// controllers. On v1 it restores the real /proc/cgroups. It is idempotent.
 func FinishCgroups(m *Machine) error {
 	if m.cgroupVersion() == 2 {
 		return finishCgroupV2(m)
@@ -41,7 +41,7 @@ func finishCgroupV2(m *Machine) error {
 	}
 	// PID 0 is a process in another PID namespace, such as an exec into the node.
 	if slices.ContainsFunc(strings.Fields(string(procs)), func(pid string) bool { return pid != "0" }) {
-		return errors.New("the root cgroup still contains processes: systemd has not moved them")
+		return errors.New("cannot enable cgroup controllers: systemd has not moved all processes out of the root cgroup")
 	}
 	for _, group := range append([]string{""}, kubeletCgroups...) {
 		if err := m.delegateAll(cgroupDir + "/" + group); err != nil {

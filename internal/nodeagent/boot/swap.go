@@ -58,8 +58,8 @@ func (m *Machine) removePods(ctx context.Context, runtime cri.Runtime) error {
 	return err
 }
 
-// UseRuntime repeats the boot steps for a runtime: it configures the node and its kubelet, and
-// links the preloaded images. The runtime must be stopped. The saved node config is not changed.
+// UseRuntime configures the node and its kubelet for a container runtime, and links the preloaded
+// images. The runtime must be stopped. Call RecordRuntime to keep the change across reboots.
 func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string) error {
 	next := *m
 	next.Node.Runtime, next.Node.OCIRuntime = runtime.Name, oci
@@ -88,7 +88,7 @@ func (m *Machine) fillStore(ctx context.Context, runtime cri.Runtime) error {
 	return store.Link(ctx, runtime.Store, src, dst, m.Log)
 }
 
-// sharesState reports whether another runtime keeps state in this runtime's state directory.
+// sharesState reports whether another container runtime also writes to runtime.StateDir.
 func sharesState(runtime cri.Runtime) bool {
 	return slices.ContainsFunc(cri.All(), func(other cri.Runtime) bool {
 		return other.Name != runtime.Name && slices.Contains(other.Volumes, runtime.StateDir)
@@ -113,8 +113,8 @@ func RecordRuntime(m *Machine, runtime cri.Runtime, oci string) error {
 	return m.recordNode(node)
 }
 
-// RestoreRuntime rolls back an interrupted swap. It starts the runtime named in the node's config,
-// and then the kubelet. It is idempotent and safe on a healthy node.
+// RestoreRuntime rolls back an interrupted change of container runtime. It starts the runtime named
+// in the node's config, and then the kubelet. It is idempotent and safe on a healthy node.
 func RestoreRuntime(ctx context.Context, m *Machine) error {
 	recorded, err := cri.Get(m.Node.Runtime)
 	if err != nil {
@@ -128,7 +128,7 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 			continue
 		}
 		if err := StopRuntime(ctx, m, other); err != nil {
-			// Stop the runtime anyway. Leftovers from its pods are harmless.
+			// Stop the runtime even if its pods could not be removed. Leftover pods are harmless.
 			err = errors.Join(err, m.controlRuntime(ctx, "stop", other))
 			m.Log.Warn("cannot stop an unused container runtime cleanly", "error", err)
 		}

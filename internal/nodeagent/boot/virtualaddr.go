@@ -13,9 +13,9 @@ import (
 // address, and keepalived.service does not start without it.
 const keepalivedFile = "/etc/keepalived/keepalived.conf"
 
-// keepalivedText is the template for keepalived's config. All control planes have the same
-// priority, so the virtual address stays on one node until that node's API server is unready and
-// another is ready. Failover happens 1.8 seconds after the node's last VRRP advertisement.
+// keepalivedText is the template for keepalived's config. All control plane nodes have the same
+// priority, so the virtual IP moves only from an unready API server to a ready one. Failover
+// happens 1.8 seconds after the last VRRP advertisement.
 const keepalivedText = `# Made by kluster. What is changed here stays: systemctl reload keepalived
 global_defs {
   script_user root
@@ -45,13 +45,13 @@ vrrp_instance api {
 }
 `
 
-// apiClient is the client certificate that the API server presents to kubelets. kubeadm creates it.
-// It is also valid for requests to the API server.
+// apiClient is the client certificate for keepalived's API server health check. It reuses the
+// certificate that kubeadm creates for connections from the API server to kubelets.
 const apiClient = "/etc/kubernetes/pki/apiserver-kubelet-client"
 
 func (m *Machine) sharesAddress() bool { return m.isControlPlane() && m.Node.VirtualAddr.IsValid() }
 
-// shareAddress configures keepalived to manage the API's virtual address.
+// shareAddress configures keepalived to manage the virtual IP of the API servers.
 func shareAddress(_ context.Context, m *Machine) error {
 	route, err := hostnet.DefaultRoute(m.Root)
 	if err != nil {

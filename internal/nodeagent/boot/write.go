@@ -15,8 +15,8 @@ import (
 // writtenDir holds kluster's last written version of each file that users may edit or mount.
 const writtenDir = stateDir + "/written"
 
-// checkedDirs lists the directories that "kluster create" writes files to. That command rejects
-// mounts that would shadow these files, so the files always belong to kluster.
+// checkedDirs lists directories in which kluster may overwrite its files even if the user mounted
+// the directory. This is safe because "kluster create" rejects mounts with conflicting files.
 var checkedDirs = []string{stateDir, "/etc/kubernetes", "/var/lib/kubelet"}
 
 // write creates or replaces a file atomically, unless the user mounted it.
@@ -41,8 +41,8 @@ func (m *Machine) write(path, text string, mode os.FileMode) error {
 	return nil
 }
 
-// writeChanged writes a file but preserves the user's edits, as long as text is the same as in the
-// previous write. If text has changed, the edited file is saved as PATH.bak and replaced.
+// writeChanged writes a generated file that the user may have edited. The edits are kept as long as
+// the generated text stays the same. Otherwise the edited file is saved as PATH.bak and replaced.
 func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
 	if m.isMounted(path) {
 		return m.write(path, text, mode)
@@ -87,7 +87,7 @@ func (m *Machine) isUserFile(path string) bool {
 	return err != nil || nowErr != nil || !bytes.Equal(last, now)
 }
 
-// inMountedDir reports whether a path is in a mounted directory that may hold the user's files.
+// inMountedDir reports whether a path is inside one of the user's mounts, and outside checkedDirs.
 func (m *Machine) inMountedDir(path string) bool {
 	contains := func(dir string) bool { return within(path, dir) }
 	return m.isMounted(path) && !slices.ContainsFunc(checkedDirs, contains)

@@ -1,6 +1,6 @@
 // Package store makes the node image's preloaded container images available to a new node without
-// copying them. It copies the runtime's databases and creates symlinks to the layers and blobs in
-// the node image. The node image is read-only and shared by all nodes on a host.
+// copying them. Only the runtime's databases are copied. Layers and blobs are symlinks into the
+// node image, which is read-only and shared by all nodes on a host.
 //
 // A symlinked layer works as a container's lower layer. The runtime deletes it by removing the
 // symlink, so garbage collection works as usual.
@@ -34,8 +34,8 @@ import (
 // Dir returns the directory of a runtime's preloaded images in a node image.
 func Dir(runtime cri.Runtime) string { return filepath.Join(nodespec.StoreDir, runtime.Name) }
 
-// OfSnapshot returns a snapshot's image store directory if the node at root was restored from a
-// snapshot. It returns "" if there is no such directory.
+// OfSnapshot returns the directory of container images restored from a snapshot, or "" if the node
+// has none. The root argument is the node's root directory.
 func OfSnapshot(root string, runtime cri.Runtime) string {
 	dir := filepath.Join(nodespec.SnapshotStoreDir, runtime.Name)
 	if whole, _ := exists(filepath.Join(root, dir, nodespec.SnapshotStoreMark)); !whole {
@@ -44,8 +44,8 @@ func OfSnapshot(root string, runtime cri.Runtime) string {
 	return dir
 }
 
-// Source returns the store to pass to Link. A snapshot's store takes precedence, because it also
-// links to everything in the node image's store.
+// Source returns the image directory to pass to Link. It prefers the directory restored from a
+// snapshot, which includes the preloaded images too.
 func Source(root string, runtime cri.Runtime) string {
 	if runtime.Store.InPlace {
 		return Dir(runtime)
@@ -73,13 +73,13 @@ func Link(ctx context.Context, form cri.Store, src, dst string, log *slog.Logger
 	return s.fill(ctx)
 }
 
-// mark is the marker file in a state directory that was populated from a store. A directory without
-// it may hold another runtime's state.
+// mark is the marker file that Link writes to a runtime's state directory. A directory without it
+// may hold another runtime's state.
 const mark = ".kluster-store"
 
-// Reclaim prepares a state directory for Link. It only acts if the directory was used solely by
-// other runtimes, and deletes their data from the paths that the store needs. Those runtimes must
-// be stopped, and their containers must no longer be needed.
+// Reclaim deletes the data that another runtime left in the state directory dst, to make room for
+// the preloaded images. It does nothing if Link has already populated dst. The other runtime must
+// be stopped, and its containers must no longer be needed.
 func Reclaim(form cri.Store, src, dst string) error {
 	for path, want := range map[string]bool{filepath.Join(dst, mark): false, src: true} {
 		if have, err := exists(path); err != nil || have != want {
@@ -137,7 +137,7 @@ func (s *filler) addLayers(ctx context.Context) error {
 	return s.linkEntries(s.form.Layers, linkEntry)
 }
 
-// linkEntries calls the link function for each directory entry that is not in form.Copied.
+// linkEntries calls link() for each entry of dir, except those that must be copied.
 func (s *filler) linkEntries(dir string, link func(from, to string) error) error {
 	entries, err := os.ReadDir(filepath.Join(s.src, dir))
 	if dir == "" || errors.Is(err, os.ErrNotExist) {
@@ -169,8 +169,8 @@ func linkEntry(from, to string) error {
 	return nil
 }
 
-// linkInner creates a layer directory. It copies the layer's top-level files and symlinks the
-// layer's inner directory.
+// linkInner recreates a layer directory. It symlinks the subdirectory with the layer's contents,
+// and copies the metadata files next to it.
 func (s *filler) linkInner(from, to string) error {
 	entries, err := os.ReadDir(from)
 	if err != nil {
@@ -254,8 +254,8 @@ func onFUSE(path string) (bool, error) {
 	return st.Type == unix.FUSE_SUPER_MAGIC, nil
 }
 
-// copySmall copies a file without syncing it. That is safe because the runtime ignores the file
-// until the database is written.
+// copySmall copies a file without fsync. That is safe because the runtime ignores the file until
+// its image database is copied, which happens last.
 func copySmall(src, dst string) error {
 	text, err := os.ReadFile(src)
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
-// Place describes the infrastructure that a cluster's objects refer to.
+// Place holds the nodes, addresses and CA of either the saved cluster or the new cluster.
 type Place struct {
 	Nodes   []Node
 	Subnets []netip.Prefix // the node subnets
@@ -37,27 +37,27 @@ type Place struct {
 // Node is a node of the saved or the new cluster.
 type Node struct {
 	snapshotfmt.Node
-	// Taints are the node's taint keys. Classes are the OCI runtimes that its pods can select.
+	// Taints lists the node's taint keys. Classes lists the RuntimeClasses that it supports.
 	Taints, Classes []string
 }
 
-// Move relocates a cluster from one Place to another.
+// Move rewrites a saved cluster's API objects for the new cluster's nodes, addresses and CA.
 type Move struct {
 	from, to Place
 	// Heirs maps the name of each old node to the node that replaces it.
 	Heirs map[string]Node
-	// gone holds the old nodes that have no one-to-one replacement. Such a node is dropped, and its
-	// volumes move to the node given in Heirs.
+	// gone holds the old nodes that are dropped because the new cluster has fewer nodes of their
+	// role. Heirs maps each of them to the node that receives its volumes.
 	gone sets.Set[string]
-	// shared holds the names that are used both by an old node and by an unrelated object.
+	// shared holds the old node names that are also the name of an unrelated object, such as a pod.
 	shared sets.Set[string]
-	// Ready holds the pods that were Ready and must start again. Serving holds the pods that were
-	// ready endpoints of a Service.
+	// Ready lists the pods that were Ready when the snapshot was saved. Serving lists the pods that
+	// were ready endpoints of a Service. A restore waits for both to recover.
 	Ready, Serving sets.Set[types.UID]
 }
 
-// New pairs old and new nodes of the same role, in order. The remaining old nodes are spread across
-// the untainted new nodes, or across all of them if every node is tainted.
+// New returns a Move that pairs old and new nodes of the same role, in order. Surplus old nodes are
+// assigned round-robin to the new nodes, preferring untainted ones.
 func New(from, to Place) *Move {
 	m := &Move{from: from, to: to, Heirs: map[string]Node{}, gone: sets.New[string](), Ready: sets.New[types.UID](), Serving: sets.New[types.UID]()}
 	untainted := xslices.Filter(to.Nodes, func(n Node) bool { return len(n.Taints) == 0 })
@@ -93,8 +93,8 @@ func (m *Move) Apply(entries []*etcddb.Entry) ([]*etcddb.Entry, error) {
 	return kept, nil
 }
 
-// entry relocates one entry. A modified value is stored as JSON, which the API server can read for
-// every resource.
+// entry rewrites one etcd entry for the new cluster. A modified value is stored as JSON, which the
+// API server can read for every resource.
 func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 	r := ruleOf(e.Key)
 	if r.drop {
@@ -129,7 +129,7 @@ func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 	return true, nil
 }
 
-// isPerNode reports whether an object describes a node, judging by the object's kind and owners.
+// isPerNode reports whether an object is a Node or CSINode, or is owned by a Node.
 func isPerNode(e *etcddb.Entry) bool {
 	if ruleOf(e.Key).perNode {
 		return true
@@ -140,9 +140,9 @@ func isPerNode(e *etcddb.Entry) bool {
 		slices.ContainsFunc(o.OwnerReferences, func(r metav1.OwnerReference) bool { return r.Kind == "Node" })
 }
 
-// findShared records the node names that unrelated objects also use, so that those objects are not
-// renamed. A custom resource with a node's name may describe that node even without an owner
-// reference. It therefore counts as unrelated only if the node has no one-to-one replacement.
+// findShared finds objects that have the same name as an old node by coincidence, so that they are
+// not renamed with the node. A custom resource with a node's name is assumed to belong to that
+// node, unless the node is being dropped.
 func (m *Move) findShared(entries []*etcddb.Entry) {
 	m.shared = sets.New[string]()
 	for _, e := range entries {

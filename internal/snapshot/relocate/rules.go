@@ -26,17 +26,17 @@ const (
 // rule describes the special handling that some objects need, beyond the translation of names and
 // addresses.
 type rule struct {
-	// key is an etcd key relative to root. A key with a trailing slash matches as a prefix.
+	// key is an etcd key relative to /registry/. With a trailing slash, it matches as a prefix.
 	key string
-	// drop marks objects that are removed because the new cluster recreates them.
+	// drop is true for objects to delete, because the new cluster recreates them.
 	drop bool
-	// data marks objects that hold user data or history. They are not translated.
+	// data is true for user data and history, in which node names and IPs are left unchanged.
 	data bool
 	// perNode marks objects that are named after a node. They are dropped if the node is dropped.
 	perNode bool
-	// needed marks objects that must be decodable for the restored cluster to work.
+	// needed is true if the restore must fail when the object cannot be decoded.
 	needed bool
-	// The before hook edits an object prior to name translation. A nil result drops the object.
+	// The before hook edits an object before node names are replaced. A nil result drops the object.
 	before func(m *Move, text []byte) ([]byte, error)
 }
 
@@ -72,8 +72,8 @@ func ruleOf(key string) rule {
 	return rule{}
 }
 
-// edit wraps a typed callback as a rule.before hook. The callback reports whether to keep the
-// object.
+// edit adapts a function that edits a typed object into one that edits JSON. If change() returns
+// false, the object is dropped.
 func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error) {
 	return func(m *Move, text []byte) ([]byte, error) {
 		o := new(T)
@@ -84,8 +84,8 @@ func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error
 	}
 }
 
-// node marks a Node NotReady and keeps its labels, taints and pod CIDRs. The kubelet reports Ready
-// immediately if it finds the Node NotReady, but takes ten seconds otherwise.
+// node marks a restored Node as NotReady, keeping its labels, taints and pod CIDRs. This speeds up
+// the restore: the kubelet updates a NotReady Node immediately, but otherwise takes ten seconds.
 func (m *Move) node(n *corev1.Node) bool {
 	replacement, ok := m.Heirs[n.Name]
 	if !ok {
@@ -107,8 +107,8 @@ func (m *Move) node(n *corev1.Node) bool {
 	return true
 }
 
-// pod resets a pod so that it starts on the replacement of its node. If the node has no
-// replacement, the pod is rescheduled. Completed pods do not run again.
+// pod resets a pod's status so that it starts again on the corresponding new node. If its node was
+// dropped, the pod is rescheduled. Completed pods do not run again.
 func (m *Move) pod(p *corev1.Pod) bool {
 	if _, ok := m.Heirs[p.Spec.NodeName]; !ok {
 		return true
@@ -129,7 +129,7 @@ func (m *Move) pod(p *corev1.Pod) bool {
 	return true
 }
 
-// ClearStatus gives a pod the status of one that has not started yet.
+// ClearStatus resets a pod's status to Pending.
 func ClearStatus(p *corev1.Pod) {
 	p.Status = corev1.PodStatus{
 		Phase: corev1.PodPending, QOSClass: p.Status.QOSClass, ResourceClaimStatuses: p.Status.ResourceClaimStatuses,
@@ -180,9 +180,8 @@ func (m *Move) proxyConfig(c *corev1.ConfigMap) bool {
 
 func (m *Move) newCA() bool { return !bytes.Equal(m.from.CA, m.to.CA) }
 
-// configMap writes the new CA to kube-root-ca.crt before pods start. It also drops the
-// extension-apiserver-authentication ConfigMap, in which the API server would otherwise keep the
-// old CA next to the new CA.
+// configMap updates ConfigMaps if the CA has changed. It writes the new CA to kube-root-ca.crt, and
+// drops extension-apiserver-authentication so that the API server recreates it without the old CA.
 func (m *Move) configMap(c *corev1.ConfigMap) bool {
 	if m.newCA() && c.Name == "kube-root-ca.crt" {
 		c.Data = map[string]string{"ca.crt": string(m.to.CA)}

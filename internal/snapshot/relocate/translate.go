@@ -10,10 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// translate replaces old node names and addresses in a JSON document. A match is either a whole
-// string or the part before a slash ("NODE/volume", "ADDRESS/24"). This covers selectors,
-// affinities and custom resources, including pod templates. A name in the shared set is replaced
-// only in fields that refer to nodes.
+// translate replaces old node names and IPs anywhere in a JSON document. It matches whole strings
+// and the part before a slash ("NODE/volume", "IP/24"). The names in the "shared" set also belong
+// to other objects, so they are replaced only in fields that refer to nodes.
 func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 	text = bytes.ReplaceAll(text, apiVariable(m.from), apiVariable(m.to))
 	parts := bytes.Split(text, []byte(`"`))
@@ -36,19 +35,18 @@ func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 	return bytes.Join(parts, []byte(`"`))
 }
 
-// nodeField matches the JSON keys that refer to nodes: nodeName, the hostname label, selector
-// values, and volumeHandle, which is "NODE/volume" for csi-local.
+// nodeField matches the JSON keys whose values may be node names: nodeName, the hostname label,
+// selector values, and volumeHandle ("NODE/volume" for the csi-local driver).
 var nodeField = regexp.MustCompile(`(?i)node|hostname|^values|^volumeHandle`)
 
-// apiVariable returns, as JSON, the environment variable that holds the API server's host name.
-// Pods such as Flannel use it to reach the API server without a Service. The host name is replaced
-// only in this variable, because it may clash with other names: cluster "shop" may have a
-// Deployment "shop-api".
+// apiVariable returns the JSON of a KUBERNETES_SERVICE_HOST variable set to the API server's
+// hostname, as in Flannel's pods. The hostname is replaced only in this variable, because a name
+// such as "shop-api" could mean something else in other fields.
 func apiVariable(p Place) []byte {
 	return []byte(`"name":"KUBERNETES_SERVICE_HOST","value":"` + p.APIHost + `"`)
 }
 
-// key renames an etcd key in the same way as Move.translate renames values.
+// key replaces old node names and IPs in an etcd key.
 func (m *Move) key(old string, shared sets.Set[string]) string {
 	parts := strings.Split(old, "/")
 	for i, part := range parts {

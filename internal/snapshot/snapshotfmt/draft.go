@@ -32,7 +32,7 @@ func NewDraft(dir string) *Draft {
 	return &Draft{dir: dir, blobs: sections{parts: map[v1.Hash]*io.SectionReader{}}}
 }
 
-// Add calls the given function and stores its output as a layer. It is safe for concurrent use.
+// Add stores the output of write() as a snapshot layer. It is safe for concurrent use.
 func (d *Draft) Add(write func(io.Writer) error) (Blob, error) {
 	f, err := host.Scratch(d.dir)
 	if err != nil {
@@ -69,7 +69,7 @@ func compress(f *os.File, write func(io.Writer) error) (Blob, error) {
 	return Blob{v1.Hash{Algorithm: "sha256", Hex: sum.Digest().Encoded()}, size}, err
 }
 
-// Finish assembles the layers into a snapshot, which is readable until the draft is closed.
+// Finish assembles the added layers into a snapshot, which is readable until d is closed.
 func (d *Draft) Finish(c Content, setup Setup) (s *Snapshot, err error) {
 	c.Version = Version
 	c.Setup, err = d.AddBytes(encode.JSON(setup))

@@ -64,11 +64,11 @@ type Node struct {
 	Name  string        `json:"name"`
 	Role  nodespec.Role `json:"role"`
 	Addrs []netip.Addr  `json:"addrs"`
-	// Replaced names the components that ran a local build. The snapshot does not contain the builds.
+	// Replaced lists the components set with "kluster component". Their binaries are not saved.
 	Replaced []string `json:"replaced,omitempty"`
 }
 
-// Replaced returns the components that ran a local build on any node.
+// Replaced returns the components that were set with "kluster component" on any node.
 func (c Content) Replaced() []string {
 	return xslices.Distinct(xslices.FlatMap(c.Nodes, func(n Node) []string { return n.Replaced }))
 }
@@ -91,7 +91,7 @@ type Layer struct {
 	Chain string `json:"chain"`
 }
 
-// Volume is a directory on a node, saved as a tar archive with paths relative to the root.
+// Volume is a PersistentVolume's directory on a node, saved as a tar archive relative to "/".
 type Volume struct {
 	Blob
 	Node string `json:"node"`
@@ -106,8 +106,8 @@ func (v Volume) Check() error {
 	return nil
 }
 
-// Provisioners maps the root directory of each of kluster's volume provisioners to a glob. The root
-// has one subdirectory per volume, and the glob matches the pod data in that subdirectory.
+// Provisioners lists the directories in which kluster's storage provisioners create volumes. Each
+// value is a glob that matches the user data inside one volume's directory.
 var Provisioners = map[string]string{
 	"/var/local-path-provisioner":  "*",
 	"/var/lib/csi-local/volumes":   "data/*",

@@ -62,7 +62,7 @@ func (r Repository) Push(ctx context.Context, s *Snapshot) (added int64, err err
 	return added, pusher.Put(ctx, r.Ref, &remote.Descriptor{Descriptor: blobOf(text).as(types.OCIManifestSchema1), Manifest: text})
 }
 
-// upload is a layer that is read only if the registry does not have it yet.
+// upload is a layer to push. Its content is read only if the registry does not have it yet.
 type upload struct {
 	d     v1.Descriptor
 	write func(io.Writer) error

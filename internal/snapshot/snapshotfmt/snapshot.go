@@ -85,7 +85,7 @@ func (s *Snapshot) Close() error {
 	return s.source.Close()
 }
 
-// Copy writes a compressed blob to w. A digest mismatch is reported only after the blob is written.
+// Copy writes a blob to w without decompressing it, and then verifies its digest.
 func (s *Snapshot) Copy(ctx context.Context, b Blob, w io.Writer) error {
 	return copyChecked(ctx, s.source, b, w)
 }

@@ -1,3 +1,3 @@
-// Package crossops tests how operations interact on the fake provider: races, crashes, and clusters
-// created by earlier releases.
+// Package crossops uses the fake provider to test cluster commands that race with each other, crash
+// midway, or run on clusters created by earlier releases.
 package crossops

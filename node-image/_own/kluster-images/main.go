@@ -2,12 +2,12 @@
 // (containers-storage) and has no daemon to call. Its location is read from storage.conf.
 //
 //	kluster-images DIR|-
-//	kluster-images - EMPTY
+//	kluster-images - WORKDIR
 //
 // DIR is an OCI layout. "-" reads a tar stream from stdin: an OCI layout or the output of "docker
-// save". In the second form, EMPTY is an empty or missing directory, and the stream starts with a
-// plan of the layers. Layers are streamed directly into the store, and only the remaining files are
-// written to EMPTY.
+// save". In the second form, the stream starts with layers.json, which lists the layers. Layers are
+// streamed directly into the store. The other files are written to WORKDIR, which must be empty if
+// it exists.
 package main
 
 import (
@@ -43,7 +43,7 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	if len(args) != 1 && (len(args) != 2 || args[0] != "-") {
-		return errors.New("usage: kluster-images DIR|- | - EMPTY")
+		return errors.New("usage: kluster-images DIR, kluster-images -, or kluster-images - WORKDIR")
 	}
 	options, err := storage.DefaultStoreOptions()
 	if err != nil {
@@ -94,7 +94,6 @@ func importStream(ctx context.Context, store storage.Store, r io.Reader) error {
 	return importFolder(ctx, store, folder)
 }
 
-// named is an image to import and the name it gets.
 type named struct {
 	name string
 	from types.ImageReference

@@ -16,23 +16,23 @@ import (
 )
 
 const (
-	// planFile is the first file in a stream. It lists the layers; see stream.plan.
+	// planFile is the first file in the tar stream. It lists each image's layers, lowest first.
 	planFile = "layers.json"
 	// layerMark is the tar owner name that marks an entry as a layer.
 	layerMark = "layer"
-	// maxPlan is the maximum size of the plan in bytes.
+	// maxPlan is the maximum size of layers.json in bytes.
 	maxPlan = 4 << 20
 )
 
-// planned describes one layer in planFile. That file lists each image's layers, lowest first.
+// planned is one layer's entry in layers.json.
 type planned struct {
 	File   string        `json:"file"`
 	DiffID digest.Digest `json:"diffID"`
 }
 
-// importLayered imports a stream of images. A layer goes directly into the store if its parent is
-// already there. Other layers and the metadata files are written to dir, which is then imported as
-// an OCI layout.
+// importLayered imports images from a tar stream. Each layer is written directly to the image store
+// if its parent layer is already there. All other files are written to dir, which is then imported
+// as an OCI layout.
 func importLayered(ctx context.Context, store storage.Store, r io.Reader, dir string) (err error) {
 	s := &stream{store: store, dir: dir, layers: map[string]place{}}
 	defer func() {
@@ -85,8 +85,8 @@ func (s *stream) file(h *tar.Header, r io.Reader) error {
 	case name == planFile:
 		return s.plan(r)
 	case known && s.store.Exists(l.id):
-		// The store (possibly a read-only one) already has this layer, compressed differently. Save the
-		// file anyway, so that the import can match it to the existing layer.
+		// The image store already has this layer, but compressed differently. Write the file to disk
+		// anyway, because the import needs it to recognize the existing layer.
 	case h.Uname == layerMark && known && (l.parent == "" || s.store.Exists(l.parent)):
 		return s.put(l, digest.Digest("sha256:"+path.Base(name)), h.Size, r)
 	case h.Typeflag != tar.TypeReg:
@@ -103,17 +103,17 @@ func (s *stream) file(h *tar.Header, r io.Reader) error {
 	return errors.Join(err, f.Close())
 }
 
-// plan reads planFile and computes the ID that each layer will have in the store.
+// plan parses layers.json and computes the ID that each layer will have in the image store.
 func (s *stream) plan(r io.Reader) error {
 	var images [][]planned
 	if err := json.NewDecoder(io.LimitReader(r, maxPlan)).Decode(&images); err != nil {
-		return fmt.Errorf("invalid layer plan: %w", err)
+		return fmt.Errorf("parsing layers.json: %w", err)
 	}
 	for _, layers := range images {
 		parent := ""
 		for _, l := range layers {
 			if err := l.DiffID.Validate(); err != nil {
-				return fmt.Errorf("invalid layer plan: %w", err)
+				return fmt.Errorf("invalid diff ID in layers.json: %w", err)
 			}
 			id := l.DiffID.Encoded()
 			if parent != "" {
