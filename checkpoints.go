@@ -20,9 +20,9 @@ type ResetOptions struct {
 	// Checkpoint is the name of the checkpoint. It defaults to the newest one. Every cluster has the
 	// checkpoint "created", which is its state at the end of [Engine.Create].
 	Checkpoint string
-	// Hard restores etcd and restarts the control plane, even if that is not necessary.
+	// Hard forces a hard reset, which replaces etcd's data and restarts the control plane.
 	Hard bool
-	// Volumes also resets the data in the checkpoint's own volumes, and restarts their pods.
+	// Volumes also restores the data of volumes that existed at the checkpoint. Their pods restart.
 	Volumes bool
 	// Timeout defaults to five minutes.
 	Timeout time.Duration

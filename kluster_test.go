@@ -138,7 +138,7 @@ func TestEveryKindOfFaultHasAName(t *testing.T) {
 
 func TestLeaseRejectsOptionsOfASingleCluster(t *testing.T) {
 	for _, opt := range []CreateOptions{{Name: "mine"}, {From: "base"}, {Kubeconfig: "file"}, {Retain: true}} {
-		if _, err := fakeEngine(t).Lease(t.Context(), opt, 0); err == nil || !strings.Contains(err.Error(), "does not support") {
+		if _, err := fakeEngine(t).Lease(t.Context(), opt, 0); err == nil || !strings.Contains(err.Error(), "cannot set Name, From, Kubeconfig or Retain") {
 			t.Errorf("%+v: error = %v", opt, err)
 		}
 	}

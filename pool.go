@@ -18,14 +18,14 @@ type Lease struct {
 	lease *pool.Lease
 }
 
-// Lease returns a clean cluster from the pool of clusters with the configuration in opt, which all
-// processes on the host share. The pool grows to at most size clusters, or 2 if size is 0. If all of
-// them are leased, Lease waits. opt must not set Name, From, Kubeconfig or Retain.
+// Lease returns a clean cluster from a pool. Each cluster configuration has one pool, shared by all
+// processes on the host. The size argument is the pool's maximum size (default: 2). If all clusters
+// are leased, Lease waits. opt must not set Name, From, Kubeconfig or Retain.
 //
 // In a test, use package klustertest instead. See docs/pool.md.
 func (e *Engine) Lease(ctx context.Context, opt CreateOptions, size int) (*Lease, error) {
 	if opt.Name != "" || opt.From != "" || opt.Kubeconfig != "" || opt.Retain {
-		return nil, errors.New("a lease does not support the options Name, From, Kubeconfig and Retain")
+		return nil, errors.New("cannot set Name, From, Kubeconfig or Retain when leasing a cluster from a pool")
 	}
 	cfg, err := opt.resolve(ctx, nil)
 	if err != nil {

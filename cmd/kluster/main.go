@@ -32,8 +32,8 @@ func setHome() {
 	}
 }
 
-// setTempDir uses the cache directory for temporary files if /tmp does not exist, as in a container
-// that holds only kluster. It ignores errors, because the first use of /tmp will then fail anyway.
+// setTempDir points TMPDIR into the cache directory if /tmp does not exist, as in a scratch
+// container. It ignores errors; the problem is reported when a temporary file is first needed.
 func setTempDir() {
 	if _, err := os.Stat(os.TempDir()); !errors.Is(err, fs.ErrNotExist) || os.Getenv("TMPDIR") != "" {
 		return

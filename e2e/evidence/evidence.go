@@ -25,8 +25,8 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// These limits keep evidence collection short, because a failed spec waits only a minute before it
-// cleans up, and other failed specs may be queued.
+// Collection must be quick: a failed spec delays its cleanup by at most a minute, and other failed
+// specs may be waiting their turn.
 const (
 	collectTimeout = 25 * time.Second
 	requestTimeout = 10 * time.Second
@@ -141,7 +141,7 @@ func (s *collection) gather(ctx context.Context) {
 	s.group.Wait()
 }
 
-// tryAPI calls s.try with the semaphore that limits API requests.
+// tryAPI runs a collection step in the background, within the limit on concurrent API requests.
 func (s *collection) tryAPI(ctx context.Context, what string, part func(context.Context) error) {
 	s.try(ctx, s.requests, what, part)
 }

@@ -49,9 +49,8 @@ func (s *collection) selector() string {
 	return runLabel + "=" + s.event.RunID
 }
 
-// specNamespaces returns the namespaces created since the spec started, and so omits those of
-// earlier specs. That list can be empty if the start time is unknown or the clocks differ. The
-// fallback is all of the suite process's namespaces that are not terminating.
+// specNamespaces returns the namespaces created since the spec started. If it finds none, as with
+// an unknown start time or clock skew, it returns all of the test process's active namespaces.
 func (s *collection) specNamespaces(list []corev1.Namespace) []string {
 	var since, active []string
 	for _, ns := range list {

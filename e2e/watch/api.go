@@ -100,8 +100,8 @@ type notReadyError string
 
 func (e notReadyError) Error() string { return string(e) }
 
-// readyz returns nil if the API server is ready or rejects the request with a 4xx status. Otherwise
-// the error lists the failed checks, if the server named any.
+// readyz checks the API server's /readyz endpoint. A 4xx response counts as ready. The error lists
+// the failed checks, if the server named any.
 func readyz(ctx context.Context, client kubernetes.Interface) error {
 	code := 0
 	response := client.Discovery().RESTClient().Get().AbsPath("/readyz").Do(ctx).StatusCode(&code)

@@ -38,8 +38,8 @@ type Options struct {
 	// incident. Calls are never concurrent.
 	Tell func(report.Incident)
 	// Lost is called at most once, when the API server has been down for LostAfter (default: five
-	// minutes). If AllNodes is set, Lost is also called when a node is down that long, because each
-	// Kubernetes spec would wait seven minutes for the node and then fail.
+	// minutes). If AllNodes is set, node outages count too, because each remaining Kubernetes e2e
+	// spec would wait seven minutes for the node and then fail.
 	Lost      func(error)
 	LostAfter time.Duration
 	AllNodes  bool

@@ -17,10 +17,10 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// addedLabel marks the RuntimeClasses of added runtimes.
+// addedLabel marks the RuntimeClasses that "kluster component add" creates.
 const addedLabel = "kluster.dev/component"
 
-// checkClass returns an error if the user has a RuntimeClass of that name.
+// checkClass returns an error if the named RuntimeClass exists and was not created by Add.
 func checkClass(ctx context.Context, client kubernetes.Interface, name string) error {
 	class, err := cluster.Fetch(ctx, "getting RuntimeClass "+name, func(ctx context.Context) (*nodev1.RuntimeClass, error) {
 		return client.NodeV1().RuntimeClasses().Get(ctx, name, metav1.GetOptions{})
@@ -31,7 +31,8 @@ func checkClass(ctx context.Context, client kubernetes.Interface, name string) e
 	return cluster.Ignore(err, apierrors.IsNotFound)
 }
 
-// syncAPI makes the kube-proxy DaemonSet and the RuntimeClasses match the nodes' local binaries.
+// syncAPI updates the kube-proxy DaemonSet and the RuntimeClasses to match the user-supplied
+// binaries that are installed in the nodes.
 func syncAPI(ctx context.Context, env *cluster.Env, name string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.InspectTimeout)
 	defer cancel()
@@ -73,7 +74,8 @@ func syncClasses(ctx context.Context, client kubernetes.Interface, all []Replace
 	return nil
 }
 
-// syncClass makes a RuntimeClass schedule its pods on the given nodes, or deletes it if there are none.
+// syncClass creates a RuntimeClass and labels the given nodes to match its node selector. If no
+// nodes are given, it deletes the RuntimeClass.
 func syncClass(ctx context.Context, client kubernetes.Interface, name string, on []string) error {
 	label := addonspec.OCILabel + name
 	labeled, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: label})

@@ -76,7 +76,8 @@ func (all Binaries) Close() {
 	}
 }
 
-// Open opens binaries and compiles packages. It checks that they can run on the nodes.
+// Open opens the binary of each source, compiling it first if the source is a Go package. It checks
+// that the binaries match the nodes' OS and architecture.
 func Open(ctx context.Context, sources []Source, build Build, reporter status.Reporter) (Binaries, error) {
 	var all Binaries
 	for _, s := range sources {
@@ -96,7 +97,8 @@ func (b *Binary) open(ctx context.Context, build Build, reporter status.Reporter
 		if b.temp, err = os.MkdirTemp("", "kluster-component-"); err != nil {
 			return err
 		}
-		// Where open files can be removed, a killed command then leaves nothing behind.
+		// Delete the binary once it is open, so that it does not leak if kluster is killed. If the
+		// OS cannot delete open files, Close deletes it later.
 		defer os.RemoveAll(b.temp)
 		path = filepath.Join(b.temp, "binary")
 		if err := build.compile(ctx, b.Source, path, reporter); err != nil {

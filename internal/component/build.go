@@ -25,13 +25,13 @@ import (
 type Build struct {
 	// Arch is the nodes' architecture.
 	Arch string
-	// Kubernetes is the version to report for a Kubernetes checkout that has no version tag.
+	// Kubernetes is the version to embed in Kubernetes binaries if the checkout has no version tag.
 	Kubernetes string
 	// Race enables the race detector. Debug disables optimizations and inlining.
 	Race, Debug bool
 }
 
-// compile builds a main package with its own go.mod.
+// compile builds the Go main package at s.Path, using the go.mod of that package's module.
 func (b Build) compile(ctx context.Context, s Source, out string, reporter status.Reporter) (err error) {
 	step := reporter.Step("Building "+s.Name, 0)
 	defer func() { step.End(err) }()
@@ -51,7 +51,7 @@ func (b Build) compile(ctx context.Context, s Source, out string, reporter statu
 			return cluster.PreconditionError(fmt.Errorf("building %s requires a C compiler for linux/%s", s.Name, b.Arch),
 				"set CC to a cross compiler, or build the binary in a container and pass its path")
 		}
-		// The host's C library may be newer than the node's, and container images have none.
+		// Link statically: the node's libc may be older than the host's, and pod images have none.
 		ldflags = append(ldflags, "-linkmode=external", "-extldflags=-static")
 	}
 	_, err = b.goCommand(ctx, s.Path, graph, append(args, "-ldflags="+strings.Join(ldflags, " "), ".")...)
@@ -61,7 +61,8 @@ func (b Build) compile(ctx context.Context, s Source, out string, reporter statu
 	return err
 }
 
-// graphOf returns the build settings of a stock component, or none for another name.
+// graphOf returns the Go build settings (tags, cgo, version variables) that node image builds use
+// for a component. It returns the zero value for an unknown component.
 func graphOf(name string) (nodeimage.Graph, error) {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
@@ -79,7 +80,7 @@ func (b Build) usesC(graph nodeimage.Graph) bool { return graph.CGO || b.Race }
 
 // stamp returns the linker flags that set the binary's version from its git tags.
 func (b Build) stamp(ctx context.Context, graph nodeimage.Graph, dir string) (flags []string) {
-	out, _ := exec.CommandContext(ctx, "git", "-C", dir, "describe", "--tags", "--match=v*", "--abbrev=14", "--dirty").Output() // no tag, no version
+	out, _ := exec.CommandContext(ctx, "git", "-C", dir, "describe", "--tags", "--match=v*", "--abbrev=14", "--dirty").Output() // empty if there is no tag
 	described, dirty := strings.CutSuffix(strings.TrimSpace(string(out)), "-dirty")
 	version := nodeimage.DescribedVersion(described, dirty)
 	if version == "" && graph.Staging && b.Kubernetes != "" {

@@ -14,19 +14,20 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// edit changes one file in a node. The function put in node.sh implements the operations.
+// edit is one file operation in a node. See put() in node.sh for the supported operations.
 type edit struct{ operation, from, path string }
 
 func write(data []byte, path string) edit { return edit{"write", string(data), path} }
 func remove(path string) edit             { return edit{"remove", "-", path} }
 
-// heartbeat is how often kluster tells the node that it is alive. The node waits up to a minute.
+// heartbeat is the interval between keepalives to the node. After a minute without one, the node
+// rolls back its uncommitted file edits.
 const heartbeat = 5 * time.Second
 
-var errRolledBack = errors.New("the node restarted or lost its connection to kluster, and rolls back by itself")
+var errRolledBack = errors.New("the node restarted or lost its connection to kluster, so the change is rolled back automatically")
 
-// change is a set of edits that a node rolls back by itself unless kluster commits them. This keeps
-// the node working if kluster is killed.
+// change is a transaction of file edits in a node. The node rolls the edits back unless kluster
+// commits them, so the node keeps working if kluster is killed.
 type change struct {
 	stdin  *io.PipeWriter
 	stdout *output
@@ -45,14 +46,14 @@ func (n *node) checkMounts(edits []edit) error {
 	return nil
 }
 
-// begin applies edits. A rollback restores the files and then runs the undo commands. The caller
-// must commit or roll back the change, even if begin fails.
+// begin starts a transaction and applies the file edits. A rollback restores the files and then
+// runs the undo commands. The caller must commit or roll back, even if begin fails.
 func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*change, error) {
 	words := []string{"change", strings.Join(xslices.Map(undo, shellquote.Join), "\n")}
 	for _, e := range edits {
 		words = append(words, e.operation, e.from, e.path)
 	}
-	// Canceling the command would kill the script before it can roll back.
+	// Ignore ctx's cancellation, which would kill node.sh before it could roll back.
 	running, abort := context.WithCancel(context.WithoutCancel(ctx))
 	stdin, w := io.Pipe()
 	c := &change{stdin: w, stdout: newOutput(), abort: abort, done: make(chan struct{})}
@@ -76,7 +77,7 @@ func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*chang
 	}
 }
 
-// takeError returns the reason why the script has ended, and clears it.
+// takeError returns and clears the error from node.sh. It defaults to errRolledBack.
 func (c *change) takeError() (err error) {
 	if err, c.err = c.err, nil; err == nil {
 		return errRolledBack
@@ -97,9 +98,9 @@ func (c *change) beat() {
 	}
 }
 
-// commit keeps the edits.
+// commit makes the file edits permanent.
 func (c *change) commit(ctx context.Context) error {
-	_, _ = io.WriteString(c.stdin, "commit\n") // the output tells whether it arrived
+	_, _ = io.WriteString(c.stdin, "commit\n") // success is checked in stdout below
 	if err := c.end(ctx); err != nil {
 		return err
 	}
@@ -109,7 +110,7 @@ func (c *change) commit(ctx context.Context) error {
 	return nil
 }
 
-// end rolls back the change unless it was committed.
+// end closes the transaction. The node rolls back the file edits unless they were committed.
 func (c *change) end(ctx context.Context) error {
 	defer c.abort()
 	c.stdin.Close()
@@ -121,7 +122,7 @@ func (c *change) end(ctx context.Context) error {
 	}
 }
 
-// output collects a command's output, and closes started at the first write.
+// output collects a command's output. The first write closes the "started" channel.
 type output struct {
 	started chan struct{}
 	first   string

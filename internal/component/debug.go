@@ -24,7 +24,8 @@ import (
 // DebugOptions configures Debug.
 type DebugOptions struct {
 	Cluster, Component string
-	// Node defaults to the first node that runs the component, preferably as a local build.
+	// Node is the node to debug. It defaults to the first node that runs the component, preferring
+	// nodes where the user has replaced the component's binary.
 	Node string
 	// Port is the port on 127.0.0.1, or 0 for any free port.
 	Port int
@@ -59,12 +60,12 @@ type debugger struct {
 	pid       string
 }
 
-// Debug attaches Delve to a component and serves its clients until ctx is done or Delve exits. It
-// holds the cluster's lock. The node detaches Delve by itself if this process dies.
+// Debug attaches Delve to a component and serves debugger clients until ctx is done or Delve exits.
+// The cluster stays locked meanwhile. If this process dies, the node detaches Delve.
 func Debug(ctx context.Context, env *cluster.Env, opt DebugOptions) error {
 	c, err := componentOf(nodespec.Replacement{Name: opt.Component})
 	if err == nil && !c.isProcess() {
-		err = &cluster.InputError{Err: fmt.Errorf("cannot attach to %s: it is started for each container or pod", c.name)}
+		err = &cluster.InputError{Err: fmt.Errorf("cannot attach to %s: it is not a daemon; a new process is started for each container or pod", c.name)}
 	}
 	if err != nil {
 		return err
@@ -91,7 +92,7 @@ func Debug(ctx context.Context, env *cluster.Env, opt DebugOptions) error {
 	if err := steps.InOrder(ctx, d.findProcess, d.checkDebugInfo); err != nil {
 		return err
 	}
-	// Delve must detach rather than be killed, so it outlives ctx until restore has stopped it.
+	// Give Delve its own context, so that canceling ctx does not kill it before it has detached.
 	delve, kill := context.WithCancel(context.WithoutCancel(ctx))
 	defer kill()
 	err = steps.InOrder(ctx, d.stageDelve, d.protect, func(ctx context.Context) error { return d.serve(ctx, delve, listener) })
@@ -112,7 +113,7 @@ func (d *debugger) choose(ctx context.Context, env *cluster.Env, machines []prov
 	}
 	switch {
 	case len(runs) == 0:
-		return &cluster.InputError{Err: fmt.Errorf("no running node has %s", d.component.name)}
+		return &cluster.InputError{Err: fmt.Errorf("none of the running nodes uses %s", d.component.name)}
 	case at < 0:
 		return &cluster.InputError{Err: fmt.Errorf("%s does not run %s", d.opt.Node, d.component.name)}
 	}
@@ -172,8 +173,9 @@ func (d *debugger) stageDelve(ctx context.Context) error {
 	return nodeparts.Stage(ctx, d.env, "Delve", d.Node, nodeparts.File{Name: source.Name, Content: delve[0].content})
 }
 
-// protect makes sure that nothing kills the process while it is paused. A static pod must restart
-// for that. A component with leader election becomes the only running instance.
+// protect keeps the component from being killed while it is paused at a breakpoint. A static pod is
+// restarted without liveness and startup probes. If it uses leader election, protect disables that
+// and stops the other replicas.
 func (d *debugger) protect(ctx context.Context) (err error) {
 	c, undo := d.component, [][]string{{"stop_debugger", staged("dlv")}}
 	if !c.static {
@@ -208,7 +210,7 @@ func (d *debugger) protect(ctx context.Context) (err error) {
 	return d.findProcess(ctx)
 }
 
-// hold makes edits that last until restore is called.
+// hold edits files in a node for the duration of the debug session.
 func (d *debugger) hold(ctx context.Context, n *node, edits []edit, undo [][]string) error {
 	if err := n.checkMounts(edits); err != nil {
 		return err
@@ -218,7 +220,7 @@ func (d *debugger) hold(ctx context.Context, n *node, edits []edit, undo [][]str
 	return err
 }
 
-// restore detaches Delve and undoes protect.
+// restore detaches Delve and reverts the changes that were made to the nodes for debugging.
 func (d *debugger) restore(ctx context.Context) (err error) {
 	deleted := errors.Is(context.Cause(ctx), cluster.ErrLockLost)
 	step := d.env.Reporter.Step("Detaching from "+d.component.name, 0)
@@ -240,7 +242,7 @@ func (d *debugger) restore(ctx context.Context) (err error) {
 
 var errClientQuit = errors.New("a client stopped the debugger")
 
-// serve runs Delve with its own context, and forwards connections to it.
+// serve runs Delve in the node and forwards the listener's connections to Delve.
 func (d *debugger) serve(parent, delve context.Context, listener net.Listener) error {
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -272,7 +274,7 @@ func (d *debugger) serve(parent, delve context.Context, listener net.Listener) e
 		}
 		group.Go(func() {
 			defer conn.Close()
-			// The client reports a broken connection.
+			// Ignore the error: the user's debugger client reports a broken connection itself.
 			_ = d.exec(ctx, provider.Command{Stdin: conn, Stdout: conn}, "socat", "-", "UNIX-CONNECT:"+delveSocket)
 		})
 	}

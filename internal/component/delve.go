@@ -13,7 +13,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// The pinned release of Delve. Its go.sum pins its dependencies.
+// The Delve release that kluster builds. Delve's own go.sum pins its dependencies.
 const (
 	DelveModule  = "github.com/go-delve/delve"
 	DelveVersion = "v1.27.2"
@@ -53,7 +53,7 @@ func buildDelve(ctx context.Context, b Build, path string) error {
 	case unreadable != nil:
 		return unreadable
 	case module.Sum != DelveSum:
-		return fmt.Errorf("its checksum is %s, expected %s", module.Sum, DelveSum)
+		return fmt.Errorf("the downloaded module's checksum is %s, expected %s", module.Sum, DelveSum)
 	}
 	built := filepath.Join(temp, "dlv")
 	if _, err := b.goCommand(ctx, module.Dir, nodeimage.Graph{}, "build", "-mod=readonly", "-o", built, "./cmd/dlv"); err != nil {

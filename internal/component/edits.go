@@ -10,7 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// planEdits returns the edits that install the job's items and record them.
+// planEdits returns the file edits that install or remove the job's binaries and update the node's
+// list of replaced components.
 func (j *job) planEdits(ctx context.Context) ([]edit, error) {
 	var edits []edit
 	record := slices.DeleteFunc(slices.Clone(j.replaced), func(r nodespec.Replacement) bool { return j.has(r.Name) })
@@ -36,7 +37,7 @@ func (j *job) planEdits(ctx context.Context) ([]edit, error) {
 	return append(edits, write(encode.Indented(nodespec.Replaced{Version: nodespec.ReplacedVersion, Components: record}), nodespec.ReplacedFile)), nil
 }
 
-// result describes the binary that an item installs or removes.
+// result describes the user-supplied binary that the job installs or removes for one component.
 func (j *job) result(it item) Replaced {
 	r, _ := j.replacement(it.name)
 	if it.binary != nil {
@@ -45,7 +46,7 @@ func (j *job) result(it item) Replaced {
 	return Replaced{j.Name, r}
 }
 
-// stock returns where the stock file is kept while the component is replaced.
+// stock returns the backup path for the component's original binary.
 func (c component) stock() string { return path.Join(stateDir, "stock", c.name) }
 
 func (c component) setEdits(replaced bool) []edit {
@@ -54,7 +55,7 @@ func (c component) setEdits(replaced bool) []edit {
 		edits = append(edits, edit{"copy", c.path, c.stock()})
 	}
 	switch {
-	case c.kind == plugin: // pod networks overwrite plugins from containers, in which a symlink would dangle
+	case c.kind == plugin: // CNI installer pods overwrite this file, and a symlink would dangle in them
 		edits = append(edits, edit{"copy", c.bin(), c.path})
 	case c.path != "":
 		edits = append(edits, edit{"symlink", c.bin(), c.path})

@@ -17,11 +17,12 @@ const (
 	// settleTime is how long a process must stay healthy. The kubelet, for example, serves /healthz
 	// before it has finished starting.
 	settleTime = time.Second
-	// codeFailed is the exit status of a check that can no longer succeed.
+	// codeFailed is the exit status of a health check that failed permanently.
 	codeFailed = 3
 )
 
-// subject returns the first argument of the functions in health.sh.
+// subject returns the argument that identifies a component to health.sh: a systemd unit, CNI plugin
+// path, runtime handler or container name.
 func (n *node) subject(c component) string {
 	switch {
 	case c.kind == unit:
@@ -38,10 +39,10 @@ func (n *node) function(verb string, c component, args ...string) []string {
 	return append([]string{verb + "_" + string(c.kind), n.subject(c)}, args...)
 }
 
-// isProcess reports whether the component keeps running.
+// isProcess reports whether the component is long-running: a systemd service or a pod.
 func (c component) isProcess() bool { return c.kind == unit || c.kind == pod }
 
-// runtimeComponent returns the service of the node's container runtime.
+// runtimeComponent returns the node's container runtime as a component that can be restarted.
 func (n *node) runtimeComponent() component {
 	return component{name: n.runtime.Name, kind: unit, unit: n.runtime.Unit(), health: criHealth}
 }
@@ -51,7 +52,8 @@ func (n *node) reconfigure() []string {
 	return []string{nodespec.NodeBinary, "runtime", "use", n.runtime.Name, n.NodeConf.OCIRuntime}
 }
 
-// restart restarts a component if it keeps running, and waits until it is healthy.
+// restart restarts a component and waits until it is healthy. OCI runtimes, shims and CNI plugins
+// need no restart, so they only get the health check.
 func (n *node) restart(ctx context.Context, c component, binary string) error {
 	if c.isProcess() {
 		if _, err := n.call(ctx, n.function("restart", c)...); err != nil {
@@ -61,13 +63,14 @@ func (n *node) restart(ctx context.Context, c component, binary string) error {
 	return n.await(ctx, c, binary)
 }
 
-// await waits until a component is healthy. If binary is not empty, the process must run that file.
-// The error includes the component's last log lines.
+// await waits until a component is healthy and, if a binary path is given, is running that binary.
+// On failure, the error includes the component's last log lines.
 func (n *node) await(ctx context.Context, c component, binary string) error {
 	if err := n.poll(ctx, c, binary); err != nil || c.name != "etcd" {
 		return err
 	}
-	// The API server must reconnect. If it exited while etcd was down, the kubelet is backing off.
+	// Wait for the API server to reconnect to etcd. If the API server crashed while etcd was down,
+	// restart it instead of waiting out CrashLoopBackOff.
 	err := n.poll(ctx, apiServer, "")
 	if err != nil && ctx.Err() == nil {
 		return n.restart(ctx, apiServer, "")
@@ -99,7 +102,7 @@ func (n *node) poll(ctx context.Context, c component, binary string) error {
 	}
 }
 
-var errNoAnswer = errors.New("it does not respond")
+var errNoAnswer = errors.New("no response to the health check")
 
 func (n *node) unhealthy(ctx context.Context, c component, why error) error {
 	if errors.Is(why, failure.ErrInterrupted) {

@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 )
 
-// item is a component and its new binary, which is nil for the stock binary.
+// item is a component and the binary to install. A nil binary means restore the original.
 type item struct {
 	component
 	binary *Binary
@@ -31,10 +31,10 @@ type job struct {
 	edits  []edit
 	client kubernetes.Interface // set only if an item needs the API
 	change *change
-	kept   error // the failure that Options.NoRollback left in place
+	kept   error // health check failures that Options.NoRollback tolerated
 }
 
-// rollbackTimeout limits a rollback, including the wait for the old binaries.
+// rollbackTimeout limits a rollback, including the wait for the components to become healthy.
 const rollbackTimeout = 3 * time.Minute
 
 func (j *job) has(name string) bool {
@@ -49,7 +49,7 @@ func (j *job) title() string {
 	return "Installing " + names + " on " + j.Name
 }
 
-// prepare computes the edits and checks them.
+// prepare plans the file edits, and checks for conflicts with host mounts and RuntimeClasses.
 func (j *job) prepare(ctx context.Context) (err error) {
 	ctx, cancel := j.limit(ctx)
 	defer cancel()
@@ -102,7 +102,7 @@ func (j *job) run(ctx context.Context) (err error) {
 	return err
 }
 
-// stage copies the new binaries to the node, and checks that it has their shared libraries.
+// stage copies the new binaries to the node and checks for missing shared libraries.
 func (j *job) stage(ctx context.Context) error {
 	var files []nodeparts.File
 	for _, it := range j.items {
@@ -142,7 +142,8 @@ func (j *job) prepareProxy(ctx context.Context) error {
 	return awaitProxy(ctx, j.client, j.Name)
 }
 
-// running returns the items that the node runs. After a runtime swap, it may not run all of them.
+// running returns the job's components that the node still uses. A component can become unused when
+// the node switches container runtimes.
 func (j *job) running() []item {
 	return xslices.Filter(j.items, func(it item) bool { return it.unusedOn(j.node) == "" })
 }
@@ -158,7 +159,7 @@ func (j *job) changesHandlers() bool {
 func (j *job) begin(ctx context.Context) (err error) {
 	var undo [][]string
 	for _, it := range j.items {
-		undo = append(undo, []string{"signal", "KILL", staged(it.name)}) // it may hang
+		undo = append(undo, []string{"signal", "KILL", staged(it.name)}) // the new binary may be hung
 	}
 	if j.changesHandlers() {
 		undo = append(undo, j.reconfigure(), j.function("restart", j.runtimeComponent()))
@@ -201,7 +202,7 @@ func (j *job) restartAll(ctx context.Context) error {
 }
 
 func (j *job) commit(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout) // the node may already have the word
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout) // the node may already be committing
 	defer cancel()
 	return j.change.commit(ctx)
 }

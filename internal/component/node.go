@@ -24,11 +24,11 @@ var (
 	healthScript string
 
 	stateDir = path.Dir(nodespec.ReplacedBin)
-	// variables holds the settings of node.sh.
+	// variables holds the environment variables that node.sh requires.
 	variables = []string{"pending=" + stateDir + "/pending", "staged=" + nodeparts.StagedDir, "units=/etc/systemd/system", "lock=/run/kluster-component"}
 )
 
-// node is a running node and its local binaries.
+// node is a running node and the user-supplied binaries that are installed in it.
 type node struct {
 	cluster.Member
 	env      *cluster.Env
@@ -36,8 +36,8 @@ type node struct {
 	replaced []nodespec.Replacement
 }
 
-// openNodes returns the named nodes, or all nodes, control planes first. It rolls back the changes
-// of killed commands, so the caller must hold the cluster's lock.
+// openNodes returns the named nodes (default: all), control planes first. The caller must hold the
+// cluster's lock, because openNodes rolls back any edits left by a killed kluster process.
 func openNodes(ctx context.Context, env *cluster.Env, machines []provider.Node, names []string) ([]*node, error) {
 	var nodes []*node
 	for _, m := range machines {
@@ -70,13 +70,13 @@ func (n *node) open(ctx context.Context) (err error) {
 		return err
 	}
 	if n.runtime.InKubelet() {
-		return cluster.PreconditionError(fmt.Errorf("components cannot be replaced with the runtime %s", n.runtime.Name), "use another container runtime")
+		return cluster.PreconditionError(fmt.Errorf("cannot replace components on a node whose container runtime is %s", n.runtime.Name), "use another container runtime")
 	}
 	n.replaced, err = n.env.Replacements(ctx, n.Node)
 	return err
 }
 
-// replacement returns the node's local binary of that name.
+// replacement looks up the user-supplied binary that is installed for the named component.
 func (n *node) replacement(name string) (r nodespec.Replacement, ok bool) {
 	i := slices.Index(cluster.ReplacedNames(n.replaced), name)
 	if i < 0 {
@@ -85,7 +85,7 @@ func (n *node) replacement(name string) (r nodespec.Replacement, ok bool) {
 	return n.replaced[i], true
 }
 
-// scriptError is the failure of a function in the node.
+// scriptError holds the exit status and stderr of a shell command that failed in the node.
 type scriptError struct {
 	code   int
 	output string
@@ -119,8 +119,8 @@ func (n *node) exec(ctx context.Context, cmd provider.Command, words ...string) 
 	return err
 }
 
-// unstage removes the binaries that were copied to the node but not installed. If that fails, the
-// next command removes them.
+// unstage removes the binaries that were copied to the node but not installed. It ignores errors,
+// because the next attempt to change a component also removes them.
 func (n *node) unstage(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.InspectTimeout)
 	defer cancel()

@@ -19,8 +19,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// A pod finds a local binary through a directory at the front of its PATH. If the directory has no
-// such binary, the pod runs the one in its image. One DaemonSet therefore works on all nodes.
+// The node's directory of user-supplied binaries is mounted into the pod and put first in PATH. On
+// nodes without a replacement, the pod runs its image's binary, so one DaemonSet fits all nodes.
 const (
 	binVolume = "kluster-components"
 	binMount  = "/opt/kluster/components"
@@ -41,8 +41,8 @@ const (
 
 func (c component) manifest() string { return path.Join("/etc/kubernetes/manifests", c.name+".yaml") }
 
-// patchManifest returns the edits that patch a static pod and append flags to its command. They write a
-// file that the kubelet ignores, and restart_pod moves it into place.
+// patchManifest returns file edits that patch a static pod and append flags to its command. The new
+// manifest is hidden from the kubelet until restart_pod in health.sh moves it into place.
 func (n *node) patchManifest(ctx context.Context, c component, patch string, flags ...string) ([]edit, error) {
 	old, err := n.env.ReadFile(ctx, n.ID, c.manifest())
 	var text []byte
@@ -59,7 +59,8 @@ func (n *node) patchManifest(ctx context.Context, c component, patch string, fla
 	return []edit{{"keep", "-", c.manifest()}, {"copy", c.manifest(), next}, write(text, next)}, nil // the copy sets the mode
 }
 
-// patched applies a strategic merge patch, which keeps the fields of newer Kubernetes versions.
+// patched applies a strategic merge patch to a pod manifest. It patches the raw JSON, because
+// corev1.Pod would drop fields from newer Kubernetes versions.
 func patched(manifest []byte, container, patch string, flags []string) ([]byte, error) {
 	var pod corev1.Pod
 	if err := yaml.Unmarshal(manifest, &pod); err != nil {
@@ -85,14 +86,14 @@ func commandOf(spec corev1.PodSpec, container string) ([]string, error) {
 			return c.Command, nil
 		}
 	}
-	return nil, fmt.Errorf("no container named %s has a command", container)
+	return nil, fmt.Errorf("container %s is missing from the pod spec or has no command", container)
 }
 
 func mountsBin(spec corev1.PodSpec) bool {
 	return slices.ContainsFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == binVolume })
 }
 
-// patchProxy makes the kube-proxy DaemonSet look for local binaries, or undoes that.
+// patchProxy adds or removes the kube-proxy DaemonSet's mount of user-supplied binaries.
 func patchProxy(ctx context.Context, client kubernetes.Interface, mount bool) error {
 	sets := client.AppsV1().DaemonSets(metav1.NamespaceSystem)
 	return cluster.Persist(ctx, "patching the kube-proxy DaemonSet", func(ctx context.Context) error {
@@ -114,8 +115,8 @@ func patchProxy(ctx context.Context, client kubernetes.Interface, mount bool) er
 	})
 }
 
-// awaitProxy waits until a node runs the patched kube-proxy pod. It deletes the old pod, because a
-// stopped node would block the DaemonSet's rollout.
+// awaitProxy waits until a node runs the patched kube-proxy pod. It deletes the old pod instead of
+// relying on the DaemonSet's rolling update, which stalls if any node is stopped.
 func awaitProxy(ctx context.Context, client kubernetes.Interface, node string) error {
 	pods := client.CoreV1().Pods(metav1.NamespaceSystem)
 	err := cluster.Until(ctx, func(ctx context.Context) bool {

@@ -23,24 +23,24 @@ const DefaultTimeout = time.Minute
 // Options selects the nodes to change.
 type Options struct {
 	Cluster string
-	// Nodes names the nodes. If it is empty, all nodes that run a component are changed.
+	// Nodes lists the nodes to change. It defaults to all nodes that run the component.
 	Nodes []string
-	// NoRollback keeps a binary that does not become healthy.
+	// NoRollback leaves the new binary installed even if the component fails its health check.
 	NoRollback bool
 	// Timeout is how long each component may take to become healthy.
 	Timeout time.Duration
 }
 
-// Replaced is a local binary in a node.
+// Replaced describes a user-supplied binary that Set or Add installed in a node.
 type Replaced struct {
 	Node string `json:"node"`
 	nodespec.Replacement
 }
 
-// InAPI reports whether the replacement depends on objects in the Kubernetes API.
+// InAPI reports whether the binary needs a RuntimeClass or a patch to the kube-proxy DaemonSet.
 func (r Replaced) InAPI() bool { return r.Name == kubeProxy || r.Handler != "" }
 
-// List returns the local binaries in a cluster's nodes, including stopped nodes.
+// List returns the user-supplied binaries installed in a cluster's nodes, including stopped nodes.
 func List(ctx context.Context, env *cluster.Env, name string) ([]Replaced, error) {
 	machines, err := env.Existing(ctx, name)
 	if err != nil {
@@ -49,7 +49,7 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]Replaced, error
 	return ListIn(ctx, env, machines)
 }
 
-// ListIn is like List for the given machines.
+// ListIn is like List, but inspects only the given nodes.
 func ListIn(ctx context.Context, env *cluster.Env, machines []provider.Node) ([]Replaced, error) {
 	all := []Replaced{}
 	for _, n := range slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer) {
@@ -64,9 +64,8 @@ func ListIn(ctx context.Context, env *cluster.Env, machines []provider.Node) ([]
 	return all, nil
 }
 
-// Set replaces components with local binaries, one node at a time. A node that does not become
-// healthy is rolled back, and the remaining nodes are not changed. Set returns the finished
-// replacements even on error.
+// Set replaces components with the user's binaries, one node at a time. If a node does not become
+// healthy, Set rolls it back and stops. It returns the completed replacements even on error.
 func Set(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries) ([]Replaced, error) {
 	return install(ctx, env, opt, binaries, func(b *Binary, nodes []*node) (component, error) {
 		for _, n := range nodes {
@@ -79,8 +78,8 @@ func Set(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries) 
 	})
 }
 
-// Add is like Set for OCI runtimes and shims that have no stock binary. It also registers a handler
-// and creates a RuntimeClass for each.
+// Add is like Set, but installs new OCI runtimes or containerd shims. It also registers a runtime
+// handler and creates a RuntimeClass for each.
 func Add(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries) ([]Replaced, error) {
 	return install(ctx, env, opt, binaries, func(b *Binary, _ []*node) (component, error) {
 		c := component{name: b.Name, kind: runtime, handler: nodespec.HandlerOCI}
@@ -100,7 +99,7 @@ func install(ctx context.Context, env *cluster.Env, opt Options, binaries Binari
 				return err
 			}
 			if c.kind == pod && b.loader != "" {
-				return &cluster.InputError{Err: failure.With(fmt.Errorf("%s is dynamically linked, but the image of %s has no shared libraries for it", b.Path, c.name),
+				return &cluster.InputError{Err: failure.With(fmt.Errorf("%s is dynamically linked, but the %s image lacks the required shared libraries", b.Path, c.name),
 					failure.Hint("build it with CGO_ENABLED=0, or pass the directory of its main package"))}
 			}
 			if err := assign(jobs, item{c, b}, len(opt.Nodes) > 0); err != nil {
@@ -111,7 +110,8 @@ func install(ctx context.Context, env *cluster.Env, opt Options, binaries Binari
 	})
 }
 
-// assign adds an item to the jobs of the nodes that run it. If strict is true, all nodes must.
+// assign adds a component to the job of each node that can run it. It fails if no node can. In
+// strict mode, every node must be able to run the component.
 func assign(jobs []*job, it item, strict bool) error {
 	var unused []error
 	for _, j := range jobs {
@@ -127,8 +127,8 @@ func assign(jobs []*job, it item, strict bool) error {
 	return nil
 }
 
-// Reset restores the stock binaries of the named components, or of all components, and removes
-// added runtimes. It returns the replacements that it removed.
+// Reset restores the original binaries of the named components (default: all). Runtimes installed
+// by Add are removed instead. Reset returns the user-supplied binaries that it removed.
 func Reset(ctx context.Context, env *cluster.Env, opt Options, names []string) ([]Replaced, error) {
 	return run(ctx, env, opt, func(jobs []*job) error {
 		var added []string
@@ -152,7 +152,8 @@ func Reset(ctx context.Context, env *cluster.Env, opt Options, names []string) (
 	})
 }
 
-// run locks the cluster, calls plan to assign items to the nodes, and changes one node at a time.
+// run locks the cluster and updates one node at a time. The plan callback chooses the components to
+// change on each node.
 func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) error) (done []Replaced, err error) {
 	machines, err := env.Existing(ctx, opt.Cluster)
 	if err != nil {
@@ -167,7 +168,8 @@ func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) e
 	if err != nil {
 		return nil, fmt.Errorf("%w; nothing was changed", err)
 	}
-	// With no jobs, a reset still removes the objects that a snapshot or a killed command left.
+	// Sync even if no node needs changes: a restored snapshot or a killed kluster process may have
+	// left stale RuntimeClasses or a patched kube-proxy DaemonSet.
 	if len(jobs) == 0 || slices.ContainsFunc(jobs, func(j *job) bool { return j.client != nil }) {
 		defer func() { err = errors.Join(err, syncAPI(ctx, env, opt.Cluster)) }()
 	}
@@ -180,7 +182,7 @@ func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) e
 	return done, nil
 }
 
-// planJobs returns the jobs that have work to do. It changes nothing.
+// planJobs prepares a job for each node that needs changes. It does not run the jobs.
 func planJobs(ctx context.Context, env *cluster.Env, opt Options, machines []provider.Node, plan func([]*job) error) ([]*job, error) {
 	nodes, err := openNodes(ctx, env, machines, opt.Nodes)
 	if err != nil {

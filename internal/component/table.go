@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// kind describes how a component runs. node.sh has functions that are named after the kinds.
+// kind describes how a component runs. It selects the functions in health.sh, such as check_pod.
 type kind string
 
 const (
@@ -30,15 +30,15 @@ const (
 type component struct {
 	name string
 	kind kind
-	// path is the location of the stock binary, unless the binary is in a container image.
+	// path is the binary's normal location in the node. It is empty for pods and new runtimes.
 	path string
 	// unit is the systemd service that runs the binary. For a shim, it is containerd's service.
 	unit string
-	// health is a command that succeeds once a unit or pod is healthy.
+	// health is the health check command for a systemd service or pod.
 	health []string
-	// static is true for static pods, and elected for those that use leader election.
+	// static is true for a static pod. elected is true if the component uses leader election.
 	static, elected bool
-	// handler is set for a runtime that has no stock binary.
+	// handler is set only for a runtime installed with "kluster component add".
 	handler nodespec.Handler
 }
 
@@ -58,7 +58,7 @@ var apiServer = component{name: "kube-apiserver", kind: pod, static: true, healt
 	"kubectl", "--kubeconfig", nodespec.AdminConf, "--server", "https://127.0.0.1:6443", "--request-timeout", "2s", "get", "--raw", "/readyz",
 }}
 
-// table lists the components in the order in which they restart. Each needs only earlier ones.
+// table lists the built-in components in restart order, with dependencies first.
 var table = []component{
 	{name: "containerd", kind: unit, path: "/usr/local/bin/containerd", unit: containerdUnit, health: criHealth},
 	{name: "crio", kind: unit, path: "/usr/local/bin/crio", unit: "crio.service", health: criHealth},
@@ -80,10 +80,10 @@ var table = []component{
 	{name: kubeProxy, kind: pod, health: get("http://localhost:10256/healthz")},
 }
 
-// Names returns the names of the components that have a stock binary.
+// Names returns the names of the built-in components that can be replaced.
 func Names() []string { return xslices.Map(table, func(c component) string { return c.name }) }
 
-// CheckName returns an error unless the named component has a stock binary.
+// CheckName returns an error if name is not a built-in component.
 func CheckName(name string) error {
 	if slices.Contains(Names(), name) {
 		return nil
@@ -92,7 +92,7 @@ func CheckName(name string) error {
 		failure.Hint("choose one of: %s", strings.Join(Names(), ", ")))}
 }
 
-// componentOf returns the table's row for a replacement, or a new row for an added runtime.
+// componentOf returns the built-in component that r replaces, or the new runtime that r adds.
 func componentOf(r nodespec.Replacement) (component, error) {
 	if r.Handler != "" {
 		return component{name: r.Name, kind: runtime, handler: r.Handler}, nil
@@ -101,15 +101,15 @@ func componentOf(r nodespec.Replacement) (component, error) {
 	return c, CheckName(r.Name)
 }
 
-// rank returns the component's position in the restart order. Added runtimes come last.
+// rank returns the component's position in the restart order. User-added runtimes come last.
 func (c component) rank() int { return slices.Index(append(Names(), c.name), c.name) }
 
-// bin returns the path of the component's local binary in a node.
+// bin returns the path in a node where the user's build of the component is installed.
 func (c component) bin() string { return path.Join(nodespec.ReplacedBin, c.name) }
 
 // unusedOn returns the reason why a node cannot run the component, or "".
 func (c component) unusedOn(n *node) string {
-	oci, _ := cri.GetOCI(n.NodeConf.OCIRuntime) // the node has booted with it
+	oci, _ := cri.GetOCI(n.NodeConf.OCIRuntime) // the name is valid, because the node booted with it
 	switch {
 	case c.static && !cluster.IsControlPlane(n.Node):
 		return "it is not a control plane node"
@@ -125,7 +125,7 @@ func (c component) unusedOn(n *node) string {
 // handlerName matches the names that are valid for both a RuntimeClass handler and a label.
 var handlerName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
-// CheckNewName returns an error unless a runtime can be added under the name.
+// CheckNewName checks that name is valid and available for a new runtime.
 func CheckNewName(name string) error {
 	switch {
 	case slices.Contains(Names(), name):

@@ -19,8 +19,8 @@ import (
 // of VMs, which deliver no events.
 const watchEvery = 500 * time.Millisecond
 
-// Watch calls apply with all binaries, and then with those that change, until ctx is done. It passes
-// errors to failed, and continues.
+// Watch calls apply() with all binaries, and again with the changed binaries whenever a source
+// changes. It reports errors to failed() and keeps watching until ctx is done.
 func Watch(ctx context.Context, sources []Source, build Build, reporter status.Reporter, apply func(Binaries) error, failed func(error)) error {
 	installed := map[string]string{} // digests by name
 	for {
@@ -33,7 +33,7 @@ func Watch(ctx context.Context, sources []Source, build Build, reporter status.R
 			failed(err)
 		}
 		reporter.Note("waiting for changes; press Ctrl-C to stop")
-		// Wait until the files differ and are no longer being written.
+		// Wait until the files have changed and then stayed the same for one polling interval.
 		for last, now := before, before; maps.Equal(now, before) || !maps.Equal(now, last); last, now = now, fingerprint(files) {
 			if !wait.For(ctx, watchEvery) {
 				return context.Cause(ctx)
@@ -55,14 +55,14 @@ func applyChanged(ctx context.Context, sources []Source, build Build, reporter s
 	err = apply(changed)
 	for _, b := range changed {
 		if installed[b.Name] = b.Digest; err != nil {
-			delete(installed, b.Name) // some nodes may have it
+			delete(installed, b.Name) // the nodes may now have different builds
 		}
 	}
 	return err
 }
 
-// listInputs is a "go list" template that prints the directories and files of packages that the user
-// can edit. A directory changes when a file is added.
+// listInputs is a "go list" template that prints the source files in the main module and in locally
+// replaced modules. It also prints their directories, so that new files are detected.
 const listInputs = `{{with .Module}}{{if or .Main (and .Replace (not .Replace.Version))}}{{println $.Dir}}
 {{- range $.GoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range $.CgoFiles}}{{$.Dir}}/{{println .}}{{end}}
 {{- range $.CFiles}}{{$.Dir}}/{{println .}}{{end}}{{range $.HFiles}}{{$.Dir}}/{{println .}}{{end}}
@@ -74,7 +74,7 @@ func (b Build) inputs(ctx context.Context, sources []Source) (files []string) {
 		if files = append(files, s.Path); !s.IsPackage() {
 			continue
 		}
-		// The build reports any errors.
+		// Ignore errors here, because the build that follows reports them.
 		graph, _ := graphOf(s.Name)
 		gomod, _ := Build{Arch: b.Arch}.goCommand(ctx, s.Path, nodeimage.Graph{}, "env", "GOMOD")
 		out, _ := b.goCommand(ctx, s.Path, graph, "list", "-e", "-deps", "-f", listInputs, ".")

@@ -15,10 +15,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// findCorruptLayers verifies the digests of the layers sent to nodes that failed for no clear
-// reason. A runtime's error does not always say that a layer was corrupt. Each layer is verified at
-// most once per load. If the source cannot be read, the result joins the read error with the nodes'
-// errors.
+// findCorruptLayers checks whether a corrupt layer caused an unexplained import failure, because
+// runtimes do not always say so. It verifies each layer's digest at most once per load. Any error
+// that it returns also includes the nodes' import errors.
 func (l *loader) findCorruptLayers(ctx context.Context, targets []*target) error {
 	suspect := missing(slices.DeleteFunc(slices.Clone(targets), (*target).hasClearResult))
 	maps.DeleteFunc(suspect, func(h v1.Hash, _ bool) bool { return l.checked[h] })
@@ -36,8 +35,8 @@ func (l *loader) findCorruptLayers(ctx context.Context, targets []*target) error
 	return errors.Join(fmt.Errorf("reading the images: %w", err), l.failures())
 }
 
-// hasClearResult reports whether the node needs no further diagnosis. That is the case if the load
-// succeeded, if the error did not come from the import command, or if the error has a hint.
+// hasClearResult reports whether the check for corrupt layers can skip this node. That check is
+// needed only if the import command failed and its error has no hint about the cause.
 func (t *target) hasClearResult() bool {
 	var failed *provider.ExecError
 	return !errors.As(t.err, &failed) || len(failure.Hints(t.err)) > 0

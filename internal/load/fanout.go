@@ -141,8 +141,8 @@ func (f *feed) left() bool {
 	}
 }
 
-// Write must be given buffers that are never modified again, because it queues full-size chunks
-// without copying them.
+// Write queues p for the reader. The caller must not modify p afterwards, because large buffers are
+// not copied.
 func (f *feed) Write(p []byte) (int, error) {
 	chunk := p
 	if len(p) < chunkSize {

@@ -58,7 +58,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	return nil
 }
 
-// WarnOfLatest warns about loaded images that pods would still try to pull.
+// WarnOfLatest warns about images tagged "latest", which pods pull by default even if loaded.
 func WarnOfLatest(reporter status.Reporter, src imagestream.Source) {
 	for _, img := range src.Images() {
 		// Warn about the "latest" tag only if the image has no other tag that pods could use.
@@ -77,8 +77,8 @@ func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src im
 	return l.load(ctx, targets, check)
 }
 
-// SendToRuntime is like Send, but loads the images into the given runtime instead of the node's
-// recorded runtime. It is used while a node is switching runtimes.
+// SendToRuntime is like Send, but loads the images into the given container runtime instead of the
+// node's configured one. It is used while a node is switching runtimes.
 func SendToRuntime(ctx context.Context, env *cluster.Env, n provider.Node, runtime cri.Runtime, src imagestream.Source, reporter status.Reporter) error {
 	runtimeOf := func(context.Context, provider.Node) (cri.Runtime, error) { return runtime, nil }
 	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
@@ -195,7 +195,7 @@ type target struct {
 	missing map[v1.Hash]bool // layer digests
 	// upToDate is true if the node already has all the images.
 	upToDate bool
-	// The imports field selects the runtime's native import command instead of Runtime.Load.
+	// imports is true when falling back to the container runtime's own, slower import command.
 	imports bool
 	err     error
 
@@ -393,8 +393,8 @@ func importError(node string, err error) error {
 	return wrapped
 }
 
-// retryTargets applies a fallback to each failed node and returns the nodes to retry. A node is not
-// retried if it ran out of disk space, or if the fallback would only repeat the same attempt.
+// retryTargets calls fallback to change how each failed node is loaded, and returns the nodes to
+// retry. It omits nodes that ran out of disk space, and nodes for which fallback changed nothing.
 func (l *loader) retryTargets(fallback func(*target, *loader)) []*target {
 	var again []*target
 	for _, t := range l.targets {

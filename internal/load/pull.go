@@ -18,13 +18,13 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// layerRepository is the repository that stores uploaded layers in the host cluster's registry. No
+// layerRepository is the registry repository that layers are uploaded to when nodes run as pods. No
 // manifest references the layers, so the registry eventually garbage-collects them.
 const layerRepository = "kluster/layers"
 
-// sendByRegistry uploads each layer to a registry once, and the nodes pull it from there. This
-// avoids streaming the layer through the host cluster's API server for every node. It returns the
-// nodes that still need the images.
+// sendByRegistry loads images into nodes that run as pods of another cluster. It uploads each layer
+// to a registry once, instead of streaming it through that cluster's API server for every node. It
+// returns the nodes that still need the images.
 func (l *loader) sendByRegistry(ctx context.Context) []*target {
 	outdated := slices.DeleteFunc(slices.Clone(l.targets), func(t *target) bool { return t.upToDate })
 	repository, err := nodeimages.OpenHostRepository(ctx, l.env, layerRepository)

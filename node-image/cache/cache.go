@@ -17,8 +17,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// Store keeps each step's output in a directory named after the step and the digest of its inputs.
-// Output directories are created atomically.
+// Store is the build cache. It keeps each build step's output in a directory named after the step
+// and the digest of its inputs. These directories are created atomically.
 type Store struct{ Dir string }
 
 // Open opens the cache in dir, or the default cache if dir is empty.
@@ -76,16 +76,16 @@ func (c *Store) sweep(before time.Time) error {
 	return nil
 }
 
-// OutputName returns the name of a step's output directory: name plus a digest of inputs.
+// OutputName returns the name of a cache entry: the build step's name plus a digest of its inputs.
 func OutputName(name string, inputs any) string {
 	return name + "-" + nodeimage.DigestOf(encode.JSON(inputs))[len("sha256:"):][:20]
 }
 
-// Path returns the directory of an output.
+// Path returns the directory of a cache entry.
 func (c *Store) Path(step string) string { return filepath.Join(c.Dir, "steps", step) }
 
-// Get returns the directory of the named output, calling fill to create it if it is not cached. A
-// file lock keeps concurrent processes from building the same output twice.
+// Get returns the directory of a cache entry, calling fill to create it if it is missing. A file
+// lock keeps concurrent processes from building the same entry twice.
 func (c *Store) Get(ctx context.Context, step string, fill func(dir string) error) (string, error) {
 	out := c.Path(step)
 	if IsMade(out) {
@@ -181,14 +181,13 @@ func Put(ctx context.Context, dir, name string, fill func(dir string) error) err
 	return err
 }
 
-// Brought returns the path of the file that marks an output as imported. The marker is stored
-// outside the output directory, so that it is not mistaken for part of the output.
+// Brought returns the path of the file that marks a cache entry as imported by "kluster bundle
+// load". The file is outside the entry's directory, so that it is not mistaken for build output.
 func (c *Store) Brought(step string) string { return filepath.Join(c.Dir, "brought", step) }
 
-// Find returns the directory of an output, or "" if it is not cached. If there is no exact match,
-// Find falls back to an imported output of the same kind (see KindOf) for which fits() returns
-// true. This allows outputs from other kluster releases, which may be slow or impossible to rebuild
-// here.
+// Find returns the directory of a cache entry, or "" if there is none. Without an exact match, it
+// accepts an imported entry whose name differs only in the digest, if fits() returns true. This
+// reuses builds from other kluster releases, which may be slow or impossible to repeat here.
 func (c *Store) Find(step string, fits func(dir string) bool) (string, error) {
 	if IsMade(c.Path(step)) {
 		return c.Path(step), nil
@@ -205,5 +204,5 @@ func (c *Store) Find(step string, fits func(dir string) bool) (string, error) {
 	return "", nil
 }
 
-// KindOf returns an output's name without the digest of its inputs.
+// KindOf returns a cache entry's name without the digest suffix.
 func KindOf(step string) string { return step[:max(0, strings.LastIndexByte(step, '-'))] }

@@ -13,10 +13,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/host"
 )
 
-// PruneOptions selects the outputs that Prune removes.
+// PruneOptions selects the cache entries that Prune removes.
 type PruneOptions struct {
-	// Unused is how long an output must have gone unused to be removed. 0 removes everything. Any
-	// other value keeps outputs loaded from bundles, because the host may be unable to rebuild them.
+	// Unused is the minimum time since an entry's last use; 0 removes all entries. Entries from
+	// offline bundles are removed only with 0, because the host may be unable to rebuild them.
 	Unused time.Duration
 	DryRun bool // report without removing
 }
@@ -24,11 +24,11 @@ type PruneOptions struct {
 // Pruned lists the entries that Prune removed, or would remove in a dry run.
 type Pruned struct {
 	Outputs []PrunedOutput
-	// Bytes is the disk space freed. It excludes files that are hard-linked to a remaining output.
+	// Bytes is the disk space freed. It excludes files that a remaining entry hard-links to.
 	Bytes int64
 }
 
-// PrunedOutput is a step's output, or a temporary file left by a killed process.
+// PrunedOutput is a removed cache entry, or a temporary file left by a killed process.
 type PrunedOutput struct {
 	Name  string // "build-kubernetes-0123456789abcdef0123"
 	Left  bool   // left by a killed process
@@ -38,8 +38,8 @@ type PrunedOutput struct {
 // errCacheInUse is the error that [Alone] returns while another process is using the cache.
 var errCacheInUse = errors.New("the cache is in use by another kluster command; try again when it has finished")
 
-// UseCache takes a shared lock on the cache in dir ("" for the default), which prevents pruning
-// (see [Alone]). Callers of Build must hold this lock until they have read the image.
+// UseCache takes a shared lock on the cache in dir ("" for the default), which prevents pruning.
+// Hold the lock while building a node image, and until the built image has been read.
 func UseCache(ctx context.Context, dir string) (release func(), err error) {
 	c, err := Open(dir)
 	if err != nil {
@@ -66,7 +66,7 @@ func Alone(dir string) (release func(), err error) {
 	return release, err
 }
 
-// Prune removes unused outputs and leftover temporary files from the cache in dir ("" for the
+// Prune removes unused entries and leftover temporary files from the cache in dir ("" for the
 // default). The caller must hold the exclusive lock (see [Alone]). On error, the result lists the
 // entries removed so far.
 func Prune(ctx context.Context, dir string, opt PruneOptions) (Pruned, error) {
@@ -102,8 +102,8 @@ func Prune(ctx context.Context, dir string, opt PruneOptions) (Pruned, error) {
 	return pruned, nil
 }
 
-// stale returns the outputs last used before the given time, and all temporary files. No temporary
-// file is in use, because the caller holds the exclusive lock.
+// stale returns the cache entries last used before the given time, and all temporary files. No
+// temporary file is in use, because the caller holds the exclusive lock.
 func (c *Store) stale(before time.Time, all bool) ([]PrunedOutput, error) {
 	var out []PrunedOutput
 	for _, sub := range []string{"tmp", "steps"} {
@@ -129,7 +129,7 @@ func (c *Store) stale(before time.Time, all bool) ([]PrunedOutput, error) {
 	return out, nil
 }
 
-// remove deletes an output. It renames the directory first, so that a partly deleted output is
+// remove deletes a cache entry. It renames the directory first, so that a partly deleted entry is
 // never mistaken for a complete one.
 func (c *Store) remove(path string, out PrunedOutput) error {
 	if out.Left {
@@ -145,8 +145,8 @@ func (c *Store) remove(path string, out PrunedOutput) error {
 	return os.RemoveAll(gone)
 }
 
-// diskUsage adds up the disk space freed by removing outputs. Outputs share files through hard
-// links, so a file counts only when its last link is removed.
+// diskUsage adds up the disk space freed by removing cache entries. Entries share files through
+// hard links, so a file counts only when its last link is removed.
 type diskUsage struct {
 	names map[uint64]uint64 // links seen, by inode
 	gone  map[uint64]uint64 // links already removed, by inode

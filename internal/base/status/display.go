@@ -38,7 +38,7 @@ func New(opt Options) *Display {
 	return d
 }
 
-// Close stops the display and erases its live area. After Close, nothing is printed.
+// Close stops the display and erases the lines of running steps. Nothing is printed afterwards.
 func (d *Display) Close() {
 	d.mu.Lock()
 	d.screen.Close()
@@ -69,8 +69,8 @@ func (d *Display) line(text string) {
 	d.draw()
 }
 
-// refresh draws the next frame on a terminal. Without a terminal, it prints any heartbeat lines
-// that are due.
+// refresh draws the next frame on a terminal. Without a terminal, it prints an occasional progress
+// line for each long-running step.
 func (d *Display) refresh() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

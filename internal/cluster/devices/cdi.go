@@ -20,8 +20,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// hostFiles is where a node mounts the libraries and hooks of CDI devices. At their host paths, they
-// could hide the node's own files.
+// hostFiles is the node directory under which CDI libraries and hooks are mounted. Mounting them at
+// the same paths as on the host could hide the node's own files.
 const hostFiles = "/opt/kluster/host"
 
 // CDIDirs returns the directories that hold the host's CDI specs.
@@ -32,8 +32,8 @@ func CDIDirs() []string {
 	return cdi.DefaultSpecDirs
 }
 
-// addCDI adds CDI devices. The container engine could inject them into the node, but the node's runtime
-// needs a spec of its own to inject them into pods.
+// addCDI adds CDI devices, along with CDI specs for the node. Docker's own CDI support is not
+// enough, because the runtime inside the node needs the specs to pass the devices on to pods.
 func (s *Set) addCDI(names, dirs []string) error {
 	if len(names) == 0 {
 		return nil
@@ -67,7 +67,7 @@ func unknownCDI(name string, cache *cdi.Cache) error {
 	return failure.With(errors.Join(fmt.Errorf("unknown CDI device %q", name), cache.Refresh()), hint) // Refresh reports invalid specs
 }
 
-// offer adds a CDI device to the resource that is named after its kind.
+// offer adds a CDI device to the extended resource for its CDI kind, such as "nvidia.com/gpu".
 func (s *Set) offer(kind, name string) {
 	at := slices.IndexFunc(s.Resources, func(r nodespec.DeviceResource) bool { return r.Name == kind })
 	if at < 0 {
@@ -76,7 +76,7 @@ func (s *Set) offer(kind, name string) {
 	s.Resources[at].CDI = append(s.Resources[at].CDI, name)
 }
 
-// addSpec adds the node's version of a spec, which has only the named devices.
+// addSpec adds a copy of a CDI spec to the node's files, keeping only the named devices.
 func (s *Set) addSpec(spec specs.Spec, names []string) error {
 	spec.Devices = xslices.Filter(spec.Devices, func(d specs.Device) bool { return slices.Contains(names, spec.Kind+"="+d.Name) })
 	for _, edits := range append(xslices.Map(spec.Devices, func(d specs.Device) specs.ContainerEdits { return d.ContainerEdits }), spec.ContainerEdits) {
@@ -88,7 +88,8 @@ func (s *Set) addSpec(spec specs.Spec, names []string) error {
 	return nil
 }
 
-// addEdits adds the host files that the edits use, and changes their paths to those in the node.
+// addEdits adds the devices, mounts and hooks in a CDI spec's containerEdits. It rewrites the host
+// paths of the mounts and hooks to their paths in the node.
 func (s *Set) addEdits(edits specs.ContainerEdits) error {
 	if len(edits.NetDevices) > 0 {
 		return errors.New("network devices cannot be passed to nodes")

@@ -21,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Set holds what a node needs to offer devices to its pods.
+// Set holds the device files, mounts and configuration that a node needs to give pods devices.
 type Set struct {
 	Paths     []string
 	Mounts    []provider.Mount
@@ -32,7 +32,8 @@ type Set struct {
 // IsCDI reports whether a requested device is a CDI name and not a path.
 func IsCDI(device string) bool { return !path.IsAbs(device) }
 
-// Resolve looks up devices on this host, and CDI names in the specs in cdiDirs.
+// Resolve looks up the requested devices on the host. Each is either a device path or a CDI name
+// defined by a spec in cdiDirs.
 func Resolve(requested, cdiDirs []string) (s Set, err error) {
 	for _, device := range slices.DeleteFunc(slices.Clone(requested), IsCDI) {
 		if err := s.addPath(device); err != nil {

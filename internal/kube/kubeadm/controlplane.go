@@ -29,10 +29,9 @@ var (
 	// skipOthers lists the phases that run only on the first control plane node. The other nodes
 	// skip them.
 	skipOthers = []string{"upload-config", "bootstrap-token", "addon"}
-	// lastPhases lists the phases that run once per cluster, after the add-ons are installed. The
-	// bootstrap-token phase waits for the API server to create a namespace, so running it earlier
-	// would delay the add-ons. Running the addon phase separately is not an option: if the main
-	// "kubeadm init" skips that phase, kubeadm records the add-ons as disabled.
+	// lastPhases run once per cluster, after "kubeadm init" has installed the add-ons.
+	// bootstrap-token would otherwise delay the add-ons while it waits for a namespace. (The addon
+	// phase cannot be moved instead: skipping it in "kubeadm init" marks the add-ons as disabled.)
 	lastPhases = [][]string{{"bootstrap-token", "--skip-token-print"}}
 	// dnsPhases are the phases that cluster DNS depends on.
 	dnsPhases = []string{"addon", "addon/all", "addon/coredns", "addon/kube-proxy"}
@@ -45,15 +44,15 @@ var dnsPatch = nodespec.File{
 	Data: []byte("spec: {template: {spec: {containers: [{name: coredns, readinessProbe: {periodSeconds: 1}}]}}}\n"),
 }
 
-// controlPlane adds kubeadm's configuration and commands to the out argument. It also adds the
-// kubelet's files, unless kubeadm has to write them. These files let the kubelet start at boot and
-// run each static pod as soon as its manifest exists.
+// controlPlane renders a control plane node's kubeadm configuration and commands. If possible, it
+// also renders the kubelet's configuration, so that the kubelet can start at boot and run each
+// static pod as soon as its manifest exists.
 func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	conf, skip := initFrom(reg, first), slices.Clone(skipAlways)
 	if !first {
 		skip = append(skip, skipOthers...)
 	}
-	// If there is a patch directory, kubeadm must write the kubelet's files to apply the patches.
+	// Render the kubelet's files here, unless kubeadm must apply a patch directory to them.
 	kubelet := reg["patches"] == nil
 	if kubelet {
 		out.Files = append(out.Files, r.kubeletFiles(reg, true)...)
@@ -72,7 +71,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	}
 	alone := len(r.controlPlanes) == 1 && r.tuned()
 	if alone || r.in.Restored {
-		// Upload the regular configuration, which later joins and upgrades use.
+		// Run upload-config separately, so that later joins and upgrades get ConfigFile's settings.
 		phases = append([][]string{{"upload-config", "all"}}, phases...)
 	}
 	if alone {
@@ -82,7 +81,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	out.WithoutDNS = first && slices.ContainsFunc(user, func(phase string) bool { return slices.Contains(dnsPhases, phase) })
 	var last [][]string
 	for _, phase := range phases {
-		// If the user skips part of this phase, do not run it separately from "kubeadm init".
+		// Move the phase after "kubeadm init", unless the user skips it or one of its subphases.
 		if inPart := func(s string) bool { return strings.HasPrefix(s, phase[0]) }; first && !slices.ContainsFunc(user, inPart) {
 			skip = append(skip, phase[0])
 			last = append(last, phaseCommand(ConfigFile, phase...))
@@ -113,8 +112,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 
 // startCommands returns the commands that run before the main "kubeadm init". If the kubelet is
 // already running, they start etcd and then kube-apiserver, so that the two do not compete for CPU.
-// Starting all components at once would be no faster. The API server would wait a second to retry
-// etcd, and the controller manager would sit idle until the API is up.
+// A parallel start would be no faster, because each component waits for the previous one.
 func (r *renderer) startCommands(endpoint object, etcdConfig string, kubelet bool) [][]string {
 	commands := [][]string{phaseCommand(ConfigFile, "certs", "all")}
 	if child(r.cluster, "etcd")["external"] == nil {
@@ -146,8 +144,8 @@ func takeSkipped(conf object) []string {
 	return names
 }
 
-// initFrom returns the InitConfiguration for a control plane node. For the first node, reg already
-// is an InitConfiguration. For other nodes, reg is a JoinConfiguration, which initFrom converts.
+// initFrom returns the InitConfiguration for a control plane node. It copies the first node's
+// InitConfiguration, or converts any other node's JoinConfiguration.
 func initFrom(reg object, first bool) object {
 	if first {
 		return clone(reg)

@@ -11,8 +11,7 @@ const EncryptionKeySize = 32
 
 // Configuration files for kube-apiserver in a hardened cluster.
 const (
-	// EncryptionFile contains the key that encrypts Secrets. Only control plane nodes have the
-	// file, and they need it to read Secrets.
+	// EncryptionFile contains the key that encrypts Secrets. Only control plane nodes have it.
 	EncryptionFile     = PolicyDir + "/encryption.yaml"
 	admissionFile      = PolicyDir + "/admission.yaml"
 	authenticationFile = PolicyDir + "/authentication.yaml"
@@ -109,10 +108,10 @@ func encryption(key []byte) object {
 	}
 }
 
-// resolveAuthentication removes conflicts between the user's flags and kluster's authentication
-// file, which would stop kube-apiserver from starting. The flag --anonymous-auth=false is replaced
-// by the file, which keeps healthPaths reachable. Otherwise the API server would reject the
-// kubelet's probes and be restarted endlessly.
+// resolveAuthentication resolves conflicts between the user's flags and kluster's
+// --authentication-config, which would stop kube-apiserver from starting. It also replaces
+// --anonymous-auth=false with that config, which allows anonymous health checks. Otherwise the
+// kubelet's probes would fail, and the API server would restart endlessly.
 func resolveAuthentication(api object) {
 	args, ok := argsOf(api["extraArgs"])
 	if !ok {

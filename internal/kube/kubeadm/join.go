@@ -24,7 +24,7 @@ type JoinInput struct {
 	// get both IPv4 and IPv6 addresses.
 	Addrs     []netip.Addr
 	DualStack bool
-	// KubeadmDefaults is the cluster's kubeadmDefaults setting.
+	// KubeadmDefaults is true if kluster's tuning is disabled for the cluster.
 	KubeadmDefaults bool
 	Runtime         Runtime
 	// CA is the PEM-encoded cluster CA certificate.
@@ -34,8 +34,8 @@ type JoinInput struct {
 // Joining holds the files and commands for a node that joins a cluster.
 type Joining struct {
 	Node
-	// Join is the kubeadm configuration file (nodespec.JoinFile) for a control plane node. Such
-	// nodes join one at a time, so the file is not written until this node may start joining.
+	// Join is the "kubeadm join" configuration file for a control plane node. The caller writes it
+	// when it is this node's turn, because control plane nodes join one at a time.
 	Join nodespec.File
 }
 
@@ -46,8 +46,8 @@ var (
 		"kubelet-start",          // the kubelet is already configured and running
 		"kubelet-wait-bootstrap", // the kubelet already has its certificate
 	}
-	// joinSkipFirst lists the phases that the first "kubeadm join" skips. They are postponed until
-	// etcd has joined, because an API server that cannot reach etcd backs off exponentially.
+	// joinSkipFirst lists the phases postponed to a second run of "kubeadm join", after etcd has
+	// joined. An API server started earlier would fail to reach etcd and back off exponentially.
 	joinSkipFirst = []string{"control-plane-prepare/control-plane", "control-plane-join/mark-control-plane", "wait-control-plane"}
 	// joinSkipThen lists the phases that the second "kubeadm join" skips, because the first run
 	// completed them.
@@ -108,8 +108,8 @@ func joinRenderer(in JoinInput) (*renderer, error) {
 	return r, r.expandKubelet()
 }
 
-// joinCommands returns commands that wait for the node's turn and then run "kubeadm join" twice.
-// The kubelet starts etcd's static pod between the two runs.
+// joinCommands returns commands that wait for the node's turn to join and then run "kubeadm join"
+// twice: first for etcd, and then for the rest of the control plane.
 func (r *renderer) joinCommands() [][]string {
 	join := func(skip []string) []string {
 		skip = r.release.named(slices.Concat(skip, joinSkipAlways))
@@ -136,7 +136,7 @@ type ClusterFacts struct {
 	Kubernetes string // "v1.36.3"
 	// ExternalEtcd is true if control plane nodes do not run etcd.
 	ExternalEtcd bool
-	// Mounted lists the node paths that control plane components mount read-only.
+	// Mounted lists the read-only hostPath volumes of the control plane components.
 	Mounted []string
 }
 

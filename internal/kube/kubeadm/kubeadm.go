@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// Input holds a cluster's configuration and the values determined during creation. Its only secrets
-// are EncryptionKey and EtcdToken. EtcdToken only prevents accidents, not attacks.
+// Input holds a cluster's configuration and the values determined during creation. EncryptionKey is
+// secret. EtcdToken is less sensitive, because it only keeps etcd clusters from mixing by accident.
 type Input struct {
 	Cluster *clusterconfig.Cluster
 	// Addrs maps each node name to its static IPs, primary family first.
@@ -28,8 +28,7 @@ type Input struct {
 	SANs []string
 	// Runtimes maps each node name to its container runtime.
 	Runtimes map[string]Runtime
-	// CgroupVersion is the host's cgroup version, 1 or 2. It is 0 if each node sets its own cgroup
-	// driver.
+	// CgroupVersion is the host's cgroup version, 1 or 2, or 0 if each node detects it at boot.
 	CgroupVersion int
 	// Rootless is true for a rootless container engine, whose nodes cannot set conntrack timeouts.
 	Rootless bool
@@ -85,8 +84,8 @@ const (
 	// uses it. The list must stay out of the configuration that kubeadm stores in the cluster, or
 	// later joins would use an outdated list.
 	EtcdConfigFile = "/etc/kluster/kubeadm-etcd.yaml"
-	// AloneConfigFile is ConfigFile with leader election disabled, for a single control plane node;
-	// see withoutElection.
+	// AloneConfigFile is a copy of ConfigFile that disables leader election. It is for clusters
+	// with one control plane node.
 	AloneConfigFile = "/etc/kluster/kubeadm-alone.yaml"
 	// DropInDir holds the kubelet's drop-ins.
 	DropInDir = nodespec.KubeletDropIns

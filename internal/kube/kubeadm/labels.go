@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// takeRestrictedLabels adds the given labels to the kubelet's --node-labels flag. Labels that a
-// kubelet may not set on its own Node are removed from the flag and returned.
+// takeRestrictedLabels returns the labels that a kubelet may not set on its own Node, and puts the
+// rest in --node-labels. It considers both the given labels and those already in that flag.
 func takeRestrictedLabels(registration object, wanted map[string]string) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, wanted)

@@ -23,8 +23,8 @@ const (
 	proxyKind   kind = "KubeProxyConfiguration"
 )
 
-// apiVersions maps each kind to the API version that this package uses internally. See release.api
-// for the version that kubeadm reads.
+// apiVersions maps each kind to the API version that this package uses internally. Documents are
+// converted when they are written for an older kubeadm.
 var apiVersions = map[kind]string{
 	initKind:    "kubeadm.k8s.io/v1beta4",
 	joinKind:    "kubeadm.k8s.io/v1beta4",

@@ -9,8 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// EtcdSnapshotFile is the snapshot from which a control plane node restores etcd. It is stored on a
-// volume.
+// EtcdSnapshotFile is the etcd snapshot to restore. It is on the control plane node's volume.
 const EtcdSnapshotFile = "/var/lib/kubelet/etcd-snapshot.db"
 
 // VolumesRestoredFile is created on control plane nodes once the volumes of all nodes are restored.

@@ -16,7 +16,7 @@ const (
 var (
 	clusterTuning = object{"encryptionAlgorithm": ecdsa}
 	kubeletTuning = object{"enableProfilingHandler": false}
-	// A short lifetime suffices: creation does not use this token, and later joins create new ones.
+	// The bootstrap token can expire early, because kluster does not use it to join nodes.
 	initTuning         = object{"bootstrapTokens": []any{object{"ttl": "15m0s"}}}
 	registrationTuning = object{"timeouts": object{
 		"controlPlaneComponentHealthCheck": noTimeout, "kubeletHealthCheck": noTimeout,

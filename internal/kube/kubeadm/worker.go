@@ -20,8 +20,8 @@ const (
 	dnsIndex = 10
 )
 
-// kubeletFiles renders exact copies of the files that kubeadm would write to /var/lib/kubelet. On
-// control plane nodes, the kubelet's flags omit the taints, because kubeadm taints the Node.
+// kubeletFiles renders the files that kubeadm would write to /var/lib/kubelet. A control plane
+// kubelet gets no --register-with-taints flag, because kubeadm taints that Node itself.
 func (r *renderer) kubeletFiles(reg object, controlPlane bool) []nodespec.File {
 	node, conf := child(reg, "nodeRegistration"), headed(kubeletKind, r.expanded)
 	var files []nodespec.File

@@ -28,8 +28,8 @@ type Config struct {
 	Services []Service
 }
 
-// Service describes a forwarded port. Connections go to the first reachable address in Addrs. The
-// addresses are health-checked continuously, because Kubernetes Services come and go.
+// Service is a port that forwards to a Kubernetes Service. haproxy checks Addrs continuously, as
+// Services are created and deleted, and connects to the first address that responds.
 type Service struct {
 	Listen int // the port to listen on, on all addresses
 	Port   int // the target port on Addrs

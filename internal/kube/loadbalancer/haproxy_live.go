@@ -75,8 +75,8 @@ func (l HAProxy) Apply(ctx context.Context, config []byte, cut bool) error {
 	return nil
 }
 
-// Leave implements Live. It disables haproxy's own health checks, because they would mark a failing
-// backend as down even if it is the last one.
+// Leave marks the given backends as down and all others as up. It disables haproxy's own health
+// checks, which could take even the last backend out of service.
 func (l HAProxy) Leave(ctx context.Context, addrs []string) error {
 	now, err := l.servers(ctx)
 	if err != nil {

@@ -29,10 +29,10 @@ type Kind struct {
 	// Finish is the signal for a graceful shutdown, and Reload is the signal to reload the
 	// configuration.
 	Finish, Reload syscall.Signal
-	// Services is true if this kind can also forward host ports to Services.
+	// Services is true if this load balancer can also forward host ports to Services.
 	Services bool
-	// Virtual is true if this kind forwards to a single virtual IP instead of to each control plane
-	// node. The virtual IP moves between those nodes.
+	// Virtual is true if this load balancer forwards to one virtual IP, which moves between the
+	// control plane nodes.
 	Virtual bool
 
 	// Render returns a configuration. Backends returns the API servers in a configuration, and
@@ -90,7 +90,7 @@ const (
 	usr2 = syscall.Signal(12)
 )
 
-// Names returns the names of all kinds, the default first.
+// Names returns the names of the load balancer implementations, the default first.
 func Names() []string {
 	var names []string
 	for _, k := range kinds {
@@ -99,7 +99,7 @@ func Names() []string {
 	return names
 }
 
-// Get returns the kind with the given name, or the default if the name is unknown.
+// Get returns the named load balancer implementation, or the default if the name is unknown.
 func Get(name string) Kind {
 	return kinds[max(0, slices.Index(Names(), name))]
 }

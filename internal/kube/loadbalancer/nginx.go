@@ -59,7 +59,7 @@ func (c nginxConfig) render() ([]byte, error) {
 // JSON returns c as JSON, for use in the template.
 func (c nginxConfig) JSON() string { return string(encode.JSON(c)) }
 
-// Leaves reports whether a backend is marked down.
+// Leaves reports whether a backend is left out of load balancing (marked "down" in nginx.conf).
 func (c nginxConfig) Leaves(b Backend) bool { return slices.Contains(c.Left, b.Addr.String()) }
 
 // readNginx extracts the nginxConfig from a rendered configuration.

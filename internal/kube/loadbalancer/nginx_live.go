@@ -67,8 +67,8 @@ func (n Nginx) now() (nginxConfig, error) {
 	return readNginx(text)
 }
 
-// change marks the given servers as down in config and reloads nginx with the result. A race
-// between two processes is harmless, because the next call to Leave corrects the configuration.
+// change marks the given servers as down in config and reloads nginx. It takes no lock: if two
+// processes race, the next call to Leave corrects the configuration.
 func (n Nginx) change(ctx context.Context, config []byte, left []string, cut bool) error {
 	c, err := readNginx(config)
 	if err != nil {

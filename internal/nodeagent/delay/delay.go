@@ -56,8 +56,8 @@ func Run(ctx context.Context, c Config, ready func()) error {
 	return run(ctx, c, q)
 }
 
-// run implements Run on an open queue. A new goroutine receives packets, and the calling goroutine
-// releases them. The caller must close q to stop the new goroutine.
+// run delays the packets of an open queue. It starts a goroutine that receives packets; the caller
+// must close q to stop that goroutine.
 func run(ctx context.Context, c Config, q kernelQueue) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	waiting := make(chan held, maxPackets)

@@ -63,8 +63,8 @@ func open(number uint16) (*queue, error) {
 }
 
 func bind(socket *nl.NetlinkSocket, number uint16) error {
-	// Try to exceed the system's buffer size limit. Failure is harmless, because a buffer within
-	// the limit is enough for a slow network.
+	// SO_RCVBUFFORCE bypasses net.core.rmem_max. If it fails, settle for a smaller buffer, which is
+	// enough for a slow network.
 	if unix.SetsockoptInt(socket.GetFd(), unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, receiveBuffer) != nil {
 		_ = unix.SetsockoptInt(socket.GetFd(), unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer)
 	}

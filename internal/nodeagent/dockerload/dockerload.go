@@ -121,7 +121,7 @@ func (l *load) text(f imagestream.Received) error {
 	return nil
 }
 
-// begin reads the stream's load plan and starts loading the images that the plan lists.
+// begin reads layers.json, which lists each image's layers, and starts loading those images.
 func (l *load) begin(ctx context.Context, f imagestream.Received) error {
 	if err := l.text(f); err != nil {
 		return err
@@ -152,7 +152,7 @@ func (l *load) begin(ctx context.Context, f imagestream.Received) error {
 // The layer method passes a layer to Docker, or saves it until Docker requests it.
 func (l *load) layer(f imagestream.Received) error {
 	if l.stopSessions == nil {
-		return errors.New("reading the stream: found a layer before the load plan")
+		return errors.New("reading the stream: found a layer before the list of layers (layers.json)")
 	}
 	want, err := l.feed()
 	if err != nil {
@@ -188,7 +188,7 @@ func (l *load) feed() (*layerRequest, error) {
 	}
 }
 
-// needed reports whether Docker may still request a layer file. It checks only l.places[at:].
+// needed reports whether Docker may request a layer file at or after the given index in l.places.
 func (l *load) needed(file string, at int) bool {
 	return slices.Contains(l.places[at:], place{file: file, again: false})
 }
@@ -271,7 +271,7 @@ func tarOf(entries []entry) ([]byte, error) {
 	return archive.Bytes(), err
 }
 
-// end aborts the Docker loads that are blocked on their dummy top layer.
+// end aborts the "docker load" requests that were kept open to protect the unpacked layers.
 func (l *load) end() {
 	if l.now != nil {
 		l.now.pipe.Close()

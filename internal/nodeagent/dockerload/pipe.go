@@ -13,8 +13,8 @@ import (
 // pipeSize is the requested pipe capacity.
 const pipeSize = 1 << 20
 
-// pipePause is how long to sleep when a pipe is full or empty. Sleeping is cheaper than a blocking
-// write, which wakes up for every page that Docker reads. Docker reads 100 to 500 kB per pause.
+// pipePause is how long to sleep when a pipe is full or empty. Docker reads 100 to 500 kB in that
+// time. A blocking write would cost more, because it wakes up for every page that Docker reads.
 const pipePause = 2 * time.Millisecond
 
 // errReaderClosed is returned when the read end of a pipe is closed.

@@ -22,14 +22,14 @@ import (
 )
 
 const (
-	// poll is how often to check whether Docker has opened the next pipe. Once every allPolls
-	// polls, all remaining pipes are checked.
+	// poll is how often to check whether Docker has opened the next pipe. Every Nth check, where N
+	// is allPolls, covers all remaining pipes.
 	poll     = 4 * time.Millisecond
 	allPolls = 8
 	// abortTimeout is how long to wait for an aborted load to finish.
 	abortTimeout = 5 * time.Second
-	// markPrefix is the name prefix of a session's marker file. If a marker is unlocked and older
-	// than orphanAge, its process was killed.
+	// markPrefix starts the name of the marker file that a process locks while it loads an image.
+	// An unlocked marker older than orphanAge means that the process was killed.
 	markPrefix = "kluster-load-"
 	orphanAge  = time.Minute
 )
@@ -37,17 +37,17 @@ const (
 // badGzip is a truncated gzip header.
 var badGzip = []byte{0x1f, 0x8b, 0x08}
 
-// session is one Docker load of an archive whose layers are named pipes. The archive holds one
-// image plus a dummy top layer. Docker blocks on the dummy layer's pipe until the session ends. It
-// then receives invalid data, so the load fails.
+// session is one "docker load" request for an image whose layers are named pipes. A dummy top layer
+// keeps the request open: Docker blocks on that pipe until session.end aborts the load by writing
+// invalid data.
 type session struct {
 	temp, mark string
 	// dir is the directory where Docker extracted the archive, or "" until it is found.
 	dir string
-	// lock is the locked marker file. It shows other processes that the session's owner is alive.
+	// lock is a file lock that tells other processes that this load is still in progress.
 	lock *os.File
 	// pipes lists the pipes that Docker has not opened yet, in layer order. The last one is the
-	// dummy layer.
+	// dummy top layer, which keeps the load from finishing.
 	pipes  []string
 	first  int // layer index of pipes[0]
 	top    *os.File
@@ -62,7 +62,8 @@ type layerRequest struct {
 	pipe  *os.File
 }
 
-// runSessions starts a session for each image in turn and forwards Docker's layer requests.
+// runSessions starts a "docker load" for each image in turn, and reports each layer that Docker
+// waits for on l.requests.
 func (l *load) runSessions(ctx context.Context, plan [][]imagestream.Planned) {
 	var all []*session
 	defer func() {
@@ -87,8 +88,8 @@ func (l *load) runSessions(ctx context.Context, plan [][]imagestream.Planned) {
 	}
 }
 
-// serve forwards Docker's layer requests until Docker blocks on the dummy layer. The session's
-// first layer is l.places[at].
+// serve sends a request to l.requests for each layer pipe that Docker opens, until Docker reaches
+// the dummy top layer. The image's first layer is l.places[at].
 func (l *load) serve(ctx context.Context, s *session, at int) error {
 	for {
 		i, pipe, err := s.next(ctx)
@@ -108,7 +109,7 @@ func (l *load) serve(ctx context.Context, s *session, at int) error {
 	}
 }
 
-// begin starts a session for one image.
+// begin starts a "docker load" of one image in the background.
 func (e Engine) begin(ctx context.Context, layers []imagestream.Planned) (*session, error) {
 	s := &session{temp: e.Temp, mark: markPrefix + rand.Text()}
 	for i := range len(layers) + 1 {
@@ -124,8 +125,8 @@ func (e Engine) begin(ctx context.Context, layers []imagestream.Planned) (*sessi
 	return s, nil
 }
 
-// archive returns a tar archive that contains the pipes, plus an image config and a manifest that
-// reference them. The marker file is the last entry.
+// archive returns an image archive whose layers are named pipes. Its last entry is a marker file,
+// which appears on disk once Docker has extracted everything else.
 func (s *session) archive(layers []imagestream.Planned) ([]byte, error) {
 	var ids []string
 	for _, l := range layers {
@@ -202,17 +203,17 @@ func (s *session) found() bool {
 	if s.lock, err = os.Open(marks[0]); err != nil {
 		return false
 	}
-	// The marker is new, so the lock is uncontended.
+	// Ignore the error: the file is new, so no other process has locked it.
 	_ = unix.Flock(int(s.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	s.dir = filepath.Dir(marks[0])
 	return true
 }
 
-// end aborts the load and waits for it to fail. It keeps polling because Docker may be about to
-// open a pipe.
+// end aborts the load and waits for Docker's response. Meanwhile it closes any pipe that Docker
+// opens, so that Docker does not block on the pipe.
 func (s *session) end() {
 	if s.top != nil {
-		// A bad header makes Docker reject the layer before it allocates storage.
+		// Abort with an invalid gzip header, which Docker rejects before it allocates storage.
 		_, _ = s.top.Write(badGzip)
 		s.top.Close()
 	}
@@ -237,8 +238,8 @@ func (s *session) end() {
 	}
 }
 
-// sweep aborts sessions whose process was killed just before Docker opened a pipe. Docker would
-// otherwise block on that pipe forever.
+// sweep aborts the image loads that killed processes left behind. Otherwise Docker could wait
+// forever on a layer pipe that has no writer.
 func (e Engine) sweep() {
 	marks, _ := filepath.Glob(filepath.Join(e.Temp, "docker-import-*", markPrefix+"*")) // the pattern is valid
 	for _, mark := range marks {

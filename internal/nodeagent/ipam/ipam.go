@@ -46,7 +46,7 @@ func Delegate(ctx context.Context, r Request) (config []byte, ok bool, err error
 		return nil, false, fmt.Errorf("%w: %w", ErrNoRanges, err)
 	}
 	if len(ranges) == 0 {
-		// The node has no CIDRs, so it has no leases to release either: a restart clears both.
+		// Without pod CIDRs there are no IPs to release: a node restart clears both.
 		return nil, false, nil
 	}
 	config, err = rewrite(r.Config, ranges)

@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/netpol"
 )
 
-// Start builds a netpol.Start from a pod's identity and addresses. The identity comes from CNI_ARGS
-// ("K=V;K=V"), which every runtime sets. The addresses come from the plugin's result.
+// Start returns a starting pod's identity and addresses, for network policy enforcement. It parses
+// CNI_ARGS ("K=V;K=V"), which every runtime sets, and the IPAM plugin's result.
 func Start(args string, result []byte) (netpol.Start, error) {
 	pod := map[string]string{}
 	for word := range strings.SplitSeq(args, ";") {

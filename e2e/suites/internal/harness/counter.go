@@ -102,7 +102,7 @@ func Repeat(ctx context.Context, every time.Duration, do func(context.Context)) 
 	}
 }
 
-// count increments the number. A write without a response may or may not have been stored.
+// count increments the counter in the ConfigMap and records the result.
 func (w *Counter) count(ctx context.Context) {
 	stored := w.client.CoreV1().ConfigMaps(w.ns)
 	cm, err := stored.Get(ctx, counterName, metav1.GetOptions{})
@@ -136,7 +136,7 @@ func numberOf(cm *corev1.ConfigMap) (int, error) {
 	return n, nil
 }
 
-// holds records a lost write if the stored value n is less than the acknowledged value.
+// holds checks the stored value n, and records a lost write if n is below the acknowledged value.
 func (w *Counter) holds(n, acknowledged int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

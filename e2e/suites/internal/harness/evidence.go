@@ -13,7 +13,7 @@ import (
 )
 
 // GatherOnFailure exports the logs of all the suite's clusters after each failed spec, and prints
-// their location. Call it once per suite, unless the suite uses Shared.
+// their location. Call it once per suite; [Shared] already does so.
 func GatherOnFailure() {
 	ginkgo.JustAfterEach(func(ctx ginkgo.SpecContext) {
 		if !ginkgo.CurrentSpecReport().Failed() {

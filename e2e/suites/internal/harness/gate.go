@@ -87,8 +87,7 @@ var names struct {
 	all []string
 }
 
-// Name returns a new cluster name such as "it-KIND-1a2b3c". The last part is prefixed with
-// KLUSTER_TEST_RUN, if set.
+// Name returns a new cluster name of the form "it-<kind>-<$KLUSTER_TEST_RUN><random hex>".
 func Name(kind string) string {
 	b := make([]byte, 3)
 	rand.Read(b) // never fails

@@ -25,9 +25,9 @@ import (
 // new network, mount and PID namespaces. Its only network interfaces are loopback and those that
 // the daemon creates. Room.End kills all of its processes.
 type Room struct {
-	// Dir holds the room's files. Paths are the same inside and outside the room.
+	// Dir holds the simulated host's files. Paths are the same as on the real host.
 	Dir string
-	// API is a client for the room's engine.
+	// API is a client for the simulated host's Docker daemon.
 	API *client.Client
 	// Flags holds extra dockerd flags. They take effect the next time the engine starts.
 	Flags []string
@@ -43,14 +43,14 @@ type daemon struct {
 	err   error // set before the "ended" channel is closed
 }
 
-// roomBinaries lists the host binaries that a Room requires.
+// roomBinaries lists the binaries that are needed to simulate a host.
 var roomBinaries = []string{"dockerd", "unshare", "nsenter", "ip", "env"}
 
-// initScript runs as PID 1 in a Room. It reaps orphaned processes until it receives SIGTERM.
+// initScript is PID 1 of a simulated host. It reaps orphaned processes until it receives SIGTERM.
 const initScript = "trap exit TERM; ip link set lo up && while :; do sleep 1 & wait $!; done"
 
-// NewRoom creates a Room with a running engine, and removes it when the spec or Ordered container
-// ends. It skips the spec unless the tests run as root.
+// NewRoom creates a simulated host that runs Docker, and removes it when the spec or Ordered
+// container ends. It skips the spec unless the tests run as root.
 func NewRoom(ctx context.Context) *Room {
 	ginkgo.GinkgoHelper()
 	return NewSmallRoom(ctx, 0)
@@ -99,18 +99,18 @@ func (r *Room) Open(ctx context.Context) {
 		WithTimeout(10*time.Second).Should(gomega.Succeed(), "the room's namespaces should be ready")
 }
 
-// EndTime is how long End waits for a Room's processes to exit.
+// EndTime is how long End waits for a simulated host's processes to exit.
 const EndTime = 30 * time.Second
 
-// End stops the Room's init process and waits until all of its processes have exited. The kernel
-// kills the other processes when init exits.
+// End shuts down the simulated host and waits for its processes to exit. It stops the init process,
+// which makes the kernel kill the others.
 func (r *Room) End() {
 	if r.first == nil || r.first.ProcessState != nil {
 		return // never opened, or already ended
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), EndTime) // the spec's context may be done
 	defer cancel()
-	// Ignore the error: the kill command runs inside the room, so it may be killed too.
+	// Ignore the error: the kill command shares init's PID namespace, so it may be killed too.
 	_ = r.Command(ctx, "kill", "-TERM", "1").Run()
 	defer context.AfterFunc(ctx, func() { _ = r.first.Process.Kill() })()
 	_ = r.first.Wait() // the exit status is irrelevant
@@ -119,22 +119,22 @@ func (r *Room) End() {
 	}
 }
 
-// Path returns the path of a file in the room's directory.
+// Path returns the path of a file in r.Dir.
 func (r *Room) Path(name string) string { return filepath.Join(r.Dir, name) }
 
-// ns returns the path of one of the room's namespaces.
+// ns returns the path of one of the simulated host's Linux namespaces.
 func (r *Room) ns(kind string) string {
 	return fmt.Sprintf("/proc/%d/ns/%s", r.first.Process.Pid, kind)
 }
 
-// Command returns a command that runs inside the room.
+// Command returns a command that runs on the simulated host.
 func (r *Room) Command(ctx context.Context, args ...string) *exec.Cmd {
 	return exec.CommandContext(ctx, "nsenter", append([]string{
 		"--net=" + r.ns("net"), "--mount=" + r.ns("mnt"), "--pid=" + r.ns("pid_for_children"), "--",
 	}, args...)...)
 }
 
-// StartEngine starts the engine, which must be stopped, and waits until it responds.
+// StartEngine starts dockerd, which must be stopped, and waits until it responds.
 func (r *Room) StartEngine(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	log, err := os.OpenFile(r.Path("dockerd.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
@@ -162,7 +162,7 @@ func (r *Room) StartEngine(ctx context.Context) {
 	}).WithTimeout(2*time.Minute).WithPolling(50*time.Millisecond).Should(gomega.Succeed(), r.Log)
 }
 
-// EndEngine sends a signal to the engine and waits for it to exit.
+// EndEngine sends a signal to dockerd and waits for it to exit.
 func (r *Room) EndEngine(ctx context.Context, signal string) {
 	ginkgo.GinkgoHelper()
 	pid, err := os.ReadFile(r.Path("pid"))
@@ -171,7 +171,7 @@ func (r *Room) EndEngine(ctx context.Context, signal string) {
 	gomega.Eventually(ctx, r.daemon.ended).WithTimeout(2*time.Minute).Should(gomega.BeClosed(), r.Log)
 }
 
-// RemoveAll removes all containers in the room.
+// RemoveAll removes all containers on the simulated host.
 func (r *Room) RemoveAll(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	list, err := r.API.ContainerList(ctx, container.ListOptions{All: true})
@@ -181,7 +181,7 @@ func (r *Room) RemoveAll(ctx context.Context) {
 	}
 }
 
-// Log returns the tail of the engine's log.
+// Log returns the tail of dockerd's log.
 func (r *Room) Log() string {
 	text, err := os.ReadFile(r.Path("dockerd.log"))
 	if err != nil {
@@ -190,11 +190,11 @@ func (r *Room) Log() string {
 	return string(text[max(0, len(text)-2000):])
 }
 
-// Engine returns an Engine for the room.
+// Engine returns a client for the simulated host's Docker daemon.
 func (r *Room) Engine() *Engine { return &Engine{API: r.API} }
 
-// Kluster returns a Kluster that uses the Room's container engine and network. Its environment
-// comes from env ("K=V" entries) and is not inherited from the host.
+// Kluster returns a Kluster that uses the simulated host's Docker daemon and network. Its
+// environment comes from env ("K=V" entries) and is not inherited from this process.
 func (r *Room) Kluster(bin string, env ...string) *Kluster {
 	ginkgo.GinkgoHelper()
 	// kluster stays in the host's PID namespace so that it can be interrupted.
@@ -206,12 +206,12 @@ func (r *Room) Kluster(bin string, env ...string) *Kluster {
 	return &Kluster{Bin: path, Kubeconfig: r.Path("kubeconfig")}
 }
 
-// Connect is like the package-level Connect, for a cluster in the room.
+// Connect returns a client for a cluster on the simulated host.
 func (r *Room) Connect(k *Kluster, name string) (*Cluster, error) {
 	return connect(k, name, "kluster-"+name, r.Dial)
 }
 
-// Dial connects from the room's network namespace.
+// Dial connects from the simulated host's network namespace.
 func (r *Room) Dial(ctx context.Context, network, address string) (conn net.Conn, err error) {
 	err = r.inNetwork(func() (err error) {
 		conn, err = new(net.Dialer).DialContext(ctx, network, address)
@@ -220,8 +220,8 @@ func (r *Room) Dial(ctx context.Context, network, address string) (conn net.Conn
 	return conn, err
 }
 
-// Serve serves HTTP on the Room's loopback interface until the spec or Ordered container ends.
-// Connections that the handler opens use the host's network.
+// Serve serves HTTP on the simulated host's loopback interface until the spec or Ordered container
+// ends. The handler's outgoing connections use the real host's network.
 func (r *Room) Serve(ctx context.Context, h http.Handler) net.Addr {
 	ginkgo.GinkgoHelper()
 	var listener net.Listener
@@ -235,7 +235,7 @@ func (r *Room) Serve(ctx context.Context, h http.Handler) net.Addr {
 	return listener.Addr()
 }
 
-// inNetwork runs f on a thread in the room's network namespace.
+// inNetwork runs f on a thread in the simulated host's network namespace.
 func (r *Room) inNetwork(f func() error) error {
 	ns, err := os.Open(r.ns("net"))
 	if err != nil {
@@ -246,7 +246,7 @@ func (r *Room) inNetwork(f func() error) error {
 	go func() {
 		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
 		if err := unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET); err != nil {
-			done <- fmt.Errorf("entering the room's network namespace: %w", err)
+			done <- fmt.Errorf("entering the simulated host's network namespace: %w", err)
 			return
 		}
 		done <- f()
@@ -254,7 +254,7 @@ func (r *Room) inNetwork(f func() error) error {
 	return <-done
 }
 
-// addDisk creates and mounts an ext4 image of the given size for the engine's data.
+// addDisk creates and mounts an ext4 disk image of the given size for Docker's data.
 func (r *Room) addDisk(ctx context.Context, bytes int64) {
 	ginkgo.GinkgoHelper()
 	r.Disk = r.Path("disk")
@@ -265,7 +265,7 @@ func (r *Room) addDisk(ctx context.Context, bytes int64) {
 	ginkgo.DeferCleanup(r.unmount)
 }
 
-// Mount mounts the engine's data disk.
+// Mount mounts the disk image that holds Docker's data.
 func (r *Room) Mount(ctx context.Context) {
 	ginkgo.GinkgoHelper()
 	run(ctx, "mount", "-o", "loop", r.Disk, r.Path("data"))

@@ -91,8 +91,7 @@ func (u *Upstream) Remove(ctx context.Context) error {
 	return err
 }
 
-// PushProgram builds an image that prints the given text. It then has the container engine push the
-// image to a registry on the host, as "docker push" does.
+// PushProgram builds an image that prints the given text, and pushes it as "docker push" would.
 func (e *Engine) PushProgram(ctx context.Context, ref, text string) {
 	ginkgo.GinkgoHelper()
 	archive, err := ProgramImage(ctx, ginkgo.GinkgoT().TempDir(), ref, fmt.Sprintf("package main\n\nfunc main() { print(%q) }\n", text))
