@@ -23,6 +23,9 @@ const (
 
 func checkLoop() error {
 	_, err := freeLoop()
+	if errors.Is(err, os.ErrPermission) {
+		return errors.New("the node may not use loop devices, which require a rootful container engine")
+	}
 	return err
 }
 

@@ -180,6 +180,17 @@ func TestTimes(t *testing.T) {
 	})
 }
 
+func TestFaultThatExpiresWhileStarting(t *testing.T) {
+	f, o := newNode(t), order(faultspec.CPU, nil)
+	o.Since, o.Until = o.Since.Add(-time.Minute), o.Until.Add(-time.Minute)
+	if err := f.Start(t.Context(), o); err == nil || !strings.Contains(err.Error(), "expired before it could start") {
+		t.Errorf("err = %v", err)
+	}
+	if ids := f.holds(t); len(ids) > 0 {
+		t.Errorf("faults %q are still recorded", ids)
+	}
+}
+
 func TestFailedFaultIsRolledBack(t *testing.T) {
 	for _, broken := range []string{"--on-active", "nft --file - < rules"} {
 		t.Run(broken, func(t *testing.T) {

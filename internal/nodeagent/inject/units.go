@@ -2,6 +2,7 @@ package inject
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -40,7 +41,11 @@ func (m *Machine) disarm(ctx context.Context, o faultspec.Order) {
 // startWork starts a fault's worker process and waits until it is ready. If memory runs out, the
 // OOM killer kills the worker first.
 func (m *Machine) startWork(ctx context.Context, o faultspec.Order) error {
-	longest := time.Until(o.Until) + workerGrace
+	left := time.Until(o.Until)
+	if left <= 0 {
+		return errors.New("the fault expired before it could start; use a longer duration")
+	}
+	longest := left + workerGrace
 	return m.run(ctx, "systemd-run", "--quiet", "--collect", "--unit="+workUnit(o.ID),
 		"--property=Type=notify", "--property=TimeoutStartSec="+workerStartTimeout,
 		"--property=RuntimeMaxSec="+longest.Round(time.Second).String(),
