@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -288,21 +289,23 @@ func TestSwapsThatAreRefused(t *testing.T) {
 		}, Options{Runtime: "cri-o"}, failure.CodeHost, "PodDisruptionBudget x/all-of-it"},
 		"a budget that does not allow it in time": {clustertest.ThreeControlPlanes, []runtime.Object{clustertest.Pod("web", "c-1", "ReplicaSet")}, func(_ *testing.T, s *swapping) {
 			s.Budgets["web"] = true
-		}, Options{Runtime: "cri-o", Timeout: 300 * time.Millisecond}, failure.CodeHost, "x/web"},
+		}, Options{Runtime: "cri-o"}, failure.CodeHost, "x/web"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSwapping(t, tt.nodes, tt.objects...)
-			if tt.prepare != nil {
-				tt.prepare(t, s)
-			}
-			before := s.state(t)
-			_, err := s.swap(t.Context(), tt.opt)
-			if err == nil || failure.Code(err) != tt.code || !strings.Contains(err.Error(), tt.err) {
-				t.Errorf("code %d, err = %v", failure.Code(err), err)
-			}
-			if diff := cmp.Diff(before, s.state(t)); diff != "" || len(s.Commands) > 0 || len(s.Evicted) > 0 || s.Locked(t.Context(), t) {
-				t.Errorf("changed: %s%q %q", diff, s.Commands, s.Evicted)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				s := newSwapping(t, tt.nodes, tt.objects...)
+				if tt.prepare != nil {
+					tt.prepare(t, s)
+				}
+				before := s.state(t)
+				_, err := s.swap(t.Context(), tt.opt)
+				if err == nil || failure.Code(err) != tt.code || !strings.Contains(err.Error(), tt.err) {
+					t.Errorf("code %d, err = %v", failure.Code(err), err)
+				}
+				if diff := cmp.Diff(before, s.state(t)); diff != "" || len(s.Commands) > 0 || len(s.Evicted) > 0 || s.Locked(t.Context(), t) {
+					t.Errorf("changed: %s%q %q", diff, s.Commands, s.Evicted)
+				}
+			})
 		})
 	}
 }
