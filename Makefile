@@ -241,7 +241,7 @@ readme: build engine ## run the quick start, and the commands in docs/examples.m
 	$(call suite,readme)
 
 .PHONY: vm
-vm: build engine ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user ha rootless userns pods podman podman-rootless')
+vm: build engine ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user ha rootless userns pods podman podman-rootless podman-features')
 	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs
 	KLUSTER=$(KLUSTER) hack/vm/vm.sh $(VM)
 

@@ -30,9 +30,10 @@ app() {
 	rm -r "$root"
 }
 
+# serve [IMAGE [SERVICE_TYPE]] runs the web server behind a Service.
 serve() {
-	kubectl create deployment app --image=vm/app:1
-	kubectl expose deployment app --port=80 --target-port=8080
+	kubectl create deployment app --image="${1:-vm/app:1}"
+	kubectl expose deployment app --port=80 --target-port=8080 --type="${2:-ClusterIP}"
 	kubectl rollout status deployment app --timeout=20m
 }
 

@@ -1,17 +1,18 @@
 #!/usr/bin/env bash
 # vm.sh KIND... boots a Debian 13 VM and creates, uses and deletes a cluster there, once for each
 # kind: "root", "user" (in the docker group), "rootless" (rootless Docker), "userns" (userns-remap),
-# "pods" (a node that is a pod of another cluster), "ha" (three control planes), "podman" and
-# "podman-rootless". The VM's disk stays in bin/vm, so that node images are loaded once.
-# NODES is the number of nodes for all kinds but pods and ha. KLUSTER is the kluster binary.
+# "pods" (a node that is a pod of another cluster), "ha" (three control planes), "podman",
+# "podman-rootless" and "podman-features". The VM's disk stays in bin/vm, so that node images are
+# loaded once. NODES is the number of nodes for use.sh. KLUSTER is the kluster binary. ICOUNT=1
+# prevents timeouts on a busy host (see run.sh).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 vm=$PWD/bin/vm
 kluster=${KLUSTER:-bin/kluster}
 
 for kind in "$@"; do
-	if [[ ! $kind =~ ^(root|user|rootless|userns|pods|ha|podman|podman-rootless)$ ]]; then
-		echo "error: unknown kind $kind: must be root, user, rootless, userns, pods, ha, podman or podman-rootless" >&2
+	if [[ ! $kind =~ ^(root|user|rootless|userns|pods|ha|podman|podman-rootless|podman-features)$ ]]; then
+		echo "error: unknown kind $kind: must be root, user, rootless, userns, pods, ha, podman, podman-rootless or podman-features" >&2
 		exit 2
 	fi
 done
@@ -19,12 +20,14 @@ done
 hack/vm/disk.sh "$vm"
 image=$("$kluster" build node-image)
 
-# pack KIND writes the VM's second disk: the node image, or a bundle that has the smoke suite too.
+# pack KIND writes the VM's second disk: the node image, or a bundle with more images.
 pack() {
 	rm -rf "$vm/tools" "$vm/tools.raw"
 	mkdir "$vm/tools"
 	if [[ $1 == ha ]]; then
 		"$kluster" bundle save "$vm/tools/bundle.tar"
+	elif [[ $1 == podman-features ]]; then
+		"$kluster" bundle save "$vm/tools/bundle.tar" --no-e2e
 	else
 		docker save "$image" >"$vm/tools/node.tar" # with -o, only root could read it
 	fi
@@ -44,8 +47,8 @@ in_vm() {
 
 # boot KIND starts the VM and installs kluster.
 boot() {
-	local began=$SECONDS icount=
-	[[ $1 != ha ]] || icount=1
+	local began=$SECONDS icount=${ICOUNT:-}
+	[[ $1 != ha && $1 != podman-features ]] || icount=1
 	ICOUNT=$icount hack/vm/run.sh "$vm" "$vm/tools.raw" &
 	machine=$!
 	trap 'kill "$machine" 2>/dev/null || true' EXIT
@@ -72,6 +75,7 @@ for kind in "$@"; do
 	user=dev host=unix:///var/run/docker.sock scripts=(use.sh) provider=docker began=$SECONDS
 	[[ $kind != pods && $kind != ha ]] || scripts=("$kind.sh")
 	[[ $kind != podman* ]] || scripts=(contract.sh use.sh) provider=podman
+	[[ $kind != podman-features ]] || scripts=(features.sh)
 	[[ $kind != root && $kind != podman ]] || user=root
 	[[ $kind != rootless ]] || host=unix:///run/user/1000/docker.sock
 	echo "vm: as $kind"
