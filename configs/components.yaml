@@ -410,9 +410,8 @@ images:
     mode: 0o755
     text: |
       #!/bin/sh
-      # Rules of two kinds of iptables side by side do not see each other. The kubelet
-      # leaves a hint in the kind that the node uses. kube-proxy starts this dozens of times,
-      # so that it gives way to that kind where it can.
+      # Use the node's iptables backend (legacy or nft), which has the kubelet's hint chain.
+      # kube-proxy runs iptables dozens of times, so replace this wrapper with a link if possible.
       kind=nft names=/proc/net/ip_tables_names
       [ ! -r $names ] || while read -r table; do
         if [ "$table" = mangle ] && iptables-legacy-save -t mangle | grep -q KUBE-IPTABLES-HINT; then
@@ -505,14 +504,13 @@ images:
   - {from: usr/bin/busybox, path: /bin/busybox}
   - {from: usr/bin/bash-static, path: /bin/bash-static}
   files:
-  # Upstream's ash exports variables whose names it cannot use. Specs look for such variables
-  # with "sh -c env"; others know ash's very words, which bash says differently.
+  # Some specs expect "sh -c env" to print variables with "-" or "." in their names, which needs
+  # bash here. Other specs match ash's exact error messages.
   - path: /bin/sh
     mode: 0o755
     text: |
       #!/bin/bash-static
-      # Debian's ash drops variables whose names have "-" or "." in them: where there
-      # are such, bash is the shell.
+      # Debian's ash drops variables with "-" or "." in their names, so use bash if any are set.
       while IFS= read -r -d '' variable; do
         case ${variable%%=*} in
         [0-9]* | *[!A-Za-z0-9_]*) exec -a "$0" /bin/bash-static --posix "$@" ;;

@@ -1,6 +1,5 @@
-# Imports the images of /images (an OCI layout) into containerd's store at
-# /var/lib/containerd, unpacked; layers are then needed no more as archives.
-# The arguments are the images that must never be collected as garbage.
+# Imports the OCI layout in /images into /var/lib/containerd, keeping only the unpacked layers.
+# The arguments name the images to pin against garbage collection.
 mkdir -p /etc/containerd /run/containerd
 cat > /tmp/containerd.toml <<'TOML'
 version = 3
