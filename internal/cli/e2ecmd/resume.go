@@ -118,7 +118,7 @@ func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error 
 		}
 		for _, value := range values {
 			if err := cmd.Flags().Set(name, value); err != nil {
-				return command.BadInput("invalid --%s in the run record in %s: %w", name, o.Dir, err)
+				return command.BadInput("invalid --%s in the saved run settings in %s: %w", name, o.Dir, err)
 			}
 		}
 	}

@@ -86,9 +86,9 @@ func TestResumeErrors(t *testing.T) {
 	}
 	for name, test := range map[string]struct{ dir, want string }{
 		"no run":       {t.TempDir(), "no run to resume in "},
-		"a newer one":  {odd, "unsupported record E2ERun kluster.dev/v9"},
+		"a newer one":  {odd, "run.json has unsupported format E2ERun kluster.dev/v9"},
 		"standard in":  {recordedRun(t, e2e.Record{Suite: "smoke", Flags: map[string][]string{"create": {"true"}, "config": {"-"}}}), "pass it again with --config -"},
-		"an odd value": {recordedRun(t, e2e.Record{Suite: "smoke", Flags: map[string][]string{"procs": {"many"}}}), "invalid --procs in the run record in"},
+		"an odd value": {recordedRun(t, e2e.Record{Suite: "smoke", Flags: map[string][]string{"procs": {"many"}}}), "invalid --procs in the saved run settings in"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cmd := newE2ERunCmd(quietApp(), func(context.Context, *app, *e2eRunOptions) error { return nil })
