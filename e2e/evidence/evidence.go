@@ -25,13 +25,13 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// Collection must be quick: a failed spec delays its cleanup by at most a minute, and other failed
-// specs may be waiting their turn.
+// The timeouts are short because a failed spec waits at most a minute for its diagnostics to be
+// collected before it cleans up. Other failed specs may also be queued.
 const (
 	collectTimeout = 25 * time.Second
 	requestTimeout = 10 * time.Second
-	// maxConcurrent limits concurrency. For API requests, it applies to each Collect call. For
-	// commands in nodes, it applies to all calls together.
+	// maxConcurrent limits concurrent API requests (per Collect call) and concurrent commands in
+	// nodes (per Collector).
 	maxConcurrent = 8
 )
 
@@ -146,8 +146,8 @@ func (s *collection) tryAPI(ctx context.Context, what string, part func(context.
 	s.try(ctx, s.requests, what, part)
 }
 
-// try runs one collection step in a goroutine once the semaphore has a free slot. If the step
-// fails, try records its evidence as missing.
+// try runs one collection step in a goroutine once the semaphore has a free slot. A failed step is
+// listed in summary.txt.
 func (s *collection) try(ctx context.Context, slots chan struct{}, what string, part func(context.Context) error) {
 	s.group.Go(func() {
 		select {

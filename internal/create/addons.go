@@ -20,9 +20,9 @@ func (c *creation) installAddons(ctx context.Context) error {
 	return c.installBuiltIn(ctx, addonspec.Early)
 }
 
-// installLate applies the built-in add-ons that nodes do not need to become Ready. It waits until
-// the DNS pods are running, so that the add-ons do not compete with them for CPU. The wait also
-// ensures that the storage provisioner can reach the API server when it starts.
+// installLate applies the built-in add-ons that are not required for node readiness. It first waits
+// for the DNS pods to run, so that the add-ons do not slow them down, and so that the storage
+// provisioner can reach the API server at startup.
 func (c *creation) installLate(ctx context.Context) error {
 	if c.restores() { // the snapshot already contains the add-ons, including the user's changes to them
 		return c.announceRegistry(ctx)
@@ -79,7 +79,7 @@ func (c *creation) publishCluster(ctx context.Context, step status.Step) error {
 		return nil
 	}
 	c.kept = true
-	c.Reporter.Note("cluster %q is ready to use with context %s; now installing add-ons (%s), and Ctrl-C keeps the cluster",
+	c.Reporter.Note("cluster %q is ready to use with context %s; now installing add-ons (%s); Ctrl-C will not delete the cluster",
 		c.Cfg.Name, c.kubeContext(), strings.Join(c.Cfg.Addons, ", "))
 	return nil
 }
@@ -102,8 +102,8 @@ func (c *creation) prepareAddons(ctx context.Context, step status.Step) (err err
 	return c.addons.Prepare(ctx, c.addons.Refs, step)
 }
 
-// installChosen installs the add-ons that the user requested. It gets a fresh timeout, because
-// building their images may have used up the first one.
+// installChosen installs the add-ons that the user requested. It restarts the Options.Wait timeout,
+// which may have expired while the add-ons' images were being built.
 func (c *creation) installChosen(ctx context.Context, step status.Step) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 	defer cancel()

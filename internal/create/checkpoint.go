@@ -15,7 +15,7 @@ func (c *creation) saveCheckpoint(ctx context.Context) error {
 	if err := checkpoint.SaveCreated(bounded, c.Env, c.Cfg.Name); err != nil {
 		slog.Debug("no checkpoint was saved", "error", err)
 	}
-	if c.kept { // Ctrl-C keeps the cluster, and everything that the user asked for is done
+	if c.kept { // the cluster is complete and will be kept, so ignore Ctrl-C
 		return nil
 	}
 	return context.Cause(ctx)

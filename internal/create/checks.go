@@ -28,7 +28,7 @@ func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 		return err
 	}
 	dead, err := env.DeadCreations(ctx, cfg.Name)
-	if err == nil && len(dead) == 0 { // leftovers of a killed create would fail this check, but Run removes them first
+	if err == nil && len(dead) == 0 { // skip if a killed create left containers; Run would remove them
 		err = c.checkFree(ctx)
 	}
 	if err == nil {

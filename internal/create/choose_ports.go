@@ -16,8 +16,8 @@ func (c *creation) removeNode(name string) func(context.Context) error {
 	}
 }
 
-// moveLoadBalancer recreates the load balancer with new host ports. Its container reserves the
-// cluster name, so this fails if another process takes the name in between.
+// moveLoadBalancer recreates the load balancer with new host ports. Removing the old container
+// frees the cluster name, so the call fails if another process takes the name meanwhile.
 func (c *creation) moveLoadBalancer(ctx context.Context) error {
 	if err := c.removeNode(c.Balancer())(ctx); err != nil {
 		return err

@@ -75,7 +75,7 @@ type creation struct {
 	kubeconfig      string          // absolute path of the kubeconfig file to add the cluster to
 	entry           []byte          // the cluster's own kubeconfig
 	merged          bool            // the cluster may have been added to the kubeconfig file
-	publishesOnNode bool            // the only control plane node, not the load balancer, publishes the API port
+	publishesOnNode bool            // the host's API port maps directly to the single control plane node
 	server          string          // URL of the API as seen from the host
 	dnsRuns         chan struct{}   // closed once the cluster DNS pods are running
 
@@ -83,7 +83,7 @@ type creation struct {
 	network *addon.Job // the pod network add-on, or nil
 
 	preparation    *prepare.Job // the prepare section, or nil
-	keptUnprepared bool         // the prepare step failed, and the cluster is kept
+	keptUnprepared bool         // keep the cluster although applying Cfg.Prepare failed
 
 	kubelets map[string]*nodeimages.Parts // kubelets that are older than the cluster's version, keyed by version
 	restored restoration
@@ -162,7 +162,7 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 		c.Note(ephemeralNote)
 	}
 	if addr := c.Facts.VirtualAddr(); addr.IsValid() {
-		c.Note(fmt.Sprintf("virtual address of the API, which fails over between control planes: https://%s", netip.AddrPortFrom(addr, nodespec.APIServerPort)))
+		c.Note(fmt.Sprintf("API server virtual IP (fails over between control plane nodes): https://%s", netip.AddrPortFrom(addr, nodespec.APIServerPort)))
 	}
 	for _, note := range cluster.Exposed(c.Cfg.Networking) {
 		c.Note(note)
@@ -179,8 +179,8 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Missing containers mean that "kluster delete" ran concurrently, possibly before the kubeconfig
-	// entry was written. Return an error, so that the rollback removes that entry.
+	// If containers are missing, a concurrent "kluster delete" removed them, but may have missed the
+	// new kubeconfig entry. Fail, so that the rollback removes the entry.
 	if len(nodes) <= len(c.Cfg.Nodes) {
 		return nil, fmt.Errorf("only %d of the cluster's %d containers still exist", len(nodes), len(c.Cfg.Nodes)+1)
 	}

@@ -65,7 +65,7 @@ func (c *creation) cancelOnFullDisk(ctx context.Context) context.Context {
 		for wait.For(ctx, diskPollInterval) {
 			host, err := c.Provider.Host(ctx)
 			if err != nil {
-				continue // the steps report engine failures themselves
+				continue // if the container engine is down, the running step reports it
 			}
 			if err := c.diskFullError(host); err != nil {
 				end(err)

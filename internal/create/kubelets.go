@@ -60,8 +60,8 @@ func (c *creation) settleKubelets(open func(version, runtime string) error) erro
 	return nil
 }
 
-// settleKubelet returns a node's kubelet version, or "" if it is the cluster's version. An
-// unavailable version may fall back to another patch release, but never above the cluster's.
+// settleKubelet returns a node's kubelet version, or "" if it is the cluster's version. If the
+// requested version is unavailable, it may pick another patch release no newer than the cluster.
 func (c *creation) settleKubelet(n clusterconfig.Node, open func(version, runtime string) error) (string, error) {
 	own, asked, substitute := c.Cfg.KubernetesVersion, n.KubernetesVersion, c.Cfg.Substitutes[n.KubernetesVersion]
 	if semver.Compare(asked, own) > 0 {

@@ -48,7 +48,7 @@ func (c *creation) createLoadBalancer(ctx context.Context) error {
 		return err
 	}
 	maps.Copy(labels, holder)
-	if !c.publishesOnNode { // otherwise omit kind's labels, so that tools use the node that publishes the API
+	if !c.publishesOnNode { // tools use kind's labels to find the container with the API port
 		maps.Copy(labels, c.Cfg.Naming.Labels(c.Cfg.Name, nodespec.RoleLoadBalancer))
 	}
 	// Set the flag first, because the container may be created even if the call is interrupted.

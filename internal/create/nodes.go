@@ -128,8 +128,8 @@ func (c *creation) nodeConf(n clusterconfig.Node) nodespec.Node {
 	return conf
 }
 
-// selfSignedKubelets reports whether kubelets use self-signed serving certificates, which is
-// kubeadm's default. Hardened clusters cannot, because their API servers verify the certificates.
+// selfSignedKubelets reports whether kubelets use self-signed serving certificates (kubeadm's
+// default). It is false for hardened clusters, whose API servers verify kubelet certificates.
 func (c *creation) selfSignedKubelets() bool { return c.Cfg.KubeadmDefaults && !c.Cfg.Hardened }
 
 // balancerAddrs returns the address pool for LoadBalancer Services.

@@ -74,12 +74,12 @@ func Steps() []string {
 func (c *creation) limit(ctx context.Context) func() context.Context {
 	return sync.OnceValue(func() context.Context {
 		late, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
-		context.AfterFunc(late, cancel) // canceling before the context is done could hide the real cause
+		context.AfterFunc(late, cancel) // an earlier cancel could mask the timeout error
 		return c.cancelOnFullDisk(late)
 	})
 }
 
-// withTimeout applies the Options.Wait deadline, which the steps share, to a step's context.
+// withTimeout adds the Options.Wait deadline to a step's context. Steps share one deadline.
 func (c *creation) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, end := context.WithCancelCause(ctx)
 	limit := c.waitCtx()

@@ -22,7 +22,7 @@ func (c *creation) checkPrepare(ctx context.Context) (err error) {
 func (c *creation) prepares() bool { return c.preparation != nil }
 
 // prepareCluster installs the images, manifests and charts in the configuration's "prepare"
-// section. It gets a fresh timeout.
+// section. It restarts the Options.Wait timeout.
 func (c *creation) prepareCluster(ctx context.Context, step status.Step) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 	defer cancel()

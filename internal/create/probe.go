@@ -23,9 +23,9 @@ const (
 	probeNamespace = metav1.NamespaceSystem
 )
 
-// probeScript loops until kubernetes.default resolves. It uses only bash builtins: it opens a UDP
-// socket to trigger the lookup, and reads from an empty pipe to sleep. bash accepts either an A or
-// an AAAA record, so the lookup ends before it reaches the host's search domains, which may hang.
+// probeScript loops until kubernetes.default resolves, using only bash builtins: opening a UDP
+// socket triggers the lookup, and reading an empty pipe sleeps. The lookup stops at the first A or
+// AAAA answer, which avoids queries for the host's search domains. Those queries may hang.
 const probeScript = `exec 3<> <(:); until : 2>/dev/null >/dev/udp/kubernetes.default/443; do read -t 0.1 -u 3; done; echo resolved`
 
 // verifyDNS runs a probe pod until it resolves kubernetes.default, and then deletes it.

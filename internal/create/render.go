@@ -32,7 +32,7 @@ func (c *creation) renderNodes(context.Context) (err error) {
 	}
 	seen := c.host
 	if c.HostCluster() != nil {
-		seen = provider.Host{} // each node detects the properties of its own host
+		seen = provider.Host{} // pods may run on different hosts, so each node inspects its own at boot
 	}
 	c.Kubeadm, err = kubeadm.Render(kubeadm.Input{
 		Cluster: c.Cfg, Addrs: c.Addrs, APIHost: cluster.APIHost(c.Cfg.Name),

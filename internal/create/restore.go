@@ -35,9 +35,9 @@ type restoration struct {
 	move    *relocate.Move
 	db      *etcddb.DB
 	etcd    []byte               // the etcd snapshot, rewritten for the new nodes
-	helpers []*nodeimages.Helper // containers that keep the image volumes in use until the nodes mount them
+	helpers []*nodeimages.Helper // containers that protect the unpacked images from removal until the nodes mount them
 	usable  bool                 // if true, the cluster is kept for debugging when its workloads do not recover
-	partial string               // name of an image volume that was only partly filled
+	partial string               // name of a volume into which images were only partly unpacked
 }
 
 func (c *creation) restores() bool { return c.opt.From != nil }

@@ -143,8 +143,8 @@ func writeLayout(ctx context.Context, w io.Writer, from *snapshotfmt.Snapshot, a
 	return stream.Close(all)
 }
 
-// releaseImages removes unused image volumes after creation fails. Call it after removing the
-// nodes.
+// releaseImages removes the volumes that hold the snapshot's container images, unless they are in
+// use. Call it during rollback, after removing the nodes.
 func (c *creation) releaseImages(ctx context.Context) error {
 	err := c.ReleaseUnpacked(ctx, c.Facts)
 	if name := c.restored.partial; name != "" {

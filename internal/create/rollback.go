@@ -24,7 +24,7 @@ func (c *creation) fail(ctx context.Context, err error) error {
 	switch {
 	case deleted:
 		err = fmt.Errorf("cluster %q was deleted while it was being created: %w", c.Cfg.Name, err)
-	case c.keptUnprepared, c.kept && c.prepares(): // a failed add-on also skips the prepare step
+	case c.keptUnprepared, c.kept && c.prepares(): // if an add-on failed, Cfg.Prepare was never applied
 		return c.unprepared(err)
 	case c.kept:
 		return c.withoutAddons(err)

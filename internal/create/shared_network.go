@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// reserveSubnets picks the cluster's subnets within a shared network, if it uses one. It then calls
-// reserve() to create the load balancer container, which lists the subnets in a label. If the
-// labels show that another process picked the same subnet concurrently, it tries again.
+// reserveSubnets picks the cluster's subnets if its network is shared with other clusters. The
+// reserve callback claims them by creating the load balancer container with the subnets in a label.
+// If another cluster claimed the same subnet concurrently, reserveSubnets picks again.
 func (c *creation) reserveSubnets(ctx context.Context, reserve func(context.Context) error) error {
 	if c.Cfg.SharedNetwork == "" {
 		return reserve(ctx)

@@ -18,8 +18,8 @@ const (
 	turnPollInterval = 200 * time.Millisecond
 )
 
-// lacksTurn reports whether this command must wait because too many clusters are being created. If
-// not, it takes one of the concurrency slots.
+// lacksTurn tries to acquire the semaphore that limits concurrent "kluster create" commands. It
+// returns true if the semaphore is full.
 func (c *creation) lacksTurn() bool {
 	c.releaseTurn = cache.Turns{Dir: c.CacheDir, Of: c.host.Endpoint, AtOnce: c.host.CPUs, Patience: turnTimeout}.Take()
 	return c.releaseTurn == nil

@@ -26,7 +26,7 @@ type Target struct {
 	// HostContext is the kubeconfig context of the host cluster. Setting it selects the kubernetes
 	// provider.
 	HostContext string
-	// EngineOnly selects a container engine even if the other fields select a host cluster.
+	// EngineOnly forces Docker or Podman, even if the other fields ask for nodes that run as pods.
 	EngineOnly bool
 }
 
@@ -52,7 +52,7 @@ func (t Target) InHostCluster() (bool, error) {
 		return false, failure.New(fmt.Sprintf("unknown provider %q", chosen), failure.Exit(failure.CodeUsage),
 			failure.Hint("set --provider or %s to one of: %s", provider.Variable, strings.Join(Providers, ", ")))
 	case t.HostContext != "" && t.Provider != "" && t.Provider != kubernetes.Name:
-		return false, failure.New("a host context requires provider "+kubernetes.Name, failure.Exit(failure.CodeUsage))
+		return false, failure.New("running nodes as pods (--host-context) requires provider "+kubernetes.Name, failure.Exit(failure.CodeUsage))
 	}
 	return chosen == kubernetes.Name || t.HostContext != "", nil
 }
@@ -74,6 +74,6 @@ func (t Target) Connect(ctx context.Context, to status.Reporter, engine func(con
 	opt := kubernetes.Options{Context: t.HostContext, Credentials: docker.Credentials, Published: Images(), Reporter: to}
 	brief, cancel := context.WithTimeout(ctx, builderTimeout)
 	defer cancel()
-	opt.Builder, _ = engine(brief, t.engine()) // on error, commands that need a builder report it later
+	opt.Builder, _ = engine(brief, t.engine()) // optional: commands that need a local engine fail later
 	return connect(ctx, func(ctx context.Context) (provider.Provider, error) { return kubernetes.New(ctx, opt) })
 }

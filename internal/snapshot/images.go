@@ -132,8 +132,8 @@ func distinct(all []imageOnNode, step status.Step) []imageOnNode {
 	})
 }
 
-// storedLayers returns the image layers of existing snapshots, keyed by chain ID. Saving a layer
-// changes its chain ID, so each layer is listed under both the old and the new ID.
+// storedLayers returns the image layers of existing snapshots, keyed by chain ID. A layer is
+// repacked when it is saved, which changes its ID, so the map has both the old and the new ID.
 func (s *saver) storedLayers() map[string]snapshotfmt.Layer {
 	known := map[string]snapshotfmt.Layer{}
 	if s.store == nil {

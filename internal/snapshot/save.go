@@ -55,8 +55,8 @@ var savePlan = []steps.Step[*saver]{
 	{Name: "cluster", Title: "Checking the cluster", Run: steps.Quiet((*saver).findCluster)},
 	{Name: "destination", Title: "Checking the destination", Run: steps.Quiet((*saver).openDestination)},
 	{Name: "keys and configuration", Title: "Reading keys and configuration", Run: steps.Quiet((*saver).readSetup)},
-	// Pods are frozen during this step, so run nothing concurrently that would slow it down. It comes
-	// before the images, to capture the cluster's state as early as possible.
+	// This step runs alone, to keep pods frozen as briefly as possible. It runs before images are
+	// saved, to capture the cluster's state as early as possible.
 	{Name: "etcd and volumes", Title: "Copying etcd and volumes", Run: (*saver).capture},
 	{Name: "compressing", Title: "Compressing", Run: steps.Quiet((*saver).packCapture)},
 	{Name: "container images", Title: "Saving container images", After: []string{"etcd and volumes"}, Run: (*saver).saveImages},

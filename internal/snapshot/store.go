@@ -60,13 +60,14 @@ func findStore(ctx context.Context, env *cluster.Env) (*store, error) {
 	return openStore(ctx, env, image)
 }
 
-// openStore opens the store, creating it if necessary. The helper container can use any node image.
+// openStore mounts the snapshot volume in a helper container, creating the volume if necessary. The
+// image can be any node image.
 func openStore(ctx context.Context, env *cluster.Env, image string) (*store, error) {
 	if err := provider.Lacks(env.Provider.Abilities().Volumes); err != nil {
 		return nil, err
 	}
-	// Ignore cancellation: the cleanup after an interrupt needs the helper container to check whether
-	// the volume is empty and can be removed.
+	// Start the helper container even if ctx is canceled. Cleanup needs it to check whether the
+	// volume is empty and can be removed.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	helper, err := nodeimages.NewHelper(ctx, env, provider.NodeSpec{

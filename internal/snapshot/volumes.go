@@ -25,7 +25,7 @@ type volume struct {
 	archive *os.File
 }
 
-// ListDirs is a script that prints the volume directories under the given provisioner roots.
+// ListDirs is a script that lists the subdirectories of its arguments, one per local volume.
 const ListDirs = `for dir; do [ ! -d "$dir" ] || find "$dir" -mindepth 1 -maxdepth 1 -type d ! -name lost+found | sort; done`
 
 // findVolumes finds the local volumes. It skips volumes inside the user's host mounts, which a

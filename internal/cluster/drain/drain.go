@@ -59,8 +59,7 @@ func (d *Node) Uncordon(ctx context.Context) error {
 	return d.setCordon(ctx, nil, nil)
 }
 
-// Release is like Uncordon, but also uncordons the node if an earlier run of the same operation
-// cordoned it and was killed.
+// Release is like Uncordon, but also removes a cordon left by a killed run of the same command.
 func (d *Node) Release(ctx context.Context) error {
 	left, err := d.Left(ctx)
 	if err != nil {
@@ -77,7 +76,7 @@ func (d *Node) setCordon(ctx context.Context, cordon, mark any) error {
 	})
 }
 
-// Left reports whether an earlier run of the same operation was killed and left the node cordoned.
+// Left reports whether a killed run of the same kluster command left the node cordoned.
 func (d *Node) Left(ctx context.Context) (bool, error) {
 	n, err := d.Object(ctx)
 	return err == nil && n.Annotations[cordonedFor] == d.Work, err

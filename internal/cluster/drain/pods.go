@@ -81,8 +81,8 @@ func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error
 	return cluster.Ignore(err, IsGone)
 }
 
-// IsGone reports whether err means that a pod was deleted or replaced. The result is valid only if
-// the failed request had a UID precondition.
+// IsGone reports whether err means that a pod was deleted or replaced. Use it only for requests
+// with a UID precondition, where a Conflict error means that the pod was replaced.
 func IsGone(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsConflict(err) }
 
 // forbidden reports whether a PodDisruptionBudget currently blocks the eviction of p.

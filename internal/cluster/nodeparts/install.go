@@ -21,7 +21,7 @@ type Target struct {
 	Node provider.Node
 	// Volumes lists directories in the node that Install replaces with symlinks into a volume.
 	Volumes []string
-	// Holds is the manifest that the node will have after the installation.
+	// Holds describes the software that the node will have after Install.
 	Holds nodespec.Manifest
 }
 
@@ -32,9 +32,9 @@ func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeima
 	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, (*node).withoutOwn, (*node).activate)
 }
 
-// Unpack copies image layers into nodes, which keep their current binaries until Replace is called.
-// Unlike Install, it also copies layers that are in the node's own image, because the node may have
-// switched to other binaries since it was created.
+// Unpack copies image layers into nodes; call Replace to start using their binaries. Unlike
+// Install, Unpack also copies layers that the node's image already has, because the node's original
+// binaries may have been replaced.
 func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...provider.Node) error {
 	to := xslices.Map(nodes, func(n provider.Node) Target { return Target{Node: n} })
 	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, (*node).skip, (*node).skip)

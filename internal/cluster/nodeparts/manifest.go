@@ -26,8 +26,8 @@ func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.
 	return now, err
 }
 
-// With returns a copy of the first manifest in which each matching component is replaced by the
-// second manifest's component of the same name, if there is one.
+// With returns a copy of the first manifest, updated with components from the second. It replaces a
+// component only if both manifests list it and match(name) is true.
 func With(holds, from nodespec.Manifest, match func(component string) bool) nodespec.Manifest {
 	holds.Components = slices.Clone(holds.Components)
 	for i, own := range holds.Components {

@@ -88,7 +88,7 @@ func (n *node) drop(ctx context.Context, l nodeimages.Layer) {
 	_ = n.run(ctx, `rm -rf "$1.new"`, layerDir(l))
 }
 
-// activate links the unpacked layers into place, sets up the volumes and writes the new manifest.
+// activate symlinks the unpacked layers and volumes into place, and records what is installed.
 func (n *node) activate(ctx context.Context) error {
 	for _, l := range n.layers {
 		if err := n.run(ctx, linkScript, layerDir(l), l.Dir); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// beforeDir holds a backup of the symlinks that Replace overwrote. Keep and Restore remove it.
+// beforeDir holds a backup of the symlinks that [Replace] overwrote, until [Keep] or [Restore].
 const beforeDir = partsDir + "/before"
 
 var (
@@ -32,7 +32,7 @@ func Restore(ctx context.Context, env *cluster.Env, n provider.Node) error {
 	return nodeOf(env, n).run(ctx, restoreScript, beforeDir)
 }
 
-// Keep makes the changes of Replace permanent and writes the node's new manifest.
+// Keep makes the changes of Replace permanent and updates the node's list of installed software.
 func Keep(ctx context.Context, env *cluster.Env, n provider.Node, holds nodespec.Manifest) error {
 	if err := nodeOf(env, n).run(ctx, `rm -rf "$1"`, beforeDir); err != nil {
 		return err

@@ -28,9 +28,8 @@ const (
 	LabelManifest = "io.kluster.manifest"
 	// LabelProtocol, on images, holds the Protocol version of the image's kluster-node.
 	LabelProtocol = "io.kluster.protocol"
-	// LabelLayers, on node images, holds a JSON map from a directory to the diff ID of the layer that
-	// contains it, so that the layer can be mounted on its own. It covers the directories of
-	// preloaded images and of large binaries.
+	// LabelLayers, on node images, is a JSON map from directory to layer diff ID. It lets kluster
+	// mount just the layer that contains preloaded images or a large binary.
 	LabelLayers = "io.kluster.layers"
 	// LabelKubernetes, on images, holds the Kubernetes version, such as "v1.36.3".
 	LabelKubernetes = "io.kluster.kubernetes"
@@ -57,8 +56,8 @@ const (
 	// RoleLock is a container that serves as a lock while a command changes the cluster's nodes. It
 	// is never started.
 	RoleLock Role = "lock"
-	// RoleFault is a container that records an injected fault which the affected nodes cannot revert
-	// themselves. It is never started.
+	// RoleFault is a container that is never started and only records an injected fault. It is used
+	// for faults that must be reverted from outside the affected nodes.
 	RoleFault Role = "fault"
 	// RolePort forwards a host port to the cluster's Services.
 	RolePort Role = "port"
@@ -86,7 +85,7 @@ const InternalDomain = ".kluster.internal"
 const (
 	// NodeFile holds the Node as JSON. It is copied in before the node first starts.
 	NodeFile = "/etc/kluster/node.json"
-	// ManifestFile overrides the node image's Manifest once more components are installed on a node.
+	// ManifestFile holds the updated Manifest after software is installed on the node.
 	ManifestFile = "/etc/kluster/manifest.json"
 	// RecordFile holds the configuration that the cluster was created with. It is stored on control
 	// plane nodes and used for snapshots.
@@ -122,9 +121,9 @@ const (
 	// NetworkFile holds the node's pod CIDRs as PodRanges JSON. The pod network service writes it
 	// for the CNI plugin.
 	NetworkFile = "/run/kluster/pod-ranges.json"
-	// PolicySocket is the Unix socket on which the IPAM plugin waits until a new pod's
-	// NetworkPolicies are enforced. It exists only while the cluster has NetworkPolicies. So does the
-	// marker file PolicyMark, which also survives a node restart.
+	// PolicySocket is the Unix socket that tells the IPAM plugin when a new pod's NetworkPolicies are
+	// enforced. The socket and the marker file PolicyMark exist only while the cluster has
+	// NetworkPolicies. Only the marker file survives a node restart.
 	PolicySocket = "/run/kluster/policy.sock"
 	PolicyMark   = "/var/lib/kluster/policies"
 	// BootRecord holds the timings of kluster-node's steps during the last boot, as one JSON object
@@ -145,8 +144,8 @@ const (
 	// MirrorsDir holds the node's registry mirrors, as JSON files that each contain a []Mirror.
 	// Mirrors are tried in file name order.
 	MirrorsDir = "/etc/kluster/mirrors.d"
-	// MirrorsTrusted is the directory of MirrorsAuthority, the CA certificate of the node's registry
-	// mirror proxy. Runtimes that use the proxy trust this CA in addition to the system CAs.
+	// MirrorsTrusted is the directory that holds the CA certificate of the node's registry mirror
+	// proxy. Runtimes that use the proxy trust this CA in addition to the system CAs.
 	MirrorsTrusted   = "/run/kluster/mirrors/trusted"
 	MirrorsAuthority = MirrorsTrusted + "/kluster-mirrors.pem"
 	// BalancerManifests is the kustomization directory for MetalLB, which implements Services of
@@ -224,8 +223,8 @@ type Node struct {
 	DNSSearch []string `json:"dnsSearch,omitempty"`
 	// KeepDNSSearch keeps resolv.conf's search list. It is true if the user did not set DNSSearch.
 	KeepDNSSearch bool `json:"keepDNSSearch"`
-	// MissingCaps are the capabilities that the container engine could not grant. The OCI shim and
-	// the runtime's configuration depend on them.
+	// MissingCaps are the Linux capabilities that the container engine could not grant to the node.
+	// The node adapts its container runtime's configuration to work without them.
 	MissingCaps []string `json:"missingCaps,omitempty"`
 	// PauseImage is the sandbox image of every pod, as kubeadm names it
 	// ("registry.k8s.io/pause:3.10.2").

@@ -37,13 +37,13 @@ const (
 
 	// PodKey is the Secret key for the JSON-encoded [Pod] configuration.
 	PodKey = "pod.json"
-	// PodFilesKey is the Secret key for a tar archive of files to extract when the pod starts. On an
-	// empty disk, all files are extracted. Otherwise only the updated files are: those whose serial
-	// number, in the PAX header PodSerial, has increased.
+	// PodFilesKey is the Secret key for a tar archive to extract when the pod starts. Each file has a
+	// revision number in the PAX header PodSerial. If the pod restarts with its disk intact, only
+	// files with a newer revision are extracted.
 	PodFilesKey = "files.tar"
 	PodSerial   = "KLUSTER.serial"
-	// PodVotedKey is a Secret key that is set once a control plane pod has started. The pod then
-	// refuses to start with an empty disk, because its etcd member would have lost its data.
+	// PodVotedKey is a Secret key that is set once a control plane pod has started. If it is set and
+	// the disk is empty, the etcd member has lost its data and votes, so the pod refuses to start.
 	PodVotedKey = "voted"
 )
 
@@ -51,7 +51,7 @@ const (
 	// PodFile is where "kluster-node pod init" saves the [Pod] configuration when it finishes. It is
 	// in /dev so that it disappears when the container restarts.
 	PodFile = "/dev/.kluster-pod.json"
-	// OverlayLink is the VXLAN interface with the static IPs of a node that runs as a pod.
+	// OverlayLink is the VXLAN interface that holds the node's static IPs when nodes run as pods.
 	OverlayLink = "kluster0"
 	// PodNotFound is the exit status of "kluster-node pod pack" and "unpack" for a missing path.
 	PodNotFound = 44

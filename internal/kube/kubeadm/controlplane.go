@@ -29,9 +29,9 @@ var (
 	// skipOthers lists the phases that run only on the first control plane node. The other nodes
 	// skip them.
 	skipOthers = []string{"upload-config", "bootstrap-token", "addon"}
-	// lastPhases run once per cluster, after "kubeadm init" has installed the add-ons.
-	// bootstrap-token would otherwise delay the add-ons while it waits for a namespace. (The addon
-	// phase cannot be moved instead: skipping it in "kubeadm init" marks the add-ons as disabled.)
+	// lastPhases are postponed until "kubeadm init" is done on the first node. bootstrap-token waits
+	// for a namespace, which would delay the addon phase that follows it. The addon phase must stay
+	// in "kubeadm init", or kubeadm records the add-ons as disabled.
 	lastPhases = [][]string{{"bootstrap-token", "--skip-token-print"}}
 	// dnsPhases are the phases that cluster DNS depends on.
 	dnsPhases = []string{"addon", "addon/all", "addon/coredns", "addon/kube-proxy"}
@@ -52,7 +52,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	if !first {
 		skip = append(skip, skipOthers...)
 	}
-	// Render the kubelet's files here, unless kubeadm must apply a patch directory to them.
+	// If the user set a kubeadm patch directory, let kubeadm write and patch the kubelet's files.
 	kubelet := reg["patches"] == nil
 	if kubelet {
 		out.Files = append(out.Files, r.kubeletFiles(reg, true)...)
@@ -71,7 +71,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	}
 	alone := len(r.controlPlanes) == 1 && r.tuned()
 	if alone || r.in.Restored {
-		// Run upload-config separately, so that later joins and upgrades get ConfigFile's settings.
+		// Upload the unmodified ConfigFile to the cluster, for later joins and upgrades.
 		phases = append([][]string{{"upload-config", "all"}}, phases...)
 	}
 	if alone {
@@ -81,7 +81,7 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	out.WithoutDNS = first && slices.ContainsFunc(user, func(phase string) bool { return slices.Contains(dnsPhases, phase) })
 	var last [][]string
 	for _, phase := range phases {
-		// Move the phase after "kubeadm init", unless the user skips it or one of its subphases.
+		// Postpone the phase until "kubeadm init" is done, unless the user skips any part of it.
 		if inPart := func(s string) bool { return strings.HasPrefix(s, phase[0]) }; first && !slices.ContainsFunc(user, inPart) {
 			skip = append(skip, phase[0])
 			last = append(last, phaseCommand(ConfigFile, phase...))
@@ -104,15 +104,14 @@ func (r *renderer) controlPlane(out *Node, reg object, first bool) {
 	out.Commands = append(r.startCommands(child(conf, "localAPIEndpoint"), etcd, kubelet), all)
 	out.Commands = append(out.Commands, last...)
 	if !first {
-		// Remove super-admin.conf to match "kubeadm join", which does not create it. The node may
-		// have needed the file during startup.
+		// Remove super-admin.conf after startup, to match a node set up by "kubeadm join".
 		out.Commands = append(out.Commands, []string{"rm", "-f", superAdminConf})
 	}
 }
 
 // startCommands returns the commands that run before the main "kubeadm init". If the kubelet is
-// already running, they start etcd and then kube-apiserver, so that the two do not compete for CPU.
-// A parallel start would be no faster, because each component waits for the previous one.
+// already running, they start etcd first and kube-apiserver second. Starting both at once would
+// only cause CPU contention, because kube-apiserver has to wait for etcd anyway.
 func (r *renderer) startCommands(endpoint object, etcdConfig string, kubelet bool) [][]string {
 	commands := [][]string{phaseCommand(ConfigFile, "certs", "all")}
 	if child(r.cluster, "etcd")["external"] == nil {

@@ -36,7 +36,7 @@ var hardenedArgs = map[string][]arg{
 		{"encryption-provider-config", EncryptionFile},
 		// Kubelet serving certificates are signed by the cluster CA; see package pki.
 		{"kubelet-certificate-authority", "/etc/kubernetes/pki/ca.crt"},
-		// Don't extend the lifetime of pod tokens to a year.
+		// By default, the API server extends pods' service account tokens to a year.
 		{"service-account-extend-token-expiration", "false"},
 		{"tls-cipher-suites", strings.Join(strongCiphers, ",")},
 		// Values from the CIS benchmark.
@@ -108,10 +108,10 @@ func encryption(key []byte) object {
 	}
 }
 
-// resolveAuthentication resolves conflicts between the user's flags and kluster's
-// --authentication-config, which would stop kube-apiserver from starting. It also replaces
-// --anonymous-auth=false with that config, which allows anonymous health checks. Otherwise the
-// kubelet's probes would fail, and the API server would restart endlessly.
+// resolveAuthentication fixes two flag settings that would break kube-apiserver. It replaces
+// --anonymous-auth=false, which fails the kubelet's probes, with an --authentication-config that
+// allows anonymous health checks only. If the user's flags conflict with kluster's
+// --authentication-config, it drops kluster's flag.
 func resolveAuthentication(api object) {
 	args, ok := argsOf(api["extraArgs"])
 	if !ok {

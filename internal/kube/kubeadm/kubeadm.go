@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// Input holds a cluster's configuration and the values determined during creation. EncryptionKey is
-// secret. EtcdToken is less sensitive, because it only keeps etcd clusters from mixing by accident.
+// Input holds a cluster's configuration and the values determined during creation. Keep its
+// EncryptionKey secret. EtcdToken only identifies the etcd cluster, so it is less sensitive.
 type Input struct {
 	Cluster *clusterconfig.Cluster
 	// Addrs maps each node name to its static IPs, primary family first.

@@ -91,8 +91,8 @@ func (p patches) apply(k kind, doc object) (object, error) {
 	return doc, nil
 }
 
-// merge applies an RFC 7386 merge patch to doc, except that flag lists are merged by name. A patch
-// that adds a flag must not remove the flags that the cluster needs.
+// merge applies an RFC 7386 merge patch to doc. Unlike the RFC, it merges flag lists by name, so
+// that a patch that adds one flag keeps the existing flags.
 func merge(doc, patch object) {
 	for key, v := range patch {
 		if v == nil {

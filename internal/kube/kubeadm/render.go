@@ -111,8 +111,8 @@ func (r *renderer) node(n clusterconfig.Node, first bool) (Node, error) {
 	return out, nil
 }
 
-// commonParts renders the parts that are common to all nodes, whether they are created with the
-// cluster or added later. reg is the node's InitConfiguration or JoinConfiguration.
+// commonParts renders the kubelet files, labels and annotations that every node needs. It also
+// returns the node's InitConfiguration or JoinConfiguration.
 func (r *renderer) commonParts(n clusterconfig.Node, first bool, own patches) (out Node, reg object, err error) {
 	out.Files = slices.Clone(r.dropIns)
 	if reg, err = r.registration(n, first, own); err != nil {

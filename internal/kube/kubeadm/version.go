@@ -13,7 +13,7 @@ import (
 type release struct {
 	// api is the configuration API version that kubeadm reads.
 	api string
-	// phases maps each current phase name to its name in this release. The value is "" if this
+	// phases maps the latest kubeadm's phase names to the names in this release, or to "" if this
 	// release lacks the phase.
 	phases map[string]string
 	// kubeletArgs are additional flags that kubeadm passes to every kubelet.
@@ -35,7 +35,7 @@ type release struct {
 	// anonymousGate is the feature gate that lets kube-apiserver limit anonymous access to certain
 	// paths. It is set only for releases in which the gate is off by default.
 	anonymousGate string
-	// pause is the pause image tag for the kubelet's flags, or "" if the flag was removed.
+	// pause is the image tag for --pod-infra-container-image, or "" if the kubelet lacks that flag.
 	pause string
 }
 

@@ -48,9 +48,9 @@ type Source interface {
 	// Images returns the images. Some sources fill in the config and the layer sizes only when Read
 	// is called.
 	Images() []*Image
-	// Read calls the put function once for each wanted layer, in any order. The map is keyed by the
-	// layer digests that Images reports. If a layer is corrupt, its reader returns an error instead of
-	// io.EOF. After Read returns, the images are fully populated.
+	// Read calls put() once for each layer whose digest is in the wanted set, in any order. Use the
+	// digests that Images returned. A corrupt layer's reader returns an error instead of io.EOF. Read
+	// also fills in any missing image configs and layer sizes.
 	Read(ctx context.Context, wanted map[v1.Hash]bool, put func(l Layer, r io.Reader) error) error
 }
 

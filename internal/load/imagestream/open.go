@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/load/splice"
 )
 
-// Opener is a Source that may be able to open its layers as files, for concurrent reading.
+// Opener is an optional interface for a Source whose layers can be read concurrently.
 type Opener interface {
 	// Open opens the wanted layers. It returns errors.ErrUnsupported if they are only available
 	// through Read. After Open, the images are fully populated.
@@ -99,7 +99,7 @@ func (s *files) Open(context.Context, map[v1.Hash]bool) (Opened, error) {
 	return openFiles{s, shared}, nil
 }
 
-// openFiles implements Opened for a tree.
+// openFiles provides the layers of an open image archive or directory.
 type openFiles struct {
 	*files
 	shared
@@ -109,7 +109,6 @@ func (o openFiles) Layer(_ context.Context, l Layer) splice.Seq { return o.conte
 
 // shared is an image archive or directory that is open for concurrent reads.
 type shared interface {
-	// content returns the named file's content as a one-element sequence.
 	content(name string) splice.Seq
 	io.Closer
 }

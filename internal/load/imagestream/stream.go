@@ -43,7 +43,7 @@ type Stream struct {
 	rest int64 // padding still to be written after the previous file
 }
 
-// NewStream starts a stream of images. The images need not be fully populated until Close.
+// NewStream starts a stream of images. Their configs are not needed until Close.
 func NewStream(w io.Writer, all []*Image) *Stream {
 	return &Stream{w: w, plan: all, done: map[string]bool{}}
 }

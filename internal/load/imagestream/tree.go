@@ -122,7 +122,7 @@ func (t *archiveTree) each(ctx context.Context, do func(h *tar.Header, at int64,
 			return err
 		}
 		at := int64(-1)
-		if r == f && !sparse(h) { // tar.Reader does not read past the header
+		if r == f && !sparse(h) { // tar.Reader does not read ahead, so f is at the content
 			at, err = f.Seek(0, io.SeekCurrent)
 		}
 		if err == nil {

@@ -19,7 +19,7 @@ import (
 
 const (
 	awaitPoll = 50 * time.Millisecond
-	// awaitLimit ends the wait if the caller has died. Normally the caller times out first.
+	// awaitLimit is a fallback timeout, in case the caller dies. Normally the caller times out first.
 	awaitLimit = 24 * time.Hour
 )
 
@@ -68,9 +68,9 @@ func exists(pattern string) error {
 	return err
 }
 
-// tlsHandshake returns nil if a TLS handshake with addr succeeds. A TCP connect is not enough,
-// because an API server accepts connections long before it serves them. The certificate is not
-// verified, and apiproxy.Hold does not delay the connection.
+// tlsHandshake returns nil if a TLS handshake with addr succeeds, ignoring the certificate. A TCP
+// connect is not enough, because an API server accepts connections long before it serves them. The
+// dialer bypasses the iptables rule that delays other API clients during startup.
 func tlsHandshake(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

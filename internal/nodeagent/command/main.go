@@ -84,7 +84,7 @@ func codeOf(err error) int {
 	return 1
 }
 
-// report logs err. A multi-line error quotes another command's output, so it is printed verbatim.
+// report logs err. Multi-line errors contain command output, so they are printed unescaped.
 func report(log *slog.Logger, err error) {
 	if text := err.Error(); strings.Contains(text, "\n") {
 		fmt.Fprintln(os.Stderr, text)

@@ -56,7 +56,7 @@ type load struct {
 	engine Engine
 	in     *os.File
 	stream *imagestream.Receiver
-	// The entries field holds the stream's non-layer files in order. The texts field indexes them.
+	// The stream's metadata files, in order of arrival and by name.
 	entries []entry
 	texts   map[string][]byte
 
@@ -66,7 +66,7 @@ type load struct {
 	// error is stored in the "failed" field.
 	requests     chan *layerRequest
 	failed       error
-	stopSessions func() // stops the goroutine that runs the sessions
+	stopSessions func() // aborts the background "docker load" requests
 	now          *layerRequest
 	// saved holds the layers that arrived before Docker requested them. It maps each layer name to
 	// a temporary file.
@@ -160,7 +160,7 @@ func (l *load) layer(f imagestream.Received) error {
 	}
 	switch {
 	case want == nil || !l.needed(f.Name, want.place):
-		_, err = io.CopyN(io.Discard, l.in, f.Size) // Docker has since got the layer from another source
+		_, err = io.CopyN(io.Discard, l.in, f.Size) // Docker no longer needs this layer
 		return err
 	case want.file == f.Name && !l.needed(f.Name, want.place+1):
 		return l.sendLayer(l.in, f.Size)
@@ -168,8 +168,8 @@ func (l *load) layer(f imagestream.Received) error {
 	return l.save(f)
 }
 
-// feed answers Docker's layer requests from the saved layers. It stops at the first request for a
-// layer that is not saved, and returns that request. It returns nil if no requests remain.
+// feed sends Docker the layers that it requests, as long as they are buffered in temporary files.
+// It returns the first request that it cannot serve, or nil if no requests remain.
 func (l *load) feed() (*layerRequest, error) {
 	for {
 		if l.now == nil {
@@ -271,7 +271,7 @@ func tarOf(entries []entry) ([]byte, error) {
 	return archive.Bytes(), err
 }
 
-// end aborts the "docker load" requests that were kept open to protect the unpacked layers.
+// end aborts the "docker load" requests that stayed open to prevent layer garbage collection.
 func (l *load) end() {
 	if l.now != nil {
 		l.now.pipe.Close()

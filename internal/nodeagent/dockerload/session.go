@@ -22,14 +22,14 @@ import (
 )
 
 const (
-	// poll is how often to check whether Docker has opened the next pipe. Every Nth check, where N
-	// is allPolls, covers all remaining pipes.
+	// poll is how often to check whether Docker has opened the next layer's pipe. Docker may skip
+	// layers, so all remaining pipes are checked at the longer interval poll*allPolls.
 	poll     = 4 * time.Millisecond
 	allPolls = 8
 	// abortTimeout is how long to wait for an aborted load to finish.
 	abortTimeout = 5 * time.Second
-	// markPrefix starts the name of the marker file that a process locks while it loads an image.
-	// An unlocked marker older than orphanAge means that the process was killed.
+	// markPrefix is the name prefix of the lock file that a process holds while loading an image. If
+	// the file is unlocked and older than orphanAge, the process was killed.
 	markPrefix = "kluster-load-"
 	orphanAge  = time.Minute
 )
@@ -62,8 +62,8 @@ type layerRequest struct {
 	pipe  *os.File
 }
 
-// runSessions starts a "docker load" for each image in turn, and reports each layer that Docker
-// waits for on l.requests.
+// runSessions starts a "docker load" for each image in turn. Whenever Docker needs a layer,
+// runSessions sends a request to l.requests.
 func (l *load) runSessions(ctx context.Context, plan [][]imagestream.Planned) {
 	var all []*session
 	defer func() {

@@ -33,7 +33,7 @@ const (
 	// DataDir is etcd's data directory, where a volume is mounted. etcd writes to DataDir/member.
 	DataDir = "/var/lib/etcd"
 	member  = "member"
-	// Dir is a directory in the volume. It exists from the start of MoveToImage until MoveBack completes.
+	// Dir is the directory in etcd's volume that holds the disk image. MoveBack removes it.
 	Dir = ".kluster"
 	// File names in Dir.
 	newImage, image, oldImage = "new-image", "image", "old-image"
@@ -48,8 +48,8 @@ const (
 )
 
 const (
-	// headroom is the disk image's size beyond etcd's data. It must fit the 64 MiB WAL segment that
-	// etcd preallocates on startup. The image file is sparse, so unused space costs nothing.
+	// headroom is the extra space in the disk image. etcd needs at least 64 MiB to preallocate a WAL
+	// segment on startup. The image file is sparse, so unused space costs nothing.
 	headroom = 256 << 20
 	// HostReserve is the space that must remain free on the volume's file system.
 	HostReserve = 2 << 30

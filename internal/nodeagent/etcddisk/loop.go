@@ -24,7 +24,7 @@ const (
 func checkLoop() error {
 	_, err := freeLoop()
 	if errors.Is(err, os.ErrPermission) {
-		return errors.New("the node may not use loop devices, which require a rootful container engine")
+		return errors.New("the node has no permission to use loop devices: they require a rootful container engine")
 	}
 	return err
 }

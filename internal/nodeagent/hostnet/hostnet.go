@@ -24,7 +24,7 @@ var ErrNoDefaultRoute = errors.New("no default route")
 type Route struct {
 	Interface string
 	Gateway   netip.Addr // IPv4 if available
-	MTU       int        // in bytes; the overlay link's if there is one, else the interface's
+	MTU       int        // MTU of Interface, or of the VXLAN interface if the node runs as a pod
 }
 
 // DefaultRoute returns the default route, preferring IPv4, or ErrNoDefaultRoute. It reads files

@@ -14,7 +14,7 @@ const stateListen = "0A"
 // Ports holds the UDP and TCP ports that a server listens on. A port is 0 if there is no listener.
 type Ports struct{ UDP, TCP uint16 }
 
-// PortsOn returns the first UDP and TCP ports bound on an IPv4 address, according to root/proc/net.
+// PortsOn returns the first UDP and TCP ports bound on an IPv4 address. It reads <root>/proc/net.
 func PortsOn(root string, addr netip.Addr) (Ports, error) {
 	udp, err := portOn(root, "/proc/net/udp", addr, "")
 	if err != nil {
