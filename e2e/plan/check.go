@@ -12,12 +12,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// Check verifies that planned, the specs selected by f, match the suite's definition. f must come
-// from Suite.Filter. list is the Kubernetes conformance list for the suite's version, or nil for a
-// suite of Go packages.
+// Check verifies that the specs about to run (planned) match the suite's definition. f is the
+// result of Suite.Filter. list holds the Kubernetes conformance spec names, or is nil for a suite
+// of Go packages.
 func (s Suite) Check(f report.Filter, planned, list []string) error {
 	if len(planned) == 0 && len(s.Specs) > 0 {
-		f = report.Filter{Labels: f.Labels} // omit the focus from the error, because the user did not set it
+		f = report.Filter{Labels: f.Labels} // keep the generated focus expression out of the error
 	}
 	if len(planned) == 0 {
 		return s.noMatchError(f, list)

@@ -40,8 +40,8 @@ type Suite struct {
 	Program     Program `yaml:"program"`
 	// Labels is a Ginkgo label filter.
 	Labels string `yaml:"labels"`
-	// Specs lists exact spec names from any Kubernetes version (see Renamed). If it is empty, the
-	// suite includes every spec that matches Labels.
+	// Specs lists full spec names, in old or new Kubernetes spelling. If it is empty, the suite
+	// includes every spec that matches Labels.
 	Specs []string `yaml:"specs"`
 	// Packages lists the directories of the suite's Go packages. For kluster's own suites, they are
 	// relative to the module root. For a user's suite, they come from the command line.
@@ -52,13 +52,13 @@ type Suite struct {
 	MakesClusters bool `yaml:"makesClusters"`
 	// OneNode is true if the suite must run on a single-node cluster created for the run.
 	OneNode bool `yaml:"oneNode"`
-	// Cluster holds the default "kluster e2e run" flags for creating a temporary cluster. The run uses
-	// an existing cluster instead if the map is empty or the user names a cluster.
+	// Cluster holds default "kluster e2e run" flags for the suite's temporary cluster. If it is empty,
+	// or the user names a cluster, the suite runs on an existing cluster.
 	Cluster map[string]string `yaml:"cluster"`
 	// LeftOut lists the excluded specs and the reasons.
 	LeftOut []LeftOut `yaml:"leftOut"`
-	// Images lists the images that the specs use in addition to pause, without registry or tag.
-	// Empty means all conformance images.
+	// Images lists the images that the specs need, without registry or tag. The pause image is
+	// implied. An empty list means all conformance images.
 	Images []string `yaml:"images"`
 	// Nodes is the minimum number of nodes that must be schedulable for pods with no tolerations.
 	Nodes int `yaml:"nodes"`
@@ -109,7 +109,7 @@ func (s Suite) forSIG(label string) Suite {
 // driversPlaceholder is the placeholder for storage driver names in a suite's label filter.
 const driversPlaceholder = "{drivers}"
 
-// OfDrivers reports whether the suite tests storage drivers, which the user must name.
+// OfDrivers reports whether the suite needs the names of the storage drivers to test.
 func (s Suite) OfDrivers() bool { return strings.Contains(s.Labels, driversPlaceholder) }
 
 // ForDrivers returns the suite with the driver names filled in.
@@ -118,8 +118,7 @@ func (s Suite) ForDrivers(names []string) Suite {
 	return s
 }
 
-// OfKluster reports whether s is one of kluster's own suites. Their specs are in the kluster source
-// tree and test the running kluster binary.
+// OfKluster reports whether the suite tests kluster itself, with specs from kluster's source tree.
 func (s Suite) OfKluster() bool { return s.Program == Package && s.Packages[0] != s.Name }
 
 // Names returns all suite names, with the SIG suites last.

@@ -44,7 +44,7 @@ func For(dir, kubernetes string) (Table, error) {
 			failure.Hint("delete the file; the next run recreates it"))
 	}
 	for name, times := range maps.Clone(base) {
-		base[plan.Renamed(name)] = times // the cluster's Kubernetes version may be newer than the built-in table
+		base[plan.Renamed(name)] = times // also store it under the spec's name in newer Kubernetes versions
 	}
 	maps.Copy(base, local)
 	return base, nil

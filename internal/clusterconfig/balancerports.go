@@ -35,8 +35,8 @@ func balancerPorts(w *rawConfig, balancer string, p *problems) []PortMapping {
 	if kind := loadbalancer.Get(w.Networking.APIBalancer); len(specs) > 0 && !kind.Services {
 		p.add(item(balancerPortsField, 0), "add them afterwards with kluster port add", "cannot publish Service ports during cluster creation when networking.apiBalancer is %s", kind.Name)
 	}
-	// Load balancer ports listen on loopback by default, even with a kind configuration file. kind
-	// has no such ports, so there is no need to match its default of listening on all addresses.
+	// These ports are specific to kluster, so they default to loopback even in a kind file, where
+	// other ports default to all addresses.
 	native := *w
 	native.kind = false
 	out := ports(&native, specs, balancerPortsField, p)
@@ -52,15 +52,15 @@ func balancerPorts(w *rawConfig, balancer string, p *problems) []PortMapping {
 func (w *rawConfig) portsFromFlags(flags []string, p *problems) {
 	for _, text := range flags {
 		if serviceInPort.MatchString(text) {
-			p.add("--port", "create the Service first, then run: kluster port add "+text, "cannot name a Service during cluster creation")
+			p.add("--port", "create the Service first, then run: kluster port add "+text, "cannot forward to a specific Service during cluster creation")
 			continue
 		}
 		w.addPort("--port", text, text, p)
 	}
 }
 
-// addPort parses a port and appends it to the load balancer's ports. If the port is invalid, the
-// error message quotes the user's original text (written).
+// addPort parses a port mapping and appends it to the load balancer's ports. The "written" argument
+// is the user's original text, for error messages.
 func (w *rawConfig) addPort(field, written, port string, p *problems) {
 	m, complaint := parsePort(port)
 	if complaint != "" {

@@ -25,15 +25,15 @@ type Cluster struct {
 	// both are set, they must agree.
 	KubernetesVersion string
 	Image             string
-	// Substitutes maps a requested Kubernetes version to another patch release to use if its
-	// download fails. Only versions taken from kindest/node image tags have such a fallback.
+	// Substitutes maps a Kubernetes version to a fallback patch release, which is used if the download
+	// fails. Only versions taken from kindest/node image tags have a fallback.
 	Substitutes map[string]string `json:"-"`
 	// ImageFrom selects where the node image comes from. If empty, the fastest available source is
 	// used.
 	ImageFrom string `json:",omitempty"`
 	// Runtime and OCIRuntime are the defaults for nodes that do not set their own.
 	Runtime, OCIRuntime string
-	// Ephemeral means the cluster need not survive a power failure on the host.
+	// Ephemeral trades durability for speed: a host power failure may corrupt the cluster.
 	Ephemeral bool
 	// Hardened enables stricter security, such as Secret encryption; see docs/security.md.
 	Hardened bool `json:",omitempty"`
@@ -178,8 +178,8 @@ type Patches struct {
 	ContainerdJSON6902 []string
 }
 
-// JSON6902 is an RFC 6902 patch for the generated document of the given kind. extraArgs and
-// kubeletExtraArgs are string maps for a v1beta3 patch, and name/value lists for a v1beta4 patch.
+// JSON6902 is an RFC 6902 patch for the kubeadm configuration document named by Kind. Version
+// determines the form of extraArgs and kubeletExtraArgs: maps in v1beta3, lists in v1beta4.
 type JSON6902 struct {
 	Group, Version, Kind string
 	Patch                string // JSON

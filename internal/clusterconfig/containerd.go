@@ -44,8 +44,8 @@ var criMoves = []criMove{
 	{"enable_cdi", "", ""}, // always on
 }
 
-// movePath converts a path under the version 2 CRI plugin to a version 3 path under "plugins". ok
-// is false if the setting was removed.
+// movePath converts the path of a CRI setting from containerd config version 2 to version 3. The
+// result is relative to "plugins". ok is false if version 3 removed the setting.
 func movePath(path []string) (moved []string, ok bool) {
 	for _, m := range criMoves {
 		from := strings.Split(m.from, "/")
@@ -74,8 +74,8 @@ type tomlPatch struct {
 	text    string
 }
 
-// containerdPatches validates TOML patches and converts them to configuration version 3. If the
-// patches are for several versions, it keeps only those for the newest, as kind does. Patches
+// containerdPatches validates TOML patches and converts them to containerd config version 3. If
+// patches declare different config versions, the older ones are dropped, as in kind. Patches
 // without a version are always kept.
 func containerdPatches(texts []patchText, p *problems) []string {
 	var list []tomlPatch
@@ -145,7 +145,7 @@ func checkSnapshotter(name, field string, p *problems) bool {
 	return name == nodeSnapshotter
 }
 
-// upgradeTOML moves version 2 CRI settings to their version 3 locations.
+// upgradeTOML converts the CRI settings in a containerd config from version 2 to version 3.
 func upgradeTOML(doc table) {
 	plugins, _ := doc["plugins"].(table)
 	for _, name := range []string{criV2, "cri"} {
@@ -191,8 +191,8 @@ func eachLeaf(t table, path []string, f func([]string, any)) {
 	}
 }
 
-// put sets the value at path, unless one is already set. If a patch has a setting in both
-// containerd's version 2 and version 3 formats, the version 3 value therefore wins.
+// put sets the value at path, unless one is already set. This keeps a setting converted from
+// containerd config version 2 from overwriting one written for version 3.
 func put(t table, path []string, value any) {
 	for _, key := range path[:len(path)-1] {
 		sub, ok := t[key].(table)
@@ -241,8 +241,8 @@ func containerdJSONPatches(texts []patchText, p *problems) []string {
 	return out
 }
 
-// upgradePointer converts a version 2 path to version 3. It returns false if the setting was
-// removed.
+// upgradePointer converts a JSON patch path from containerd config version 2 to version 3. It
+// returns false if version 3 removed the setting.
 func upgradePointer(path []string) ([]string, bool) {
 	if len(path) < 3 || path[0] != "plugins" || path[1] != criV2 && path[1] != "cri" {
 		return path, true

@@ -22,7 +22,7 @@ func (w *rawConfig) nodesFromFlags(f Flags, p *problems) {
 	case f.Nodes != nil && len(given) > 1:
 		p.add("--nodes", "remove one of the flags", "cannot be combined with %s", given[1])
 	case f.Nodes != nil:
-		// --nodes N creates three schedulable control plane nodes, or one if N < 3.
+		// With --nodes, three nodes (one in smaller clusters) are schedulable control planes.
 		w.shorthand = true
 		n, controlPlanes := bounded("--nodes", f.Nodes, 1, MaxNodes, 1, p), 1
 		if n >= 3 {
@@ -49,8 +49,8 @@ func givenCounts(f Flags) []string {
 	return given
 }
 
-// bounded validates an optional count. It returns the fallback if the count is nil or out of range,
-// so a huge count cannot cause a huge allocation. An out-of-range count is also recorded in p.
+// bounded returns *given, or fallback if it is nil. An out-of-range count is reported as a problem
+// and also replaced by fallback, to avoid a huge allocation.
 func bounded(field string, given *int, minimum, maximum, fallback int, p *problems) int {
 	switch {
 	case given == nil:

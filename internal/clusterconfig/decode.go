@@ -56,7 +56,7 @@ func decodeValue(n *yaml.Node, v reflect.Value, path string, p *problems) {
 func decodeDocument(n *yaml.Node, v reflect.Value, path string, p *problems) {
 	switch n.Kind {
 	case yaml.MappingNode:
-		// Encoding is much more expensive than parsing, so check the size limits first.
+		// Check the size limits first, because converting the mapping back to text is expensive.
 		trial := p.budget
 		if _, err := trial.expand(n, 0); err != nil {
 			p.budget = trial

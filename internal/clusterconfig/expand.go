@@ -32,8 +32,8 @@ func (s *budget) checkYAML(at position) error {
 	return nil
 }
 
-// expand returns a copy of a tree with aliases and merge keys ("<<") resolved. It keeps positions
-// and drops comments.
+// expand returns a copy of a YAML tree with aliases and merge keys ("<<") resolved. It keeps line
+// and column numbers, and drops comments.
 func (s *budget) expand(n *yaml.Node, depth int) (*yaml.Node, error) {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias

@@ -10,8 +10,8 @@ import (
 // argLists are the kubeadm fields that changed from string maps to name/value lists in v1beta4.
 var argLists = map[string]bool{"extraArgs": true, "kubeletExtraArgs": true}
 
-// obsolete lists, by kind, the fields that were removed in v1beta4. They are safe to drop, since
-// kluster waits for readiness itself.
+// obsolete lists, by Kind, the fields that no longer exist in kubeadm's v1beta4. They are dropped
+// from patches. The timeouts among them are not needed, since kluster waits for readiness itself.
 var obsolete = map[string][]string{
 	"ClusterConfiguration": {"apiServer.timeoutForControlPlane", "useHyperKubeImage", "dns.type"},
 	"JoinConfiguration":    {"discovery.timeout"},

@@ -61,9 +61,8 @@ type Options struct {
 	// IsNodeImage reports whether ref is a local kluster node image. It is used to recognize a
 	// kluster image that has been tagged as kindest/node. It may be nil.
 	IsNodeImage func(ref string) bool
-	// PathExists reports whether a path on the host exists. If the function is nil, paths are not
-	// checked. Paths in a kind file are never checked, because kind lets the container engine
-	// create missing paths, and kluster does the same.
+	// PathExists reports whether a host path exists. If nil, paths are not checked. It is not used for
+	// kind files, where the container engine creates missing paths.
 	PathExists func(path string) bool
 	// ReadFile reads a CA certificate file. If it is nil, the files are skipped.
 	ReadFile func(path string) ([]byte, error)
@@ -95,8 +94,8 @@ func overlay(to, from reflect.Value) {
 	}
 }
 
-// applyFlags overrides the file's settings with the flags. --image and the runtime flags also
-// override per-node settings, and --kubernetes-version overrides kindest/node tags.
+// applyFlags overrides the file's settings with the flags. --image, --runtime and --oci-runtime
+// also override per-node settings. --kubernetes-version also overrides kindest/node image tags.
 func (w *rawConfig) applyFlags(f Flags, p *problems) {
 	override := func(value *string, field, flag, given string) {
 		if given != "" {

@@ -60,9 +60,8 @@ func readJSONPatch(spec kindJSON6902, field string, p *problems) (jsonPatch, boo
 	return jsonPatch{field, spec.Kind, age, ops}, ok
 }
 
-// version returns the kubeadm API version to use when applying the patch. It returns v1beta3 if the
-// patch names v1beta3 or older, or if it names no version but treats extraArgs as a map. Otherwise
-// it returns the newest version.
+// version returns the API version in which to apply the patch, normally the newest. It is v1beta3
+// for patches that declare v1beta3 or older, and for unversioned ones that use extraArgs as a map.
 func (j jsonPatch) version() string {
 	known := patchKinds[j.kind].versions
 	newest := len(known) - 1

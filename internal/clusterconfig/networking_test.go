@@ -50,7 +50,7 @@ func TestBadNetworking(t *testing.T) {
 		{"podSubnet: 10.1.0.0/16,fd00::/56", "podSubnet: two subnets require ipFamily dual (set networking.ipFamily to dual)"},
 		{"ipFamily: dual\npodSubnet: 10.1.0.0/16,10.2.0.0/16", "podSubnet: must be one subnet, or one of each family"},
 		{"ipFamily: dual\nnodeSubnet: 172.30.0.0/24", "nodeSubnet: ipFamily dual requires one subnet of each family"},
-		{"ipFamily: dual\npodSubnet: 10.1.0.0/16,fd00::/56\nserviceSubnet: fd01::/112,10.2.0.0/16", "the IP families are in a different order"},
+		{"ipFamily: dual\npodSubnet: 10.1.0.0/16,fd00::/56\nserviceSubnet: fd01::/112,10.2.0.0/16", "IPv4 and IPv6 must be in the same order"},
 		{"podSubnet: 10.96.0.0/12", "10.96.0.0/16 overlaps 10.96.0.0/12 in networking.podSubnet"},
 		{"nodeSubnet: 10.244.3.0/24", "nodeSubnet: 10.244.3.0/24 overlaps 10.244.0.0/16 in networking.podSubnet"},
 		{"podSubnet: 10.0.0.0/7", "podSubnet: 10.0.0.0/7 is too large: with a /24 per node, it must be /8 or smaller"},

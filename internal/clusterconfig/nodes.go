@@ -53,8 +53,8 @@ func checkCounts(controlPlanes, workers int, p *problems) {
 	}
 }
 
-// schedule decides whether control plane nodes can run workloads. Unless open is true, it adds the
-// default NoSchedule taint to each control plane node whose taints the user left unset.
+// schedule adds the default NoSchedule taint to control plane nodes whose taints are unset. If open
+// is true, it leaves them schedulable instead.
 func schedule(nodes []Node, open bool) {
 	for i := range nodes {
 		n := &nodes[i]

@@ -31,8 +31,8 @@ func (k patchKind) newest() string { return k.group + "/" + k.versions[len(k.ver
 // kubePatch is one YAML document of a kubeadm patch.
 type kubePatch struct {
 	kind string
-	// age ranks the patch's API version, from 0 for the oldest in patchKinds. It is -1 if the patch
-	// has no version and therefore applies to all versions.
+	// age is the index of the patch's API version in patchKinds; higher means newer. It is -1 for a
+	// patch without an API version, which applies to all versions.
 	age  int
 	node *yaml.Node
 }
@@ -69,8 +69,8 @@ func patchTarget(kind, apiVersion, field string, p *problems) (age int, ok bool)
 	return 0, false
 }
 
-// newestOnly drops a patch if the list has one for the same kind with a newer API version, because
-// users often repeat a patch once per API version. Patches without a version are always kept.
+// newestOnly keeps, for each Kind, only the patches with the newest API version, because users
+// often repeat a patch for each version. Patches without a version are always kept.
 func newestOnly[T any](list []T, of func(T) (kind string, age int)) []T {
 	newest := map[string]int{}
 	for _, x := range list {

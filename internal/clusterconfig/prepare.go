@@ -116,7 +116,7 @@ func (r prepareResolver) paths(written []string, field string) (out []string) {
 	return out
 }
 
-// path returns the absolute form of a path that must exist.
+// path makes a path absolute and checks that it exists.
 func (r prepareResolver) path(written, field string) string {
 	absolute := r.absolute(written, field)
 	switch {

@@ -104,7 +104,7 @@ func (p *problems) add(field, hint, format string, args ...any) {
 		return
 	}
 	at, file := p.find(field), p.file
-	// A name that starts with "--" is a flag, unless the file has a key with that name.
+	// Omit the file name for a problem with a flag. A key in the file may also start with "--".
 	if _, inFile := p.at[field]; !inFile && strings.HasPrefix(field, "--") {
 		file = ""
 	}

@@ -99,8 +99,8 @@ func (r Record) Resolve(f Flags, o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// resized returns the recorded nodes, adjusted to the node counts in the flags. If the flags set no
-// count for a role, that role keeps its nodes.
+// resized returns the stored node list, grown or shrunk to the node counts in the flags. A role
+// without a count keeps its nodes.
 func (r Record) resized(f Flags, p *problems) []RecordedNode {
 	workers := len(r.withRole(nodespec.RoleWorker))
 	if f.Nodes == nil {

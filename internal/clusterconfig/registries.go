@@ -28,8 +28,7 @@ type (
 	LocalRegistry = v1alpha1.LocalRegistry
 	// Cache is a pull-through cache. An empty URL means the registry's default URL.
 	Cache = v1alpha1.Cache
-	// Proxy is the nodes' HTTP proxy. Proxy.No, the NO_PROXY list, does not yet include the
-	// cluster's own addresses.
+	// Proxy is the nodes' HTTP proxy. The cluster's own addresses are added to NO_PROXY later.
 	Proxy = v1alpha1.Proxy
 )
 

@@ -45,7 +45,7 @@ func kubeletVersion(spec v1alpha1.Node, role nodespec.Role, c *Cluster, field st
 	case own == "" || own == c.KubernetesVersion:
 		return ""
 	case c.KubernetesVersion == "":
-		p.add(field, "set the top-level kubernetesVersion too", "cannot check the version skew because the cluster sets only an image")
+		p.add(field, "set the top-level kubernetesVersion too", "cannot check the version skew: the cluster's Kubernetes version is not set")
 	case role == nodespec.RoleControlPlane:
 		p.add(field, "set older versions on workers only", "control plane nodes must run the cluster version %s, not %s", c.KubernetesVersion, own)
 	default:

@@ -53,8 +53,8 @@ func resolveSubnets(spec v1alpha1.Networking, c *Cluster, p *problems) {
 	checkOverlaps(uses, p)
 }
 
-// startsWithIPv6 reports whether IPv6 is the primary IP family. It checks the first CIDR of the
-// first dual-stack subnet setting or, if there is none, of the first non-empty setting.
+// startsWithIPv6 reports whether the user listed IPv6 first, making it the primary IP family. If
+// the pod, Service and node subnets disagree, a dual-stack setting takes precedence.
 func startsWithIPv6(uses []subnetUse) bool {
 	var primary netip.Prefix
 	maximum := 0
@@ -110,7 +110,7 @@ func completeSubnets(u subnetUse, given []netip.Prefix, family string, v6first b
 	switch {
 	case len(given) == len(defaults):
 		if given[0].Addr().Is6() != v6first {
-			p.add(u.field, "list the primary family first everywhere", "the IP families are in a different order than in another subnet field")
+			p.add(u.field, "list the primary family first everywhere", "IPv4 and IPv6 must be in the same order in all subnet fields")
 		}
 		return given
 	case !u.v4.IsValid():
@@ -196,8 +196,8 @@ func checkNodeSubnet(s netip.Prefix, c *Cluster) string {
 	if need := len(c.Nodes) + extraNodeAddrs; 1<<host < need {
 		return fmt.Sprintf("is too small: %d addresses are needed (%d for nodes, %d reserved)", need, len(c.Nodes), extraNodeAddrs)
 	}
-	// The container engine assigns addresses from the last quarter of the subnet. The API server's
-	// virtual IP is just below that quarter, and all node addresses must fit below the virtual IP.
+	// The subnet holds, in order: the node addresses, the API server's virtual IP, and a last quarter
+	// reserved for the container engine.
 	if maximum := 3<<host/4 - 3; loadbalancer.Get(c.Networking.APIBalancer).Virtual && len(c.Nodes) > maximum {
 		return fmt.Sprintf("is too small: the %s virtual IP leaves room for only %d nodes", c.Networking.APIBalancer, maximum)
 	}

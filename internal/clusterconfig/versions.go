@@ -35,7 +35,7 @@ type versionRequest struct {
 // images, so their tags only select the version.
 func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 	var requests []versionRequest
-	var explicit []string // kubelet versions that are never substituted
+	var explicit []string // explicit kubelet versions, which get no fallback version
 	for _, n := range w.Nodes {
 		explicit = append(explicit, kubeversion.Normalize(n.KubernetesVersion))
 	}
@@ -94,8 +94,8 @@ func (w *rawConfig) kindKubelet(v versionRequest, cluster string, c *Cluster, o 
 	return v.version
 }
 
-// overridden reports whether to ignore v and use the cluster's version, and warns the user if so.
-// It is true for a kindest/node tag that differs only in the patch version, which kind allows.
+// overridden reports whether the cluster's version replaces the requested version v, and warns if
+// so. This happens if v comes from a kindest/node tag and only the patch number differs.
 func (w *rawConfig) overridden(v versionRequest, cluster string) bool {
 	if !v.fromKindImage || semver.MajorMinor(v.version) != semver.MajorMinor(cluster) {
 		return false
@@ -110,8 +110,8 @@ func (w *rawConfig) note(text string) {
 	}
 }
 
-// allowSubstitute records a fallback for a Kubernetes version that kluster does not know. The
-// fallback is the newest known patch release of the same minor version.
+// allowSubstitute picks a fallback in case a Kubernetes version unknown to kluster cannot be
+// downloaded. The fallback is the newest known patch release of the same minor version.
 func (c *Cluster) allowSubstitute(version string, o Options) {
 	row := kubeversion.NewestOfMinor(version, o.KubernetesVersions)
 	if row == "" || slices.Contains(o.KubernetesVersions, version) {
@@ -153,8 +153,8 @@ func (o Options) lookupVersion(label string) (string, error) {
 	return o.LookupVersion(label)
 }
 
-// versionOfImage returns the Kubernetes version in an image's tag, if any. kluster cannot run
-// kind's images, so it clears *image for kindest/node, unless that is a retagged kluster image.
+// versionOfImage returns the Kubernetes version in an image's tag, if any. If the image is one of
+// kind's, which kluster cannot run, it also clears *image so that the default image is used.
 func (w *rawConfig) versionOfImage(image *string, field string, o Options, p *problems) versionRequest {
 	if m := klusterImage.FindStringSubmatch(*image); m != nil {
 		return versionRequest{version: kubeversion.Normalize(m[1]), field: field}
@@ -168,10 +168,10 @@ func (w *rawConfig) versionOfImage(image *string, field string, o Options, p *pr
 }
 
 func (w *rawConfig) versionOfKindTag(tag, field string, o Options, p *problems) string {
-	version := kubeversion.Normalize(tag) // a tag may lack the "v", because container engines ignore tags in references with a digest
+	version := kubeversion.Normalize(tag) // users may omit the "v" if the image is pinned by digest
 	switch row := kubeversion.NewestOfMinor(version, o.KubernetesVersions); {
 	case !semver.IsValid(version):
-		p.add(field, "pass --kubernetes-version", "kindest/node images only select a Kubernetes version, and this one has no version tag")
+		p.add(field, "pass --kubernetes-version", "cannot determine the Kubernetes version: the kindest/node image has no version tag")
 		return ""
 	case row != "" && version != semver.MajorMinor(version) && !kubeversion.Supported(version) && !slices.Contains(o.KubernetesVersions, version):
 		w.note(kubeversion.Substitution(version, row, "the requested version cannot be downloaded"))

@@ -35,7 +35,7 @@ func TestVersions(t *testing.T) {
 		{name: "kind's image without a row", file: kind + "nodes: [{image: 'kindest/node:v1.30.0'}]", version: "v1.30.0"},
 		{name: "kind's image and the same explicitly", file: kluster("image: kindest/node:v1.35.1\nkubernetesVersion: v1.35.1"), version: "v1.35.1"},
 		{name: "kind's image, unpublished", file: kind + "nodes: [{image: 'kindest/node:v1.35.1-mine'}]", version: "v1.35.4", note: "using Kubernetes v1.35.4 instead of v1.35.1-mine"},
-		{name: "kind's image, latest", file: kind + "nodes: [{image: 'kindest/node:latest'}]", err: "this one has no version tag"},
+		{name: "kind's image, latest", file: kind + "nodes: [{image: 'kindest/node:latest'}]", err: "the kindest/node image has no version tag"},
 		{
 			name: "kind's older worker", file: kind + "nodes: [{image: 'kindest/node:v1.36.3'}, {role: worker, image: 'kindest/node:v1.34.0'}]",
 			version: "v1.36.3", substitutes: map[string]string{"v1.34.0": "v1.34.4"},
@@ -57,7 +57,7 @@ func TestVersions(t *testing.T) {
 			version: "v1.38.0-alpha.0.123+0123456789abcd", image: "kluster/node:v1.38.0-alpha.0.123_0123456789abcd-0123456789ab",
 		},
 		{name: "image of a release candidate", file: kluster("image: kluster/node:v1.38.0-rc.1-0123456789ab"), version: "v1.38.0-rc.1", image: "kluster/node:v1.38.0-rc.1-0123456789ab"},
-		{name: "kind's image by digest", file: kind + "nodes: [{image: 'kindest/node@sha256:ab'}]", err: "this one has no version tag"},
+		{name: "kind's image by digest", file: kind + "nodes: [{image: 'kindest/node@sha256:ab'}]", err: "the kindest/node image has no version tag"},
 		{
 			name: "two versions", file: kind + "nodes: [{image: 'kindest/node:v1.35.4'}, {image: 'kindest/node:v1.34.4'}]",
 			err: "nodes[1].image: Kubernetes v1.34.4 conflicts with nodes[0].image, which requests v1.35.4",

@@ -22,9 +22,8 @@ type Info struct {
 	Address  string `json:"address"` // listen address on the host
 	HostPort int    `json:"hostPort"`
 	Port     int    `json:"port"` // Service port
-	// Service is the NAMESPACE/NAME of the Service that currently receives the connections, or ""
-	// if there is none. If the API server is unavailable, the field is set only if the user named a
-	// Service.
+	// Service is the NAMESPACE/NAME of the Service that the port currently forwards to, or "". If the
+	// API server is unavailable, it is the Service that the user requested, if any.
 	Service string `json:"service,omitempty"`
 	// Removable is false for ports published at cluster creation.
 	Removable bool `json:"removable"`

@@ -146,7 +146,7 @@ func warning(p Info, requested string, candidates []service) string {
 		return fmt.Sprintf("several Services have port %d (%s), but %s forwards to only one; to choose, run: kluster port add HOSTPORT:svc/NAMESPACE/NAME:%[1]d",
 			p.Port, names(candidates), p.Name())
 	case p.Service == "" && len(candidates[0].addrs) > 0:
-		return fmt.Sprintf("%s does not reach Service %s, whose IP is not among the first in the pool; run: kluster port add HOSTPORT:svc/%[2]s:%d", p.Name(), candidates[0].name, p.Port)
+		return fmt.Sprintf("%s does not reach Service %s: by default, only the first few load balancer IPs are tried; run: kluster port add HOSTPORT:svc/%[2]s:%d", p.Name(), candidates[0].name, p.Port)
 	}
 	return ""
 }

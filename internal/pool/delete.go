@@ -123,7 +123,7 @@ func (p *Pools) discard(ctx context.Context, r record) error {
 	return nil
 }
 
-// destroy deletes r's cluster, unless another cluster has taken its name.
+// destroy deletes r's cluster. It leaves alone a same-named cluster that the pool did not create.
 func (p *Pools) destroy(ctx context.Context, r record) error {
 	found, err := p.presenceOf(ctx, r)
 	if err == nil && found != foreign {

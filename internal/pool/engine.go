@@ -19,7 +19,8 @@ import (
 // clusters is the interface through which a pool manages its clusters. Tests use a fake.
 type clusters interface {
 	key(ctx context.Context, cfg *clusterconfig.Cluster) (string, error)
-	// creations returns the creation IDs of the containers and networks of the named cluster.
+	// creations returns the IDs of the create operations that produced the named cluster's containers
+	// and networks.
 	creations(ctx context.Context, name string) ([]string, error)
 	create(ctx context.Context, cfg *clusterconfig.Cluster, creation string, timeout time.Duration) error
 	reset(ctx context.Context, name string, timeout time.Duration) error
@@ -46,11 +47,11 @@ func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creatio
 }
 
 func (e *engine) reset(ctx context.Context, name string, timeout time.Duration) error {
-	// A reset does not undo "kluster component set". Fail, so that the pool recreates the cluster.
+	// A reset would keep user-supplied binaries, so fail and let the pool recreate the cluster.
 	if replaced, err := component.List(ctx, e.env, name); err != nil {
 		return err
 	} else if len(replaced) > 0 {
-		return errors.New("the cluster runs a custom build of " + replaced[0].Name)
+		return errors.New("the cluster runs a local build of " + replaced[0].Name)
 	}
 	return checkpoint.Recycle(ctx, e.env, name, timeout)
 }

@@ -48,7 +48,7 @@ func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]stri
 			lookUp = e.env.ImageStore().Image
 		}
 		img, err := lookUp(ctx, ref)
-		if err != nil && !errors.Is(err, provider.ErrNotFound) { // the create reports a missing image
+		if err != nil && !errors.Is(err, provider.ErrNotFound) { // cluster creation reports a missing image later
 			return nil, err
 		}
 		ids = append(ids, cmp.Or(img.ID, ref))

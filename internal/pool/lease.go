@@ -81,8 +81,8 @@ func (p *Pools) Lease(ctx context.Context, opt LeaseOptions) (*Lease, error) {
 	}
 }
 
-// await waits for a free slot in the pool and reserves it for this process, not yet for q.Holder.
-// Otherwise, if q.Holder died, another process could take the cluster while we still prepare it.
+// await waits for a free slot in the pool and reserves it for this process. The lease passes to
+// q.Holder only after setup, so that the holder's exit cannot free a half-prepared cluster.
 func (q *request) await(ctx context.Context) (claimed record, err error) {
 	for noted := false; ; {
 		var members []record
@@ -188,7 +188,7 @@ func (q *request) recreate(ctx context.Context, r *record) error {
 	}
 	// Free memory and host ports: delete idle clusters that have this configuration but were created
 	// from older images or files.
-	q.sweep(ctx, "has outdated inputs", func(old record) bool { return old.Family == q.family && old.Pool != q.pool })
+	q.sweep(ctx, "was created from outdated images or files", func(old record) bool { return old.Family == q.family && old.Pool != q.pool })
 	if err := q.clusters.create(ctx, renamed(q.Config, r.Name), r.Creation, q.Wait); err != nil {
 		return err
 	}

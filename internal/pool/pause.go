@@ -34,8 +34,8 @@ func (p *Pools) startPauser() {
 	}
 }
 
-// PauseIdle pauses each cluster once it has been idle for PauseAfter. It returns when no running
-// cluster is idle, or immediately if another process is doing the same.
+// PauseIdle pauses each cluster once it has been idle for PauseAfter, and returns when all idle
+// clusters are paused. It returns immediately if another process is already running PauseIdle.
 func (p *Pools) PauseIdle(ctx context.Context) error {
 	unlock, err := p.store.tryLock(pauserLock)
 	if errors.Is(err, host.ErrLocked) {
@@ -58,8 +58,9 @@ func (p *Pools) PauseIdle(ctx context.Context) error {
 	}
 }
 
-// claimDue reserves a cluster that has been idle long enough to pause, if any. If none is idle, it
-// calls quit before unlocking the store, so that the next Release starts a new PauseIdle process.
+// claimDue reserves a cluster that has been idle long enough to pause, if any. If no cluster is
+// idle, it calls quit to release pauserLock. The store is still locked at that point, so a
+// concurrent Release sees that it must start a new PauseIdle process.
 func (p *Pools) claimDue(ctx context.Context, quit func()) (due record, more bool, err error) {
 	err = p.store.locked(ctx, func(all []record) error {
 		idle := xslices.Filter(all, func(r record) bool { return r.State == Idle && r.Complete })

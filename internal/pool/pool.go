@@ -1,8 +1,8 @@
 // Package pool leases clean clusters to tests. Clusters with the same configuration form a pool of
 // bounded size, and are reset between leases.
 //
-// There is no daemon. Each cluster has a record in the cache directory, which processes change under
-// a file lock. A process acts on a cluster only while the record names it as the holder.
+// There is no daemon. Each cluster has a JSON file (its lease record) in the cache directory,
+// guarded by a file lock. A process must reserve the cluster in that file before using it.
 package pool
 
 import (
@@ -55,8 +55,8 @@ func Open(ctx context.Context, env *cluster.Env) (*Pools, error) {
 	}, nil
 }
 
-// scopeOf returns a hash of the host name, cache directory and container engine or host cluster.
-// Each combination has its own pools, since a host cannot see another host's processes.
+// scopeOf returns a hash of the host name, cache directory and provider endpoint. Each combination
+// gets separate pools, because one host cannot check if a lease holder on another is alive.
 func scopeOf(ctx context.Context, env *cluster.Env, cache string) (string, error) {
 	hostname, err := os.Hostname()
 	if err != nil {

@@ -23,7 +23,7 @@ type ReleaseOptions struct {
 	// Names are the clusters to release. If empty, all of Holder's leases are released.
 	Names  []string
 	Holder cluster.Creator
-	// Force allows Names to include the leases of other processes.
+	// Force releases the named clusters even if another process leased them.
 	Force bool
 }
 

@@ -32,11 +32,11 @@ type record struct {
 	Version int    `json:"version"`
 	Name    string `json:"name"`
 	Pool    string `json:"pool"`
-	// Family is a hash of the configuration alone. Unlike Pool, it stays the same when the images or
-	// files that the configuration refers to change.
+	// Family is a hash of the cluster configuration only. The Pool field's hash also covers the images
+	// and files that the configuration refers to.
 	Family string `json:"family,omitempty"`
 	// Creation is a unique ID that distinguishes the cluster from others of the same name. It is saved
-	// first, so that the pool recognizes the cluster even if its creation is interrupted.
+	// before the cluster is created, so that the pool also recognizes a half-created cluster.
 	Creation string `json:"creation"`
 	// Complete is true if the cluster is reusable: it was fully created and is not being deleted.
 	Complete bool      `json:"complete"`
@@ -51,7 +51,7 @@ type record struct {
 func (r record) free() bool { return r.Holder == "" }
 
 func (r record) holder() cluster.Creator {
-	c, _ := cluster.ParseCreator(r.Holder) // the zero value counts as a dead process
+	c, _ := cluster.ParseCreator(r.Holder) // an unparsable holder is treated as a dead process
 	return c
 }
 
@@ -61,7 +61,7 @@ func (r record) heldBy(holder cluster.Creator, state State) record {
 	return r
 }
 
-// freed returns a copy of r with no holder. It restarts the idle timer only if r was leased.
+// freed returns a copy of r that no process holds. If this ends a lease, the idle timer restarts.
 func (r record) freed(state State) record {
 	if r.State == Leased {
 		r.Since = time.Now()
@@ -149,7 +149,7 @@ func (s store) load() ([]record, error) {
 			continue
 		}
 		r, err := s.read(name)
-		if err != nil { // it may belong to a newer release, whose clusters must be left alone
+		if err != nil { // skip the file: a newer kluster may have written it
 			slog.Debug("ignoring a lease record", "file", s.file(name), "error", err)
 			continue
 		}
@@ -213,7 +213,7 @@ func (s store) exists(name string) bool {
 // errClaimLost means that a cluster was released, possibly by another process.
 var errClaimLost = errors.New("the lease has ended")
 
-// whileHeld runs the callback under the store's lock, or fails if the reservation in r has ended.
+// whileHeld runs the callback under the store's lock. It fails if r's cluster was already released.
 // It ignores the cancellation of ctx, so that an interrupted command can still save its result.
 func (s store) whileHeld(ctx context.Context, r record, do func() error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
@@ -228,12 +228,12 @@ func (s store) whileHeld(ctx context.Context, r record, do func() error) error {
 	})
 }
 
-// update replaces the lease record r with next. It fails if the reservation in r has ended.
+// update replaces the lease record r with next. It fails if the cluster was already released.
 func (s store) update(ctx context.Context, r, next record) error {
 	return s.whileHeld(ctx, r, func() error { return s.save(next) })
 }
 
-// forget deletes the lease record r. It fails if the reservation in r has ended.
+// forget deletes the lease record r. It fails if the cluster was already released.
 func (s store) forget(ctx context.Context, r record) error {
 	return s.whileHeld(ctx, r, func() error { return s.remove(r.Name) })
 }

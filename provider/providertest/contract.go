@@ -26,11 +26,10 @@ type Options struct {
 	Prefix string
 	// Image is the image that the test nodes run. Create it with BuildImage or [Image].
 	Image v1.Image
-	// Offer, if not nil, publishes an image from the provider's store, so that the machines that run
-	// the nodes can use it.
+	// Offer, if not nil, makes a loaded image available to the machines that will run the nodes.
 	Offer func(ref string) error
-	// CopyFromHidesOwners is true if CopyFrom reports root as the owner of all files. The contract then
-	// checks owners inside the node.
+	// CopyFromHidesOwners is true if CopyFrom reports root as the owner of all files. The tests then
+	// check ownership inside the node instead.
 	CopyFromHidesOwners bool
 }
 

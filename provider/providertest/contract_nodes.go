@@ -76,8 +76,8 @@ func (s *suite) TestRestart(t *testing.T) {
 	}
 }
 
-// waitForGreetings waits until a node's log contains program.Greeting the given number of times.
-// The log persists across restarts, and each start adds a greeting once init can handle signals.
+// waitForGreetings waits until a node has logged its startup message the given number of times. A
+// node logs the message on every start, as soon as it can handle signals.
 func (s *suite) waitForGreetings(t *testing.T, id string, want int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -68,7 +68,7 @@ func (s *suite) TestReadImage(t *testing.T) {
 	wantIs(t, err, provider.ErrNotFound)
 }
 
-// openImage reads the same layers through OpenImage, if it is supported, from two goroutines.
+// openImage tests concurrent layer reads through OpenImage, if the provider supports it.
 func (s *suite) openImage(t *testing.T, ref string, want provider.ImageContent, wanted map[string]bool) {
 	t.Helper()
 	opened, err := s.p.Abilities().Images.OpenImage(t.Context(), ref, wanted)

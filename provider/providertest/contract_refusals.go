@@ -7,8 +7,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// TestRefusals checks that a host cluster rejects host ports and host mounts without creating
-// anything.
+// TestRefusals checks that a provider that runs nodes as pods rejects host ports and host mounts,
+// and leaves nothing behind.
 func (s *suite) TestRefusals(t *testing.T) {
 	ports, mounts := s.spec("a"), s.spec("b")
 	ports.Ports, mounts.Mounts = []provider.Port{{NodePort: 80, HostPort: freePort(t)}}, []provider.Mount{{HostPath: t.TempDir(), Path: "/data"}}
@@ -22,7 +22,7 @@ func (s *suite) TestRefusals(t *testing.T) {
 	}
 }
 
-// wantIsOrUnable checks that err wraps kind, or says that pausing or connecting is unsupported.
+// wantIsOrUnable is like wantIs, but also accepts an "unsupported" error for pausing or connecting.
 func (s *suite) wantIsOrUnable(t *testing.T, err, kind error) {
 	t.Helper()
 	can := s.p.Abilities()

@@ -35,7 +35,7 @@ func (s *suite) TestRemove(t *testing.T) {
 			t.Errorf("leftovers are %q, want %q among them", left, want)
 		}
 	}
-	if got := countPrefix(left, "volume "); got != 2 { // engines have one volume per path, and host clusters have one per node
+	if got := countPrefix(left, "volume "); got != 2 { // one volume per path, or per node if nodes run as pods
 		t.Errorf("%d volumes are left, want 2: %q", got, left)
 	}
 	for range 2 { // removing twice is not an error

@@ -17,7 +17,7 @@ import (
 // Provider is an in-memory fake of provider.Provider. Set its fields before use. Its nodes store
 // files in memory, and commands run in them are passed to the Handle callback.
 type Provider struct {
-	// HostInfo and From are the values that the Host and Access methods return.
+	// HostInfo is returned by Host(), and From is returned by Access().
 	HostInfo provider.Host
 	From     provider.Access
 	// HostCluster is returned as Abilities.HostCluster.

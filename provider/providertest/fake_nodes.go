@@ -79,7 +79,7 @@ func (p *Provider) find(id string) (*fakeNode, error) {
 	return nil, fmt.Errorf("node %q: %w", id, provider.ErrNotFound)
 }
 
-// name returns the name of the node with the given ID or name. p.Fail and p.Calls use node names.
+// name resolves a node ID to the node's name. It returns any other string unchanged.
 func (p *Provider) name(id string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// PrivateRegistry starts a registry on loopback that requires login, and returns its address. It
-// answers with the given HTTP status if the credentials are wrong. Like Quay, it also answers
-// manifest requests with that status until a blob has been pushed.
+// PrivateRegistry starts a registry on loopback that requires login, and returns its address. Wrong
+// credentials get the given HTTP status. To mimic Quay, so do manifest requests while the registry
+// is empty.
 func PrivateRegistry(t *testing.T, login provider.Credentials, status int) string {
 	t.Helper()
 	var exists atomic.Bool

@@ -170,7 +170,7 @@ func recordsOf(ctx context.Context, env *cluster.Env, c conformance, placed []Pl
 	return append(known, archive.Images()...), nil
 }
 
-// markUpstream sets the upstream digest of each image that is identical to the upstream image.
+// markUpstream fills in the Upstream digest of images that were pulled rather than built locally.
 func markUpstream(placed []Placed, known []nodespec.ImageRecord) {
 	for i, img := range placed {
 		for _, r := range known {
@@ -206,8 +206,8 @@ func MissingImages(wanted []string, held map[string][]NodeImage) map[string][]st
 	return lacking
 }
 
-// is(name) reports whether name refers to img. It compares normalized references, because Docker
-// Engine omits the docker.io prefix.
+// The "is" method reports whether name refers to img. It compares fully qualified names, because
+// Docker Engine omits the docker.io prefix.
 func (img NodeImage) is(name string) bool {
 	return slices.ContainsFunc(img.Refs, func(ref string) bool {
 		whole, err := imagestream.QualifiedName(ref)

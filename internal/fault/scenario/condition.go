@@ -38,8 +38,7 @@ func (r *run) until(ctx context.Context, c Condition, limit time.Duration, progr
 	}
 }
 
-// keepsHolding checks that a condition stays true for the given duration. Each poll gets the same
-// timeout as the first check.
+// keepsHolding polls a condition for the duration "during", and fails as soon as it is false.
 func (r *run) keepsHolding(ctx context.Context, c Condition, within, during time.Duration) error {
 	for began := time.Now(); time.Since(began) < during; {
 		if !wait.For(ctx, r.timing.Poll) {
@@ -52,9 +51,8 @@ func (r *run) keepsHolding(ctx context.Context, c Condition, within, during time
 	return nil
 }
 
-// holds evaluates a condition. It returns nil if the condition is true, or else an error that
-// explains why not. The check times out after Timing.Ask. A command condition gets the step's
-// remaining time if that is longer, because the command may itself be waiting for something.
+// holds returns nil if the condition is true, or an error that explains why not. The check times
+// out after Timing.Ask, but a user's command may also use all the time left in the step.
 func (r *run) holds(ctx context.Context, c Condition, left time.Duration) error {
 	timeout := r.timing.Ask
 	if c.Command != nil {

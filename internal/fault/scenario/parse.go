@@ -176,7 +176,7 @@ func (c *checker) fault(path string, f *Fault) {
 		c.names = append(c.names, f.As)
 	}
 	if _, ok := f.Params[faultspec.ParamFrom]; ok {
-		c.wrong(path+".params["+faultspec.ParamFrom+"]", "set from: next to params:, as a list of selectors", "not allowed in params")
+		c.wrong(path+".params["+faultspec.ParamFrom+"]", `move "from" up one level, as a list of node selectors`, "not allowed in params")
 		return
 	}
 	if !c.time(path+".for", f.For) {

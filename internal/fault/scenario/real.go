@@ -39,8 +39,8 @@ type Real struct {
 
 var _ Cluster = (*Real)(nil)
 
-// Open connects to a cluster. Call it before injecting faults, while the kubeconfig can still be
-// read. A copy of the kubeconfig is written to dir for the scenario's commands.
+// Open connects to a cluster. Call it before injecting faults, which can make the kubeconfig
+// unreadable. A copy of the kubeconfig is written to dir for the scenario's commands.
 func Open(ctx context.Context, env *cluster.Env, name, dir string) (*Real, error) {
 	conf, err := env.Kubeconfig(ctx, name, false)
 	if err != nil {
@@ -189,7 +189,7 @@ func hasAPI(m Machine) error {
 	return nil
 }
 
-// Real.Write updates this annotation on this namespace to check that the API server accepts writes.
+// The annotation and namespace used to test whether the API server accepts writes.
 const (
 	writeAnnotation = "kluster.dev/scenario"
 	writeNamespace  = "default"

@@ -30,8 +30,8 @@ type Cluster interface {
 
 	// Unready returns the Nodes that are not Ready, as a map from name to reason.
 	Unready(ctx context.Context) (map[string]string, error)
-	// Answers sends an API server readiness check to the given control plane node or load balancer.
-	// Write sends a write request instead. Both return nil if the request succeeds.
+	// Answers checks API server readiness through the given control plane node or load balancer. Write
+	// checks that an API write through it succeeds.
 	Answers(ctx context.Context, by Machine) error
 	Write(ctx context.Context, by Machine) error
 	// PodsReady returns nil if at least one pod matches and all matching pods are Ready.
@@ -42,8 +42,8 @@ type Cluster interface {
 	CleanUp(ctx context.Context) error
 }
 
-// Timing holds the poll interval (Poll), the timeout for one check (Ask) and the timeout for
-// cleanup (CleanUp). A check that runs a command gets the longer of Ask and its step's timeout.
+// Timing holds the poll interval (Poll), the timeout for one check (Ask) and the cleanup timeout
+// (CleanUp).
 type Timing struct {
 	Poll, Ask, CleanUp time.Duration
 }
@@ -164,7 +164,7 @@ func (r *run) fault(ctx context.Context, f *Fault, report *StepReport) error {
 		}
 		from = pick(from, func(m Machine) bool { return !slices.Contains(spec.Nodes, m.Name) })
 		if len(from) == 0 {
-			return errors.New(`"from" selects only the target nodes, so the fault has no peers`)
+			return errors.New(`"from" must select at least one node that is not in "nodes"`)
 		}
 		spec.Params[faultspec.ParamFrom] = strings.Join(names(from), ",")
 	}

@@ -72,21 +72,20 @@ type Check struct {
 
 // Condition is an assertion about the cluster. Exactly one field is set.
 type Condition struct {
-	// Ready selects nodes that must be Ready. The NotReady field selects nodes that must not be
-	// Ready.
+	// Ready and NotReady select the nodes that must have that status.
 	Ready    []string `json:"ready"`
 	NotReady []string `json:"notReady"`
-	// Answers selects the control plane nodes or load balancer on which the API server's readiness
-	// check must succeed. Silent selects those on which it must fail.
+	// Answers and Silent select control plane nodes or the load balancer. An API readiness check sent
+	// to each must succeed (Answers) or fail (Silent).
 	Answers []string `json:"answers"`
 	Silent  []string `json:"silent"`
-	// Writes selects the control plane nodes or load balancer on which an API write must succeed.
-	// Refuses selects those on which it must fail.
+	// Writes and Refuses select control plane nodes or the load balancer. An API write sent to each
+	// must succeed (Writes) or fail (Refuses).
 	Writes  []string `json:"writes"`
 	Refuses []string `json:"refuses"`
 	// Pods selects pods that must all be Ready. At least one pod must match.
 	Pods *Pods `json:"pods"`
-	// Undone, if true, means that all of the scenario's faults must have ended.
+	// Undone requires that none of the scenario's faults is still active.
 	Undone bool `json:"undone"`
 	// Command runs on the host with KUBECONFIG set, and must exit with ExitCode.
 	Command *Command `json:"command"`

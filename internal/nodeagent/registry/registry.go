@@ -1,10 +1,8 @@
 // Package registry is a minimal read-only registry that serves images to a cluster's nodes over
 // plain HTTP. It is needed for a few images that pods pull even if the node already has them.
 //
-// Push registries and pull-through caches (internal/registry/registryserver) run the distribution
-// registry instead. That registry is not used here, because images would have to be pushed to it or
-// converted to its storage format. This package directly serves the OCI layout from which nodes
-// also load images.
+// It serves an OCI layout directory as is. The CNCF Distribution registry, which kluster uses
+// elsewhere, would need the images to be pushed or converted first.
 package registry
 
 import (

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// namespace and manager must match the upstream manifests and kluster's kustomization.
+	// These two values must match MetalLB's manifests and kluster's kustomization.
 	namespace = "metallb-system"
 	manager   = "kluster"
 	// poolName is the name of the IPAddressPool and L2Advertisement, which are applied last.
@@ -39,8 +39,8 @@ var _ Cluster = Kubectl{}
 // owned is a kubectl output format that prints an object's name and managed-by label.
 const owned = `jsonpath={.metadata.name} {.metadata.labels.app\.kubernetes\.io/managed-by}`
 
-// markers are the objects that identify a MetalLB installation. The CRD detects installations in
-// other namespaces. Installations that kluster does not manage are left alone.
+// markers are the objects whose presence shows that MetalLB is installed. The CRD is included
+// because a user may have installed MetalLB in another namespace.
 var markers = [][]string{{"namespace", namespace}, {"customresourcedefinition", "ipaddresspools.metallb.io"}}
 
 // State reads the managed-by label of MetalLB's namespace and CRD to see who installed it.

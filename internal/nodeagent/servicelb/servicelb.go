@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// turn keeps control planes from installing MetalLB at the same time: the nth one waits n*turn. An
-	// installation takes less than this, even on a busy host.
+	// turn staggers the control plane nodes so that only one installs MetalLB at a time: node n waits
+	// n*turn. It is longer than an installation takes, even on a busy host.
 	turn = 10 * time.Second
 	// retry is the delay between installation attempts.
 	retry = 3 * time.Second
@@ -34,7 +34,7 @@ const (
 
 // Service installs MetalLB on demand.
 type Service struct {
-	// The Made function blocks until the control plane is bootstrapped. Until then, the admin
+	// Made is called to wait until the control plane is bootstrapped. Before that, the admin
 	// credentials in Kubeconfig have no permissions.
 	Made       func(context.Context) error
 	Kubeconfig string

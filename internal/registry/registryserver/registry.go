@@ -71,8 +71,8 @@ func (m *Servers) ensure(ctx context.Context, s Spec, image func(context.Context
 	return true, errors.Join(err, m.rollBack(ctx, *node))
 }
 
-// rollBack removes a container that failed to start. If the start was interrupted and the container
-// is running, it is kept: it is probably still starting, and other processes may use it.
+// rollBack removes a registry container after a failed start. If kluster was merely interrupted, a
+// running container is kept, because other processes may be using it.
 func (m *Servers) rollBack(ctx context.Context, node provider.Node) error {
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
@@ -115,8 +115,8 @@ func (m *Servers) find(ctx context.Context, s Spec) (*provider.Node, error) {
 	return &nodes[i], nil
 }
 
-// create creates the registry's container. The container name acts as a lock: if another process
-// created the container first, that process owns it. Both processes may start it.
+// create creates the registry's container. If another process created it first, create returns that
+// container with created set to false. Either process may then start it.
 func (m *Servers) create(ctx context.Context, s Spec, image func(context.Context) (string, error)) (node *provider.Node, created bool, err error) {
 	ref, err := image(ctx)
 	if err != nil {
@@ -139,9 +139,8 @@ func (m *Servers) create(ctx context.Context, s Spec, image func(context.Context
 	return nil, false, err
 }
 
-// containerSpec returns the spec of a registry's container. The container reaches the upstream
-// through the container engine's default network, because cluster networks are deleted with their
-// clusters.
+// containerSpec returns the spec of a registry's container. It uses the container engine's default
+// network for outbound traffic, because a cluster's network disappears with the cluster.
 func (m *Servers) containerSpec(ctx context.Context, s Spec, image string) (provider.NodeSpec, error) {
 	host, err := m.provider.Host(ctx)
 	if err != nil {

@@ -54,8 +54,8 @@ func Cache(upstream, url string) Spec {
 	return Spec{Upstream: upstream, URL: cmp.Or(url, upstreams[upstream], "https://"+upstream)}
 }
 
-// credentialsHost returns the registry host for which a cache needs credentials. That is the host
-// of the custom URL if one is set, and the upstream otherwise.
+// credentialsHost returns the registry host that a pull-through cache logs in to: s.Upstream, or
+// the host of s.URL if the user set a custom URL.
 func (s Spec) credentialsHost() string {
 	if u, err := url.Parse(s.URL); err == nil && s != Cache(s.Upstream, "") {
 		return u.Host

@@ -176,9 +176,9 @@ func (m *Servers) files(ctx context.Context, s Spec) ([]file, error) {
 		file{helperFile, 0o700, helperOf(s, credentialsFile)}), nil
 }
 
-// helperOf returns the credential helper script of a pull-through cache. The script prints the
-// credentials only for hosts in the upstream registry's domain. Otherwise they could leak, because
-// the cache sends them to whichever token server the upstream names.
+// helperOf returns the credential helper script of a pull-through cache. An upstream registry can
+// direct the cache to log in at any token server. To avoid leaking the credentials, the script
+// prints them only for hosts in the upstream's own domain.
 func helperOf(s Spec, credentials string) []byte {
 	domain := s.URL
 	if u, err := url.Parse(s.URL); err == nil {
@@ -217,9 +217,9 @@ func (m *Servers) credentials(ctx context.Context, s Spec) ([]byte, error) {
 
 type tree = map[string]any
 
-// configOf returns the registry's config file. A pull-through cache never expires content, and uses
-// a credential helper so that kluster can update the credentials. The helper also lets it start
-// offline: with credentials in the config file, it would contact the upstream at startup.
+// configOf returns the registry's config file. A pull-through cache never expires content. It reads
+// its credentials from a helper script, so that kluster can update them. Inline credentials would
+// also make the cache contact its upstream at startup, which fails offline.
 func configOf(s Spec) ([]byte, error) {
 	config := tree{
 		"version": "0.1",
@@ -230,7 +230,7 @@ func configOf(s Spec) ([]byte, error) {
 	if s.IsCache() {
 		config["proxy"] = tree{
 			"remoteurl": s.URL, "ttl": "0s",
-			// Run the helper every time: cached credentials would bypass its check of the host.
+			// Do not cache credentials, so that the helper checks every host that asks for them.
 			"exec": tree{"command": helperFile, "lifetime": "0s"},
 		}
 	}

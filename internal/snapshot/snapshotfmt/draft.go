@@ -76,7 +76,7 @@ func (d *Draft) Finish(c Content, setup Setup) (s *Snapshot, err error) {
 	return &Snapshot{Content: c, Setup: setup, source: &d.blobs}, err
 }
 
-// Close removes the layers.
+// Close removes the draft's temporary files.
 func (d *Draft) Close() error { return d.blobs.Close() }
 
 // chunk is the I/O buffer size in bytes.

@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// PassphraseRecipient is the recipient that selects encryption with a passphrase.
+// PassphraseRecipient is the keyword given instead of a public key to encrypt with a passphrase.
 const PassphraseRecipient = "passphrase"
 
 // Recipient is a public key or passphrase that a file is encrypted to.
@@ -49,7 +49,7 @@ func (k Keys) Recipients(words []string) ([]Recipient, error) {
 		return nil, nil
 	case !slices.Equal(words, []string{PassphraseRecipient}):
 		all, err := age.ParseRecipients(strings.NewReader(strings.Join(words, "\n")))
-		if err != nil { // not wrapped: it may quote a private key passed by mistake
+		if err != nil { // omit err, which may contain a private key passed by mistake
 			return nil, failure.New(`invalid encryption recipient: must be age public keys (age1...) or the single word "passphrase"`, failure.Exit(failure.CodeUsage))
 		}
 		return all, nil
@@ -89,7 +89,7 @@ func (k Keys) decrypt(file *io.SectionReader) (*io.SectionReader, error) {
 		return nil, errNoKey
 	}
 	if err == nil {
-		_, err = plain.ReadAt(head, 0) // detect damage now; later it would look like ErrForeign
+		_, err = plain.ReadAt(head, 0) // read now, or corruption would be reported as "not a kluster snapshot"
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -123,7 +123,7 @@ func (k Keys) identities() ([]age.Identity, error) {
 		return nil, err
 	}
 	all, err := age.ParseIdentities(bytes.NewReader(lineEnds.ReplaceAll(bytes.TrimSpace(clusterconfig.PlainText(text)), []byte("\n"))))
-	if err != nil { // not wrapped: it may quote the key
+	if err != nil { // omit err, which may contain the private key
 		return nil, fmt.Errorf("%s is not a valid age identity file", k.Identity)
 	}
 	return all, nil

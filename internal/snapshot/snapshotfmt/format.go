@@ -64,16 +64,16 @@ type Node struct {
 	Name  string        `json:"name"`
 	Role  nodespec.Role `json:"role"`
 	Addrs []netip.Addr  `json:"addrs"`
-	// Replaced lists the components set with "kluster component". Their binaries are not saved.
+	// Replaced lists the components that run user-supplied binaries. Snapshots omit those binaries.
 	Replaced []string `json:"replaced,omitempty"`
 }
 
-// Replaced returns the components that were set with "kluster component" on any node.
+// Replaced returns the components that run user-supplied binaries on any node.
 func (c Content) Replaced() []string {
 	return xslices.Distinct(xslices.FlatMap(c.Nodes, func(n Node) []string { return n.Replaced }))
 }
 
-// Image is a container image that was added to the nodes, as opposed to preloaded.
+// Image is a container image that was pulled or loaded into the nodes after they were created.
 type Image struct {
 	Tags []string `json:"tags,omitempty"`
 	// Digests are references of the form REPOSITORY@DIGEST.
@@ -106,15 +106,15 @@ func (v Volume) Check() error {
 	return nil
 }
 
-// Provisioners lists the directories in which kluster's storage provisioners create volumes. Each
-// value is a glob that matches the user data inside one volume's directory.
+// Provisioners maps each directory in which kluster's storage provisioners create volumes to a
+// glob. The glob matches the user's data within one volume.
 var Provisioners = map[string]string{
 	"/var/local-path-provisioner":  "*",
 	"/var/lib/csi-local/volumes":   "data/*",
 	"/var/lib/csi-local/snapshots": "data/*",
 }
 
-// Setup is the layer with the configuration and keys needed to create the nodes.
+// Setup is the snapshot layer that holds the configuration and keys needed to recreate the nodes.
 type Setup struct {
 	Config clusterconfig.Record `json:"config"`
 	// Keys holds the contents of the files listed in pki.Shared, keyed by file name.

@@ -35,7 +35,7 @@ type Snapshot struct {
 // maxDocument is the maximum size of a manifest or config, in bytes.
 const maxDocument = 16 << 20
 
-// Open reads a snapshot from a source. On success, the snapshot owns the source.
+// Open reads a snapshot from a source. Closing the returned snapshot also closes the source.
 func Open(ctx context.Context, c Content, from Source) (*Snapshot, error) {
 	if err := c.check(); err != nil {
 		return nil, err

@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// lockParent takes a blocking, exclusive lock on the parent directory of base. Never read stdin
-// while holding it. kluster streams an image to all nodes in lockstep, so two concurrent imports
-// that each held the lock on a different node would deadlock.
+// lockParent waits for an exclusive lock on the parent directory of base. Never read stdin while
+// holding the lock: kluster sends one stream to all nodes, so a blocked node stalls the others. Two
+// imports that held the lock on different nodes would then deadlock.
 func lockParent(base string) (unlock func(), err error) {
 	parent := filepath.Dir(base)
 	if err := os.MkdirAll(parent, 0o711); err != nil {

@@ -22,9 +22,9 @@ import (
 const (
 	// planFile is the tar entry that lists each image's layers in order.
 	planFile = "layers.json"
-	// A tar entry is an image layer if the user name in its header is layerMark.
+	// layerMark is the owner name (Uname) that marks a tar entry as an image layer.
 	layerMark = "layer"
-	// maxTexts limits the total size of the other entries, which are kept in memory.
+	// maxTexts limits the total size of the archive's metadata files, which are kept in memory.
 	maxTexts = 64 << 20
 )
 
@@ -49,7 +49,7 @@ type layer struct {
 	implied []string
 }
 
-// read unpacks the layers of a stream into subdirectories of dir.
+// read unpacks the layers of an image archive into subdirectories of dir.
 func read(ctx context.Context, r io.Reader, dir string) (*content, error) {
 	c := &content{layers: map[string]*layer{}}
 	left := int64(maxTexts)
@@ -71,7 +71,7 @@ func read(ctx context.Context, r io.Reader, dir string) (*content, error) {
 			continue
 		}
 		if name == planFile {
-			continue // not needed: all layers are unpacked before any is stacked
+			continue // the layer order is read from manifest.json instead
 		}
 		if left -= h.Size; left < 0 {
 			return nil, errors.New("reading the stream: metadata files exceed the size limit")
@@ -113,8 +113,8 @@ func decompressed(r io.Reader) (io.Reader, error) {
 	return gzip.NewReader(ahead)
 }
 
-// noteImplied returns a tar filter that collects, in l.implied, each parent directory that has no
-// earlier tar entry of its own.
+// noteImplied returns a tar filter that collects implicit directories in l.implied. For example,
+// "a" is implicit if the archive has "a/b" without an earlier entry for "a".
 func (l *layer) noteImplied(named map[string]bool) archive.Filter {
 	return func(h *tar.Header) (bool, error) {
 		name := path.Clean(strings.TrimPrefix(path.Clean("/"+h.Name), "/"))
@@ -140,7 +140,7 @@ func (c *content) text(name string) []byte {
 	return nil
 }
 
-// The name method creates the named images in containerd by importing their metadata with ctr.
+// The "name" method registers the images in containerd by importing their metadata with ctr.
 func (c *content) name(ctx context.Context) error {
 	var stream bytes.Buffer
 	out := tar.NewWriter(&stream)
