@@ -15,8 +15,7 @@ type Abilities struct {
 	Meter     Meter
 	Connector Connector
 	Volumes   Volumes
-	// Builder is the provider that runs temporary nodes during image builds. It is nil if the
-	// Images feature is unsupported.
+	// Builder runs the temporary containers of image builds. It is nil if Images is unsupported.
 	Builder Provider
 	// HostCluster is nil unless the nodes are pods in a Kubernetes cluster.
 	HostCluster HostCluster

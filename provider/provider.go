@@ -23,8 +23,8 @@ import (
 var (
 	// ErrNotFound means that the node, image or network does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrNameTaken means that a node or network with that name already exists. Engines allocate
-	// node names atomically, so cluster creation uses a node name as a lock.
+	// ErrNameTaken means that a node or network with that name already exists. The check is atomic
+	// for nodes, so kluster can reserve a cluster's name by creating a node.
 	ErrNameTaken = errors.New("name is taken")
 	// ErrSubnetTaken means that the requested subnet overlaps another network.
 	ErrSubnetTaken = errors.New("subnet overlaps another network")
@@ -239,10 +239,10 @@ type NodeSpec struct {
 	// Shared lists named volumes to mount. Each volume starts empty and is created with the first
 	// node that uses it. The provider must support Abilities.Volumes.
 	Shared []SharedVolume
-	// LayerMounts lists directories that hold large binaries or that the node mounts file systems
-	// on. Each maps to the diff ID ("sha256:...") of the one image layer with its content. An
-	// engine with a user-space storage driver bind-mounts them read-only from its layer store, so
-	// that all nodes share one copy in memory. Other engines may ignore this field.
+	// LayerMounts maps directories to the diff ID ("sha256:...") of the image layer that holds each.
+	// Use it for directories with large binaries or mount points. With a FUSE storage driver, they
+	// are bind-mounted read-only from the engine's layer store, so that all nodes share one copy in
+	// memory. Other engines may ignore this field.
 	LayerMounts map[string]string
 	// Tmpfs lists paths at which to mount a tmpfs.
 	Tmpfs  []string
@@ -304,13 +304,13 @@ type Node struct {
 	Created    time.Time
 	// Ephemeral is true if the node would lose its disk when stopped.
 	Ephemeral bool `json:",omitempty"`
-	// Service is set only for a load balancer that is implemented as a Service in the host cluster. It
-	// holds the Service's DNS name. Such a load balancer discovers the control planes itself, has no
-	// files and cannot run commands.
+	// Service is the DNS name of the Kubernetes Service that acts as the load balancer when nodes run
+	// as pods. It is empty for other nodes. Such a load balancer finds the control plane nodes
+	// itself, has no files and cannot run commands.
 	Service string `json:",omitempty"`
-	// HeldUntil is when the node's lease expires; its creator renews the lease while it runs. Only
-	// load balancers and the placeholder nodes that represent cluster locks and injected faults
-	// have leases. HeldUntil is zero if the provider does not use leases.
+	// HeldUntil is when this node's lease expires, or zero if it has none. The process that created
+	// the node renews the lease until it exits. Leases are used only for load balancers and for the
+	// placeholder nodes that represent cluster locks and injected faults.
 	HeldUntil time.Time `json:",omitzero"`
 }
 

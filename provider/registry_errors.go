@@ -16,15 +16,14 @@ import (
 
 // Many registries answer 401 or 403 instead of 404 for a repository that does not exist.
 
-// NotPublished reports whether a failed manifest request means that the image does not exist:
-// status 404, or 401 or 403 for an anonymous request. With credentials, 401 and 403 may just mean
-// that the credentials are wrong.
+// NotPublished reports whether a registry error means that the image does not exist. A 404 always
+// counts. A 401 or 403 counts only for anonymous requests, since credentials could be wrong.
 func NotPublished(err error, anonymous bool) bool {
 	return registryStatus(err) == http.StatusNotFound || anonymous && denied(err)
 }
 
-// NotPushedYet reports whether a failed manifest request means that the image has yet to be pushed:
-// status 404, or 401 or 403 even though the user is allowed to push to repo.
+// NotPushedYet reports whether a registry error means that the image has not been pushed yet. A 404
+// always counts. A 401 or 403 counts only if the user is allowed to push to repo.
 func NotPushedYet(err error, repo name.Repository, options []remote.Option) bool {
 	if !denied(err) {
 		return registryStatus(err) == http.StatusNotFound
@@ -50,7 +49,7 @@ func denied(err error) bool {
 
 var errUploadAccepted = errors.New("the registry accepted the upload")
 
-// uploadProbe is a layer that aborts its upload once the registry accepts it, so nothing is stored.
+// uploadProbe is a dummy layer for testing push access. It aborts before any data is uploaded.
 type uploadProbe struct{ v1.Layer }
 
 func (uploadProbe) Compressed() (io.ReadCloser, error) { return nil, errUploadAccepted }

@@ -126,8 +126,8 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 	return done, nil
 }
 
-// connectJob sets the job's client and checks that the cluster supports the job's add-ons. It
-// returns the configuration of a control plane node.
+// connectJob sets j.Client and checks that the cluster supports the add-ons to install. It returns
+// the configuration of a control plane node.
 func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, nodes []provider.Node) (nodespec.Node, error) {
 	client, dynamic, err := env.ClientsOf(ctx, opt.Cluster)
 	if err != nil {

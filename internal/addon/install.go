@@ -58,7 +58,7 @@ func (j *Job) installOne(ctx context.Context, i int, v addonspec.Values, step st
 		r.Stages = append(r.Stages, referencesOf(stage))
 	}
 	gone := before.without(r)
-	r.Stages = append(gone, r.Stages...) // keep the obsolete objects in the record, so that an uninstall still finds them
+	r.Stages = append(gone, r.Stages...) // keep tracking obsolete objects until they are deleted
 	if err := r.write(ctx, j.Client); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (j *Job) installOne(ctx context.Context, i int, v addonspec.Values, step st
 		return r.write(ctx, j.Client)
 	}
 	err = steps.WithCause(ctx, err)
-	if before != nil || j.All[i].PodNetwork { // a pod network has already changed the nodes, so leave it for the next install to finish
+	if before != nil || j.All[i].PodNetwork { // keep a reinstalled add-on, and a CNI plugin, which has already changed the nodes
 		return err
 	}
 	return errors.Join(err, j.rollBack(ctx, r, step))
@@ -195,8 +195,8 @@ func get(ctx context.Context, client dynamic.Interface, r objectReference) (*uns
 	return resource(client, r).Get(ctx, r.Name, metav1.GetOptions{})
 }
 
-// unreadyPods returns a best-effort description of the unready pods in o's add-on. Call it before
-// the rollback, which deletes the pods.
+// unreadyPods describes the unready pods of the add-on that owns o, ignoring errors. Call it before
+// rolling back the install, which deletes the pods.
 func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured) []string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RequestTimeout)
 	defer cancel()

@@ -102,7 +102,7 @@ func (j *Job) Prepare(ctx context.Context, refs []string, step status.Step) erro
 	if j.images, err = build.OnDemand(ctx, refs, opts); err != nil {
 		return fmt.Errorf("preparing add-on images: %w", err)
 	}
-	for _, img := range j.images.Images() { // a substitute image has a different tag
+	for _, img := range j.images.Images() { // the actual tag may differ from the requested one
 		j.named[nodeimage.ShortName(img.Ref)] = img.Ref
 	}
 	return nil

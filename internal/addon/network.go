@@ -25,8 +25,8 @@ import (
 // A cluster's pod network cannot be replaced, because its devices, routes and configuration stay on
 // the nodes until the nodes are deleted.
 
-// MayBeNetwork reports whether an add-on can provide the pod network for nodes with the given CNI
-// setting (nodespec.Node.CNI).
+// MayBeNetwork reports whether a cluster with this CNI setting (nodespec.Node.CNI) may get its CNI
+// plugin from an add-on.
 func MayBeNetwork(cni string) bool {
 	return cni == nodespec.NoNetwork || nodespec.AddonNetwork(cni) != ""
 }
@@ -86,9 +86,9 @@ func LoadInstalled(ctx context.Context, env *cluster.Env, client dynamic.Interfa
 	return loadImages(ctx, env, names, nil, nodes, step)
 }
 
-// loadImages loads the named add-ons' images into nodes, retagged to match inUse, the references
-// that the cluster already uses. The tags differ if the cluster was created with an upstream image
-// but only kluster's own build of it is available now, or vice versa.
+// loadImages loads the named add-ons' images into nodes, under the tags that the cluster already
+// uses (inUse). Retagging is needed because an upstream image and kluster's build of it have
+// different tags, and only one of the two may be available.
 func loadImages(ctx context.Context, env *cluster.Env, names, inUse []string, nodes []provider.Node, step status.Step) error {
 	j, err := NewJob(env, names)
 	if err != nil || len(j.Refs) == 0 {
@@ -128,7 +128,7 @@ func networkOf(ctx context.Context, cni string, client dynamic.Interface) (strin
 	return "", err
 }
 
-// checkNetwork fails if the job includes a pod network and the cluster already has a different one.
+// checkNetwork refuses to install a CNI add-on if the cluster already has a different CNI plugin.
 func (j *Job) checkNetwork(ctx context.Context, cni string, client kubernetes.Interface) error {
 	i := slices.IndexFunc(j.All, func(a addonspec.Addon) bool { return a.PodNetwork })
 	if i < 0 {

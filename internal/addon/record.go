@@ -23,8 +23,7 @@ import (
 const (
 	// addonLabel is set on every object of an add-on. Its value is the add-on's name.
 	addonLabel = "kluster.dev/addon"
-	// Each add-on's record is stored as JSON in a ConfigMap. These constants give the ConfigMap's
-	// name prefix, namespace and data key.
+	// The name prefix, namespace and data key of the ConfigMap that tracks an installed add-on.
 	recordPrefix    = "kluster-addon-"
 	recordNamespace = metav1.NamespaceSystem
 	recordKey       = "record.json"
@@ -114,7 +113,7 @@ func readRecords(ctx context.Context, client dynamic.Interface) ([]record, error
 		all = nil
 		for i := range list.Items {
 			if !strings.HasPrefix(list.Items[i].GetName(), recordPrefix) {
-				continue // not a record, but a ConfigMap from the add-on's manifests
+				continue // an ordinary ConfigMap from the add-on's manifests
 			}
 			r, err := parseRecord(&list.Items[i])
 			if err != nil {
@@ -151,7 +150,7 @@ func (r record) write(ctx context.Context, client dynamic.Interface) error {
 	return cluster.Persist(ctx, "saving the add-on record", func(ctx context.Context) error { return cluster.ApplyObject(ctx, client, o) })
 }
 
-// uninstall deletes the recorded objects and then the record itself.
+// uninstall deletes the add-on's objects, and then the ConfigMap that tracks them.
 func (r record) uninstall(ctx context.Context, client dynamic.Interface, step status.Step) error {
 	if err := remove(ctx, client, r.Stages, step); err != nil {
 		return err

@@ -23,7 +23,7 @@ import (
 // Verb is a lifecycle action on a whole cluster or on some of its nodes.
 type Verb string
 
-// The supported verbs.
+// The supported actions.
 const (
 	Stop    Verb = "stop"
 	Start   Verb = "start"
@@ -37,7 +37,7 @@ const (
 type Options struct {
 	Verb    Verb
 	Cluster string
-	// Nodes names the nodes to act on. If empty, the verb applies to the whole cluster.
+	// Nodes names the nodes to act on. Empty means the whole cluster.
 	Nodes []string
 	// Force allows an operation that makes etcd lose quorum.
 	Force bool
@@ -79,7 +79,7 @@ type operation struct {
 	machines []*machine // all machines of the cluster
 	chosen   []*machine // the machines to act on
 	ports    []*machine // the host port forwarders, if acting on the whole cluster
-	batch    []*machine // the machines that the plan is currently running on
+	batch    []*machine // the machines being processed right now
 	client   kubernetes.Interface
 }
 
@@ -88,8 +88,7 @@ type machine struct {
 	provider.Node
 	result NodeResult
 	began  time.Time
-	// since is the time at which this operation started or resumed the machine. It is zero if the
-	// operation did neither.
+	// since is when Run started or resumed the machine, or zero if it did neither.
 	since   time.Time
 	resumed bool // unpaused, so its processes did not restart
 	// leaving is true if a killed "kluster node add" or "kluster node remove" left this node
@@ -210,7 +209,7 @@ func (l *operation) checkMachine(n *machine) error {
 	return nil
 }
 
-// run acts on all selected machines at once, but restarts or reboots named nodes one at a time.
+// run acts on the selected machines: one by one to restart or reboot named nodes, else all at once.
 func (l *operation) run(ctx context.Context) error {
 	batches := [][]*machine{slices.Concat(l.chosen, l.ports)}
 	if l.plan.rolling && len(l.opt.Nodes) > 0 {

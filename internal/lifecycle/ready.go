@@ -49,21 +49,21 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 
 func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
 
-// findUnfinished keeps the readiness wait from timing out after a killed command. It excludes
-// half-added and half-removed nodes from the wait, and recovers from interrupted runtime swaps.
+// findUnfinished handles nodes that a killed kluster command left unable to become Ready. It marks
+// half-added and half-removed nodes to be skipped, and recovers from interrupted runtime swaps.
 func (l *operation) findUnfinished(ctx context.Context) error {
 	_ = l.each(isNode, func(n *machine) error {
 		work, _ := l.env.Unfinished(ctx, n.Node) // on error, wait for the node as usual
 		if n.leaving = work == cluster.AddWork.Name || work == cluster.RemoveWork.Name; n.leaving {
-			l.env.Reporter.Note("not waiting for %s, whose %q did not finish; remove it with: kluster node remove %[1]s", n.Name, "node "+work)
+			l.env.Reporter.Note("not waiting for %s because an earlier %q did not finish; remove the node with: kluster node remove %[1]s", n.Name, "node "+work)
 		}
 		return nil
 	})
 	if l.opt.Verb != Start && l.opt.Verb != Resume {
 		return nil
 	}
-	// Booting rolls back an interrupted runtime swap, so only the nodes that were already running
-	// or paused need recovery.
+	// Recover from any interrupted container runtime swap. Skip the nodes that just booted, because
+	// they recover on their own at boot.
 	notBooted := xslices.Filter(l.machines, func(n *machine) bool { return n.since.IsZero() || n.resumed })
 	return runtimeswap.Recover(ctx, l.env, l.opt.Cluster, nodesOf(notBooted))
 }
@@ -99,13 +99,13 @@ func (l *operation) checkMachines(ctx context.Context) error {
 	return nil
 }
 
-// downPolls is how many polls must find a machine stopped before the readiness wait fails. One poll
-// is not enough, because the container engine needs a moment to restart an exited machine.
+// downPolls is how many times a machine must be seen stopped before kluster gives up waiting for
+// it. This gives the container engine time to restart the machine.
 const downPolls = 5
 
-// exited handles a machine found stopped during the readiness wait, and fails if it stays stopped.
-// If Start had skipped the machine as already running, it was really still shutting down from an
-// interrupted stop, so it is started now.
+// exited handles a machine that stops while kluster waits for it to be ready. If "kluster start"
+// mistook it for running while it was shutting down, exited starts it now. Otherwise it returns an
+// error once the machine has been down for downPolls polls.
 func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) error {
 	if l.opt.Verb == Start && n.since.IsZero() {
 		n.since, n.result.Changed, n.result.Ready = time.Now(), true, false

@@ -29,15 +29,15 @@ type verbPlan struct {
 	steps      []steps.Step[*operation]
 }
 
-// verbPlans returns the steps of each action (stop, start, ...). Progress messages refer to the
-// cluster or nodes by the name in target.
+// verbPlans returns the steps of each action (stop, start, ...). The target argument is the cluster
+// or node name to show in progress messages.
 func verbPlans(target string) map[Verb]verbPlan {
 	type plan = []steps.Step[*operation]
 	var (
 		// A paused machine cannot handle signals, so it must be resumed before it can stop.
 		resume = steps.Step[*operation]{Name: "resume", Title: "Resuming " + target, When: some(isPaused), Run: steps.Quiet((*operation).resume)}
-		// Stop all machines at once, so that no machine waits for another. Also stop machines that are
-		// already down; otherwise they might start again when the container engine restarts.
+		// Stop all machines in parallel. Include those that are already down, or they might come back
+		// when the container engine restarts.
 		down = steps.Step[*operation]{Name: "stop", Title: "Stopping " + target, Run: steps.Quiet((*operation).stop)}
 		stop = steps.Step[*operation]{Name: "stop", Title: "Stopping " + target, When: some(isUp), Run: steps.Quiet((*operation).stop)}
 		// Start all machines at once, because etcd needs a quorum before it responds. This step
@@ -63,7 +63,7 @@ func verbPlans(target string) map[Verb]verbPlan {
 	}
 }
 
-// some returns a step condition that is true if any machine in the current batch matches.
+// some returns a Step.When condition: run the step if any machine being processed matches.
 func some(of func(*machine) bool) func(*operation) bool {
 	return func(l *operation) bool { return slices.ContainsFunc(l.batch, of) }
 }
@@ -244,7 +244,7 @@ func (l *operation) checkQuorum(ctx context.Context) error {
 	healthy := l.serving(ctx, members)
 	quorum := cluster.Quorum(len(members))
 	left := len(slices.DeleteFunc(slices.Clone(healthy), func(name string) bool { return slices.Contains(leaving, name) }))
-	if l.plan.rolling && left < len(healthy) { // a rolling plan takes down at most one healthy member at a time
+	if l.plan.rolling && left < len(healthy) { // a rolling restart stops one etcd member at a time
 		left = len(healthy) - 1
 	}
 	switch {

@@ -22,7 +22,7 @@ import (
 // stopped may never become Ready.
 const workloadsTimeout = time.Minute
 
-// booted reports whether this operation booted the node. A boot restarts all of its containers.
+// booted reports whether Run booted the node, which restarts all of the node's pods.
 func booted(n *machine) bool { return isNode(n) && !n.since.IsZero() && !n.resumed && !n.leaving }
 
 func (l *operation) bootedCluster() bool { return len(l.opt.Nodes) == 0 && some(booted)(l) }

@@ -185,9 +185,9 @@ func Put(ctx context.Context, dir, name string, fill func(dir string) error) err
 // load". The file is outside the entry's directory, so that it is not mistaken for build output.
 func (c *Store) Brought(step string) string { return filepath.Join(c.Dir, "brought", step) }
 
-// Find returns the directory of a cache entry, or "" if there is none. Without an exact match, it
-// accepts an imported entry whose name differs only in the digest, if fits() returns true. This
-// reuses builds from other kluster releases, which may be slow or impossible to repeat here.
+// Find returns the directory of a cache entry, or "" if there is none. It falls back to an entry
+// for the same build step from "kluster bundle load", if the fits callback accepts it. This lets an
+// offline host reuse another kluster release's builds.
 func (c *Store) Find(step string, fits func(dir string) bool) (string, error) {
 	if IsMade(c.Path(step)) {
 		return c.Path(step), nil

@@ -15,8 +15,8 @@ import (
 
 // PruneOptions selects the cache entries that Prune removes.
 type PruneOptions struct {
-	// Unused is the minimum time since an entry's last use; 0 removes all entries. Entries from
-	// offline bundles are removed only with 0, because the host may be unable to rebuild them.
+	// Unused selects the entries that have not been used for this long; 0 selects all. Unless it is
+	// 0, entries from offline bundles are kept, because the host may be unable to rebuild them.
 	Unused time.Duration
 	DryRun bool // report without removing
 }

@@ -18,8 +18,8 @@ type Turns struct {
 	// Of names the resource that the semaphore protects, such as a container engine.
 	Of     string
 	AtOnce int
-	// Patience is a timeout for hung slot holders. If no process has acquired a slot for this long,
-	// all waiting processes proceed without one.
+	// Patience keeps a hung process from blocking the others. If no slot has been acquired for this
+	// long, all waiting processes proceed without one.
 	Patience time.Duration
 }
 

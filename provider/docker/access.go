@@ -55,8 +55,8 @@ func containerOf(mountinfo string) string {
 	return ""
 }
 
-// networkOwner returns the container whose network namespace is used by container id. It returns ""
-// if container id uses the host network or belongs to another Docker daemon.
+// networkOwner returns the ID of the container that owns the given container's network namespace.
+// It returns "" for host networking, or if this daemon does not know the container.
 func (p *Provider) networkOwner(ctx context.Context, id string) (string, error) {
 	found, err := p.api.ContainerInspect(ctx, id)
 	switch {

@@ -27,9 +27,9 @@ func readProc(name string) []byte {
 // processFile is like readProc for the file /proc/PID/name.
 func processFile(pid int, name string) []byte { return readProc(strconv.Itoa(pid) + "/" + name) }
 
-// findMissingCaps returns the capabilities that the daemon lacks, read from /proc if its process is
-// visible. Otherwise, on Docker before API 1.42, it starts probe containers, which requires an
-// image. Other engines are not probed, because they leave missing capabilities out of "ALL".
+// findMissingCaps returns the capabilities that the daemon lacks. It reads them from /proc if it
+// can. Otherwise it runs probe containers, but only on Docker before API 1.42, where a missing
+// capability breaks --cap-add=ALL.
 func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	if pid := p.daemonPID(ctx); pid != 0 {
 		missing, _ := parseMissing(processFile(pid, "status"), readProc("sys/kernel/cap_last_cap")) // on error, assume none
@@ -139,9 +139,8 @@ func (p *Provider) daemonPID(ctx context.Context) int {
 	return enginePID(p.endpoint.host, p.traits.daemon)
 }
 
-// enginePID returns the PID of the daemon at the given address, or 0 if it is not found. The daemon
-// is usually the process that listens on the socket. With socket activation, systemd listens
-// instead, so enginePID looks for a daemon that runs as the same user as systemd.
+// enginePID returns the PID of the daemon at the given address, or 0 if it is not found. If systemd
+// owns the socket (socket activation), it searches by process name and systemd's UID.
 func enginePID(host, daemon string) int {
 	user := ""
 	if path, ok := socketPath(host); ok {

@@ -6,8 +6,7 @@ type capability struct {
 	// withheld is true if nodes do not get the capability, because it affects only the host and no
 	// node component needs it.
 	withheld bool
-	// The why field explains why nodes need the capability. For a withheld capability, it explains
-	// what granting it would expose.
+	// The reason that nodes need the capability or, if it is withheld, what it would expose.
 	why string
 }
 

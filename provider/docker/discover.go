@@ -32,8 +32,8 @@ type discovery struct {
 
 func thisHost() discovery { return discovery{runtime.GOOS, os.Geteuid(), client.DefaultDockerHost} }
 
-// find returns the endpoint of the named engine. If engine is "", it prefers Docker whenever Docker
-// is installed or configured. A stopped Docker is thus an error, not an empty list of clusters.
+// find returns the endpoint of the named engine. With no name, it picks Docker if Docker is
+// installed or configured, even if stopped. Falling back to Podman would hide the user's clusters.
 func (d discovery) find(ctx context.Context, file *configfile.ConfigFile, engine string) (endpoint, error) {
 	if engine == Podman {
 		return d.podman(ctx)
@@ -48,8 +48,8 @@ func (d discovery) find(ctx context.Context, file *configfile.ConfigFile, engine
 	return docker, nil
 }
 
-// hasDocker looks for the Docker socket or dockerd, not "docker", which may be a podman alias. On
-// Windows it returns true, because Podman serves Docker's named pipe if Docker is absent.
+// hasDocker reports whether Docker's socket or dockerd exists; the "docker" command may be a podman
+// alias. It is always true on Windows, where Podman also listens on Docker's named pipe.
 func (d discovery) hasDocker() bool {
 	socket, isFile := socketPath(d.dockerHost)
 	return !isFile || exists(socket) || installed(engines[Docker].daemon)

@@ -44,9 +44,9 @@ func (p *Provider) fitNetwork(ctx context.Context, spec provider.NodeSpec, req *
 	return nil
 }
 
-// allowsFixedAddrs reports whether a network has an explicit subnet, which fixed IPs require. A
-// subnet with a gateway and no IP range may have been chosen by Docker, so it does not count. A
-// false negative is harmless: the nodes then configure their addresses themselves.
+// allowsFixedAddrs reports whether a network was created with an explicit subnet, which fixed IPs
+// require. It assumes that Docker chose any subnet that has a gateway but no IP range. A wrong
+// guess is harmless: the nodes then configure their addresses themselves.
 func allowsFixedAddrs(n network.Inspect) bool {
 	return slices.ContainsFunc(n.IPAM.Config, func(pool network.IPAMConfig) bool {
 		subnet, err := netip.ParsePrefix(pool.Subnet)

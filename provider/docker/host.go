@@ -28,7 +28,7 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 	if err != nil {
 		return provider.Host{}, err
 	}
-	missing, _ := p.missing(ctx) // fails until Docker has an image to probe with
+	missing, _ := p.missing(ctx) // best effort: the capability probe may need a local image
 	cgroups, _ := strconv.Atoi(info.CgroupVersion)
 	free := int64(0)
 	if shared.files {

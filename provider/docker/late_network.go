@@ -12,7 +12,7 @@ import (
 // container is created before that network exists, in order to reserve the cluster's name.
 const networkLabel = "io.kluster.docker.network"
 
-// deferNetwork makes r use the network interim for now, and saves the intended network in a label.
+// deferNetwork puts the container on a temporary network and saves the intended one in a label.
 func (r *request) deferNetwork(interim string) {
 	r.addLabel(networkLabel, string(r.host.NetworkMode))
 	r.host.NetworkMode, r.network = container.NetworkMode(interim), &network.NetworkingConfig{}

@@ -30,8 +30,8 @@ func tee(t *tail, w io.Writer) io.Writer {
 	return io.MultiWriter(t, w)
 }
 
-// tail returns the end of stderr, or of stdout if stderr is empty. It returns "" if the caller
-// captured stderr.
+// tail returns the last output on stderr, or on stdout if stderr is empty, for use in an error. It
+// returns "" if cmd.Stderr is set, because the caller already has the output.
 func (o *outputs) tail(cmd provider.Command) string {
 	if cmd.Stderr != nil {
 		return ""

@@ -51,7 +51,8 @@ func (p *Provider) isIn(ctx context.Context, id string, states ...provider.State
 	return err == nil && slices.Contains(states, n.State)
 }
 
-// explainState is like explain, but returns ErrNotRunning if the node is not running.
+// explainState converts a Docker error to a provider error. If the node is stopped or was never
+// started, the result is ErrNotRunning.
 func (p *Provider) explainState(ctx context.Context, id string, err error) error {
 	if err != nil && p.isIn(ctx, id, provider.StateStopped, provider.StateCreated) {
 		return &engineError{kind: provider.ErrNotRunning, message: explain(err).Error(), err: err}

@@ -171,9 +171,8 @@ func (p *Provider) removeNetwork(ctx context.Context, id, name string) error {
 		if end := on[name]; end != nil && end.NetworkID != "" && end.NetworkID != id {
 			continue // another network of the same name
 		}
-		// Move a container with no other network to the default bridge. Otherwise it would still try to
-		// start on the removed network. Errors are ignored here, because NetworkRemove fails below if a
-		// container still blocks the removal.
+		// If this was the container's only network, attach it to the default bridge so that it can
+		// still start. Ignore errors: NetworkRemove fails below if the network is still in use.
 		if len(on) == 1 {
 			_ = p.api.NetworkConnect(ctx, network.NetworkBridge, c.ID, nil)
 		}

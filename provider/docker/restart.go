@@ -51,8 +51,8 @@ func needsPolicyUpdate(c container.InspectResponse, policy container.RestartPoli
 	return ours && has != policy && (has == policyUp || has == policyDown) && !c.State.Running && !removing
 }
 
-// disableRestart prevents Docker from restarting a stopped container. Call it only after the stop,
-// so that a running container keeps policyUp even if kluster is interrupted.
+// disableRestart prevents Docker from restarting a stopped container. Call it after stopping the
+// container, so that an interrupt cannot leave a running container without the "always" policy.
 func (p *Provider) disableRestart(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), policyTimeout)
 	defer cancel()
@@ -63,5 +63,5 @@ func (p *Provider) disableRestart(ctx context.Context, id string) error {
 	if err == nil || errors.Is(err, provider.ErrNotFound) {
 		return nil // a removed container cannot restart
 	}
-	return fmt.Errorf("the node is stopped, but will restart with Docker unless you stop it again: updating its restart policy: %w", err)
+	return fmt.Errorf("the node stopped, but its restart policy could not be updated: %w; retry, or the node will start when Docker restarts", err)
 }

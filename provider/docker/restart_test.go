@@ -140,7 +140,7 @@ func TestPolicyOfAStopThatFails(t *testing.T) {
 		calls   []string
 	}{
 		"the stop":   {false, "broken", []string{"stop"}},
-		"the policy": {true, "will restart with Docker unless you stop it again", []string{"stop"}},
+		"the policy": {true, "retry, or the node will start when Docker restarts", []string{"stop"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := &policyEngine{labels: map[string]string{restartLabel: ""}, policy: container.RestartPolicyAlways, failing: test.failing}

@@ -170,10 +170,9 @@ const (
 	legacyLayer    = "layer.tar"
 )
 
-// legacy finds which layer is stored in dir, in an archive saved by Docker before version 25. The
-// directory name is a digest of its "json" file, the layer's chain ID and the parent directory's
-// name, so legacy computes that digest for each layer until one matches. If none does, dir holds
-// the top layer, whose digest also covers the image config.
+// legacy identifies the layer in a directory of a "docker save" archive from before Docker 25.
+// Docker names each directory by hashing the layer's metadata, so legacy recomputes that hash for
+// each layer until one matches. The top layer is hashed differently and is found by elimination.
 func (s *saved) legacy(dir string, text []byte) (provider.ImageLayer, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {

@@ -29,8 +29,8 @@ type facts struct {
 	unmask      []string // see traits
 }
 
-// systemFacts inspects the daemon and its host. Before API 1.42, the capabilities that the daemon
-// lacks must be dropped explicitly. In later versions, dropping them is an error.
+// systemFacts inspects the daemon and its host. If the daemon lacks a capability, CapDrop must list
+// it before API 1.42, and must not list it from 1.42 on.
 func (p *Provider) systemFacts(ctx context.Context) facts {
 	f := facts{dropCaps: withheldCaps(), unmask: p.traits.unmask}
 	shared, _ := p.shared(ctx) // on error, assume nothing is shared
@@ -42,7 +42,7 @@ func (p *Provider) systemFacts(ctx context.Context) facts {
 	if info, err := p.info(ctx); err == nil { // on error, ContainerCreate fails with a better message
 		f.rootless = isRootless(info)
 	}
-	missing, _ := p.missing(ctx) // fails until Docker has an image to probe with
+	missing, _ := p.missing(ctx) // best effort: the capability probe may need a local image
 	if !p.limitsCaps() {
 		f.dropCaps = union(missing, f.dropCaps)
 	} else {
@@ -111,9 +111,8 @@ func grantValues(grants []grant) []string {
 	return all
 }
 
-// system adds the privileges that systemd and a container runtime need, but none that affect only
-// the host. It avoids --privileged by default, because that flag grants more than necessary and
-// fails if the daemon itself lacks a capability.
+// system grants the privileges that systemd and a container runtime need. It avoids --privileged by
+// default, which grants too much and fails if the daemon lacks a capability.
 func (r *request) system(spec provider.NodeSpec, f facts) {
 	h := r.host
 	h.UsernsMode = "host" // userns-remap would leave the node without root privileges

@@ -15,13 +15,13 @@ type traits struct {
 	// libpodInfo is true if the version and cgroup controllers must be read from Podman's native API,
 	// because its Docker-compatible API reports them incorrectly.
 	libpodInfo bool
-	// limitsCaps is true if --cap-add=ALL always adds only the capabilities that the engine has.
+	// limitsCaps is true if --cap-add=ALL skips the capabilities that the engine lacks.
 	limitsCaps bool
-	// unmask holds the security options that unmask /proc and /sys if empty MaskedPaths and
-	// ReadonlyPaths have no effect.
+	// unmask holds the security options that expose all of /proc and /sys. It is set for engines that
+	// ignore empty MaskedPaths and ReadonlyPaths.
 	unmask []string
-	// volumeOptions holds mount options for named volumes. It is set if the engine ignores the labels
-	// and options in a volume mount, so that kluster must create each volume separately.
+	// volumeOptions holds mount options for named volumes. If it is set, kluster creates each volume
+	// itself, because the engine ignores the labels and options in a volume mount.
 	volumeOptions string
 	// interimNetwork is the network to use for a new container whose own network does not exist yet.
 	// The container is moved when it first starts. Empty means that the engine does not need this.

@@ -71,6 +71,6 @@ func (p *Provider) dropVolumes(ctx context.Context, names []string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	for _, name := range names {
-		_ = p.RemoveUnused(ctx, name) // Remove finds a leftover by its labels
+		_ = p.RemoveUnused(ctx, name) // on failure, Provider.Remove can still find it by label
 	}
 }

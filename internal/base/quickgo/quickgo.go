@@ -26,7 +26,7 @@ const (
 
 	// RuntimeFile is the Go runtime source file that maps the heap.
 	RuntimeFile = "src/runtime/mem_linux.go"
-	// Mapped is a line in RuntimeFile. The patch inserts its huge page request above this line.
+	// Mapped is the line of RuntimeFile above which Make inserts a call to request huge pages.
 	Mapped     = "\t// Disable huge pages if the GODEBUG for it is set.\n"
 	askForHuge = "\tsysHugePageOS(v, n)\n"
 
@@ -38,7 +38,7 @@ exec "$@"
 `
 )
 
-// HugePages reports whether processes get huge pages only on request.
+// HugePages reports whether the kernel's transparent huge pages are in "madvise" mode.
 func HugePages() bool {
 	mode, err := os.ReadFile(hugePagesFile)
 	return err == nil && bytes.Contains(mode, []byte("[madvise]"))

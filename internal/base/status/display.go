@@ -56,14 +56,14 @@ func (d *Display) Step(name string, estimate time.Duration) Step {
 	return d.begin(nil, name, estimate)
 }
 
-// Note prints a permanent line.
+// Note prints a message that stays on screen, unlike a progress line.
 func (d *Display) Note(format string, args ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.line(encode.Terminal(fmt.Sprintf(format, args...)))
 }
 
-// line prints text above the live area. The caller must hold d.mu.
+// line prints text above the progress lines. The caller must hold d.mu.
 func (d *Display) line(text string) {
 	d.screen.Print(text)
 	d.draw()

@@ -13,7 +13,7 @@ import (
 // Options configures a Screen.
 type Options struct {
 	Out      io.Writer
-	Terminal bool       // enables the live area; see Smart
+	Terminal bool       // redraws progress lines in place; see [Smart]
 	Width    func() int // returns the current terminal width; nil means 80
 	Color    bool       // enables colors on a terminal
 }

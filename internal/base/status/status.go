@@ -15,7 +15,7 @@ type Reporter interface {
 	Start(name string, estimate time.Duration) (done func(error))
 	// Step is like Start, for a step that reports progress or has substeps.
 	Step(name string, estimate time.Duration) Step
-	// Note prints a permanent line.
+	// Note prints a message that stays on screen, unlike a progress line.
 	Note(format string, args ...any)
 }
 

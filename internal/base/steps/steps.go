@@ -204,7 +204,7 @@ func (r *run[T]) step(ctx context.Context, s Step[T]) error {
 		return nil
 	}
 	if hook, ok := ctx.Value(hookKey{}).(func(context.Context, string)); ok && hook != nil {
-		hook(OnStep(ctx, nil), s.Name) // clear the hook, since it may run plans itself
+		hook(OnStep(ctx, nil), s.Name) // clear the hook to avoid recursion if it calls Run
 	}
 	ctx, cancel := r.begin(ctx, s)
 	defer cancel()

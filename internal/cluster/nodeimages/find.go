@@ -84,7 +84,7 @@ func provide(ctx context.Context, env *cluster.Env, spec Options, sources []imag
 	return f.ref, nil
 }
 
-// hosted returns the image's reference if the cluster that runs the node pods can pull it, or "".
+// hosted returns the node image's reference if the host cluster can already pull it, or "" if not.
 func (r *request) hosted(ctx context.Context) (string, error) {
 	refs, err := r.refs(ctx, nil)
 	if err != nil {
@@ -162,7 +162,7 @@ func (r *request) findLocal(ctx context.Context) (*found, error) {
 		}
 	}
 	for _, unavailable := range mixes {
-		refs, _ := r.refs(ctx, unavailable) // ignore errors: the list may be for another Kubernetes version
+		refs, _ := r.refs(ctx, unavailable) // ignore errors: "unavailable" may come from an image for another Kubernetes version
 		for _, ref := range refs {
 			if exists, err := imageExists(ctx, r.Env, ref); exists || err != nil {
 				return &found{ref: ref}, err
@@ -172,7 +172,7 @@ func (r *request) findLocal(ctx context.Context) (*found, error) {
 	return nil, nil
 }
 
-// findPublished looks in the repository of published images for this kluster release's image.
+// findPublished looks for a prebuilt node image for this kluster release in the image registry.
 func (r *request) findPublished(ctx context.Context) (*found, error) {
 	if r.opts.Offline || r.spec.Source != nodeimage.SourceAuto {
 		return nil, nil
@@ -249,8 +249,7 @@ func isCustom(c nodespec.ComponentRecord) bool {
 	return c.Source == nodeimage.SourceFile || strings.HasPrefix(c.Source, nodeimage.SourceCheckout)
 }
 
-// CustomBinaries returns the names of the user-supplied binaries in a node image's preloaded container
-// images.
+// CustomBinaries lists the user-supplied binaries in a node image's preloaded container images.
 func CustomBinaries(m nodespec.Manifest) ([]string, error) {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {

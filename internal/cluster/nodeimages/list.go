@@ -17,7 +17,7 @@ import (
 func Preloaded(m nodespec.Manifest, name string) (string, error) {
 	i := slices.IndexFunc(m.Images, func(r nodespec.ImageRecord) bool { return strings.Contains(r.Ref, "/"+name+":") })
 	if i < 0 {
-		return "", fmt.Errorf("no preloaded %s image", name)
+		return "", fmt.Errorf("image %s is not preloaded in the node image", name)
 	}
 	return m.Images[i].Ref, nil
 }

@@ -48,8 +48,8 @@ func BuildOptions(ctx context.Context, env *cluster.Env, step status.Step) (buil
 	return opts, err
 }
 
-// envLookup returns the function that reads download settings from the environment. If
-// env.LookupEnv is nil, the returned function disables upstream downloads.
+// envLookup returns env.LookupEnv. If that is nil, it returns a stub in which only
+// KLUSTER_UPSTREAM=off is set.
 func envLookup(env *cluster.Env) func(string) (string, bool) {
 	if env.LookupEnv != nil {
 		return env.LookupEnv
@@ -99,9 +99,9 @@ func newRequest(ctx context.Context, env *cluster.Env, spec Options, step status
 	return &request{env, spec, opts, step}, err
 }
 
-// refs returns the names that this kluster release would give the requested image. The name depends
-// on whether the components are downloaded (first result) or compiled (second result, if any). The
-// "unavailable" argument lists artifacts that had to be compiled because their download failed.
+// refs returns the possible names of the requested image: one for a build from downloaded binaries,
+// and one for a build from source, where each applies. The names also depend on the "unavailable"
+// list: the artifacts that were compiled because their download failed.
 func (r *request) refs(ctx context.Context, unavailable []string) ([]string, error) {
 	spec := r.spec
 	spec.Unavailable = unavailable
@@ -119,8 +119,8 @@ func (r *request) refs(ctx context.Context, unavailable []string) ([]string, err
 	return refs, nil
 }
 
-// CurrentRefs returns the names that an image could have if this kluster release rebuilt it with
-// the Kubernetes version and runtimes in its manifest.
+// CurrentRefs returns the possible names of an up-to-date node image with the same Kubernetes
+// version and runtimes as manifest.
 func CurrentRefs(ctx context.Context, env *cluster.Env, manifest nodespec.Manifest) ([]string, error) {
 	spec := Options{Kubernetes: manifest.Kubernetes, Arch: manifest.Arch, Runtimes: manifest.Runtimes, Extra: ExtraOf(manifest)}
 	r, err := newRequest(ctx, env, spec, status.Discard)

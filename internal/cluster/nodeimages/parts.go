@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Parts gives read access to selected directories of a node image. Each directory must consist of a
-// single layer. The image need not be in the container engine. The caller must call Close.
+// Parts reads selected directories from a node image, without loading it into the container engine.
+// Each directory must be stored in its own image layer. The caller must call Close.
 type Parts struct {
 	Manifest nodespec.Manifest // describes the whole image
 	Layers   []Layer
@@ -117,8 +117,7 @@ func (p *Parts) describe(ctx context.Context) (img provider.Image, sizes map[str
 	return img, sizes, nil
 }
 
-// Read passes the uncompressed tar stream of each requested layer to the callback put(). The map
-// selects the layers by diff ID.
+// Read calls put with the uncompressed tar stream of each layer whose diff ID is in the wanted set.
 func (p *Parts) Read(ctx context.Context, wanted map[string]bool, put func(ctx context.Context, l Layer, r io.Reader) error) error {
 	if p.f.content == nil {
 		_, err := p.env.ImageStore().ReadImage(ctx, p.f.ref, wanted, func(l provider.ImageLayer, r io.Reader) error {

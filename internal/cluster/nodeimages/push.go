@@ -27,7 +27,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// HostRepository is an image repository used by the host cluster, which runs nodes as pods.
+// HostRepository is the repository from which the host cluster pulls images when nodes run as pods.
 type HostRepository struct {
 	at      provider.Registry
 	ref     name.Reference

@@ -70,8 +70,8 @@ func ExtraOf(m nodespec.Manifest) []string {
 	return extra
 }
 
-// CheckControlPlane checks that a control plane node's image includes the named load balancer, if
-// that load balancer runs on the control plane nodes. Otherwise it returns nil.
+// CheckControlPlane checks that a control plane node's image includes the named load balancer. It
+// skips load balancers that do not run on the control plane nodes.
 func CheckControlPlane(balancer string, m nodespec.Manifest) error {
 	if !loadbalancer.Get(balancer).Virtual {
 		return nil

@@ -38,11 +38,11 @@ func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
 		return err
 	}
 	if len(r.Mounts) > 0 && !access.SeesFiles() {
-		return cluster.PreconditionError(errors.New("compiling C code requires host files that the container engine cannot mount"),
+		return cluster.PreconditionError(errors.New("cannot compile C components: the container engine cannot mount local files into the build container"),
 			"allow downloads from upstream, set KLUSTER_IMAGES to a registry, or run: kluster bundle load FILE")
 	}
 	id := strings.ToLower(rand.Text())
-	ref := sandboxRepository + ":" + id // unique tag, because runs with the same image may overlap
+	ref := sandboxRepository + ":" + id // unique, because concurrent builds may use the same image
 	if err := can.Images.LoadImage(ctx, ref, r.Image, nil); err != nil {
 		return fmt.Errorf("preparing a container for %s: %w", r.Name, err)
 	}

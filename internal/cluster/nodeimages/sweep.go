@@ -22,7 +22,7 @@ func SweepBuilds(ctx context.Context, env *cluster.Env) error {
 	return nil
 }
 
-// DeadBuilds returns the temporary build containers whose process has exited.
+// DeadBuilds returns the temporary build containers left by kluster processes that have exited.
 func DeadBuilds(ctx context.Context, env *cluster.Env) ([]provider.Node, error) {
 	nodes, err := env.Provider.Nodes(ctx, provider.Selector{cluster.BuildLabel: ""})
 	if err != nil {
@@ -47,7 +47,7 @@ func RemoveBuild(ctx context.Context, env *cluster.Env, n provider.Node) error {
 		return err
 	}
 	if !strings.HasPrefix(n.Image, sandboxRepository+":") {
-		return nil // a Helper uses a node image, which must be kept
+		return nil // not a temporary build image, so keep it
 	}
 	return env.ImageStore().RemoveImage(ctx, n.Image)
 }

@@ -36,10 +36,9 @@ func unsupported(version string) error {
 // Lookup returns the version that a label such as "stable-1.30" points to.
 type Lookup func(label string) (string, error)
 
-// Resolve converts a full version, a minor version or a label to a full version. The rows argument
-// lists the versions in kluster's version table. A minor version resolves to its newest entry in
-// the table, or to its latest stable release if the table has no entry. For an invalid request,
-// Resolve returns an *Error.
+// Resolve converts a request such as "v1.36" or "stable" to a full version. A minor version
+// resolves to its newest patch in rows (the versions that kluster knows), or else to its latest
+// stable release. An invalid request returns an *Error.
 func Resolve(request string, rows []string, lookup Lookup) (string, error) {
 	if m := labelForm.FindStringSubmatch(request); m != nil {
 		if minor := "v" + m[2]; strings.Contains(minor, ".") && semver.Compare(minor, Oldest) < 0 {

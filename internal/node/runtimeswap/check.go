@@ -32,8 +32,7 @@ func (s *swap) preflight(ctx context.Context) error {
 	return nil
 }
 
-// check runs the preflight checks. It then waits until no PodDisruptionBudget temporarily blocks
-// the drain.
+// check runs the preflight checks, then waits for PodDisruptionBudgets to allow the drain.
 func (s *swap) check(ctx context.Context, step status.Step) error {
 	if err := s.preflight(ctx); err != nil {
 		return err

@@ -16,8 +16,8 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// donors holds the donor images: the node images from which the target runtime is copied. It is
-// keyed by donorOf, so nodes with the same Kubernetes version and runtimes share a donor image.
+// donors holds the node images to copy the new runtime from. Nodes with the same Kubernetes version
+// and runtimes share an entry; see donorOf.
 type donors map[string]*nodeimages.Parts
 
 func (d donors) close() {
@@ -31,8 +31,8 @@ func (s *swap) needsInstall() bool {
 	return !s.from.same(s.to) && !slices.Contains(s.holds.Runtimes, s.to.runtime.Name)
 }
 
-// donor describes the node image to copy the new runtime from. It has the node's Kubernetes
-// version, the runtimes of the node's own image, and the new runtime.
+// donor describes the node image to copy the new runtime from. That image has the node's current
+// Kubernetes version, and both its original runtimes and the new one.
 func (s *swap) donor() nodeimages.Options {
 	return nodeimages.Options{Kubernetes: s.holds.Kubernetes, Runtimes: append(slices.Clone(s.image.Runtimes), s.to.runtime.Name)}
 }
@@ -83,7 +83,7 @@ func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from d
 	return nil
 }
 
-// withRuntime adds a runtime to the first manifest, plus the components that only the second has.
+// withRuntime returns a node's manifest as it will be after installing runtime from another image.
 func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Manifest {
 	holds.Runtimes = append(slices.Clone(holds.Runtimes), runtime.Name)
 	holds.Components = slices.Clone(holds.Components)

@@ -52,8 +52,8 @@ func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.N
 	return steps.Run(ctx, s, step, steps.Back{}, rest)
 }
 
-// isRepaired reports whether the node is uncordoned, which means that the user has repaired it
-// manually. Recovery must then not restart its pods.
+// isRepaired reports whether the user has already repaired the node after an interrupted swap,
+// judging by whether it is uncordoned. If so, its pods must not be restarted.
 func (s *swap) isRepaired(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout) // the API may be down along with this node
 	defer cancel()

@@ -114,7 +114,7 @@ func (s *swap) label(ctx context.Context) error { return s.labelFor(ctx, s.to) }
 
 func (s *swap) undoLabel(ctx context.Context) error { return s.labelFor(ctx, s.from) }
 
-// labelFor labels the Node with the OCI runtimes that pods can use under c, and creates a
+// labelFor labels the Node with the OCI runtimes that c's container runtime supports, and creates a
 // RuntimeClass for each. It also updates kubeadm's CRI socket annotation.
 func (s *swap) labelFor(ctx context.Context, c choice) error {
 	pick := nodeimages.Runs{Runtime: c.runtime, OCI: s.classes}.Classes()
@@ -151,8 +151,8 @@ func (s *swap) loadNetwork(ctx context.Context, step status.Step) error {
 	return addon.LoadNetwork(ctx, s.Env, s.cni, s.dynamic, []provider.Node{s.Machine}, step)
 }
 
-// loadAddons loads the images of the other add-ons into the new runtime. A failure is only a
-// warning, because the node may be able to pull them.
+// loadAddons loads the images of all add-ons except the CNI plugin into the new runtime. A failure
+// is only a warning, because the node may be able to pull them.
 func (s *swap) loadAddons(ctx context.Context, step status.Step) error {
 	err := addon.LoadInstalled(ctx, s.Env, s.dynamic, []provider.Node{s.Machine}, step)
 	if err != nil && ctx.Err() == nil {

@@ -32,9 +32,9 @@ type Options struct {
 	// Runtime and OCIRuntime are the target runtimes. If OCIRuntime is empty, each node keeps its
 	// current one.
 	Runtime, OCIRuntime string
-	// Force allows a swap even if the cluster has one node or a pod to drain has no controller.
+	// Force allows swapping a cluster's only node, and evicting pods that have no controller.
 	Force bool
-	// Timeout limits the swap of each node.
+	// Timeout is the time limit for each node.
 	Timeout time.Duration
 }
 
@@ -236,7 +236,7 @@ func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
 	return nil
 }
 
-// run runs the plan, and rolls back on failure.
+// run swaps the node's runtime, and rolls back on failure.
 func (s *swap) run(ctx context.Context) (err error) {
 	whole := s.Reporter.Step("Switching "+s.Machine.Name+" to "+s.to.String(), 0)
 	defer func() { whole.End(err) }()

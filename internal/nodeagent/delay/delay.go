@@ -15,7 +15,7 @@ import (
 
 // Config configures the delay of one queue.
 type Config struct {
-	// Queue is the rule's --queue-num.
+	// Queue is the --queue-num of the iptables NFQUEUE rule.
 	Queue uint16
 	// Delay is how long each packet is held, plus or minus Jitter.
 	Delay, Jitter time.Duration
@@ -104,8 +104,8 @@ func jitter(limit time.Duration) time.Duration {
 	return rand.N(2*limit+1) - limit
 }
 
-// release accepts packets when they are due, with one netfilter verdict per batch. If ctx is
-// canceled while it waits for a packet to become due, it returns that packet.
+// release lets packets through, in batches, once their delay has passed. When ctx is canceled, it
+// returns the packet that it was still holding, if any.
 func release(ctx context.Context, q kernelQueue, waiting <-chan held) (*held, error) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

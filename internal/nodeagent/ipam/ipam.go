@@ -46,7 +46,7 @@ func Delegate(ctx context.Context, r Request) (config []byte, ok bool, err error
 		return nil, false, fmt.Errorf("%w: %w", ErrNoRanges, err)
 	}
 	if len(ranges) == 0 {
-		// Without pod CIDRs there are no IPs to release: a node restart clears both.
+		// Nothing to release: pod CIDRs and IP allocations are both cleared when the node restarts.
 		return nil, false, nil
 	}
 	config, err = rewrite(r.Config, ranges)

@@ -118,8 +118,8 @@ func (p *placer) sourceOf(claim *unstructured.Unstructured) string {
 	return ""
 }
 
-// mark assigns o to the node that holds the given volume or snapshot ID, by patching a label or
-// annotation. If the scheduler has selected a node in the meantime, the patch gets a conflict.
+// mark labels or annotates o with the node that stores the given volume or snapshot. The patch
+// includes the resourceVersion, so it cannot overwrite a node that the scheduler just selected.
 func (p *placer) mark(ctx context.Context, r schema.GroupVersionResource, o *unstructured.Unstructured, field, key, id string) {
 	node, _, ok := strings.Cut(id, "/")
 	if !ok {

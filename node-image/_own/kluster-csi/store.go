@@ -47,7 +47,7 @@ const recordFile = "record.json"
 // record is the metadata of a volume or snapshot.
 type record struct {
 	Bytes   int64     `json:"bytes"`            // requested size; for a snapshot, that of its volume
-	Source  string    `json:"source,omitempty"` // ID that the data was copied from
+	Source  string    `json:"source,omitempty"` // ID of the source volume or snapshot
 	Created time.Time `json:"created"`
 }
 
