@@ -117,9 +117,8 @@ func (t Table) without(others func(*List) bool) Table {
 	return slices.DeleteFunc(slices.Clone(t), others)
 }
 
-// Check verifies that the lists for the given version name only specs that exist. The specs
-// argument must hold every spec in the test binary, not only the selected ones, because several
-// suites share a list.
+// Check verifies that every known failure for the given version refers to an existing spec. Pass
+// all specs in the test binary, not just the selected ones, because suites share known failures.
 func (t Table) Check(version string, specs []string) error {
 	known := sets.New(specs...)
 	var errs []error

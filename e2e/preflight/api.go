@@ -97,8 +97,8 @@ func (e *checker) notReadyPods(unready []corev1.Pod, all int) []Problem {
 	}}
 }
 
-// startupLevel returns Error for upstream suites and Warning for others. Use it for problems that
-// only keep the upstream Kubernetes e2e framework from starting.
+// startupLevel returns the severity of a problem that keeps the Kubernetes e2e framework from
+// starting: Error if the suite uses that framework, and Warning otherwise.
 func (e *checker) startupLevel() Level {
 	if e.upstream() {
 		return Error

@@ -44,7 +44,7 @@ type Info struct {
 	Nodes      []Node    `json:"nodes"`
 	// Mounts are the container paths of the nodes' extraMounts. A reset never changes their content.
 	Mounts []string `json:"mounts,omitempty"`
-	// Replaced is true if this checkpoint was saved by the user under the name "created".
+	// Replaced is true if the user overwrote the automatic "created" checkpoint with this one.
 	Replaced bool `json:"replaced,omitempty"`
 	// Damaged is true if the checkpoint cannot be read. Only Name is then set.
 	Damaged bool `json:"damaged,omitempty"`
@@ -161,7 +161,7 @@ func (t *target) fits(s *source) error {
 	case replaced >= 0:
 		why = fmt.Sprintf("node %s was replaced or has another OCI runtime", s.Nodes[replaced].Name)
 	case added >= 0:
-		why = fmt.Sprintf("it would remove the API objects of the local %s on node %s", t.replaced[added].Name, t.replaced[added].Node)
+		why = fmt.Sprintf("the reset would remove API objects needed by the local build of %s on node %s", t.replaced[added].Name, t.replaced[added].Node)
 	default:
 		return nil
 	}

@@ -75,8 +75,8 @@ func (r *reset) observe(ctx context.Context) (seen *observation, err error) {
 	return seen, nil
 }
 
-// converge is the reset loop. It compares the cluster with the checkpoint and undoes the
-// differences until none remain and the cluster is ready. If it gives up, whyNot is the reason.
+// converge is the reset loop. It undoes differences from the checkpoint until none remain and the
+// cluster is ready. If it gives up, it returns the reason.
 func (r *reset) converge(ctx context.Context, step status.Step) (whyNot string, err error) {
 	lastWorked, waitingFor := time.Now(), "etcd"
 	for passes := 0; ; {

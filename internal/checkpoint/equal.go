@@ -20,8 +20,8 @@ import (
 var (
 	// heartbeats are the etcd key prefixes of component liveness objects, which a reset ignores.
 	heartbeats = []string{"masterleases/", "peerserverleases/", "leases/kube-node-lease/", "leases/kube-system/apiserver-", "leases/kube-system/kube-", "storageversions/"}
-	// chatter lists the etcd key prefixes of objects that change constantly. A reset deletes those
-	// created since the checkpoint, but does not require these objects to match it.
+	// chatter lists the etcd key prefixes of objects that change constantly, such as Events. A
+	// reset deletes new ones, but otherwise ignores them.
 	chatter = []string{"events/", "leases/", "leasecandidates/"}
 	// liveStatus lists the kinds whose status Kubernetes derives from the running pods and nodes.
 	liveStatus = []string{
@@ -30,7 +30,7 @@ var (
 	}
 )
 
-// baseline is the state of a checkpoint.
+// baseline holds the API objects saved in a checkpoint.
 type baseline struct {
 	state
 	// owners holds the UIDs that appear in owner references.
@@ -99,7 +99,7 @@ type difference struct {
 	saved, live *object
 	// fields lists the paths of the changed fields. It is empty for an added or deleted object.
 	fields []string
-	// minor marks a difference, such as a new Event, that a reset undoes once and then ignores.
+	// minor is true for a difference, such as a new Event, that only a reset's first pass undoes.
 	minor bool
 }
 
@@ -153,7 +153,7 @@ func essence(o *object) map[string]any {
 			}
 		}
 		_ = unstructured.SetNestedSlice(u.Object, append([]any{}, taints...), "spec", "taints") // spec is a map
-	case o.key == clusterInfo: // its signatures expire with the bootstrap tokens
+	case o.key == clusterInfo: // ignore cluster-info's signatures, which expire with their tokens
 		data, _ := u.Object["data"].(map[string]any)
 		maps.DeleteFunc(data, func(key string, _ any) bool { return strings.HasPrefix(key, "jws-") })
 	}

@@ -123,8 +123,8 @@ func transactions(edits []edit) (all []transaction) {
 	return all
 }
 
-// rounds splits edits into groups with at most one object per resource type. All edits in a
-// transaction get the same resourceVersion, so a watch resumed after one would miss the others.
+// rounds splits edits into transactions with at most one object per resource type. Edits in one
+// transaction share a resourceVersion, so a watch that reconnects midway would miss the rest.
 func rounds(edits []edit) (all [][]edit) {
 	count := map[string]int{}
 	for _, e := range edits {

@@ -41,7 +41,8 @@ type nodeState struct {
 	down string
 	// halfRestored is true if a hard reset was killed before it replaced the node's etcd data.
 	halfRestored bool
-	// todo lists the pending tasks that recordTodo saved. Only the first control plane stores them.
+	// todo lists the volume restores and network agent restart that a reset has yet to do. It is
+	// set only for the first control plane.
 	todo []string
 }
 
@@ -80,7 +81,7 @@ func parseNodeState(out string) (s nodeState) {
 
 // cleanup lists the pods to stop and the volumes to remove or restore on one node.
 type cleanup struct {
-	stop, forget    []string // pod UIDs; forget also removes old containers and logs
+	stop, forget    []string // UIDs of pods to stop; "forget" pods also lose containers and logs
 	remove, restore []string // volume directories
 	rearm           bool
 }
@@ -121,12 +122,12 @@ func uidsOn(node string, all []*corev1.Pod) (uids []string) {
 	return uids
 }
 
-// todoRearm is the pending task that restarts the MetalLB installer. All other tasks are named
-// after a volume to restore. Volume names have no underscores, so they never match it.
+// todoRearm is the to-do list entry for restarting the network agent, which installs MetalLB. The
+// underscore distinguishes it from the other entries, which are names of volumes to restore.
 const todoRearm = "_rearm"
 
-// recordTodo saves pending tasks on the first control plane: volume restores and a MetalLB
-// installer restart. Call it before editing etcd, which erases the evidence that they are needed.
+// recordTodo saves a to-do list (volume restores, network agent restart) on the first control
+// plane. Call it before editing etcd, because the list is derived from the changes being undone.
 func (r *reset) recordTodo(ctx context.Context, seen *observation, p plan) error {
 	items := r.deletedVolumes(seen.live)
 	if p.rearm {

@@ -14,15 +14,15 @@ import (
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
 
-// parkedScheduler is the schedulerName of a parked pod: one whose nodeName is cleared for a
-// restart. A kubelet cannot rerun a pod with the same UID until it has cleaned up the previous run.
-// Parking triggers that cleanup but keeps the Pod object, so its controller does not replace it.
+// parkedScheduler is the schedulerName that keeps a pod unscheduled ("parked") during a restart. To
+// restart a pod with the same UID, a reset clears its nodeName until the kubelet has cleaned it up.
+// The Pod object remains, so its controller does not create a replacement.
 const parkedScheduler = "kluster-reset"
 
 // planner computes the etcd edits for a reset. It keeps state between iterations of the reset loop.
 type planner struct {
 	*baseline
-	// forgotten holds the restarting pods whose previous run the kubelet has cleaned up.
+	// forgotten holds the UIDs of pods that the kubelet has cleaned up and can now start again.
 	forgotten sets.Set[types.UID]
 	// holdsPods delays the restart of pods with PVCs until the volumes are restored.
 	holdsPods bool
@@ -31,10 +31,10 @@ type planner struct {
 // plan holds the changes to make in one iteration of the reset loop.
 type plan struct {
 	edits []edit
-	// parked and postponed hold the checkpoint's copies of pods that are unbound for a restart. Both
-	// are stopped now, but the kubelet cleans up postponed pods in a later iteration.
+	// These pods are being unbound from their nodes for a restart. All are stopped now, but the
+	// postponed ones are cleaned up later. Both lists hold the pods as saved in the checkpoint.
 	parked, postponed []*corev1.Pod
-	// rearm is true if the MetalLB installer may have run. It runs only once, so it needs a restart.
+	// rearm is true if the network agent must be restarted so that it can install MetalLB again.
 	rearm bool
 }
 
@@ -56,7 +56,7 @@ func (p *planner) plan(live state, differences []difference, restart sets.Set[st
 	for _, key := range sets.List(restart) {
 		p.restart(&next, p.state[key], live[key])
 	}
-	// Clean up pods with PVCs later: that needs their CSI driver, which may be restarting too.
+	// Postpone the cleanup of pods with PVCs, because their CSI driver may be restarting too.
 	if others := xslices.Filter(next.parked, func(pod *corev1.Pod) bool { return !usesClaim(pod) }); len(others) > 0 && len(p.under(csiDrivers)) > 0 {
 		next.parked, next.postponed = others, xslices.Filter(next.parked, usesClaim)
 	}
@@ -81,7 +81,8 @@ func (p *planner) restart(next *plan, saved, live *object) {
 	next.edits = append(next.edits, edit{key: saved.key, value: toStored(pod), replace: !isParked})
 }
 
-// mustRestart reports whether a saved, unfinished pod was deleted or had its spec changed.
+// mustRestart reports whether a pod was deleted or had its spec changed since the checkpoint. Pods
+// that had already finished are never restarted.
 func mustRestart(d difference) bool {
 	if hasFinished(as[corev1.Pod](d.saved)) {
 		return false

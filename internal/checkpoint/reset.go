@@ -52,7 +52,7 @@ type reset struct {
 	planner
 	from   *source
 	result Result
-	early  *observation // made while the checkpoint was loading; nil once used
+	early  *observation // cluster state prefetched while the checkpoint loaded; nil once used
 
 	// fresh is true until the first iteration of the reset loop ends. staleVolumes is true while the
 	// volume restore requested with --volumes is pending.
@@ -150,7 +150,7 @@ func (r *reset) begin(ctx context.Context, load loader) (err error) {
 	var others sync.WaitGroup
 	var hasFaults bool
 	others.Go(func() {
-		if seen, err := r.look(lookCtx); err == nil { // otherwise, the first pass looks again
+		if seen, err := r.look(lookCtx); err == nil { // on error, the reset loop retries
 			r.early = seen
 		}
 	})
@@ -193,7 +193,7 @@ func (t *target) startMachines(ctx context.Context) error {
 	}
 	_, err := lifecycle.Run(ctx, t.Env, lifecycle.Options{Verb: lifecycle.Start, Cluster: t.name, Timeout: startTimeout})
 	if _, late := errors.AsType[*steps.TimeoutError](err); late && ctx.Err() == nil {
-		return nil // the changes that the reset undoes may be what keeps the nodes from being Ready
+		return nil // continue: the nodes may become Ready only after the reset
 	}
 	return err
 }

@@ -79,8 +79,8 @@ func (t *target) save(ctx context.Context, info Info) (*Info, error) {
 	if info.Mounts, err = t.mounts(ctx); err != nil {
 		return nil, err
 	}
-	// Retry until the controllers are idle. Otherwise, they would act again after every reset, and the
-	// cluster would never match the checkpoint.
+	// Retry until the controllers are idle. If the checkpoint captured unfinished work, they would
+	// redo it after every reset, and the cluster would never match the checkpoint.
 	var db *etcddb.DB
 	for began := time.Now(); ; {
 		if db, err = t.capture(ctx, &info); err != nil {

@@ -101,10 +101,10 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	return a.PrintNames([]string{name}, nil)
 }
 
-// safeToDeleteUnnamed reports whether "kluster delete" without a name may delete the only cluster
-// found. A cluster whose nodes are pods may belong to another user, so it must be the current
-// context. A container-based cluster is not deleted while the current context is a pod-based
-// cluster, because it may be hosting the cluster that the user meant to delete.
+// safeToDeleteUnnamed reports whether "kluster delete" without a name may delete the only cluster.
+// If its nodes are pods, it could be another user's, so the current context must point to it.
+// Otherwise, the current context must not point to a pod-based cluster: the user probably means
+// that one, not the cluster that hosts it.
 func safeToDeleteUnnamed(only, current string, pods bool) bool {
 	host := naming.HostOf(current)
 	if pods {

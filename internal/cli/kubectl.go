@@ -106,9 +106,8 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	return a.execIn(ctx, env, name, node, process, tty)
 }
 
-// kubectlCluster selects the cluster to run kubectl against. It also honors a --cluster flag among
-// kubectl's own arguments. That flag is still passed on to kubectl, so runHostKubectl adds a
-// cluster of that name to the kubeconfig.
+// kubectlCluster selects the cluster to run kubectl against. A --cluster flag in kubectl's own
+// arguments can also select it, and is still passed on to kubectl.
 func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluster.Env, string, error) {
 	env, err := a.Env(ctx)
 	if err != nil {

@@ -157,8 +157,8 @@ registries.credentials in the configuration file.`,
 	}, registry.SetCredentials)
 }
 
-// newRegistryUseCmd sets up a registry subcommand that acts on one cluster. The subcommand passes
-// the cluster name and the registry names to the callback, and prints the names that it returns.
+// newRegistryUseCmd sets up a registry subcommand that acts on one cluster. The subcommand calls
+// do() with the cluster and registry names, and prints the result.
 func newRegistryUseCmd(a *app, cmd *cobra.Command, do func(context.Context, *cluster.Env, string, []string) ([]string, error)) *cobra.Command {
 	var name string
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

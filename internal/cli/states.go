@@ -13,7 +13,7 @@ func allBut(refused ...cluster.State) []cluster.State {
 	return slices.DeleteFunc(slices.Clone(cluster.States), func(s cluster.State) bool { return slices.Contains(refused, s) })
 }
 
-// These variables are the sets of cluster states that several commands share.
+// Sets of cluster states in which a command may run.
 var (
 	// States for commands that always work or do not act on an existing cluster.
 	anyState = cluster.States

@@ -53,7 +53,7 @@ func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 // virtual IP, if the cluster has one.
 func InternalServer(nodes []provider.Node) (string, error) {
 	for _, n := range nodes {
-		f, _ := FactsOf([]provider.Node{n}) // check each machine, because the load balancer's labels predate the network
+		f, _ := FactsOf([]provider.Node{n}) // try each one: the load balancer's label has no subnets
 		if addr := f.VirtualAddr(); addr.IsValid() {
 			return urlOf(addr.String(), nodespec.APIServerPort), nil
 		}

@@ -12,7 +12,7 @@ import (
 func BalancerKind(n provider.Node) loadbalancer.Kind { return loadbalancer.Get(balancerName(n)) }
 
 func balancerName(n provider.Node) string {
-	f, _ := FactsOf([]provider.Node{n}) // port machines have no Facts label, so they use the default load balancer
+	f, _ := FactsOf([]provider.Node{n}) // on error (a port forwarder), use the default
 	return f.APIBalancer
 }
 

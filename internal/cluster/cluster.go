@@ -42,9 +42,8 @@ type Options struct {
 	// Images is the repository of published node images, such as "ghcr.io/kluster-project/node".
 	// Empty means none.
 	Images string
-	// Binary is the path of the kluster binary. Some faults cannot be undone from inside a node, so
-	// kluster starts a background process to undo them. Those faults are unavailable if Binary is
-	// empty.
+	// Binary is the path of the kluster binary, used to start background processes. If it is empty,
+	// faults that are undone by such a process are unavailable.
 	Binary string
 	// LookupEnv reads the environment variables that configure downloads. If it is nil, nothing is
 	// downloaded from upstream.

@@ -15,8 +15,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// PortError converts a failure to listen on a requested address into a user-facing error. It
-// returns nil if the failure is a permission error.
+// PortError converts a net.Listen error into a user-facing error. It ignores permission errors.
 func PortError(what string, err error) error {
 	switch {
 	case errors.Is(err, syscall.EACCES): // the container engine may bind ports that this user cannot
@@ -84,8 +83,8 @@ func (env *Env) DeadCreations(ctx context.Context, name string) ([]string, error
 	return dead, nil
 }
 
-// ClearName removes the leftovers of abandoned attempts to create the named cluster (see
-// DeadCreations). It selects objects by creation ID, so a concurrent new attempt is not affected.
+// ClearName removes the leftovers of abandoned attempts to create the named cluster. It does not
+// affect an attempt that is still running.
 func (env *Env) ClearName(ctx context.Context, name string) error {
 	dead, err := env.DeadCreations(ctx, name)
 	if err != nil {
@@ -154,7 +153,7 @@ func (env *Env) StateOf(ctx context.Context, nodes []provider.Node) (CreateState
 	if made {
 		return CreateDone, nil, nil
 	}
-	i := slices.IndexFunc(nodes, IsLoadBalancer) // the creating process keeps its lease on the load balancer
+	i := slices.IndexFunc(nodes, IsLoadBalancer) // its lease shows if "kluster create" is alive
 	if i < 0 {
 		i = slices.IndexFunc(nodes, isMachine)
 	}

@@ -61,7 +61,7 @@ func (f Facts) NetworkOf(cluster string) string {
 
 // NetworkOf returns the name of the network that a cluster's machines are attached to.
 func NetworkOf(machines []provider.Node) string {
-	f, _ := FactsOf(machines) // without facts, assume that the cluster has its own network
+	f, _ := FactsOf(machines) // on error, assume that the cluster has its own network
 	return f.NetworkOf(machines[0].Labels[nodespec.LabelCluster])
 }
 

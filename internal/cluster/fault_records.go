@@ -31,19 +31,19 @@ const (
 // RecordName returns the name of the container that records a fault.
 func RecordName(cluster, id string) string { return cluster + "-fault-" + id }
 
-// GuardedFault is the content of a fault record. It describes a fault that a background process
-// (the guard) will undo.
+// GuardedFault is a fault, such as a killed node, that a background kluster process will undo. It
+// is stored as JSON in a container label.
 type GuardedFault struct {
 	faultspec.Active
 	// Targets are the IDs of the affected nodes. Names are not used, because they could match the
 	// nodes of a later cluster with the same name.
 	Targets []string `json:"targets"`
-	// Image is the node image to use for the container whose labels store this fault.
-	// Creation is the cluster's creation ID.
+	// Image is the image of the container that stores this fault in its labels.
+	// Creation is the unique ID that the cluster got when it was created.
 	Image    string `json:"image"`
 	Creation string `json:"creation"`
 
-	record provider.Node // set when read from a record
+	record provider.Node // the container that this fault was read from, if any
 }
 
 // Later reports whether g was recorded after other. Ties are broken by ID.
@@ -137,7 +137,7 @@ func (env *Env) UndoOverdue(ctx context.Context) error {
 		if !env.overdue(ctx, g) {
 			continue
 		}
-		env.Reporter.Note("undoing fault %s in cluster %s: its guard process is dead or late", g, g.Cluster)
+		env.Reporter.Note("undoing fault %s in cluster %s: the background process that should undo it has died or is late", g, g.Cluster)
 		if err := env.UndoFault(ctx, g); err != nil {
 			errs = append(errs, fmt.Errorf("undoing fault %s: %w", g, err))
 		}
@@ -158,8 +158,8 @@ func (env *Env) UndoGuarded(ctx context.Context, cluster, id string) error {
 	return nil
 }
 
-// remedy holds the functions that inject and undo a fault from outside a node, and the state of the
-// node's container during that fault.
+// remedy describes how to inject and undo a fault from outside a node, such as by killing and
+// restarting its container.
 type remedy struct {
 	// Forbids returns an error if the fault cannot be injected into the node.
 	Forbids func(p provider.Provider, n provider.Node) error

@@ -32,7 +32,7 @@ func (env *Env) CheckLowPorts(ctx context.Context, wanted []clusterconfig.PortMa
 	host, err := env.Provider.Host(ctx)
 	for _, m := range wanted {
 		if m.HostPort != 0 && m.HostPort < host.LowestPort {
-			return PreconditionError(fmt.Errorf("cannot publish host port %d: rootless %s can only use ports from %d", m.HostPort, host.Engine, host.LowestPort),
+			return PreconditionError(fmt.Errorf("cannot publish host port %d: rootless %s cannot use ports below %d", m.HostPort, host.Engine, host.LowestPort),
 				"choose a higher port, or run: sudo sysctl net.ipv4.ip_unprivileged_port_start=%d", m.HostPort)
 		}
 	}
@@ -70,8 +70,8 @@ func OnFreePorts(ctx context.Context, chosen bool, undo, start func(context.Cont
 	}
 }
 
-// maxFirstAddrs limits how many LoadBalancer IPs are probed to find the Service for a host port.
-// Probing costs one connection per second for each IP.
+// maxFirstAddrs is the maximum number of LoadBalancer IPs that a host port can forward to. It is
+// small because each IP is probed once per second.
 const maxFirstAddrs = 8
 
 // FirstAddrs returns up to maxFirstAddrs addresses from the start of the first range. Services are

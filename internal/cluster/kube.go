@@ -59,7 +59,7 @@ func readyz(ctx context.Context, client *http.Client, server string) error {
 	return nil
 }
 
-// Ignore returns nil if the predicate kind(err) is true. Otherwise, it returns err.
+// Ignore returns nil if err matches the predicate, such as apierrors.IsNotFound, and err otherwise.
 func Ignore(err error, kind func(error) bool) error {
 	if kind(err) {
 		return nil

@@ -52,7 +52,7 @@ func (env *Env) Kubeconfig(ctx context.Context, cluster string, internal bool) (
 		if err != nil {
 			return nil, err
 		}
-		f, _ := FactsOf(nodes) // without facts, assume kluster's naming scheme
+		f, _ := FactsOf(nodes) // on error, assume kluster's naming scheme
 		return kubeconfig.Rewrite(conf, env.ContextOf(f.Naming, cluster), server)
 	}
 	return nil, fmt.Errorf("cluster %q has no control plane", cluster)
@@ -100,8 +100,8 @@ func (env *Env) ReadFile(ctx context.Context, id, path string) ([]byte, error) {
 	return files[0].Data, nil
 }
 
-// RemoveEntry removes a cluster's entry from the given kubeconfig files, but only if the entry has
-// one of the given creation IDs. It skips missing files.
+// RemoveEntry removes a cluster from the given kubeconfig files, skipping missing files. It removes
+// only entries with one of the given creation IDs, so another cluster of the same name is kept.
 func (env *Env) RemoveEntry(ctx context.Context, paths []string, cluster string, creations []string) error {
 	var errs []error
 	for _, p := range paths {
@@ -136,8 +136,8 @@ func CandidateKubeconfigs(explicit string) []string {
 	return paths
 }
 
-// EntryCreations returns the creation IDs recorded in the cluster's entries in the given kubeconfig
-// files.
+// EntryCreations returns the creation IDs that the given kubeconfig files hold for a cluster name.
+// These IDs distinguish clusters that have the same name.
 func (env *Env) EntryCreations(paths []string, cluster string) []string {
 	var ids []string
 	for _, p := range paths {

@@ -36,8 +36,8 @@ func needsKVM(name string) bool {
 	return err == nil && oci.Sandbox != nil && oci.Sandbox.KVM
 }
 
-// hasKVM reports whether nodes can use KVM. known is false unless kluster shares their kernel. It
-// checks sysfs, as the nodes do, because kluster itself may run in a container without /dev/kvm.
+// hasKVM reports whether nodes can use KVM. The answer is unknown if they use another kernel.
+// Like the nodes, it checks sysfs, because kluster may run in a container without /dev/kvm.
 func hasKVM(host provider.Host, root fs.FS) (has, known bool) {
 	if !host.SharesKernel {
 		return false, false

@@ -15,11 +15,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Some containers are valid only while the process that created them is alive: locks, fault
-// records, helpers, and the load balancer during cluster creation. A PID cannot show whether a
-// process on another host or in another PID namespace is alive. Each process therefore also holds a
-// lease on its container. The lease's first expiry time is stored in a label. Labels are immutable,
-// so later expiry times are written to a file in the container.
+// Some containers, such as locks and the load balancer of a half-created cluster, become stale when
+// the process that created them dies. That process may be on another host or in another PID
+// namespace, so it proves that it is alive by renewing a lease. The first expiry time is stored in
+// a label. Labels are immutable, so renewals go to a file in the container.
 const (
 	// HolderLabel identifies the process's user and host, as USER@HOST.
 	HolderLabel = "io.kluster.holder"
@@ -32,7 +31,7 @@ const (
 	renewEvery = 15 * time.Second
 )
 
-// Holder is a live process that holds a container, such as a cluster's lock.
+// Holder is the running kluster process that owns a cluster lock or another leased container.
 type Holder struct {
 	Name string // USER@HOST; empty if the holder is an older kluster release
 	PID  int

@@ -24,7 +24,7 @@ func LockName(cluster string) string { return cluster + "-lock" }
 const (
 	// LockLabel holds a random ID, so that each process removes only its own lock.
 	LockLabel = "io.kluster.lock"
-	// LockWorkLabel holds the name of the operation in progress (Work.Name).
+	// LockWorkLabel names the operation that holds the lock, such as "upgrade".
 	LockWorkLabel = "io.kluster.lock.work"
 	// LockUntilLabel holds the lock's expiry time in RFC 3339 format. It is for older kluster
 	// releases, which do not understand leases.
@@ -36,12 +36,12 @@ const (
 // The container engine reserves a name before the container appears in listings.
 const raceTime, racePoll = 5 * time.Second, 50 * time.Millisecond
 
-// Work is an operation that requires the cluster's lock.
+// Work describes an operation that locks the cluster, such as an upgrade or a reset.
 type Work struct {
 	Name string
 	// format is a format string that describes the operation. Its argument is the cluster name.
 	format string
-	// End describes what happens if the operation is interrupted.
+	// End tells the user what interrupting the operation does, e.g. "the new nodes are removed".
 	End string
 	// Yields is true if "kluster delete" may proceed without waiting for the operation.
 	Yields bool
@@ -168,7 +168,7 @@ func (env *Env) RemoveLock(ctx context.Context, cluster, id string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), RollbackTimeout)
 	defer cancel()
 	if err := env.Provider.Remove(ctx, provider.Selector{nodespec.LabelCluster: cluster, LockLabel: id}); err != nil {
-		env.Reporter.Note("could not remove %s; the next command will: %v", LockName(cluster), err)
+		env.Reporter.Note("could not remove lock %s: %v; the next kluster command will remove it", LockName(cluster), err)
 	}
 }
 
@@ -196,8 +196,8 @@ func (env *Env) SweepLocks(ctx context.Context, cluster string) (held *LockedErr
 	return held, nil
 }
 
-// Underway returns a LockedError that describes the command currently changing a cluster. It
-// returns nil unless nodes includes a lock container that is held by a live process.
+// Underway looks for a cluster lock among the given containers. It returns a LockedError if a live
+// process holds the lock, and nil otherwise.
 func (env *Env) Underway(ctx context.Context, nodes []provider.Node) (*LockedError, error) {
 	lock, ok := xslices.Find(nodes, isLock)
 	if !ok {

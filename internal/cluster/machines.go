@@ -54,8 +54,7 @@ func NodeNames(nodes []provider.Node) []string {
 	return xslices.Map(nodes, func(n provider.Node) string { return n.Name })
 }
 
-// IsPort reports whether n is a port machine: a container that only forwards a host port to a
-// cluster.
+// IsPort reports whether n is a container that only forwards a host port to a cluster.
 func IsPort(n provider.Node) bool { return hasRole(n, nodespec.RolePort) }
 
 // PortLabel marks a container that forwards a host port. Its value is unique to the command that

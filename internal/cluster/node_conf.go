@@ -35,8 +35,8 @@ func readJSON[T any](ctx context.Context, env *Env, n provider.Node, file, what 
 	return value, nil
 }
 
-// InstalledManifest returns the manifest of a node that had components installed after its
-// creation. For any other node, it returns provider.ErrNotFound. The node need not be running.
+// InstalledManifest lists the components installed on a node, which need not be running. It returns
+// provider.ErrNotFound if nothing was installed after the node was created.
 func (env *Env) InstalledManifest(ctx context.Context, n provider.Node) (nodespec.Manifest, error) {
 	return readJSON[nodespec.Manifest](ctx, env, n, nodespec.ManifestFile, "the component manifest of node "+n.Name)
 }

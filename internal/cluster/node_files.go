@@ -85,7 +85,7 @@ func (env *Env) ReadKeys(ctx context.Context, from provider.Node) (map[string]no
 }
 
 // ReadShared reads the files that a new node needs, such as the CAs, from an existing control
-// plane. mounted lists additional paths to read, which the control plane components mount.
+// plane. The mounted argument lists extra paths to read: those that control plane pods mount.
 func (env *Env) ReadShared(ctx context.Context, from provider.Node, mounted []string) (*Shared, error) {
 	read := func(at string) ([]nodespec.File, error) {
 		files, err := env.readTree(ctx, from.ID, at)

@@ -11,9 +11,9 @@ import (
 const (
 	// SnapshotsLabel marks the volume that stores snapshots.
 	SnapshotsLabel = "io.kluster.snapshots"
-	// UnpackedLabel marks a volume that holds a snapshot's container images. All clusters restored
-	// from the snapshot share the volume. The label's value is an ID for those images, or NotStored if
-	// the snapshot itself is kept outside the container engine.
+	// UnpackedLabel marks a volume of container images, shared by all clusters restored from one
+	// snapshot. Its value identifies the images, or is NotStored if the snapshot is stored outside
+	// the container engine.
 	UnpackedLabel = "io.kluster.snapshot.images"
 	NotStored     = "-"
 )
@@ -32,8 +32,8 @@ func (env *Env) StoresSnapshots(ctx context.Context) (bool, error) {
 	return len(found) > 0, err
 }
 
-// RemoveUnpacked removes unused volumes that hold the container images of snapshots. It skips a
-// volume if kept returns true for the value of its UnpackedLabel.
+// RemoveUnpacked removes unused volumes that hold the container images of snapshots. The callback
+// receives each volume's UnpackedLabel value, and returns true to keep the volume.
 func (env *Env) RemoveUnpacked(ctx context.Context, kept func(id string) bool) error {
 	engine := env.Provider.Abilities().Volumes
 	all, err := engine.Volumes(ctx, provider.Selector{UnpackedLabel: ""})

@@ -14,7 +14,7 @@ import (
 // State is a cluster's lifecycle state. Each command accepts only certain states.
 type State string
 
-// Locked can be combined with another state. All other states are mutually exclusive.
+// Cluster states. They are mutually exclusive, except that Locked can be combined with another.
 const (
 	Creating   State = "creating"
 	Incomplete State = "incomplete" // creation failed or was killed
@@ -57,7 +57,7 @@ func (env *Env) CheckState(ctx context.Context, name string, accepted []State) e
 	}
 	machines := xslices.Filter(all, isMachine)
 	state := env.machineState(ctx, machines)
-	if refuses(state) || refuses(Locked) { // the lock holder may be about to change the state
+	if refuses(state) || refuses(Locked) { // check the lock first: its holder may change the state
 		switch now, err := env.Underway(ctx, all); {
 		case err != nil:
 			return err
@@ -114,7 +114,7 @@ func (env *Env) machineState(ctx context.Context, machines []provider.Node) Stat
 		return state
 	}
 	up := xslices.Filter(machines, isRunning)
-	// During a stop, the load balancer exits before the nodes, because it needs no clean shutdown.
+	// The load balancer stops first, so check for a shutdown in progress only if it is down.
 	if len(up) > 0 && !slices.ContainsFunc(up, IsLoadBalancer) && env.IsShuttingDown(ctx, up[0]) {
 		return Stopping
 	}

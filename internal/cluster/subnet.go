@@ -79,9 +79,9 @@ func Subnet6(creation string) netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom16(a), 64)
 }
 
-// dynamicBits is the prefix length of the range from which the container engine assigns addresses
-// in a large IPv6 network. The range is small because it must lie near the start of the network.
-// Otherwise, Docker's signed 64-bit offsets overflow ("invalid bit range" in Docker 20.10).
+// dynamicBits is the prefix length of the IPv6 range that the container engine allocates from. The
+// range must be small and near the start of the network, or Docker's signed 64-bit offsets overflow
+// ("invalid bit range" in Docker 20.10).
 const dynamicBits = 96
 
 // DynamicRange returns the part of a subnet from which the container engine assigns addresses. This

@@ -12,12 +12,12 @@ import (
 // removes only its own nodes.
 const AddedLabel = "io.kluster.added"
 
-// ChangingFile holds the name of the operation, such as "swap", that has stopped a node's kubelet.
-// It is otherwise empty. It is stored on the node because the API server may be down at that time.
+// ChangingFile names the operation, such as a runtime swap, that has stopped the node's kubelet, if
+// any. A file is used because the API server may be down during the operation.
 const ChangingFile = "/etc/kluster/changing"
 
-// MarkChanging records on a node that the named operation has stopped the node's kubelet. An empty
-// name clears the record.
+// MarkChanging writes the name of the operation that stopped a node's kubelet, such as "swap", to a
+// file on the node. An empty name clears the file.
 func (env *Env) MarkChanging(ctx context.Context, n provider.Node, work string) error {
 	return env.PutFiles(ctx, n, nodespec.File{Path: ChangingFile, Mode: 0o644, Data: []byte(work)})
 }

@@ -28,8 +28,8 @@ const (
 var tooEarly = regexp.MustCompile(`failed calling webhook|no matches for kind|could not find the requested resource|` +
 	`unable to handle the request|error looking up service account`)
 
-// apply applies objects in order, retrying those whose dependencies are not ready yet. It gives up
-// once all accepted objects have been ready for settleTime.
+// apply applies objects in order, retrying those rejected because a dependency is not ready. It
+// fails if they are still rejected after all the other objects have been ready for settleTime.
 func (r *run) apply(ctx context.Context, objects []object) error {
 	rejected, err := r.kubectlApply(ctx, objects)
 	for deadline := time.Now().Add(settleTime); err != nil; {
@@ -84,8 +84,8 @@ func (r *run) kubectlApply(ctx context.Context, objects []object) (rejected []ob
 	return rejected, fmt.Errorf("applying %s: %w", what, err)
 }
 
-// notListed returns the objects that are missing from the output of "kubectl apply -o name". The
-// output omits namespaces, so if one object is missing, all with its kind and name are returned.
+// notListed returns the objects that are missing from the output of "kubectl apply -o name". That
+// output has no namespaces, so the result may include same-named objects from other namespaces.
 func notListed(objects []object, output string) []object {
 	name := func(o object) string { return strings.ToLower(o.groupKind()) + "/" + o.GetName() }
 	missing := map[string]int{}

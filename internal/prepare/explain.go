@@ -23,8 +23,8 @@ const (
 	maxEvents      = 10 // per object
 )
 
-// forExplaining returns a context for diagnosing a failure. It has a fresh timeout, so it is usable
-// after ctx has timed out. If ctx was already canceled, as by Ctrl-C, so is the result.
+// forExplaining returns a context for diagnosing a failure, even after ctx has timed out. If ctx
+// was canceled instead (Ctrl-C), the new context is canceled too.
 func forExplaining(ctx context.Context) (context.Context, context.CancelFunc) {
 	if !errors.Is(ctx.Err(), context.Canceled) {
 		ctx = context.WithoutCancel(ctx)

@@ -32,7 +32,7 @@ func findHelm() (string, error) {
 // in a cluster restored from a snapshot, it is upgraded.
 func (r *run) installChart(ctx context.Context, chart v1alpha1.Chart) error {
 	args := []string{"upgrade", "--install", "--create-namespace", "--wait", "--wait-for-jobs"}
-	if deadline, ok := ctx.Deadline(); ok { // Helm's default would end a longer --wait after five minutes
+	if deadline, ok := ctx.Deadline(); ok { // override Helm's default timeout of five minutes
 		args = append(args, "--timeout="+max(time.Until(deadline).Round(time.Second), time.Second).String())
 	}
 	if chart.Repo != "" {
@@ -87,7 +87,7 @@ func (r *run) runHelm(ctx context.Context, stdin string, args ...string) ([]byte
 	}
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, r.helm, args...)
-	cmd.Dir = dir // Helm would prefer a path in the working directory to a chart reference
+	cmd.Dir = dir // keep Helm from mistaking a chart name for a path in the user's directory
 	// Drop variables such as HELM_KUBEAPISERVER, which would point Helm at another cluster.
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "HELM_KUBE") })
 	cmd.Env = append(cmd.Env, "KUBECONFIG="+kubeconfig)

@@ -37,8 +37,8 @@ func kustomizationIn(dir string) string {
 	return ""
 }
 
-// readKustomization lists the files that a kustomization needs, so that only those are copied to
-// the node. Their common parent directory could be a whole repository.
+// readKustomization lists the files to copy to the node that builds a kustomization. Copying their
+// common parent directory instead could mean copying a whole repository.
 func readKustomization(dir string) (manifest, error) {
 	dir, err := filepath.EvalSymlinks(dir) // kustomize resolves ".." from the real directory
 	if err != nil {

@@ -32,7 +32,7 @@ type Job struct {
 
 // Target is the cluster to prepare.
 type Target struct {
-	// Nodes receive the images. At least one must be a control plane node, which runs kubectl.
+	// Nodes are the nodes to load images into. They must include a control plane, to run kubectl.
 	Nodes   []provider.Node
 	Client  kubernetes.Interface
 	Dynamic dynamic.Interface

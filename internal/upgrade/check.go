@@ -57,7 +57,7 @@ func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, er
 	return nodes, nil
 }
 
-// isUpgraded reports whether an upgrade would undo r, a binary set with "kluster component set".
+// isUpgraded reports whether an upgrade would overwrite the user-supplied binary r.
 func isUpgraded(r nodespec.Replacement) bool {
 	return r.Name == "etcd" || r.Handler == "" && strings.HasPrefix(r.Name, "kube")
 }
@@ -128,9 +128,8 @@ func minor(version string) (n int) {
 	return n
 }
 
-// checkDrainable returns an error if a node cannot be drained. If an earlier upgrade left a node
-// half-upgraded, the check ends there: that node may be down, which would also make the later nodes
-// appear undrainable.
+// checkDrainable returns an error if a node cannot be drained. It stops checking at the first
+// half-upgraded node, because that node may be down and make the rest appear undrainable.
 func checkDrainable(ctx context.Context, nodes []*node) (err error) {
 	for _, n := range nodes {
 		if n.halfUpgraded, err = n.Left(ctx); err != nil {

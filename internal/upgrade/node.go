@@ -35,8 +35,8 @@ type node struct {
 	started      time.Time // when the kubelet was last restarted
 }
 
-// due reports whether the node still needs upgrading. That includes a half-upgraded node, because
-// the version in the node's manifest is updated last.
+// due reports whether the node still needs upgrading. A half-upgraded node does, because the new
+// version is recorded only at the end of its upgrade.
 func (n *node) due() bool { return n.holds.Kubernetes != n.opt.To || n.from != n.opt.To }
 
 func plan() []steps.Step[*node] {
@@ -62,9 +62,9 @@ func plan() []steps.Step[*node] {
 // rollbackTimeout limits a rollback. It is long because kubeadm waits for each static pod.
 const rollbackTimeout = 10 * time.Minute
 
-// run upgrades the node. On failure, it rolls back only if this is the first control plane of an HA
-// cluster. For later nodes, the cluster-wide configuration already has the new version. With a
-// single control plane, kubeadm may have no working API server to roll back with.
+// run upgrades the node. Only the first control plane of an HA cluster is rolled back on failure.
+// Later nodes cannot be, because the cluster-wide configuration is already upgraded. Nor can a
+// single control plane, because kubeadm needs a working API server.
 func (n *node) run(ctx context.Context) (err error) {
 	whole := n.Reporter.Step("Upgrading "+n.Machine.Name+" to "+n.opt.To, 0)
 	defer func() { whole.End(err) }()
@@ -125,9 +125,9 @@ func (n *node) balance(ctx context.Context, leftOut func(loadbalancer.Backend) b
 	return n.SendClientsTo(ctx, n.balancers, slices.DeleteFunc(cluster.APIServersOf(members), leftOut))
 }
 
-// useAnyAPIServer points the kubelet at the cluster's API endpoint instead of the local API server,
-// and restarts it. kubeadm is about to restart the local server, and a kubelet that cannot reach
-// the API would not start any static pod. kubeadm later reverts this change.
+// useAnyAPIServer switches the kubelet from the local API server to the load-balanced endpoint.
+// Otherwise, the kubelet would not start static pods while the local server restarts. kubeadm later
+// switches the kubelet back.
 func (n *node) useAnyAPIServer(ctx context.Context) error {
 	nodeConf, err := n.NodeConf(ctx, n.Machine)
 	if err != nil {

@@ -82,7 +82,7 @@ func (p *parts) distribute(ctx context.Context, nodes []*node) error {
 	return load.Send(ctx, p.env, to, source, false, p.env.Reporter)
 }
 
-// addTo returns a node's manifest, updated with the new binaries and images.
+// addTo adds the new binaries and images to a node's list of installed components.
 func (p *parts) addTo(holds nodespec.Manifest) nodespec.Manifest {
 	holds = nodeparts.With(holds, p.binaries.Manifest, p.includes)
 	holds.Kubernetes = p.binaries.Manifest.Kubernetes

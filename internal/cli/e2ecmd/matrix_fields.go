@@ -104,8 +104,8 @@ func (f matrixField) check() error {
 // componentField is the prefix of --over fields that compare builds, such as "component.kubelet".
 const componentField = "component."
 
-// componentArg returns the NAME=PATH argument of --component if value is the path of a user's
-// build. Otherwise it returns "".
+// componentArg returns the --component argument (NAME=PATH) for a matrix value that is the path of
+// a user-supplied binary. For any other value, it returns "".
 func (f matrixField) componentArg(value string) string {
 	name, ok := strings.CutPrefix(f.name, componentField)
 	if !ok || value == "stock" {

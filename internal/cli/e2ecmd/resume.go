@@ -87,9 +87,8 @@ func commandLine(cmd *cobra.Command, suite string, without []string) []string {
 	return words
 }
 
-// restoreFlags fills in the flags that the user omitted with those saved by the run being resumed.
-// Flags that the user set are checked for conflicts later. suiteIsDir is true if the suite was
-// given as a directory argument.
+// restoreFlags uses the resumed run's saved flags as defaults. Conflicts with the user's flags are
+// checked later. suiteIsDir is true if the suite was given as a directory argument.
 func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error {
 	record, err := e2e.LoadRecord(o.Dir)
 	if err != nil {
@@ -133,9 +132,9 @@ func (o *e2eRunOptions) recordedFlags() map[string][]string {
 		flags["cluster"] = []string{o.Cluster}
 	}
 	if len(o.Create) > 0 {
-		// Pin the version, because a label such as "stable" may resolve differently later. Skip a
-		// version that has a fallback patch release, as one from a kindest/node tag can, because
-		// --kubernetes-version would disable the fallback.
+		// Pin the version, because a label such as "stable" may resolve differently later.
+		// Exception: a version from a kindest/node tag may fall back to another patch release, and
+		// pinning would prevent that.
 		if cfg := o.Create[0]; cfg.KubernetesVersion != "" && cfg.Substitutes[cfg.KubernetesVersion] == "" {
 			flags["kubernetes-version"] = []string{cfg.KubernetesVersion}
 		}

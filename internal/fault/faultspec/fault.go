@@ -62,11 +62,11 @@ type Info struct {
 	Undone string
 	// Takes lists the node roles that the fault can target.
 	Takes []nodespec.Role
-	// Between is true for network faults, which affect traffic between the target nodes and other
-	// nodes. The fault can be applied on either end.
+	// Between is true for network faults, which affect traffic between the target nodes and their
+	// peers. The rules can be installed on either the targets or the peers.
 	Between bool
-	// Once is true if the fault happens only once by default, like killing a process. It repeats, and
-	// needs undoing, only if the user sets a duration.
+	// Once is true for a one-shot fault, such as killing a process. If the user sets a duration,
+	// the fault instead repeats until it is undone.
 	Once bool
 	// Shortest raises the minimum duration for a fault that is slow to set up. The duration
 	// includes the setup, so a shorter fault would expire before it takes effect.
@@ -82,8 +82,8 @@ type Info struct {
 // Param is a parameter of a fault kind.
 type Param struct {
 	Name string
-	// Word is the value's placeholder in help text, such as "SIZE". The Words field lists the
-	// allowed values. It is nil if they cannot be enumerated.
+	// Word is the value's placeholder in help text, such as "SIZE".
+	// Words lists the allowed values, or is nil for a free-form value.
 	Word  string
 	Words []string
 	// Default is used if the parameter is omitted. If Default is empty, the Help field explains

@@ -30,7 +30,7 @@ func (a Active) String() string {
 	return fmt.Sprintf("%s of %s", a.Kind, strings.Join(a.Nodes, ", "))
 }
 
-// Order is a request to one node to apply its part of a fault.
+// Order is the request that kluster sends to a node to inject a fault there.
 type Order struct {
 	Active
 	// Node is the name of the node that must apply the fault.

@@ -25,7 +25,7 @@ const named = `client-key-data|certificate-?key|[a-z0-9_-]*(?:token|api[-_]?key|
 const passwords = `[a-z0-9_-]*(?:password|passwd|passphrase)`
 
 // whole lists the rules that run on the entire text, because their matches may span lines. For
-// speed, a rule runs only if the text contains its hint, a substring of every match.
+// speed, each regexp runs only if the text contains the fixed string in the hint field.
 var whole = []struct {
 	hint string
 	rule
@@ -77,7 +77,7 @@ func Text(text []byte) []byte {
 // on lines that contain a keyword and on the lines that directly follow them.
 func lines(text []byte) []byte {
 	var out []byte
-	done, from := 0, -1 // text[:done] is already copied; the pending lines start at from
+	done, from := 0, -1 // text[:done] is already in out; "from" is the next offset to redact
 	flush := func(to int) {
 		part := text[from:to]
 		for _, r := range inLines {

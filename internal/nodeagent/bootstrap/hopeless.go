@@ -20,8 +20,8 @@ import (
 
 const (
 	checkInterval = time.Second
-	// A component that exits within crashWindow is considered to have crashed on startup. A
-	// component that times out waiting for another one runs for longer than this.
+	// A component that exits within crashWindow is considered to have crashed on startup. A later
+	// exit may just be a timeout while waiting for another component.
 	crashWindow = 3 * time.Second
 	// After this many restarts, the kubelet is considered to be crash-looping. The threshold allows
 	// for the few restarts that a slow container runtime can cause.
@@ -76,7 +76,7 @@ func staticPod(root string) error {
 // run summarizes the log of one container run.
 type run struct {
 	output []string      // last lines
-	ended  string        // final line without digits, since timestamps and addresses vary
+	ended  string        // last line, with digits removed so that runs can be compared
 	took   time.Duration // time from the first line to the last
 }
 

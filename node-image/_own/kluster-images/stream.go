@@ -18,7 +18,7 @@ import (
 const (
 	// planFile is the first file in the tar stream. It lists each image's layers, lowest first.
 	planFile = "layers.json"
-	// layerMark is the tar owner name that marks an entry as a layer.
+	// layerMark marks a tar entry as an image layer. It is stored in the header's Uname field.
 	layerMark = "layer"
 	// maxPlan is the maximum size of layers.json in bytes.
 	maxPlan = 4 << 20

@@ -1,6 +1,6 @@
 // Command kluster-oci wraps an OCI runtime and drops the settings that the node cannot apply; see
-// internal/nodeagent/ocishim. It runs several times per container, so it is a separate binary,
-// which starts ten times as fast as kluster-node.
+// internal/nodeagent/ocishim. It runs several times per container, so it is kept out of the
+// kluster-node binary, which takes ten times as long to start.
 package main
 
 import (
