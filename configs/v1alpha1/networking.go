@@ -25,8 +25,8 @@ type Networking struct {
 	// Implementation of LoadBalancer Services: default for MetalLB, which starts when the first
 	// such Service is created, or none to install your own. Default: default.
 	LoadBalancer string `json:"loadBalancer,omitempty" jsonschema:"enum=default,enum=none"`
-	// Host ports to forward to LoadBalancer Services, for hosts that have no route to their IPs.
-	// containerPort is the Service port. TCP only. Default: none.
+	// Host ports to forward to LoadBalancer Services, for hosts that cannot reach load balancer
+	// IPs. Set containerPort to the Service port. TCP only. Default: none.
 	LoadBalancerPorts []PortMapping `json:"loadBalancerPorts,omitempty"`
 	// Host address on which the Kubernetes API listens. Default: 127.0.0.1, or ::1 in an IPv6
 	// cluster.

@@ -20,7 +20,7 @@ type Chart struct {
 	// Name of the release. Default: the last element of chart, without a version.
 	Name string `json:"name,omitempty" jsonschema:"maxLength=53"`
 	// Path of a chart directory or archive, a reference such as "oci://example.com/charts/web" or
-	// "REPO/NAME", or the name of a chart in repo. Required.
+	// "REPO/NAME", or a chart name if the repo field is set. Required.
 	Chart string `json:"chart"`
 	// URL of the chart repository. Default: none.
 	Repo string `json:"repo,omitempty"`

@@ -2,8 +2,8 @@ package v1alpha1
 
 // Registries configures how nodes pull images.
 type Registries struct {
-	// Enables the local registry, which is shared by all clusters that enable it. Pods can use an
-	// image that you push to localhost:5001 under the same name. Default: disabled.
+	// Enables a local registry that clusters share. Push an image to localhost:5001, then use the
+	// same image name in pods. Default: disabled.
 	Local *LocalRegistry `json:"local,omitempty"`
 	// Pull-through caches. Clusters that cache the same registry share one cache, which is kept
 	// when they are deleted. Default: none.

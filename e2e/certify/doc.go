@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// File names in a bundle.
+// File names in a certification bundle.
 const (
 	ReadmeFile  = "README.md"
 	ProductFile = "PRODUCT.yaml"

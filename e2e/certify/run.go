@@ -43,8 +43,8 @@ func checkSelection(r *reasons, run *report.Report) {
 	}
 }
 
-// checkResults checks that every required spec was planned and that every planned spec passed on
-// its first attempt.
+// checkResults checks that the run included every required spec, and that all of its specs passed
+// on the first attempt.
 func checkResults(r *reasons, run *report.Report, required []string) {
 	planned := map[string]bool{}
 	states := map[report.State][]string{}

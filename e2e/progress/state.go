@@ -29,7 +29,7 @@ type spec struct {
 	name, cluster string
 	serial        bool
 	phase         phase
-	since         time.Time // start time, valid while running or failing
+	since         time.Time // when the spec started; valid only until it finishes
 	failed        bool      // some attempt failed
 	result        string    // Ginkgo state of the last attempt; empty if its process died
 }

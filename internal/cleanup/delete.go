@@ -46,17 +46,17 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 		return len(left) > 0, err
 	}
 	ids = append(ids, created...)
-	// Remove the kubeconfig entry even if removing the resources fails. A retry might not find the
-	// entry, because the kubeconfig path is stored only on the nodes.
+	// Remove the kubeconfig entry even if some resources cannot be removed. Only the nodes store
+	// the kubeconfig's path, and they may be gone when the user retries.
 	err = errors.Join(removeCreated(ctx, env, sel, created), env.RemoveEntry(ctx, cluster.WithRecordedKubeconfig(paths, nodes), name, ids))
-	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // an interrupted snapshot restore may have left a container that uses these volumes
+	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // an interrupted restore may have left a container using the snapshot's volumes
 		err = errors.Join(err, nodeimages.SweepBuilds(ctx, env), env.ReleaseUnpacked(ctx, facts))
 	}
 	return len(left) > 0, err
 }
 
-// checkUnlocked fails if a live process is changing the cluster. It waits for that process's lock
-// to be renewed or to expire, so that a lock left by a killed CI job does not block deletion.
+// checkUnlocked fails if a live process is changing the cluster. To tell a live process from a
+// killed one, it waits to see whether the cluster's lock is renewed or expires.
 func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node) error {
 	first, err := env.Underway(ctx, nodes)
 	if first == nil || first.Work.Yields {
@@ -82,8 +82,8 @@ func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 	return nil
 }
 
-// removeCreated removes the resources whose LabelCreation value is in ids. Unless a new cluster has
-// appeared meanwhile, it then removes anything else that matches sel, such as orphaned volumes.
+// removeCreated removes the resources labeled with the given cluster creation IDs. It then removes
+// anything else that matches sel, such as orphaned volumes, unless a new cluster has appeared.
 func removeCreated(ctx context.Context, env *cluster.Env, sel provider.Selector, ids []string) error {
 	remove := func(id string) error { return env.Provider.Remove(ctx, withCreation(sel, id)) }
 	if err := errors.Join(xslices.Map(ids, remove)...); err != nil {

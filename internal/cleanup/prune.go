@@ -22,8 +22,8 @@ import (
 
 // PruneOptions configures Prune.
 type PruneOptions struct {
-	// Unused is the minimum time since an item's last use. If it is zero, Prune removes everything
-	// that no cluster uses, even up-to-date node images and the contents of loaded bundles.
+	// Unused is how long an item must go unused before it is removed. Zero removes everything that
+	// no cluster uses, even up-to-date node images and the contents of offline bundles.
 	Unused time.Duration
 	DryRun bool // only report what would be removed
 }
@@ -55,8 +55,7 @@ type Pruned struct {
 }
 
 // Prune removes outdated node images, leftovers of killed builds, cached build outputs and the logs
-// of failed cluster creations. It keeps images from "kluster bundle load" unless opt.Unused is
-// zero. On error, the result lists the items removed so far.
+// of failed cluster creations. On error, the result lists the items removed so far.
 func Prune(ctx context.Context, env *cluster.Env, opt PruneOptions) (*Pruned, error) {
 	p := &pruner{env: env, opt: opt, result: &Pruned{Items: []PrunedItem{}, DryRun: opt.DryRun}}
 	release, err := cache.Alone(env.CacheDir) // blocks concurrent cluster creation, which also uses the cache
@@ -129,8 +128,8 @@ func (p *pruner) failures(context.Context) error {
 	return nil
 }
 
-// images removes unused node images. It keeps up-to-date images and images imported by "kluster
-// bundle load", unless PruneOptions.Unused is zero.
+// images removes unused node images. With a nonzero age limit (PruneOptions.Unused), it keeps
+// images that are up to date or came from an offline bundle.
 func (p *pruner) images(ctx context.Context) error {
 	held, err := p.env.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
 	if err != nil {
@@ -196,8 +195,8 @@ func (p *pruner) usedImages(ctx context.Context) (map[string]bool, error) {
 	return used, nil
 }
 
-// current reports whether img is up to date, meaning that this kluster version might build the same
-// image for the same Kubernetes version and container runtimes.
+// current reports whether img is up to date: rebuilding it with this version of kluster could
+// produce the same tag.
 func (p *pruner) current(ctx context.Context, img provider.Image) bool {
 	manifest, err := nodeimages.ManifestOf(img)
 	if err != nil {

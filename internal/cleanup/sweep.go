@@ -8,8 +8,8 @@ import (
 	"github.com/kluster-project/kluster/internal/snapshot"
 )
 
-// Sweep cleans up after killed commands: it undoes their faults and removes their locks, helper
-// containers and partial snapshots. Every command calls it first.
+// Sweep cleans up after killed kluster processes: it reverts the faults they injected and removes
+// their locks, helper containers and partial snapshots. Every command calls it first.
 func Sweep(ctx context.Context, env *cluster.Env) error {
 	faults := env.UndoOverdue(ctx)
 	_, locks := env.SweepLocks(ctx, "")

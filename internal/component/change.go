@@ -77,7 +77,7 @@ func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*chang
 	}
 }
 
-// takeError returns and clears the error from node.sh. It defaults to errRolledBack.
+// takeError returns and clears the error from node.sh. If there is none, it returns errRolledBack.
 func (c *change) takeError() (err error) {
 	if err, c.err = c.err, nil; err == nil {
 		return errRolledBack
@@ -91,7 +91,7 @@ func (c *change) beat() {
 	for {
 		select {
 		case <-ticker.C:
-			_, _ = io.WriteString(c.stdin, "\n") // fails only after the change has ended
+			_, _ = io.WriteString(c.stdin, "\n") // fails only after the transaction has ended
 		case <-c.done:
 			return
 		}

@@ -173,9 +173,9 @@ func (d *debugger) stageDelve(ctx context.Context) error {
 	return nodeparts.Stage(ctx, d.env, "Delve", d.Node, nodeparts.File{Name: source.Name, Content: delve[0].content})
 }
 
-// protect keeps the component from being killed while it is paused at a breakpoint. A static pod is
-// restarted without liveness and startup probes. If it uses leader election, protect disables that
-// and stops the other replicas.
+// protect keeps the component from being killed while it is paused at a breakpoint. It restarts a
+// static pod without liveness probes, startup probes or leader election. If the component used
+// leader election, its other replicas are stopped.
 func (d *debugger) protect(ctx context.Context) (err error) {
 	c, undo := d.component, [][]string{{"stop_debugger", staged("dlv")}}
 	if !c.static {

@@ -55,7 +55,7 @@ func (c component) setEdits(replaced bool) []edit {
 		edits = append(edits, edit{"copy", c.path, c.stock()})
 	}
 	switch {
-	case c.kind == plugin: // CNI installer pods overwrite this file, and a symlink would dangle in them
+	case c.kind == plugin: // copy, because CNI installer pods overwrite this file and cannot resolve our symlink
 		edits = append(edits, edit{"copy", c.bin(), c.path})
 	case c.path != "":
 		edits = append(edits, edit{"symlink", c.bin(), c.path})

@@ -29,7 +29,7 @@ type job struct {
 	opt    Options
 	items  []item
 	edits  []edit
-	client kubernetes.Interface // set only if an item needs the API
+	client kubernetes.Interface // nil unless the job changes Kubernetes objects
 	change *change
 	kept   error // health check failures that Options.NoRollback tolerated
 }
@@ -192,7 +192,7 @@ func (j *job) restartAll(ctx context.Context) error {
 		cancel()
 		if err != nil && j.opt.NoRollback && ctx.Err() == nil {
 			j.kept = errors.Join(j.kept, err)
-			_, err = j.call(ctx, "finish_restart", it.name) // a timeout may have interrupted restart_pod
+			_, err = j.call(ctx, "finish_restart", it.name) // the restart may have timed out halfway
 		}
 		if err != nil {
 			return err
@@ -202,7 +202,7 @@ func (j *job) restartAll(ctx context.Context) error {
 }
 
 func (j *job) commit(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout) // the node may already be committing
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout) // ignore Ctrl-C, so that the commit's outcome is known
 	defer cancel()
 	return j.change.commit(ctx)
 }

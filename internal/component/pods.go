@@ -19,8 +19,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// The node's directory of user-supplied binaries is mounted into the pod and put first in PATH. On
-// nodes without a replacement, the pod runs its image's binary, so one DaemonSet fits all nodes.
+// A pod finds user-supplied binaries through a hostPath volume that comes first in its PATH. If the
+// node has none, the pod runs its image's binary, so the same pod spec works on every node.
 const (
 	binVolume = "kluster-components"
 	binMount  = "/opt/kluster/components"

@@ -37,7 +37,8 @@ type Replaced struct {
 	nodespec.Replacement
 }
 
-// InAPI reports whether the binary needs a RuntimeClass or a patch to the kube-proxy DaemonSet.
+// InAPI reports whether installing the binary also changes Kubernetes objects: a RuntimeClass or
+// the kube-proxy DaemonSet.
 func (r Replaced) InAPI() bool { return r.Name == kubeProxy || r.Handler != "" }
 
 // List returns the user-supplied binaries installed in a cluster's nodes, including stopped nodes.
@@ -127,8 +128,8 @@ func assign(jobs []*job, it item, strict bool) error {
 	return nil
 }
 
-// Reset restores the original binaries of the named components (default: all). Runtimes installed
-// by Add are removed instead. Reset returns the user-supplied binaries that it removed.
+// Reset undoes Set and Add for the named components (default: all). It returns the user-supplied
+// binaries that it removed.
 func Reset(ctx context.Context, env *cluster.Env, opt Options, names []string) ([]Replaced, error) {
 	return run(ctx, env, opt, func(jobs []*job) error {
 		var added []string

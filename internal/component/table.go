@@ -16,7 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// kind describes how a component runs. It selects the functions in health.sh, such as check_pod.
+// kind is how a component runs, for example as a pod or a systemd unit. health.sh has separate
+// functions for each kind, such as check_pod.
 type kind string
 
 const (
@@ -30,7 +31,8 @@ const (
 type component struct {
 	name string
 	kind kind
-	// path is the binary's normal location in the node. It is empty for pods and new runtimes.
+	// path is the binary's normal location in the node. It is empty for components that run as pods
+	// and for user-added runtimes.
 	path string
 	// unit is the systemd service that runs the binary. For a shim, it is containerd's service.
 	unit string

@@ -55,7 +55,7 @@ func applyChanged(ctx context.Context, sources []Source, build Build, reporter s
 	err = apply(changed)
 	for _, b := range changed {
 		if installed[b.Name] = b.Digest; err != nil {
-			delete(installed, b.Name) // the nodes may now have different builds
+			delete(installed, b.Name) // only some nodes may have this build, so reinstall next time
 		}
 	}
 	return err

@@ -26,7 +26,7 @@ type job struct {
 	tests    []string // packages that are compiled to test binaries
 }
 
-// jobs returns one job for each (module graph, version) pair that a Kubernetes version needs.
+// jobs returns one job for each go.mod that the supported Kubernetes versions need.
 func jobs(c *nodeimage.Catalog) []job {
 	var out []job
 	seen := map[string]bool{}
@@ -117,9 +117,8 @@ func tidy(ctx context.Context, dir string) error {
 	return err
 }
 
-// importTests adds the dependencies of pkg's tests to the go.mod in dir. It tidies the module with
-// a temporary test file that has the same imports, because go.mod must list more modules for a
-// direct import than for an indirect one.
+// importTests adds the dependencies of pkg's tests to the go.mod in dir. It copies their imports to
+// a temporary test file, because "go mod tidy" fully covers only the main module's tests.
 func importTests(ctx context.Context, dir, pkg string) error {
 	out, err := goRun(ctx, dir, "list", "-mod=readonly", "-f", `{{join .TestImports "\n"}}{{"\n"}}{{join .XTestImports "\n"}}`, pkg)
 	if err != nil {
@@ -140,9 +139,8 @@ func importTests(ctx context.Context, dir, pkg string) error {
 	return tidy(ctx, dir)
 }
 
-// module returns the initial go.mod. It has a require line for each module to build, plus their
-// replace directives, except those that point to local directories. If Graph.Kluster is set, it
-// extends kluster's own go.mod.
+// module returns the initial go.mod. It requires each module to build and copies that module's
+// non-local replace directives. If Graph.Kluster is set, it starts from kluster's own go.mod.
 func (j job) module(ctx context.Context) ([]byte, error) {
 	f := &modfile.File{}
 	steps := []error{f.AddModuleStmt("kluster.dev/build/" + j.graph.Name)}

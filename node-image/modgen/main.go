@@ -1,6 +1,6 @@
-// Command modgen writes the go.mod and go.sum of every module graph in configs/components.yaml to
-// configs/modules, verified against the checksum database. Run it from the repository root after
-// changing a version:
+// Command modgen pins the Go dependencies of node image components. For each set of modules
+// ("graph") in configs/components.yaml, it writes a go.mod and a verified go.sum to
+// configs/modules. Run it from the repository root after changing a version:
 //
 //	go run ./node-image/modgen [GRAPH-VERSION ...]
 //

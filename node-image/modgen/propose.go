@@ -11,11 +11,11 @@ import (
 )
 
 // constant describes where the Kubernetes source defines a component's version. The name field is
-// the component's key in the version table.
+// the component's key in configs/versions.yaml.
 type constant struct {
 	name, file string
 	pattern    string // the first group captures the version
-	form       string // format of the value in the table
+	form       string // printf format of the value in configs/versions.yaml
 }
 
 const (
@@ -23,8 +23,8 @@ const (
 	testImages       = "test/utils/image/manifest.go"
 )
 
-// constants lists the component versions to look up, in the order of the keys in a version table
-// row. Some Kubernetes versions do not define all of them.
+// constants lists the component versions to look up, in the order used in configs/versions.yaml.
+// Some Kubernetes versions do not define all of them.
 var constants = []constant{
 	{"etcd", kubeadmConstants, `DefaultEtcdVersion = "([^"-]+)`, "v%s"},
 	{"etcd-tools", kubeadmConstants, `DefaultEtcdVersion = "([^"-]+)`, "v%s"},
@@ -45,7 +45,7 @@ func testImage(id, name string) string {
 	return `configs\[` + id + `\] += Config\{[^,]+, "` + name + `", "([^"]+)"\}`
 }
 
-// propose prints the version table row for a Kubernetes version.
+// propose prints the configs/versions.yaml entry for a Kubernetes version.
 func propose(ctx context.Context, w io.Writer, version string) error {
 	mod, err := download(ctx, "k8s.io/kubernetes", version)
 	if err != nil {

@@ -79,7 +79,7 @@ func eventOf(s Span, began time.Time, tid int) event {
 		if s.Args == nil {
 			s.Args = map[string]string{}
 		}
-		s.Args["step"] = s.Within // s is a copy; see Spans
+		s.Args["step"] = s.Within // safe to modify: Recorder.Spans returns copies
 	}
 	if len(s.Args) > 0 {
 		e.Args = s.Args

@@ -31,7 +31,7 @@ type Span struct {
 	Kind Kind
 	// Lane names the span's track in the trace viewer. It is a node name, or a label such as "API".
 	Lane, Name string
-	// Within names the step that an Act span belongs to. It is "" if the step is unknown.
+	// Within names the top-level step that contains this span, or is "" if unknown.
 	Within     string
 	Start, End time.Time
 	Args       map[string]string

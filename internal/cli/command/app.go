@@ -25,8 +25,7 @@ type App struct {
 	Deps           Deps
 	Verbose, Quiet bool
 	Target         setup.Target
-	// Accepts lists the cluster states in which the command may run. Nil allows all states. The
-	// field is nil during shell completion.
+	// Accepts lists the cluster states in which the command may run. Nil allows all states.
 	Accepts []cluster.State
 
 	ctx           context.Context    //nolint:containedctx // the command's context, used to report interrupts
@@ -121,7 +120,8 @@ func (a *App) InHostCluster() bool {
 	return pods
 }
 
-// Reach is like Env, but always returns a new cluster.Env and skips cleanup after killed commands.
+// Reach connects to the provider and returns a new cluster.Env. Unlike App.Env, it neither caches
+// the result nor cleans up after killed kluster processes.
 func (a *App) Reach(ctx context.Context) (*cluster.Env, error) {
 	p, err := a.Connect(ctx)
 	if err != nil {

@@ -29,8 +29,8 @@ func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (*clu
 	return env, a.CheckState(ctx, *name)
 }
 
-// CheckState returns an error if the command cannot run in the cluster's current state. Env must be
-// called first.
+// CheckState returns an error if the command cannot run in the cluster's current state. Call
+// App.Env first.
 func (a *App) CheckState(ctx context.Context, name string) error {
 	if a.Accepts == nil {
 		return nil

@@ -95,8 +95,8 @@ type interruptKey struct{}
 // killTimeout is how long a forced exit waits for child processes to be killed.
 const killTimeout = 5 * time.Second
 
-// killChildren tells the callers of Killed to kill their child processes, and waits up to
-// killTimeout for them to do so.
+// killChildren requests that all child processes be killed (see Killed), and waits up to
+// killTimeout.
 func (s *interruptState) killChildren() {
 	close(s.kill)
 	done := make(chan struct{})

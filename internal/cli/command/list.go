@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// NewListCmd makes cmd print the items that list returns, even if list also returns an error. If
-// list fails with no items, cmd prints only the error, because an empty table would be misleading.
+// NewListCmd turns cmd into a command that prints the results of list(). If list() fails, the
+// command prints any partial results, but never a misleading empty table.
 func NewListCmd[T any](a *App, cmd *cobra.Command, list func(context.Context, *cluster.Env) ([]T, error), table func([]T) Table) *cobra.Command {
 	var output Choice
 	cmd.Args = NoArgs

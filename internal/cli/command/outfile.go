@@ -23,9 +23,8 @@ func AddForce(cmd *cobra.Command, force *bool, what string) {
 	cmd.Flags().BoolVar(force, "force", false, "overwrite "+what+" regardless of its contents")
 }
 
-// Check prevents overwriting an unrelated file: it fails if isKind rejects the existing contents.
-// The kind argument names the expected format, such as "a kubeconfig". Devices, pipes and invalid
-// paths are not checked, because the later write reports any problem with them.
+// Check refuses to overwrite a regular file that has a different format. isKind() recognizes the
+// expected format, and kind names it in the error, for example "a kubeconfig".
 func (o OutFile) Check(kind string, isKind func(*os.File) bool) error {
 	if info, err := os.Stat(o.Path); o.Force || err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return nil

@@ -28,8 +28,8 @@ func (a *App) AddFrom(cmd *cobra.Command, from *From) {
 	Complete(cmd, "from", a.SnapshotsOrFiles)
 }
 
-// Check returns a usage error if --from is set to "", or if a flag that requires --from is used
-// without it. Those flags are --identity and any that the caller names.
+// Check returns a usage error if --from is set to "". It also rejects --identity and the other
+// given flags when --from is missing.
 func (f *From) Check(cmd *cobra.Command, others ...string) error {
 	for _, name := range append(others, "identity", "from") {
 		if f.Ref == "" && cmd.Flags().Changed(name) {
@@ -71,8 +71,7 @@ func (a *App) passphrase(ctx context.Context, prompt string) (string, error) {
 	if set || a.Terminal() == nil {
 		return phrase, nil
 	}
-	// Raw mode turns Ctrl-C into EOF instead of a signal, so the terminal's echo is always
-	// restored.
+	// In raw mode, Ctrl-C arrives as EOF, so it cannot kill kluster while echo is turned off.
 	fd := int(a.Terminal().Fd())
 	before, err := term.MakeRaw(fd)
 	if err != nil {

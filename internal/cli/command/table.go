@@ -103,8 +103,8 @@ func (t Table) widths() (widths []int, total int) {
 	return widths, total - columnGap
 }
 
-// wrap splits text into lines of at most width bytes, at spaces or commas. If the second half of a
-// line has a colon, it breaks there instead, to keep the command in "run: COMMAND" on one line.
+// wrap splits text into lines of at most width bytes, at spaces or commas. It prefers to break
+// after a colon, so that the command in a hint like "run: COMMAND" stays on one line.
 func wrap(text string, width int) (lines []string) {
 	for len(text) > width {
 		end := strings.LastIndex(text[:width+1], ": ") + 1

@@ -28,8 +28,8 @@ type Config struct {
 	Services []Service
 }
 
-// Service is a port that forwards to a Kubernetes Service. haproxy checks Addrs continuously, as
-// Services are created and deleted, and connects to the first address that responds.
+// Service is a port that forwards to a Kubernetes Service. Addrs lists the IPs that the Service
+// might have. haproxy health-checks them all and forwards to the first one that responds.
 type Service struct {
 	Listen int // the port to listen on, on all addresses
 	Port   int // the target port on Addrs

@@ -76,7 +76,7 @@ func (l HAProxy) Apply(ctx context.Context, config []byte, cut bool) error {
 }
 
 // Leave marks the given backends as down and all others as up. It disables haproxy's own health
-// checks, which could take even the last backend out of service.
+// checks, because they could mark every backend as down.
 func (l HAProxy) Leave(ctx context.Context, addrs []string) error {
 	now, err := l.servers(ctx)
 	if err != nil {

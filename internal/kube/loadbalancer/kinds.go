@@ -2,9 +2,9 @@
 // the host. There are several implementations; haproxy (2.6 or newer) also forwards host ports to
 // Services.
 //
-// Backends are checked with GET /readyz over TLS, because the kernel of a frozen node still accepts
-// connections, and because /readyz fails first when an API server shuts down. Sessions to a failed
-// backend are closed, since an HTTP/2 client would take 45 seconds to notice.
+// Backends are checked with GET /readyz over TLS. A TCP check would miss a frozen node or an API
+// server that is shutting down. Sessions to a failed backend are closed, since an HTTP/2 client
+// would take 45 seconds to notice the failure.
 package loadbalancer
 
 import (

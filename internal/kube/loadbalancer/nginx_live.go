@@ -17,16 +17,15 @@ import (
 )
 
 // Nginx controls a running nginx. Because nginx has no active health checks, kluster marks failed
-// servers as down in the configuration and reloads it. Old workers keep their sessions after a
-// reload. The only way to close the sessions to one server is to stop those workers, which closes
-// all sessions.
+// backends as down in the configuration and reloads it. Sessions survive a reload in nginx's old
+// workers, so kluster stops those workers. This also closes the sessions to healthy backends.
 type Nginx struct {
 	// File is the path of the configuration file. Run is the path of the copy that nginx reads; only
 	// the copy has servers marked down. PID is the path of the PID file.
 	File, Run, PID string
 }
 
-// Prepare copies File to Run.
+// Prepare copies the configuration file to the path that nginx reads.
 func (n Nginx) Prepare() error {
 	config, err := os.ReadFile(n.File)
 	if err != nil {
@@ -67,8 +66,8 @@ func (n Nginx) now() (nginxConfig, error) {
 	return readNginx(text)
 }
 
-// change marks the given servers as down in config and reloads nginx. It takes no lock: if two
-// processes race, the next call to Leave corrects the configuration.
+// change marks the given servers as down in config and reloads nginx. It needs no lock, because the
+// next health update (Leave) repairs the result of any race.
 func (n Nginx) change(ctx context.Context, config []byte, left []string, cut bool) error {
 	c, err := readNginx(config)
 	if err != nil {
@@ -166,7 +165,7 @@ func workers(master int) map[int]bool {
 		// The format is "PID (NAME) STATE PARENT ...", where NAME may contain spaces.
 		words := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 		if len(words) > 1 && words[1] == strconv.Itoa(master) {
-			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file))) // /proc only has numeric names that match the glob
+			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file))) // the glob matches only PID directories
 			found[pid] = strings.TrimRight(string(title), "\x00 ") == serving
 		}
 	}

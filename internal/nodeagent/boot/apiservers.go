@@ -16,7 +16,7 @@ func RecordAPIServers(m *Machine, servers []string) error {
 	return m.recordNode(m.Node)
 }
 
-// ReloadAPIServers makes the node's proxy reload the API server list. If the network argument is
+// ReloadAPIServers makes the node's local API proxy reload its list of API servers. If network is
 // true, it also restarts the pod network service. Running pods are not affected.
 func ReloadAPIServers(ctx context.Context, m *Machine, network bool) error {
 	if err := m.systemctl(ctx, "try-reload-or-restart", proxyUnit); err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// baseSpecPath matches kind's path, because users edit this file and refer to it in their own
-// runtime handlers.
+// baseSpecPath is containerd's base OCI spec. The path is the same as in kind, because users edit
+// this file and refer to it in their own runtime handlers.
 const baseSpecPath = "/etc/containerd/cri-base.json"
 
 // productHook is the OCI hook that hides the host's DMI product files from a container. It is

@@ -89,9 +89,9 @@ func dropUnified(_ context.Context, m *Machine) error { return m.dropMount(cgrou
 // fakeCgroups is a filtered copy of /proc/cgroups that is mounted over the original.
 const fakeCgroups = "/etc/kluster/proc-cgroups"
 
-// hideControllers removes cgroup controllers from /proc/cgroups until systemd has started, so that
-// systemd does not mount them. The misc controller is always unmounted and hidden. Without a cgroup
-// namespace, all unmounted controllers are hidden too, because mounting them would affect the host.
+// hideControllers keeps systemd from mounting some cgroup controllers by hiding them from
+// /proc/cgroups during boot. It always unmounts and hides "misc". If the node shares the host's
+// cgroup namespace, it also hides controllers that are not mounted yet, to protect the host.
 func hideControllers(_ context.Context, m *Machine) error {
 	misc, shared := cgroupDir+"/misc", m.sharesCgroupNamespace()
 	if !shared && !m.exists(misc) {

@@ -10,9 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// provideKmsg creates /dev/kmsg if the container engine did not provide it. The device is missing
-// when kluster could not check that it exists on the engine's host. If mknod is not permitted,
-// provideKmsg symlinks /dev/kmsg to the console.
+// provideKmsg creates /dev/kmsg if it is missing; kluster passes the device to a node only if the
+// host is known to have it. If mknod is not permitted, /dev/kmsg becomes a symlink to the console.
 func provideKmsg(_ context.Context, m *Machine) error {
 	if m.exists("/dev/kmsg") || !m.exists("/dev") {
 		return nil

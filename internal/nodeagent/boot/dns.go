@@ -19,10 +19,9 @@ const (
 	dnsChain   = "KLUSTER_DNS"
 )
 
-// exposeDNS makes the container engine's DNS server reachable from pods. It writes the node's
-// gateway address to resolv.conf and redirects DNS queries sent to that address to the engine's
-// server. A node without a gateway uses its own address instead. The server's ports are random and
-// change on every start.
+// exposeDNS makes the container engine's DNS server, which listens on loopback, reachable from
+// pods. It puts a routable address in resolv.conf and redirects queries from there with iptables.
+// The rules are rebuilt on every boot, because the server's ports change.
 func exposeDNS(ctx context.Context, m *Machine) error {
 	text, err := os.ReadFile(m.path(resolvConf))
 	if err != nil {
@@ -74,8 +73,8 @@ func (m *Machine) redirectDNS(ctx context.Context, server netip.Addr, ports host
 }
 
 // dnsRules returns iptables-restore input that redirects DNS queries for the given server address
-// to the container engine's DNS server. Jump rules are omitted if they are already in the current
-// NAT table, which is passed as "now".
+// to the container engine's DNS server. The first argument is the current NAT table, used to avoid
+// duplicate jump rules.
 //
 // Copying the engine's own rules would not work: the copies lose their port number when the host
 // and the node have different iptables versions.
@@ -100,9 +99,8 @@ func dnsRules(now string, server netip.Addr, ports hostnet.Ports) string {
 	return b.String()
 }
 
-// rewriteResolvConf replaces the address of the container engine's DNS server with the given
-// address. If keepSearch is false, it also replaces the search domains. An empty search argument
-// removes them.
+// rewriteResolvConf replaces the container engine's nameserver with the given address. Unless
+// keepSearch is true, it also replaces the search domains with the given list, which may be empty.
 func rewriteResolvConf(text string, server netip.Addr, search []string, keepSearch bool) string {
 	var out strings.Builder
 	if !keepSearch && len(search) > 0 {

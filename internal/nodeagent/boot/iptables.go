@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// chooseIptables selects the iptables backend that already has more rules, or nft on a tie. The
-// existing rules are the container engine's DNS rules.
+// chooseIptables selects the iptables backend (legacy or nft) that the container engine used for
+// its DNS rules. It picks the one with more rules, or nft on a tie.
 func chooseIptables(ctx context.Context, m *Machine) error {
 	kind := "nft"
 	if m.countRules(ctx, "legacy") > m.countRules(ctx, "nft") {

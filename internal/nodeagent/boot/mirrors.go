@@ -23,7 +23,7 @@ func ConfigureMirrors(m *Machine) error {
 
 func (m *Machine) configureMirrors(runtime cri.Runtime) error {
 	if runtime.Mirrors.Files == nil {
-		return nil // this runtime uses the mirror proxy, which reads the list itself
+		return nil // this runtime pulls through kluster's proxy, which selects the mirror
 	}
 	list, err := mirrors.Read(m.Root)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 
 const cgroupDir = "/sys/fs/cgroup"
 
-// makeCgroupsWritable remounts /sys/fs/cgroup and its submounts read-write. /sys is writable only
-// during the call, because a read-only /sys tells systemd not to manage devices.
+// makeCgroupsWritable remounts /sys/fs/cgroup and its submounts read-write. It leaves /sys itself
+// read-only, which tells systemd not to manage devices.
 func makeCgroupsWritable(_ context.Context, m *Machine) error {
 	mounts, err := m.mounts()
 	if err != nil {

@@ -6,10 +6,9 @@ import (
 	"path/filepath"
 )
 
-// HideProductIn replaces a container's DMI product files with the node's, using mounts. The root
-// argument is the container's root file system. The container's /sys must already be mounted. Each
-// container gets its own copy of the files, because thousands of mounts of one file slow down the
-// host.
+// HideProductIn mounts the node's fake DMI files, such as product_uuid, into the container whose
+// rootfs is at root. The container's /sys must already be mounted. Each container gets its own copy
+// of the files, because thousands of mounts of one file slow down the host.
 func HideProductIn(m *Machine, root string) error {
 	for target, source := range ProductFiles {
 		inside := filepath.Join(root, target)

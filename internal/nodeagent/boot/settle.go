@@ -39,7 +39,7 @@ func finishCgroupV2(m *Machine) error {
 	if err != nil {
 		return fmt.Errorf("reading the root cgroup's processes: %w", err)
 	}
-	// PID 0 is a process in another PID namespace, such as an exec into the node.
+	// Ignore processes from other PID namespaces, which are listed as PID 0.
 	if slices.ContainsFunc(strings.Fields(string(procs)), func(pid string) bool { return pid != "0" }) {
 		return errors.New("cannot enable cgroup controllers: systemd has not moved all processes out of the root cgroup")
 	}

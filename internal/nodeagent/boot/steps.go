@@ -4,7 +4,7 @@ package boot
 var Steps = []Step{
 	{
 		Name: "user-namespace", Required: true, When: (*Machine).inUserNamespace,
-		Why: "a rootless node is restricted to the open file limit and cgroup controllers delegated to it",
+		Why: "on a rootless node, the kubelet fails to set host sysctls, and missing cgroup controllers go unreported",
 		Run: setUpUserNamespace,
 	},
 	{
@@ -24,7 +24,7 @@ var Steps = []Step{
 	},
 	{
 		Name: "cgroup-v1-unscoped", When: (*Machine).sharesCgroupNamespace,
-		Why: "cgroups in controllers that are not scoped to the container leak to the host, and kubelet statistics are missing",
+		Why: "the node's cgroups leak into the host's hierarchy, and kubelet statistics are missing",
 		Run: scopeCgroups,
 	},
 	{
@@ -99,7 +99,7 @@ var Steps = []Step{
 	},
 	{
 		Name: "etcd-data", Required: true, When: (*Machine).etcdDataMoved,
-		Why: "after a restart during a disk-full fault, etcd starts without writes that it has acknowledged",
+		Why: "etcd loses acknowledged writes if the node restarts during an injected disk-full fault",
 		Run: restoreEtcdData,
 	},
 	{
@@ -124,7 +124,7 @@ var Steps = []Step{
 	},
 	{
 		Name: "host-node", Required: true, When: (*Machine).inPod,
-		Why: "the kubelet uses the wrong cgroup driver for the host node and allocates more than the pod's limits",
+		Why: "on a node that runs as a pod, the kubelet uses the wrong cgroup driver and ignores that pod's resource limits",
 		Run: configureKubeletInPod,
 	},
 	{

@@ -58,8 +58,8 @@ func (m *Machine) removePods(ctx context.Context, runtime cri.Runtime) error {
 	return err
 }
 
-// UseRuntime configures the node and its kubelet for a container runtime, and links the preloaded
-// images. The runtime must be stopped. Call RecordRuntime to keep the change across reboots.
+// UseRuntime configures the node and its kubelet for a stopped container runtime, and makes the
+// preloaded images available to it. Call RecordRuntime to keep the change across reboots.
 func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string) error {
 	next := *m
 	next.Node.Runtime, next.Node.OCIRuntime = runtime.Name, oci

@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// writtenDir holds kluster's last written version of each file that users may edit or mount.
+// writtenDir holds copies of the files that kluster generated, to detect changes by the user.
 const writtenDir = stateDir + "/written"
 
 // checkedDirs lists directories in which kluster may overwrite its files even if the user mounted
@@ -41,8 +41,8 @@ func (m *Machine) write(path, text string, mode os.FileMode) error {
 	return nil
 }
 
-// writeChanged writes a generated file that the user may have edited. The edits are kept as long as
-// the generated text stays the same. Otherwise the edited file is saved as PATH.bak and replaced.
+// writeChanged writes a generated file, but keeps the user's edits if kluster's text is the same as
+// last time. If the text has changed, the edited file is saved as PATH.bak and replaced.
 func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
 	if m.isMounted(path) {
 		return m.write(path, text, mode)
@@ -87,7 +87,7 @@ func (m *Machine) isUserFile(path string) bool {
 	return err != nil || nowErr != nil || !bytes.Equal(last, now)
 }
 
-// inMountedDir reports whether a path is inside one of the user's mounts, and outside checkedDirs.
+// inMountedDir reports whether a path is in a user-mounted directory whose files must be preserved.
 func (m *Machine) inMountedDir(path string) bool {
 	contains := func(dir string) bool { return within(path, dir) }
 	return m.isMounted(path) && !slices.ContainsFunc(checkedDirs, contains)

@@ -41,7 +41,7 @@ func bounding(status string) func(name string) bool {
 }
 
 func ownCapabilities() func(name string) bool {
-	status, _ := os.ReadFile("/proc/self/status") // if unreadable, all capabilities are assumed
+	status, _ := os.ReadFile("/proc/self/status") // on error, assume that no capability is missing
 	return bounding(string(status))
 }
 

@@ -138,7 +138,7 @@ func changed(text []byte, change func(object) error) ([]byte, error) {
 	return after, nil
 }
 
-// adapt returns the adapted spec, or nil if it needs no change.
+// adapt adjusts an OCI spec to the node's limits. It returns nil if nothing changed.
 func adapt(config []byte, l Limits) ([]byte, error) {
 	return changed(config, func(spec object) error {
 		if l.Spec != "" {
@@ -154,7 +154,7 @@ func adapt(config []byte, l Limits) ([]byte, error) {
 	})
 }
 
-// adaptProcess is like adapt, but for a process object.
+// adaptProcess adjusts an OCI process spec to the node's limits. It returns nil if nothing changed.
 func adaptProcess(text []byte, l Limits) ([]byte, error) {
 	return changed(text, func(process object) error { return limitProcess(process, l) })
 }

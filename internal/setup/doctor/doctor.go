@@ -50,7 +50,7 @@ type Host struct {
 	LookupEnv func(name string) (string, bool)
 	// Toolchain returns the Go toolchain that a node image build would use.
 	Toolchain func(ctx context.Context, offline bool) (build.Toolchain, error)
-	// Carries reports whether kluster embeds the binaries that run in nodes, built for arch.
+	// Carries reports whether kluster embeds prebuilt binaries, such as kluster-node, for arch.
 	Carries func(arch string) bool
 	// FreeSubnets returns some of the subnets available to a new cluster, given the container
 	// engine's address pools and the subnets in use.

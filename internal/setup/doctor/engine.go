@@ -53,7 +53,7 @@ func (e *examination) cgroups(context.Context) finding {
 	if missing := e.info.MissingCgroups; len(missing) > 0 {
 		return finding{
 			Fail, fmt.Sprintf("version %d without %s", e.info.CgroupVersion, strings.Join(missing, ", ")),
-			"enable these controllers in the kernel; for a rootless container engine, also delegate them to its user in systemd: use cgroup v2, and set Delegate=yes in user@.service",
+			"enable these controllers in the kernel; for a rootless container engine, also use cgroup v2 and set Delegate=yes in systemd's user@.service",
 		}
 	}
 	return ok("version %d", e.info.CgroupVersion)

@@ -11,7 +11,7 @@ import (
 // ExamineHostCluster is like [Examine], but checks the cluster in which nodes run as pods.
 func ExamineHostCluster(ctx context.Context, host Host) ([]Check, error) {
 	e := examine(ctx, host)
-	if e.engine == nil { // ignore e.err: after a permission error, the other checks are still useful
+	if e.engine == nil { // stop only if unreachable; after a permission error, the other checks are still useful
 		return []Check{e.connection(ctx).named("host cluster")}, context.Cause(ctx)
 	}
 	h := e.engine.Abilities().HostCluster
@@ -26,7 +26,7 @@ func (e *examination) ranges(ctx context.Context, h provider.HostCluster) findin
 		return finding{Fail, firstLine(err.Error()), "fix the failed checks above first"}
 	}
 	if free, err := e.host.FreeSubnets(nil, taken); err != nil || len(free) == 0 {
-		return finding{Warn, fmt.Sprintf("%v overlap all default node subnets", taken), "set networking.nodeSubnet"}
+		return finding{Warn, fmt.Sprintf("all default node subnets overlap ranges in use: %v", taken), "set networking.nodeSubnet"}
 	}
 	return ok("%v in use; default subnets avoid these ranges, and custom subnets must too", taken)
 }

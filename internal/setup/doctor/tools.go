@@ -33,7 +33,7 @@ func (e *examination) goToolchain(ctx context.Context) finding {
 	case e.buildsFromSource():
 		return finding{Warn, problem, upstreamOff + install}
 	case !e.host.Carries(cmp.Or(e.info.Arch, runtime.GOARCH)):
-		return finding{Warn, problem, "this kluster build compiles its in-node binaries from source" + install + ", or use a kluster release"}
+		return finding{Warn, problem, "this build of kluster must compile its node agent from source" + install + ", or use a kluster release"}
 	}
 	return optional(problem)
 }

@@ -45,7 +45,7 @@ type Cluster struct {
 	// Broken and Hung inject faults. A command fails if it contains the string in Broken, and
 	// blocks until it is canceled if it contains the string in Hung.
 	Broken, Hung string
-	// Budgets holds the names of the pods whose eviction is refused.
+	// Budgets holds the names of the pods that a simulated PodDisruptionBudget protects.
 	Budgets map[string]bool
 	Evicted []string
 	Returns string // name of a pod that, once evicted, reappears on c-2 under a new name
@@ -139,7 +139,7 @@ func (s *Cluster) status(name string) corev1.NodeStatus {
 
 // handle simulates a command in a node.
 func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	if cmd.Args[0] == "sh" { // a nodeparts script
+	if cmd.Args[0] == "sh" { // a script that installs files in the node
 		if _, err := io.Copy(io.Discard, cmd.Stdin); err != nil {
 			return 1
 		}
@@ -257,7 +257,7 @@ func (s *Cluster) Locked(ctx context.Context, t *testing.T) bool {
 	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.Name == cluster.LockName("c") })
 }
 
-// Unhang lets later commands run normally even if they match the Hung field.
+// Unhang clears s.Hung, so that later commands no longer block.
 func (s *Cluster) Unhang() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -41,10 +41,9 @@ type World struct {
 	Delete Command
 }
 
-// Crashes tests recovery from a command that is interrupted or killed before each of its steps.
-// After each crash, it runs a second command: World.Run again, World.Delete or one of World.Others.
-// The second command must either succeed or fail with a hint, and must leave no locks or helper
-// containers behind.
+// Crashes tests crash recovery by interrupting or killing a command at each of its steps in turn.
+// After each crash, it retries the command, deletes the cluster or runs another command. That must
+// succeed or fail with a hint, and must leave no locks or helper containers behind.
 func Crashes(t *testing.T, build func(*testing.T) World) {
 	t.Helper()
 	var all, nexts []string
@@ -57,7 +56,7 @@ func Crashes(t *testing.T, build func(*testing.T) World) {
 			all = append(all, step)
 		}))
 		if err != nil || len(all) == 0 {
-			t.Fatalf("without a crash: steps %q, %v", all, err)
+			t.Fatalf("the baseline run (no crash) failed or ran no steps: steps %q, error %v", all, err)
 		}
 		w.Done()
 		nexts = append(slices.Sorted(maps.Keys(w.Others)), "same", "delete")
@@ -167,7 +166,7 @@ func (w World) follow(t *testing.T, next string) {
 	_, exists := errors.AsType[*cluster.ExistsError](err)
 	refused := exists || failure.Code(err) == failure.CodeUsage || failure.Code(err) == failure.CodeHost
 	if err != nil && (next == "delete" || !refused || len(failure.Hints(err)) == 0) {
-		t.Fatalf("neither recovered nor refused: exit status %d, hints %q: %v", failure.Code(err), failure.Hints(err), err)
+		t.Fatalf("unexpected error from the command run after the crash: exit status %d, hints %q: %v", failure.Code(err), failure.Hints(err), err)
 	}
 	w.checkTidy(t)
 	if err == nil && next == "same" {

@@ -49,8 +49,8 @@ func Config(t *testing.T, name string, nodes int) *clusterconfig.Cluster {
 	return cfg
 }
 
-// Applying returns a fake dynamic client that supports server-side apply. Every APIService becomes
-// Available immediately, unless its name equals the broken argument.
+// Applying returns a fake dynamic client that supports server-side apply. APIServices become
+// Available immediately, except for the one with the given name.
 func Applying(t *testing.T, broken string) *dynamicfake.FakeDynamicClient {
 	t.Helper()
 	kinds := map[schema.GroupVersionResource]string{cluster.ConfigMaps: "ConfigMapList", cluster.Pods: "PodList"}
@@ -86,7 +86,8 @@ func Engine(t *testing.T) *providertest.Provider {
 	return EngineWith(t, Booted)
 }
 
-// EngineWith is like Engine, but the image contains the given file instead of the boot marker.
+// EngineWith is like Engine, but the node image contains the given file instead of the file that
+// marks a node as booted.
 func EngineWith(t *testing.T, file string) *providertest.Provider {
 	t.Helper()
 	p := providertest.New()
@@ -105,7 +106,7 @@ func Manifest(kubernetes string) nodespec.Manifest {
 	}}
 }
 
-// HoldAlso adds a component to the manifest of the lab's node image.
+// HoldAlso adds a component to the manifest of the fake provider's node image.
 func (l *Lab) HoldAlso(t *testing.T, component string) {
 	t.Helper()
 	img, err := l.Image(t.Context(), Image)
@@ -133,7 +134,6 @@ func Hold(t *testing.T, p *providertest.Provider, ref, file string, m nodespec.M
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Put the file in the image so that every node has it. Usually it marks the node as booted.
 	layer, err := providertest.Layer(providertest.File{Header: tar.Header{
 		Name: file, Mode: 0o644, Typeflag: tar.TypeReg,
 	}})
@@ -158,7 +158,7 @@ func Leftovers(t *testing.T, p provider.Provider, cluster string) []string {
 	return left
 }
 
-// Creators returns a cluster.Creator for this process and another for a process that has exited.
+// Creators returns two process identities: this process, and one that has exited.
 func Creators(t *testing.T) (self, dead cluster.Creator) {
 	t.Helper()
 	self, err := cluster.ThisProcess()

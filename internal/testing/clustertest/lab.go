@@ -31,8 +31,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// AtCall runs a callback once, just before a future provider call: the next one if call is 1, the
-// one after that if call is 2, and so on.
+// AtCall runs a callback once, just before the Nth provider call from now (1 is the next call).
 func (l *Lab) AtCall(call int, then func() error) {
 	var mu sync.Mutex
 	l.Fail = func(string, string) error {
@@ -58,7 +57,7 @@ type Lab struct {
 // ForeignContainer is the name of a container that does not belong to kluster and must not be touched.
 const ForeignContainer = "somebodys"
 
-// NewLab returns a Lab that contains only the container named ForeignContainer.
+// NewLab returns a Lab with no clusters and one unrelated container, ForeignContainer.
 func NewLab(t *testing.T) *Lab {
 	t.Helper()
 	l := &Lab{Provider: Engine(t), Config: filepath.Join(t.TempDir(), "config"), Cache: t.TempDir()}

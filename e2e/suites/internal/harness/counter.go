@@ -35,7 +35,7 @@ type Counter struct {
 	reader kubernetes.Interface // has a longer request timeout
 
 	mu sync.Mutex
-	// The "total" field counts all writes. The "now" field counts those since Mark was last called.
+	// Statistics for the whole run (total) and for the current measurement period (now).
 	total, now Writes
 	last       int       // the last acknowledged value
 	at         time.Time // when a write was last acknowledged or Mark was last called
@@ -121,7 +121,7 @@ func (w *Counter) count(ctx context.Context) {
 	switch {
 	case err == nil:
 		w.acknowledged(n + 1)
-	case apierrors.IsConflict(err): // an earlier write took effect after this call read the value
+	case apierrors.IsConflict(err): // a write that had timed out was applied late
 		w.failed(err, 0)
 	default:
 		w.failed(err, 1)

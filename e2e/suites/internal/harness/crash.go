@@ -40,7 +40,7 @@ func (k *Kluster) HeldAt(step, file string) *Kluster {
 	return k.hooked("CRASH_HOLD_AT=" + step).hooked("CRASH_HOLD_FILE=" + file)
 }
 
-// Recording returns a kluster that appends the name of each step to a file.
+// Recording returns a Kluster that logs the name of each step it runs to a file.
 func (k *Kluster) Recording(file string) *Kluster { return k.hooked("CRASH_STEPS_FILE=" + file) }
 
 func (k *Kluster) hooked(variable string) *Kluster {

@@ -22,8 +22,8 @@ import (
 // Enabled reports whether the integration suites should run.
 func Enabled() bool { return os.Getenv("KLUSTER_INTEGRATION") == "1" }
 
-// RunSuite runs the specs of the calling package. It skips them if [Enabled] returns false.
-// Otherwise it fails if the container engine or the kluster binary is missing.
+// RunSuite runs the specs of the calling package, or skips them unless KLUSTER_INTEGRATION=1.
+// Running them requires a container engine and the kluster binary.
 func RunSuite(t *testing.T, name string) {
 	t.Helper()
 	if !Enabled() {

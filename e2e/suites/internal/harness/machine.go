@@ -32,7 +32,7 @@ type Room struct {
 	// Flags holds extra dockerd flags. They take effect the next time the engine starts.
 	Flags []string
 
-	first  *exec.Cmd // init; all other processes die with it
+	first  *exec.Cmd // PID 1 of the simulated host; all other processes die with it
 	daemon *daemon   // the most recently started daemon
 	Disk   string    // the disk image for the engine's data, if any
 }
@@ -96,7 +96,7 @@ func (r *Room) Open(ctx context.Context) {
 	gomega.Expect(r.first.Start()).To(gomega.Succeed())
 	gomega.Expect(os.WriteFile(r.Path("first"), []byte(strconv.Itoa(r.first.Process.Pid)), 0o600)).To(gomega.Succeed())
 	gomega.Eventually(ctx, func(ctx context.Context) error { return r.Command(ctx, "true").Run() }).
-		WithTimeout(10*time.Second).Should(gomega.Succeed(), "the room's namespaces should be ready")
+		WithTimeout(10*time.Second).Should(gomega.Succeed(), "the simulated host's namespaces should be ready")
 }
 
 // EndTime is how long End waits for a simulated host's processes to exit.

@@ -9,7 +9,7 @@ import (
 	"github.com/onsi/gomega"
 )
 
-// Module is a pinned release of third-party software. Its own go.mod and go.sum pin its dependencies.
+// Module is a third-party Go module at a fixed version. It is built with its own go.mod and go.sum.
 type Module struct {
 	Path, Version, Sum string
 	// Flags holds the "go build" flags that the module's release builds need.

@@ -138,7 +138,7 @@ func (c *Cluster) podUntil(ctx context.Context, ns string, pod *corev1.Pod, what
 	ginkgo.GinkgoHelper()
 	created, err := c.Client.CoreV1().Pods(ns).Create(ctx, pod, metav1.CreateOptions{})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	name := created.Name // a failed Get returns a pod without a name
+	name := created.Name // save the name, because a failed Get below would clear it
 	gomega.Eventually(ctx, func(ctx context.Context) (bool, error) {
 		created, err = c.Client.CoreV1().Pods(ns).Get(ctx, name, metav1.GetOptions{})
 		return err == nil && is(created), err

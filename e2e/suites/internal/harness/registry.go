@@ -113,7 +113,7 @@ func (e *Engine) PushProgram(ctx context.Context, ref, text string) {
 	gomega.Expect(jsonmessage.DisplayJSONMessagesStream(pushed, io.Discard, 0, false, nil)).To(gomega.Succeed())
 }
 
-// Pulled is like Command, with imagePullPolicy Always.
+// Pulled returns a container that runs the given image with imagePullPolicy Always.
 func Pulled(ref string) corev1.Container {
 	c := Command(ref)
 	c.ImagePullPolicy = corev1.PullAlways
