@@ -23,8 +23,8 @@ const sourceDir = "_kubernetes"
 //go:embed _kubernetes/*.go
 var files embed.FS
 
-// Some source files apply only to certain Kubernetes versions. A file is included starting with its
-// version in the "since" map, and omitted starting with its version in the "before" map.
+// Version-specific source files. A file is included for Kubernetes versions >= since[file] and
+// < before[file].
 var (
 	since = map[string]string{
 		"invariants_test.go": "v1.35.0",

@@ -78,7 +78,7 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	if err != nil {
 		return err
 	}
-	if built.Path(build.PartMain) == "" { // the suite was downloaded, not built
+	if built.Path(build.PartMain) == "" { // a downloaded suite has only upstream's e2e.test
 		r.suite.Program = plan.Stock
 	}
 	r.recordParts(xslices.Map(xslices.Filter(built.Parts, r.used), partOf)...)
@@ -115,8 +115,8 @@ func (r *run) buildSuite(ctx context.Context, opts build.Options) (build.Suite, 
 	return built, err
 }
 
-// knownPatchRelease returns a release from configs/versions.yaml with the same minor version. It
-// returns "" if there is none, or if the file lists the given version itself.
+// knownPatchRelease returns a fallback for a version that configs/versions.yaml does not list: a
+// listed release of the same minor version. It returns "" if no fallback is needed or available.
 func knownPatchRelease(version string) string {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {

@@ -44,9 +44,9 @@ func (r *run) checkCertification() error {
 	return nil
 }
 
-// checkImagesVerifiable fails a certification run early unless kluster can prove that the test
-// images are the official ones. For a kluster cluster, they must be downloaded instead of compiled.
-// For an external cluster, the digests in the Node status must match the published ones.
+// checkImagesVerifiable checks, before a certification run, that the test images can be verified as
+// official. A kluster cluster must use downloaded images. An external cluster must report the
+// official digests in its Node status.
 func (r *run) checkImagesVerifiable(ctx context.Context) error {
 	if r.opt.Certification == nil {
 		return nil
@@ -73,7 +73,7 @@ func (r *run) checkNoSourceBuild(ctx context.Context, images []nodeimage.Conform
 	if err != nil {
 		return err
 	}
-	// Allow offline mode, because a bundle or the cache may already hold the official images.
+	// Offline mode does not imply a source build: the official images may be available locally.
 	if r.opt.Source == nodeimage.SourceModules || !opts.Offline && opts.Downloads.Disabled() != "" {
 		for _, image := range images {
 			r.recordParts(report.Part{Name: image.Ref, StandIn: image.StandIn})
@@ -89,7 +89,7 @@ func (r *run) checkUpstreamImages() error {
 		return err
 	}
 	names := xslices.Filter(refsOf(images), func(ref string) bool {
-		return !slices.ContainsFunc(r.parts, func(p report.Part) bool { // for kluster clusters, placedPart has checked the digest
+		return !slices.ContainsFunc(r.parts, func(p report.Part) bool { // a kluster cluster's digests were checked when its images were loaded
 			return p.Name == ref && p.StandIn == "" && (r.opt.Kubeconfig == "" || p.Digest == certify.Published(ref))
 		})
 	})

@@ -100,8 +100,8 @@ func (r *run) prepareCRINode(ctx context.Context, _ status.Step) (err error) {
 	return r.wrapForNode(t.name, node.Name, runtime)
 }
 
-// scriptOf fills in the criScript template. The exec argument is the prefix for running a command
-// in the node, and dir is critest's directory in the node.
+// scriptOf returns the critest wrapper script, given the command prefix that runs a command in the
+// node and critest's directory there.
 func scriptOf(exec []string, dir string) string {
 	return strings.NewReplacer("@EXEC@", shellquote.Join(exec), "@DIR@", dir).Replace(criScript)
 }

@@ -49,7 +49,7 @@ type Options struct {
 	// Command is the base command line for rerunning a single spec, such as "kluster e2e run
 	// --cluster c".
 	Command []string
-	// Show, if set, creates the progress display. Its argument holds the known spec durations.
+	// Show, if set, creates the progress display from each spec's expected duration.
 	Show func(seconds map[string]float64) Shown
 	// ImageFor lists additional cluster configurations that the node image must support. This lets
 	// all runs of a matrix share one image.

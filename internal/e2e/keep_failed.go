@@ -26,8 +26,8 @@ import (
 // FailedFile is the snapshot that Options.KeepFailed writes to the report directory.
 const FailedFile = "failed.kluster"
 
-// keepFailed saves a snapshot of the cluster for the run's first unexpected spec failure. The
-// "when" argument is a phrase for the message to the user, such as "after the run".
+// keepFailed snapshots the cluster on the first unexpected spec failure. The last argument is a
+// phrase for the user, such as "after the run".
 func (r *run) keepFailed(ctx context.Context, name, spec, when string) {
 	if !r.opt.KeepFailed || ctx.Err() != nil || r.isKnown(spec) || r.failedOnce.Swap(true) {
 		return
@@ -59,7 +59,7 @@ func (r *run) keepOnFailure(ctx context.Context, part *runner.Options) error {
 	failed := func(spec string) { r.keepFailed(ctx, name, spec, fmt.Sprintf("when %q failed", spec)) }
 	part.Evidence = func(short context.Context, failing event.Event, began time.Time) (string, error) {
 		var saving sync.WaitGroup
-		saving.Go(func() { failed(failing.Spec) }) // run in the background, because saving images can exceed the timeout for diagnostics
+		saving.Go(func() { failed(failing.Spec) }) // in parallel, so that a slow snapshot does not make log collection time out
 		defer saving.Wait()
 		return collect(short, failing, began)
 	}
@@ -87,8 +87,8 @@ func (r *run) keepAfterRun(ctx context.Context) {
 //go:embed _hook/hook_test.go
 var hook string
 
-// hookFlags returns the "go test" flags that add the hook to a package. It uses an overlay, so the
-// package directory is not modified.
+// hookFlags returns the "go test" flags that compile kluster's failure-reporting test file into a
+// package. It uses -overlay, so the package directory is not modified.
 func hookFlags(dir, temp string) ([]string, error) {
 	pkg, err := build.ImportDir(dir, build.IgnoreVendor)
 	if pkg.Name == "" {

@@ -31,14 +31,14 @@ import (
 // RecordFile is the file in the report directory that stores a run's settings for --resume.
 const RecordFile = "run.json"
 
-// API version and kind of a run record.
+// API version and kind of run.json.
 const (
 	recordVersion = "kluster.dev/v1alpha1"
 	recordKind    = "E2ERun"
 )
 
-// Record describes how a run was started. It is written before the first spec runs. The record and
-// the shards' journals are all that is needed to resume the run.
+// Record holds a run's settings. It is saved as run.json before the first spec starts, so that an
+// interrupted run can be resumed.
 type Record struct {
 	APIVersion string    `json:"apiVersion"`
 	Kind       string    `json:"kind"`
@@ -75,14 +75,13 @@ type recordedCluster struct {
 	CA string `json:"ca,omitempty"`
 }
 
-// recordedPart is a shard: the specs of one test binary that run on one cluster. Each shard gets
-// its own journal when it starts.
+// recordedPart is a shard: the specs of one test binary that run on one cluster.
 type recordedPart struct {
 	Program string      `json:"program,omitempty"` // the binary's report subdirectory, if any
 	Cluster string      `json:"cluster,omitempty"`
 	Dir     string      `json:"dir,omitempty"` // relative to the report directory
 	Plan    runner.Plan `json:"plan"`
-	// Exact is true if specs must be selected by name, because the filter matches more than Plan.
+	// Exact selects the specs by name. It is set if the filter also matches specs outside this shard.
 	Exact bool `json:"exact,omitempty"`
 }
 
@@ -120,7 +119,7 @@ func (x *Record) write(dir string) error {
 	return nil
 }
 
-// plan returns a test binary's plan, merged across its shards.
+// plan returns the specs planned for the named test binary, across all clusters.
 func (x *Record) plan(name string) runner.Plan {
 	var whole runner.Plan
 	for _, p := range x.partsOf(name) {
@@ -244,8 +243,8 @@ func (r *run) checkSameRun(context.Context, status.Step) error {
 	return nil
 }
 
-// finishIfComplete ends a resumed run early if all its specs have already finished, and rebuilds
-// the report from the journals. This case occurs if kluster was killed before writing the report.
+// finishIfComplete ends a resumed run early if no specs are left, and rebuilds the report from the
+// saved results. This happens if kluster was killed just before writing the report.
 func (r *run) finishIfComplete(context.Context, status.Step) error {
 	if r.record == nil {
 		return nil
@@ -273,8 +272,8 @@ func (r *run) finishIfComplete(context.Context, status.Step) error {
 	return nil
 }
 
-// assignSpecs assigns the specs to clusters and writes the run record. A resumed run keeps its
-// shards, even if its clusters were recreated.
+// assignSpecs splits the specs across the clusters and writes run.json. A resumed run keeps its
+// original split, even if its clusters were recreated.
 func (r *run) assignSpecs(context.Context, status.Step) error {
 	r.opt.Seed = cmp.Or(r.opt.Seed, time.Now().Unix())
 	if err := r.findTimings(); err != nil {

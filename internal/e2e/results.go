@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// Report files, written next to report.json and the evidence directories.
+// Report files, written next to report.json.
 const (
 	JUnitFile    = "junit.xml"
 	HTMLFile     = "report.html"

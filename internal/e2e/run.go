@@ -34,8 +34,8 @@ type run struct {
 	leftOut     []report.Spec // specs that cannot run on kluster
 	parts       []report.Part
 	drivers     []driver // CSI drivers under test
-	record      *Record  // nil until the record is created or loaded
-	recordSaved bool     // the record exists in the report directory
+	record      *Record  // saved run settings; nil until created or loaded
+	recordSaved bool     // run.json exists in the report directory
 	ended       bool     // no specs are left to run
 	lock        *os.File // lock on the report directory
 	deadline    time.Time
@@ -65,9 +65,8 @@ type step struct {
 	run  func(*run, context.Context, status.Step) error
 }
 
-// These are the phases of a run, in order. "checking" comes before "planning" so that an unsuitable
-// cluster is rejected before the slow build. A dry run executes only "finding" and "planning", so
-// it contacts a cluster only to read its version.
+// The phases of a run, in order. Existing clusters are checked before the slow build, to fail
+// early. A dry run executes only the "finding" and "planning" phases.
 var (
 	finding = []step{
 		{"", (*run).findSuite},

@@ -25,9 +25,8 @@ type AddOptions struct {
 	Cluster string
 	Role    nodespec.Role
 	Count   int
-	// Runtime and OCIRuntime default to the runtimes of the first running control plane. Image
-	// defaults to a suitable image that the cluster already uses. If no such image exists, Image has
-	// the same default as in "kluster create".
+	// Runtime and OCIRuntime default to those of the first running control plane. Image defaults to an
+	// existing node's image that has these runtimes, or else to the one "kluster create" would use.
 	Runtime, OCIRuntime, Image string
 	// Wait is the timeout for each step, including the wait for the nodes to become ready.
 	Wait time.Duration

@@ -144,8 +144,8 @@ func (a *addition) chooseImage(ctx context.Context) error {
 	return nil
 }
 
-// imageWith returns the image of the first existing node that has the requested runtimes, starting
-// with the control plane a.source. If no node has them, it returns a.source's image.
+// imageWith returns the image of an existing node that has the requested runtimes. It prefers the
+// image of the first running control plane, which is also the fallback.
 func (a *addition) imageWith(want clusterconfig.Node) string {
 	for _, n := range append([]cluster.Member{a.source}, a.existing...) {
 		if nodeimages.NodeHas(n.Node, want, a.cluster.facts.Kubernetes) {
@@ -246,8 +246,8 @@ func (a *addition) freeNames() []string {
 	return names
 }
 
-// freeAddrs returns the unused static addresses, grouped by node with one address per IP family.
-// The addresses all come before the LoadBalancer address pool, whose range is fixed.
+// freeAddrs returns the static IPs available to new nodes, excluding the LoadBalancer range. Each
+// element is for one node and has one IP per family.
 func (a *addition) freeAddrs() [][]netip.Addr {
 	taken := sets.New[netip.Addr]()
 	for _, n := range a.machines {

@@ -120,8 +120,8 @@ func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	return conf
 }
 
-// common returns the container runtime configuration patches that every node has, in the first
-// node's order. These are assumed to be cluster-wide, so new nodes get them too.
+// common returns the runtime config patches that all nodes share. They are assumed to be
+// cluster-wide, so new nodes get them too.
 func common(nodes []cluster.Member, of func(nodespec.Node) []string) []string {
 	all := slices.Clone(of(nodes[0].NodeConf))
 	for _, n := range nodes[1:] {

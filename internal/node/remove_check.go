@@ -25,7 +25,7 @@ func (r *removal) check(ctx context.Context, step status.Step) error {
 	if err := r.inspect(ctx); err != nil {
 		return err
 	}
-	if r.isControl || r.node == nil { // a node without a container may have been a control plane
+	if r.isControl || r.node == nil { // if the container is gone, the role is unknown: assume control plane
 		others := slices.DeleteFunc(slices.Clone(r.machines), func(n provider.Node) bool { return n.Name == r.name })
 		if err := cluster.Unpaused(r.opt.Cluster, others); err != nil {
 			return err

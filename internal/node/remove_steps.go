@@ -56,9 +56,8 @@ func (r *removal) returnToAPI(ctx context.Context) error {
 // sweepTime is the timeout for the final cleanup in the API.
 const sweepTime = 30 * time.Second
 
-// apiServerGrace is the API server's shutdown grace period in seconds. It is short because the
-// server finishes pending requests quickly and then only waits for open watches. Some watches never
-// close, because their clients on the same node cannot switch to another server.
+// apiServerGrace is the API server's shutdown grace period in seconds. It is short because requests
+// finish quickly, and watches from clients on the same node would stay open indefinitely.
 const apiServerGrace = "5"
 
 // stopServices stops the kubelet and then shuts down the API server gracefully. The kubelet stops
@@ -67,7 +66,7 @@ func (r *removal) stopServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return status.Skip("the node is not running")
 	}
-	_ = r.env.MarkChanging(ctx, r.node.Node, cluster.RemoveWork.Name) // a node with a full disk must be removable
+	_ = r.env.MarkChanging(ctx, r.node.Node, cluster.RemoveWork.Name) // ignore errors: a full disk must not block the removal
 	err := r.env.RunIn(ctx, r.node.Node, "systemctl", "stop", "kubelet")
 	if err == nil && r.isControl {
 		err = r.stopAPIServer(ctx)

@@ -25,8 +25,8 @@ func evenNote(name string, controlPlanes int) string {
 		controlPlanes, controlPlanes-1, name)
 }
 
-// syncAPIServers configures every given machine to route API traffic to the control planes among
-// those machines.
+// syncAPIServers points the nodes' API proxies and the load balancer at the control planes in the
+// given list.
 func syncAPIServers(ctx context.Context, env *cluster.Env, machines []provider.Node) error {
 	members, err := env.Members(ctx, machines)
 	if err != nil {

@@ -51,9 +51,9 @@ func (t tree) archive(from string) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// merge adds an archive's files, under dir, to the tar archive stored in a node's Secret. If
-// pending is true, the files get a new, higher serial number, which makes the node extract them on
-// its next start. Otherwise they are already on the node's disk and keep their old numbers.
+// merge adds files under dir to the tar archive stored in a node's Secret. Set pending if the files
+// are not on the node's disk yet. They then get a higher serial number, which makes the node
+// extract them on its next start.
 func merge(stored []byte, dir string, archive []byte, pending bool) ([]byte, error) {
 	all, err := readTree(stored, "/")
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// Jobs in the host cluster reach a nested cluster through the Service and Secret with these names.
+// Names of the Service and Secret that pods in the host cluster use to access a nested cluster.
 const apiService, kubeconfigSecret = "api", "kubeconfig"
 
 // startBalancer creates the Service that load-balances the cluster's API servers. An HAProxy pod

@@ -24,9 +24,8 @@ const maxStoredSize = 512 << 10
 // the node has stopped.
 var mutableFiles = []string{nodespec.NodeFile, nodespec.ManifestFile, nodespec.AdminConf}
 
-// CopyTo implements provider.Provider. Small archives are also saved in the node's Secret, so they
-// can be copied to a stopped node, which extracts them on its next start. CopyFrom reads a stopped
-// node's files from the same Secret.
+// CopyTo implements provider.Provider. It also saves small archives in the node's Secret, so that
+// copying works while the node is stopped. A stopped node extracts them on its next start.
 func (p *Provider) CopyTo(ctx context.Context, id, dir string, archive io.Reader) error {
 	r, pod, err := p.lookUp(ctx, id)
 	if err != nil {

@@ -36,7 +36,7 @@ var checks = []struct {
 	advice string
 }{
 	{"rights", (*Provider).checkPermissions, "ask your cluster administrator for the ClusterRole in docs/host-cluster.md"},
-	{"pod security", (*Provider).checkAdmission, "exempt the " + namespacePrefix + "* namespaces from that policy, because nodes run as privileged pods"},
+	{"pod security", (*Provider).checkAdmission, "exempt the " + namespacePrefix + "* namespaces from the admission policy, because nodes run as privileged pods"},
 	{"kernel", (*Provider).checkKernels, "use host nodes with Linux " + oldestKernel + " or newer"},
 	{"registry", (*Provider).checkRegistry, "log in to the registry, or set " + registryVariable + " to a different one"},
 	{"storage", (*Provider).checkStorage, "set " + classVariable + " to a class listed by kubectl get storageclasses"},
@@ -134,7 +134,7 @@ func (p *Provider) checkKernels(ctx context.Context) (found, warning string, err
 func (p *Provider) checkRegistry(ctx context.Context) (found, warning string, err error) {
 	own, err := p.registry(ctx)
 	if own.Here == "" {
-		return "no registry configured", "unless the node image is preloaded on the host nodes, set " + registryVariable + " to a registry that you can push to and they can pull from", err
+		return "no registry configured", "set " + registryVariable + " to a registry that you can push to and the host nodes can pull from, or preload the node image on them", err
 	}
 	if _, err = p.pulled(ctx, location{Registry: own.Below(nodespec.ImageRepository), own: true}); errors.Is(err, provider.ErrNotFound) {
 		err = nil

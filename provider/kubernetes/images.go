@@ -34,9 +34,9 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 	return img.Image, err
 }
 
-// resolve looks up an image in the registries, and then in the local container engine, in case the
-// user has preloaded it on the host nodes. A local image gets the PullNever policy, so that a
-// privileged pod never runs an unrelated Docker Hub image with the same name.
+// resolve looks up an image in the registries, then in the local container engine. An image found
+// only locally is assumed to be preloaded on the host nodes. It gets the PullNever policy, so that
+// a privileged pod never runs an unrelated Docker Hub image with the same name.
 func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	if known, ok := p.images.Load(ref); ok {
 		return known.(image), ctx.Err()
@@ -66,8 +66,7 @@ func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 	return img, nil
 }
 
-// location is a registry reference to try when looking up an image. Both booleans are false if the
-// user's image name already includes a registry.
+// location is a registry reference to try when looking up an image.
 type location struct {
 	provider.Registry
 	own       bool // in the host cluster's registry, which the user pushes to

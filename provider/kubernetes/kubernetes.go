@@ -132,9 +132,8 @@ func (p *Provider) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// loadConfig selects the kubeconfig context and loads its client config. The current context may
-// point to a nested cluster, because creating a cluster switches to it. In that case, loadConfig
-// uses the context of the host cluster that runs the nested cluster.
+// loadConfig loads the client config of the host cluster. "kluster create" switches the current
+// context to the new nested cluster, so such a context is mapped back to its host cluster.
 func (p *Provider) loadConfig() (*rest.Config, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	if list := os.Getenv(kubeconfigVariable); list != "" {

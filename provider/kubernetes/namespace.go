@@ -22,8 +22,7 @@ const (
 	securityLabel = "pod-security.kubernetes.io/enforce"
 )
 
-// namespaceOf returns the namespace of the cluster named in labels. It returns NamespaceAll if
-// labels names no cluster.
+// namespaceOf returns the namespace for the cluster label, or NamespaceAll if that label is unset.
 func (p *Provider) namespaceOf(labels map[string]string) string {
 	cluster := labels[p.opt.ClusterLabel]
 	if cluster == "" {
@@ -51,7 +50,7 @@ func newNamespace(name string) *corev1.Namespace {
 // that kluster does not manage, because deleting the cluster would also delete that namespace.
 func (p *Provider) ensureNamespace(ctx context.Context, r *record) error {
 	if r.at.Namespace == "" {
-		return provider.Unable("a host cluster can only run nodes that belong to a cluster")
+		return provider.Unable("the kubernetes provider does not support containers or networks outside a kluster cluster")
 	}
 	want := newNamespace(r.at.Namespace)
 	// These annotations identify the namespace's cluster, in case kluster is killed while the

@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// peersService is the name of the headless Service that nodes use to discover each other. It is
-// also the name of the record (ConfigMap) that describes the cluster's network.
+// peersService is the name of the headless Service that nodes use to discover each other. The
+// ConfigMap that describes the cluster's network has the same name.
 const peersService = "nodes"
 
 // Networks implements provider.Provider.

@@ -36,7 +36,7 @@ func (p *Provider) CreateNode(ctx context.Context, spec provider.NodeSpec) (prov
 	return r.node(nil), explain(err, "creating node %q", spec.Name)
 }
 
-// createLeased stores r in a ConfigMap and keeps extending r.HeldUntil while this process runs.
+// createLeased stores r in a ConfigMap, with a lease that is renewed while this process runs.
 func (p *Provider) createLeased(ctx context.Context, r *record, part string) error {
 	r.HeldUntil = time.Now().Add(leaseDuration)
 	if err := p.createRecord(ctx, r, part); err != nil {

@@ -93,7 +93,7 @@ func (r *record) container(spec provider.NodeSpec, img image) corev1.Container {
 		}},
 		Resources: resourcesOf(spec, otherRequests),
 	}
-	// Read the values from the Secret, because proxy URLs may contain passwords.
+	// Take environment variables from the node's Secret, because proxy URLs may contain passwords.
 	for _, key := range slices.Sorted(maps.Keys(spec.Env)) {
 		from := &corev1.SecretKeySelector{LocalObjectReference: corev1.LocalObjectReference{Name: r.at.Name}, Key: envPrefix + key}
 		c.Env = append(c.Env, corev1.EnvVar{Name: key, ValueFrom: &corev1.EnvVarSource{SecretKeyRef: from}})

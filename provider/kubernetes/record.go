@@ -27,7 +27,7 @@ import (
 const (
 	managedLabel, managedBy = "app.kubernetes.io/managed-by", "kluster"
 	managed                 = managedLabel + "=" + managedBy
-	// partLabel links an object to its node or network. The value is that owner's ConfigMap name.
+	// partLabel identifies the node or network that owns an object, by the name of its ConfigMap.
 	partLabel = "io.kluster.part"
 )
 
@@ -173,8 +173,8 @@ func listOptions(sel provider.Selector) metav1.ListOptions {
 // The lease is long enough to tolerate clock skew and one or two failed renewals.
 const leaseDuration, renewInterval = time.Minute, 15 * time.Second
 
-// renewLease keeps extending the HeldUntil time in a ConfigMap until the ConfigMap is deleted. This
-// shows kluster processes on other hosts that this process is still alive.
+// renewLease keeps renewing the lease stored in a ConfigMap until the ConfigMap is deleted. The
+// lease tells kluster processes on other hosts that this process is still alive.
 func (p *Provider) renewLease(ctx context.Context, id string) {
 	for wait.For(ctx, renewInterval) {
 		try, cancel := context.WithTimeout(ctx, renewInterval)

@@ -160,7 +160,7 @@ func (t *transfer) run(ctx context.Context, c *Client) error {
 	})
 }
 
-// adopt resumes from the bytes that an earlier run downloaded, if a digest can verify them.
+// adopt resumes a partial download. Without a digest to verify the old bytes, it starts over.
 func (t *transfer) adopt() (err error) {
 	if t.want == "" {
 		t.hash = digest.Canonical.Hash()

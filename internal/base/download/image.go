@@ -124,8 +124,8 @@ func (r repository) image(ctx context.Context, ref, id string, pin digest.Digest
 	if err := json.Unmarshal(config, &platform); err != nil {
 		return Image{}, fmt.Errorf("invalid config in %s: %w", ref, err)
 	}
-	// Check the platform in the config only if there is no multi-platform index. The index is more
-	// reliable: a cross-built image's config often has the build machine's architecture.
+	// Trust the platform in the image index if there is one. Use the config only as a fallback,
+	// because a cross-built image's config often has the build machine's architecture.
 	if top.Manifests == nil && (platform.OS != "linux" || platform.Architecture != arch) {
 		return Image{}, otherArch
 	}

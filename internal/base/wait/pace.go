@@ -11,17 +11,14 @@ const (
 	// After each poll, pause for 29 times as long as the poll took. Polling then uses at most 1/30
 	// of a CPU and does not slow down the work being waited for.
 	rest = 29
-	// A wait of over 20 seconds indicates a slow or busy host, so the pause grows to 199 times the
-	// poll's duration. Up to five processes poll during cluster creation, and together they should
-	// use at most 1/20 of a CPU.
+	// After 20 seconds of waiting, assume that the host is busy and limit polling to 1/200 of a CPU.
+	// Up to five processes poll during cluster creation, and their total must stay under 5% of a CPU.
 	brief    = 20 * time.Second
 	slowRest = 199
-	// waitedPerPause makes the pause at least 1/200 of the time waited so far (0.3 s after a
-	// minute). This minimum is capped at longestOthers, so that nodes quickly detect a recovered
-	// API server even after a long outage.
+	// Pause for at least 1/200 of the time waited so far (0.3 s after a minute). This minimum stops
+	// growing at 2 seconds, so that recovery from a long outage is still noticed quickly.
 	waitedPerPause = 200
-	// A pause computed from a poll's CPU time is capped at 10 seconds. A pause computed from
-	// wall-clock time is capped at 2 seconds.
+	// Maximum pause: 10 seconds if based on a poll's CPU time, 2 seconds if based on its duration.
 	longest, longestOthers = 10 * time.Second, 2 * time.Second
 )
 

@@ -24,11 +24,11 @@ import (
 type Batch struct {
 	*cluster.Env
 	Cfg     *clusterconfig.Cluster // lists only the batch's nodes
-	ID      string                 // creation ID; labels every object, so that a rollback removes only its own
+	ID      string                 // unique cluster ID; set as a label so that rollback spares other clusters
 	Began   time.Time
 	Image   map[string]string            // node name to image
 	Runs    map[string]nodeimages.Runs   // node name to its container and OCI runtimes
-	Layers  map[string]map[string]string // image to the result of nodeimages.LayersOf
+	Layers  map[string]map[string]string // image -> directory -> diff ID of the layer that holds it
 	Devices map[string]devices.Set       // by node name
 	Facts   cluster.Facts
 	Labels  map[string]string // set on every machine

@@ -31,8 +31,8 @@ func (b *Batch) IsDeleted(ctx context.Context) bool {
 		if slices.ContainsFunc(nodes, isRemoving) || !slices.EqualFunc(nodes, last, sameState) {
 			last, changed = nodes, time.Now()
 		}
-		// "kluster delete" may remove the load balancer last, so keep polling while other machines are
-		// disappearing.
+		// If nodes are disappearing, "kluster delete" may be running and has not reached the load
+		// balancer yet, so keep polling.
 		if !b.anyRemoved(nodes) || time.Since(changed) >= removalSettleTime || !wait.For(ctx, removalPoll) {
 			return false
 		}

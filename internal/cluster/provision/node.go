@@ -47,7 +47,7 @@ func (b *Batch) FillAndStart(ctx context.Context, n provider.Node, files []nodes
 	return b.Provider.StartNode(ctx, n.ID)
 }
 
-// LabelsFor returns the labels for a machine.
+// LabelsFor returns the container labels for a node or load balancer.
 func (b *Batch) LabelsFor(name string, role nodespec.Role, facts cluster.Facts) map[string]string {
 	spec, _ := facts.Label() // never fails
 	labels := map[string]string{nodespec.LabelRole: string(role), nodespec.LabelNode: name, nodespec.LabelSpec: spec}
@@ -103,9 +103,9 @@ func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[stri
 	return spec, err
 }
 
-// layerMounts returns the directories of an image that a node may mount read-only. Directories with
-// binaries are omitted, so that users can replace a binary with "docker cp". Nodes that run as pods
-// get all directories, because "docker cp" does not apply to them.
+// layerMounts returns the image directories that a node may mount read-only. Directories with
+// binaries stay writable so that "docker cp" can replace a binary, except in nodes that run as
+// pods.
 func (b *Batch) layerMounts(image string) map[string]string {
 	mounts := maps.Clone(b.Layers[image])
 	if b.HostCluster() == nil {

@@ -71,9 +71,8 @@ func withoutEntry(data []byte, name string) ([]byte, error) {
 	return out, nil
 }
 
-// hostIn returns the context to switch to when the named context is removed. If that cluster's
-// nodes are pods, this is the context of the cluster that runs the pods. It returns "" if the
-// kubeconfig has no such context.
+// hostIn takes the context of a cluster whose nodes are pods, and returns the context of the
+// cluster that hosts those pods. It returns "" if the kubeconfig has no such context.
 func hostIn(data []byte, name string) string {
 	if c, err := clientcmd.Load(data); err != nil || c.Contexts[naming.HostOf(name)] == nil {
 		return ""

@@ -34,10 +34,10 @@ func Merge(ctx context.Context, path string, conf []byte) (warning string, err e
 	return warning, nil
 }
 
-// Remove deletes the named cluster, user and context from the file at path, and resets
-// current-context if it pointed to them. It keeps an entry whose ID (Entry.Creation) is set but not
-// listed in creations, because that entry belongs to another cluster with the same name. If there
-// is no entry, nothing is written. Remove may return both a warning and an error.
+// Remove deletes the named cluster, user and context from the file at path, if present, and resets
+// current-context if it pointed to them. The creations argument lists the IDs of the deleted
+// clusters. An entry with any other ID is kept: it belongs to another cluster with the same name.
+// Remove may return both a warning and an error.
 func Remove(ctx context.Context, path, name string, creations []string) (warning string, err error) {
 	old, err := os.ReadFile(path)
 	// ENOTDIR means that a parent of path is a file.
@@ -57,8 +57,7 @@ func Remove(ctx context.Context, path, name string, creations []string) (warning
 	return warning, nil
 }
 
-// CreationIn returns the creation ID of the named kubeconfig entry. It returns "" if the entry does
-// not exist or has no ID.
+// CreationIn returns the unique cluster ID stored in the named context, or "" if there is none.
 func CreationIn(conf []byte, name string) string {
 	c, err := clientcmd.Load(conf)
 	if err != nil || c.Contexts[name] == nil {

@@ -58,7 +58,7 @@ func (e Entry) extensions() map[string]runtime.Object {
 	return map[string]runtime.Object{markName: &runtime.Unknown{Raw: encode.JSON(mark{e.Creation}), ContentType: runtime.ContentTypeJSON}}
 }
 
-// creationOf returns the creation ID of a context, or "".
+// creationOf returns the unique cluster ID stored in a context, or "".
 func creationOf(c *api.Context) string {
 	var m mark
 	if raw, ok := c.Extensions[markName].(*runtime.Unknown); !ok || json.Unmarshal(raw.Raw, &m) != nil {

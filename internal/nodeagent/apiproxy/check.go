@@ -57,7 +57,7 @@ func (p *pool) checkDelay(s *server, passed bool) time.Duration {
 	return 0
 }
 
-// spare reports whether s is on another node and has no sessions from this one.
+// spare reports whether s runs on another node and has no client connections through this proxy.
 func (s *server) spare() bool { return !s.own && len(s.sessions) == 0 }
 
 // recheckSpares triggers a check of all spare (remote and unused) servers. Their last results may

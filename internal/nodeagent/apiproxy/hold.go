@@ -21,15 +21,14 @@ import (
 const (
 	// holdQueue is the NFQUEUE number for the connections that Hold delays.
 	holdQueue = 27642
-	// mark ("kl" in ASCII) is the fwmark that stops Hold from delaying the proxy's own connections.
-	// It shares bit 14 with kube-proxy's marks, which are not used on node-local connections.
+	// mark is the fwmark ("kl" in ASCII) that exempts the proxy's own connections from the delay.
+	// kube-proxy's marks also use bit 14, but not on node-local connections, so they do not clash.
 	mark = 0x6b6c
 )
 
-// Hold delays local connections to the node's own API server until release is called, but for no
-// longer than delay.MaxDelay each. It is meant for the kubelet, controller manager and scheduler,
-// which bypass the proxy. The kernel queues only the SYN packets, so established connections do not
-// pass through this process.
+// Hold delays new local connections to this node's API server until release is called, each by at
+// most delay.MaxDelay. It is for clients that bypass the proxy: the kubelet, controller manager and
+// scheduler. Only SYN packets are queued, so established connections are unaffected.
 func Hold(ctx context.Context, own netip.AddrPort) (release func(context.Context) error, err error) {
 	holding, cancel := context.WithCancel(ctx)
 	bound, failed := make(chan struct{}), make(chan error, 1)

@@ -85,7 +85,8 @@ func (p *pool) set(addrs []string) (added []*server) {
 	return added
 }
 
-// removeRetired removes s if it is retired and has no sessions, and reports whether it did.
+// removeRetired drops a server that is no longer configured and has no client connections. It
+// reports whether it did.
 func (p *pool) removeRetired(s *server) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -156,8 +157,8 @@ func (p *pool) recheck(s *server) {
 	}
 }
 
-// join registers a session with s and reports whether it succeeded. It fails if the pool is closed.
-// It also fails if s has died or been removed, provided that another server is ready.
+// join registers a client connection with s. It returns false if the pool is closed, or if a ready
+// server should be used instead because s is dead or was removed.
 func (p *pool) join(s *server, session *session) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -216,8 +217,8 @@ func closeOnce(c chan struct{}) {
 	}
 }
 
-// report records the result of a check, and closes all sessions with the servers that have become
-// unusable.
+// report records a health check result. If any server is healthy, it disconnects the clients of the
+// dead servers.
 func (p *pool) report(s *server, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

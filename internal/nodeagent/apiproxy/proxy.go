@@ -32,8 +32,8 @@ type Config struct {
 	// Servers lists the API servers as "host:port". Own is the server on this node, or "".
 	Servers []string
 	Own     string
-	// Changes delivers updated server lists; empty lists are ignored. Sessions with a removed
-	// server stay open while it is healthy. Changes may be nil.
+	// Changes, if not nil, delivers new server lists; empty lists are ignored. Connections to a
+	// removed server stay open as long as that server is healthy.
 	Changes <-chan []string
 	// CAFile is the path of the PEM bundle that verifies the servers. The file need not exist yet.
 	// Until it does, the proxy cannot check readiness and tries the servers in order.
@@ -58,8 +58,8 @@ type Timing struct {
 	Hold time.Duration
 }
 
-// DefaultTiming detects a dead server within about three seconds. It keeps clients waiting for less
-// than client-go's ten-second TLS handshake timeout.
+// DefaultTiming detects a dead server within about three seconds. The wait for the first ready
+// server is shorter than client-go's ten-second TLS handshake timeout.
 var DefaultTiming = Timing{
 	Interval: time.Second, Retry: 150 * time.Millisecond, Timeout: 1500 * time.Millisecond, Fails: 2,
 	Hold: 8 * time.Second,

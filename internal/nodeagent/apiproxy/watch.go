@@ -12,9 +12,9 @@ import (
 // resendInterval is how often Watch resends its state, in case the load balancer has restarted.
 const resendInterval = 5 * time.Second
 
-// Watch health-checks the API servers on behalf of a load balancer until ctx is done. It passes the
-// dead servers to exclude(), which should disconnect them and take them out of rotation. If all
-// servers fail after at least one has been ready, none is excluded.
+// Watch health-checks the API servers for a load balancer until ctx is done. It passes the dead
+// servers to exclude(), which should disconnect them and take them out of rotation. After startup,
+// dead servers are excluded only while another server is healthy.
 func Watch(ctx context.Context, config Config, exclude func(ctx context.Context, addrs []string) error) {
 	pool := newPool(config)
 	var checks sync.WaitGroup
@@ -27,8 +27,8 @@ func Watch(ctx context.Context, config Config, exclude func(ctx context.Context,
 	}
 }
 
-// excluded returns the servers to take out of rotation. During startup, this may be all of them, so
-// that clients fail fast. That is safe because there are no working connections to break yet.
+// excluded returns the API servers that the load balancer should skip. During startup it may return
+// all of them, so that clients fail fast; there are no connections to break yet.
 func (p *pool) excluded() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -56,6 +56,6 @@ func (p *pool) unusable() []*server {
 	return p.dead()
 }
 
-// healthy reports whether s is ready and passed its latest check. The ready state alone is not
-// enough: on an overloaded host all servers fail their checks, but some are not marked dead yet.
+// healthy reports whether s is ready and passed its latest check. Both are needed, because a server
+// stays in the ready state until several checks in a row have failed.
 func (s *server) healthy() bool { return s.health == ready && s.fails == 0 && !s.retired }

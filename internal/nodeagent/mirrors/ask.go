@@ -61,8 +61,8 @@ func (p *proxy) target(scheme, host string) (target, error) {
 // scheme.
 const api = "/v2/"
 
-// serveRegistry answers a request from the mirrors, and falls back to the upstream registry. Writes
-// go only to the upstream registry. Pings try the upstream registry before the mirrors.
+// serveRegistry serves pulls from the mirrors, falling back to the upstream registry. Pings
+// (GET /v2/) try upstream first, and pushes go only upstream.
 func (p *proxy) serveRegistry(w http.ResponseWriter, r *http.Request, t target) {
 	var failures []string
 	try := func(ctx context.Context, e *cri.Endpoint, good func(code int) bool) bool {

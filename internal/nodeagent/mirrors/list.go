@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// Read returns the mirrors configured under root ("" on a node). It merges all sources into one
-// entry per registry.
+// Read merges the node's mirror config files into one entry per registry. The root argument is a
+// path prefix, normally "".
 func Read(root string) ([]nodespec.Mirror, error) {
 	found, _ := filepath.Glob(filepath.Join("/", root, nodespec.MirrorsDir, "*.json")) // the pattern is valid; the result is sorted
 	var all []nodespec.Mirror

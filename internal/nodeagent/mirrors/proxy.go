@@ -20,9 +20,9 @@ import (
 
 // Timing holds the proxy's timeouts.
 type Timing struct {
-	// Dial is the connection timeout. Response is the timeout for a mirror's response headers; the
-	// mirror may have to fetch the content first. Probe is how long the registry has to answer a
-	// ping before the ping is sent to the mirrors.
+	// Dial limits connecting. Response limits the wait for a mirror's response headers; the mirror may
+	// have to fetch the content first. Probe limits a ping (GET /v2/) to the upstream registry, after
+	// which the mirrors are tried.
 	Dial, Response, Probe time.Duration
 }
 

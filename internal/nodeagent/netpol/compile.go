@@ -143,8 +143,7 @@ func (c *compiler) readPolicies(all []*networkingv1.NetworkPolicy) {
 	for _, p := range all {
 		selects, err := metav1.LabelSelectorAsSelector(&p.Spec.PodSelector)
 		if err != nil {
-			// The selected pods are unknown, so skip the policy. API validation rejects such
-			// policies.
+			// Skip a policy with an invalid selector. The API server normally rejects these.
 			c.addProblem("policy %s/%s: podSelector: %v", p.Namespace, p.Name, err)
 			continue
 		}
@@ -273,7 +272,7 @@ func (c *compiler) block(p policy, b *networkingv1.IPBlock) (Rule, bool) {
 		except, err := netip.ParsePrefix(text)
 		if err != nil {
 			c.addProblem("policy %s: ipBlock: except: %v", p.key(), err)
-			return Rule{}, false // the excluded range is unknown, so allow nothing
+			return Rule{}, false // fail closed: the "except" CIDR is invalid
 		}
 		switch {
 		case except.Bits() <= block.Bits() && except.Contains(block.Addr()):

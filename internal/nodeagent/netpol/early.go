@@ -19,8 +19,7 @@ const (
 	hashKey = "kubernetes.io/config.hash"
 )
 
-// startingPods holds the pods that have contacted the Gate but whose IPs are not in the API yet.
-// The key is "namespace/name".
+// startingPods holds the pods whose new IPs are not in the API yet, keyed by "namespace/name".
 type startingPods map[string]*startingPod
 
 func (e startingPods) add(a *startingPod) {
@@ -41,8 +40,8 @@ func (e startingPods) waiting() bool {
 	return false
 }
 
-// join completes a pod list with the IPs of starting pods, which the API does not report yet. It
-// stops tracking a starting pod once the API reports its IPs or the pod is deleted.
+// join adds the IPs of starting pods to a pod list, because the API does not report them yet. It
+// stops tracking a pod once the API reports its IPs or the pod is deleted.
 func (e startingPods) join(pods []*corev1.Pod) []*corev1.Pod {
 	if len(e) == 0 {
 		return pods
@@ -71,7 +70,7 @@ func (e startingPods) join(pods []*corev1.Pod) []*corev1.Pod {
 			a.answer()
 			delete(e, key)
 		case time.Since(a.since) > abandonAfter:
-			delete(e, key) // don't release the pod: its policies are not enforced
+			delete(e, key) // give up without letting the pod start: its policies are not enforced
 		}
 	}
 	return pods
@@ -111,8 +110,8 @@ func (a *startingPod) missing(p *corev1.Pod) []corev1.PodIP {
 	return all
 }
 
-// settle is called after a rule update, and unblocks the pods that the rules now cover. If the
-// cluster has no policies (none is true), it unblocks all pods.
+// settle unblocks the pods that the latest rule update covers, or all pods if there are no
+// policies.
 func (e startingPods) settle(none bool) {
 	for _, a := range e {
 		if none || a.seen {

@@ -24,9 +24,8 @@ import (
 // after the pod is running, so the IPAM plugin sends them to the Gate earlier, over a Unix socket.
 // In a cluster without policies, the socket does not exist and pods start without delay.
 type Gate struct {
-	// Socket is the path of the Unix socket. Mark is the path of a file that exists while the Gate
-	// is enabled. After a node restart, that file tells the Gate to block pods right away, before
-	// the policies have been read from the API.
+	// Socket is the path of the Unix socket. Mark is the path of a marker file that keeps the Gate
+	// enabled across a node restart, so that pods are blocked until the policies are loaded.
 	Socket, Mark string
 	Log          *slog.Logger
 

@@ -91,8 +91,8 @@ func (s *Service) Run(ctx context.Context) {
 
 const lookupTimeout = 5 * time.Second
 
-// ask fetches a starting pod from the API server, because the watch can lag after an outage. Only a
-// "not found" reply, as for a new static pod, lets the pod start without policies.
+// ask fetches a starting pod from the API server, because the watch can lag after an outage. If the
+// pod is not found (a new static pod, for example), it may start. Other errors keep it blocked.
 func (s *Service) ask(ctx context.Context, a *startingPod) {
 	lookups, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

@@ -52,8 +52,8 @@ func Render(p Plan) Rules {
 	if len(p.Groups) == 0 {
 		return r
 	}
-	// Replies are always accepted. Every packet in the original direction is checked, so
-	// established connections break when a policy stops allowing them.
+	// Accept replies. Check all other packets, even on established connections, so that a policy
+	// change also cuts existing connections.
 	main := []string{"ct direction reply accept", "ct state related accept"}
 	for _, f := range families {
 		self := r.set("self"+f.suffix, "set", f.typ+" . "+f.typ)

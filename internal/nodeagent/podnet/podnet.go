@@ -48,8 +48,8 @@ type Service struct {
 	// API is the address of an API server, preferably on this node. Connections to the "kubernetes"
 	// Service go there until kube-proxy handles them.
 	API netip.AddrPort
-	// Self watches this node's Node object, and Nodes watches all of them. They are separate because
-	// the kubelet's credentials always allow the first watch, but may allow the second only later.
+	// Self watches this node's Node object, and Nodes watches all of them. They are separate because a
+	// kubelet can always read its own Node, but may get permission to list all Nodes only later.
 	Self, Nodes cache.ListerWatcher
 	Host        Host
 	Log         *slog.Logger

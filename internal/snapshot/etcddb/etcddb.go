@@ -113,10 +113,9 @@ func (d *DB) takeEntries() error {
 	return nil
 }
 
-// Bump raises Revision above any that a client may have seen, so that old watches fail with 410
-// Gone instead of missing changes. It uses the current time rather than a fixed increment, so that
-// two restores of one snapshot get different revisions. The time is in microseconds, which a JSON
-// number can hold exactly.
+// Bump raises Revision so that old watches fail with 410 Gone instead of missing changes. It uses
+// the current time, so that two restores of one snapshot get different revisions. The unit is
+// microseconds, because nanoseconds would lose precision in JSON.
 func (d *DB) Bump(now time.Time) {
 	const etcdAdvice = 1_000_000_000 // increment to use if the clock is behind Revision
 	if now.UnixMicro() > d.Revision {

@@ -46,8 +46,8 @@ type Move struct {
 	from, to Place
 	// Heirs maps the name of each old node to the node that replaces it.
 	Heirs map[string]Node
-	// gone holds the old nodes that are dropped because the new cluster has fewer nodes of their
-	// role. Heirs maps each of them to the node that receives its volumes.
+	// gone holds the old nodes that are dropped because the new cluster has fewer nodes of their role.
+	// Their volumes move to the remaining nodes.
 	gone sets.Set[string]
 	// shared holds the old node names that are also the name of an unrelated object, such as a pod.
 	shared sets.Set[string]
@@ -117,7 +117,7 @@ func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 		shared := m.shared
 		if _, named := m.Heirs[path.Base(e.Key)]; named && isPerNode(e) {
 			if m.gone.Has(path.Base(e.Key)) {
-				return false, nil // the replacement node has its own object
+				return false, nil // drop the object along with its node
 			}
 			shared = nil
 		}
@@ -140,9 +140,8 @@ func isPerNode(e *etcddb.Entry) bool {
 		slices.ContainsFunc(o.OwnerReferences, func(r metav1.OwnerReference) bool { return r.Kind == "Node" })
 }
 
-// findShared finds objects that have the same name as an old node by coincidence, so that they are
-// not renamed with the node. A custom resource with a node's name is assumed to belong to that
-// node, unless the node is being dropped.
+// findShared finds objects that happen to have an old node's name and must not be renamed with it.
+// Custom resources are assumed to belong to the node and are renamed, unless the node is dropped.
 func (m *Move) findShared(entries []*etcddb.Entry) {
 	m.shared = sets.New[string]()
 	for _, e := range entries {

@@ -30,7 +30,7 @@ type rule struct {
 	key string
 	// drop is true for objects to delete, because the new cluster recreates them.
 	drop bool
-	// data is true for user data and history, in which node names and IPs are left unchanged.
+	// data is true for ConfigMaps, Secrets and Events, where node names and IPs are not replaced.
 	data bool
 	// perNode marks objects that are named after a node. They are dropped if the node is dropped.
 	perNode bool
@@ -84,8 +84,8 @@ func edit[T any](change func(*Move, *T) bool) func(*Move, []byte) ([]byte, error
 	}
 }
 
-// node marks a restored Node as NotReady, keeping its labels, taints and pod CIDRs. This speeds up
-// the restore: the kubelet updates a NotReady Node immediately, but otherwise takes ten seconds.
+// node marks a restored Node as NotReady, keeping its labels, taints and pod CIDRs. The kubelet
+// then updates the Node's status immediately instead of after ten seconds.
 func (m *Move) node(n *corev1.Node) bool {
 	replacement, ok := m.Heirs[n.Name]
 	if !ok {

@@ -10,9 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
-// translate replaces old node names and IPs anywhere in a JSON document. It matches whole strings
-// and the part before a slash ("NODE/volume", "IP/24"). The names in the "shared" set also belong
-// to other objects, so they are replaced only in fields that refer to nodes.
+// translate replaces old node names and IPs in a JSON document, as whole strings or before a slash
+// ("NODE/volume", "IP/24"). A name that a node shares with another object is replaced only in
+// fields that refer to nodes.
 func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 	text = bytes.ReplaceAll(text, apiVariable(m.from), apiVariable(m.to))
 	parts := bytes.Split(text, []byte(`"`))
@@ -21,7 +21,7 @@ func (m *Move) translate(text []byte, shared sets.Set[string]) []byte {
 		if i > 0 && bytes.HasPrefix(part, []byte(":")) {
 			field = parts[i-1]
 		}
-		end := bytes.IndexAny(part, `/\`) // a backslash ends a string of JSON nested in an annotation
+		end := bytes.IndexAny(part, `/\`) // in JSON nested in an annotation, strings end with \"
 		if end < 0 {
 			end = len(part)
 		}
