@@ -28,8 +28,8 @@ type ResetOptions struct {
 	Timeout time.Duration
 }
 
-// Reset returns the cluster to a checkpoint, clears its faults and starts its stopped nodes. Existing
-// clients keep working. It returns nil only if the cluster equals the checkpoint; see docs/reset.md.
+// Reset restores the cluster to a checkpoint, clears its faults and starts stopped nodes. Existing
+// clients keep working. It fails if any difference from the checkpoint remains; see docs/reset.md.
 func (c *Cluster) Reset(ctx context.Context, opt ResetOptions) error {
 	_, err := checkpoint.Reset(ctx, c.engine.env, checkpoint.ResetOptions{
 		Cluster: c.name, Name: opt.Checkpoint, Hard: opt.Hard, Volumes: opt.Volumes, Timeout: opt.Timeout,

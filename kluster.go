@@ -83,9 +83,9 @@ func Connect(ctx context.Context, opt Options) (*Engine, error) {
 	return e, nil
 }
 
-// undoOverdue undoes expired faults, as every CLI command does, in case the background process that
-// normally undoes them has died. Errors and timeouts are only logged, because they may be unrelated
-// to the caller's work.
+// undoOverdue reverts expired faults, in case the background process that should revert them has
+// died. Every CLI command does the same. Errors are only logged, because the faults may belong to
+// an unrelated cluster.
 func undoOverdue(ctx context.Context, undo func(context.Context) error, log io.Writer) {
 	ctx, cancel := context.WithTimeoutCause(ctx, faultspec.OverdueTimeout, fmt.Errorf("timed out after %v", faultspec.OverdueTimeout))
 	defer cancel()
@@ -225,7 +225,7 @@ func (e *Engine) Open(ctx context.Context, name string) (*Cluster, error) {
 	if err != nil {
 		return nil, markNotFound(err)
 	}
-	if len(infos) == 0 { // an empty name selects all clusters, and none exist
+	if len(infos) == 0 { // happens only if name is empty and no clusters exist
 		return nil, ErrNotFound
 	}
 	return &Cluster{engine: e, name: name}, nil

@@ -105,8 +105,7 @@ func (c *Cluster) RebootNodes(ctx context.Context, nodes ...string) error {
 	return c.runOnNodes(ctx, lifecycle.Reboot, false, nodes)
 }
 
-// runOnNodes is like c.run, but does nothing if nodes is empty. (c.run treats an empty list as all
-// nodes.)
+// runOnNodes is like run, except that an empty list means no nodes instead of all nodes.
 func (c *Cluster) runOnNodes(ctx context.Context, verb lifecycle.Verb, force bool, nodes []string) error {
 	if len(nodes) == 0 {
 		return nil
@@ -132,8 +131,8 @@ func (c *Cluster) Exec(ctx context.Context, node string, command ...string) (str
 type AddOptions struct {
 	Role  Role
 	Count int
-	// Runtime and OCIRuntime default to the runtimes of the first control plane. Image is the node
-	// image. It defaults to an image that the cluster already uses.
+	// Runtime and OCIRuntime default to those of the first control plane node. Image defaults to a
+	// node image that the cluster already uses.
 	Runtime, OCIRuntime, Image string
 	// Timeout is how long the nodes may take to become Ready after they start. It defaults to five
 	// minutes.

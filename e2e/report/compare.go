@@ -162,7 +162,7 @@ type occurrence struct {
 	n    int
 }
 
-// specs fills c.Specs by matching the specs of all reports by name.
+// specs fills c.Specs with each spec's results from all reports. Specs are matched by name.
 func (c *Comparison) specs(reports []Named) {
 	results := map[occurrence][]Result{}
 	for i, n := range reports {
@@ -236,8 +236,8 @@ func extremes(all []Result) (least, most float64) {
 	return least, most
 }
 
-// spread returns the difference in seconds between a spec's slowest and fastest result, for use as
-// a sort key. It returns 0 unless the spec is marked TimeDiffers, so other specs sort by name.
+// spread is a sort key: the seconds between a spec's slowest and fastest run. It is 0 unless
+// s.Difference is TimeDiffers.
 func (s ComparedSpec) spread() float64 {
 	if s.Difference != TimeDiffers {
 		return 0
@@ -272,7 +272,7 @@ func (c *Comparison) remarks(reports []Named) {
 	wanted := variedFields(reports)
 	for _, a := range []struct {
 		what  string
-		field string // no remark is needed if the test matrix varies this field
+		field string // name in the test matrix; settings varied on purpose are not reported
 		of    func(*Report) string
 	}{
 		{"suites", "", func(r *Report) string { return r.Suite }},

@@ -13,10 +13,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// Size limits in bytes that keep the page fast to open. The full text is in the JSON report and the
-// evidence files.
+// Size limits in bytes that keep the page fast to open. The JSON report and the diagnostic files
+// have the full text.
 const (
-	pageBudget   = 12 << 20 // all output and inlined evidence on the page
+	pageBudget   = 12 << 20 // total for spec output and inlined diagnostic files
 	pageMessage  = 16 << 10 // one message
 	pageOutput   = 32 << 10 // the output of one attempt
 	pageEvidence = 16 << 10 // one inlined evidence file

@@ -19,8 +19,8 @@ import (
 // FileName is the name of the JSON file in a report directory.
 const FileName = "report.json"
 
-// Load reads a report from a JSON file or from the directory that contains the file. It also
-// returns that directory, because the report's evidence paths are relative to it.
+// Load reads a report from a JSON file or a report directory. It also returns the directory,
+// because the report refers to diagnostic files by relative path.
 func Load(path string) (r *Report, dir string, err error) {
 	file := path
 	if info, err := os.Stat(path); err == nil && info.IsDir() {

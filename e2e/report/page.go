@@ -16,11 +16,11 @@ type page struct {
 	Title     string
 	Report    *Report
 	Summary   Summary
-	Headline  string // omits the counts shown in Tallies
+	Headline  string // one-line summary, without the counts per state
 	Facts     []string
 	Tallies   []tally
 	Notices   []string
-	StandIns  string // such as "3 test artifacts are"; empty if there are none
+	StandIns  string // phrase that counts the non-upstream binaries and images, if any
 	Parts     []mergedPart
 	Incidents []pageIncident
 	Cards     []card
@@ -215,7 +215,7 @@ func message(attempts []Attempt, i int) string {
 	return strings.TrimSpace(plain(text))
 }
 
-// clipToBudget clips text to the given size and subtracts its length from the page budget.
+// clipToBudget truncates text and subtracts its length from budget, the bytes left for the page.
 func clipToBudget(text string, most int, budget *int64) string {
 	if len(text) == 0 {
 		return ""

@@ -166,8 +166,8 @@ func (r *Report) StandIns() []Part {
 	return xslices.Filter(r.Parts, func(p Part) bool { return p.StandIn != "" })
 }
 
-// standIns counts the artifacts that differ from upstream and returns a phrase such as "3 test
-// artifacts are". It returns "" if the count is zero.
+// standIns counts the binaries and images that differ from upstream's. It returns the start of a
+// sentence ("3 test artifacts are"), or "" if there are none.
 func (r *Report) standIns() string {
 	n := len(mergeParts(r.StandIns()))
 	if n == 0 {

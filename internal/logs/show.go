@@ -77,7 +77,7 @@ func tail(opt LogOptions, stdout io.Writer, read func(follow bool, w io.Writer) 
 	return read(true, &skipWriter{w: stdout, skip: existing.Len()})
 }
 
-// skipWriter discards the first skip bytes.
+// skipWriter discards a fixed number of leading bytes and writes the rest to w.
 type skipWriter struct {
 	w    io.Writer
 	skip int

@@ -26,7 +26,7 @@ import (
 func Name(cluster string) string { return cluster + "-registry" }
 
 const (
-	// mirroredRegistry is the upstream registry for which the conformance registry is a mirror.
+	// mirroredRegistry is the registry that conformance tests pull from.
 	mirroredRegistry = "registry.k8s.io"
 	registryPort     = 5000
 	// ImagesDir is the directory that holds the served images. It exists in every node image.
@@ -41,10 +41,9 @@ const (
 	registryLabel = "io.kluster.registry"
 )
 
-// EnsureRegistry starts a registry and configures it as a mirror on the nodes. Some conformance
-// tests pull images even if the nodes already have them, and this registry serves those images. An
-// existing registry is reused. EnsureRegistry does nothing if the cluster's Kubernetes version has
-// no such tests.
+// EnsureRegistry starts or reuses a registry for conformance test images, and configures it as a
+// mirror on the nodes. Some tests pull their image even if it is preloaded. If the cluster's
+// Kubernetes version has no such tests, EnsureRegistry does nothing.
 func EnsureRegistry(ctx context.Context, env *cluster.Env, cluster string) (err error) {
 	step := env.Reporter.Step("Starting the test image registry", 0)
 	defer func() { step.End(err) }()

@@ -11,9 +11,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// SetMirrors replaces one group of registry mirrors on the nodes; an empty list removes the group.
-// The source argument names the group, such as nodespec.MirrorsOfCaches. Stopped nodes are updated
-// too, but load balancers and registries are skipped. The change applies to later pulls.
+// SetMirrors sets registry mirrors on all Kubernetes nodes, including stopped ones. source says
+// where the mirrors come from, such as nodespec.MirrorsOfCaches. The list replaces all earlier
+// mirrors from that source, and applies from the next pull.
 func SetMirrors(ctx context.Context, env *cluster.Env, nodes []provider.Node, source string, list []nodespec.Mirror) error {
 	file, err := nodespec.MirrorsFile(source, list)
 	if err != nil {

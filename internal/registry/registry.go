@@ -28,8 +28,7 @@ import (
 
 // Options selects the registries to create. They are shared by all clusters.
 type Options struct {
-	// Local is the local registry's host port, or 0 for the default port. If it is nil, no local
-	// registry is created.
+	// Local is the local registry's host port. Nil means no local registry; 0 means the default.
 	Local *int
 	// Caches are the pull-through caches to create.
 	Caches []clusterconfig.Cache
@@ -178,8 +177,8 @@ func deleteHostingConfigMap(ctx context.Context, env *cluster.Env, name string) 
 	return cluster.Ignore(err, apierrors.IsNotFound)
 }
 
-// closeRegistrySockets undoes openRegistrySockets. All nodes must be running, because a stopped
-// node would listen again on boot.
+// closeRegistrySockets removes the local registry's localhost port from each node. It fails if a
+// node is stopped, because that node would reopen the port at boot.
 func closeRegistrySockets(ctx context.Context, env *cluster.Env, s registryserver.Spec, nodes []provider.Node) error {
 	for _, n := range nodes {
 		if !cluster.IsLoadBalancer(n) && n.State != provider.StateRunning {
@@ -202,8 +201,8 @@ func inNode(ctx context.Context, env *cluster.Env, n provider.Node, commands ...
 	return nil
 }
 
-// openRegistrySockets makes the nodes listen for pulls from the local registry. Stopped nodes start
-// listening when they boot.
+// openRegistrySockets makes the local registry reachable on localhost in each node. On a stopped
+// node, this takes effect at the next boot.
 func openRegistrySockets(ctx context.Context, env *cluster.Env, s registryserver.Spec, nodes []provider.Node) error {
 	files := Files(&clusterconfig.LocalRegistry{HostPort: s.HostPort})
 	return eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
@@ -234,9 +233,9 @@ func Servers(env *cluster.Env) *registryserver.Servers {
 	return registryserver.New(env.Provider, env.Reporter)
 }
 
-// ServerImage returns a function that finds a node image containing the registry binary, trying the
-// preferred image first. If there is none, the function builds an image with the preferred image's
-// Kubernetes version and runtimes, so that the two images share layers.
+// ServerImage returns a function that finds or builds a node image containing the registry binary.
+// It checks the preferred image first. A newly built image uses the same Kubernetes version and
+// runtimes as the preferred image, so that they share layers.
 func ServerImage(env *cluster.Env, prefer string, to status.Reporter) func(context.Context) (string, error) {
 	return func(ctx context.Context) (ref string, err error) {
 		held, err := nodeimages.List(ctx, env)

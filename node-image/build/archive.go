@@ -50,8 +50,8 @@ func Preloaded(ctx context.Context, spec nodeimage.Spec, opts Options) (*Archive
 	return PreloadedAs(ctx, spec, nil, opts)
 }
 
-// PreloadedAs is like Preloaded, but takes the image references listed in an existing node image.
-// They replace the default references if the Kubernetes version is not in kluster's version table.
+// PreloadedAs is like Preloaded, but also takes refs, the images in an existing node image. It uses
+// refs only for a Kubernetes version that kluster has no image list for.
 func PreloadedAs(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (*Archive, error) {
 	return withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (*Archive, error) {
 		x, err := nodeimage.Begin(ctx, spec, opts.env)
@@ -103,8 +103,8 @@ func (s imageSet) build(ctx context.Context, opts Options) (*Archive, error) {
 // Images returns the images in the archive.
 func (a *Archive) Images() []nodespec.ImageRecord { return a.records }
 
-// Rename retags an image as ref. It picks the image whose repository ends in the same name as
-// ref's, such as "pause", and does nothing if there is none.
+// Rename changes an image's reference to ref. The image is matched by short name, such as "pause".
+// If no image matches, Rename does nothing.
 func (a *Archive) Rename(ref string) error {
 	index, err := v1.ParseIndexManifest(bytes.NewReader(a.layout.index))
 	if err != nil {

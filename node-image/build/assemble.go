@@ -124,7 +124,7 @@ func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage)
 	m.KubeadmDefaults = true
 	for _, prog := range b.r.Programs {
 		if prog.Kind == nodeimage.KindDebian {
-			continue // addPackages records this component's Debian package
+			continue // listed with the Debian packages instead; see addPackages
 		}
 		_, digest, err := b.binary(ctx, p, prog.Name)
 		if err != nil {

@@ -37,8 +37,8 @@ type Options struct {
 	Published func(ctx context.Context, name, dir string) (found bool, err error)
 	// Offline forbids all network access: only cached inputs are used.
 	Offline bool
-	// Downloads is the client for upstream files and images. If nil, a default client is used,
-	// which stays offline when everything is built from source.
+	// Downloads is the client that downloads files and images. If it is nil, a default client is
+	// used; that client is in offline mode if everything is built from source.
 	Downloads *download.Client
 	// Reporter shows download progress and announces compilation. It may be nil.
 	Reporter status.Reporter
@@ -58,14 +58,14 @@ type builder struct {
 	jobs      *semaphore.Weighted // limits concurrent steps
 	stepTimer *stepTimer
 	transfers *transfers
-	carried   map[string][]string // names of embedded binaries, by graph
-	// noToolchain is set if Go is needed but unusable. It is reported only after a download has
-	// succeeded, because a network error would be more useful to the user.
+	carried   map[string][]string // binaries embedded in kluster, by the Go build they replace
+	// noToolchain is set if Go is needed but missing or too old. It is not reported until a download
+	// succeeds, so that a user whose network is down sees the network error instead.
 	noToolchain error
 }
 
-// Make builds the node image that spec describes, and also returns the pinned inputs that it used.
-// They can differ from Resolve's result, because SourceAuto compiles whatever cannot be downloaded.
+// Make builds the node image that spec describes. It also returns the versions and sources that it
+// actually used: with SourceAuto, a component that cannot be downloaded is compiled instead.
 func Make(ctx context.Context, spec nodeimage.Spec, opts Options) (*nodeimage.Recipe, v1.Image, error) {
 	var r *nodeimage.Recipe
 	img, err := withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (img v1.Image, err error) {
@@ -114,15 +114,15 @@ func newBuilder(ctx context.Context, r *nodeimage.Recipe, opts Options) (*builde
 
 // parts holds the build outputs that layers are assembled from.
 type parts struct {
-	outputs map[string]string // output directories, by graph name or binaryKey
+	outputs map[string]string // output directories, keyed by Go build name or binaryKey()
 	roots   map[string]root
 	pulled  map[string]clusterImage // by reference
 
 	mu sync.Mutex
 }
 
-// binaryKey returns the parts.outputs key of a downloaded binary or C binary. The prefix avoids a
-// collision with a Go build of the same name.
+// binaryKey returns the key in the outputs map for a binary that is downloaded or compiled from C.
+// The prefix avoids collisions with the keys of Go builds.
 func binaryKey(prog *nodeimage.Program) string { return "binary " + prog.Name }
 
 // setPart sets an entry in one of p's maps while holding p.mu.
@@ -132,9 +132,9 @@ func setPart[T any](p *parts, m map[string]T, key string, value T) {
 	m[key] = value
 }
 
-// parts downloads and builds the contents of all layers. Compilation starts after all downloads,
-// because anything that is unavailable may have to be compiled too. Root file systems start
-// building as soon as the first download succeeds.
+// parts downloads and builds the files for all image layers. Compilation waits for the downloads,
+// because a failed download adds to what must be compiled. The Debian root file systems start
+// building after the first successful download.
 func (b *builder) parts(ctx context.Context) (*parts, error) {
 	p := &parts{outputs: map[string]string{}, roots: map[string]root{}, pulled: map[string]clusterImage{}}
 	g, ctx := errgroup.WithContext(ctx)
@@ -167,9 +167,9 @@ func (b *builder) parts(ctx context.Context) (*parts, error) {
 	return p, g.Wait()
 }
 
-// compileGraphs runs the pure Go builds on the host if builder is nil. Otherwise it runs the cgo
-// builds in a container of that image. Builds run one at a time, because each uses all CPUs and
-// reuses packages that earlier ones compiled.
+// compileGraphs compiles Go binaries. Given an image, it compiles the cgo binaries in a container.
+// Given nil, it compiles the pure Go binaries on the host. Builds run one at a time, because each
+// uses all CPUs and fills the Go build cache for the next.
 func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image) error {
 	for i := range b.r.Graphs {
 		if graph := &b.r.Graphs[i]; graph.CGO == (builder != nil) && len(graph.Packages) > 0 {
@@ -183,8 +183,8 @@ func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image)
 	return nil
 }
 
-// makeRoot builds a Debian root file system. If it is the one with the C compiler, makeRoot then
-// waits for all downloads to finish and compiles the C and cgo binaries in it.
+// makeRoot builds a Debian root file system. For BuilderRoot, which contains the C compiler, it
+// then waits for all downloads and compiles the C and cgo binaries.
 func (b *builder) makeRoot(ctx context.Context, p *parts, r nodeimage.Root, fetched <-chan struct{}) error {
 	made, err := b.debianRoot(ctx, r)
 	if err != nil {

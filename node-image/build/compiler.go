@@ -10,12 +10,12 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// manyPackages is the minimum build size, in packages, for using quickgo's faster Go compiler. That
-// compiler must be built first, which takes as long as compiling 100 Kubernetes packages.
+// manyPackages is the package count at which it pays to build a faster, patched Go compiler first.
+// Building that compiler takes as long as compiling 100 Kubernetes packages.
 const manyPackages = 500
 
-// patchedCompilerFlags returns the go flags that select quickgo's faster, patched Go compiler. If
-// that would save no time or cannot be built, it returns nil to use the equivalent stock compiler.
+// patchedCompilerFlags returns the go flags that select a Go compiler patched for speed (see
+// package quickgo). It returns nil if that compiler would save no time or fails to build.
 func (b *builder) patchedCompilerFlags(ctx context.Context, packages int) []string {
 	if packages < manyPackages || quickgo.Disabled() || !b.r.Env.HugePages() {
 		return nil
@@ -47,7 +47,7 @@ func (b *builder) toCompile(ctx context.Context, g *nodeimage.GraphInput, work s
 	if nodeimage.RunCommand(ctx, cmd, moduleProxy) != nil {
 		return 0
 	}
-	return int(stale.N / 2) // a dot and a newline per package
+	return int(stale.N / 2) // go list printed two bytes (".\n") per stale package
 }
 
 // packageLog counts the packages that "go build -v" prints, and keeps all other output.

@@ -78,8 +78,8 @@ type placedFile struct {
 	from string
 }
 
-// place decides where to install p in the node image. A binary that nodes can share goes in a
-// per-layer directory, with a symlink at its usual path.
+// place decides where to install a file in the node image. If nodes can share one copy of a binary,
+// it goes in a directory named after its image layer, with a symlink at the usual path.
 func place(p nodeimage.Program, from, digest string) placedFile {
 	if p.Kind == nodeimage.KindText {
 		return placedFile{Path: p.Target, Digest: digest, Mode: 0o644, from: from}

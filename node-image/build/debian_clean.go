@@ -17,9 +17,9 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-// dropped matches the paths to omit: files that nodes do not need, and files that leak details of
-// the build host, such as mirror URLs and proxies. Documentation is omitted here and not with
-// dpkg's exclude option, because that option makes mmdebstrap start Python for every package.
+// dropped matches the paths to omit: files that nodes do not need, and files that leak build host
+// details such as proxy URLs. dpkg could exclude the documentation itself, but mmdebstrap would
+// then start Python for every package.
 var dropped = regexp.MustCompile(`^(dev/.+|etc/apt/sources\.list|etc/apt/apt\.conf\.d/99mmdebstrap|etc/dpkg/dpkg\.cfg\.d/99mmdebstrap|` +
 	`var/lib/apt/.+|var/cache/(apt|debconf|ldconfig)/.+|var/log/.+|etc/hostname|etc/resolv\.conf|etc/fstab|usr/share/(doc|man|info|locale|lintian|bash-completion)/.+|(etc|usr/lib)/udev/hwdb\..+|run/.+|tmp/.+|var/lib/dpkg/.*-old|` +
 	`usr/lib/[^/]+/gconv/.+|usr/share/zoneinfo/(right|posix)/.+)$`)

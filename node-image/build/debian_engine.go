@@ -50,7 +50,7 @@ func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, package
 		})
 	}
 	mode := "install"
-	if r.Extracted() && r.Name != nodeimage.BuilderRoot { // the builder's compiler needs its dependencies
+	if r.Extracted() && r.Name != nodeimage.BuilderRoot { // the C compiler needs a full install
 		mode = "extract"
 	}
 	var plan bytes.Buffer
@@ -68,9 +68,8 @@ func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, package
 	return errors.Join(apt(mode, "", debs, f), f.Close())
 }
 
-// packageLists downloads a suite's package lists. It returns the downloaded files, keyed by their
-// path in the Debian archive, and a sources.list that refers to them. It writes the signed release
-// files to dir.
+// packageLists downloads the apt package indexes of a Debian release, and writes its InRelease
+// files to dir. It returns the local files, keyed by repository path, and a sources.list for them.
 func (b *builder) packageLists(ctx context.Context, suite, dir string) (files map[string]string, sources string, err error) {
 	files = map[string]string{}
 	index := "main/binary-" + b.r.Arch + "/Packages.xz"

@@ -36,8 +36,8 @@ func (o Options) embeddedFiles() fs.FS {
 	return embedded
 }
 
-// withoutEmbedded returns a copy of r that skips each Go build whose binaries are all embedded in
-// kluster. It also returns the names of those binaries, keyed by the name of the skipped build.
+// withoutEmbedded returns a copy of r that avoids compiling binaries already embedded in kluster.
+// The returned map lists the binaries of each skipped Go build.
 func withoutEmbedded(r *nodeimage.Recipe, files fs.FS) (*nodeimage.Recipe, map[string][]string) {
 	out, carried := *r, map[string][]string{}
 	out.Graphs = slices.Clone(r.Graphs)

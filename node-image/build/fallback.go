@@ -30,8 +30,8 @@ type missingError struct {
 func (e *missingError) Error() string { return e.cause.Error() }
 func (e *missingError) Unwrap() error { return e.cause }
 
-// withFallback runs a build function. With nodeimage.SourceAuto, each time a download turns out to
-// be unavailable, it retries with a spec that builds the missing files from source.
+// withFallback runs a build. If a download is unavailable and spec.Source is SourceAuto, it
+// retries with a spec that builds the missing files from source.
 func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.Spec, Options) (T, error)) (T, error) {
 	spec = opts.complete(spec)
 	for {

@@ -32,8 +32,8 @@ func (b *builder) inputsOf(g nodeimage.GraphInput) goBuildInputs {
 	return goBuildInputs{g, b.r.Toolchain, b.r.Arch, b.r.OS}
 }
 
-// goBuild compiles g's packages and returns the directory that holds the binaries. Builds that need
-// cgo run in a container of the builder image.
+// goBuild compiles g.Packages and returns the directory that holds the binaries. If they need cgo,
+// it compiles them in a container of the given image.
 func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder v1.Image) (string, error) {
 	return b.step(ctx, "build-"+g.Name, b.inputsOf(*g), func(dir string) error {
 		if g.CGO {
@@ -83,7 +83,7 @@ func (b *builder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work s
 	if g.Tree != nil {
 		cmd.Env = append(cmd.Env, "GOWORK=") // a checkout's vendor directory requires its go.work
 	} else {
-		cmd.Env = append(cmd.Env, "GOTMPDIR="+work) // a killed go command leaves gigabytes of files, which are then deleted with the work directory
+		cmd.Env = append(cmd.Env, "GOTMPDIR="+work) // if go is killed, its temp files are still cleaned up
 	}
 	return cmd
 }
@@ -116,7 +116,7 @@ func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module
 		return "", err
 	}
 	defer cleanup()
-	// Take the Go version from g's go.mod, because b.r.Toolchain is empty if nothing is compiled.
+	// Read the Go version from go.mod. b.r.Toolchain is set only for builds that compile code.
 	need, err := requiredGo(*g)
 	if err != nil {
 		return "", err

@@ -61,7 +61,7 @@ func (c *clusterImage) derived(spec nodeimage.ContainerImage) clusterImage {
 	return clusterImage{spec: spec, layers: slices.Clone(c.layers)}
 }
 
-// clusterImage builds the image that out.spec describes, on top of any layers already in out.
+// clusterImage builds a container image from out.spec, appending its layers to out.layers.
 func (b *builder) clusterImage(ctx context.Context, p *parts, out *clusterImage) error {
 	spec := out.spec
 	if spec.OnRoot() {

@@ -20,7 +20,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// Kept is a build cache directory that can be copied to another host, which then does not need Go.
+// Kept is a directory of cached build results. Another host can use a copy instead of compiling.
 type Kept struct {
 	Name string // "suite-0123456789abcdef0123"
 	Dir  string // see cache.UseCache
@@ -55,8 +55,8 @@ func NoteImage(dir, ref string) error {
 	return cache.DiskError(err)
 }
 
-// Brought reports whether an image in the container engine was imported rather than built. The host
-// may be unable to rebuild an imported image.
+// Brought reports whether a Docker or Podman image was imported, for example from a bundle. The
+// host may be unable to rebuild such an image.
 func Brought(dir, ref string) (bool, error) {
 	note, err := importMarker(dir, ref)
 	if err == nil {
@@ -81,7 +81,7 @@ func ForgetImage(dir, ref string) error {
 }
 
 // importMarker returns the path of the file that marks an image as imported. The "image@" prefix
-// distinguishes it from the files that mark cache entries as imported.
+// avoids name collisions with other marker files.
 func importMarker(dir, ref string) (string, error) {
 	c, err := cache.Open(dir)
 	if err != nil {

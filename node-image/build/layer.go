@@ -115,8 +115,7 @@ type layerWriter struct {
 
 func (w *layerWriter) fail(err error) { w.err = cmp.Or(w.err, err) }
 
-// entry copies an entry of another archive under name, with its owner, mode
-// and extended attributes.
+// entry copies a tar entry into the layer at the given path, keeping its owner, mode and xattrs.
 func (w *layerWriter) entry(h *tar.Header, name string, r io.Reader) {
 	if w.err != nil {
 		return

@@ -43,7 +43,7 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 		"--include=" + strings.Join(packages, ","),
 		"--keyring=" + env.Keyring, "--skip=check/signed-by", // skip this check because it needs gpg
 	}
-	if !r.Extracted() || r.Name == nodeimage.BuilderRoot { // these roots must be able to run binaries
+	if !r.Extracted() || r.Name == nodeimage.BuilderRoot { // binaries will run in this file system
 		args = append(args, "--hook-dir="+mergedUsr)
 	}
 	for _, o := range nodeimage.AptOptions(ctx) {
@@ -70,7 +70,7 @@ func (b *builder) checkMmdebstrap(ctx context.Context) error {
 		return err
 	}
 	if _, err := exec.LookPath(b.r.Env.Mmdebstrap); err != nil {
-		return &nodeimage.HostError{Reason: action + " requires mmdebstrap", Remedy: "install the mmdebstrap package, or use a prebuilt image: " + prebuiltHint}
+		return &nodeimage.HostError{Reason: action + " requires mmdebstrap", Remedy: "install the mmdebstrap package; alternatively, " + prebuiltHint}
 	}
 	// Installing a package runs its binaries, so the host must be able to run the target
 	// architecture.

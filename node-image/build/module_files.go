@@ -20,7 +20,8 @@ import (
 type ModuleFile struct {
 	// Graph names the go.mod and go.sum in configs/modules that pin the module's version.
 	Graph string
-	// Module is the module path. It defaults to the first one listed for Graph in components.yaml.
+	// Module is the module path. It defaults to the first module listed under graphs.<Graph> in
+	// components.yaml.
 	Module string
 	// Path is the slash-separated path in the module. Its last element may be a path.Match pattern.
 	Path string
@@ -130,8 +131,8 @@ func (b *builder) earlierFiles(g nodeimage.GraphInput, module, pattern string) s
 	return ""
 }
 
-// copyFromModule copies the matching files from a Go module. If g has nothing to compile, it first
-// tries to download the module's zip file directly, which works without Go installed.
+// copyFromModule copies the matching files from a Go module. If no packages need compiling, it
+// first tries to download the module as a zip file, so that Go need not be installed.
 func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, module, pattern, to string) error {
 	var missing error
 	if g.Tree == nil && len(g.Packages) == 0 {

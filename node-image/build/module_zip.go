@@ -54,7 +54,7 @@ func (b *builder) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path
 func requiredVersion(g *nodeimage.GraphInput, path string) (module.Version, error) {
 	f, err := modfile.Parse(g.Name, g.ModFile, nil)
 	if err != nil {
-		return module.Version{}, fmt.Errorf("module graph %s: %w", g.Name, err)
+		return module.Version{}, fmt.Errorf("parsing the go.mod of %s: %w", g.Name, err)
 	}
 	for _, r := range f.Replace {
 		if r.Old.Path == path {
@@ -66,5 +66,5 @@ func requiredVersion(g *nodeimage.GraphInput, path string) (module.Version, erro
 			return r.Mod, nil
 		}
 	}
-	return module.Version{}, fmt.Errorf("module graph %s does not require %s", g.Name, path)
+	return module.Version{}, fmt.Errorf("the go.mod of %s does not require %s", g.Name, path)
 }

@@ -96,9 +96,9 @@ func (b *builder) expectedDigest(ctx context.Context, prog *nodeimage.Program) (
 	return sum, nil
 }
 
-// findSum returns a file's sha256 or sha512 from a checksum file. An unsigned checksum file may
-// hold just the checksum. A signed checksum file must also contain the file's name; otherwise it
-// could be passed off as the checksum file of any release.
+// findSum returns the sha256 or sha512 that a checksum file lists for name. An unsigned file may
+// hold a bare checksum. A signed file must include the name, so that an attacker cannot substitute
+// the signed checksum of a different release.
 func findSum(text, name string, signed bool) (digest.Digest, error) {
 	if f := strings.Fields(text); len(f) == 1 && !signed {
 		text = f[0] + " " + name

@@ -48,8 +48,8 @@ type SandboxRun struct {
 // inputDir is where inputFiles appear in the sandbox.
 const inputDir = "/kluster-input"
 
-// inputFiles returns a SandboxRun.Inputs value that copies host files into the sandbox. The keys of
-// the files map are paths relative to inputDir.
+// inputFiles returns a value for SandboxRun.Inputs that copies host files into the container. Its
+// argument maps each destination, relative to inputDir, to a host path.
 func inputFiles(files map[string]string) map[string]func(io.Writer) error {
 	return map[string]func(io.Writer) error{inputDir: tarOf(func(w *layerWriter) {
 		for _, name := range slices.Sorted(maps.Keys(files)) {

@@ -19,9 +19,9 @@ const (
 	schemaMark    = "+k8s:openapi-gen=true"
 )
 
-// addSchema generates the OpenAPI schema for Kubernetes versions whose Go module lacks it, and
-// returns the -overlay flag that adds it to the build. Overlays do not apply in the module cache,
-// so addSchema also points go.mod at a symlink to the module.
+// addSchema generates the OpenAPI schema if the Kubernetes module lacks it, and returns an -overlay
+// flag that adds the schema to the build. Go cannot overlay files in the module cache, so addSchema
+// adds a replace directive that reaches the module through a symlink.
 func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]string, error) {
 	if g.Schema == "" {
 		return nil, nil

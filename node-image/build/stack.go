@@ -3,7 +3,7 @@ package build
 // stack holds an image's layers, the lowest first.
 type stack struct {
 	layers []*fileLayer
-	// own lists the directories whose files all come from a single layer, with that layer's diff ID.
+	// own maps a directory to the diff ID of the layer that provides all of its files.
 	own map[string]string
 }
 

@@ -39,8 +39,8 @@ func (b *builder) store(ctx context.Context, runtime cri.Runtime, under v1.Image
 }
 
 // stored returns the images to preload for a container runtime. For CRI-O, it omits the images that
-// tests mount as volumes. CRI-O reads preloaded images in place and cannot mount them, even after
-// pulling them again ("layer not known", github.com/containers/storage/issues/1864).
+// tests use as image volumes. CRI-O cannot mount a preloaded image, even after pulling it again
+// ("layer not known", github.com/containers/storage/issues/1864).
 func stored(runtime cri.Runtime, images []clusterImage) []clusterImage {
 	if !runtime.Store.InPlace {
 		return images

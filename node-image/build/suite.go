@@ -18,14 +18,14 @@ import (
 // SuiteSpec describes the requested e2e suite.
 type SuiteSpec struct {
 	Kubernetes string // "v1.36.3"; "" for the default
-	// Source selects where the binaries come from; see Spec.Source.
+	// Source selects whether the binaries are downloaded or compiled, as in nodeimage.Spec.
 	Source string
 	// Checkout is a Kubernetes source directory to build from. It may be empty.
 	Checkout string
 	Arch     string // GOARCH; "" for the host's
 	OS       string // GOOS; "" for linux
-	// Main holds the Go source files of kluster-e2e.test, kluster's wrapper around the Kubernetes
-	// tests, keyed by file name. The wrapper is skipped if Main is nil or e2e.test is downloaded.
+	// Main holds the Go source files of kluster-e2e.test, keyed by file name. That binary wraps the
+	// Kubernetes tests. It is built only if Main is set and the tests are compiled from source.
 	Main map[string][]byte
 }
 
@@ -35,8 +35,8 @@ type Suite struct {
 	Dir        string `json:"-"`
 	Kubernetes string // "v1.36.3"
 	Parts      []SuitePart
-	// OS and Arch are the platform of the binaries. An empty OS means linux. Arch is empty in suites
-	// from older kluster releases, which recorded the architecture in the bundle.
+	// OS and Arch are the platform of the binaries. An empty OS means linux. Arch is empty if an
+	// older kluster release built the suite; the bundle that the suite came in has the value.
 	OS, Arch string `json:",omitempty"`
 }
 
@@ -167,8 +167,8 @@ func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]by
 	return x, setDependencyVersions(x.R)
 }
 
-// setDependencyVersions handles binaries such as ginkgo that come from a dependency of Kubernetes.
-// It sets their version and source from the dependency's line in go.mod.
+// setDependencyVersions reads from go.mod the version and module of each binary that is built from
+// a Kubernetes dependency, such as ginkgo, and stores them in r.Programs.
 func setDependencyVersions(r *nodeimage.Recipe) error {
 	for i := range r.Programs {
 		p := &r.Programs[i]
@@ -177,11 +177,11 @@ func setDependencyVersions(r *nodeimage.Recipe) error {
 		}
 		f, err := modfile.ParseLax(p.Graph, r.Graph(p.Graph).ModFile, nil)
 		if err != nil {
-			return fmt.Errorf("module graph %s: %w", p.Graph, err)
+			return fmt.Errorf("parsing the go.mod of %s: %w", p.Graph, err)
 		}
 		at := slices.IndexFunc(f.Require, func(q *modfile.Require) bool { return strings.HasPrefix(p.Pkg, q.Mod.Path+"/") })
 		if at < 0 {
-			return fmt.Errorf("module graph %s: no module provides package %s", p.Graph, p.Pkg)
+			return fmt.Errorf("no module in the go.mod of %s provides package %s", p.Graph, p.Pkg)
 		}
 		p.Version = f.Require[at].Mod.Version
 		if r.Graph(p.Graph).Tree == nil {

@@ -29,11 +29,11 @@ func (e *ToolchainError) ExitCode() int { return nodeimage.ExitUnfit }
 
 // Hint suggests installing Go or using prebuilt binaries.
 func (e *ToolchainError) Hint() string {
-	return "install the latest Go (https://go.dev/dl), or use prebuilt binaries: " + prebuiltHint
+	return "install the latest Go (https://go.dev/dl); alternatively, " + prebuiltHint
 }
 
 // prebuiltHint is shown when the host cannot build a component that kluster normally downloads.
-const prebuiltHint = "kluster normally downloads this, so check the network and KLUSTER_UPSTREAM, or run 'kluster bundle load FILE'"
+const prebuiltHint = "check the network and KLUSTER_UPSTREAM so that kluster can download prebuilt files, or run 'kluster bundle load FILE'"
 
 // hostOS is replaced in tests.
 var hostOS = runtime.GOOS
@@ -167,13 +167,13 @@ func goSetting(ctx context.Context, goCmd, name string, env []string) (string, e
 	return out.String(), err
 }
 
-// requiredGo returns the oldest Go version that satisfies the go.mod of every given build.
+// requiredGo returns the minimum Go version that satisfies all of the given go.mod files.
 func requiredGo(graphs ...nodeimage.GraphInput) (string, error) {
 	var need string
 	for _, g := range graphs {
 		f, err := modfile.ParseLax(g.Name, g.ModFile, nil)
 		if err != nil {
-			return "", fmt.Errorf("module graph %s: %w", g.Name, err)
+			return "", fmt.Errorf("parsing the go.mod of %s: %w", g.Name, err)
 		}
 		if f.Go != nil {
 			need = newerGo(need, "go"+f.Go.Version)
@@ -185,7 +185,7 @@ func requiredGo(graphs ...nodeimage.GraphInput) (string, error) {
 	return need, nil
 }
 
-// newestGo returns the highest Go version that any embedded module graph requires.
+// newestGo returns the highest Go version required by the go.mod files in configs/modules.
 var newestGo = sync.OnceValues(func() (string, error) {
 	names, err := fs.Glob(configs.Modules, "modules/*/mod")
 	if err != nil {

@@ -22,9 +22,9 @@ const (
 	opaqueWhiteout = ".wh..wh..opq"
 )
 
-// applyDeletions rewrites an image's layers to omit deleted files instead of hiding them with
-// whiteouts. Whiteouts do not work inside a node image: the container engine's overlayfs treats
-// them as its own, so the deleted files would reappear in pods.
+// applyDeletions removes whiteouts, and the files that they hide, from an image's layers. The image
+// will be unpacked inside a node image. There, the host's overlayfs would consume the whiteouts,
+// and pods would see the deleted files again.
 func (b *builder) applyDeletions(ctx context.Context, img clusterImage) (clusterImage, error) {
 	layers := slices.Clone(img.layers)
 	var above []string // the whiteouts of higher layers

@@ -29,8 +29,8 @@ import (
 // Bed is a test bed server together with the content that it serves.
 type Bed struct {
 	*testbed.Server
-	// Patch is a fake Kubernetes patch release that kluster does not list as a known version. It is
-	// served only if "patch" is passed to Open.
+	// Patch is a made-up Kubernetes patch version, for testing versions that kluster does not know.
+	// It is served only if "patch" is passed to Open.
 	Patch string
 
 	log     io.Writer
@@ -95,7 +95,7 @@ func newBed(ctx context.Context, log io.Writer) (*Bed, error) {
 	return b, nil
 }
 
-// Close removes the bed's directory. Its content stays in kluster's cache.
+// Close removes the directory of served files. The cached copies are kept.
 func (b *Bed) Close() {
 	os.RemoveAll(string(b.Store))
 	b.release()

@@ -57,8 +57,7 @@ func (b *Bed) addBinaries(ctx context.Context, components []nodeimage.Program, b
 	return nil
 }
 
-// addFile publishes an archive that contains the given files. If there is only one file and its
-// name is empty, addFile publishes that file without an archive.
+// addFile serves the given files as a .tar.gz at url. A file named "" is served unarchived.
 func addFile(store testbed.Store, url string, members map[string]binary, version stamp) (err error) {
 	files := map[string][]byte{}
 	for member, built := range members {
@@ -76,8 +75,8 @@ func addFile(store testbed.Store, url string, members map[string]binary, version
 	return err
 }
 
-// addChecksum publishes the checksum file for p's download. If kluster verifies that download with
-// a hard-coded checksum or a signature, the checksum goes into PinsFile instead.
+// addChecksum serves the checksum file for a binary. If kluster expects a hard-coded or signed
+// checksum, which the test bed cannot match, it adds an override to the KLUSTER_PINS file instead.
 func (b *Bed) addChecksum(p nodeimage.Program) error {
 	pinned, algorithm := p.Sums == nil || p.Sums.Signature != "", digest.SHA256
 	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {

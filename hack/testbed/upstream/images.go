@@ -26,8 +26,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// addImages publishes the wanted images under their upstream names. Their content comes from
-// archive, which holds the same images built from source.
+// addImages serves locally built images from archive under their upstream names.
 func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, archive *build.Archive, version stamp) error {
 	standIns := map[string]string{} // manifest digests, keyed by upstream image reference
 	var first string
@@ -62,8 +61,8 @@ func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, 
 	return nil
 }
 
-// pinImage marks an image as served. If kluster pulls the image by a hard-coded digest, pinImage
-// overrides that digest with the served image's.
+// pinImage records that the test bed serves an image. If kluster pins the image by digest, it also
+// records the digest of the test bed's copy, for kluster to use instead.
 func (b *Bed) pinImage(image nodeimage.ContainerImage) (err error) {
 	b.served[image.Upstream] = true
 	if image.Digest != "" {

@@ -10,8 +10,8 @@ import (
 // same length, so the binaries need no relinking. The zero value changes nothing.
 type stamp struct{ Old, New string }
 
-// unlisted picks a patch release that is not in versions, preferably the one after versions[0]. The
-// returned stamp replaces versions[0] with that release.
+// unlisted invents a Kubernetes version that is not in the list, by changing the last digit of
+// versions[0]. It returns both the original and the invented version.
 func unlisted(versions []string) (stamp, error) {
 	old := versions[0]
 	prefix, last := old[:len(old)-1], int(old[len(old)-1]-'0')
@@ -20,7 +20,7 @@ func unlisted(versions []string) (stamp, error) {
 			return stamp{old, version}, nil
 		}
 	}
-	return stamp{}, fmt.Errorf("no unused patch version near %s: all are in the version table", old)
+	return stamp{}, fmt.Errorf("cannot derive a fake patch version from %s: every candidate is a known release", old)
 }
 
 func (s stamp) apply(data []byte) []byte {

@@ -3,9 +3,8 @@ package suggest
 
 import "strings"
 
-// Nearest returns the known word that is closest to the input, or "" if none is close. It ignores
-// case and prefers the earlier word in a tie. It tolerates one typo per three letters of input. A
-// two-letter input may have one typo, and a one-letter input must match exactly.
+// Nearest returns the known word closest to the input, ignoring case, or "" if none is close. Ties
+// go to the earlier word. It allows one typo per three letters, and one in a two-letter input.
 func Nearest(written string, known []string) string {
 	best, distance := "", min(max(1, len(written)/3)+1, len(written))
 	for _, k := range known {

@@ -98,20 +98,20 @@ func (b *Bundle) readIndex() error {
 func newOutput(name string, m *v1.Manifest, raw []byte, from blobOpener) (Output, error) {
 	out := Output{Name: name, raw: raw, from: from}
 	if !outputPattern.MatchString(name) {
-		return out, damaged("invalid output name %q", name)
+		return out, damaged("invalid cache entry name %q", name)
 	}
 	for _, d := range m.Layers {
 		f := file{title: d.Annotations[titleKey], blob: d.Digest}
 		mode, err := strconv.ParseUint(d.Annotations[modeKey], 8, 32)
 		if err != nil || fs.FileMode(mode).Perm() != fs.FileMode(mode) {
-			return out, damaged("output %s: invalid file mode %q", name, d.Annotations[modeKey])
+			return out, damaged("cache entry %s: invalid file mode %q", name, d.Annotations[modeKey])
 		}
 		f.mode = fs.FileMode(mode)
 		if f.size, err = strconv.ParseInt(d.Annotations[sizeKey], 10, 64); err != nil || f.size < 0 {
-			return out, damaged("output %s: invalid file size %q", name, d.Annotations[sizeKey])
+			return out, damaged("cache entry %s: invalid file size %q", name, d.Annotations[sizeKey])
 		}
 		if !filepath.IsLocal(filepath.FromSlash(f.title)) {
-			return out, damaged("output %s: invalid file name %q", name, f.title)
+			return out, damaged("cache entry %s: invalid file name %q", name, f.title)
 		}
 		out.files = append(out.files, f)
 	}
@@ -133,7 +133,7 @@ func newImage(ref string, m *v1.Manifest, raw, config []byte, from blobOpener) (
 	for i, d := range m.Layers {
 		l := layer{d: d, diffID: file.RootFS.DiffIDs[i], from: from}
 		if l.plain, err = strconv.ParseInt(d.Annotations[sizeKey], 10, 64); err != nil || d.MediaType != types.OCILayerZStd {
-			return Image{}, damaged("image %s: layer %s is not in bundle format", ref, d.Digest)
+			return Image{}, damaged("image %s: layer %s must be zstd-compressed and have a size annotation", ref, d.Digest)
 		}
 		img.layers[d.Digest] = l
 	}
@@ -191,12 +191,12 @@ func (o Output) Size() (bytes int64) {
 func (o Output) Unpack(ctx context.Context, dir string, progress func(n int64)) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
-		return fmt.Errorf("output %s: %w", o.Name, err)
+		return fmt.Errorf("cache entry %s: %w", o.Name, err)
 	}
 	defer root.Close()
 	for _, f := range o.files {
 		if err := o.unpack(ctx, root, f, progress); err != nil {
-			return fmt.Errorf("output %s: %s: %w", o.Name, f.title, err)
+			return fmt.Errorf("cache entry %s: %s: %w", o.Name, f.title, err)
 		}
 	}
 	return nil

@@ -3,18 +3,17 @@
 //
 // A bundle is a tar archive that is also an OCI image layout. Its members are, in order:
 //
-//	kluster.json     the Contents; first, so that an unsuitable bundle is rejected early
+//	kluster.json     the table of contents; first, so that an unsuitable bundle is rejected early
 //	kluster          the kluster binary, uncompressed, so that another host can get it
 //	                 with "tar -xf BUNDLE kluster" and load the rest
 //	kluster-node     a stub for scripts that extract it by name
 //	oci-layout       as defined by the OCI image specification
 //	blobs/sha256/X   deduplicated, zstd-compressed layers and files; configs; manifests
 //	index.json       the images by name ("org.opencontainers.image.ref.name"), and the
-//	                 outputs, which are artifacts whose layers are files
+//	                 build cache directories, as OCI artifacts with one layer per file
 //	SHA256SUMS       the checksum of every other member, in "sha256sum -c" format
 //
-// An output is a directory in kluster's cache. The name, octal mode and uncompressed size of each
-// file are stored as layer annotations.
+// Layer annotations hold the name, octal mode and uncompressed size of each cached file.
 package bundlefmt
 
 import (
@@ -106,7 +105,7 @@ func (e *DamagedError) ExitCode() int { return failure.CodeUsage }
 
 // Hint suggests how to recover.
 func (e *DamagedError) Hint() string {
-	return "copy the bundle again; run tar -xf BUNDLE && sha256sum -c " + sumsFile + " on the original to verify it"
+	return "copy the bundle again; to verify the original, run: tar -xf BUNDLE && sha256sum -c " + sumsFile
 }
 
 func damaged(format string, args ...any) error { return &DamagedError{fmt.Sprintf(format, args...)} }

@@ -290,12 +290,12 @@ func TestForeignFilesAreRejected(t *testing.T) {
 	}{
 		"empty":            {nil, "not a kluster bundle: the file is empty"},
 		"text":             {bytes.Repeat([]byte("text "), 1000), "not a kluster bundle: not a tar archive"},
-		"another tar":      {repack(t, []string{"a", sumsFile}, map[string][]byte{"a": nil}), `not a kluster bundle: the first member is "a"`},
+		"another tar":      {repack(t, []string{"a", sumsFile}, map[string][]byte{"a": nil}), `not a kluster bundle: the first file in the archive is "a"`},
 		"newer":            {change(contentsFile, `"format": 1`, `"format": 2`), "format version 2: this kluster reads version 1"},
 		"no format":        {change(contentsFile, `"format": 1`, `"format": 0`), "not a kluster bundle"},
 		"a name twice":     {repack(t, append([]string{names[0], "x", "x"}, names[1:]...), content), "duplicate member x"},
 		"more than listed": {repack(t, append(names, "x"), content), "does not list x"},
-		"an output's name": {change(indexFile, outputName, "../../0123456789abcdef0123"), "invalid output name"},
+		"an output's name": {change(indexFile, outputName, "../../0123456789abcdef0123"), "invalid cache entry name"},
 	} {
 		_, err := read(c.data)
 		if err == nil || !strings.Contains(err.Error(), c.says) || failure.Code(err) != failure.CodeUsage {

@@ -81,7 +81,7 @@ func (b *Bundle) add(h *tar.Header, at, size int64) error {
 	case h.Typeflag != tar.TypeReg:
 		return damaged("%s is not a regular file", h.Name)
 	case len(b.members) == maxMembers:
-		return damaged("the archive has more than %d members", maxMembers)
+		return damaged("the archive has more than %d files", maxMembers)
 	case h.Size > size-at:
 		return damaged("%s is incomplete", h.Name)
 	}
@@ -91,7 +91,7 @@ func (b *Bundle) add(h *tar.Header, at, size int64) error {
 
 func (b *Bundle) readContents(first string) error {
 	if first != contentsFile {
-		return &ForeignError{fmt.Sprintf("the first member is %q, expected %s", first, contentsFile)}
+		return &ForeignError{fmt.Sprintf("the first file in the archive is %q, expected %s", first, contentsFile)}
 	}
 	text, err := b.text(contentsFile)
 	if err != nil {

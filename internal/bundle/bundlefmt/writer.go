@@ -190,10 +190,10 @@ func (b *Writer) manifest(m v1.Manifest, annotations map[string]string, platform
 	return err
 }
 
-// Output adds the files in dir as a build output. It calls progress with the size of each read.
+// Output adds a build cache directory to the bundle. It calls progress with the size of each read.
 func (b *Writer) Output(name, dir string, progress func(n int64)) error {
 	if !outputPattern.MatchString(name) {
-		return fmt.Errorf("invalid output name %q", name)
+		return fmt.Errorf("invalid cache entry name %q", name)
 	}
 	m := v1.Manifest{SchemaVersion: 2, MediaType: types.OCIManifestSchema1, ArtifactType: string(outputType)}
 	var err error
@@ -213,7 +213,7 @@ func (b *Writer) Output(name, dir string, progress func(n int64)) error {
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("output %s: %w", name, err)
+		return fmt.Errorf("cache entry %s: %w", name, err)
 	}
 	return b.manifest(m, map[string]string{outputKey: name}, nil)
 }

@@ -93,7 +93,8 @@ func handlers(s Settings) tomlTree {
 			return o.Sandbox.handler()
 		}
 		options := tomlTree{"SystemdCgroup": s.CgroupVersion == 2}
-		if binary := o.binary(s.LacksCaps); binary != runc.Binary { // only missing capabilities need the shim; containerd handles the other restrictions
+		// kluster's wrapper drops capabilities that the node lacks. containerd handles other limits.
+		if binary := o.binary(s.LacksCaps); binary != runc.Binary {
 			options["BinaryName"] = binary
 		}
 		h := tomlTree{"runtime_type": "io.containerd.runc.v2", "options": options}
@@ -114,7 +115,7 @@ func (x *Sandbox) handler() tomlTree {
 		return tomlTree{"runtime_type": x.Type, "runtime_path": x.Path}
 	}
 	h := tomlTree{"runtime_type": x.Type, "options": tomlTree{"TypeUrl": x.Type + ".options", "ConfigPath": x.File}}
-	if x.KVM { // the node's devices cannot be passed into the VM, so privileged containers get the guest's
+	if x.KVM { // a VM cannot use the node's devices, even for privileged containers
 		h["privileged_without_host_devices"] = true
 	}
 	return h
@@ -129,7 +130,7 @@ func containerdRuntime(s Settings) tomlTree {
 		"cni":                                 defaultCNI(),
 	}
 	if !s.Untuned {
-		t["stats_collect_period"] = "10s" // the kubelet's interval; containerd's default wakes every shim once a second
+		t["stats_collect_period"] = "10s" // match the kubelet; the default wakes every shim each second
 	}
 	return t
 }

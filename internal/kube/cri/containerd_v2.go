@@ -6,7 +6,7 @@ import (
 )
 
 // asVersion2 converts a containerd configuration from version 3 to version 2. Scripts written for
-// kind append version 2 settings to the file, and version 3 settings would override them.
+// kind append version 2 settings, which would have no effect next to their version 3 equivalents.
 func asVersion2(conf tomlTree) tomlTree {
 	plugins := tableIn(conf, "plugins")
 	runtime, images := tableIn(plugins, pluginRuntime), tableIn(plugins, pluginImages)

@@ -22,8 +22,8 @@ const Default = "containerd"
 type Runtime struct {
 	// Name identifies the runtime in configuration files and in node.json.
 	Name string
-	// Reports is the name that the runtime reports in a Node's containerRuntimeVersion, such as
-	// "containerd" in "containerd://2.4.2".
+	// Reports is the runtime's name in a Node's containerRuntimeVersion, such as "containerd" in
+	// "containerd://2.4.2".
 	Reports string
 	// Socket is the CRI endpoint as a URL ("unix:///run/...").
 	Socket string
@@ -57,12 +57,12 @@ type Runtime struct {
 	TakesDigestNames bool
 	// Mirrors describes how to configure registry mirrors.
 	Mirrors Mirrors
-	// StateDir is the directory that stores images and containers. Volumes lists the directories that
-	// must be mounted as volumes in the node. StateDir is in the first of them.
+	// StateDir is the directory that stores images and containers. Volumes lists the node
+	// directories that must be mounted as volumes. Volumes[0] contains StateDir.
 	StateDir string
 	Volumes  []string
 	// StateAt returns a configuration file that sets the runtime's state directory to dir. It is set
-	// only for runtimes that need the resolved path when StateDir is a symlink.
+	// only for runtimes that fail if StateDir is a symlink.
 	StateAt func(dir string) nodespec.File
 	// Store describes the on-disk layout of the runtime's preloaded images.
 	Store Store
@@ -77,10 +77,10 @@ type Runtime struct {
 	Sandboxes bool
 	// Limits lists the runtime's limitations, as text to show to users.
 	Limits []string
-	// KubeletArgs holds the kubelet flags for dockershim, which is built into the kubelet and serves
-	// Socket only while the kubelet runs.
+	// KubeletArgs holds the kubelet flags that enable dockershim. It is nil for other runtimes.
+	// dockershim is part of the kubelet, so its socket works only while the kubelet runs.
 	//
-	// Last is the last Kubernetes minor version to support the runtime ("v1.23"), if support ended.
+	// Last is the last Kubernetes version that supports the runtime ("v1.23"), or "" for no limit.
 	KubeletArgs map[string]string
 	Last        string
 }
@@ -134,13 +134,13 @@ type Store struct {
 	// Parts lists the files and directories that make up the runtime's image store. All paths in this
 	// struct are relative to StateDir.
 	Parts []string
-	// Layers and Blobs are the directories of image layers and of other immutable files. Nodes
-	// symlink their entries. Copied lists the paths that nodes copy instead, in order. The last path
-	// marks the image store as complete.
+	// Layers is the directory of image layers, and Blobs is the directory of other immutable files. A
+	// node symlinks the entries of both into its own image store. It copies the paths in Copied, in
+	// order; the store is complete once the last path exists.
 	Layers, Blobs string
 	Copied        []string
-	// Inner names the subdirectory of each layer that holds the layer's files, if there is one. Nodes
-	// symlink it instead of the whole layer directory, which must stay writable.
+	// Inner is the subdirectory that holds a layer's files, if any. Nodes symlink only this
+	// subdirectory, because the layer's own directory must be writable.
 	Inner string
 	// InPlace is true if the runtime can read preloaded images directly from the node image.
 	InPlace bool
@@ -197,7 +197,7 @@ func namesOf(runtimes []Runtime) []string {
 	return names
 }
 
-// Volumes returns the combined Volumes of the named runtimes, without duplicates.
+// Volumes returns the directories that the named runtimes need as volumes, without duplicates.
 func Volumes(names ...string) []string {
 	var all []string
 	for _, r := range known() {
@@ -227,13 +227,12 @@ type Settings struct {
 	// Untuned turns off kluster's tuning of the runtime. Settings that the runtime needs to work
 	// inside a node still apply.
 	Untuned bool
-	// BaseSpec is the path of the base OCI spec for containers, or "" for the runtime's default. Hook
-	// is an optional command to run after a container is created. Each runtime reads only one of the
-	// two fields.
+	// BaseSpec is the path of the base OCI spec for containers, or "" for the default (containerd
+	// only). Hook is an optional command to run after a container is created (CRI-O only).
 	BaseSpec string
 	Hook     []string
-	// Store and SnapshotStore are the directories of preloaded images and of images restored from a
-	// snapshot. They apply only to runtimes that read such directories directly.
+	// Store is the directory of preloaded images. SnapshotStore is the directory of images restored
+	// from a snapshot. Only runtimes that read images in place (CRI-O) use them.
 	Store, SnapshotStore string
 	// Patches are merged into the configuration, and then JSONPatches (RFC 6902, as JSON or YAML)
 	// are applied.

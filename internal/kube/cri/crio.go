@@ -48,8 +48,9 @@ func configureCRIO(s Settings) ([]nodespec.File, error) {
 	conf, err := encodeTOML(tomlTree{"crio": tomlTree{
 		"root": crioStorage, "runroot": crioRun, "storage_driver": "overlay",
 		"log_dir": "/var/log/crio/pods",
-		// Stop CRI-O from wiping its images after an unclean shutdown or an upgrade. The images stay
-		// valid: the host's page cache survives a killed node, and each node image has its own images.
+		// Stop CRI-O from wiping its images after a crash or an upgrade. Killing a node loses no
+		// writes, because they are in the host's page cache. An upgrade uses a new node image, which
+		// has its own preloaded images.
 		"version_file_persist": "", "clean_shutdown_file": "", "internal_repair": false,
 		"api":     tomlTree{"listen": "/var/run/crio/crio.sock", "stream_address": "127.0.0.1", "stream_port": "0"},
 		"runtime": crioRuntime(s),

@@ -17,8 +17,8 @@ type OCI struct {
 	// Shim is the path of kluster's wrapper around Binary. The wrapper removes settings that the node
 	// does not support from each container's OCI spec. Sandboxed runtimes have no wrapper.
 	Shim string
-	// Spec is set for a runtime that rejects newer OCI spec versions. The wrapper (Shim) then writes
-	// this version into each container's config.json.
+	// Spec is the OCI spec version to force, for a runtime that rejects newer versions. kluster's
+	// wrapper around the runtime writes it into each container's config.json.
 	Spec string
 	// Sandbox is set if the runtime gives each pod its own kernel.
 	Sandbox *Sandbox
@@ -55,7 +55,7 @@ var ociTable = []OCI{
 	}},
 }
 
-// ShimPrefix followed by an OCI runtime's name is the path of kluster's wrapper for that runtime.
+// ShimPrefix is the path prefix of kluster's OCI runtime wrappers. The runtime's name is appended.
 const ShimPrefix = "/usr/local/sbin/kluster-oci-"
 
 // AddedOCI describes a runtime that "kluster component add" installed.
@@ -134,8 +134,8 @@ func (s Settings) allOCI() []OCI {
 
 func (s Settings) defaultOCI() OCI { return s.allOCI()[0] }
 
-// binary returns the path of the OCI runtime, or of kluster's wrapper if container specs need
-// editing. Set restricted if the specs may request features that the node lacks.
+// binary returns the executable that runs containers: the OCI runtime, or kluster's wrapper if the
+// OCI spec must be edited first. Pass true if the node lacks features that containers may request.
 func (o OCI) binary(restricted bool) string {
 	if restricted || o.Spec != "" {
 		return o.Shim

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Servers represents a CA that is used only to sign TLS server certificates.
+// Servers is a CA that signs only TLS server certificates.
 type Servers struct{ ca *pair }
 
 // NewServers generates a CA that is backdated by an hour and valid for ten years.

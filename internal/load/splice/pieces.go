@@ -106,8 +106,7 @@ func (r *Reader) checkAborted() error {
 	return context.Cause(r.ctx)
 }
 
-// failed records err for the Err method and returns it. Errors from writing to the destination are
-// not recorded.
+// failed returns err. It also saves err for the Err method, unless a write caused the failure.
 func (r *Reader) failed(err, written error) error {
 	if written == nil {
 		r.err = err

@@ -19,9 +19,9 @@ const (
 	minSplice = 64 << 10
 	// maxSplice limits a single splice, so that progress is reported even if the pipe never fills.
 	maxSplice = 4 << 20
-	// fullPause is how long to sleep when the pipe is full; the reader drains a few hundred kB in that
-	// time. A blocking write would cost more, because it wakes up for every page read (about 100,000
-	// times a second when streaming to three nodes).
+	// fullPause is how long to sleep when the pipe is full; the reader drains a few hundred kB
+	// meanwhile. Sleeping uses less CPU than a blocking write, which wakes each time the reader frees
+	// a page (about 100,000 times a second for three nodes).
 	fullPause = 2 * time.Millisecond
 )
 
@@ -141,7 +141,7 @@ func (w *writer) splice(p *Piece) error {
 			return p.short()
 		}
 		p.Offset, p.Size = p.Offset+n, p.Size-n
-		_ = w.wrote(n, nil) // wrote only returns the error it is given
+		_ = w.wrote(n, nil) // cannot fail when passed a nil error
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/redact"
 )
 
-// Dir is an open output directory. A Dir and its Shares are safe for concurrent use.
+// Dir is an open output directory. Dir and Share are both safe for concurrent use.
 type Dir struct {
 	root *os.Root
 	mode os.FileMode

@@ -51,8 +51,8 @@ func Cut(data []byte, limit int, keep Part) []byte {
 // maxKeySize is an upper bound on the size of a private key.
 const maxKeySize = 16 << 10
 
-// End is a writer that keeps only the last End.Most bytes of its input, plus a margin. The margin
-// allows a secret that spans the truncation point to be recognized and redacted.
+// End is a writer that keeps only the tail of its input. The Most field sets the size in bytes. End
+// keeps a little extra, so that a secret that spans the cutoff can still be redacted.
 type End struct {
 	Most int
 	kept []byte

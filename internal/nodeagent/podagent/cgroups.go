@@ -21,9 +21,8 @@ import (
 
 const cgroupDir = "/sys/fs/cgroup"
 
-// ownCgroups creates a cgroup namespace, which privileged containers do not get by default. Without
-// the namespace, the node's kubelet would see the cgroup of the pod that it runs in, treat that pod
-// as an orphan, and kill it.
+// ownCgroups creates a cgroup namespace, which privileged containers lack by default. Otherwise the
+// kubelet inside this pod would see the pod's own cgroup and kill it as an orphan.
 func ownCgroups() error {
 	if err := unix.Unshare(unix.CLONE_NEWCGROUP); err != nil {
 		return err
@@ -40,9 +39,9 @@ func ownCgroups() error {
 	return leaveRootCgroup()
 }
 
-// leaveRootCgroup empties the root cgroup, because systemd cannot delegate controllers while
-// processes are in it. It moves them to init.scope, then enables a controller in the root so that
-// the kernel rejects new ones. Later "kubectl exec" processes join PID 1's cgroup instead.
+// leaveRootCgroup moves all processes from the root cgroup to init.scope, because systemd needs an
+// empty root to delegate controllers. It then enables a controller, which makes the kernel keep the
+// root empty. Later "kubectl exec" processes join PID 1's cgroup instead.
 func leaveRootCgroup() (err error) {
 	const scope, tries = cgroupDir + "/init.scope", 100
 	if err := os.MkdirAll(scope, 0o755); err != nil {
@@ -55,12 +54,12 @@ func leaveRootCgroup() (err error) {
 		if err = os.WriteFile(cgroupDir+"/cgroup.subtree_control", []byte("+memory"), 0); !errors.Is(err, unix.EBUSY) {
 			break
 		}
-		time.Sleep(pollInterval) // an exec is starting in the root cgroup
+		time.Sleep(pollInterval) // a "kubectl exec" process just entered the root cgroup; retry
 	}
 	return err
 }
 
-// joinCgroups enters PID 1's cgroup namespace, which the container runtime does not know about.
+// joinCgroups enters the cgroup namespace that PID 1 created. "kubectl exec" starts outside it.
 func joinCgroups() error {
 	ns, err := os.Open("/proc/1/ns/cgroup")
 	if err != nil {

@@ -81,9 +81,8 @@ func killMarked(id string) (killed int) {
 	return killed
 }
 
-// crash simulates a power cut. It takes the overlay link down and kills every process except PID 1,
-// which cannot be killed from inside the pod. It does not delete the pod, because that would allow
-// a graceful shutdown.
+// crash simulates a power failure: it brings the VXLAN interface down and kills every process
+// except the unkillable PID 1. Deleting the pod instead would allow a graceful shutdown.
 func crash() error {
 	if link, err := netlink.LinkByName(nodespec.OverlayLink); err == nil {
 		if err := netlink.LinkSetDown(link); err != nil {

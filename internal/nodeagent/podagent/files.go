@@ -20,16 +20,16 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// serialFile holds the highest serial number of the files extracted from the pod's Secret, so that
-// a restart extracts only newer files.
+// serialFile records the newest revision extracted from the pod's Secret. Each file in the Secret
+// has a revision number, and a restarted pod extracts only newer ones.
 const serialFile = "/.kluster/serial"
 
-// errDiskLost prevents a control plane from starting after it has lost its disk. Without this
-// check, the control planes would form a new, empty cluster if all of them lost their disks.
+// errDiskLost stops a control plane node from restarting with an empty disk. Otherwise, losing all
+// control plane disks would silently create a new, empty cluster.
 var errDiskLost = errors.New("this control plane has lost its disk and cannot rejoin etcd; replace it with \"kluster node remove\" and \"kluster node add\"")
 
-// restore extracts files from the pod's Secret to the disk at root. It skips the files that were
-// restored earlier.
+// restore extracts the tar archive from the pod's Secret into the root directory of the node. It
+// skips files that were already extracted.
 func restore(root string, archive []byte, voted bool) error {
 	mark := filepath.Join(root, serialFile)
 	empty, had := !files.Exists(mark), number(mark, "")
@@ -38,7 +38,7 @@ func restore(root string, archive []byte, voted bool) error {
 	}
 	last := had
 	err := unpack(bytes.NewReader(archive), root, func(h *tar.Header) bool {
-		serial, _ := strconv.ParseInt(h.PAXRecords[nodespec.PodSerial], 10, 64) // no serial: the file originated on the disk
+		serial, _ := strconv.ParseInt(h.PAXRecords[nodespec.PodSerial], 10, 64) // 0 if the file has no revision
 		last = max(last, serial)
 		return empty || serial > had
 	})

@@ -79,11 +79,11 @@ func fullName(service, resolver string) string {
 	return service
 }
 
-// followPeers makes the overlay send its broadcasts to the current pods of a Service, until ctx is
-// done. The kernel learns each node's pod IP from these broadcasts.
+// followPeers keeps the VXLAN broadcast list in sync with a Service's pod IPs until ctx is done.
+// Nodes learn each other's pod IPs from the broadcasts that they receive.
 func followPeers(ctx context.Context, service string) error {
 	if service == "" {
-		wait.For(ctx, math.MaxInt64) // stay alive only to hold the disk lock
+		wait.For(ctx, math.MaxInt64) // keep running: this process holds the lock on the node's volume
 		return nil
 	}
 	for began, pause := time.Now(), bootPoll; ; {

@@ -49,8 +49,8 @@ func (m *machine) mountDirs() error {
 	for _, dir := range []string{"/proc", "/sys", "/dev"} {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND|unix.MS_REC, ""))
 	}
-	// Bind-mount these directories straight from the image, so that they can be overlayfs layers. The
-	// kernel allows only two nested overlays, and the new root already uses both.
+	// The node uses these directories as overlayfs layers. overlayfs nests at most two deep, and the
+	// new root is already at that limit, so bind-mount them directly from the image.
 	for _, dir := range m.FromImage {
 		errs = append(errs, mount(dir, dir, "", unix.MS_BIND, ""), mount("", dir, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY, ""))
 	}

@@ -97,8 +97,8 @@ func (m *machine) setNames() error {
 	return unix.Sethostname([]byte(m.Hostname))
 }
 
-// startPeers starts the process that discovers the other nodes. It runs as long as the container,
-// so it also holds the file lock on the node's volume. PID 1 cannot hold that lock, because systemd
+// startPeers starts the background process that discovers the other nodes. That process also keeps
+// the node's volume locked until the container exits. PID 1 cannot hold the lock, because systemd
 // closes inherited file descriptors.
 func (m *machine) startPeers() error {
 	_, err := os.StartProcess(nodespec.NodeBinary, []string{nodespec.NodeBinary, "pod", "peers", fullName(m.Peers, m.resolver)},

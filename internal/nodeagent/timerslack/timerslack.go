@@ -25,7 +25,7 @@ import (
 const (
 	defaultSlack   = "50000" // the kernel's default
 	componentSlack = "10000000"
-	bootSlack      = "10000001" // distinct, so that Restore can find the threads that inherited it
+	bootSlack      = "10000001" // the extra 1 ns lets Restore tell it from componentSlack
 )
 
 // components lists the processes that keep a raised timer slack after boot. Names are truncated to
@@ -43,10 +43,10 @@ type Proc string
 // Node is the node's own procfs.
 const Node Proc = "/proc"
 
-// Raise raises the slack of all current and future processes until Restore is called.
+// Raise increases the timer slack of all current and future processes until Restore is called.
 func (p Proc) Raise() error {
 	if err := p.replace(everyProcess, defaultSlack, bootSlack); err != nil {
-		_ = p.Restore() // partial success is possible: a thread may always change its own slack
+		_ = p.Restore() // some threads may have been changed despite the error
 		return err
 	}
 	return nil
