@@ -56,7 +56,7 @@ var table = []Info{
 		Kind: DiskFull, Help: "fill etcd's data disk on control-plane nodes until every write fails with ENOSPC",
 		Undo: ByNode, Undone: "the space is freed and etcd is restarted", Takes: []nodespec.Role{nodespec.RoleControlPlane},
 		Shortest: 20 * time.Second, SlowUndo: true,
-		Limits: "the etcd data is moved to a separate file system so that the host's disk never fills up, which restarts etcd before and after the fault. The duration includes this setup, which takes a few seconds",
+		Limits: "the etcd data is moved to a separate file system so that the host's disk never fills up. Moving it restarts etcd before and after the fault. The duration includes this setup, which takes a few seconds",
 	},
 	{
 		Kind: KillProcess, Help: "kill a process on nodes with SIGKILL, once or every time it restarts",
@@ -68,13 +68,13 @@ var table = []Info{
 		Kind: CPU, Help: "keep the CPUs of nodes busy",
 		Undo: ByNode, Undone: "the stress process is stopped", Takes: nodes,
 		Params: []Param{{Name: ParamCPUs, Word: "N", Help: "number of CPUs to keep busy (default: all of the node's CPUs)", Check: checkCount}},
-		Limits: "a node without a CPU limit (cpus) shares the host's CPUs with every other process",
+		Limits: "a node without a CPU limit shares the host's CPUs with every other process",
 	},
 	{
 		Kind: Memory, Help: "consume memory on nodes",
 		Undo: ByNode, Undone: "the stress process is stopped", Takes: nodes,
 		Params: []Param{{Name: ParamSize, Word: "SIZE", Help: `amount of memory, such as "512Mi" (default: 90% of the free memory of a node with a memory limit; required for other nodes)`, Check: checkSize}},
-		Limits: "the stress process is the OOM killer's first victim. A node without a memory limit (memory) shares the host's memory",
+		Limits: "the stress process is the OOM killer's first victim. A node without a memory limit shares the host's memory",
 	},
 }
 
