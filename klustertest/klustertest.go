@@ -67,9 +67,8 @@ type Lease struct {
 	KubeconfigPath string
 }
 
-// Cluster leases a cluster in its freshly created state until the test ends. It calls t.Fatalf on
-// error. If the test fails, Cluster logs what the test changed, and saves that diff and the
-// cluster's logs.
+// Cluster leases a clean cluster until the test ends, or calls t.Fatalf. If the test fails, its
+// changes to the cluster are logged, and saved along with the cluster's logs.
 func Cluster(t T, opt Options) *Lease {
 	t.Helper()
 	l, err := lease(t, opt)

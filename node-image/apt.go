@@ -25,8 +25,8 @@ func (e Env) Mirrors(ctx context.Context, suite string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	// apt knows a source's origin only after "apt-get update". If no source is known to be from Debian
-	// but the host runs Debian, assume that sources of unknown origin are Debian mirrors.
+	// Sources have no origin until "apt-get update" has run. So if a Debian host seems to have no
+	// Debian sources, use the sources that have no origin.
 	origin := debian
 	if e.isDebian() && !slices.ContainsFunc(sources, func(s AptSource) bool { return s.Origin == debian }) {
 		origin = ""

@@ -27,7 +27,6 @@ func parseCatalog(data []byte) (*Catalog, error) {
 }
 
 // VersionOf returns the version of a dependency, such as etcd, to use with Kubernetes version k.
-// The name is a Graph.Name or a key of k.Versions.
 func (c *Catalog) VersionOf(name string, k KubernetesVersion) string {
 	switch g := c.Graph(name); {
 	case g != nil && g.Staging:
@@ -46,7 +45,7 @@ func (g *Graph) ModuleVersion(version string) string {
 	return version
 }
 
-// Graph returns the named module graph, or nil.
+// Graph returns the named Go build, or nil.
 func (c *Catalog) Graph(name string) *Graph {
 	return named(c.Graphs, name, func(g Graph) string { return g.Name })
 }
@@ -72,7 +71,8 @@ func named[T any](list []T, name string, of func(T) string) *T {
 // layer of preloaded images, because the runtimes are needed to build that layer.
 var RuntimeLayers = []string{"runc", "containerd", "docker", "cri-o"}
 
-// HelperLayers lists the layers of the runtime binaries that are not needed to preload images.
+// HelperLayers lists the node image layers that hold additional OCI runtimes and their helpers.
+// Unlike RuntimeLayers, they are not needed to preload images.
 var HelperLayers = []string{"conmon", "crun", "runsc", "kata"}
 
 // ProgramLayers lists the node image layers that come after the preloaded images. The layers that

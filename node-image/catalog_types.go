@@ -28,7 +28,7 @@ type Catalog struct {
 // Graph describes one "go build": the Go modules to compile, their dependencies and the flags.
 type Graph struct {
 	Name    string   `yaml:"name"`
-	Version string   `yaml:"version"` // "" to use the Kubernetes version table
+	Version string   `yaml:"version"` // if empty, versions.yaml supplies the version
 	Modules []string `yaml:"modules"` // all at the same version
 	// Incompatible marks "+incompatible" modules, which have no go.mod and list their dependencies
 	// in vendor.mod.
@@ -47,13 +47,14 @@ type Graph struct {
 	Differs string `yaml:"differs"`
 	// OldLinknames lists the module versions that must be linked with -checklinkname=0.
 	OldLinknames []string `yaml:"oldLinknames"`
-	// EarlierSums holds the go.sum digests of earlier kluster releases, to find files they cached.
+	// EarlierSums holds the digests of this build's go.sum in earlier kluster releases. They are part
+	// of the cache keys of files that those releases downloaded.
 	EarlierSums []string `yaml:"earlierSums"`
 	// Apart is unused.
 	//
 	// Deprecated: every build uses the dependency versions in its own go.mod.
 	Apart bool `yaml:"-"`
-	// CGO is true if the build needs cgo. It then runs in a container of the node's distribution.
+	// CGO enables cgo. Such builds run in a container with the same Debian release as the nodes.
 	CGO    bool              `yaml:"cgo"`
 	Static bool              `yaml:"static"` // link cgo binaries statically
 	Tags   []string          `yaml:"tags"`
@@ -68,25 +69,23 @@ type CRITable struct {
 	Graph    string        `yaml:"graph"`
 	Test     string        `yaml:"test"`     // package that contains the tests
 	Estimate time.Duration `yaml:"estimate"` // expected time to compile Test
-	// Release names the upstream release that provides Test as a binary.
+	// Release names the upstream release from which the critest binary can be downloaded.
 	Release string `yaml:"release"`
 	// Registries are the registry hosts from which the tests pull their images.
 	Registries []string `yaml:"registries"`
-	// Images are the images that critest pulls. Each must describe in its StandIn field how it
-	// differs from upstream's image, and must leave the Conformance and Pulled fields unset.
+	// Images lists the images that critest pulls. For each, set StandIn (how it differs from the
+	// upstream image), and leave Conformance and Pulled unset.
 	Images []ContainerImage `yaml:"images"`
 }
 
-// SuiteTable lists the files that an e2e run needs on the host. They all come from the same module
-// graph.
+// SuiteTable lists the files that the host needs to run the Kubernetes e2e tests.
 type SuiteTable struct {
 	Graph string `yaml:"graph"`
 	Test  string `yaml:"test"` // package that contains the tests
-	// Specs is the path of the conformance test list, relative to the module Graph.Modules[0].
+	// Specs is the path of the conformance test list in the Kubernetes source.
 	Specs    string      `yaml:"specs"`
 	Programs []Component `yaml:"programs"`
-	// Downloads lists the files to download if the suite comes from an upstream release. They replace
-	// the files named by the Test and Specs fields.
+	// Downloads lists the upstream files to download when the suite is not built from source.
 	Downloads []Component   `yaml:"downloads"`
 	Estimate  time.Duration `yaml:"estimate"` // expected time to compile Test
 }
@@ -96,39 +95,38 @@ type Component struct {
 	Name    string `yaml:"name"`
 	Graph   string `yaml:"graph"`
 	Package string `yaml:"package"` // Go main package
-	Own     string `yaml:"own"`     // kluster main package; one of Graph.Own
-	// C is the path of a C source file, relative to the module Graph.Modules[0]. A trailing slash
-	// means a source directory.
+	Own     string `yaml:"own"`     // main package, as a directory name in node-image/_own
+	// C is the path of a C source file or, with a trailing slash, of a source directory. It is
+	// relative to the root of the component's Go module.
 	C string `yaml:"c"`
-	// File is the path of a file to copy unchanged, relative to the module Graph.Modules[0].
+	// File is the path of a file to copy unchanged from the component's Go module.
 	File string `yaml:"file"`
 	// Extract is the path, without a leading slash, of a file to copy from a Debian root file
 	// system. Root names that file system.
 	Extract string `yaml:"extract"`
 	Root    string `yaml:"root"`
-	// Member is the component's path in the Release archive. It is set for components that cannot
-	// be built from source.
+	// Member is the file's path in upstream's release archive, for download-only components.
 	Member string `yaml:"member"`
 	// Runtimes lists the container runtimes that need the component. Empty means all nodes need it.
 	Runtimes []string `yaml:"runtimes"`
 	Release  string   `yaml:"release"` // Release.Name of the upstream download
-	// Version, if set, is the key under which KubernetesVersion.Versions lists this component's
-	// version. The default is the version of the Go module that it is built from.
+	// Version optionally names the entry in versions.yaml that holds this component's version. By
+	// default, a component has the version of its Go module.
 	Version string `yaml:"version"`
 	Target  string `yaml:"target"` // path in the node; "" if only in container images
 	Layer   string `yaml:"layer"`  // node image layer that holds Target
 	// OnDemand marks a component that is included only if Spec.Extra lists its layer.
 	OnDemand bool `yaml:"onDemand"`
-	// Shared, if true, stores the binary in a per-layer directory that nodes can share, and makes
-	// Target a symlink to it. Do not set Shared for files that other software overwrites.
+	// Shared installs the binary in a directory that all nodes can share, with a symlink at Target.
+	// Do not set it for files that other software overwrites.
 	Shared bool `yaml:"shared"`
 }
 
 // Release describes where upstream publishes binaries.
 type Release struct {
 	Name string `yaml:"name"`
-	// Version, if set, overrides the version to download. Use it while the version that is built
-	// from source has no pinned download checksum.
+	// Version is the version to download. It defaults to the version that kluster compiles. Set it if
+	// no checksum is pinned for that version yet.
 	Version string `yaml:"version"`
 	// URL is the download URL; {name} expands to the component's name.
 	URL string `yaml:"url"`
@@ -166,7 +164,7 @@ type Root struct {
 	Name     string        `yaml:"name"`
 	Suite    string        `yaml:"suite"`
 	Variant  string        `yaml:"variant"` // mmdebstrap --variant
-	From     string        `yaml:"from"`    // another root whose packages are included
+	From     string        `yaml:"from"`    // another root file system to inherit packages from
 	Packages []string      `yaml:"packages"`
 	Without  string        `yaml:"without"` // regular expression of paths to omit
 	Estimate time.Duration `yaml:"estimate"`
@@ -202,9 +200,9 @@ type ContainerImage struct {
 	// From names the base image, like FROM in a Dockerfile. The base must be listed before this
 	// image in components.yaml.
 	From string `yaml:"from" json:",omitempty"`
-	// Root names the Debian root file system that is the image's base layer. If an Extract entry
-	// has no Root of its own, this file system is only the source of the copy, not the base. If
-	// Root is empty, the image starts with a few minimal system files.
+	// Root names the Debian root file system to use as the base layer. If Root is empty, the base is
+	// a few minimal system files. Exception: if an entry in Extract names no file system to copy
+	// from, it copies from Root, and Root is not used as the base.
 	Root       string            `yaml:"root"`
 	Extract    []ImageCopy       `yaml:"extract"`
 	Dirs       []string          `yaml:"dirs"`
@@ -215,16 +213,15 @@ type ContainerImage struct {
 	Entrypoint []string          `yaml:"entrypoint"`
 	Cmd        []string          `yaml:"cmd"`
 	Labels     map[string]string `yaml:"labels" json:",omitempty"`
-	// Pinned is set during resolution for the images that every cluster needs. Pinned images are
-	// never pruned.
+	// Pinned protects the image from pruning. The Resolver sets it if all clusters need the image.
 	Pinned bool `yaml:"-"`
 }
 
 // Values of ContainerImage.Conformance.
 const (
-	// UsedAlso marks a test image that is also part of every regular node image.
+	// UsedAlso marks a conformance test image that is preloaded into every node image.
 	UsedAlso = "also"
-	// UsedOnly marks an image that only conformance node images include.
+	// UsedOnly marks an image that is preloaded only into node images built for conformance tests.
 	UsedOnly = "only"
 )
 
@@ -244,8 +241,8 @@ type ImageFile struct {
 
 // ImageCopy copies a file from a root file system into an image.
 type ImageCopy struct {
-	// Root names the root file system to copy from. If it is empty, the file is copied from
-	// ContainerImage.Root, which then does not become the image's base layer.
+	// Root names the root file system to copy from. It defaults to ContainerImage.Root; see that
+	// field for the effect on the base layer.
 	Root string `yaml:"root" json:",omitempty"`
 	From string `yaml:"from"` // without a leading slash
 	Path string `yaml:"path"`
@@ -260,8 +257,8 @@ type ImageAppend struct {
 // ImageLinks is a set of links to one target.
 type ImageLinks struct {
 	Target string `yaml:"target"`
-	// Hard creates hard links instead of symlinks. Target must then be a file in the image's own
-	// layer, without a leading slash.
+	// Hard creates hard links instead of symlinks. Target must then have no leading slash, and must
+	// be a file that this image adds, not one from its base.
 	Hard  bool     `yaml:"hard" json:",omitempty"`
 	Paths []string `yaml:"paths"`
 }
@@ -280,8 +277,8 @@ func (c *ContainerImage) Bare() bool {
 	return len(c.Dirs)+len(c.Files)+len(c.Extract)+len(c.Append)+len(c.Links) == 0
 }
 
-// Content returns a copy of c with only the fields that affect the layer that c adds to its base.
-// Images with equal Content share that layer.
+// Content returns a copy of c with only the fields that determine the image's files. Images with
+// equal Content share their top layer.
 func (c *ContainerImage) Content() ContainerImage {
 	return ContainerImage{Root: c.Root, From: c.From, Dirs: c.Dirs, Files: c.Files, Extract: c.Extract, Append: c.Append, Links: c.Links}
 }

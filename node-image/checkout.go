@@ -44,8 +44,8 @@ func openCheckout(ctx context.Context, dir string) (*checkout, error) {
 	return c, c.describe(ctx)
 }
 
-// checkTopLevel checks that the directory is the root of a git work tree. A subdirectory is
-// rejected because git might ignore it and so never report its changes.
+// checkTopLevel checks that the directory is the root of a git work tree. A subdirectory could be
+// listed in .gitignore, in which case changes to it would go undetected.
 func (c *checkout) checkTopLevel(ctx context.Context) error {
 	var out strings.Builder
 	err := git(ctx, c.Dir, &out, "rev-parse", "--show-toplevel")

@@ -34,8 +34,8 @@ type (
 	ChecksumError = download.ChecksumError
 )
 
-// RunCommand runs cmd, and kills it and its child processes when ctx is done. If the command fails
-// with a network error, the message uses the network argument as the server's name.
+// RunCommand runs cmd, and kills it and its child processes when ctx is done. The last argument
+// names the server that cmd contacts, for use in network error messages.
 func RunCommand(ctx context.Context, cmd *exec.Cmd, network string) error {
 	out, ok := cmd.Stderr.(outputBuffer)
 	if !ok {

@@ -50,8 +50,8 @@ func (img *ContainerImage) pulledBy(version string) bool {
 	return img.Pulled || img.PulledSince != "" && semver.Compare(version, img.PulledSince) >= 0
 }
 
-// Uses reports whether Kubernetes version k uses img. It is false only if img.Ref has a version
-// placeholder, such as {etcd}, for which k has no value.
+// Uses reports whether Kubernetes version k uses img: that is, whether k has a version for every
+// placeholder in img.Ref, such as {etcd}.
 func (c *Catalog) Uses(k KubernetesVersion, img ContainerImage) bool {
 	for _, m := range versionOf.FindAllString(img.Ref, -1) {
 		if name := m[1 : len(m)-1]; c.VersionOf(name, k) == "" {

@@ -24,8 +24,8 @@ var ownFiles embed.FS
 // agentBinary is the in-node agent. It is built from kluster's internal packages.
 const agentBinary = "kluster-node"
 
-// OwnSource returns the non-test source files of a kluster binary that runs in nodes, keyed by
-// their path in the module that builds it.
+// OwnSource returns the source files of one of kluster's in-node binaries, without tests. The keys
+// are paths relative to the module root.
 func OwnSource(name string) (map[string][]byte, error) {
 	source, err := readOwn(name, false)
 	if err == nil && name == agentBinary {

@@ -33,8 +33,7 @@ type Spec struct {
 	Pins map[string]string
 	// Overrides maps component names to locally built binaries that replace them.
 	Overrides map[string]string
-	// Checkout is a Kubernetes source directory to build from instead of the published modules. It
-	// may be empty.
+	// Checkout is an optional Kubernetes source directory to compile instead of the Go modules.
 	Checkout string
 	Arch     string // GOARCH; "" for the host's
 	OS       string // GOOS; "" for linux
@@ -52,8 +51,8 @@ const (
 // Sources lists the valid values of Spec.Source.
 var Sources = []string{SourceAuto, SourceRelease, SourceModules}
 
-// These values appear in the manifest's "source" field for binaries that the user supplies.
-// SourceCheckout is a prefix; the commit hash follows it.
+// The node image's manifest records one of these as the "source" of a user-supplied binary.
+// SourceCheckout is followed by the commit hash.
 const (
 	SourceFile     = "file"
 	SourceCheckout = "checkout "
@@ -68,7 +67,7 @@ type Recipe struct {
 	Format     int
 	Kubernetes string
 	Arch       string
-	OS         string `json:",omitempty"` // "" for linux; only e2e suites are built for others
+	OS         string `json:",omitempty"` // "" means linux; only e2e test binaries use another OS
 	Runtimes   []string
 	Graphs     []GraphInput
 	Programs   []Program
@@ -92,7 +91,7 @@ type Recipe struct {
 
 	Env    Env `json:"-"`
 	digest string
-	Steps  map[string]time.Duration `json:"-"` // estimated durations, except for module graphs and root file systems
+	Steps  map[string]time.Duration `json:"-"` // time estimates, except for Go and root file system builds
 }
 
 // GraphInput holds the inputs of one "go build" run.
@@ -113,13 +112,13 @@ type GraphInput struct {
 	Checkout string
 
 	ModFile, SumFile []byte            `json:"-"`
-	ownFile          map[string][]byte // source files of Own, by path
+	ownFile          map[string][]byte // source files of the kluster binaries, by path
 	Tree             *checkout         `json:"-"`
 	Estimate         time.Duration     `json:"-"`
 	EarlierSums      []string          `json:"-"` // see Graph
 }
 
-// Kind identifies where a Program comes from.
+// Kind says how a file in an image is obtained, such as by compiling or downloading it.
 type Kind string
 
 // Values of Kind.
@@ -141,7 +140,7 @@ type Program struct {
 	Differs       string   `json:",omitempty"` // KindModule: how the binary differs from upstream's
 	Graph         string   // KindModule, KindC, KindText
 	Output        string   // KindModule: the file's name in go build's output
-	File          string   // KindC, KindText: the file in the module; KindDebian: the file in Root
+	File          string   // path in the Go module (KindC, KindText) or in Root (KindDebian)
 	Root          string   `json:",omitempty"` // KindDebian
 	URL, Member   string   // KindRelease
 	Image         bool     `json:",omitempty"` // Deprecated: always false
@@ -173,7 +172,7 @@ func (r *Recipe) Program(name string) *Program {
 	return named(r.Programs, name, func(p Program) string { return p.Name })
 }
 
-// LayersOf returns the image layers, out of RuntimeLayers, that a container runtime needs.
+// LayersOf returns the entries of RuntimeLayers that the given container runtime needs.
 func (r *Recipe) LayersOf(runtime string) []string {
 	return slices.DeleteFunc(slices.Clone(RuntimeLayers), func(layer string) bool {
 		return !slices.ContainsFunc(r.Programs, func(p Program) bool {
@@ -182,7 +181,7 @@ func (r *Recipe) LayersOf(runtime string) []string {
 	})
 }
 
-// Graph returns the named module graph, or nil.
+// Graph returns the inputs of the named Go build, or nil.
 func (r *Recipe) Graph(name string) *GraphInput {
 	return named(r.Graphs, name, func(g GraphInput) string { return g.Name })
 }
@@ -213,7 +212,7 @@ const SignatureInside = "clearsigned"
 // SumForm matches a hex-encoded sha256.
 var SumForm = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// trust describes how s verifies a download. The description is recorded in the manifest.
+// trust describes how the download is verified, for the node image's manifest.
 func (s *SumFile) trust() string {
 	if s.Signature == "" {
 		return "upstream's checksum"
@@ -233,7 +232,7 @@ func (g *GraphInput) BuildFlags() []string {
 	return flags
 }
 
-// FileKey returns a cache key for a source file of the module g.Modules[0].
+// FileKey returns a cache key for one of the build's source files.
 func (g *GraphInput) FileKey(file string) (string, error) {
 	if g.Tree == nil {
 		return g.Version + " " + g.Sum, nil

@@ -103,7 +103,7 @@ func (c *Catalog) names() []string {
 	return out
 }
 
-// Resolver builds a Recipe from a Catalog and a Spec.
+// Resolver works out the exact build inputs for a requested node image.
 type Resolver struct {
 	C    *Catalog
 	K    KubernetesVersion
@@ -111,14 +111,14 @@ type Resolver struct {
 	R    *Recipe
 	tree *checkout // nil unless Spec.Checkout is set
 
-	// Components and Containers are the binaries and container images to include. Compiled lists
-	// the binaries to pass to "go build". It can list more, so that a cached build is reused.
+	// Components and Containers are the binaries and container images to include. Compiled lists the
+	// binaries to compile, which may include unneeded ones in order to match a cached build.
 	Components, Compiled []Component
 	Containers           []ContainerImage
 }
 
-// Begin returns a Resolver for the embedded components.yaml, with nothing selected yet. If spec is
-// invalid, it returns an *UnknownVersionError or a *SpecError.
+// Begin returns a new Resolver for the embedded components.yaml. If spec is invalid, it returns an
+// *UnknownVersionError or a *SpecError.
 func Begin(ctx context.Context, spec Spec, env Env) (*Resolver, error) {
 	c, err := LoadCatalog()
 	if err != nil {
@@ -147,8 +147,8 @@ func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, err
 	return x, nil
 }
 
-// Pin stores in x.R the exact build inputs of the selected components and images, and of the named
-// Debian root file systems.
+// Pin determines the exact build inputs of the selected components and images, and stores them in
+// x.R. The arguments name additional Debian root file systems to build.
 func (x *Resolver) Pin(roots ...string) error {
 	for _, comp := range x.Components {
 		p, err := x.program(comp)
@@ -231,8 +231,8 @@ func (x *Resolver) Expand(s, name, version string) string {
 // triplets maps GOARCH to Debian's multiarch triplet.
 var triplets = map[string]string{"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
 
-// versionOf matches a version placeholder: the name of a module graph or version table entry in
-// braces. The placeholder expands to that item's version, without the leading "v".
+// versionOf matches a placeholder such as {etcd}, which expands to that dependency's version
+// without the leading "v".
 var versionOf = regexp.MustCompile(`\{[a-z-]+\}`)
 
 func (x *Resolver) program(comp Component) (Program, error) {
@@ -255,7 +255,7 @@ func (x *Resolver) program(comp Component) (Program, error) {
 		p.Target = x.Expand(comp.Target, comp.Name, "")
 	case comp.Own != "":
 		p.Kind, p.Graph, p.Output, p.Source = KindModule, comp.Graph, comp.Own, "kluster's own"
-		if !strings.HasPrefix(comp.Name, "kluster-") { // upstream's code with another main package
+		if !strings.HasPrefix(comp.Name, "kluster-") { // upstream code; kluster supplies only package main
 			p.Source = x.sourceOf(graph, graph.Modules[0])
 		}
 	case comp.C != "":
@@ -292,7 +292,7 @@ func (x *Resolver) versionOf(comp Component) string {
 	return x.C.VersionOf(cmp.Or(comp.Version, comp.Graph), x.K)
 }
 
-// sourceOf returns the manifest's "source" value for a component built from the given module.
+// sourceOf describes where a binary's source code came from, for the node image's manifest.
 func (x *Resolver) sourceOf(g *Graph, module string) string {
 	if x.fromTree(g) {
 		return x.tree.Source()
@@ -319,8 +319,8 @@ func moduleOf(g *Graph, pkg string) string {
 	return best
 }
 
-// graphs adds the required "go build" runs to x.R. A run still compiles a binary that the user has
-// overridden, because dropping it would invalidate the run's cached output.
+// graphs adds the required Go builds to x.R. A build still compiles binaries that the user has
+// replaced, because changing its package list would cause a cache miss.
 func (x *Resolver) graphs() error {
 	needed := map[string]bool{}
 	for _, p := range x.R.Programs {
@@ -378,7 +378,7 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 		in.SumFile, err = fs.ReadFile(configs.Modules, dir+"sum")
 	}
 	if err != nil {
-		return in, fmt.Errorf("module graph %s %s: %w; generate it with 'go run ./node-image/modgen'", g.Name, version, err)
+		return in, fmt.Errorf("reading go.mod and go.sum for %s %s: %w; generate them with 'go run ./node-image/modgen'", g.Name, version, err)
 	}
 	in.Mod, in.Sum = DigestOf(in.ModFile), DigestOf(in.SumFile)
 	return in, nil

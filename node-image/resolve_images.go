@@ -33,9 +33,9 @@ func (x *Resolver) Pick(images ...ContainerImage) {
 	}
 }
 
-// PickImages selects the images named by refs, and their base images. It fails if a ref is not one
-// of the allowed images, which are those that the among function accepts. The error refers to them
-// by kind, for example "add-on images".
+// PickImages adds the images named by refs, and their base images, to the build. Every named image
+// must pass the filter function. The error message uses kind, such as "add-on images", to describe
+// the valid choices.
 func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerImage) bool) error {
 	wanted := map[string]bool{}
 	var known []string
@@ -59,8 +59,8 @@ func (x *Resolver) PickImages(refs []string, kind string, among func(ContainerIm
 	return nil
 }
 
-// pulledOrBuilt returns img unchanged if it must be built from source. Otherwise it returns a
-// catalog entry that pulls the image from upstream.
+// pulledOrBuilt decides whether img is pulled from upstream or built from source, and returns img
+// configured accordingly.
 func (x *Resolver) pulledOrBuilt(img ContainerImage) ContainerImage {
 	ref := x.Expand(img.Ref, "", x.K.Version)
 	if channel(x.K.Version) == ciChannel && strings.Contains(img.Ref, "{kubernetes}") {
@@ -72,13 +72,13 @@ func (x *Resolver) pulledOrBuilt(img ContainerImage) ContainerImage {
 	return x.R.pulled(img, ref)
 }
 
-// isLocal reports whether the user supplies f, either as a binary or as source in a checkout.
+// isLocal reports whether f is a user-supplied binary or is compiled from the user's checkout.
 func (x *Resolver) isLocal(f ImageFile) bool {
 	comp := x.C.Component(f.Component)
 	return comp != nil && (x.Spec.Overrides[comp.Name] != "" || x.fromTree(x.C.Graph(comp.Graph)))
 }
 
-// pulled returns a description of img that makes the build pull it from upstream.
+// pulled returns img configured to be pulled from upstream instead of built from source.
 func (r *Recipe) pulled(img ContainerImage, upstream string) ContainerImage {
 	out := ContainerImage{Ref: img.Ref, Upstream: upstream, Pinned: img.Pinned, Mounted: img.Mounted}
 	if sum := r.pins[upstream]; sum != "" {
@@ -87,8 +87,8 @@ func (r *Recipe) pulled(img ContainerImage, upstream string) ContainerImage {
 	return out
 }
 
-// WithImages returns a copy of r that pulls the given references instead of its own images of the
-// same names. Images that are built from source are not replaced.
+// WithImages returns a copy of r with different image references. Each ref replaces the image with
+// the same short name, such as "etcd", unless that image is built from source.
 func (r *Recipe) WithImages(refs []string) *Recipe {
 	out := *r
 	out.Images = slices.Clone(r.Images)
@@ -136,7 +136,7 @@ func (x *Resolver) images() {
 func (x *Resolver) ContainersOnly() (*Recipe, error) {
 	x.use(func(Component) bool { return false })
 	if !x.downloads() {
-		x.Compiled = x.C.Components // compile the same set as a node image, to reuse its cached binaries
+		x.Compiled = x.C.Components // match a node image build, to reuse its cached binaries
 	}
 	return x.R, x.Pin()
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Published reports whether the build downloads a component's upstream release instead of compiling
-// it. If the release has no checksum, the result is false unless Release.Required is set.
+// Published reports whether a component is downloaded rather than compiled. A component with no
+// checksum to verify is compiled, unless Release.Required is set.
 func (x *Resolver) Published(comp Component) bool {
 	if !x.downloads() || comp.Release == "" || x.fromTree(x.C.Graph(comp.Graph)) {
 		return false

@@ -56,7 +56,7 @@ var rootLinks = map[string]string{
 	"etc/systemd/system/rescue.target":       "/dev/null",
 	"etc/systemd/system/emergency.target":    "/dev/null",
 
-	// kind's nodes have these paths, and scripts written for kind edit the files through them.
+	// Scripts written for kind expect to edit these files at kind's paths.
 	"etc/systemd/system/containerd.service":                "/usr/lib/systemd/system/containerd.service",
 	"etc/systemd/system/kubelet.service":                   "/usr/lib/systemd/system/kubelet.service",
 	"etc/systemd/system/kubelet.service.d/10-kubeadm.conf": "/usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf",

@@ -14,10 +14,10 @@ import (
 type KubernetesVersion struct {
 	Version  string            `yaml:"version"`
 	Versions map[string]string `yaml:"versions"`
-	// Without lists the module graphs that cannot be built for this Kubernetes version.
+	// Without names the Go builds in components.yaml that this Kubernetes version does not support.
 	Without []string `yaml:"without"`
-	// Staging lists the Kubernetes staging modules that the module proxy lacks for this version. Each
-	// module maps to the patch release to use instead.
+	// Staging maps a k8s.io staging module to a substitute patch release. It is needed when the Go
+	// module proxy does not serve the module at this Kubernetes version.
 	Staging map[string]string `yaml:"staging"`
 	// Schema is the Go package that generates the OpenAPI schema, if this version does not ship it.
 	Schema string `yaml:"schema"`
@@ -25,8 +25,8 @@ type KubernetesVersion struct {
 	Conformance bool `yaml:"conformance"`
 	// Tested lists the test suites that have been run against this version.
 	Tested []string `yaml:"tested"`
-	// Like is set only for a version that versions.yaml does not list. It is the nearest listed
-	// version, which supplies the other fields. Unlisted versions can be downloaded, not compiled.
+	// Like is set if this version is missing from versions.yaml. It names the nearest listed version,
+	// from which the other fields were copied. Unlisted versions are download-only.
 	Like string `yaml:"-"`
 }
 

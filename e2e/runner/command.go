@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// command returns the command that runs the test binary for one round.
+// command returns the command for one invocation of the test binary.
 func (r *run) command(dir string, rnd round) (*exec.Cmd, error) {
 	filter := r.Filter
 	if rnd.exact {

@@ -18,9 +18,8 @@ const (
 	maxMessage = 64 << 10
 )
 
-// fill adds the results in Ginkgo's report to the journal. It skips specs that the suite has
-// already reported live, in the journal entries starting at index "from". It returns an error for
-// failures outside the specs, such as in BeforeSuite.
+// fill copies spec results from Ginkgo's report to the journal, except those that are already in
+// history()[from:]. It returns an error if a hook such as BeforeSuite failed.
 func (r *run) fill(file string, from int) error {
 	g, err := readGinkgo(file)
 	if err != nil {

@@ -26,15 +26,15 @@ type follower struct {
 	tell    func(event.Event)
 
 	rest  []byte       // incomplete last line
-	ended *event.Event // End event that is waiting for its spec name
+	ended *event.Event // result of a spec whose name has not been parsed yet
 	begun string
 }
 
 // followTick is the log polling interval.
 const followTick = time.Second
 
-// followLog tails the suite's log from the given offset until stop is called. It reports nothing
-// once the suite streams its own events.
+// followLog reports progress by tailing the suite's log from the given offset, until stop is
+// called. If the suite starts sending events over the socket, the log is ignored.
 func (r *run) followLog(rnd round, from int64) (stop func()) {
 	r.followed = map[string]bool{}
 	f := follower{planned: sets.New(rnd.Names()...), serial: rnd.procs == 1, tell: func(e event.Event) {

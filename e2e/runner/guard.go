@@ -90,11 +90,10 @@ func (g *guard) start(cmd *exec.Cmd) error {
 	return nil
 }
 
-// watches tells the watchdog to skip SIGINT: this suite interrupts itself if the runner exits.
+// watches disables the watchdog's SIGINT, for suites that stop on their own when the runner exits.
 func (g *guard) watches() { g.tell("watches") }
 
-// tell sends a line to the watchdog. It ignores errors, because the runner still stops the suite if
-// the watchdog has died.
+// tell sends a line to the watchdog. Errors are ignored, because the watchdog is only a backup.
 func (g *guard) tell(word string) { _, _ = io.WriteString(g.in, word+"\n") }
 
 // signal sends s to the whole process group.

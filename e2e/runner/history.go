@@ -16,7 +16,7 @@ import (
 // history holds the entries of a journal.
 type history []entry
 
-// plan returns the run's full plan.
+// plan returns the list of all specs in the run.
 func (h history) plan() Plan { return *h[0].Begin.Plan }
 
 func (h history) report() *report.Report {
@@ -54,7 +54,7 @@ func (h history) report() *report.Report {
 	return r
 }
 
-// errLost is reported as the cause of the interruption if the journal has no final entry.
+// errLost is the error for a run whose journal ends abruptly.
 var errLost = errors.New("the runner was killed")
 
 // Recorded builds a report from the journal in dir. It returns nil if the run never started.
@@ -99,7 +99,7 @@ func (s *specs) add(e entry) {
 	spec := s.spec(e.Spec, e.Labels)
 	at, ok := s.open[e.Spec]
 	if !ok && e.Kind == event.End && e.State == "passed" {
-		return // ignore a pass that has no matching start
+		return // ignore a "passed" event for a spec that never started
 	}
 	if !ok || e.Kind == event.Start {
 		at = len(spec.Attempts)

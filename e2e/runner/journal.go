@@ -23,7 +23,7 @@ const JournalFile = "events.jsonl"
 // Journal entry kinds, in addition to those in package event.
 const (
 	kindBegin    event.Kind = "begin"    // the test binary starts
-	kindIncident event.Kind = "incident" // a problem outside the specs, described in Message
+	kindIncident event.Kind = "incident" // a problem such as a node outage; see Message
 	kindOver     event.Kind = "over"     // the test binary exited; Message explains an early exit
 )
 
@@ -44,7 +44,7 @@ type begin struct {
 	Procs  int           `json:"procs"`
 	Seed   int64         `json:"seed"`
 	Filter report.Filter `json:"filter"`
-	// Clusters and Parts list the clusters, binaries and images in use.
+	// Clusters lists the clusters under test. Parts lists the binaries and images used.
 	Clusters []report.Cluster `json:"clusters,omitempty"`
 	Parts    []report.Part    `json:"parts,omitempty"`
 	// Plan is the plan of the whole run. It is set only in the journal's first entry.
@@ -60,7 +60,7 @@ type journal struct {
 // maxLine is the maximum line length in bytes.
 const maxLine = 8 << 20
 
-// errNotStarted means that the journal's first line is missing or truncated.
+// errNotStarted means that the run ended before it wrote a complete journal entry.
 var errNotStarted = errors.New("no specs ran")
 
 // openJournal opens the journal in dir for appending, and creates dir if necessary. If resume is

@@ -64,7 +64,7 @@ func (l *listener) accept(ctx context.Context) {
 	}
 }
 
-// last returns the client address that l.close uses. A connection from it stops the accept loop.
+// last returns a sentinel client address. A connection from this address stops the accept loop.
 func (l *listener) last() string { return l.socket.Addr().String() + ".last" }
 
 // close shuts down the listener after the suite's processes have exited, and returns any errors.
@@ -129,7 +129,8 @@ func (l *listener) recordIncident(proc int, format string, args ...any) {
 	}
 }
 
-// handle records an event. For a failure, it collects diagnostics and then unblocks the spec.
+// handle records an event. A failing spec waits for a reply before it cleans up, so handle collects
+// diagnostics before replying.
 func (l *listener) handle(ctx context.Context, e event.Event, began time.Time, w io.Writer) error {
 	l.Watch.Event(l.Cluster, e)
 	if e.Kind != event.Failing {

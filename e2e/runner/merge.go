@@ -48,8 +48,8 @@ func RunAll(ctx context.Context, dir string, parts []Options) (*report.Report, e
 	return r, incomplete(r, errors.Join(errs...))
 }
 
-// NotRun returns the report for a run that did not start. It marks every planned spec as missing.
-// The cause is nil if the run is a shard that has no specs.
+// NotRun returns the report for a run that did not start, with every spec marked as missing. Pass a
+// nil cause if there were simply no specs to run.
 func NotRun(o Options, cause error) *report.Report {
 	now := time.Now()
 	r := &report.Report{
@@ -66,7 +66,8 @@ func NotRun(o Options, cause error) *report.Report {
 type Part struct {
 	Report *report.Report
 	Dir    string // report directory, relative to the merged report's directory
-	// Cluster is the name to prepend to incidents. It is empty for a single-cluster run.
+	// Cluster is the cluster name, used to prefix incident messages. It is empty if the run used only
+	// one cluster.
 	Cluster string
 }
 
@@ -122,8 +123,8 @@ func rebaseEvidence(attempts []report.Attempt, dir string) []report.Attempt {
 	return out
 }
 
-// addNew is like append, but skips duplicates. It compares whole values instead of names, because a
-// recreated cluster keeps its name while its other fields may change.
+// addNew is like append, but skips duplicates. It compares all fields, so a cluster that was
+// recreated with the same name but different settings is not a duplicate.
 func addNew[T any](to, more []T) []T {
 	for _, m := range more {
 		if !slices.ContainsFunc(to, func(t T) bool { return reflect.DeepEqual(t, m) }) {

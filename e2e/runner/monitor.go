@@ -9,9 +9,9 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// newMonitor returns functions that start and stop the caller's background monitor
-// (Options.Beside). The monitor starts only once. It ignores the cancellation of ctx, so it keeps
-// running while an interrupted suite cleans up. stop returns any errors from recording incidents.
+// newMonitor returns functions that start and stop the cluster monitor (Options.Beside). start is
+// idempotent, and stop returns any journal write errors. Canceling ctx does not stop the monitor,
+// which must keep running while an interrupted suite cleans up.
 func (r *run) newMonitor(ctx context.Context, lose func(error)) (start func(), stop func() error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var group sync.WaitGroup
@@ -28,8 +28,8 @@ func (r *run) newMonitor(ctx context.Context, lose func(error)) (start func(), s
 	}
 }
 
-// incident reports i to Options.Watch and records it in the journal. If a suite process died, proc
-// is its number. Otherwise proc is 0.
+// incident displays a problem, such as a node outage, and records it in the journal. If the problem
+// is that a Ginkgo process died, proc is that process's number; otherwise it is 0.
 func (r *run) incident(proc int, i report.Incident) error {
 	r.Watch.Incident(r.Cluster, i.Text)
 	return r.write(entry{Event: event.Event{Time: i.Time, Kind: kindIncident, Proc: proc, Message: i.Text}})

@@ -25,8 +25,8 @@ type Options struct {
 	Resume bool
 	// Filter is the spec filter passed to Ginkgo.
 	Filter report.Filter
-	// Plan lists the specs that Filter selects. If Exact is set, Plan is a subset of those specs,
-	// and the runner selects them by name instead of by Filter.
+	// Plan lists the specs to run. Normally these are all specs that match Filter. To run only some
+	// of them, set Exact, which selects the specs by name.
 	Plan  Plan
 	Exact bool
 	Procs int // maximum number of parallel processes, capped at the number of parallel specs
@@ -36,19 +36,19 @@ type Options struct {
 	Deadline time.Time
 	// Grace is how long an interrupted suite may take to clean up. Zero means three minutes.
 	Grace time.Duration
-	// RerunFailed is the maximum number of times that failed specs are rerun, one at a time.
+	// RerunFailed is the maximum number of reruns of each failed spec. Reruns are serial.
 	RerunFailed int
 	// Timings maps spec names to expected seconds, so that the longest specs start first.
 	Timings map[string]float64
 	// Evidence collects diagnostics before a failed spec cleans up, and returns their directory
 	// relative to Dir. It may be called concurrently.
 	Evidence func(ctx context.Context, failing event.Event, began time.Time) (string, error)
-	// Clusters and Parts list the clusters, binaries and images in use, for the report.
+	// Clusters lists the clusters under test, for the report. Parts lists the binaries and images.
 	Clusters []report.Cluster
 	Parts    []report.Part
-	// Beside is an optional monitor that runs in the background until the specs finish and ctx is
-	// canceled. It calls tell() to report a problem, or lose() to abort the run, for example if the
-	// cluster is unreachable. Aborting does not affect shards on other clusters.
+	// Beside is an optional function that monitors the cluster while the specs run, until ctx is
+	// canceled. Its first callback reports a problem. Its second callback aborts the run on this
+	// cluster, for example if the cluster is unreachable.
 	Beside func(ctx context.Context, tell func(report.Incident), lose func(error))
 	// Watch receives progress updates. It may be nil.
 	Watch Watch
@@ -66,7 +66,7 @@ type Watch interface {
 	// Event is called for each spec event. An End event without a State means that the spec's
 	// process died.
 	Event(cluster string, e event.Event)
-	// Incident is called for each problem outside the specs.
+	// Incident is called for each problem other than a spec failure, such as a node outage.
 	Incident(cluster, text string)
 }
 

@@ -33,8 +33,8 @@ type Program struct {
 
 // Plan lists the specs that a suite would run.
 type Plan struct {
-	// Description is the suite description. Ginkgo prepends it to each spec name when it matches
-	// regular expressions.
+	// Description is the suite description. Ginkgo matches --focus and --skip against this
+	// description followed by the spec name.
 	Description string `json:"description"`
 	Specs       []Spec `json:"specs"`
 	// All lists every spec in the binary, including those that the filter excludes. It is set by

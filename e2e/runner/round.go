@@ -21,7 +21,7 @@ import (
 // round is one invocation of the test binary.
 type round struct {
 	Plan
-	exact  bool // select the plan's specs by name
+	exact  bool // select specs by name instead of by Options.Filter
 	procs  int
 	number int
 }
@@ -81,7 +81,7 @@ func (r *run) begin(rnd round) error {
 	return nil
 }
 
-// execute runs the test binary and records its events. The unfollow callback stops tailing the log.
+// execute runs the test binary and records its events. It calls unfollow to stop tailing the log.
 func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, rnd round, unfollow func()) error {
 	defer unfollow()
 	var err error
@@ -111,7 +111,7 @@ func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, rnd round,
 	return errors.Join(ended, streamErr)
 }
 
-// allEnded reports whether the journal, starting at index "from", shows all specs in p as finished.
+// allEnded reports whether all specs in p have finished, according to history()[from:].
 func (r *run) allEnded(p Plan, from int) bool {
 	ended := map[string]bool{}
 	for _, e := range r.journal.history()[from:] {
@@ -122,8 +122,8 @@ func (r *run) allEnded(p Plan, from int) bool {
 	return !slices.ContainsFunc(p.Specs, func(s Spec) bool { return !ended[s.Name] })
 }
 
-// explain returns the reason why the test binary exited abnormally, or nil if the only problems
-// were failed specs. It ignores the journal entries before index "from".
+// explain returns an error that says why the test binary exited abnormally, based on
+// history()[from:]. Failed specs alone are not an error.
 func (r *run) explain(exit, reportErr error, from int) error {
 	entries := r.journal.history()[from:]
 	deaths := len(xslices.Filter(entries, func(e entry) bool { return e.Kind == kindIncident && e.Proc > 0 }))

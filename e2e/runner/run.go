@@ -11,8 +11,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// IncompleteError means that some planned specs did not finish, or that the run failed outside its
-// specs.
+// IncompleteError means that some specs did not finish, or that something other than a spec failed,
+// such as BeforeSuite.
 type IncompleteError struct {
 	Ran, Planned int
 	Cause        error // the reason why the run ended
@@ -50,7 +50,7 @@ func Run(ctx context.Context, o Options) (*report.Report, error) {
 	return rep, incomplete(rep, err)
 }
 
-// incomplete returns an *IncompleteError, or nil if the run completed and cause is nil.
+// incomplete returns an *IncompleteError if some specs did not run or if cause is set.
 func incomplete(r *report.Report, cause error) error {
 	planned := len(r.Specs)
 	e := &IncompleteError{Ran: planned - len(r.InState(report.Missing)), Planned: planned, Cause: cause}
@@ -98,7 +98,7 @@ func (r *run) all(ctx context.Context) error {
 	return nil
 }
 
-// inState returns the part of the plan whose specs are currently in the given state.
+// inState returns the specs that are in the given state, plus any that must run with them.
 func (r *run) inState(state report.State) Plan {
 	h := r.journal.history()
 	names := map[string]bool{}

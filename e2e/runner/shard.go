@@ -37,7 +37,7 @@ func (p Plan) Shards(procs []int, seconds map[string]float64) []Plan {
 	return shards
 }
 
-// units groups the plan's specs into units, longest first.
+// units splits the specs into groups that can run independently, slowest group first.
 func (p Plan) units(seconds map[string]float64) []unit {
 	var units []unit
 	groups := map[string]int{}

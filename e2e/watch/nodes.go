@@ -23,8 +23,7 @@ type nodeTracker struct {
 	Options
 	*reporter
 	nodes map[string]*nodeState
-	// heartbeat describes the time of a node's last heartbeat, for appending to a message. It returns
-	// "" if the time is unknown.
+	// heartbeat returns a message suffix with the time of a node's last heartbeat, or "" if unknown.
 	heartbeat func(node string) string
 	// connectionDropped is called when a watch is closed.
 	connectionDropped func(at time.Time)
@@ -121,7 +120,7 @@ func (w *nodeTracker) update(n *corev1.Node, now time.Time) {
 		*s = nodeState{}
 	case !ready && s.since.IsZero():
 		*s = nodeState{since: now, why: why}
-		if status == corev1.ConditionUnknown { // the Unknown status appears up to a minute after the node died
+		if status == corev1.ConditionUnknown { // the node may have died up to a minute ago
 			s.why += w.heartbeat(n.Name)
 		}
 	}

@@ -24,9 +24,8 @@ const (
 	requestTimeout = 5 * time.Second
 	// minOutage is the shortest API server outage that is reported.
 	minOutage = 2 * time.Second
-	// lostAfter is the default outage duration after which the cluster counts as lost. It leaves time
-	// for a killed component to recover, which takes at most two minutes even on a slow host. A longer
-	// limit would not help, because most Kubernetes specs stop waiting after five minutes.
+	// lostAfter is how long an outage may last, by default, before the run is aborted. A killed
+	// component recovers within two minutes, and most Kubernetes specs give up after five.
 	lostAfter = 5 * time.Minute
 )
 
@@ -38,8 +37,8 @@ type Options struct {
 	// incident. Calls are never concurrent.
 	Tell func(report.Incident)
 	// Lost is called at most once, when the API server has been down for LostAfter (default: five
-	// minutes). If AllNodes is set, node outages count too, because each remaining Kubernetes e2e
-	// spec would wait seven minutes for the node and then fail.
+	// minutes). If AllNodes is set, a node outage of that length also triggers it. Set AllNodes for
+	// Kubernetes e2e specs, which each wait seven minutes for an unready node and then fail.
 	Lost      func(error)
 	LostAfter time.Duration
 	AllNodes  bool

@@ -73,7 +73,7 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 		ID: newFaultID(), Cluster: name, Kind: spec.Kind, Nodes: cluster.NodeNames(targets), Params: spec.Params,
 		Since: now, Until: now.Add(spec.For), Undo: info.Undo,
 	}}
-	apply := h.inNodes // either method returns once the fault is in effect, and rolls back on failure
+	apply := h.inNodes // blocks until the fault is in effect, and rolls back on failure
 	if info.Undo == faultspec.ByGuard {
 		apply = h.underGuard
 	}
@@ -188,8 +188,8 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 	if err := checkIDs(ctx, env, cluster, guarded, ids); err != nil {
 		return nil, err
 	}
-	// First clear the faults that are undone from the host. One of them may have paused a node, and a
-	// paused node cannot run the commands that clear the other faults.
+	// Clear host-side faults first. One of them may have paused a node, and faults inside a node
+	// cannot be cleared while it is paused.
 	cleared, errs := clearAll(ctx, env, guarded, ids)
 	if onlyGuarded(guarded, ids) {
 		return cleared, errors.Join(errs...)
@@ -199,8 +199,8 @@ func Clear(ctx context.Context, env *cluster.Env, cluster string, ids ...string)
 	return append(cleared, more...), errors.Join(slices.Concat(errs, failed, []error{err})...)
 }
 
-// checkIDs returns an error if an ID matches no active fault. It looks in guarded, the faults that
-// are undone from the host, and queries the nodes only if an ID is not found there.
+// checkIDs checks that every ID names an active fault. It searches the given host-side faults
+// first, and queries the nodes only if necessary.
 func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faultspec.Active, ids []string) error {
 	if len(ids) == 0 || onlyGuarded(guarded, ids) {
 		return nil
@@ -222,7 +222,7 @@ func checkIDs(ctx context.Context, env *cluster.Env, name string, guarded []faul
 	return nil
 }
 
-// onlyGuarded reports whether ids is non-empty and every ID in it matches a fault in guarded.
+// onlyGuarded reports whether all IDs name host-side faults. It returns false if there are no IDs.
 func onlyGuarded(guarded []faultspec.Active, ids []string) bool {
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id string) bool {
 		return !slices.ContainsFunc(guarded, hasID(id))

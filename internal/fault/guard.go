@@ -18,15 +18,15 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// A guard is the background process that applies a fault and later undoes it. It reports these
-// states to its parent. guardArmed means that it will undo the fault even if the parent exits.
-// guardHolds means that the fault is in effect.
+// The background process that applies a fault reports these states to its parent:
+//   - guardArmed: from now on, the fault will be undone even if the parent exits.
+//   - guardHolds: the fault is in effect.
 const (
 	guardArmed = "armed"
 	guardHolds = "holds"
 )
 
-// guardAnswer is a status message that a guard process sends to its parent as one line of JSON.
+// guardAnswer is a JSON status line that a fault's background process sends to its parent.
 type guardAnswer struct {
 	State string `json:"state,omitempty"`
 	Error string `json:"error,omitempty"`
@@ -70,7 +70,7 @@ func (h *injection) underGuard(ctx context.Context) error {
 	return err
 }
 
-// awaitGuard reads the guard process's status messages until the fault is in effect.
+// awaitGuard reads the background process's status messages until the fault is in effect.
 func awaitGuard(answers io.ReadCloser) error {
 	defer answers.Close()
 	armed := false
@@ -108,10 +108,9 @@ func checkDuplicate(ctx context.Context, env *cluster.Env, a faultspec.Active) e
 	return nil
 }
 
-// Guard is the main function of the background process that applies a fault and later undoes it. It
-// reads the fault as JSON from order, writes status messages to answers, and closes answers once
-// the fault is applied. It undoes the fault on expiry or when ctx is canceled, and returns early if
-// another process undoes it first.
+// Guard is the main function of a fault's background process. It reads the fault as JSON, applies
+// it, reports the status to the writer, and closes the writer. When the fault expires or ctx is
+// canceled, Guard undoes the fault. It returns early if another process has already done so.
 func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.WriteCloser) error {
 	var g cluster.GuardedFault
 	err := json.NewDecoder(order).Decode(&g)
@@ -145,7 +144,7 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault,
 			return context.Cause(ctx)
 		}
 		err := remedy.Hit(ctx, env.Provider, id)
-		// A failed call may still have affected the node, unless the node is stopped or gone.
+		// Remember the node for rollback even if the call failed, unless it is stopped or deleted.
 		if !errors.Is(err, provider.ErrNotRunning) && !errors.Is(err, provider.ErrNotFound) {
 			hit = append(hit, id)
 		}

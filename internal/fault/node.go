@@ -132,9 +132,9 @@ func (h *injection) orders(ctx context.Context) ([]faultspec.Order, error) {
 	return orders, nil
 }
 
-// ordersBetween returns the per-node requests for a network fault. Normally the target nodes apply
-// the fault. The load balancer is not allowed to change its network settings. If it is a target,
-// its peers apply the fault instead, with the directions reversed.
+// ordersBetween returns the per-node requests for a network fault. Normally each target applies the
+// fault itself. The load balancer lacks the privileges for that, so the nodes that it talks to
+// apply the fault for it, with ingress and egress swapped.
 func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error) {
 	others, err := h.otherSide()
 	if err != nil {
@@ -173,10 +173,10 @@ func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error
 	return orders, nil
 }
 
-// mayHaveFault reports whether n may have applied the fault. Besides the targets, this includes the
-// peers of a targeted load balancer, which apply network faults for it.
+// mayHaveFault reports whether the fault may be active in n. That is the case if n is a target, or
+// if n applies a network fault on behalf of the load balancer.
 func mayHaveFault(n provider.Node, a faultspec.Active) bool {
-	facts, _ := cluster.FactsOf([]provider.Node{n}) // on error, the default naming applies
+	facts, _ := cluster.FactsOf([]provider.Node{n}) // on error, assume default node names
 	switch info, err := faultspec.Get(a.Kind); {
 	case cluster.IsLoadBalancer(n):
 		return false
@@ -189,7 +189,8 @@ func mayHaveFault(n provider.Node, a faultspec.Active) bool {
 	return from == nil || slices.ContainsFunc(from, func(name string) bool { return isNamed(n, a.Cluster, name) })
 }
 
-// otherSide returns the machines named by --from, or by default all machines except the targets.
+// otherSide returns the machines at the other end of a network fault: those named by --from, or by
+// default all machines except the targets.
 func (h *injection) otherSide() ([]provider.Node, error) {
 	isTarget := func(n provider.Node) bool { return slices.Contains(h.Nodes, n.Name) }
 	names := faultspec.Names(h.Params[faultspec.ParamFrom])
@@ -214,8 +215,8 @@ func (h *injection) addrsOf(ctx context.Context, n provider.Node) ([]netip.Addr,
 	return addrs, err
 }
 
-// nodeFaults returns the faults that the cluster's nodes manage themselves. If some nodes do not
-// respond, it returns partial results and an error that names them. Paused nodes are skipped.
+// nodeFaults asks the running nodes for the faults that are active inside them. If some nodes do
+// not respond, it returns partial results and an error that names those nodes.
 func nodeFaults(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
 	nodes, err := env.Machines(ctx, cluster)
 	if err != nil {
@@ -253,7 +254,7 @@ func inEach(ctx context.Context, env *cluster.Env, machines []provider.Node, do 
 	return joinNodeErrors(ctx, env, machines, errs)
 }
 
-// faultsOf returns the faults that one node manages itself.
+// faultsOf asks a node for the faults that are active inside it.
 func faultsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]faultspec.Active, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("timed out after %v", listTimeout))
 	defer cancel()

@@ -23,13 +23,12 @@ type guardProcess struct {
 	ended <-chan struct{}
 }
 
-// GuardArgs are the arguments that make kluster run [Guard]. The process reads the fault from
-// standard input and writes its status to file descriptor GuardAnswers. The cluster name is
-// appended to the arguments only to identify the process in ps output.
+// GuardArgs are the kluster arguments that start a fault's background process; see [Guard]. The
+// process reads the fault from stdin. The cluster name is appended only so that ps shows it.
 var GuardArgs = []string{"fault", "guard"}
 
-// GuardAnswers is the file descriptor on which a guard process reports its status. Standard output
-// is not used, because writing to it after the parent exits would kill the guard with SIGPIPE.
+// GuardAnswers is the file descriptor on which a fault's background process reports its status. If
+// it used stdout, a write after the parent has exited would kill the process with SIGPIPE.
 const GuardAnswers = 3
 
 // startGuardProcess starts the background kluster process that applies a fault and later undoes it.
@@ -55,7 +54,7 @@ func startGuardProcess(env *cluster.Env, order []byte) (guardProcess, error) {
 		answers.Close()
 		return guardProcess{}, fmt.Errorf("starting the background process for the fault: %w", err)
 	}
-	// Wait for the guard in the background, so that it does not become a zombie process.
+	// Reap the child process when it exits.
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// slowUndoTimeout is how long to wait for a slow undo (see faultspec.UndoesSlowly).
+	// slowUndoTimeout is the timeout for faults that take a while to undo, such as a full disk.
 	slowUndoTimeout = 2 * time.Minute
 	// slowUndoPoll is the interval between checks for whether a slow undo has finished.
 	slowUndoPoll = 500 * time.Millisecond

@@ -15,9 +15,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// findCorruptLayers checks whether a corrupt layer caused an unexplained import failure, because
-// runtimes do not always say so. It verifies each layer's digest at most once per load. Any error
-// that it returns also includes the nodes' import errors.
+// findCorruptLayers verifies layer digests after an import has failed, because runtimes do not
+// always report corruption clearly. Each layer is verified at most once. If one is corrupt, the
+// returned error also includes the nodes' import errors.
 func (l *loader) findCorruptLayers(ctx context.Context, targets []*target) error {
 	suspect := missing(slices.DeleteFunc(slices.Clone(targets), (*target).hasClearResult))
 	maps.DeleteFunc(suspect, func(h v1.Hash, _ bool) bool { return l.checked[h] })
@@ -35,8 +35,8 @@ func (l *loader) findCorruptLayers(ctx context.Context, targets []*target) error
 	return errors.Join(fmt.Errorf("reading the images: %w", err), l.failures())
 }
 
-// hasClearResult reports whether the check for corrupt layers can skip this node. That check is
-// needed only if the import command failed and its error has no hint about the cause.
+// hasClearResult returns false if the node's import command failed for an unknown reason, which
+// could be a corrupt layer.
 func (t *target) hasClearResult() bool {
 	var failed *provider.ExecError
 	return !errors.As(t.err, &failed) || len(failure.Hints(t.err)) > 0

@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/load/splice"
 )
 
-// sendEach gives each node its own reader of the layer files, so that no node waits for another.
-// The nodes verify the digests. It returns read errors, and stores import errors in the targets.
+// sendEach reads the layer files separately for each node, so that no node waits for another. It
+// leaves digest checks to the nodes. Read errors are returned; import errors go in target.err.
 func (l *loader) sendEach(ctx context.Context, targets []*target) error {
 	read := make([]error, len(targets))
 	var all sync.WaitGroup

@@ -30,7 +30,7 @@ func (l *loader) sendAll(ctx context.Context, targets []*target) error {
 	}
 	err := l.src.Read(reading, missing(targets), func(layer imagestream.Layer, r io.Reader) error { return f.layer(reading, layer, r) })
 	if f.allExited() {
-		err = nil // every node has failed with its own error
+		err = nil // all nodes have failed; their errors are reported instead
 	}
 	if err == nil {
 		err = context.Cause(ctx) // if canceled, do not send the manifest that completes the import

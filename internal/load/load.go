@@ -195,7 +195,7 @@ type target struct {
 	missing map[v1.Hash]bool // layer digests
 	// upToDate is true if the node already has all the images.
 	upToDate bool
-	// imports is true when falling back to the container runtime's own, slower import command.
+	// imports selects the container runtime's own import command, which is a slower fallback.
 	imports bool
 	err     error
 
@@ -366,8 +366,8 @@ func (l *loader) run(ctx context.Context, t *target, stream io.Reader) error {
 	return importError(t.node.Name, err)
 }
 
-// exitGrace is how long a node's import command may take to clean up and exit after its stream is
-// interrupted. A command that is killed leaves the cleanup to the next load.
+// exitGrace is how long an interrupted import command may take to clean up before it is killed. The
+// next load removes anything that it leaves behind.
 const exitGrace = 10 * time.Second
 
 // withGracePeriod returns a context that outlives ctx. When ctx is canceled, the returned context
@@ -393,8 +393,8 @@ func importError(node string, err error) error {
 	return wrapped
 }
 
-// retryTargets calls fallback to change how each failed node is loaded, and returns the nodes to
-// retry. It omits nodes that ran out of disk space, and nodes for which fallback changed nothing.
+// retryTargets switches the failed nodes to a fallback way of loading, and returns them for a
+// retry. It skips a node if its disk is full or if the fallback would make no difference.
 func (l *loader) retryTargets(fallback func(*target, *loader)) []*target {
 	var again []*target
 	for _, t := range l.targets {
@@ -409,16 +409,15 @@ func (l *loader) retryTargets(fallback func(*target, *loader)) []*target {
 	return again
 }
 
-// plan summarizes the node's missing layers and import command, so that retryTargets can detect a
-// change.
+// plan returns a fingerprint of how the node will be loaded, to avoid identical retries.
 func (t *target) plan() string { return fmt.Sprint(len(t.missing), t.command()) }
 
 // useNativeImport falls back to the runtime's native import command. Some layers can only be
 // imported that way.
 func (t *target) useNativeImport(*loader) { t.imports = true }
 
-// useAllLayers falls back to sending every layer, in case a skipped layer was garbage-collected during
-// the load.
+// useAllLayers falls back to sending every layer, in case the node garbage-collected one of its
+// existing layers during the load.
 func (t *target) useAllLayers(l *loader) { t.missing = imagestream.Held{}.Missing(l.src.Images()) }
 
 // Timing for the verify method. It polls because some runtimes register images asynchronously.

@@ -94,7 +94,7 @@ func (a *Addon) Render(v Values, files [][][]byte) ([]*unstructured.Unstructured
 	if len(files) != len(a.Files) {
 		return nil, fmt.Errorf("add-on %s needs %d files, got %d", a.Name, len(a.Files), len(files))
 	}
-	v.Images = maps.Clone(v.Images) // templates may use only the images that the table lists
+	v.Images = maps.Clone(v.Images) // templates may use only the images that the add-on declares
 	maps.DeleteFunc(v.Images, func(name, _ string) bool { return !slices.Contains(a.Images, name) })
 	var out []*unstructured.Unstructured
 	add := func(name string, text []byte) error {

@@ -48,10 +48,9 @@ func (v Values) SimulatedNode(number int) *corev1.Node {
 	}
 }
 
-// upperHalves returns the upper half of each pod subnet, which all simulated nodes share as their
-// pod CIDRs. Without preset CIDRs, the controller manager would allocate one to each simulated node
-// and leave none for real nodes. The CIDRs must be inside the pod subnets, or the controller
-// manager fails to restart.
+// upperHalves returns the upper half of each pod subnet. All simulated nodes share these as their
+// pod CIDRs, so that they do not use up the CIDRs that real nodes need. A range outside the pod
+// subnets would not work: kube-controller-manager would fail on its next start.
 func upperHalves(subnets []netip.Prefix) []string {
 	var halves []string
 	for _, s := range subnets {

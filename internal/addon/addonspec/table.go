@@ -50,7 +50,7 @@ type Addon struct {
 	own []manifest
 }
 
-// File is a file in a Go module, or a glob within one directory. See build.ModuleFile.
+// File identifies manifests in a Go module, by path or single-directory glob. See build.ModuleFile.
 type File struct {
 	Graph  string `yaml:"graph" json:"graph"`
 	Module string `yaml:"module" json:"module,omitempty"`
@@ -180,7 +180,7 @@ func (t *Table) unknown(name string) error {
 
 // Artifacts lists the images and files that add-ons need and that are not embedded in kluster.
 type Artifacts struct {
-	Images []string // last elements of the repository names, without duplicates
+	Images []string // short names (no registry, path or tag), without duplicates
 	Files  []File   // without duplicates
 }
 

@@ -50,7 +50,7 @@ func tempPrefix(target string) string {
 // removeStale removes temporary copies of the target file that killed processes left behind.
 func removeStale(target string) {
 	dir, prefix := filepath.Split(tempPrefix(target))
-	entries, _ := os.ReadDir(cmp.Or(dir, ".")) // the caller gets the error when it creates the file
+	entries, _ := os.ReadDir(cmp.Or(dir, ".")) // best effort
 	for _, e := range entries {
 		rest, ours := strings.CutPrefix(e.Name(), prefix)
 		var pid int

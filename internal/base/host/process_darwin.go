@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Boot returns an ID for the current boot. It prefers the boot session UUID because a Mac's
-// hostname is not unique and changes with the network.
+// Boot returns an ID for the current boot. The hostname is only a fallback, because on a Mac it is
+// not unique and changes with the network.
 func Boot() (string, error) {
 	if id, err := unix.Sysctl("kern.bootsessionuuid"); err == nil {
 		return id, nil

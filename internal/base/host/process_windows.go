@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// Boot returns the hostname. No boot ID is needed, because process start times on Windows are
-// wall-clock times.
+// Boot returns the hostname in place of a boot ID. On Windows, a PID and a start time already
+// identify a process across reboots.
 func Boot() (string, error) { return os.Hostname() }
 
 // Started returns the start time of a process. If the process has exited, the error wraps

@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// Limits that several formats share.
+// Limits on parsed and decompressed input.
 const (
 	quantityLength = 64
 	// JSONObjects limits the number of objects in a document, because decoding even "{}" can

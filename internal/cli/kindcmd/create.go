@@ -25,8 +25,8 @@ type createOptions struct {
 	wait                          time.Duration
 }
 
-// timeout returns the time limit for creating the cluster, after which the cluster is deleted. The
-// limit always exceeds --wait, because an expired --wait must not delete the cluster.
+// timeout returns the time limit for creating the cluster. Exceeding it deletes the cluster, so it
+// must be longer than --wait, which leaves the cluster running when it expires.
 func (o *createOptions) timeout() time.Duration { return createTimeout + max(0, o.wait) }
 
 func newCreateCmd(a *app) *cobra.Command {

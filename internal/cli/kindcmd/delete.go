@@ -113,8 +113,8 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 // isForeign reports whether a node was created by kind rather than kluster.
 func isForeign(n provider.Node) bool { return n.Labels[nodespec.LabelCluster] == "" }
 
-// usesKindNames reports whether kind commands may act on a cluster: either it uses kind's naming
-// scheme, or kluster has no containers for it. It returns false for clusters from "kluster create".
+// usesKindNames returns false for clusters from "kluster create", which kind commands must not
+// touch. It returns true for any other name, even if no such cluster exists.
 func (a *app) usesKindNames(ctx context.Context, name string) (bool, error) {
 	p, err := a.provider(ctx)
 	if err != nil {

@@ -60,7 +60,8 @@ func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
 	return fmt.Sprintf(`cluster %q was created by "kluster create", and kind commands only see clusters from "kind create cluster"; run: kluster %s --cluster %[1]s`, name, equivalent)
 }
 
-// notFound adds a hint to a "cluster not found" error if "kluster create" created the cluster.
+// notFound adds a hint to a "cluster not found" error if the cluster does exist, but is hidden from
+// kind commands because it came from "kluster create".
 func (a *app) notFound(ctx context.Context, err error, name, equivalent string) error {
 	if hint := a.nativeHint(ctx, name, equivalent); hint != "" {
 		return failure.With(err, failure.Hint("%s", hint))
@@ -68,8 +69,8 @@ func (a *app) notFound(ctx context.Context, err error, name, equivalent string) 
 	return err
 }
 
-// sayNativeHint prints the hint from nativeHint. It is for commands that succeed even if the
-// cluster does not exist.
+// sayNativeHint suggests the equivalent kluster command if the cluster came from "kluster create".
+// It is for kind commands that do not treat a missing cluster as an error.
 func (a *app) sayNativeHint(ctx context.Context, name, equivalent string) {
 	if hint := a.nativeHint(ctx, name, equivalent); hint != "" {
 		a.say("hint: %s", hint)

@@ -115,7 +115,7 @@ func (s *Set) addEdits(edits specs.ContainerEdits) error {
 
 func (s *Set) mount(file *string, readOnly bool) error {
 	if _, err := os.Stat(*file); err != nil {
-		return failure.With(err, failure.Hint("generate the spec again if the driver was updated"))
+		return failure.With(err, failure.Hint("if the device driver was updated, regenerate its CDI spec"))
 	}
 	m := provider.Mount{HostPath: *file, Path: path.Join(hostFiles, "rw", *file), ReadOnly: readOnly}
 	if readOnly {

@@ -21,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Set holds the device files, mounts and configuration that a node needs to give pods devices.
+// Set holds the device files, mounts and configuration that expose host devices to a node's pods.
 type Set struct {
 	Paths     []string
 	Mounts    []provider.Mount
@@ -50,7 +50,7 @@ func Resolve(requested, cdiDirs []string) (s Set, err error) {
 
 var notInName = regexp.MustCompile(`[^A-Za-z0-9_.]+`)
 
-// addPath adds a device file, or all device files in a directory, as one resource.
+// addPath exposes a device file, or a directory of them, as one Kubernetes extended resource.
 func (s *Set) addPath(device string) error {
 	name := notInName.ReplaceAllString(strings.TrimPrefix(device, "/dev/"), "-")
 	name = name[max(0, len(name)-validation.LabelValueMaxLength):] // links in /dev/disk/by-id can be longer

@@ -11,7 +11,7 @@ import (
 // Kind is the category of a Cause.
 type Kind string
 
-// The kinds of Cause, in causal order: a problem can lead to the problems listed after it.
+// Problem categories, root causes first: each can lead to those listed after it.
 const (
 	KindNodeStopped   Kind = "node-stopped"
 	KindDiskPressure  Kind = "disk-pressure"
@@ -41,7 +41,7 @@ type Cause struct {
 	Object string `json:"object,omitempty"`
 	// Text describes the problem in one sentence without a final period.
 	Text string `json:"text"`
-	// ExitCode is the container's exit code, or nil for other causes.
+	// ExitCode is set if the problem is a container that exited.
 	ExitCode *int `json:"exitCode,omitempty"`
 	// Times is the number of matching log lines, or 0 if they are not counted.
 	Times int `json:"times,omitempty"`
@@ -51,8 +51,8 @@ type Cause struct {
 	File string `json:"file,omitempty"`
 
 	// These flags keep a problem from being listed twice:
-	//   - redundantWithAPI: omit this cause if the API server is up and can report it instead.
-	//   - kernel: an OOM kill seen in dmesg. Omit it if another source reports one on this node.
+	//   - redundantWithAPI: omit the problem if the API server is up, as it has more detail.
+	//   - kernel: an OOM kill from dmesg. Omit it if the node has one from another source.
 	redundantWithAPI, kernel bool
 }
 

@@ -8,8 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// pressures maps node conditions to cause kinds. Each of these conditions indicates a problem when
-// its status is True.
+// pressures maps the node conditions that are unhealthy when True to problem categories.
 var pressures = map[corev1.NodeConditionType]Kind{
 	corev1.NodeDiskPressure:       KindDiskPressure,
 	corev1.NodeMemoryPressure:     KindPressure,
@@ -40,7 +39,7 @@ func nodeCauses(nodes []corev1.Node) []Cause {
 	return causes
 }
 
-// waits maps a container's Waiting reason to a cause kind. Transient reasons are not listed.
+// waits maps a container's Waiting reason to a problem category. Transient reasons are omitted.
 var waits = map[string]Kind{
 	"ErrImagePull": KindImagePull, "ImagePullBackOff": KindImagePull, "InvalidImageName": KindImagePull,
 	"ErrImageNeverPull": KindImagePull, "ImageInspectError": KindImagePull, "RegistryUnavailable": KindImagePull,

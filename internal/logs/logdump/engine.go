@@ -14,7 +14,7 @@ import (
 // engineFile holds the container engine's description of a machine.
 const engineFile = "engine.json"
 
-// engine writes engineFile, and records a cause if the machine is not running.
+// engine exports the machine's container details. It reports a problem unless the machine is up.
 func (n *nodeExport) engine() {
 	known := n.Node
 	known.Labels = maps.Clone(known.Labels)

@@ -12,11 +12,11 @@ import (
 // pattern matches systemd journal lines that indicate a known problem.
 type pattern struct {
 	kind Kind
-	// line is the regular expression for the log line. Its first group, if any, captures the
-	// affected object. Lines about the same object are merged into one cause.
+	// line matches the log line. Its first group, if any, captures what is affected, such as a
+	// process name. Lines with the same captured text are reported as one problem.
 	line *regexp.Regexp
 	text string // "%s" is replaced with the object
-	// redundantWithAPI is set if the API server, when available, reports this cause in more detail.
+	// redundantWithAPI omits the problem if the API server is up, as it has more detail.
 	redundantWithAPI bool
 }
 
@@ -28,7 +28,7 @@ var patterns = []pattern{
 	{KindOOM, regexp.MustCompile(`Out of memory: Killed process \d+ \(([^)]*)\)`), "the kernel OOM-killed process %s", false},
 }
 
-// readKubelet and readRuntime scan the kubelet and runtime journals for causes.
+// readKubelet and readRuntime scan the kubelet and runtime journals for known problems.
 func (n *nodeExport) readKubelet(text []byte) { n.findLines(kubeletFile, text) }
 func (n *nodeExport) readRuntime(text []byte) { n.findLines(runtimeFile, text) }
 
@@ -78,14 +78,14 @@ func (n *nodeExport) readKernel(text []byte) {
 	}
 }
 
-// fullDisk is the usage, in percent, at which a node's filesystem is reported as a cause.
+// fullDisk is the usage, in percent, at which a node's filesystem is reported as full.
 const fullDisk = 97
 
 // watchedMounts are the mount points that a node writes to.
 var watchedMounts = []string{"/", "/var", "/var/log", "/var/lib/kubelet", "/var/lib/etcd", "/var/lib/containerd", "/var/lib/docker", "/var/lib/containers"}
 
-// readDisks records a cause for each full filesystem in the output of df. The columns are
-// filesystem, blocks, used, available, capacity and mount point.
+// readDisks reports each full filesystem in the output of df. The columns are filesystem, blocks,
+// used, available, capacity and mount point.
 func (n *nodeExport) readDisks(text []byte) {
 	seen := map[string]bool{} // report a filesystem once, even if it has several mounts
 	for _, mount := range watchedMounts {

@@ -170,7 +170,7 @@ func isCancellation(err, cause error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || strings.HasSuffix(err.Error(), cause.Error())
 }
 
-// find adds a likely cause of failure to the findings.
+// find records a problem for the summary.
 func (e *export) find(c Cause) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -30,8 +30,7 @@ type nodeExport struct {
 	mu sync.Mutex
 	// lastLines holds each container's last log line, keyed by podKey.
 	lastLines map[string]lastLine
-	// containers holds the container statuses from the runtime. The asked field is true if the
-	// runtime returned them successfully.
+	// containers holds the runtime's container statuses; asked is true if fetching them succeeded.
 	containers []container
 	asked      bool
 }
@@ -62,7 +61,7 @@ func (n *nodeExport) gather(ctx context.Context) {
 
 func (n *nodeExport) file(name string) string { return path.Join(n.dir, name) }
 
-// find adds a problem on this machine to the findings.
+// find records a problem on this machine for the summary.
 func (n *nodeExport) find(c Cause) {
 	c.Node = n.Name
 	n.export.find(c)
@@ -153,8 +152,8 @@ func (n *nodeExport) unpackRun(ctx context.Context, below string, args []string)
 	return cmp.Or(err, <-ended)
 }
 
-// unpackCopy copies a file or directory out of the machine and passes the archive to unpack. The
-// machine does not need to be running. A missing path is ignored.
+// unpackCopy copies a file or directory from the machine into the export, even if the machine is
+// stopped. A missing path is ignored.
 func (n *nodeExport) unpackCopy(ctx context.Context, file, below string, take wanted, limit int64) error {
 	stream, err := n.Provider.CopyFrom(ctx, n.ID, file)
 	if errors.Is(err, provider.ErrNotFound) {

@@ -11,7 +11,7 @@ const unitProperties = "Id,LoadState,ActiveState,SubState,Result,ExecMainStatus,
 // manyRestarts is the restart count at which a unit is considered unhealthy even if it is active.
 const manyRestarts = 5
 
-// readStates records a cause for each unhealthy kubelet or runtime unit.
+// readStates reports the kubelet's and the runtime's systemd units if they are unhealthy.
 func (n *nodeExport) readStates(text []byte) {
 	for _, unit := range parseUnits(string(text)) {
 		if output := unit.problem(); output != "" {

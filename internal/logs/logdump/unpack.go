@@ -155,8 +155,7 @@ func lineTime(line []byte) (time.Time, bool) {
 	return at, err == nil
 }
 
-// sinceWriter drops log lines until it sees a timestamp at or after the cutoff (the since field).
-// From then on, it passes all lines through.
+// sinceWriter drops log lines until it reaches the cutoff time, then passes all lines through.
 type sinceWriter struct {
 	since time.Time
 	w     io.Writer

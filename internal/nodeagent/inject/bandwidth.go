@@ -15,8 +15,8 @@ import (
 // has already been sent, so it is policed: excess packets are dropped, and TCP senders slow down.
 
 const (
-	// rateQueue is the qdisc handle, and rateClass is the class for traffic to the peers. Other
-	// traffic is unclassified and not shaped.
+	// rateQueue is the HTB qdisc's handle, and rateClass is its class for rate-limited traffic. Other
+	// traffic is not shaped.
 	rateQueue, rateClass = "1f:", "1f:1"
 	// burst is the burst size in bytes. Packets between containers can be up to 64 KiB.
 	burst = 64 << 10

@@ -61,8 +61,8 @@ func fillDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
 	return m.whileEtcdPaused(ctx, m.disk().Fill)
 }
 
-// emptyDisk reverts a disk-full fault by moving etcd's data back to its volume. The kubelet and
-// etcd stay stopped until the move succeeds. The kubelet restart clears etcd's CrashLoopBackOff.
+// emptyDisk reverts a disk-full fault. It stops the kubelet and etcd, and moves etcd's data back to
+// its volume. If that succeeds, it restarts the kubelet, which clears etcd's CrashLoopBackOff.
 func emptyDisk(ctx context.Context, m *Machine, _ faultspec.Order) error {
 	return m.withoutEtcd(ctx, func() error { return m.disk().MoveBack(ctx) })
 }
@@ -84,9 +84,9 @@ func (m *Machine) withoutEtcd(ctx context.Context, do func() error) error {
 	return m.run(ctx, "systemctl", "start", kubelet)
 }
 
-// killAPIServer kills the node's API server, which cannot work while the local etcd is stopped. If
-// the API server kept running, its open connections would delay etcd's shutdown. Also, the
-// restarted kubelet would hang on an API request for its Node instead of starting etcd.
+// killAPIServer kills the node's API server, which is useless while etcd is stopped. Otherwise:
+//   - its open connections would delay etcd's shutdown;
+//   - the restarted kubelet would hang fetching its Node object, and not start etcd.
 func (m *Machine) killAPIServer() error {
 	pids, err := m.pidsOf("apiserver")
 	return errors.Join(err, m.killAll(pids))

@@ -107,8 +107,8 @@ func (m *Machine) Check(ctx context.Context, o faultspec.Order) error {
 // Start creates the timer that reverts a fault, and then injects the fault. If the injection fails,
 // Start reverts it immediately.
 func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
-	// A one-shot fault has nothing to revert, so it needs no state file. It can therefore also run
-	// on a load balancer, which has nowhere to store one.
+	// A one-shot fault, such as killing a process once, has nothing to revert. Skip the state file,
+	// which a load balancer would have nowhere to store.
 	if !o.Lasts() {
 		if err := m.Check(ctx, o); err != nil {
 			return err
@@ -126,7 +126,6 @@ func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
 	})
 }
 
-// The do method writes a fault's state file, starts the revert timer, and then injects the fault.
 func (m *Machine) do(ctx context.Context, k kind, o faultspec.Order) error {
 	if err := m.record(o); err != nil {
 		return err
@@ -179,8 +178,8 @@ func (m *Machine) undo(ctx context.Context, o faultspec.Order) error {
 	return m.removeRecord(o.ID)
 }
 
-// Work is the main function of the worker process that startWork launches. It returns when the
-// fault expires, even if the worker is never told to stop.
+// Work is the main function of the worker process that sustains a fault, for example by holding
+// memory. It returns when ctx is canceled or the fault expires.
 func (m *Machine) Work(ctx context.Context, id string) error {
 	if err := faultspec.CheckID(id); err != nil {
 		return err

@@ -232,7 +232,7 @@ func TestRefusals(t *testing.T) {
 		"kernel":             {order(faultspec.Partition, nil), func(f *fakeNode) { f.broken = "--check" }, "the kernel rejected the nftables rules"},
 		"nothing to kill":    {order(faultspec.KillProcess, map[string]string{"process": "etcd"}), nil, "etcd is not running"},
 		"more than there is": {order(faultspec.Memory, map[string]string{"size": "4Gi"}), nil, "3072 MiB available, 4096 MiB requested"},
-		"no limit, no size":  {order(faultspec.Memory, nil), nil, "no limit of its own"},
+		"no limit, no size":  {order(faultspec.Memory, nil), nil, "has no memory limit"},
 		"from outside":       {order(faultspec.Pause, nil), nil, "is not supported by this node"},
 	} {
 		t.Run(name, func(t *testing.T) {

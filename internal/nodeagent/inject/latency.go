@@ -11,10 +11,11 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/delay"
 )
 
-// Latency is added to incoming packets: an NFQUEUE rule passes them to a process that delays them
-// (see package delay). sch_netem is not used, because fewer kernels have it, it affects a whole
-// interface, and it only delays outgoing packets. NFQUEUE cannot be used for outgoing packets,
-// because TCP stops sending once about two packets are queued on the sender.
+// An NFQUEUE rule passes incoming packets to a process that delays them (see package delay). This
+// does not work for outgoing packets: TCP stops sending once about two are queued locally.
+//
+// netem is not used, because fewer kernels have it, it affects a whole interface, and it delays
+// only outgoing packets.
 
 // delayQueue is the NFQUEUE number. A node has at most one latency fault at a time.
 const delayQueue = 27641

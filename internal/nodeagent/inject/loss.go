@@ -15,9 +15,9 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
-// The sender must not notice that a packet was lost. An egress drop rule would be noticed: UDP gets
-// an error, and TCP does not count the packet as sent. Outgoing packets are therefore forwarded to
-// a "sink" link, which is down and discards them.
+// Outgoing packets are discarded by forwarding them to a "sink" interface that is down. A plain
+// drop rule would not act like real packet loss, because the sender would notice: UDP gets an
+// error, and TCP does not count the packet as sent.
 const (
 	sink    = "kluster-sink"
 	sinkEnd = "kluster-sink-e" // the sink's veth peer
@@ -68,8 +68,8 @@ func lossRules(o faultspec.Order, sinkLink string) (string, error) {
 	return b.String(), nil
 }
 
-// checkLoss validates the rules with the kernel. The sink link does not exist yet, so the check
-// uses the loopback interface instead.
+// checkLoss validates the packet loss rules with the kernel. The interface that they forward
+// dropped packets to does not exist yet, so the check substitutes "lo".
 func checkLoss(ctx context.Context, m *Machine, o faultspec.Order) error {
 	text, err := lossRules(o, "lo")
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 func faultTable(id string) string { return "kluster_fault_" + id }
 
 const (
-	// These are netfilter hook priorities. onArrival is before conntrack and NAT, so its rules see
-	// packets as the peer sent them. onLeaving is after both.
+	// Netfilter hook priorities. Incoming packets are filtered before conntrack and NAT, and outgoing
+	// packets after them, so the rules see the addresses that are on the wire.
 	onArrival = -450
 	onLeaving = 450
 )

@@ -46,8 +46,7 @@ const (
 	hostReserve = 1 << 30
 )
 
-// checkMemory checks that enough memory is free, so that the fault only causes pressure and nothing
-// outside the node is OOM-killed.
+// checkMemory checks that enough memory is free for the fault, to avoid OOM kills on the host.
 func checkMemory(_ context.Context, m *Machine, o faultspec.Order) error {
 	_, err := m.sizeOf(o)
 	return err
@@ -67,7 +66,7 @@ func (m *Machine) sizeOf(o faultspec.Order) (int64, error) {
 	case err != nil:
 		return 0, err
 	case !limited && wanted == 0:
-		return 0, refuse("--%s is required because the node has no limit of its own on memory", faultspec.ParamSize)
+		return 0, refuse("--%s is required because the node has no memory limit", faultspec.ParamSize)
 	case wanted == 0:
 		return int64(defaultShare * float64(free)), nil
 	case wanted > free:

@@ -60,8 +60,8 @@ func killAgain(ctx context.Context, m *Machine, o faultspec.Order) error {
 	return nil
 }
 
-// restart brings a process back when the fault that kept killing it ends. Otherwise, systemd would
-// leave some units failed, and a static pod would stay in CrashLoopBackOff for up to five minutes.
+// restart starts a process again after a fault has killed it repeatedly. Otherwise, its systemd
+// unit could stay failed, or its static pod stay in CrashLoopBackOff for up to five minutes.
 func restart(ctx context.Context, m *Machine, o faultspec.Order) error {
 	p, _ := faultspec.GetProcess(o.Params[faultspec.ParamProcess])
 	units, err := m.unitsOf(p)

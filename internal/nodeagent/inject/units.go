@@ -16,8 +16,7 @@ const (
 	// undoRetry is the delay before a failed undo is retried. It keeps the retries under systemd's
 	// limit of five starts in ten seconds.
 	undoRetry = 3 * time.Second
-	// workerGrace is how long a worker may outlive its fault. If the undo has not stopped the
-	// worker by then, systemd kills it.
+	// workerGrace is how long a worker may outlive its fault before systemd kills it.
 	workerGrace = 5 * time.Second
 	// workerStartTimeout is the timeout for the worker to report readiness.
 	workerStartTimeout = "20s"

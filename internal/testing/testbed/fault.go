@@ -12,8 +12,8 @@ import (
 // Kind is a way in which a server misbehaves.
 type Kind string
 
-// Kinds of fault. Stall, Truncate and Corrupt take effect halfway through the file, not halfway
-// through the requested range. A client therefore cannot get past the fault by resuming a download.
+// Kinds of fault. Stall, Truncate and Corrupt always occur at the file's midpoint, even for Range
+// requests, so that a client cannot avoid them by resuming the download.
 const (
 	Stall       Kind = "stall"    // stops sending and keeps the connection open
 	Truncate    Kind = "truncate" // closes the connection
