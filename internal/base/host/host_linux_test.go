@@ -19,7 +19,11 @@ import (
 )
 
 func TestStartedOfZombie(t *testing.T) {
-	cmd := exec.CommandContext(t.Context(), "true")
+	name := filepath.Join(t.TempDir(), "a (1) copy") // the name appears in /proc/PID/stat
+	if err := os.Symlink("/bin/true", name); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), name)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"strings"
@@ -32,9 +33,8 @@ func Started(pid int) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("reading the start time of process %d: %w", pid, err)
 	}
-	// The second field is the command in parentheses and may contain spaces.
-	_, rest, _ := strings.Cut(string(stat), ") ")
-	fields := strings.Fields(rest)
+	// The second field is the command in parentheses and may contain any character.
+	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 	if len(fields) < 20 {
 		return "", fmt.Errorf("reading the start time of process %d: unexpected stat format", pid)
 	}
