@@ -16,10 +16,9 @@ import (
 	"time"
 )
 
-// guardScript stops the suite when EOF on stdin shows that the runner has exited. It sends SIGINT
-// so that specs can clean up, then kills the process group after at most $1 seconds. Some suites
-// interrupt themselves when the runner exits. For those it skips SIGINT, because a second
-// interrupt would abort their cleanup.
+// guardScript stops the suite if kluster exits, which closes the script's stdin. The suite gets $1
+// seconds to clean up before it is killed. SIGINT goes only to suites that do not detect kluster's
+// exit themselves, because a second interrupt would abort the cleanup.
 const guardScript = `
 trap '' INT TERM HUP
 watches= pid=

@@ -26,7 +26,7 @@ func claimKey(volume *object) string {
 	return claims + volume.text("spec", "claimRef", "namespace") + "/" + volume.text("spec", "claimRef", "name")
 }
 
-// deletedVolumes returns the names of the saved volumes that a provisioner may have started to delete.
+// deletedVolumes returns the checkpoint's volumes whose data a provisioner may be deleting.
 func (r *reset) deletedVolumes(live state) (names []string) {
 	gone := func(key string) bool { return live != nil && isGone(difference{saved: r.state[key], live: live[key]}) }
 	for _, dir := range xslices.FlatMap(r.from.Nodes, func(n Node) []string { return n.Volumes }) {

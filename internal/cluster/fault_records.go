@@ -122,7 +122,7 @@ func (env *Env) overdue(ctx context.Context, g GuardedFault) bool {
 	return err == nil && guard == nil
 }
 
-// UndoOverdue undoes every fault, in any cluster, whose background process is late or has died. It
+// UndoOverdue undoes faults that have expired or lost their background process, in all clusters. It
 // continues after errors. If no faults are recorded, it makes a single provider call.
 func (env *Env) UndoOverdue(ctx context.Context) error {
 	all, bad, err := env.recorded(ctx, "")

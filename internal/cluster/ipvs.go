@@ -18,7 +18,7 @@ func (env *Env) CheckIPVS(host provider.Host) error {
 		env.Reporter.Note("kubeProxyMode ipvs requires the ip_vs kernel module; kluster cannot check whether the nodes' host has it")
 	case !has:
 		return &InputError{Err: failure.With(errors.New("networking.kubeProxyMode: the host's kernel does not support IPVS"),
-			failure.Hint("use iptables or nftables, or load the ip_vs kernel module"))}
+			failure.Hint("set the kube-proxy mode to iptables or nftables, or load the ip_vs kernel module"))}
 	}
 	return nil
 }

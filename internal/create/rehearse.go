@@ -46,8 +46,7 @@ func (c *creation) rehearse(ctx context.Context) (*creation, error) {
 	return r, nil
 }
 
-// renderRuntime checks that a node's container runtime patches can be applied. Otherwise the node
-// would fail to boot.
+// renderRuntime renders a node's container runtime config, to catch invalid patches before boot.
 func (c *creation) renderRuntime(n clusterconfig.Node) error {
 	conf := c.nodeConf(n)
 	runtime, err := cri.Get(n.Runtime)

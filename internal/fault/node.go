@@ -168,7 +168,7 @@ func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error
 		orders = append(orders, faultspec.Order{Active: h.Active, Node: n.Name, Peers: peers[n.Name]})
 	}
 	if len(orders) == 0 {
-		return nil, &cluster.InputError{Err: errors.New("no running node found at the other end of the network fault")}
+		return nil, &cluster.InputError{Err: errors.New("a network fault needs at least one running peer besides its target nodes")}
 	}
 	return orders, nil
 }

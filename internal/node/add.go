@@ -25,9 +25,10 @@ type AddOptions struct {
 	Cluster string
 	Role    nodespec.Role
 	Count   int
-	// Runtime and OCIRuntime default to those of the first running control plane. Image defaults to an
-	// existing node's image that has these runtimes, or else to the one "kluster create" would use.
-	Runtime, OCIRuntime, Image string
+	// Runtime and OCIRuntime default to those of the first running control plane.
+	Runtime, OCIRuntime string
+	// Image is the node image. By default, an existing node's image is reused if it has both runtimes.
+	Image string
 	// Wait is the timeout for each step, including the wait for the nodes to become ready.
 	Wait time.Duration
 }

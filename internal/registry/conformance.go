@@ -130,7 +130,7 @@ func (r *registry) create(ctx context.Context) (err error) {
 		Command: []string{"sh", "-c", fmt.Sprintf("%[1]s await file %[2]s && exec %[1]s registry %[3]s :%[4]d", nodespec.NodeBinary, filledFile, ImagesDir, registryPort)},
 	})
 	if errors.Is(err, provider.ErrNameTaken) {
-		return fmt.Errorf("another process is creating the registry, or its name is in use: %w", err)
+		return fmt.Errorf("the registry's container name is in use, possibly by another kluster process: %w", err)
 	}
 	if err == nil {
 		err = r.fill(ctx, node)

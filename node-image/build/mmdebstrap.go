@@ -55,7 +55,7 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 	cmd.SysProcAttr = cache.OwnMounts(ctx)
 	err = nodeimage.RunCommand(ctx, cmd, debianArchive)
 	if err != nil && strings.Contains(err.Error(), "NO_PUBKEY") {
-		return failure.With(err, failure.Hint("the mirror is not signed by a Debian key that kluster knows: check apt's sources, or upgrade kluster"))
+		return failure.With(err, failure.Hint("the Debian mirror uses an unknown signing key: check the host's apt sources, or upgrade kluster"))
 	}
 	return err
 }

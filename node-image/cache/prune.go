@@ -15,8 +15,8 @@ import (
 
 // PruneOptions selects the cache entries that Prune removes.
 type PruneOptions struct {
-	// Unused selects the entries that have not been used for this long; 0 selects all. Unless it is
-	// 0, entries from offline bundles are kept, because the host may be unable to rebuild them.
+	// Unused is how long an entry must be unused before it is removed. Entries from offline bundles
+	// are kept, because the host may be unable to rebuild them. A value of 0 removes everything.
 	Unused time.Duration
 	DryRun bool // report without removing
 }

@@ -99,7 +99,7 @@ var _ = Describe("Pressure", Serial, harness.Long, func() {
 
 		r := c.Run(ctx, "fault", "memory", "worker-1", "--cluster", c.Name)
 		Expect(r.Code).To(Equal(4), r.String())
-		Expect(r.Stderr).To(ContainSubstring("no limit of its own"))
+		Expect(r.Stderr).To(ContainSubstring("has no memory limit"))
 		Expect(r.Stderr).To(ContainSubstring("nothing was changed"))
 	})
 

@@ -26,7 +26,7 @@ const (
 
 	// RuntimeFile is the Go runtime source file that maps the heap.
 	RuntimeFile = "src/runtime/mem_linux.go"
-	// Mapped is the line of RuntimeFile above which Make inserts a call to request huge pages.
+	// Mapped is the text in RuntimeFile before which the request for huge pages is inserted.
 	Mapped     = "\t// Disable huge pages if the GODEBUG for it is set.\n"
 	askForHuge = "\tsysHugePageOS(v, n)\n"
 
