@@ -17,7 +17,7 @@ import (
 // full matches the result of a command that failed on a full disk: exit status 4 and a hint.
 func full(says string) types.GomegaMatcher {
 	return And(HaveField("Code", 4), HaveField("Stderr", And(
-		MatchRegexp("no space left on device|the container engine's disk is full"), MatchRegexp(says))))
+		MatchRegexp("[Nn]o space left on device|the container engine's disk is full"), MatchRegexp(says))))
 }
 
 var _ = Describe("A disk that is full", Serial, harness.Long, func() {

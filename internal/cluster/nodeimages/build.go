@@ -46,7 +46,7 @@ func (r *request) buildImage(ctx context.Context) (*found, error) {
 }
 
 // cacheNeed is the cache space needed to build all components.
-const cacheNeed = "5 GB"
+const cacheNeed = "6 GB"
 
 // isDiskFull reports whether err, or the build output attached to it, shows that a host disk is
 // full. It returns false for errors from the container engine's storage or from inside a container.
@@ -56,7 +56,7 @@ func isDiskFull(err error) bool {
 		return false
 	}
 	output := err.Error() + strings.Join(failure.Outputs(err), "")
-	return host.DiskFull(err) || strings.Contains(output, syscall.ENOSPC.Error())
+	return host.DiskFull(err) || strings.Contains(strings.ToLower(output), syscall.ENOSPC.Error())
 }
 
 // fullCacheError adds a hint about the disk space that a build needs.

@@ -22,6 +22,7 @@ func TestIsDiskFull(t *testing.T) {
 		"none":                    {nil, false},
 		"another":                 {errors.New("broken"), false},
 		"a file":                  {fmt.Errorf("writing: %w", &os.PathError{Op: "write", Path: "/a", Err: syscall.ENOSPC}), true},
+		"apt":                     {errors.New("E: Write error - write (28: No space left on device)"), true},
 		"a tool's output":         {fmt.Errorf("go build: %w", failure.New("exit status 1", failure.Output("link: "+output))), true},
 		"the engine's":            {fmt.Errorf("loading: %w: write /a: %s", provider.ErrNoSpace, output), false},
 		"in a throw-away machine": {&provider.ExecError{Output: output}, false},
