@@ -89,7 +89,7 @@ func (x *experiment) order(ctx context.Context, lasts time.Duration, machines ..
 	}
 	r := c.Run(ctx, append(words, machines...)...)
 	if r.Code == unfitHost {
-		Skip("kluster refuses: " + r.Stderr)
+		Skip("the host does not support this fault: " + r.Stderr)
 	}
 	Expect(r.Code).To(BeZero(), r.String())
 	var made []struct{ Until time.Time }

@@ -31,7 +31,7 @@ var _ = Describe("kluster addon", harness.Short, Ordered, func() {
 		Expect(r.Stderr).To(ContainSubstring("is not installed"))
 	})
 
-	It("installs metrics-server, which has figures of all nodes then", func(ctx SpecContext) {
+	It("installs metrics-server, which reports node metrics", func(ctx SpecContext) {
 		Expect(c.Must(ctx, "addon", "install", "metrics-server", "--cluster", c.Name).Stdout).To(Equal("metrics-server\n"))
 		Expect(ofAddon(ctx, "metrics-server")).To(ContainElements(
 			"deployment.apps/metrics-server", "apiservice.apiregistration.k8s.io/v1beta1.metrics.k8s.io", "configmap/kluster-addon-metrics-server"))
@@ -56,13 +56,13 @@ var _ = Describe("kluster addon", harness.Short, Ordered, func() {
 		}
 	})
 
-	It("installs it a second time over the first", func(ctx SpecContext) {
+	It("reinstalls the add-on idempotently", func(ctx SpecContext) {
 		before := ofAddon(ctx, "metrics-server")
 		c.Must(ctx, "addon", "install", "metrics-server", "--cluster", c.Name)
 		Expect(ofAddon(ctx, "metrics-server")).To(ConsistOf(before))
 	})
 
-	It("leaves nothing of it", func(ctx SpecContext) {
+	It("removes all of the add-on's objects on uninstall", func(ctx SpecContext) {
 		c.Must(ctx, "addon", "uninstall", "metrics-server", "--cluster", c.Name)
 		Expect(ofAddon(ctx, "metrics-server")).To(BeEmpty())
 		Expect(c.Pods(ctx, metav1.NamespaceSystem, "metrics-server")).To(BeEmpty())

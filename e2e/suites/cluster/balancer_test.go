@@ -38,7 +38,7 @@ var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, h
 		Expect(string(out)).To(HavePrefix("web-"))
 	})
 
-	It("is reached by a port of the host that is added, until that is removed", func(ctx SpecContext) {
+	It("is reachable through an added host port until the port is removed", func(ctx SpecContext) {
 		port := func(args ...string) harness.Result {
 			return c.Run(ctx, append([]string{"port", "--cluster", c.Name}, args...)...)
 		}
@@ -71,7 +71,7 @@ var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, h
 		}
 	})
 
-	It("has an address that no node has and the engine gives to none", func(ctx SpecContext) {
+	It("gets an IP in the node subnet that no cluster container uses", func(ctx SpecContext) {
 		e := engine(ctx)
 		list, err := e.Containers(ctx, c.Name)
 		Expect(err).NotTo(HaveOccurred())
@@ -83,7 +83,7 @@ var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, h
 		}
 	})
 
-	It("with externalTrafficPolicy Local sees the address of the host", func(ctx SpecContext) {
+	It("preserves the client IP with externalTrafficPolicy Local", func(ctx SpecContext) {
 		s := balanced("local")
 		s.Spec.ExternalTrafficPolicy = corev1.ServiceExternalTrafficPolicyLocal
 		s = c.Expose(ctx, ns, s)
@@ -91,7 +91,7 @@ var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, h
 		harness.Answers(ctx, "http://"+harness.BalancerIP(s)+"/clientip", HavePrefix(host+":"))
 	})
 
-	It("has an address of its own, which is free when it is deleted", func(ctx SpecContext) {
+	It("gets a unique IP, which is released on deletion", func(ctx SpecContext) {
 		second := c.Expose(ctx, ns, balanced("second"))
 		addr := harness.BalancerIP(second)
 		Expect(addr).NotTo(Equal(harness.BalancerIP(first)))

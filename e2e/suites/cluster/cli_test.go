@@ -18,7 +18,7 @@ type info struct {
 }
 
 var _ = Describe("kluster create -o json", harness.Short, func() {
-	It("says what was made", func(ctx SpecContext) {
+	It("describes the created cluster", func(ctx SpecContext) {
 		Expect(c.Summary).To(And(
 			HaveField("Name", c.Name), HaveField("Context", "kluster-"+c.Name), HaveField("Kubeconfig", c.Kubeconfig),
 			HaveField("Server", c.Config.Host), HaveField("Seconds", BeNumerically(">", 0)),
@@ -55,7 +55,7 @@ var _ = Describe("kluster get", harness.Short, func() {
 		}
 	})
 
-	It("lists node images and what is in them", func(ctx SpecContext) {
+	It("lists node images with their manifests", func(ctx SpecContext) {
 		Expect(c.Must(ctx, "get", "images", "-o", "name").Lines()).NotTo(BeEmpty())
 		r := c.Must(ctx, "get", "images", "-o", "json")
 		var list []struct{ Manifest struct{ Kubernetes string } }
@@ -76,7 +76,7 @@ var _ = Describe("kluster get", harness.Short, func() {
 })
 
 var _ = Describe("The kubeconfig file", harness.Short, func() {
-	It("has the cluster as the current context and is its owner's alone", func() {
+	It("has the cluster as its current context, and mode 0600", func() {
 		stat, err := os.Stat(c.Kubeconfig)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(stat.Mode().Perm()).To(Equal(os.FileMode(0o600)))
@@ -88,12 +88,12 @@ var _ = Describe("The kubeconfig file", harness.Short, func() {
 })
 
 var _ = Describe("kluster exec", harness.Short, func() {
-	It("hands on exit codes, stdout and stderr", func(ctx SpecContext) {
+	It("passes through the exit status, stdout and stderr", func(ctx SpecContext) {
 		r := c.Exec(ctx, controlPlane(1), "sh", "-c", "echo out; echo err >&2; exit 42")
 		Expect(r).To(And(HaveField("Code", 42), HaveField("Stdout", "out\n"), HaveField("Stderr", ContainSubstring("err"))), r.String())
 	})
 
-	It("hands on stdin, byte for byte", func(ctx SpecContext) {
+	It("passes through stdin unchanged", func(ctx SpecContext) {
 		text := strings.Repeat("0123456789abcdef\n", 1<<14) + "\x00\xff"
 		r := c.RunIn(ctx, strings.NewReader(text), "exec", "-i", "--cluster", c.Name, controlPlane(2), "--", "cat")
 		Expect(r.Code).To(Equal(0))
@@ -121,7 +121,7 @@ var _ = Describe("kluster kubectl", harness.Short, func() {
 		Expect(r.Stdout).To(ContainSubstring("from-stdin"))
 	})
 
-	It("hands on kubectl's failure", func(ctx SpecContext) {
+	It("passes through kubectl's exit status", func(ctx SpecContext) {
 		r := c.Run(ctx, "kubectl", "--cluster", c.Name, "--", "get", "nonsense")
 		Expect(r.Code).To(Equal(1), r.String())
 	})

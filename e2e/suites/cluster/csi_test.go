@@ -84,7 +84,7 @@ var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 		}
 	})
 
-	It("leaves no data of what is deleted", func(ctx SpecContext) {
+	It("removes the data of deleted PVCs and snapshots", func(ctx SpecContext) {
 		c.Must(ctx, "kubectl", "--cluster", c.Name, "--", "delete", "-n", ns, "volumesnapshot,pvc", "--all", "--timeout=2m")
 		Eventually(ctx, func(ctx context.Context) string {
 			return c.MustExec(ctx, home, "find", "/var/lib/csi-local", "-mindepth", "2")

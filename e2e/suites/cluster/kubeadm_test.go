@@ -14,7 +14,7 @@ import (
 )
 
 var _ = Describe("kubeadm inside a control plane", harness.Short, func() {
-	It("knows every certificate", func(ctx SpecContext) {
+	It("finds every certificate", func(ctx SpecContext) {
 		out := c.MustExec(ctx, controlPlane(1), "kubeadm", "certs", "check-expiration")
 		Expect(out).NotTo(ContainSubstring("MISSING"))
 	})
@@ -27,14 +27,14 @@ var _ = Describe("kubeadm inside a control plane", harness.Short, func() {
 		c.MustExec(ctx, node, "kubectl", "--kubeconfig=/etc/kubernetes/admin.conf", "get", "--raw=/readyz")
 	})
 
-	It("makes tokens", func(ctx SpecContext) {
+	It("creates join tokens", func(ctx SpecContext) {
 		out := c.MustExec(ctx, controlPlane(3), "kubeadm", "token", "create", "--print-join-command", "--ttl=10m")
 		Expect(out).To(MatchRegexp(`kubeadm join \S+:16443 --token \S+ --discovery-token-ca-cert-hash sha256:[0-9a-f]{64}`))
 	})
 
 	// This spec runs a unit test inside a node, because the test needs a real kubeadm and may write
 	// files anywhere.
-	It("takes whatever kluster renders", func(ctx SpecContext) {
+	It("accepts the configurations that kluster renders", func(ctx SpecContext) {
 		const copied = "/root/render.test" // nothing in /tmp can be run
 		program, err := os.Open(compiledTest(ctx, "github.com/kluster-project/kluster/internal/kube/kubeadm"))
 		Expect(err).NotTo(HaveOccurred())

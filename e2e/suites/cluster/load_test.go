@@ -20,7 +20,7 @@ var _ = Describe("kluster load", harness.Short, func() {
 		}
 	})
 
-	It("sends a second time nothing, and a new version under the same name", func(ctx SpecContext) {
+	It("skips an unchanged image, and loads a changed one with the same tag", func(ctx SpecContext) {
 		const ref = "kluster.test/it-again:v1"
 		for _, says := range []string{"one", "two"} {
 			archive, err := harness.ProgramImage(ctx, GinkgoT().TempDir(), ref, "package main\n\nfunc main() { print(\""+says+"\") }\n")
@@ -36,7 +36,7 @@ var _ = Describe("kluster load", harness.Short, func() {
 		}
 	})
 
-	It("refuses images that the engine does not hold", func(ctx SpecContext) {
+	It("rejects an image that is not in the container engine", func(ctx SpecContext) {
 		r := c.Run(ctx, "load", "--cluster", c.Name, "kluster.test/it-none:v1")
 		Expect(r.Code).To(Equal(2), r.String())
 		Expect(r.Stderr).To(ContainSubstring(`looking up image "kluster.test/it-none:v1" in the container engine: not found`))

@@ -94,7 +94,7 @@ func seen(dir string, texts ...string) ([]string, error) {
 }
 
 var _ = Describe("kluster export logs", Serial, harness.Short, func() {
-	It("names what is wrong, and shows no secrets", func(ctx SpecContext) {
+	It("reports failure causes and leaks no secrets", func(ctx SpecContext) {
 		ns, stopped := c.Namespace(ctx), controlPlane(nodes)
 		plant(ctx, ns, c.Image(ctx, "busybox"))
 		Eventually(ctx, lastEnd(ns, "crash")).WithTimeout(harness.PodTimeout).Should(HaveField("ExitCode", Equal(int32(7))))
@@ -150,7 +150,7 @@ var _ = Describe("kluster logs", harness.Short, func() {
 		Expect(c.MustExec(ctx, controlPlane(1), "ps", "-eo", "args")).NotTo(ContainSubstring("journalctl --no-pager"), "it is no longer there")
 	})
 
-	It("prints what the load balancer printed", func(ctx SpecContext) {
+	It("prints the load balancer's logs", func(ctx SpecContext) {
 		Expect(c.Must(ctx, "logs", "--cluster", c.Name, "lb").Code).To(Equal(0))
 	})
 })

@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("A pod that asks much of its machine", harness.Short, func() {
+var _ = Describe("A pod with host requirements", harness.Short, func() {
 	It("starts without a capability that nodes do not have, and gets a warning", func(ctx SpecContext) {
 		ns := c.Namespace(ctx)
 		pod := harness.Pod("clock", "", harness.Idle(c.Image(ctx, "busybox")))
@@ -54,7 +54,7 @@ var _ = Describe("A pod that asks much of its machine", harness.Short, func() {
 })
 
 var _ = Describe("Timers", harness.Short, func() {
-	It("may be late in Kubernetes components, and not in pods", func(ctx SpecContext) {
+	It("have extra slack in etcd and the kubelet, but not in kube-proxy or workloads", func(ctx SpecContext) {
 		ns := c.Namespace(ctx)
 		c.RunPod(ctx, ns, harness.Pod("timers", controlPlane(1), harness.Idle(c.Image(ctx, "busybox"))))
 		Expect(c.PodExec(ctx, ns, "timers", "cat", "/proc/self/timerslack_ns").Stdout).To(Equal("50000\n"))

@@ -63,7 +63,7 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func(
 		Expect(servers).To(HaveLen(nodes))
 	})
 
-	It("joins pods across nodes, without translating addresses", func(ctx SpecContext) {
+	It("connects pods across nodes without NAT", func(ctx SpecContext) {
 		for _, client := range clients {
 			for _, server := range servers {
 				url := fmt.Sprintf("http://%s/clientip", net.JoinHostPort(server.Status.PodIP, fmt.Sprint(harness.WebPort)))
@@ -75,12 +75,12 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func(
 		}
 	})
 
-	It("carries a ClusterIP Service to every node and pod", func(ctx SpecContext) {
+	It("routes to a ClusterIP Service from every node and pod", func(ctx SpecContext) {
 		s := service(ctx, harness.Service("cluster-ip", "web", corev1.ServiceTypeClusterIP))
 		everywhere(ctx, "http://"+s.Spec.ClusterIP+"/hostname")
 	})
 
-	It("carries a NodePort Service, on every node's address, to every node and pod", func(ctx SpecContext) {
+	It("routes to a NodePort Service on every node IP, from every node and pod", func(ctx SpecContext) {
 		s := service(ctx, harness.Service("node-port", "web", corev1.ServiceTypeNodePort))
 		for _, n := range c.Nodes(ctx) {
 			everywhere(ctx, fmt.Sprintf("http://%s:%d/hostname", harness.InternalIP(n), s.Spec.Ports[0].NodePort))
@@ -108,7 +108,7 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func(
 		}
 	})
 
-	It("refuses at once what no Service serves", func(ctx SpecContext) {
+	It("immediately refuses connections to unexposed Service ports and Services without endpoints", func(ctx SpecContext) {
 		s := service(ctx, harness.Service("one-port", "web", corev1.ServiceTypeClusterIP))
 		none := service(ctx, harness.Service("no-pods", "nobody", corev1.ServiceTypeClusterIP))
 		for _, target := range []string{s.Spec.ClusterIP + ":81", s.Spec.ClusterIP + ":443", none.Spec.ClusterIP + ":80"} {

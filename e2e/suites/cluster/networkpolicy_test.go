@@ -77,7 +77,7 @@ var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
 		friend, stranger = made[0], made[1]
 	})
 
-	It("keeps those out that it does not allow, on every node, and no probe", func(ctx SpecContext) {
+	It("blocks disallowed clients on every node, but not kubelet probes", func(ctx SpecContext) {
 		reaches(ctx, stranger, 0)
 		policy(ctx, "deny", "web", func(*networkingv1.NetworkPolicySpec) {})
 		port := intstr.FromInt32(harness.WebPort)
@@ -105,7 +105,7 @@ var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
 		reaches(ctx, friend, 0)
 	})
 
-	It("holds for a pod from its first moment on", func(ctx SpecContext) {
+	It("applies to a new pod as soon as it starts", func(ctx SpecContext) {
 		policy(ctx, "mute", "born", func(s *networkingv1.NetworkPolicySpec) {
 			s.PolicyTypes = []networkingv1.PolicyType{networkingv1.PolicyTypeEgress}
 		})
@@ -114,7 +114,7 @@ var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
 		Expect(c.FinishPod(ctx, ns, born)).To(Equal("closed\n"))
 	})
 
-	It("leaves nothing behind", func(ctx SpecContext) {
+	It("leaves no nftables table after deletion", func(ctx SpecContext) {
 		Expect(tables(ctx)).To(HaveLen(nodes))
 		err := c.Client.NetworkingV1().NetworkPolicies(ns).DeleteCollection(ctx, metav1.DeleteOptions{}, metav1.ListOptions{})
 		Expect(err).NotTo(HaveOccurred())

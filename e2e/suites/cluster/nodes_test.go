@@ -19,7 +19,7 @@ var _ = Describe("The nodes", harness.Short, func() {
 		Expect(c.NotReady(ctx)).To(BeEmpty())
 	})
 
-	It("are all control planes that take pods", func(ctx SpecContext) {
+	It("are all schedulable control planes", func(ctx SpecContext) {
 		for _, n := range c.Nodes(ctx) {
 			Expect(n.Labels).To(HaveKey("node-role.kubernetes.io/control-plane"), n.Name)
 			Expect(n.Labels).NotTo(HaveKey("node.kubernetes.io/exclude-from-external-load-balancers"), n.Name)
@@ -39,7 +39,7 @@ var _ = Describe("The nodes", harness.Short, func() {
 		}
 	})
 
-	It("run the components of Kubernetes and no others", func(ctx SpecContext) {
+	It("run Ready control plane static pods", func(ctx SpecContext) {
 		for i := range nodes {
 			for _, component := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 				Eventually(ctx, podReady("kube-system", component+"-"+controlPlane(i+1))).
@@ -77,7 +77,7 @@ var _ = Describe("The nodes", harness.Short, func() {
 		Expect(published).To(Equal(1), "the API's")
 	})
 
-	It("have the addresses that the engine gave them", func(ctx SpecContext) {
+	It("report their container's IP as InternalIP", func(ctx SpecContext) {
 		e := engine(ctx)
 		for _, n := range c.Nodes(ctx) {
 			found, err := e.Inspect(ctx, n.Name)
@@ -86,7 +86,7 @@ var _ = Describe("The nodes", harness.Short, func() {
 		}
 	})
 
-	It("cost megabytes of runtime state, not a copy of the images", func(ctx SpecContext) {
+	It("store less than 100 MiB in /var/lib/containerd", func(ctx SpecContext) {
 		for _, n := range c.Nodes(ctx) {
 			var kib int
 			_, err := fmt.Sscan(c.MustExec(ctx, n.Name, "du", "-sk", "/var/lib/containerd"), &kib)

@@ -29,7 +29,7 @@ var _ = Describe("A workload", harness.Short, func() {
 		ns, agnhost, busybox = c.Namespace(ctx), c.Image(ctx, "agnhost"), c.Image(ctx, "busybox")
 	})
 
-	It("of a Deployment is spread over the nodes", func(ctx SpecContext) {
+	It("is spread across the nodes as a Deployment", func(ctx SpecContext) {
 		c.Deploy(ctx, ns, harness.Deployment("spread", nodes, harness.Web(agnhost)))
 		on := map[string]bool{}
 		for _, p := range c.Pods(ctx, ns, "spread") {
@@ -38,11 +38,11 @@ var _ = Describe("A workload", harness.Short, func() {
 		Expect(on).To(HaveLen(nodes))
 	})
 
-	It("of a Job runs to its end", func(ctx SpecContext) {
+	It("runs to completion as a Job", func(ctx SpecContext) {
 		c.FinishJob(ctx, ns, 4, 2, harness.Command(busybox, "true"))
 	})
 
-	It("can be exec'ed in, with stdin and an exit code", func(ctx SpecContext) {
+	It("supports exec with stdin and an exit status", func(ctx SpecContext) {
 		c.RunPod(ctx, ns, harness.Pod("shell", "", harness.Idle(busybox)))
 		// Retry, because an API server drops its kubelet connections once after its certificates
 		// are renewed.

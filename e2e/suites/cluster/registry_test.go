@@ -25,7 +25,7 @@ var _ = Describe("kluster registry", harness.Short, func() {
 		Expect(told.Data).To(HaveKeyWithValue("localRegistryHosting.v1", ContainSubstring("host: "+local.Address)))
 	})
 
-	It("keeps in a cache what one node has pulled, for others without the registry", func(ctx SpecContext) {
+	It("serves a cached image to other nodes after the upstream registry is removed", func(ctx SpecContext) {
 		e := engine(ctx)
 		upstream := c.Name + ".example"
 		u := e.StartUpstream(ctx, c.Name+"-upstream", c.LocalRegistry(ctx).Image)
@@ -41,7 +41,7 @@ var _ = Describe("kluster registry", harness.Short, func() {
 		}
 	})
 
-	It("says what it cannot do", func(ctx SpecContext) {
+	It("rejects a conflicting create and an unknown registry", func(ctx SpecContext) {
 		local := c.LocalRegistry(ctx)
 		r := c.Run(ctx, "registry", "create", "--port", "1")
 		Expect(r.Code).To(Equal(4), r.String())

@@ -70,7 +70,7 @@ func plantSecret(ctx SpecContext, e *harness.Engine, node string) {
 }
 
 var _ = Describe("Keys and tokens of a cluster", Serial, harness.Short, func() {
-	It("are seen by nobody who looks from outside, in its processes, its logs or its images", func(ctx SpecContext) {
+	It("do not leak into container metadata, processes or logs", func(ctx SpecContext) {
 		e := engine(ctx)
 		secrets := c.Secrets(ctx, e)
 		AddReportEntry("secrets that were looked for", fmt.Sprint(len(secrets)))
@@ -96,7 +96,7 @@ var _ = Describe("Keys and tokens of a cluster", Serial, harness.Short, func() {
 		}
 	})
 
-	It("are in no layer of the node image, one by one", func(ctx SpecContext) {
+	It("are not in any layer of the node image", func(ctx SpecContext) {
 		e := engine(ctx)
 		like, err := e.API.ContainerInspect(ctx, controlPlane(1))
 		Expect(err).NotTo(HaveOccurred())
@@ -139,7 +139,7 @@ func layered(ctx SpecContext, e *harness.Engine, image, script string) string {
 }
 
 var _ = Describe("A cluster", harness.Short, func() {
-	It("listens on the loopback address alone", func(ctx SpecContext) {
+	It("publishes ports only on the loopback address", func(ctx SpecContext) {
 		list, err := engine(ctx).Containers(ctx, c.Name)
 		Expect(err).NotTo(HaveOccurred())
 		published := 0
@@ -152,7 +152,7 @@ var _ = Describe("A cluster", harness.Short, func() {
 		Expect(published).To(BeNumerically(">=", 1), "the API's port")
 	})
 
-	It("has a load balancer that may do nothing but serve the API", func(ctx SpecContext) {
+	It("has an unprivileged load balancer that listens only on the API port", func(ctx SpecContext) {
 		e, lb := engine(ctx), c.Name+"-lb"
 		r, err := e.Exec(ctx, lb, "sh", "-c", "cat /proc/1/status; awk '$4 == \"0A\" {print \"port\", $2}' /proc/net/tcp /proc/net/tcp6; find / -type s -not -path '/proc/*' -printf 'socket %m %U %p\\n'")
 		Expect(err).NotTo(HaveOccurred())
@@ -170,7 +170,7 @@ var _ = Describe("A cluster", harness.Short, func() {
 		Expect(r.Stdout).NotTo(MatchRegexp(`(?m)^socket (?:[^6]..|.[^0].|..[^0]|600 (?:[^6]|6[^5]))`), "and sockets for itself alone")
 	})
 
-	It("has nodes without the capabilities that reach the host alone", func(ctx SpecContext) {
+	It("drops node capabilities that affect only the host", func(ctx SpecContext) {
 		var bounding uint64
 		_, err := fmt.Sscanf(c.MustExec(ctx, controlPlane(1), "sh", "-c", "grep CapBnd /proc/1/status"), "CapBnd: %x", &bounding)
 		Expect(err).NotTo(HaveOccurred())
@@ -180,7 +180,7 @@ var _ = Describe("A cluster", harness.Short, func() {
 		Expect(bounding&(1<<21)).NotTo(BeZero(), "SYS_ADMIN")
 	})
 
-	It("shows no profiles", func(ctx SpecContext) {
+	It("disables the pprof endpoints", func(ctx SpecContext) {
 		for _, path := range []string{"/debug/pprof/", "/api/v1/nodes/" + controlPlane(1) + "/proxy/debug/pprof/"} {
 			// A busy API server may fail to reach the kubelet at first, so retry.
 			Eventually(ctx, func(ctx context.Context) error {
@@ -190,7 +190,7 @@ var _ = Describe("A cluster", harness.Short, func() {
 		}
 	})
 
-	It("keeps an audit log of who did what, and not of what was in it", func(ctx SpecContext) {
+	It("writes an audit log with request metadata but no bodies", func(ctx SpecContext) {
 		ns := c.Namespace(ctx)
 		_, err := c.Client.CoreV1().Secrets(ns).Create(ctx, &corev1.Secret{
 			ObjectMeta: metav1.ObjectMeta{Name: "audited"}, StringData: map[string]string{"k": planted},
@@ -233,7 +233,7 @@ var _ = Describe("kluster kubectl --save", harness.Short, func() {
 })
 
 var _ = Describe("kluster get kubeconfig --user", harness.Short, func() {
-	It("makes a user who may do what roles grant, and no more", func(ctx SpecContext) {
+	It("creates a user with only the permissions that RBAC grants", func(ctx SpecContext) {
 		ns, file := c.Namespace(ctx), filepath.Join(GinkgoT().TempDir(), "dev.conf")
 		c.Must(ctx, "get", "kubeconfig", "--cluster", c.Name, "--user", "dev", "--group", "readers", "--group", "testers", "--expires", "1h", "--out", file)
 		info, err := os.Stat(file)
@@ -270,7 +270,7 @@ var _ = Describe("kluster get kubeconfig --user", harness.Short, func() {
 		Expect(left.Items).NotTo(ContainElement(HaveField("Name", HavePrefix("kluster-user-"))))
 	})
 
-	It("refuses a user who may do everything", func(ctx SpecContext) {
+	It("rejects the system:masters group", func(ctx SpecContext) {
 		r := c.Run(ctx, "get", "kubeconfig", "--cluster", c.Name, "--user", "dev", "--group", "system:masters")
 		Expect(r.Code).To(Equal(2), r.String())
 		Expect(r.Stdout).To(BeEmpty())

@@ -16,7 +16,7 @@ var _ = Describe("Storage", harness.Short, func() {
 
 	BeforeEach(func(ctx SpecContext) { ns, busybox = c.Namespace(ctx), c.Image(ctx, "busybox") })
 
-	It("keeps a claim's data from one pod to the next", func(ctx SpecContext) {
+	It("keeps a PVC's data from one pod to the next", func(ctx SpecContext) {
 		_, err := c.Client.CoreV1().PersistentVolumeClaims(ns).Create(ctx, harness.Claim("data"), metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
 		user := func(name, script string) *corev1.Pod {
@@ -27,7 +27,7 @@ var _ = Describe("Storage", harness.Short, func() {
 		Expect(c.FinishPod(ctx, ns, user("reader", "cat /data/file"))).To(Equal("kept\n"))
 	})
 
-	It("gives each pod of a StatefulSet its own, and a name", func(ctx SpecContext) {
+	It("gives each StatefulSet pod its own volume and DNS name", func(ctx SpecContext) {
 		_, err := c.Client.CoreV1().Services(ns).Create(ctx, harness.Headless("db", "db"), metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
 		set := harness.StatefulSet("db", 2, harness.Mounted("data", harness.Command(busybox, "sh", "-c",

@@ -20,7 +20,7 @@ func entries(rows map[string]row) []TableEntry {
 	return out
 }
 
-var _ = DescribeTable("A cluster of an example is what the file asks for:", harness.Long,
+var _ = DescribeTable("A cluster matches its example config:", harness.Long,
 	func(ctx SpecContext, file string) { exampleRows[file].expect(ctx, examplesDir, file) }, entries(exampleRows))
 
 var exampleRows = map[string]row{

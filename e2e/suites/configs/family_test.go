@@ -39,7 +39,7 @@ func families(addrs []string) []corev1.IPFamily {
 // addressed checks that nodes have addresses of these families, the primary one
 // first.
 func addressed(want ...corev1.IPFamily) check {
-	return check{fmt.Sprintf("nodes have addresses of %v", want), func(ctx SpecContext, c *made) {
+	return check{fmt.Sprintf("nodes have %v addresses", want), func(ctx SpecContext, c *made) {
 		for _, n := range c.Nodes(ctx) {
 			var addrs []string
 			for _, a := range n.Status.Addresses {

@@ -36,7 +36,7 @@ func ipv6(ctx context.Context, _ *harness.Kluster) string {
 func freePort(network, address string) need {
 	return func(ctx context.Context, _ *harness.Kluster) string {
 		if err := bind(ctx, network, address); errors.Is(err, syscall.EADDRINUSE) {
-			return fmt.Sprintf("%s %s of the host is taken", network, address)
+			return fmt.Sprintf("%s address %s is in use on the host", network, address)
 		}
 		return "" // cannot check without permission to bind; "kluster create" will
 	}

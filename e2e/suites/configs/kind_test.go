@@ -9,7 +9,7 @@ import (
 // kindDir holds sample kind configuration files. Their relative host paths are resolved against it.
 const kindDir = "../../../internal/clusterconfig/testdata/kind"
 
-var _ = DescribeTable("A cluster of a kind file is what the file asks for:", harness.Long,
+var _ = DescribeTable("A cluster matches its kind config:", harness.Long,
 	func(ctx SpecContext, file string) { kindRows[file].expect(ctx, kindDir, file) }, entries(kindRows))
 
 // Names of control plane components and of tables in containerd's configuration.

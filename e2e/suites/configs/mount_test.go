@@ -75,7 +75,7 @@ func below(path, dir string) bool {
 // propagates checks the propagation between a mount in a node and its host directory: "master"
 // receives mounts from the host, and "shared" also sends them.
 func propagates(node, inNode, onHost, tie string) check {
-	return check{fmt.Sprintf("%s in %s has %s of the host as %s", inNode, node, onHost, tie), func(ctx SpecContext, c *made) {
+	return check{fmt.Sprintf("%s in %s mounts host path %s with propagation tag %s", inNode, node, onHost, tie), func(ctx SpecContext, c *made) {
 		text := c.MustExec(ctx, c.node(node), "cat", mountTable)
 		Expect(propagation(text, inNode)).To(ContainElement(tie+":"+peers(onHost)), text)
 	}}

@@ -52,7 +52,7 @@ func podSubnets(want ...string) check {
 }
 
 func podRangeBits(want int) check {
-	return check{fmt.Sprintf("/%d of pods per node", want), func(ctx SpecContext, c *made) {
+	return check{fmt.Sprintf("each node has a /%d pod CIDR", want), func(ctx SpecContext, c *made) {
 		for node, ranges := range c.podRanges(ctx) {
 			Expect(ranges[0].Bits()).To(Equal(want), node)
 		}
@@ -79,7 +79,7 @@ func within(addr netip.Addr, prefix string) bool { return netip.MustParsePrefix(
 // dnsSearch checks a node's DNS search domains. If none are given, the node must have no search
 // list.
 func dnsSearch(node string, want ...string) check {
-	return check{fmt.Sprintf("%s searches %v", node, want), func(ctx SpecContext, c *made) {
+	return check{fmt.Sprintf("%s has DNS search domains %v", node, want), func(ctx SpecContext, c *made) {
 		Expect(searchList(c.MustExec(ctx, c.node(node), "cat", "/etc/resolv.conf"))).To(Equal(want))
 	}}
 }
@@ -111,7 +111,7 @@ func server(addr, port string) check {
 // publishes checks that a port of a node (or of "lb") is published on the host, and that the host
 // listens on it. If port is "", any nonzero host port is accepted.
 func publishes(node, inNode, addr, port string) check {
-	return check{fmt.Sprintf("%s of %s is %s of the host", inNode, node, net.JoinHostPort(addr, port)), func(ctx SpecContext, c *made) {
+	return check{fmt.Sprintf("port %s of %s is published at %s", inNode, node, net.JoinHostPort(addr, port)), func(ctx SpecContext, c *made) {
 		found, err := engine(ctx).Inspect(ctx, c.node(node))
 		Expect(err).NotTo(HaveOccurred())
 		at := found.Ports[inNode]

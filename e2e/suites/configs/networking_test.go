@@ -26,10 +26,10 @@ var _ = DescribeTable("A control plane and a worker", harness.Long,
 		a.skipUnfit(ctx, harness.New())
 		a.check(ctx, createText(ctx, pair+a.text))
 	},
-	Entry("of both families", limit, asks{"networking: {ipFamily: dual}\n", row{
+	Entry("with dual-stack networking", limit, asks{"networking: {ipFamily: dual}\n", row{
 		nodes: pairNodes, needs: []need{ipv6}, checks: []check{addressed(v4, v6), carries(v4, v6)},
 	}}),
-	Entry("of IPv6 alone", limit, asks{"networking: {ipFamily: ipv6}\n", row{
+	Entry("with IPv6 only", limit, asks{"networking: {ipFamily: ipv6}\n", row{
 		nodes: pairNodes, needs: []need{ipv6}, checks: []check{addressed(v6), carries(v6)},
 	}}),
 	Entry("with kube-proxy on nftables", limit, asks{"networking: {kubeProxyMode: nftables}\n", row{
@@ -44,7 +44,7 @@ var _ = DescribeTable("A control plane and a worker", harness.Long,
 )
 
 var _ = Describe("A node with limits", harness.Short, func() {
-	It("hands out as much as its limits allow", limit, func(ctx SpecContext) {
+	It("reports allocatable resources that match its limits", limit, func(ctx SpecContext) {
 		c := createText(ctx, "nodes: [{role: control-plane}, {role: worker, cpus: \"1\", memory: 2Gi}]\n")
 		row{nodes: pairNodes, checks: []check{limited("worker-1", "1", "2Gi")}}.check(ctx, c)
 	})

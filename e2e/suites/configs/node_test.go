@@ -119,7 +119,7 @@ func env(node, key, value string) check {
 
 // sees checks that a host file is visible at a path in a node.
 func sees(node, inNode, onHost string) check {
-	return check{fmt.Sprintf("%s of the host is %s in %s", onHost, inNode, node), func(ctx SpecContext, c *made) {
+	return check{fmt.Sprintf("host path %s is mounted at %s in %s", onHost, inNode, node), func(ctx SpecContext, c *made) {
 		want, err := os.ReadFile(onHost)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(c.MustExec(ctx, c.node(node), "cat", inNode)).To(Equal(string(want)))
@@ -128,7 +128,7 @@ func sees(node, inNode, onHost string) check {
 
 // seesNew is like sees, but for a file that is created while the cluster is running.
 func seesNew(node, inNode, onHost string) check {
-	return check{fmt.Sprintf("%s of the host is %s in %s", onHost, inNode, node), func(ctx SpecContext, c *made) {
+	return check{fmt.Sprintf("host path %s is mounted at %s in %s", onHost, inNode, node), func(ctx SpecContext, c *made) {
 		file := filepath.Join(onHost, c.Name)
 		Expect(os.WriteFile(file, []byte(c.Name), 0o600)).To(Succeed())
 		DeferCleanup(os.Remove, file)
@@ -139,7 +139,7 @@ func seesNew(node, inNode, onHost string) check {
 // writes checks that a file written in a node's directory appears on the host. The node then
 // removes the file, because the host user may lack permission to do so.
 func writes(node, inNode, onHost string) check {
-	return check{fmt.Sprintf("%s writes to %s of the host", node, onHost), func(ctx SpecContext, c *made) {
+	return check{fmt.Sprintf("%s writes to host path %s", node, onHost), func(ctx SpecContext, c *made) {
 		file := path.Join(inNode, c.Name)
 		c.MustExec(ctx, c.node(node), "sh", "-c", "echo written > "+file)
 		DeferCleanup(func(ctx SpecContext) { c.MustExec(ctx, c.node(node), "rm", file) })

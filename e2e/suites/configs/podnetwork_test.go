@@ -14,7 +14,7 @@ import (
 // ofNetwork is the timeout for a spec that may have to compile its pod network add-on first.
 var ofNetwork = NodeTimeout(harness.CreateTimeout + 20*time.Minute)
 
-var _ = DescribeTable("A pod network that is an add-on", harness.Long,
+var _ = DescribeTable("A CNI add-on", harness.Long,
 	func(ctx SpecContext, a asks) {
 		a.skipUnfit(ctx, harness.New())
 		a.check(ctx, createText(ctx, pair+a.text))
@@ -22,13 +22,13 @@ var _ = DescribeTable("A pod network that is an add-on", harness.Long,
 	Entry("Flannel", ofNetwork, asks{"networking: {cni: flannel}\n", row{
 		nodes: pairNodes, checks: []check{hasNetwork("flannel"), carries(v4), grows, carries(v4), keepsNetwork("flannel")},
 	}}),
-	Entry("Flannel, of both families", ofNetwork, asks{"networking: {cni: flannel, ipFamily: dual}\n", row{
+	Entry("Flannel, dual-stack", ofNetwork, asks{"networking: {cni: flannel, ipFamily: dual}\n", row{
 		nodes: pairNodes, needs: []need{ipv6}, checks: []check{carries(v4, v6)},
 	}}),
-	Entry("Flannel, of IPv6 alone", ofNetwork, asks{"networking: {cni: flannel, ipFamily: ipv6}\n", row{
+	Entry("Flannel, IPv6 only", ofNetwork, asks{"networking: {cni: flannel, ipFamily: ipv6}\n", row{
 		nodes: pairNodes, needs: []need{ipv6}, checks: []check{carries(v6)},
 	}}),
-	Entry("Flannel, in a cluster without one", ofNetwork, asks{"networking: {cni: none}\n", row{
+	Entry("Flannel, installed in a cluster created with cni: none", ofNetwork, asks{"networking: {cni: none}\n", row{
 		nodes: pairNodes, unready: true, checks: []check{gets("flannel"), carries(v4), grows, carries(v4)},
 	}}),
 )
@@ -56,14 +56,14 @@ func keepsNetwork(name string) check {
 
 // gets installs a pod network and checks that the nodes become Ready.
 func gets(name string) check {
-	return check{"it gets " + name, func(ctx SpecContext, c *made) {
+	return check{"installing " + name, func(ctx SpecContext, c *made) {
 		c.Must(ctx, "addon", "install", name, "--cluster", c.Name)
 		Eventually(ctx, func(ctx context.Context) ([]string, error) { return c.NotReady(ctx) }).WithTimeout(settle).Should(BeEmpty())
 	}}
 }
 
 // grows adds a worker and checks that it becomes Ready.
-var grows = check{"it gets a worker", func(ctx SpecContext, c *made) {
+var grows = check{"adding a worker", func(ctx SpecContext, c *made) {
 	Expect(c.Must(ctx, "node", "add", "--cluster", c.Name).Lines()).To(Equal([]string{c.node("worker-2")}))
 	Expect(c.NotReady(ctx)).To(BeEmpty())
 }}

@@ -13,7 +13,7 @@ import (
 )
 
 var _ = Describe("Simulated nodes", harness.Long, func() {
-	It("take only pods that ask for them, and are in the way of no command", func(ctx SpecContext) {
+	It("run only pods that opt in, and do not break stop, start or node commands", func(ctx SpecContext) {
 		c := createText(ctx, "simulatedNodes: 300\n") // more nodes than the pod subnet has CIDRs for
 		kubectl := func(args string) []string {
 			GinkgoHelper()
@@ -35,17 +35,17 @@ var _ = Describe("Simulated nodes", harness.Long, func() {
 		first := simulate("first")
 		Expect(first).To(HavePrefix("10.244.128."))
 
-		By("coming back after a restart, in which the controller manager checks all pod ranges")
+		By("restarting the cluster, which makes the controller manager check all pod CIDRs")
 		c.Must(ctx, "stop", c.Name)
 		c.Must(ctx, "start", c.Name)
 		Expect(simulate("second")).To(HavePrefix("10.244.128."))
 
-		By("leaving a pod range for a real node")
+		By("leaving a pod CIDR free for a real node")
 		c.Must(ctx, "node", "add", "--cluster", c.Name)
 		Expect(kubectl("get nodes -l type!=kwok --no-headers -o custom-columns=:.spec.podCIDR")).To(ConsistOf("10.244.0.0/24", "10.244.1.0/24"))
 		c.Must(ctx, "node", "remove", "--cluster", c.Name, "worker-1")
 
-		By("going with their add-on")
+		By("removing the simulated nodes by uninstalling kwok")
 		c.Must(ctx, "addon", "uninstall", "kwok", "--cluster", c.Name)
 		Expect(c.Nodes(ctx)).To(HaveLen(1))
 	}, NodeTimeout(harness.CreateTimeout+20*time.Minute)) // kwok may have to be compiled

@@ -106,7 +106,7 @@ var _ = Describe("the guide, in a runc checkout,", harness.Long, Ordered, Contin
 		Expect(t.replaced(ctx)).To(BeEmpty())
 	})
 
-	It("follows changes, also after a failed build", func(ctx SpecContext) {
+	It("rebuilds on changes with --watch, even after a failed build", func(ctx SpecContext) {
 		watch := t.start("kluster component set runc=. --watch", nil)
 		Eventually(ctx, watch.Err, buildTime).Should(gbytes.Say("waiting for changes"))
 		added := t.save("runc/added.go", "package main\nbroken")

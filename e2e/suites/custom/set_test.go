@@ -181,7 +181,7 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 		l.component(ctx, "reset")
 	})
 
-	It("logs, snapshots, resets and upgrades know about local builds", harness.Long, func(ctx SpecContext) {
+	It("logs, snapshots and resets account for local builds", harness.Long, func(ctx SpecContext) {
 		l.Must(ctx, "checkpoint", "stock", "--cluster", l.Name)
 		l.component(ctx, "set", l.marked(ctx, "kube-scheduler"))
 		l.Must(ctx, "reset", "stock", "--cluster", l.Name)

@@ -20,8 +20,8 @@ func full(says string) types.GomegaMatcher {
 		MatchRegexp("[Nn]o space left on device|the container engine's disk is full"), MatchRegexp(says))))
 }
 
-var _ = Describe("A disk that is full", Serial, harness.Long, func() {
-	It("of the engine: an image is not loaded, and nothing is left of it", func(ctx SpecContext) {
+var _ = Describe("A full disk", Serial, harness.Long, func() {
+	It("in the container engine fails an image load and leaves no partial image", func(ctx SpecContext) {
 		room := harness.NewSmallRoom(ctx, 600<<20)
 		k := kluster(room)
 		r := k.Run(ctx, "build", "node-image")
@@ -30,7 +30,7 @@ var _ = Describe("A disk that is full", Serial, harness.Long, func() {
 		Expect(files(filepath.Join(room.Path("data"), "tmp"))).To(BeEmpty())
 	}, NodeTimeout(loadTimeout))
 
-	It("of the engine: a cluster is refused before anything is made", func(ctx SpecContext) {
+	It("in the container engine fails create early and leaves nothing behind", func(ctx SpecContext) {
 		room := harness.NewSmallRoom(ctx, 6<<30)
 		k := kluster(room)
 		k.Must(ctx, "build", "node-image")
@@ -42,7 +42,7 @@ var _ = Describe("A disk that is full", Serial, harness.Long, func() {
 		Expect(k.Kubeconfig).NotTo(BeAnExistingFile())
 	}, NodeTimeout(loadTimeout))
 
-	It("of the cache: a build says what it needs, and leaves no image", func(ctx SpecContext) {
+	It("in the cache fails a build, which reports the space needed and leaves no image", func(ctx SpecContext) {
 		k := harness.New()
 		disk := smallDisk(20 << 20)
 		k.Env = []string{"KLUSTER_CACHE=" + disk, "TMPDIR=" + GinkgoT().TempDir()}

@@ -51,7 +51,7 @@ func emptyData(r *harness.Room) {
 func smallDisk(bytes int64) string {
 	ginkgo.GinkgoHelper()
 	if os.Geteuid() != 0 {
-		ginkgo.Skip("a disk of its own needs root")
+		ginkgo.Skip("mounting a tmpfs requires root")
 	}
 	dir := ginkgo.GinkgoT().TempDir()
 	gomega.Expect(unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", bytes))).To(gomega.Succeed())

@@ -16,9 +16,9 @@ var moments = []struct {
 	when string
 	is   func([]harness.Container) bool
 }{
-	{"when its name is taken", func(list []harness.Container) bool { return len(list) > 0 }},
-	{"when its second node is made", func(list []harness.Container) bool { return len(list) > 2 }},
-	{"when all of its machines run", func(list []harness.Container) bool {
+	{"after the first container is created", func(list []harness.Container) bool { return len(list) > 0 }},
+	{"after the second node is created", func(list []harness.Container) bool { return len(list) > 2 }},
+	{"when all containers are running", func(list []harness.Container) bool {
 		running := 0
 		for _, c := range list {
 			if c.Running {
@@ -41,7 +41,7 @@ var _ = Describe("A disk that fills in the middle of a create", Ordered, Serial,
 	}, NodeTimeout(loadTimeout))
 
 	for _, m := range moments {
-		It("ends it, and leaves nothing: "+m.when, func(ctx SpecContext) {
+		It("fails the create and leaves nothing behind: "+m.when, func(ctx SpecContext) {
 			p, err := k.Start(ctx, nil, "create", "--name", "races", "--nodes", "3")
 			Expect(err).NotTo(HaveOccurred())
 			Eventually(ctx, func(ctx context.Context) (bool, error) {
@@ -61,7 +61,7 @@ var _ = Describe("A disk that fills in the middle of a create", Ordered, Serial,
 		}, NodeTimeout(loadTimeout))
 	}
 
-	It("does not stand in the way of a create when there is space again", func(ctx SpecContext) {
+	It("does not block a create after space is freed", func(ctx SpecContext) {
 		k.Must(ctx, "create", "--name", "races", "--nodes", "3")
 	}, NodeTimeout(loadTimeout))
 })

@@ -14,8 +14,8 @@ import (
 // powerCuts is the number of simulated power failures.
 const powerCuts = 3
 
-var _ = Describe("A cluster whose host loses its power", Serial, harness.Long, func() {
-	It("is back by itself with all that it has acknowledged", func(ctx SpecContext) {
+var _ = Describe("A cluster whose host loses power", Serial, harness.Long, func() {
+	It("recovers automatically with every acknowledged write", func(ctx SpecContext) {
 		room := harness.NewSmallRoom(ctx, 16<<30)
 		k := kluster(room)
 		k.Must(ctx, "build", "node-image")

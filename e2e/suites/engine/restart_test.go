@@ -109,11 +109,11 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 		}
 	}
 
-	It("is back by itself when the engine was ended and started", func(ctx SpecContext) {
+	It("recovers automatically after Docker is stopped and started", func(ctx SpecContext) {
 		again(ctx, "from the start of the engine, which was ended (SIGTERM), to all nodes Ready", restartEngine(ctx, "TERM"))
 	}, NodeTimeout(20*time.Minute))
 
-	It("is back by itself when the engine was killed and started", func(ctx SpecContext) {
+	It("recovers automatically after Docker is killed and started", func(ctx SpecContext) {
 		again(ctx, "from the start of the engine, which was killed (SIGKILL), to all nodes Ready", restartEngine(ctx, "KILL"))
 	}, NodeTimeout(20*time.Minute))
 
@@ -129,7 +129,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 		Expect(group.Wait()).To(Succeed())
 	}
 
-	It("is back when all of its containers were restarted", func(ctx SpecContext) {
+	It("recovers after all its containers are restarted", func(ctx SpecContext) {
 		again(ctx, "from docker restart of all containers, their stop included, to all nodes Ready", func(int) time.Time {
 			began := time.Now()
 			all(ctx, room.Engine().Restart)
@@ -137,7 +137,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 		})
 	}, NodeTimeout(20*time.Minute))
 
-	It("is back when all of its containers were killed and started", func(ctx SpecContext) {
+	It("recovers after all its containers are killed and started", func(ctx SpecContext) {
 		again(ctx, "from docker start of all containers, which were killed, to all nodes Ready", func(int) time.Time {
 			all(ctx, room.Engine().Kill)
 			began := time.Now()
@@ -146,7 +146,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 		})
 	}, NodeTimeout(20*time.Minute))
 
-	It("stays down when it was stopped, however the engine ends", func(ctx SpecContext) {
+	It("stays stopped after kluster stop when Docker is restarted or killed", func(ctx SpecContext) {
 		k.Must(ctx, "start", "races")
 		Expect(room.Engine().Kill(ctx, "races-lb")).To(Succeed()) // this container is already down when "kluster stop" runs
 		k.Must(ctx, "stop", "races")
@@ -160,7 +160,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 		k.Must(ctx, "start", "races")
 	}, NodeTimeout(20*time.Minute))
 
-	It("is back by itself when its host was rebooted", func(ctx SpecContext) {
+	It("recovers automatically after a host reboot", func(ctx SpecContext) {
 		again(ctx, "from the start of the engine, after a reboot, to all nodes Ready", func(int) time.Time {
 			reboot(ctx, room)
 			began := time.Now()
@@ -173,7 +173,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 		})
 	}, NodeTimeout(20*time.Minute))
 
-	It("keeps running while an engine with live-restore is restarted", func(ctx SpecContext) {
+	It("keeps running while Docker restarts with live-restore", func(ctx SpecContext) {
 		Expect(os.WriteFile(room.Path("daemon.json"), []byte(`{"live-restore": true}`), 0o600)).To(Succeed())
 		restartEngine(ctx, "TERM")(0) // the engine reads daemon.json at startup
 		c.AwaitNodes(ctx, room.Engine(), recovery)
@@ -223,7 +223,7 @@ var _ = Describe("A create", Serial, harness.Long, func() {
 	for _, signal := range []string{"TERM", "KILL"} {
 		// Nodes restart with the engine, so "kluster create" may continue if it sent no request
 		// during the restart. It must report its result accurately either way.
-		It("is whole or leaves nothing when its engine is restarted (SIG"+signal+")", func(ctx SpecContext) {
+		It("succeeds or leaves nothing behind when Docker restarts (SIG"+signal+")", func(ctx SpecContext) {
 			p, err := k.Start(ctx, nil, "create", "--name", "races", "--nodes", "3")
 			Expect(err).NotTo(HaveOccurred())
 			Eventually(ctx, func(ctx context.Context) ([]harness.Container, error) {

@@ -28,7 +28,7 @@ var _ = Describe("a release binary without a toolchain", Serial, harness.Short, 
 
 var everything = []string{"--nodes", "3", "--registry", "--addon", "metrics-server"}
 
-var _ = Describe("a container with only kluster and the engine's socket", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("a container with only kluster and the Docker socket", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
 	var (
 		h *host
 		c *harness.Cluster
@@ -90,12 +90,12 @@ var _ = Describe("a container with only kluster and DOCKER_HOST=tcp://", Serial,
 	}, fillTimeout)
 })
 
-var _ = Describe("a patch release that is not in the table", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("a patch release that is not in the version table", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
 	var h *host
 
 	BeforeAll(func(ctx SpecContext) { h = newHost(ctx, "patch") }, fillTimeout)
 
-	DescribeTable("is what a cluster runs", func(ctx SpecContext, flag, value string) {
+	DescribeTable("can be selected for a cluster", func(ctx SpecContext, flag, value string) {
 		c := h.create(ctx, flag, strings.ReplaceAll(value, "PATCH", h.bed.Patch))
 		Expect(c.Client.Discovery().ServerVersion()).To(HaveField("GitVersion", h.bed.Patch))
 		Expect(c.Nodes(ctx)).To(HaveEach(HaveField("Status.NodeInfo.KubeletVersion", h.bed.Patch)))
@@ -113,7 +113,7 @@ var _ = Describe("a persistent download fault", Ordered, ContinueOnFailure, Seri
 
 	BeforeAll(func(ctx SpecContext) { h = newHost(ctx) }, fillTimeout)
 
-	DescribeTable("ends in one clear error", func(ctx SpecContext, fault, message string) {
+	DescribeTable("fails with one clear error", func(ctx SpecContext, fault, message string) {
 		h.inject(fault)
 		defer h.bed.Heal()
 		name := harness.Name("downloads")

@@ -84,7 +84,7 @@ var _ = Describe("A node with --kubeadm-defaults and the user's mounts", harness
 		Expect(sh(ctx, "crictl rmi --prune >&2; crictl images -q | sort")).To(Equal(before))
 	})
 
-	It("honours a table of version 2 appended to containerd's configuration", func(ctx SpecContext) {
+	It("honours a version 2 TOML table appended to containerd's configuration", func(ctx SpecContext) {
 		sh(ctx, `cat >>/etc/containerd/config.toml <<END
 [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.second]
   runtime_type = "io.containerd.runc.v2"
@@ -101,7 +101,7 @@ systemctl restart containerd`)
 		c.RunPod(ctx, c.Namespace(ctx), pod)
 	})
 
-	It("runs a kubelet that docker cp put there", func(ctx SpecContext) {
+	It("runs a kubelet installed with docker cp", func(ctx SpecContext) {
 		sh(ctx, "mkdir /opt/old; cp -L /usr/bin/kubelet /opt/old")
 		mine := filepath.Join(dir, "kubelet")
 		Expect(os.WriteFile(mine, []byte("#!/bin/sh\ntouch /run/mine\nexec /opt/old/kubelet \"$@\"\n"), 0o755)).To(Succeed())

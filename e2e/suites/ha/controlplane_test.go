@@ -13,7 +13,7 @@ import (
 
 var _ = Describe("A control plane that is killed", Serial, harness.Short, func() {
 	for i := range nodes {
-		It(fmt.Sprintf("does not stop writes, and comes back: number %d", i+1), func(ctx SpecContext) {
+		It(fmt.Sprintf("does not stop writes, and recovers: control plane %d", i+1), func(ctx SpecContext) {
 			e, victim := engine(ctx), controlPlane(i+1)
 			w := c.StartCounter(ctx)
 
@@ -34,7 +34,7 @@ var _ = Describe("A control plane that is killed", Serial, harness.Short, func()
 })
 
 var _ = Describe("Two control planes that are killed", Serial, harness.Long, func() {
-	It("stop writes, lose none, and come back", func(ctx SpecContext) {
+	It("block writes, lose no acknowledged write, and recover", func(ctx SpecContext) {
 		e := engine(ctx)
 		w := c.StartCounter(ctx)
 		for _, i := range []int{1, 2} {
@@ -56,7 +56,7 @@ var _ = Describe("Two control planes that are killed", Serial, harness.Long, fun
 })
 
 var _ = Describe("A control plane that crashes", Serial, harness.Long, func() {
-	It("comes back by itself", func(ctx SpecContext) {
+	It("restarts automatically", func(ctx SpecContext) {
 		e := engine(ctx)
 		w := c.StartCounter(ctx)
 		before, err := e.Inspect(ctx, controlPlane(1))

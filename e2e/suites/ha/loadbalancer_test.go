@@ -15,7 +15,7 @@ import (
 )
 
 var _ = Describe("The load balancer", Serial, func() {
-	It("comes back by itself when haproxy is killed, and no node goes NotReady", harness.Short, func(ctx SpecContext) {
+	It("restarts automatically when haproxy is killed, and no node goes NotReady", harness.Short, func(ctx SpecContext) {
 		e := engine(ctx)
 		w := c.StartCounter(ctx)
 		port := portOf(ctx, e)

@@ -14,7 +14,7 @@ import (
 )
 
 var _ = Describe("kluster node", Serial, func() {
-	It("stops no control plane that etcd needs, and starts what it stopped", harness.Short, func(ctx SpecContext) {
+	It("stops and starts a control plane, but refuses to break etcd quorum", harness.Short, func(ctx SpecContext) {
 		e := engine(ctx)
 		w := c.StartCounter(ctx)
 		c.Must(ctx, "node", "stop", controlPlane(1))
@@ -66,7 +66,7 @@ var _ = Describe("kluster node", Serial, func() {
 		})
 	}
 
-	It("is interrupted, and says so", harness.Long, func(ctx SpecContext) {
+	It("exits with status 130 and valid JSON when interrupted", harness.Long, func(ctx SpecContext) {
 		e := engine(ctx)
 		r := c.InterruptedAt("readiness").Run(ctx, "node", "restart", controlPlane(3), "-o", "json")
 		Expect(r.Code).To(Equal(130), r.String())
@@ -85,8 +85,8 @@ func bootsOf(ctx context.Context) map[string]string {
 	return out
 }
 
-var _ = Describe("The public package", Serial, harness.Short, func() {
-	It("stops and starts a node of a cluster that the command made", func(ctx SpecContext) {
+var _ = Describe("The Go API", Serial, harness.Short, func() {
+	It("stops and starts a node of a cluster created by the CLI", func(ctx SpecContext) {
 		e, err := kluster.Connect(ctx, kluster.Options{Program: c.Bin, Log: GinkgoWriter})
 		Expect(err).NotTo(HaveOccurred())
 		cluster, err := e.Open(ctx, c.Name)

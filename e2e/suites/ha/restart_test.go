@@ -12,13 +12,13 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("A whole cluster that goes away", Serial, func() {
+var _ = Describe("A cluster that goes down completely", Serial, func() {
 	for _, away := range []struct {
 		how   string
 		size  Labels
 		there func(ctx SpecContext, e *harness.Engine) // takes the cluster down and starts its recovery
 	}{
-		{"restarted by the engine, all machines at once", harness.Short, func(ctx SpecContext, e *harness.Engine) {
+		{"restarted by Docker, all containers at once", harness.Short, func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, e.Restart)
 		}},
 		{"stopped and started", harness.Short, func(ctx SpecContext, _ *harness.Engine) {
@@ -27,7 +27,7 @@ var _ = Describe("A whole cluster that goes away", Serial, func() {
 			c.Must(ctx, "start", c.Name)
 		}},
 		{"restarted", harness.Long, func(ctx SpecContext, _ *harness.Engine) { c.Must(ctx, "restart", c.Name) }},
-		{"stopped by the engine, and started", harness.Long, func(ctx SpecContext, e *harness.Engine) {
+		{"stopped by Docker, and started", harness.Long, func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, e.Stop)
 			c.Must(ctx, "start", c.Name)
 		}},
@@ -36,7 +36,7 @@ var _ = Describe("A whole cluster that goes away", Serial, func() {
 			Expect(statusOf(ctx)).To(Equal("stopped"))
 			c.Must(ctx, "start", c.Name)
 		}},
-		{"crashed, the first processes of all machines at once", harness.Long, func(ctx SpecContext, e *harness.Engine) {
+		{"crashed by killing PID 1 in all containers at once", harness.Long, func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, func(ctx context.Context, name string) error { return crash(ctx, e, name) })
 		}},
 		{"paused, and stopped and started", harness.Long, func(ctx SpecContext, _ *harness.Engine) {
@@ -45,7 +45,7 @@ var _ = Describe("A whole cluster that goes away", Serial, func() {
 			c.Must(ctx, "start", c.Name)
 		}},
 	} {
-		It("is the same cluster again when it was "+away.how, away.size, func(ctx SpecContext) {
+		It("keeps its data, addresses and ports after it is "+away.how, away.size, func(ctx SpecContext) {
 			e := engine(ctx)
 			ns := c.Namespace(ctx)
 			c.Deploy(ctx, ns, harness.Deployment("web", nodes, harness.Web(c.Image(ctx, "agnhost"))))

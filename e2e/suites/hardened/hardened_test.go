@@ -68,7 +68,7 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 		Expect(secret).NotTo(ContainSubstring(hidden))
 	})
 
-	It("has a key of its own, which only control planes hold", func(ctx SpecContext) {
+	It("keeps its encryption key readable only by root, and does not leak it", func(ctx SpecContext) {
 		for _, n := range c.Nodes(ctx) {
 			Expect(c.MustExec(ctx, n.Name, "stat", "-c", "%a %U", "/etc/kluster/apiserver/encryption.yaml")).To(Equal("600 root\n"))
 		}
@@ -77,7 +77,7 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 		Expect(harness.Seen(secrets, c.Places(ctx, e, filepath.Join(GinkgoT().TempDir(), "bundle")))).To(BeEmpty())
 	})
 
-	It("refuses privileged pods in a user's namespace, and takes them where its labels say so", func(ctx SpecContext) {
+	It("rejects privileged pods unless the namespace's labels allow them", func(ctx SpecContext) {
 		yes := true
 		pod := harness.Pod("privileged", "", harness.Idle(c.Image(ctx, "busybox")))
 		pod.Spec.Containers[0].SecurityContext = &corev1.SecurityContext{Privileged: &yes}
@@ -94,7 +94,7 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 		}).WithTimeout(10 * time.Second).Should(Succeed())
 	})
 
-	It("gives pods the runtime's list of system calls", func(ctx SpecContext) {
+	It("applies a seccomp filter to pods by default", func(ctx SpecContext) {
 		pod := c.RunPod(ctx, ns, harness.Pod("plain", "", harness.Idle(c.Image(ctx, "busybox"))))
 		Expect(c.PodExec(ctx, ns, pod.Name, "grep", "Seccomp:", "/proc/1/status").Stdout).To(Equal("Seccomp:\t2\n"))
 	})
@@ -118,7 +118,7 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 		}).WithTimeout(time.Minute).Should(Succeed(), "metrics-server")
 	})
 
-	It("answers nobody without a name but about health", func(ctx SpecContext) {
+	It("allows anonymous requests only to health endpoints", func(ctx SpecContext) {
 		for path, want := range map[string]int{
 			"/readyz": http.StatusOK, "/livez": http.StatusOK, "/healthz": http.StatusOK,
 			"/version": http.StatusUnauthorized, "/api": http.StatusUnauthorized,
@@ -128,7 +128,7 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 		}
 	})
 
-	It("passes smoke", func(ctx SpecContext) {
+	It("passes the smoke suite", func(ctx SpecContext) {
 		dir := filepath.Join(GinkgoT().TempDir(), "report")
 		r := c.Run(ctx, "e2e", "run", "--suite", "smoke", "--cluster", c.Name, "--report-dir", dir)
 		Expect(r.Code).To(Equal(0), strings.TrimSpace(r.String()))

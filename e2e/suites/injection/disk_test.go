@@ -22,7 +22,7 @@ var _ = Describe("Three control planes", Ordered, Serial, harness.Long, func() {
 		DeferCleanup(ha.Delete)
 	}, NodeTimeout(harness.CreateTimeout))
 
-	It("a full disk under one etcd: the others serve, and it is back when there is space", func(ctx SpecContext) {
+	It("keep serving while one etcd member's disk is full, and recover when space is freed", func(ctx SpecContext) {
 		victim := member(3)
 		before := hostFree(ctx, victim)
 		full := time.Now()
@@ -45,7 +45,7 @@ var _ = Describe("Three control planes", Ordered, Serial, harness.Long, func() {
 		ha.AwaitNodes(ctx, engine(ctx), 3*time.Minute)
 	})
 
-	It("a full disk under one etcd whose node is killed then: no state is lost", func(ctx SpecContext) {
+	It("recover an etcd member whose node is killed while its disk is full", func(ctx SpecContext) {
 		victim := member(3)
 		ha.Must(ctx, "fault", "disk-full", "control-plane-3", "--cluster", ha.Name, "--for", "10m", "--detach")
 		for range 20 {

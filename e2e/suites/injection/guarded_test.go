@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("A fault with a guard", Serial, func() {
+var _ = Describe("A fault with a guard process", Serial, func() {
 	// Map each fault kind to the container state that the engine reports during the fault.
 	for kind, while := range map[string]string{"pause": "paused", "kill": "exited"} {
 		It(kind+": the command waits until it is undone", harness.Short, func(ctx SpecContext) {
@@ -28,7 +28,7 @@ var _ = Describe("A fault with a guard", Serial, func() {
 		})
 	}
 
-	It("is undone in time when kluster is killed right after it has begun", harness.Short, func(ctx SpecContext) {
+	It("is undone on expiry after kluster has exited", harness.Short, func(ctx SpecContext) {
 		a := begin(ctx, "pause", "worker-1", "--for", "4s")
 		Expect(engineState(ctx, worker(1))).To(Equal("paused"))
 		// Only the background guard process can undo the fault, because no kluster command runs
@@ -38,7 +38,7 @@ var _ = Describe("A fault with a guard", Serial, func() {
 		nothingLeft(ctx)
 	})
 
-	It("is undone in time when kluster is killed at any moment", harness.Long, func(ctx SpecContext) {
+	It("is undone on expiry when kluster is killed at any moment", harness.Long, func(ctx SpecContext) {
 		for _, after := range []time.Duration{50, 150, 300, 400, 500, 600, 700, 800, 1000, 1500} {
 			p, err := c.Start(ctx, nil, "fault", "pause", "worker-1", "worker-2", "--cluster", c.Name, "--for", "3s")
 			Expect(err).NotTo(HaveOccurred())
@@ -58,7 +58,7 @@ var _ = Describe("A fault with a guard", Serial, func() {
 		}
 	})
 
-	It("is undone by the next verb when its guard is killed", harness.Short, func(ctx SpecContext) {
+	It("is undone by the next command when its guard is killed", harness.Short, func(ctx SpecContext) {
 		begin(ctx, "pause", "worker-1", "--for", "10m")
 		killGuards()
 		Expect(engineState(ctx, worker(1))).To(Equal("paused"), "nobody is there to undo it")
@@ -66,7 +66,7 @@ var _ = Describe("A fault with a guard", Serial, func() {
 		nothingLeft(ctx)
 	})
 
-	It("is undone at once by Ctrl-C and by clear", harness.Short, func(ctx SpecContext) {
+	It("is undone immediately by Ctrl-C and by fault clear", harness.Short, func(ctx SpecContext) {
 		p, err := c.Start(ctx, nil, "fault", "pause", "lb", "--cluster", c.Name, "--for", "10m")
 		Expect(err).NotTo(HaveOccurred())
 		Eventually(ctx, engineState).WithArguments(loadBalancer()).WithTimeout(late).Should(Equal("paused"))
@@ -84,7 +84,7 @@ var _ = Describe("A fault with a guard", Serial, func() {
 		nothingLeft(ctx)
 	})
 
-	It("goes with its cluster, guard and record too", harness.Long, func(ctx SpecContext) {
+	It("leaves no guard process or fault record when its cluster is deleted", harness.Long, func(ctx SpecContext) {
 		k := &harness.Kluster{Bin: c.Bin, Kubeconfig: c.Kubeconfig}
 		other := k.Create(ctx, harness.Name("faults"), "--nodes", "1")
 		DeferCleanup(other.Delete)
@@ -99,8 +99,8 @@ var _ = Describe("A fault with a guard", Serial, func() {
 	}, NodeTimeout(harness.CreateTimeout))
 })
 
-var _ = Describe("The look for overdue faults", harness.Long, Serial, func() {
-	It("costs next to nothing", func(ctx SpecContext) {
+var _ = Describe("The check for expired faults", harness.Long, Serial, func() {
+	It("is benchmarked", func(ctx SpecContext) {
 		began := time.Now()
 		for range 20 {
 			Expect(records(ctx, c.Name+"-none")).To(BeEmpty())

@@ -25,7 +25,7 @@ func pidOf(ctx context.Context, node, program string) string {
 
 var _ = Describe("A process that is killed", Serial, func() {
 	for process, unit := range map[string]string{"kubelet": "kubelet.service", "runtime": "containerd.service"} {
-		It("comes back: "+process, harness.Short, func(ctx SpecContext) {
+		It("restarts: "+process, harness.Short, func(ctx SpecContext) {
 			before := mainPID(ctx, worker(1), unit)
 			killed := time.Now()
 			c.Must(ctx, "fault", "kill-process", "worker-1", "--process", process, "--cluster", c.Name)
@@ -39,7 +39,7 @@ var _ = Describe("A process that is killed", Serial, func() {
 	for process, program := range map[string]string{
 		"etcd": "etcd", "apiserver": "kube-apiserver", "scheduler": "kube-scheduler", "controller-manager": "kube-controller",
 	} {
-		It("comes back: "+process, harness.Long, func(ctx SpecContext) {
+		It("restarts: "+process, harness.Long, func(ctx SpecContext) {
 			before := pidOf(ctx, controlPlane(), program)
 			Expect(before).NotTo(BeEmpty())
 			killed := time.Now()
@@ -51,14 +51,14 @@ var _ = Describe("A process that is killed", Serial, func() {
 		})
 	}
 
-	It("comes back: haproxy", harness.Long, func(ctx SpecContext) {
+	It("restarts: haproxy", harness.Long, func(ctx SpecContext) {
 		before := pidOf(ctx, loadBalancer(), "haproxy")
 		c.Must(ctx, "fault", "kill-process", "lb", "--process", "haproxy", "--cluster", c.Name)
 		Eventually(ctx, pidOf).WithArguments(loadBalancer(), "haproxy").WithTimeout(late).ShouldNot(Or(Equal(before), BeEmpty()))
 		Eventually(ctx, askAPI).WithTimeout(late).Should(Succeed())
 	})
 
-	It("is kept from running for a while, and comes back at once", harness.Long, func(ctx SpecContext) {
+	It("is killed repeatedly until the fault expires, then recovers", harness.Long, func(ctx SpecContext) {
 		a := begin(ctx, "kill-process", "worker-1", "--process", "runtime", "--for", "1m")
 		died := map[string]bool{}
 		Eventually(ctx, func(ctx context.Context) int {
@@ -71,14 +71,14 @@ var _ = Describe("A process that is killed", Serial, func() {
 		c.AwaitNodes(ctx, engine(ctx), 3*time.Minute)
 	})
 
-	It("is refused where it does not run", harness.Short, func(ctx SpecContext) {
+	It("must run on the target node, or the fault is rejected", harness.Short, func(ctx SpecContext) {
 		r := c.Run(ctx, "fault", "kill-process", "worker-1", "--process", "etcd", "--cluster", c.Name)
 		Expect(r.Code).To(Equal(2), r.String())
 		Expect(r.Stderr).To(ContainSubstring("does not run etcd"))
 	})
 })
 
-var _ = Describe("Pressure", Serial, harness.Long, func() {
+var _ = Describe("Resource pressure", Serial, harness.Long, func() {
 	It("on CPUs", func(ctx SpecContext) {
 		before := cpuTime(ctx, worker(1))
 		a := begin(ctx, "cpu", "worker-1", "--cpus", "1", "--for", "15s")
@@ -103,7 +103,7 @@ var _ = Describe("Pressure", Serial, harness.Long, func() {
 		Expect(r.Stderr).To(ContainSubstring("nothing was changed"))
 	})
 
-	It("lasts no longer when its process or its timer is killed", func(ctx SpecContext) {
+	It("expires even if its undo timer is stopped", func(ctx SpecContext) {
 		a := begin(ctx, "cpu", "worker-1", "--cpus", "1", "--for", "6s")
 		c.MustExec(ctx, worker(1), "systemctl", "stop", "kluster-undo-"+a.ID+".timer")
 		Eventually(ctx, burner).WithTimeout(late).Should(BeEmpty(), "it ends by itself")

@@ -16,8 +16,8 @@ var kinds = []struct {
 	args []string
 	file string // a config file to use instead of args
 }{
-	{"of CRI-O", []string{"--control-planes", "1", "--workers", "2", "--runtime", "cri-o"}, ""},
-	{"with IPv6 alone", nil, `apiVersion: kluster.dev/v1alpha1
+	{"with CRI-O", []string{"--control-planes", "1", "--workers", "2", "--runtime", "cri-o"}, ""},
+	{"with IPv6 only", nil, `apiVersion: kluster.dev/v1alpha1
 kind: Cluster
 nodes:
 - {role: control-plane}
@@ -43,9 +43,9 @@ func hurt(ctx SpecContext, args []string, file string) {
 }
 
 // Only network faults depend on the cluster's configuration.
-var _ = Describe("A network that is hurt", Serial, harness.Long, func() {
+var _ = Describe("Network faults", Serial, harness.Long, func() {
 	for _, kind := range kinds {
-		It("of a cluster "+kind.name, func(ctx SpecContext) {
+		It("work in a cluster "+kind.name, func(ctx SpecContext) {
 			hurt(ctx, kind.args, kind.file)
 			canTalk(ctx, worker(1), worker(2), true)
 			ns := c.Namespace(ctx)
@@ -56,7 +56,7 @@ var _ = Describe("A network that is hurt", Serial, harness.Long, func() {
 			}
 			Eventually(ctx, asks).WithTimeout(late).Should(BeTrue())
 
-			By("a partition")
+			By("injecting a partition")
 			begin(ctx, "partition", "worker-1", "--for", "10m")
 			canTalk(ctx, worker(1), worker(2), false)
 			Expect(asks(ctx)).To(BeFalse(), "pods")
@@ -64,7 +64,7 @@ var _ = Describe("A network that is hurt", Serial, harness.Long, func() {
 			canTalk(ctx, worker(1), worker(2), true)
 			Eventually(ctx, asks).WithTimeout(late).Should(BeTrue())
 
-			By("latency")
+			By("injecting latency")
 			before, _ := ping(ctx, worker(1), worker(2), 10)
 			begin(ctx, "latency", "worker-1", "--from", "worker-2", "--delay", "80ms", "--for", "10m")
 			slow, _ := ping(ctx, worker(1), worker(2), 20)
@@ -73,7 +73,7 @@ var _ = Describe("A network that is hurt", Serial, harness.Long, func() {
 			Expect(slow).To(BeNumerically("~", 80*time.Millisecond+before, 40*time.Millisecond))
 			clearAll(ctx)
 
-			By("loss")
+			By("injecting packet loss")
 			losesPackets(ctx)
 			nothingInside(ctx)
 			nothingLeft(ctx)

@@ -34,7 +34,7 @@ var _ = Describe("A partition", Serial, func() {
 		nothingInside(ctx)
 	})
 
-	It("is undone in time when kluster is killed", harness.Short, func(ctx SpecContext) {
+	It("is undone on expiry when kluster is killed", harness.Short, func(ctx SpecContext) {
 		p, err := c.Start(ctx, nil, "fault", "partition", "worker-1", "--cluster", c.Name, "--for", "6s")
 		Expect(err).NotTo(HaveOccurred())
 		Eventually(ctx, answers).WithArguments(worker(2), worker(1)).WithTimeout(late).Should(BeFalse())
@@ -46,7 +46,7 @@ var _ = Describe("A partition", Serial, func() {
 	})
 
 	for direction, cut := range map[string][2]string{"in": {"saddr", "arrival"}, "out": {"daddr", "leaving"}} {
-		It("cuts one way: "+direction, harness.Long, func(ctx SpecContext) {
+		It("blocks one direction: "+direction, harness.Long, func(ctx SpecContext) {
 			began := dropped(ctx, worker(1))
 			Expect(began).To(BeZero())
 			begin(ctx, "partition", "worker-1", "--from", "worker-2", "--direction", direction, "--for", "5m")
@@ -61,7 +61,7 @@ var _ = Describe("A partition", Serial, func() {
 		})
 	}
 
-	It("cuts pods and established connections, too", harness.Long, func(ctx SpecContext) {
+	It("also blocks pod traffic and established connections", harness.Long, func(ctx SpecContext) {
 		ns := c.Namespace(ctx)
 		pods := c.DeployEverywhere(ctx, ns, harness.DaemonSet("web", harness.Web(c.Image(ctx, "agnhost"))))
 		asks := func(ctx context.Context) bool {
@@ -96,7 +96,7 @@ var _ = Describe("A partition", Serial, func() {
 		Eventually(ctx, askAPI).WithTimeout(time.Minute).Should(Succeed())
 	})
 
-	It("ends with the node's run", harness.Long, func(ctx SpecContext) {
+	It("ends when the node restarts", harness.Long, func(ctx SpecContext) {
 		begin(ctx, "partition", "worker-1", "--for", "5m")
 		canTalk(ctx, worker(1), worker(2), false)
 		Expect(engine(ctx).Restart(ctx, worker(1))).To(Succeed())

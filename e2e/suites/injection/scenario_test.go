@@ -93,7 +93,7 @@ steps:
 		nothingLeft(ctx)
 	})
 
-	It("with mistakes is refused with all of them", func(ctx SpecContext) {
+	It("is rejected with all its validation errors", func(ctx SpecContext) {
 		r := c.Run(ctx, "fault", "run", scenarioFile("name: s\nsteps:\n- wait: {for: soon}\n- fault: {kind: kill, nodes: [moon/1/2]}\n"), "--cluster", c.Name)
 		Expect(r.Code).To(Equal(2), r.String())
 		Expect(r.Stderr).To(And(ContainSubstring("s.yaml:3:"), ContainSubstring("s.yaml:4:")))

@@ -31,7 +31,7 @@ const header = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n"
 // config holds the flags that make "kluster create" read DIR/cluster.yaml.
 var config = []string{"--config", "DIR/cluster.yaml"}
 
-var _ = DescribeTable("Bad input is refused with its cause, and nothing is made:", harness.Short,
+var _ = DescribeTable("Invalid input is rejected with a reason, and nothing is created:", harness.Short,
 	func(ctx SpecContext, in input) {
 		k := harness.New()
 		name := named(k, "bad")
@@ -56,7 +56,7 @@ var _ = DescribeTable("Bad input is refused with its cause, and nothing is made:
 		Expect(k.Kubeconfig).NotTo(BeAnExistingFile())
 	},
 	Entry("an unknown flag", input{args: []string{"--node", "3"}, code: 2, says: []string{"--node"}}),
-	Entry("an unknown command's word", input{args: []string{"3"}, code: 2, says: []string{"3"}}),
+	Entry("an unexpected argument", input{args: []string{"3"}, code: 2, says: []string{"3"}}),
 	Entry("a flag's value of the wrong type", input{args: []string{"--nodes", "three"}, code: 2, says: []string{"three"}}),
 	Entry("no nodes", input{args: []string{"--nodes", "0"}, code: 2, says: []string{"0"}}),
 	Entry("a negative number of nodes", input{args: []string{"--nodes", "-1"}, code: 2, says: []string{"-1"}}),
@@ -66,27 +66,27 @@ var _ = DescribeTable("Bad input is refused with its cause, and nothing is made:
 	Entry("a name that is a path", input{args: []string{"--name", "../x"}, code: 2, says: []string{"../x"}}),
 	Entry("a name that is too long", input{args: []string{"--name", strings.Repeat("long", 20)}, code: 2, says: []string{"--name", "80"}}),
 	Entry("an unknown Kubernetes version", input{args: []string{"--kubernetes-version", "v1.2.3"}, code: 2, says: []string{"v1.2.3"}}),
-	Entry("no time to wait", input{args: []string{"--wait", "-1s"}, code: 2, says: []string{"--wait"}}),
+	Entry("a negative --wait", input{args: []string{"--wait", "-1s"}, code: 2, says: []string{"--wait"}}),
 	Entry("an unknown output format", input{args: []string{"-o", "xml"}, code: 2, says: []string{"xml"}}),
 	Entry("a missing image", input{args: []string{"--image", "kluster.test/none:v0"}, code: 1, says: []string{"kluster.test/none:v0"}}),
 
 	Entry("a kubeconfig that is a directory", input{args: []string{"--kubeconfig", "DIR"}, code: 2, says: []string{"DIR", "not a regular file"}}),
-	Entry("a kubeconfig that is none", input{args: []string{"--kubeconfig", "DIR/binary"}, code: 2, says: []string{"DIR/binary", "not a kubeconfig"}}),
+	Entry("an invalid kubeconfig", input{args: []string{"--kubeconfig", "DIR/binary"}, code: 2, says: []string{"DIR/binary", "not a kubeconfig"}}),
 
 	Entry("a config that does not exist", input{args: []string{"--config", "DIR/none.yaml"}, code: 2, says: []string{"DIR/none.yaml"}}),
 	Entry("a config that is a directory", input{args: []string{"--config", "DIR"}, code: 2, says: []string{"DIR", "directory"}}),
 	Entry("a config that is empty", input{args: []string{"--config", "DIR/empty"}, code: 2, says: []string{"DIR/empty", "empty"}}),
 	Entry("a config that is binary", input{args: []string{"--config", "DIR/binary"}, code: 2, says: []string{"DIR/binary"}}),
 	Entry("a config of another kind", input{args: config, file: "apiVersion: v1\nkind: Pod\n", code: 2, says: []string{"cluster.yaml:1", `"v1"`}}),
-	Entry("an unknown field, with its line and what was meant", input{
+	Entry("an unknown field, with its line and a suggestion", input{
 		args: config,
 		file: header + "networking:\n  podSubnets: 10.1.0.0/16\n", code: 2, says: []string{"cluster.yaml:4", "podSubnets", "podSubnet"},
 	}),
-	Entry("several mistakes, all at once", input{
+	Entry("several errors, reported together", input{
 		args: config,
 		file: header + "nodes:\n- role: master\n- count: 99\nruntime: rkt\n", code: 2, says: []string{"cluster.yaml:4", "master", "cluster.yaml:5", "99", "rkt"},
 	}),
-	Entry("a subnet that is none", input{
+	Entry("an invalid subnet", input{
 		args: config,
 		file: header + "networking: {podSubnet: 10.1.0.0/99}\n", code: 2, says: []string{"cluster.yaml:3", "10.1.0.0/99"},
 	}),
@@ -94,7 +94,7 @@ var _ = DescribeTable("Bad input is refused with its cause, and nothing is made:
 		args: config,
 		file: header + "networking: {podSubnet: 10.1.0.0/16, serviceSubnet: 10.1.2.0/24}\n", code: 2, says: []string{"cluster.yaml:3", "overlap"},
 	}),
-	Entry("nodes in a subnet of another network", input{
+	Entry("a node subnet that another network uses", input{
 		args: config,
 		file: header + "networking: {nodeSubnet: SUBNET}\n", code: 4, says: []string{"SUBNET"},
 	}),

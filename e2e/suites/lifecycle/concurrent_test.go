@@ -51,8 +51,8 @@ func whole(file string) (stop func()) {
 // keySums prints the checksum of every certificate and key on a node.
 const keySums = "find /etc/kubernetes/pki /var/lib/kubelet/pki -type f -exec sha256sum {} +"
 
-var _ = Describe("Four clusters at once", harness.Long, func() {
-	It("are made together, live side by side and go one by one", func(ctx SpecContext) {
+var _ = Describe("Four concurrent clusters", harness.Long, func() {
+	It("are created in parallel, share no keys or addresses, and are deleted independently", func(ctx SpecContext) {
 		k, e := harness.New(), engine(ctx)
 		DeferCleanup(whole(k.Kubeconfig))
 		var names []string
@@ -103,8 +103,8 @@ var _ = Describe("Four clusters at once", harness.Long, func() {
 	})
 })
 
-var _ = Describe("Two creates of one name at once", harness.Short, func() {
-	It("make one cluster, and the loser touches nothing of it", func(ctx SpecContext) {
+var _ = Describe("Two concurrent creates with the same name", harness.Short, func() {
+	It("create one cluster, which the failing command leaves intact", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "race")
 		create := []string{"create", "--name", name, "--nodes", "1"}
@@ -127,8 +127,8 @@ var _ = Describe("Two creates of one name at once", harness.Short, func() {
 	})
 })
 
-var _ = Describe("A delete while something else is done with the cluster", func() {
-	It("ends a create of it, which removes the rest and says why", harness.Short, func(ctx SpecContext) {
+var _ = Describe("A delete during another command", func() {
+	It("aborts a create, which cleans up and reports why", harness.Short, func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "race")
 		p, err := k.Start(ctx, nil, "create", "--name", name, "--nodes", "1")
@@ -142,7 +142,7 @@ var _ = Describe("A delete while something else is done with the cluster", func(
 		expectNothingLeft(ctx, k, name)
 	})
 
-	It("is one delete, and leaves a create that begins meanwhile alone", harness.Long, func(ctx SpecContext) {
+	It("succeeds alongside a second delete, and does not damage a concurrent create", harness.Long, func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "race")
 		k.Create(ctx, name, "--nodes", "1")
@@ -159,7 +159,7 @@ var _ = Describe("A delete while something else is done with the cluster", func(
 		Expect(c.NotReady(ctx)).To(BeEmpty())
 	})
 
-	It("wins over a start of it, or comes after", harness.Long, func(ctx SpecContext) {
+	It("removes the cluster despite a concurrent start", harness.Long, func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "race")
 		k.Create(ctx, name, "--nodes", "1")

@@ -14,7 +14,7 @@ import (
 )
 
 var _ = Describe("kluster delete", harness.Short, func() {
-	It("removes all of a cluster, once and again, and leaves other contexts alone", func(ctx SpecContext) {
+	It("removes the whole cluster, is idempotent, and keeps other contexts", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "delete")
 		other := clientcmdapi.NewConfig()
@@ -74,7 +74,7 @@ var _ = Describe("kluster delete", harness.Short, func() {
 		}
 	})
 
-	It("is content when there is no such cluster", func(ctx SpecContext) {
+	It("succeeds when the cluster does not exist", func(ctx SpecContext) {
 		harness.New().Must(ctx, "delete", harness.Name("none"))
 	})
 })

@@ -50,7 +50,7 @@ var _ = Describe("An interrupted create", func() {
 		})
 	}
 
-	It("keeps what it made when asked to", harness.Long, func(ctx SpecContext) {
+	It("keeps the partial cluster with --retain", harness.Long, func(ctx SpecContext) {
 		Expect(all).NotTo(BeEmpty())
 		k := harness.New()
 		name := named(k, "retain")
@@ -77,7 +77,7 @@ var _ = Describe("A create that is killed", func() {
 
 	all := create.Steps()
 	for i, step := range all {
-		It(fmt.Sprintf("at step %q leaves nothing that the next command does not remove", step), lengthOf(i, all), func(ctx SpecContext) {
+		It(fmt.Sprintf("at step %q is fully cleaned up by delete", step), lengthOf(i, all), func(ctx SpecContext) {
 			name := harness.Name("kill")
 			k := alone(name)
 			DeferCleanup(k.Delete, name)
@@ -87,7 +87,7 @@ var _ = Describe("A create that is killed", func() {
 		})
 	}
 
-	It("leaves registries that clusters share", harness.Long, func(ctx SpecContext) {
+	It("leaves shared registries running", harness.Long, func(ctx SpecContext) {
 		k := harness.New()
 		shared := k.LocalRegistry(ctx)
 		name := named(k, "kill")
@@ -105,7 +105,7 @@ var _ = Describe("A create that is killed", func() {
 		expectNothingLeft(ctx, k, name)
 	})
 
-	It("does not stand in the way of the next create of that name", harness.Short, func(ctx SpecContext) {
+	It("does not block the next create with the same name", harness.Short, func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "kill")
 		kill(ctx, k, name)

@@ -44,7 +44,7 @@ func spanNames(file string) map[string][]string {
 }
 
 var _ = Describe("kluster create --trace", harness.Short, func() {
-	It("shows every step, and what was done to every node", func(ctx SpecContext) {
+	It("records spans for every step and every node", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "trace")
 		file := filepath.Join(GinkgoT().TempDir(), "trace.json")

@@ -35,14 +35,14 @@ var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
 		m.install(file)
 	}, NodeTimeout(saveTimeout))
 
-	It("finds a machine that has nothing", func(ctx SpecContext) {
+	It("is required on a host without a network, images or Go toolchain", func(ctx SpecContext) {
 		Expect(m.networks(ctx)).To(HaveEach(HaveField("String()", "172.17.0.0/16")), "but the engine's own")
 		Expect(m.images(ctx)).To(BeEmpty())
 		Expect(m.kluster.Run(ctx, "create", "--name", harness.Name("offline"))).To(
 			And(HaveField("Code", 4), HaveField("Stderr", ContainSubstring("no Go toolchain"))))
 	}, NodeTimeout(time.Minute))
 
-	DescribeTable("that is not whole changes nothing", func(ctx SpecContext, spoil func(f *os.File, size int64) (undo func())) {
+	DescribeTable("is rejected without side effects when it has", func(ctx SpecContext, spoil func(f *os.File, size int64) (undo func())) {
 		f, err := os.OpenFile(file, os.O_RDWR, 0)
 		Expect(err).NotTo(HaveOccurred())
 		DeferCleanup(f.Close)
@@ -54,9 +54,9 @@ var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
 		Expect(m.images(ctx)).To(BeEmpty())
 		Expect(filepath.Glob(filepath.Join(m.Path("home"), ".cache", "kluster", "steps", "*"))).To(BeEmpty())
 	},
-		Entry("one bit of a layer", NodeTimeout(loadTimeout), func(f *os.File, size int64) func() { return flip(f, size/2) }),
-		Entry("one bit of the binaries", NodeTimeout(loadTimeout), func(f *os.File, _ int64) func() { return flip(f, 1<<20) }),
-		Entry("its end", NodeTimeout(loadTimeout), cut),
+		Entry("a flipped bit in a layer", NodeTimeout(loadTimeout), func(f *os.File, size int64) func() { return flip(f, size/2) }),
+		Entry("a flipped bit in the binaries", NodeTimeout(loadTimeout), func(f *os.File, _ int64) func() { return flip(f, 1<<20) }),
+		Entry("been truncated", NodeTimeout(loadTimeout), cut),
 	)
 
 	It("can be loaded again when a load was interrupted", func(ctx SpecContext) {

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-var _ = Describe("A cluster of kluster", Ordered, ContinueOnFailure, harness.Long, func() {
+var _ = Describe("A kluster cluster", Ordered, ContinueOnFailure, harness.Long, func() {
 	var kubeadms snapshot
 	BeforeAll(func(ctx SpecContext) {
 		e := engine(ctx)
@@ -57,17 +57,17 @@ var _ = Describe("A cluster of kluster", Ordered, ContinueOnFailure, harness.Lon
 		}
 	})
 
-	It("has an upgrade planned by kubeadm", func(ctx SpecContext) {
+	It("supports kubeadm upgrade plan", func(ctx SpecContext) {
 		version := c.Nodes(ctx)[0].Status.NodeInfo.KubeletVersion
 		Expect(c.MustExec(ctx, c.Name+"-control-plane-1", "kubeadm", "upgrade", "plan", version, ignored)).To(ContainSubstring(version))
 	})
 
-	It("takes in a worker by kubeadm join", func(ctx SpecContext) {
+	It("adds a worker with kubeadm join", func(ctx SpecContext) {
 		added := joinOne(ctx, nodespec.RoleWorker, "worker-9", 100)
 		expectUsable(ctx, added)
 	})
 
-	It("takes in a control plane by kubeadm join, and lets it go by kubeadm reset", func(ctx SpecContext) {
+	It("adds a control plane with kubeadm join, and removes it with kubeadm reset", func(ctx SpecContext) {
 		added := joinOne(ctx, nodespec.RoleControlPlane, "control-plane-9", 101)
 		first := c.Name + "-control-plane-1"
 		Eventually(ctx, func(ctx context.Context) (int, error) { return c.EtcdVoters(ctx, first) }).

@@ -108,7 +108,7 @@ func socket(e *harness.Engine) string {
 	GinkgoHelper()
 	path, ok := strings.CutPrefix(e.API.DaemonHost(), "unix://")
 	if !ok {
-		Skip("the engine has no socket: " + e.API.DaemonHost())
+		Skip("Docker is not on a Unix socket: " + e.API.DaemonHost())
 	}
 	return path
 }
@@ -165,7 +165,7 @@ func join(client net.Conn, path string) {
 }
 
 var _ = Describe("kluster", func() {
-	DescribeTable("makes, asks, fills and deletes a cluster", func(ctx SpecContext, place func(SpecContext, *harness.Engine) place, server string) {
+	DescribeTable("creates a cluster, queries it, loads an image and deletes the cluster", func(ctx SpecContext, place func(SpecContext, *harness.Engine) place, server string) {
 		e := harness.SpecEngine(ctx)
 		here, name := place(ctx, e), harness.Name("places")
 		DeferCleanup(harness.New().Delete, name)
@@ -177,14 +177,14 @@ var _ = Describe("kluster", func() {
 		here.kluster(ctx, "delete", name)
 		Expect(e.Leftovers(ctx, name)).To(BeEmpty())
 	},
-		Entry("from a container with the engine's socket", harness.Short, limit, func(ctx SpecContext, e *harness.Engine) place {
+		Entry("from a container with the Docker socket", harness.Short, limit, func(ctx SpecContext, e *harness.Engine) place {
 			return open(ctx, e, nil, socket(e)+":/var/run/docker.sock")
 		}, `https://NAME-lb:\d+`),
-		Entry("for an ordinary user of the engine", harness.Short, limit, newUser, `https://127.0.0.1:\d+`),
-		Entry("of an engine that answers elsewhere", harness.Long, limit, func(ctx SpecContext, e *harness.Engine) place {
+		Entry("as a non-root user", harness.Short, limit, newUser, `https://127.0.0.1:\d+`),
+		Entry("with a remote DOCKER_HOST", harness.Long, limit, func(ctx SpecContext, e *harness.Engine) place {
 			return open(ctx, e, []string{"DOCKER_HOST=" + elsewhere(ctx, e)})
 		}, `https://[\d.]+:\d+`),
-		Entry("of an engine behind ssh", harness.Long, limit, overSSH, `https://[\d.]+:\d+`),
+		Entry("with Docker over SSH", harness.Long, limit, overSSH, `https://[\d.]+:\d+`),
 	)
 
 	It("finds free subnets behind a VPN", harness.Short, limit, func(ctx SpecContext) {

@@ -137,7 +137,7 @@ var _ = Describe("three control planes", Ordered, ContinueOnFailure, func() {
 		c.Must(ctx, "e2e", "run", "--suite", "smoke", "--cluster", c.Name, "--report-dir", filepath.Join(GinkgoT().TempDir(), "report"))
 	}, mayBuild)
 
-	It("gain and lose a worker", func(ctx SpecContext) {
+	It("support adding and removing a worker", func(ctx SpecContext) {
 		c.Must(ctx, "node", "add", "--role", "worker", "--cluster", c.Name)
 		Expect(c.Nodes(ctx)).To(HaveLen(4))
 		c.Must(ctx, "node", "remove", c.Name+"-worker-1", "--cluster", c.Name)

@@ -38,7 +38,7 @@ func (b *bed) lossSpecs() {
 	var c *harness.Cluster
 	BeforeAll(func(ctx SpecContext) { c = b.nest(ctx, harness.Name("pods"), "--nodes", "3") }, limit)
 
-	It("passes smoke", limit, func(ctx SpecContext) { passesSmoke(ctx, c) })
+	It("passes the smoke suite", limit, func(ctx SpecContext) { passesSmoke(ctx, c) })
 
 	// If the remaining nodes keep quorum, an entry calls serves() while its node is down, to check
 	// that writes still succeed.
@@ -87,7 +87,7 @@ func (b *bed) lossSpecs() {
 		}),
 	)
 
-	It("serves workloads across host nodes after all that", limit, func(ctx SpecContext) { b.servesWorkloads(ctx, c, three[0], three[1]) })
+	It("still serves workloads across host nodes after these failures", limit, func(ctx SpecContext) { b.servesWorkloads(ctx, c, three[0], three[1]) })
 }
 
 func (b *bed) emptiedSpecs() {
@@ -99,12 +99,12 @@ func (b *bed) emptiedSpecs() {
 		}).WithTimeout(patience).Should(ContainSubstring("has lost its disk"))
 	}
 
-	It("refuses to stop and to kill", limit, func(ctx SpecContext) {
+	It("rejects stop and fault kill", limit, func(ctx SpecContext) {
 		b.refuses(ctx, "has no PVC", "stop")
 		b.refuses(ctx, "has no PVC", "fault", "kill", three[0], "--for", "1s")
 	})
 
-	It("replaces an emptied control plane by node remove and add", limit, func(ctx SpecContext) {
+	It("replaces a control plane that lost its disk with node remove and node add", limit, func(ctx SpecContext) {
 		writes := c.StartCounter(ctx)
 		kubectl(ctx, b.Cluster, "delete", "pod", "-n", namespaceOf(c), three[0]+"-0")
 		staysDown(ctx, three[0])
@@ -115,7 +115,7 @@ func (b *bed) emptiedSpecs() {
 		writes.Verify(ctx, "meanwhile")
 	})
 
-	It("forms no second quorum when all are emptied", limit, func(ctx SpecContext) {
+	It("does not form a new quorum when all nodes lose their disks", limit, func(ctx SpecContext) {
 		kubectl(ctx, b.Cluster, "delete", "pods", "--all", "-n", namespaceOf(c))
 		for _, node := range three {
 			staysDown(ctx, node)

@@ -128,13 +128,13 @@ var _ = Describe("a host cluster of one node without a registry", Ordered, harne
 			MatchRegexp(`rights +ok`), MatchRegexp(`pod security +ok`), MatchRegexp(`registry +warn`), MatchRegexp(`ranges +ok .*10\.244\.0\.0/16`)))
 	})
 
-	It("refuses what pods cannot have, and makes nothing", limit, func(ctx SpecContext) {
+	It("rejects host ports and overlapping subnets, and creates nothing", limit, func(ctx SpecContext) {
 		b.refuses(ctx, "do not support host ports", "create", "--port", "8080:80")
 		b.refuses(ctx, "overlaps the host cluster's", "create", "--set", "networking.serviceSubnet=10.96.0.0/16")
 		Expect(b.leftovers(ctx)).To(BeEmpty())
 	})
 
-	It("runs a cluster of its own name, stops and starts it, and keeps nothing of it", limit, func(ctx SpecContext) {
+	It("creates, stops, starts and fully deletes a nested cluster with the same name", limit, func(ctx SpecContext) {
 		b.Must(ctx, "load", "--cluster", b.Name, b.Summary.Nodes[0].Image)
 		c := b.nest(ctx, b.Name, "--image", b.Summary.Nodes[0].Image)
 		b.refuses(ctx, "cannot be paused", "pause")
@@ -172,18 +172,18 @@ var _ = Describe("a host cluster of three workers", Ordered, ContinueOnFailure, 
 	It("passes the provider contract", limit, b.passesContract)
 	Describe("with a control plane and two workers", b.useSpecs)
 	Describe("with three control planes", b.lossSpecs)
-	Describe("with three control planes without claims", b.emptiedSpecs)
-	It("lets a job with the documented role make a cluster", limit, b.runsJob)
+	Describe("with three control planes without PVCs", b.emptiedSpecs)
+	It("lets a job with the documented role create a cluster", limit, b.runsJob)
 	It("adds simulated nodes", limit, func(ctx SpecContext) {
 		c := b.nest(ctx, harness.Name("pods"), "--simulated-nodes", "50", "--ephemeral")
 		Expect(c.Nodes(ctx)).To(HaveLen(51))
 		Expect(c.NotReady(ctx)).To(BeEmpty())
 	})
-	It("runs smoke on two clusters at once", limit, func(ctx SpecContext) {
+	It("runs the smoke suite on two clusters concurrently", limit, func(ctx SpecContext) {
 		r := b.pods.Must(ctx, "e2e", "run", "--suite", "smoke", "--create", "--clusters", "2", "--report-dir", GinkgoT().TempDir()+"/report")
 		AddReportEntry("smoke", r.Stdout)
 	})
-	It("keeps no namespace, volume, interface, mount or cgroup", limit, func(ctx SpecContext) {
+	It("leaks no namespace, volume, interface, mount or cgroup", limit, func(ctx SpecContext) {
 		Eventually(ctx, b.leftovers).WithTimeout(patience).WithPolling(5 * time.Second).Should(BeEmpty())
 	})
 })

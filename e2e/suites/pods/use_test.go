@@ -52,13 +52,13 @@ func (b *bed) useSpecs() {
 
 	It("serves workloads across host nodes", limit, func(ctx SpecContext) { b.servesWorkloads(ctx, c, "worker-1", "worker-2") })
 
-	It("limits a node's pod, and its kubelet hands out no more", limit, func(ctx SpecContext) {
+	It("applies resource limits to a node's pod and its allocatable resources", limit, func(ctx SpecContext) {
 		Expect(b.podOf(ctx, c, "worker-2").Spec.Containers[0].Resources.Limits.Memory().String()).To(Equal("1Gi"))
 		has := c.Nodes(ctx)[2].Status.Allocatable
 		Expect([]int64{has.Cpu().Value(), has.Memory().Value()}).To(Equal([]int64{1, 1 << 30}))
 	})
 
-	It("loads images by the registry", limit, func(ctx SpecContext) {
+	It("loads images through the host cluster's registry", limit, func(ctx SpecContext) {
 		archive, err := harness.ProgramImage(ctx, GinkgoT().TempDir(), "pods/app:1", `package main; func main() { println("loaded") }`)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(c.Must(ctx, "load", "--archive", archive, "--verify").Stderr).To(And(ContainSubstring("host cluster's registry"), Not(ContainSubstring("instead"))))
@@ -81,5 +81,5 @@ func (b *bed) useSpecs() {
 
 	It("reboots a node", limit, func(ctx SpecContext) { c.Must(ctx, "node", "reboot", "worker-1") })
 
-	It("passes smoke", limit, func(ctx SpecContext) { passesSmoke(ctx, c) })
+	It("passes the smoke suite", limit, func(ctx SpecContext) { passesSmoke(ctx, c) })
 }

@@ -144,15 +144,15 @@ func (w *world) refused(ctx context.Context, node, image string) string {
 // wordForms returns the password in plain text and in its basic auth encoding.
 func wordForms() []string { return []string{password, basic(user, password)} }
 
-var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Long, func() {
+var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, harness.Long, func() {
 	w := &world{}
 	BeforeAll(func(ctx SpecContext) { w = newWorld(ctx) }, NodeTimeout(harness.CreateTimeout+30*time.Minute))
 
-	It("asks a mirror of a registry that does not exist", func(ctx SpecContext) {
+	It("uses the mirror of a nonexistent registry", func(ctx SpecContext) {
 		w.runs(ctx, w.image(ctx, w.mirror, "nowhere.example", ""))
 	})
 
-	It("falls back to the next mirror, which has its images below a prefix", func(ctx SpecContext) {
+	It("falls back to the next mirror, which has a path prefix", func(ctx SpecContext) {
 		w.runs(ctx, w.image(ctx, w.mirror, "prefixed.example:5000", "hub/"))
 	})
 
@@ -160,12 +160,12 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 		w.runs(ctx, w.image(ctx, w.private, w.private.at, ""))
 	})
 
-	It("uses the credentials of the user's file, and of a helper", func(ctx SpecContext) {
+	It("uses credentials from the user's Docker config and from a credential helper", func(ctx SpecContext) {
 		w.runs(ctx, w.image(ctx, w.inFile, w.inFile.at, ""))
 		w.runs(ctx, w.image(ctx, w.inHelper, w.inHelper.at, ""))
 	})
 
-	It("uses no others", func(ctx SpecContext) {
+	It("does not use credentials for other registries", func(ctx SpecContext) {
 		image := w.image(ctx, w.other, w.other.at, "")
 		for _, n := range w.Nodes(ctx) {
 			By(n.Name + " with " + n.Status.NodeInfo.ContainerRuntimeVersion)
@@ -173,7 +173,7 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 		}
 	})
 
-	It("goes through the proxy, but not to what is the cluster's own or excepted", func(ctx SpecContext) {
+	It("uses the proxy, except for cluster addresses and excluded hosts", func(ctx SpecContext) {
 		var asked []string
 		for _, line := range w.proxy.all() {
 			what, _, _ := strings.Cut(line, from)
@@ -187,7 +187,7 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 		Expect(asked).NotTo(ContainElement(Or(ContainSubstring(w.mirror.at), ContainSubstring("10.96."), ContainSubstring("10.244."), ContainSubstring(w.Name))))
 	})
 
-	It("shows the password in no file of a node's own file system, no journal and no bundle, and not to the engine", func(ctx SpecContext) {
+	It("does not leak the password to the root filesystem, journal, exported logs or docker inspect", func(ctx SpecContext) {
 		e := harness.SpecEngine(ctx)
 		for _, n := range w.Nodes(ctx) {
 			By(n.Name)
@@ -214,7 +214,7 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 		Expect(err).NotTo(HaveOccurred())
 	})
 
-	It("knows the same after restarts of the nodes", func(ctx SpecContext) {
+	It("still works after the nodes restart", func(ctx SpecContext) {
 		e := harness.SpecEngine(ctx)
 		for _, n := range w.Nodes(ctx) {
 			Expect(e.Restart(ctx, n.Name)).To(Succeed())
@@ -223,7 +223,7 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 		w.all(ctx)
 	})
 
-	It("knows the same with other runtimes", func(ctx SpecContext) {
+	It("still works after a runtime swap", func(ctx SpecContext) {
 		next := map[string]string{"containerd": "cri-o", "cri-dockerd": "containerd", "cri-o": "cri-dockerd"}
 		for _, n := range w.Nodes(ctx) {
 			now, ok := cri.Reported(n.Status.NodeInfo.ContainerRuntimeVersion)
@@ -239,7 +239,7 @@ var _ = Describe("Where nodes pull from", Ordered, ContinueOnFailure, harness.Lo
 const kubeletsMemory = 5*time.Minute + 3*time.Minute
 
 var _ = Describe("An existing cluster", harness.Long, func() {
-	It("pulls with the user's credentials soon after it was given them", func(ctx SpecContext) {
+	It("pulls with the user's credentials soon after they are added", func(ctx SpecContext) {
 		authority, cert := privateAuthority()
 		r := newRegistry(cert, true)
 		k, cluster := harness.New(), harness.Name("pulls")
@@ -287,8 +287,8 @@ func holding(dir string) []string {
 	return found
 }
 
-var _ = Describe("What nodes cannot pull with", harness.Short, func() {
-	DescribeTable("is refused before anything is made", func(ctx SpecContext, fields, says string) {
+var _ = Describe("An invalid registry configuration", harness.Short, func() {
+	DescribeTable("is rejected before anything is created", func(ctx SpecContext, fields, says string) {
 		k, cluster := harness.New(), harness.Name("nothing")
 		dir := filepath.Dir(k.Kubeconfig)
 		dockerConfig(k, "known.example", "helped.example")
@@ -305,7 +305,7 @@ var _ = Describe("What nodes cannot pull with", harness.Short, func() {
 		Entry("a registry without credentials", "registries: {credentials: [unknown.example]}", "credentials for unknown.example: no username and password found on the host"),
 		Entry("a helper that fails", "registries: {credentials: [broken.example]}", "the keychain is locked"),
 		Entry("a missing helper", "registries: {credentials: [gone.example]}", "docker-credential-gone"),
-		Entry("a key for a certificate", "certificateAuthorities: [DIR/key.pem]", "unexpected PEM block of type PRIVATE KEY"),
+		Entry("a private key instead of a certificate", "certificateAuthorities: [DIR/key.pem]", "unexpected PEM block of type PRIVATE KEY"),
 		Entry("a missing file", "certificateAuthorities: [DIR/none.pem]", "no such file"),
 		Entry("a mirror with a password", "registries: {mirrors: {docker.io: ['https://me:secret@mirror.example']}}", "the URL must not contain credentials"),
 	)

@@ -36,7 +36,7 @@ func median(times []time.Duration) time.Duration {
 }
 
 // This spec only reports: "make bench-reset" prints its table.
-var _ = It("measures resets beside delete and create --from", harness.Long, Label("bench"), func(ctx SpecContext) {
+var _ = It("benchmarks reset against delete and create --from", harness.Long, Label("bench"), func(ctx SpecContext) {
 	const times = 5
 	rows := []struct {
 		name   string

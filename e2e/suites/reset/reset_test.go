@@ -48,14 +48,14 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.want = s.objects(ctx)
 	}, inTime)
 
-	It("returns to the end of its create", func(ctx SpecContext) {
+	It("resets to its state right after create", func(ctx SpecContext) {
 		s.apply(ctx, stuck)
 		Expect(s.reset(ctx, "reset")).To(And(HaveField("Checkpoint", "created"), HaveField("Hard", false)))
 		s.prepare(ctx)
 		Expect(s.run(ctx, "checkpoint", "--list", "-o", "name").Lines()).To(Equal([]string{"default", "created"}))
 	}, inTime)
 
-	It("shows leaks, and nothing else", func(ctx SpecContext) {
+	It("lists only changed objects in kluster diff", func(ctx SpecContext) {
 		Expect(s.run(ctx, "diff", "--exit-code").Stdout).To(BeEmpty())
 		s.apply(ctx, stuck)
 		s.kubectl(ctx, "-n base delete configmap site")
@@ -125,7 +125,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
 	}, inTime)
 
-	DescribeTable("leaves an informer with the right cache", func(ctx SpecContext, args ...string) {
+	DescribeTable("keeps an informer's cache consistent", func(ctx SpecContext, args ...string) {
 		cached, containers := s.follow(), s.containers(ctx)
 		s.kubectl(ctx, "-n base create configmap extra")
 		s.kubectl(ctx, `-n base patch configmap site -p {"data":{"hello":"changed"}}`)

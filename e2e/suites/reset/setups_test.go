@@ -35,7 +35,7 @@ func (s *subject) expectSavedData(ctx context.Context) {
 
 var mayBuild = NodeTimeout(time.Hour)
 
-var _ = DescribeTable("Both paths of a reset work", harness.Long, func(ctx SpecContext, args ...string) {
+var _ = DescribeTable("Fast and hard resets work", harness.Long, func(ctx SpecContext, args ...string) {
 	s := withDatabase(ctx, "standard", args...)
 	scheduler := s.containers(ctx)["kube-scheduler-"+s.firstNode()]
 	s.kubectl(ctx, "-n base exec db-0 -- mv /data/saved /data/moved")

@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("a second engine without a network", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("a second Docker daemon without a network", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
 	var (
 		room  *harness.Room
 		there *harness.Cluster
@@ -41,7 +41,7 @@ var _ = Describe("a second engine without a network", Ordered, ContinueOnFailure
 		there = must(room.Connect(other, c.Name))
 	}, inTime)
 
-	It("restores a file", func(ctx SpecContext) { app.expectRestored(ctx, there, was) }, inTime)
+	It("restores a snapshot file", func(ctx SpecContext) { app.expectRestored(ctx, there, was) }, inTime)
 
 	It("refuses saves and restores when its disk is full, and leaves no partial data", func(ctx SpecContext) {
 		before, data := belongings(ctx, room.Engine()), must(room.API.Info(ctx)).DockerRootDir

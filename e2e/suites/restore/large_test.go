@@ -121,7 +121,7 @@ var _ = It("a fork has the volumes of csi-local, on Flannel", harness.Long, func
 	Expect(kubectl(ctx, fork, "", "exec", "reader", "--", "cat", "/data/file")).To(HaveField("Stdout", "kept\n"))
 }, mayBuild)
 
-var _ = It("figures: restores beside creates, taking turns", harness.Long, func(ctx SpecContext) {
+var _ = It("benchmarks restore against create, in alternating runs", harness.Long, func(ctx SpecContext) {
 	k, app, took := harness.New(), largeStack(ctx), map[string][]time.Duration{}
 	timed := func(what string, do func() *harness.Cluster) *harness.Cluster {
 		began := time.Now()

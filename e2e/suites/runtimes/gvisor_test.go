@@ -11,7 +11,7 @@ import (
 
 // A pod can detect gVisor from the kernel log, which begins with "Starting gVisor...".
 var _ = Describe("A cluster with gVisor", harness.Long, func() {
-	It("runs the pods in it that ask for it, behind a Service", func(ctx SpecContext) {
+	It("sandboxes only pods with its RuntimeClass, and routes a Service to them", func(ctx SpecContext) {
 		m := create(ctx, "", "--nodes", "1", "--oci-runtime", "runsc")
 		node := m.Nodes(ctx)[0].Name
 		ordinary := m.RunPod(ctx, m.ns, harness.Pod("ordinary", node, harness.Idle(m.busybox)))

@@ -59,18 +59,18 @@ func refusesSwaps(ctx SpecContext, m *made) {
 		if slices.ContainsFunc(nodes, func(h has) bool { return slices.Contains(h.Runtimes, to) }) {
 			continue
 		}
-		By("to " + to + ", which the image lacks")
+		By("refusing a swap to " + to + ", which the image lacks")
 		m.refuses(ctx, 2, "but not container runtime "+to, way{to: to}.swap(m.Name, "--all")...)
 	}
 	i := slices.IndexFunc(first.OCIRuntimes, func(name string) bool { return name != first.OCIRuntime })
 	Expect(i).NotTo(BeNumerically("<", 0), "another OCI runtime than %s in %s", first.OCIRuntime, first.OCIRuntimes)
 	swap := way{first.Runtime, first.OCIRuntimes[i]}.swap(m.Name, "--node", first.Node)
 	if len(nodes) == 1 {
-		By("of the only node")
+		By("refusing to swap the only node")
 		m.refuses(ctx, 2, "swapping the runtime of the only node", swap...)
 		return
 	}
-	By("with a pod that nothing brings back")
+	By("refusing to swap a node that runs a pod without a controller")
 	alone := m.RunPod(ctx, m.ns, harness.Pod("alone", first.Node, harness.Idle(m.busybox)))
 	m.refuses(ctx, 4, "pods without a controller would be lost: ", swap...)
 	Expect(m.Client.CoreV1().Pods(m.ns).Get(ctx, alone.Name, metav1.GetOptions{})).To(HaveField("UID", alone.UID))

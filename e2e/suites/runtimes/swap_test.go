@@ -86,7 +86,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 		}, swapLimit)
 	}
 
-	It("start with what they were swapped to", func(ctx SpecContext) {
+	It("keep the new runtime after a restart", func(ctx SpecContext) {
 		e, node := harness.SpecEngine(ctx), m.Nodes(ctx)[2].Name
 		m.Must(ctx, way{"cri-o", "crun"}.swap(m.Name, "--node", node)...)
 		Expect(e.Restart(ctx, node)).To(Succeed())
@@ -96,7 +96,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 	}, swapLimit)
 
 	for _, step := range []string{"drain", "configuration", "readiness"} {
-		It("get back what they had when a swap is interrupted: "+step, func(ctx SpecContext) {
+		It("roll back when a swap is interrupted: "+step, func(ctx SpecContext) {
 			n := m.Nodes(ctx)[0]
 			r := m.InterruptedAt(step).Run(ctx, way{to: "cri-dockerd"}.swap(m.Name, "--node", n.Name)...)
 			Expect(r.Code).To(Equal(130), r.String())
@@ -110,7 +110,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 		}, swapLimit)
 	}
 
-	It("are left alone while one of them is down", func(ctx SpecContext) {
+	It("refuse a swap while one of them is down", func(ctx SpecContext) {
 		e, down := harness.SpecEngine(ctx), m.Nodes(ctx)[2].Name
 		Expect(e.Kill(ctx, down)).To(Succeed())
 		w.Mark()
@@ -124,7 +124,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 		w.Verify(ctx, "with one of three down")
 	}, swapLimit)
 
-	It("are swapped by one kluster at a time, and by the next when that was killed", func(ctx SpecContext) {
+	It("are locked during a swap, and the next swap removes a stale lock", func(ctx SpecContext) {
 		e, n, lock := harness.SpecEngine(ctx), m.Nodes(ctx)[0], m.Name+"-lock"
 		before := m.untouched(ctx)
 		first, err := m.Start(ctx, nil, way{to: "cri-dockerd"}.swap(m.Name, "--node", n.Name)...)
@@ -150,7 +150,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 		m.AwaitDeployment(ctx, m.ns, "web")
 	}, swapLimit)
 
-	It("are left alone when a budget forbids the drain", func(ctx SpecContext) {
+	It("refuse a swap when a PodDisruptionBudget blocks the drain", func(ctx SpecContext) {
 		none := intstr.FromInt32(0)
 		budget, err := m.Client.PolicyV1().PodDisruptionBudgets(m.ns).Get(ctx, "web", metav1.GetOptions{})
 		Expect(err).NotTo(HaveOccurred())

@@ -22,9 +22,9 @@ var kinds = []struct {
 	// runtime is the container runtime of all nodes.
 	runtime string
 }{
-	{"of cri-dockerd", []string{"--nodes", "1", "--runtime", "cri-dockerd"}, "", "docker"},
-	{"of CRI-O", []string{"--nodes", "1", "--runtime", "cri-o"}, "", "cri-o"},
-	{"with IPv6 alone", nil, ipv6, "containerd"},
+	{"with cri-dockerd", []string{"--nodes", "1", "--runtime", "cri-dockerd"}, "", "docker"},
+	{"with CRI-O", []string{"--nodes", "1", "--runtime", "cri-o"}, "", "cri-o"},
+	{"with IPv6 only", nil, ipv6, "containerd"},
 	{"that is hardened", []string{"--nodes", "1", "--hardened"}, "", "containerd"},
 }
 

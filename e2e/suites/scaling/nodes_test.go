@@ -14,7 +14,7 @@ var _ = Describe("A cluster of one node", Ordered, harness.Short, func() {
 	m := &made{}
 	BeforeAll(func(ctx SpecContext) { *m = *create(ctx, "--nodes", "1") }, createLimit)
 
-	It("gets a worker, and loses it again", func(ctx SpecContext) {
+	It("adds and removes a worker", func(ctx SpecContext) {
 		e, first := harness.SpecEngine(ctx), m.Name+"-control-plane-1"
 		before := m.things(ctx, e, first)
 		Expect(m.node(ctx, "add")).To(Equal([]string{m.Name + "-worker-1"}))
@@ -48,7 +48,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		w.Mark()
 	}
 
-	It("gets two workers of another runtime, which run pods", func(ctx SpecContext) {
+	It("adds two workers with another runtime, which run pods", func(ctx SpecContext) {
 		w.Mark()
 		Expect(m.node(ctx, "add", "--count", "2", "--runtime", "cri-o")).To(Equal([]string{name("worker-1"), name("worker-2")}))
 		Expect(m.runtimes(ctx)).To(Equal(map[string]string{name("control-plane-1"): "containerd", name("worker-1"): "cri-o", name("worker-2"): "cri-o"}))
@@ -56,7 +56,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		verify(ctx, "while workers came")
 	}, limit)
 
-	It("gets two control planes, one of another runtime, and nobody is cut off", func(ctx SpecContext) {
+	It("adds two control planes, one with another runtime, while writes continue", func(ctx SpecContext) {
 		e := harness.SpecEngine(ctx)
 		Expect(m.node(ctx, "add", "--role", "control-plane", "--runtime", "cri-o")).To(Equal([]string{name("control-plane-2")}))
 		Expect(m.node(ctx, "add", "--role", "control-plane")).To(Equal([]string{name("control-plane-3")}))
@@ -67,14 +67,14 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		verify(ctx, "while control planes came")
 	}, limit)
 
-	It("keeps no token and no access that they joined with", func(ctx SpecContext) {
+	It("keeps no join tokens or credentials of the added nodes", func(ctx SpecContext) {
 		Expect(m.tokens(ctx)).To(Equal(tokens), "those of the create, which end by themselves")
 		for _, n := range []string{"control-plane-2", "control-plane-3"} {
 			Expect(m.Exec(ctx, n, "sh", "-c", "ls /etc/kluster/join*").Stdout).To(Equal("/etc/kluster/joined\n"))
 		}
 	}, limit)
 
-	It("survives a restart of all of its machines", func(ctx SpecContext) {
+	It("survives a restart of all its containers", func(ctx SpecContext) {
 		e := harness.SpecEngine(ctx)
 		containers, err := e.Containers(ctx, m.Name)
 		Expect(err).NotTo(HaveOccurred())
@@ -92,7 +92,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		w.Verify(ctx, "around a restart of all")
 	}, limit)
 
-	It("refuses what would break etcd's quorum, and says the arithmetic", func(ctx SpecContext) {
+	It("refuses a removal that would break etcd quorum, and reports the member counts", func(ctx SpecContext) {
 		e := harness.SpecEngine(ctx)
 		Expect(e.Kill(ctx, name("control-plane-3"))).To(Succeed())
 		r := m.Run(ctx, "node", "remove", "--cluster", m.Name, "control-plane-2")
@@ -105,7 +105,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		w.Verify(ctx, "with one of three down")
 	}, limit)
 
-	It("loses its first control plane while a client writes; the others stay Ready", func(ctx SpecContext) {
+	It("removes its first control plane while a client writes, and the other nodes stay Ready", func(ctx SpecContext) {
 		e := harness.SpecEngine(ctx)
 		w.Mark()
 		m.node(ctx, "remove", "control-plane-1")
@@ -117,7 +117,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		m.usable(ctx, name("worker-2"))
 	}, limit)
 
-	It("has nothing of an add that is interrupted", func(ctx SpecContext) {
+	It("rolls back an interrupted node add", func(ctx SpecContext) {
 		e, via := harness.SpecEngine(ctx), name("control-plane-2")
 		before := m.things(ctx, e, via)
 		for _, step := range []string{"control plane", "readiness", "record"} {
@@ -130,7 +130,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		w.Verify(ctx, "while adds were interrupted")
 	}, limit)
 
-	It("has nothing of an add that was killed, once there is another one", func(ctx SpecContext) {
+	It("cleans up a killed node add during the next one", func(ctx SpecContext) {
 		e, via := harness.SpecEngine(ctx), name("control-plane-2")
 		before := m.things(ctx, e, via)
 		k := m.KilledAt("readiness") // at this step the new etcd member is already a voter
@@ -141,7 +141,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		Expect(m.things(ctx, e, via)).To(Equal(before))
 	}, limit)
 
-	It("gets rid of a worker that is dead, with its pods", func(ctx SpecContext) {
+	It("removes a dead worker and its pods", func(ctx SpecContext) {
 		e := harness.SpecEngine(ctx)
 		ns := m.Namespace(ctx)
 		m.RunPod(ctx, ns, harness.Pod("there", name("worker-2"), harness.Idle(m.busybox)))

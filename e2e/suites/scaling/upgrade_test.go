@@ -31,7 +31,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 		return k.Run(ctx, "upgrade", "--cluster", m.Name, "--to", next, "--timeout", "15m")
 	}
 
-	It("get back what they had when that is interrupted at the first", func(ctx SpecContext) {
+	It("roll back when the upgrade is interrupted on the first node", func(ctx SpecContext) {
 		w.Mark()
 		r := upgrade(ctx, m.InterruptedAt("readiness"))
 		Expect(r.Code).To(Equal(130), r.String())
@@ -41,7 +41,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 		w.Verify(ctx, "while an upgrade was taken back")
 	}, upgradeLimit)
 
-	It("resume when it was killed; they serve, and lose nothing", func(ctx SpecContext) {
+	It("resume a killed upgrade, keep serving and lose no write", func(ctx SpecContext) {
 		w.Mark()
 		Expect(upgrade(ctx, m.KilledAt("kubelet")).Code).To(Equal(-1))
 		r := upgrade(ctx, m.Kluster)
@@ -57,7 +57,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 			To(ContainSubstring(`"pinned": true`))
 	}, upgradeLimit)
 
-	It("have the new version after a restart, and get nodes of it", func(ctx SpecContext) {
+	It("run the new version on restarted and added nodes", func(ctx SpecContext) {
 		m.node(ctx, "restart", "control-plane-2")
 		m.node(ctx, "add")
 		Expect(m.versions(ctx)).To(And(HaveLen(4), HaveEach(next)))

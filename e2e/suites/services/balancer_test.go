@@ -29,11 +29,11 @@ var _ = Describe("Services of type LoadBalancer", Ordered, harness.Long, func() 
 		AddReportEntry("from the first Service to its first answer", time.Since(made).Round(100*time.Millisecond).String())
 	})
 
-	It("are reached by a port of the host", func(ctx SpecContext) {
+	It("are reachable through a host port", func(ctx SpecContext) {
 		harness.Answers(ctx, "http://"+hostPort(ctx)+"/hostname", HavePrefix("web-"))
 	})
 
-	It("are reached by a port that is added later, also after a stop and a start", func(ctx SpecContext) {
+	It("are reachable through a port added later, even after stop and start", func(ctx SpecContext) {
 		at := c.Must(ctx, "port", "add", "0:80", "--cluster", c.Name).Lines()[0]
 		DeferCleanup(func(ctx context.Context) { c.Must(ctx, "port", "remove", at, "--cluster", c.Name) })
 		harness.Answers(ctx, "http://"+at+"/hostname", HavePrefix("web-"))
@@ -62,7 +62,7 @@ var _ = Describe("Services of type LoadBalancer", Ordered, harness.Long, func() 
 		}
 	})
 
-	It("say so when there is no address left", func(ctx SpecContext) {
+	It("get an AllocationFailed event when the IP pool is exhausted", func(ctx SpecContext) {
 		services := c.Client.CoreV1().Services(ns)
 		for i := range addresses {
 			_, err := services.Create(ctx, harness.Service(fmt.Sprintf("web-%d", i), "web", corev1.ServiceTypeLoadBalancer), metav1.CreateOptions{})

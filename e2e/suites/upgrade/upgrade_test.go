@@ -76,12 +76,12 @@ var _ = Describe("A cluster that is upgraded to the next minor version", Ordered
 		}
 	})
 
-	It("runs what it ran before", func(ctx SpecContext) {
+	It("still runs its Deployments", func(ctx SpecContext) {
 		c.AwaitDeployment(ctx, ns, "web")
 		c.AwaitDeployment(ctx, metav1.NamespaceSystem, "coredns")
 	})
 
-	It("is up to date, as kubeadm sees it", func(ctx SpecContext) {
+	It("is up to date according to kubeadm", func(ctx SpecContext) {
 		i := slices.IndexFunc(nodes, isControlPlane)
 		plan := c.MustExec(ctx, nodes[i].Name, "kubeadm", "upgrade", "plan", to, "--ignore-preflight-errors=all")
 		Expect(plan).NotTo(ContainSubstring(from))
