@@ -92,6 +92,22 @@ func containerd(node string, want any, path ...string) check {
 	}}
 }
 
+// mirrors checks that a containerd 1.x mirror setting was converted to a hosts.toml file.
+func mirrors(node, registry, endpoint string) check {
+	return check{fmt.Sprintf("%s pulls %s from %s", node, registry, endpoint), func(ctx SpecContext, c *made) {
+		Expect(c.MustExec(ctx, c.node(node), "cat", "/etc/containerd/certs.d/"+registry+"/hosts.toml")).To(ContainSubstring("[host.%q]", endpoint))
+	}}
+}
+
+// readsHostsFiles checks that a hosts.toml file redirects a pull to another port of the node.
+func readsHostsFiles(node string) check {
+	const script = `dir=/etc/containerd/certs.d/localhost:1
+mkdir -p $dir && echo 'server = "http://127.0.0.1:2"' >$dir/hosts.toml && crictl pull localhost:1/app`
+	return check{node + " reads /etc/containerd/certs.d", func(ctx SpecContext, c *made) {
+		Expect(c.Exec(ctx, c.node(node), "sh", "-c", script).Stderr).To(ContainSubstring("http://127.0.0.1:2/v2/app/"))
+	}}
+}
+
 // proxy checks a field of kube-proxy's configuration.
 func proxy(want any, path ...string) check {
 	return check{fmt.Sprintf("kube-proxy: %v is %v", path, want), func(ctx SpecContext, c *made) {

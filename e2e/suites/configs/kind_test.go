@@ -35,7 +35,7 @@ var kindRows = map[string]row{
 		flag(apiserver, "audit-policy-file", "/etc/kubernetes/policies/audit.yaml"),
 		flag(apiserver, "v", "4"), flag(apiserver, "profiling", "false"),
 		certifies("localhost", "api.example.com", "my-hostname"),
-		flag(manager, "leader-elect", "true"), // a null value keeps kubeadm's default
+		flag(manager, "leader-elect", "false"), // a null value keeps the default for one control plane node
 		flag(scheduler, "profiling", "false"), noFlag(scheduler, "v"),
 		flag("etcd", "data-dir", "/tmp/etcd"), flag("etcd", "unsafe-no-fsync", "true"),
 	}},
@@ -55,8 +55,8 @@ var kindRows = map[string]row{
 		containerd("control-plane-1", 10, "plugins", criImages, "max_concurrent_downloads"),
 		containerd("control-plane-1", false, "plugins", criImages, "discard_unpacked_layers"),
 		containerd("control-plane-1", true, "plugins", criImages, "disable_snapshot_annotations"),
-		containerd("control-plane-1", "[https://mirror.example.com]", "plugins", criImages, "registry", "mirrors", "docker.io", "endpoint"),
-		containerd("control-plane-1", "[https://mirror.example.com]", "plugins", criImages, "registry", "mirrors", "ghcr.io", "endpoint"),
+		mirrors("control-plane-1", "docker.io", "https://mirror.example.com"),
+		mirrors("control-plane-1", "ghcr.io", "https://mirror.example.com"),
 		containerd("control-plane-1", true, "plugins", criRuntime, "enable_unprivileged_ports"),
 		containerd("control-plane-1", "runc", "plugins", criRuntime, "containerd", "default_runtime_name"),
 		containerd("control-plane-1", "io.containerd.runsc.v1", "plugins", criRuntime, "containerd", "runtimes", "runsc", "runtime_type"),
@@ -134,12 +134,12 @@ var kindRows = map[string]row{
 		},
 	},
 	"registry-dir.yaml": {nodes: single, checks: []check{
-		containerd("control-plane-1", "/etc/containerd/certs.d", "plugins", criImages, "registry", "config_path"),
+		readsHostsFiles("control-plane-1"),
 	}},
 	"registry.yaml": {nodes: pairNodes, checks: []check{
-		containerd("control-plane-1", "[http://registry:5000]", "plugins", criImages, "registry", "mirrors", "localhost:5001", "endpoint"),
-		containerd("worker-1", "[http://registry:5000]", "plugins", criImages, "registry", "mirrors", "localhost:5001", "endpoint"),
-		containerd("worker-1", "", "plugins", criImages, "registry", "config_path"),
+		mirrors("control-plane-1", "localhost:5001", "http://registry:5000"),
+		mirrors("worker-1", "localhost:5001", "http://registry:5000"),
+		readsHostsFiles("worker-1"),
 	}},
 	"sctp.yaml": {nodes: single, needs: []need{sctp}, checks: []check{publishes("control-plane-1", "31000/sctp", "0.0.0.0", "")}},
 }
