@@ -65,7 +65,7 @@ func TestMirrorWithAnUnknownKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := m.builder(Options{}).mmdebstrap(t.Context(), nodeimage.Root{}, nil, m.path("root.tar"))
-	if hints := failure.Hints(err); len(hints) != 1 || !strings.Contains(hints[0], "check apt's sources") {
+	if hints := failure.Hints(err); len(hints) != 1 || !strings.Contains(hints[0], "check the host's apt sources") {
 		t.Errorf("got %v with hints %q", err, hints)
 	}
 }
