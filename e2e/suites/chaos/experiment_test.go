@@ -125,7 +125,7 @@ func (r row) prepare(ctx SpecContext) *experiment {
 	}
 	quick := *c
 	x.cluster, quick.Client = &quick, x.watched.apis[0]
-	Eventually(ctx, x.unfit).WithArguments(time.Time{}, []string(nil)).WithTimeout(recovery).Should(BeEmpty(), "a whole cluster")
+	Eventually(ctx, x.unfit).WithArguments(time.Time{}, []string(nil)).WithTimeout(recovery).Should(BeEmpty(), "the cluster should be healthy")
 	x.targets = r.on(ctx, x)
 	x.ns = c.Namespace(ctx)
 	x.pods = watchPods(workload(ctx, x.ns, frontPort(slices.Index(names(), r.name))))
@@ -221,9 +221,9 @@ func (x *experiment) awaitWhole(ctx context.Context, result *Row) {
 	GinkgoHelper()
 	since := time.Now().Add(x.last - x.Now())
 	touched := slices.DeleteFunc(slices.Clone(x.targets), func(name string) bool { return name == loadBalancer() })
-	Eventually(ctx, x.unfit).WithArguments(since, touched).WithTimeout(recovery).Should(BeEmpty(), "a whole cluster")
+	Eventually(ctx, x.unfit).WithArguments(since, touched).WithTimeout(recovery).Should(BeEmpty(), "the cluster should be healthy")
 	ready := x.Now()
-	Eventually(ctx, x.silent).WithTimeout(recovery).Should(BeEmpty(), "ways that lead to acknowledged writes")
+	Eventually(ctx, x.silent).WithTimeout(recovery).Should(BeEmpty(), "every API endpoint should acknowledge writes")
 	if x.row.lasts > 0 {
 		result.Lasted = In(x.undone - x.begun)
 	}
@@ -324,11 +324,11 @@ func (x *experiment) judge(ctx context.Context, verdict Verdict, result Row) {
 	if !verdict.Right {
 		fmt.Fprintln(GinkgoWriter, "history:", x.keep(verdict))
 	}
-	Expect(verdict.Undecided).To(BeFalse(), "the history was checked within %s", checkLimit)
-	Expect(verdict.Right).To(BeTrue(), "the history is not that of registers: %q", verdict.Wrong)
-	Expect(result.MostLeaders).To(BeNumerically("<=", 1), "leaders of a term of etcd")
+	Expect(verdict.Undecided).To(BeFalse(), "the history check should finish within %s", checkLimit)
+	Expect(verdict.Right).To(BeTrue(), "the history is not linearizable: %q", verdict.Wrong)
+	Expect(result.MostLeaders).To(BeNumerically("<=", 1), "etcd should have at most one leader per term")
 	Expect(result.CutOff).To(BeZero(), "writes acknowledged without a quorum")
-	Expect(broken(result, strict)).To(BeEmpty(), "what may not be")
+	Expect(broken(result, strict)).To(BeEmpty(), "exceeded budgets")
 }
 
 // broken describes the unmet budgets that fail a row. Time budgets count only in strict mode. The

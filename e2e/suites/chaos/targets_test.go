@@ -62,7 +62,7 @@ func holder(ctx context.Context, x *experiment) (name string) {
 			}
 		}
 		return name
-	}).ShouldNot(BeEmpty(), "a control plane has the virtual address")
+	}).ShouldNot(BeEmpty(), "a control plane node should hold the virtual IP")
 	return name
 }
 

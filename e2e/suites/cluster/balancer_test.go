@@ -51,7 +51,7 @@ var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, h
 
 		taken := port("add", "0:80", at+":81")
 		Expect(taken.Code).To(Equal(4), taken.String())
-		Expect(port("list", "-o", "name").Lines()).To(ConsistOf(at), "nothing is left of it")
+		Expect(port("list", "-o", "name").Lines()).To(ConsistOf(at), "no other port should be listed")
 
 		Expect(port("remove", at).Lines()).To(ConsistOf(at))
 		Expect(port("list", "-o", "name").Lines()).To(BeEmpty())
@@ -79,7 +79,7 @@ var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, h
 		for _, found := range list {
 			Expect(found.Address).NotTo(Equal(addr.String()))
 			own := netip.MustParseAddr(found.Address)
-			Expect(netip.PrefixFrom(own, 24).Masked().Contains(addr)).To(BeTrue(), "%s is of another network than %s", addr, found.Name)
+			Expect(netip.PrefixFrom(own, 24).Masked().Contains(addr)).To(BeTrue(), "%s is not on the network of %s", addr, found.Name)
 		}
 	})
 
@@ -108,7 +108,7 @@ var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, h
 			defer cancel()
 			_, err := harness.Get(ctx, "http://"+addr+"/hostname")
 			return err
-		}).WithTimeout(reach).Should(HaveOccurred(), "nobody answers at %s any more", addr)
+		}).WithTimeout(reach).Should(HaveOccurred(), "%s should stop responding", addr)
 
 		third := balanced("third")
 		third.Annotations = map[string]string{"metallb.io/loadBalancerIPs": addr}

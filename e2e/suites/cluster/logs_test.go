@@ -147,7 +147,7 @@ var _ = Describe("kluster logs", harness.Short, func() {
 		Expect(follow.Process.Signal(os.Interrupt)).To(Succeed())
 		_, _ = io.Copy(io.Discard, out)
 		Expect(follow.Wait()).To(MatchError(ContainSubstring("exit status 130")))
-		Expect(c.MustExec(ctx, controlPlane(1), "ps", "-eo", "args")).NotTo(ContainSubstring("journalctl --no-pager"), "it is no longer there")
+		Expect(c.MustExec(ctx, controlPlane(1), "ps", "-eo", "args")).NotTo(ContainSubstring("journalctl --no-pager"), "journalctl should have exited")
 	})
 
 	It("prints the load balancer's logs", func(ctx SpecContext) {

@@ -74,7 +74,7 @@ var _ = Describe("The nodes", harness.Short, func() {
 				published++
 			}
 		}
-		Expect(published).To(Equal(1), "the API's")
+		Expect(published).To(Equal(1), "only the API port should be published")
 	})
 
 	It("report their container's IP as InternalIP", func(ctx SpecContext) {

@@ -73,7 +73,7 @@ var _ = Describe("Keys and tokens of a cluster", Serial, harness.Short, func() {
 	It("do not leak into container metadata, processes or logs", func(ctx SpecContext) {
 		e := engine(ctx)
 		secrets := c.Secrets(ctx, e)
-		AddReportEntry("secrets that were looked for", fmt.Sprint(len(secrets)))
+		AddReportEntry("secrets searched for", fmt.Sprint(len(secrets)))
 		Expect(len(secrets)).To(BeNumerically(">=", 15*nodes), "%v", secrets)
 		plantSecret(ctx, e, controlPlane(1))
 		plantShapes(ctx, e, controlPlane(1))
@@ -149,7 +149,7 @@ var _ = Describe("A cluster", harness.Short, func() {
 				Expect(netip.MustParseAddrPort(at).Addr().IsLoopback()).To(BeTrue(), "%s of %s is published on %s", port, found.Name, at)
 			}
 		}
-		Expect(published).To(BeNumerically(">=", 1), "the API's port")
+		Expect(published).To(BeNumerically(">=", 1), "the API port should be published")
 	})
 
 	It("has an unprivileged load balancer that listens only on the API port", func(ctx SpecContext) {
@@ -166,8 +166,8 @@ var _ = Describe("A cluster", harness.Short, func() {
 				ports = append(ports, at)
 			}
 		}
-		Expect(ports).To(ConsistOf(HaveSuffix(fmt.Sprintf(":%04X", nodespec.APIPort))), "no statistics, no administration")
-		Expect(r.Stdout).NotTo(MatchRegexp(`(?m)^socket (?:[^6]..|.[^0].|..[^0]|600 (?:[^6]|6[^5]))`), "and sockets for itself alone")
+		Expect(ports).To(ConsistOf(HaveSuffix(fmt.Sprintf(":%04X", nodespec.APIPort))), "no stats or admin port should be open")
+		Expect(r.Stdout).NotTo(MatchRegexp(`(?m)^socket (?:[^6]..|.[^0].|..[^0]|600 (?:[^6]|6[^5]))`), "sockets should be accessible only to their owner")
 	})
 
 	It("drops node capabilities that affect only the host", func(ctx SpecContext) {
@@ -263,7 +263,7 @@ var _ = Describe("kluster get kubeconfig --user", harness.Short, func() {
 		Eventually(ctx, list).WithArguments(ns).WithTimeout(10 * time.Second).Should(Succeed())
 		Expect(list(ctx, "kube-system")).To(Satisfy(apierrors.IsForbidden))
 		_, err = dev.CoreV1().Secrets(ns).List(ctx, metav1.ListOptions{})
-		Expect(err).To(Satisfy(apierrors.IsForbidden), "view shows no Secrets")
+		Expect(err).To(Satisfy(apierrors.IsForbidden), "the view role should not read Secrets")
 
 		left, err := c.Client.CertificatesV1().CertificateSigningRequests().List(ctx, metav1.ListOptions{})
 		Expect(err).NotTo(HaveOccurred())

@@ -104,7 +104,7 @@ func server(addr, port string) check {
 		if port != "" {
 			Expect(u.Port()).To(Equal(port))
 		}
-		Expect(c.Config.Host).To(Equal(c.Summary.Server), "the kubeconfig's")
+		Expect(c.Config.Host).To(Equal(c.Summary.Server), "server in the kubeconfig")
 	}}
 }
 

@@ -102,7 +102,7 @@ func limited(node, cpus, memory string) check {
 	return check{fmt.Sprintf("%s has %s CPUs and %s of memory", node, cpus, memory), func(ctx SpecContext, c *made) {
 		cpu, mem := resource.MustParse(cpus), resource.MustParse(memory)
 		s := c.object(ctx, node).Status
-		Expect(s.Allocatable.Cpu().MilliValue()).To(Equal(min(cpu.MilliValue(), s.Capacity.Cpu().MilliValue())), "CPU, in thousandths")
+		Expect(s.Allocatable.Cpu().MilliValue()).To(Equal(min(cpu.MilliValue(), s.Capacity.Cpu().MilliValue())), "CPU, in millicores")
 		Expect(s.Allocatable.Memory().Value()).To(Equal(min(mem.Value(), s.Capacity.Memory().Value())), "memory, in bytes")
 		found, err := engine(ctx).API.ContainerInspect(ctx, c.node(node))
 		Expect(err).NotTo(HaveOccurred())

@@ -53,7 +53,7 @@ var _ = Describe("A disk that fills in the middle of a create", Ordered, Serial,
 			filled := time.Now()
 			r := p.Wait()
 			GinkgoWriter.Println(r)
-			AddReportEntry("from the full disk to the end of create", time.Since(filled).Round(100*time.Millisecond).String())
+			AddReportEntry("time until create fails on a full disk", time.Since(filled).Round(100*time.Millisecond).String())
 			Expect(r).To(full(`hint: free up disk space in \S+`), r.String())
 			Expect(time.Since(filled)).To(BeNumerically("<", time.Minute), r.String())
 			Expect(room.Engine().Leftovers(ctx, "races")).To(BeEmpty(), r.String())

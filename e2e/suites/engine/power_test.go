@@ -44,10 +44,10 @@ var _ = Describe("A cluster whose host loses power", Serial, harness.Long, func(
 			took = append(took, time.Since(began).Seconds())
 			for _, name := range names {
 				_, err := c.Client.CoreV1().ConfigMaps(metav1.NamespaceDefault).Get(ctx, name, metav1.GetOptions{})
-				Expect(err).NotTo(HaveOccurred(), "what was acknowledged before")
+				Expect(err).NotTo(HaveOccurred(), "acknowledged writes should survive")
 			}
 		}
-		report("from the start of the engine, after a power cut, to all nodes Ready", took)
+		report("time until all nodes are Ready after a power loss", took)
 		Expect(took).To(HaveEach(BeNumerically("<=", soon.Seconds())))
 	}, NodeTimeout(20*time.Minute))
 })

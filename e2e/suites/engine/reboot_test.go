@@ -30,7 +30,7 @@ func reboot(ctx context.Context, r *harness.Room) {
 // have a dedicated disk.
 func powerCut(ctx context.Context, r *harness.Room) {
 	ginkgo.GinkgoHelper()
-	gomega.Expect(r.Disk).NotTo(gomega.BeEmpty(), "a room with a disk of its own")
+	gomega.Expect(r.Disk).NotTo(gomega.BeEmpty(), "the simulated host needs its own disk")
 	cut := func() { gomega.Expect(shutdown(r.Path("data"))).To(gomega.Succeed()) }
 	hang(ctx, r, cut, func() {
 		// Retry, because the kernel releases the isolated host's mounts only after its processes

@@ -93,7 +93,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 			c.AwaitNodes(ctx, room.Engine(), recovery)
 			took = append(took, time.Since(began).Seconds())
 			_, err = c.Client.CoreV1().ConfigMaps(ns).Get(ctx, mark.Name, metav1.GetOptions{})
-			Expect(err).NotTo(HaveOccurred(), "what was written before")
+			Expect(err).NotTo(HaveOccurred(), "earlier writes should survive")
 			Expect(places(ctx)).To(Equal(before), "addresses and ports")
 		}
 		c.AwaitDeployment(ctx, ns, "web")
@@ -194,7 +194,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 			took = append(took, time.Since(began).Seconds())
 			Expect(starts()).To(Equal(before), "no container was started")
 		}
-		report("from the start of an engine with live-restore to the first answer of the API", took)
+		report("time until the API responds after a Docker restart with live-restore", took)
 	}, NodeTimeout(20*time.Minute))
 })
 
@@ -232,7 +232,7 @@ var _ = Describe("A create", Serial, harness.Long, func() {
 			room.EndEngine(ctx, signal)
 			room.StartEngine(ctx)
 			r := p.Wait()
-			AddReportEntry("create ended with", fmt.Sprint(r.Code))
+			AddReportEntry("exit status of create", fmt.Sprint(r.Code))
 			if r.Code == 0 {
 				works(ctx)
 			} else {

@@ -25,8 +25,8 @@ var _ = Describe("A control plane that is killed", Serial, harness.Short, func()
 			started := time.Now()
 			Expect(e.Start(ctx, victim)).To(Succeed())
 			awaitWhole(ctx, e)
-			report("from start to whole", time.Since(started))
-			report("from kill to whole", time.Since(killed))
+			report("recovery time after start", time.Since(started))
+			report("recovery time after kill", time.Since(killed))
 			w.AwaitMore(ctx, 20, time.Minute)
 			verifyNoOutage(ctx, w)
 		})
@@ -51,7 +51,7 @@ var _ = Describe("Two control planes that are killed", Serial, harness.Long, fun
 		}
 		awaitWhole(ctx, e)
 		w.AwaitMore(ctx, 20, time.Minute)
-		w.Verify(ctx, "around the outage")
+		w.Verify(ctx, "during the outage")
 	})
 })
 
@@ -65,7 +65,7 @@ var _ = Describe("A control plane that crashes", Serial, harness.Long, func() {
 		Eventually(ctx, func(ctx context.Context) (bool, error) {
 			now, err := e.Inspect(ctx, controlPlane(1))
 			return now.Running && now.Started.After(before.Started), err
-		}).WithTimeout(time.Minute).Should(BeTrue(), "the engine starts it again")
+		}).WithTimeout(time.Minute).Should(BeTrue(), "Docker should restart the container")
 		awaitWhole(ctx, e)
 		w.AwaitMore(ctx, 20, time.Minute)
 		verifyNoOutage(ctx, w)

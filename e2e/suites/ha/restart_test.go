@@ -55,12 +55,12 @@ var _ = Describe("A cluster that goes down completely", Serial, func() {
 			began := time.Now()
 			away.there(ctx, e)
 			awaitWhole(ctx, e)
-			report("from the first moment to whole", time.Since(began))
+			report("total recovery time", time.Since(began))
 
 			Expect(places(ctx, e)).To(Equal(before), "addresses and ports")
 			Expect(statusOf(ctx)).To(Equal("running"))
 			w.AwaitMore(ctx, 20, time.Minute)
-			w.Verify(ctx, "around it")
+			w.Verify(ctx, "during the restart")
 			serves(ctx, ns)
 		})
 	}
@@ -83,9 +83,9 @@ var _ = Describe("A cluster that is paused", Serial, harness.Long, func() {
 		report("from resume to ready", time.Since(began))
 
 		w.AwaitMore(ctx, 20, time.Minute)
-		w.Verify(ctx, "around it")
-		Expect(started(ctx, e)).To(Equal(before), "no machine was started again")
-		Expect(containersOf(ctx, ns)).To(Equal(pods), "no container was started again")
+		w.Verify(ctx, "during the restart")
+		Expect(started(ctx, e)).To(Equal(before), "no node should restart")
+		Expect(containersOf(ctx, ns)).To(Equal(pods), "no container should restart")
 		serves(ctx, ns)
 	})
 })
@@ -124,7 +124,7 @@ func serves(ctx context.Context, ns string) {
 		Eventually(ctx, func(ctx context.Context) harness.Result {
 			return c.Exec(ctx, p.Spec.NodeName, "curl", "-sS", "--noproxy", "*", "-m", "5",
 				fmt.Sprintf("http://%s:%d/hostname", podIP(ctx, ns, p.Name), harness.WebPort))
-		}).WithTimeout(2*time.Minute).Should(HaveField("Stdout", p.Name), "the workload is still there")
+		}).WithTimeout(2*time.Minute).Should(HaveField("Stdout", p.Name), "the workload should still respond")
 	}
 }
 

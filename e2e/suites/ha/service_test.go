@@ -32,13 +32,13 @@ var _ = Describe("A Service of type LoadBalancer", Serial, harness.Long, func() 
 			_, err := harness.Get(ctx, url)
 			return err
 		}).WithTimeout(outage).WithPolling(100 * time.Millisecond).Should(Succeed())
-		report("from kill to the first answer of another node", time.Since(killed))
+		report("time from kill until another node responds", time.Since(killed))
 
 		// The Service keeps sending connections to the node's pod until the node is marked
 		// NotReady.
 		Eventually(ctx, func(ctx context.Context) int { return answersOf(ctx, url, 10) }).
 			WithTimeout(recovery).Should(Equal(10))
-		report("from kill to ten answers of ten", time.Since(killed))
+		report("time from kill until ten requests in a row succeed", time.Since(killed))
 		Expect(servingNode(ctx, ns)).NotTo(Equal(victim))
 
 		Expect(e.Start(ctx, victim)).To(Succeed())

@@ -48,7 +48,7 @@ func awaitWhole(ctx SpecContext, e *harness.Engine) {
 // verifyNoOutage checks that no acknowledged write was lost and that writes never stalled for long.
 func verifyNoOutage(ctx context.Context, w *harness.Counter) {
 	GinkgoHelper()
-	Expect(w.Verify(ctx, "around the failure").Gap).To(BeNumerically("<", outage))
+	Expect(w.Verify(ctx, "during the failure").Gap).To(BeNumerically("<", outage))
 }
 
 // report prints a measurement and adds it to the Ginkgo report.

@@ -62,7 +62,7 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 		Expect(err).NotTo(HaveOccurred())
 		_, err = c.Client.CoreV1().ConfigMaps(ns).Create(ctx, &corev1.ConfigMap{ObjectMeta: meta, Data: map[string]string{"k": hidden}}, metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
-		Expect(stored(ctx, c, "/registry/configmaps/"+ns+"/hidden")).To(ContainSubstring(hidden), "what is not encrypted is found")
+		Expect(stored(ctx, c, "/registry/configmaps/"+ns+"/hidden")).To(ContainSubstring(hidden), "unencrypted data should be readable in etcd")
 		secret := stored(ctx, c, "/registry/secrets/"+ns+"/hidden")
 		Expect(secret).To(HavePrefix("k8s:enc:secretbox:v1:kluster-1:"))
 		Expect(secret).NotTo(ContainSubstring(hidden))

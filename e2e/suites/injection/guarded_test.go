@@ -34,7 +34,7 @@ var _ = Describe("A fault with a guard process", Serial, func() {
 		// Only the background guard process can undo the fault, because no kluster command runs
 		// here.
 		Eventually(ctx, engineState).WithArguments(worker(1)).WithTimeout(late).WithPolling(50 * time.Millisecond).Should(Equal("running"))
-		report("undone after its time", time.Since(a.Until))
+		report("delay between expiry and undo", time.Since(a.Until))
 		nothingLeft(ctx)
 	})
 
@@ -61,8 +61,8 @@ var _ = Describe("A fault with a guard process", Serial, func() {
 	It("is undone by the next command when its guard is killed", harness.Short, func(ctx SpecContext) {
 		begin(ctx, "pause", "worker-1", "--for", "10m")
 		killGuards()
-		Expect(engineState(ctx, worker(1))).To(Equal("paused"), "nobody is there to undo it")
-		Expect(state(ctx, worker(1))).To(Equal("running"), "the look is a verb")
+		Expect(engineState(ctx, worker(1))).To(Equal("paused"), "the fault should remain without its guard process")
+		Expect(state(ctx, worker(1))).To(Equal("running"), "any kluster command should undo the fault")
 		nothingLeft(ctx)
 	})
 
@@ -105,7 +105,7 @@ var _ = Describe("The check for expired faults", harness.Long, Serial, func() {
 		for range 20 {
 			Expect(records(ctx, c.Name+"-none")).To(BeEmpty())
 		}
-		AddReportEntry("one such look at the engine", (time.Since(began) / 20).String())
+		AddReportEntry("time of one check for expired faults", (time.Since(began) / 20).String())
 		began = time.Now()
 		for range 10 {
 			c.Must(ctx, "version")

@@ -31,7 +31,7 @@ var _ = Describe("A process that is killed", Serial, func() {
 			c.Must(ctx, "fault", "kill-process", "worker-1", "--process", process, "--cluster", c.Name)
 			Eventually(ctx, mainPID).WithArguments(worker(1), unit).WithTimeout(time.Minute).WithPolling(100 * time.Millisecond).
 				ShouldNot(Or(Equal(before), Equal("0"), BeEmpty()))
-			report("it runs again after", time.Since(killed))
+			report("time until the process restarts", time.Since(killed))
 			c.AwaitNodes(ctx, engine(ctx), 3*time.Minute)
 		})
 	}
@@ -46,7 +46,7 @@ var _ = Describe("A process that is killed", Serial, func() {
 			c.Must(ctx, "fault", "kill-process", "control-plane-1", "--process", process, "--cluster", c.Name)
 			Eventually(ctx, pidOf).WithArguments(controlPlane(), program).WithTimeout(2 * time.Minute).WithPolling(200 * time.Millisecond).
 				ShouldNot(Or(Equal(before), BeEmpty()))
-			report("it runs again after", time.Since(killed))
+			report("time until the process restarts", time.Since(killed))
 			c.AwaitNodes(ctx, engine(ctx), 3*time.Minute)
 		})
 	}
@@ -64,10 +64,10 @@ var _ = Describe("A process that is killed", Serial, func() {
 		Eventually(ctx, func(ctx context.Context) int {
 			died[mainPID(ctx, worker(1), "containerd.service")] = true
 			return len(died)
-		}).WithTimeout(time.Until(a.Until)).WithPolling(200*time.Millisecond).Should(BeNumerically(">", 3), "it is killed again and again")
+		}).WithTimeout(time.Until(a.Until)).WithPolling(200*time.Millisecond).Should(BeNumerically(">", 3), "the process should be killed repeatedly")
 		Eventually(ctx, list).WithTimeout(time.Until(a.Until) + late).Should(BeEmpty())
 		Eventually(ctx, c.Exec).WithArguments(worker(1), "crictl", "info").WithTimeout(late).Should(HaveField("Code", 0))
-		report("the runtime answers after its time", time.Since(a.Until))
+		report("time from expiry until the runtime responds", time.Since(a.Until))
 		c.AwaitNodes(ctx, engine(ctx), 3*time.Minute)
 	})
 
@@ -92,7 +92,7 @@ var _ = Describe("Resource pressure", Serial, harness.Long, func() {
 	It("on memory", func(ctx SpecContext) {
 		before := memory(ctx, worker(1))
 		a := begin(ctx, "memory", "worker-1", "--size", "300Mi", "--for", "10s")
-		Expect(memory(ctx, worker(1))-before).To(BeNumerically(">", 250<<20), "it holds when the command returns")
+		Expect(memory(ctx, worker(1))-before).To(BeNumerically(">", 250<<20), "the memory should be allocated when the command returns")
 		Eventually(ctx, list).WithTimeout(time.Until(a.Until) + late).Should(BeEmpty())
 		Eventually(ctx, func(ctx context.Context) int { return memory(ctx, worker(1)) - before }).
 			WithTimeout(late).Should(BeNumerically("<", 150<<20))
@@ -106,7 +106,7 @@ var _ = Describe("Resource pressure", Serial, harness.Long, func() {
 	It("expires even if its undo timer is stopped", func(ctx SpecContext) {
 		a := begin(ctx, "cpu", "worker-1", "--cpus", "1", "--for", "6s")
 		c.MustExec(ctx, worker(1), "systemctl", "stop", "kluster-undo-"+a.ID+".timer")
-		Eventually(ctx, burner).WithTimeout(late).Should(BeEmpty(), "it ends by itself")
+		Eventually(ctx, burner).WithTimeout(late).Should(BeEmpty(), "the fault should expire")
 	})
 })
 

@@ -17,7 +17,7 @@ import (
 func canTalk(ctx context.Context, a, b string, want bool) {
 	GinkgoHelper()
 	for _, pair := range [][2]string{{a, b}, {b, a}} {
-		Eventually(ctx, answers).WithArguments(pair[0], pair[1]).WithTimeout(late).Should(Equal(want), "%s asks %s", pair[0], pair[1])
+		Eventually(ctx, answers).WithArguments(pair[0], pair[1]).WithTimeout(late).Should(Equal(want), "request from %s to %s", pair[0], pair[1])
 	}
 }
 

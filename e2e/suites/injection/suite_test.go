@@ -170,7 +170,7 @@ func nothingLeft(ctx context.Context) {
 	GinkgoHelper()
 	Expect(list(ctx)).To(BeEmpty())
 	Expect(records(ctx, c.Name)).To(BeEmpty())
-	Eventually(guards).WithTimeout(10*time.Second).Should(BeEmpty(), "guards end after the undo")
+	Eventually(guards).WithTimeout(10*time.Second).Should(BeEmpty(), "guard processes should exit after the undo")
 }
 
 // report prints a measurement and adds it to the Ginkgo report.

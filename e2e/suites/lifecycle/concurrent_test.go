@@ -37,7 +37,7 @@ func whole(file string) (stop func()) {
 			select {
 			case <-done:
 				tick.Stop()
-				AddReportEntry("the kubeconfig was read", reads)
+				AddReportEntry("kubeconfig reads", reads)
 				return
 			case <-tick.C:
 			}
@@ -69,7 +69,7 @@ var _ = Describe("Four concurrent clusters", harness.Long, func() {
 		hosts, addrs, owners := map[string]bool{}, map[string]bool{}, map[string]string{}
 		for _, name := range names {
 			c, err := harness.Connect(k, name)
-			Expect(err).NotTo(HaveOccurred(), "one kubeconfig file holds all")
+			Expect(err).NotTo(HaveOccurred(), "one kubeconfig should contain every cluster")
 			Expect(c.NotReady(ctx)).To(BeEmpty())
 			Expect(c.Nodes(ctx)).To(HaveLen(1))
 			node, err := e.Inspect(ctx, name+"-control-plane-1")

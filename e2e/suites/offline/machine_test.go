@@ -65,7 +65,7 @@ func (m *machine) networks(ctx SpecContext) []netip.Prefix {
 	for _, line := range strings.Split(strings.TrimSpace(string(out)), "\n") {
 		first, _, _ := strings.Cut(line, " ")
 		prefix, err := netip.ParsePrefix(first)
-		Expect(err).NotTo(HaveOccurred(), "a route out: %s", line)
+		Expect(err).NotTo(HaveOccurred(), "unexpected outbound route: %s", line)
 		to = append(to, prefix)
 	}
 	return to

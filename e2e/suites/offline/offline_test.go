@@ -36,7 +36,7 @@ var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
 	}, NodeTimeout(saveTimeout))
 
 	It("is required on a host without a network, images or Go toolchain", func(ctx SpecContext) {
-		Expect(m.networks(ctx)).To(HaveEach(HaveField("String()", "172.17.0.0/16")), "but the engine's own")
+		Expect(m.networks(ctx)).To(HaveEach(HaveField("String()", "172.17.0.0/16")), "only Docker's default network should exist")
 		Expect(m.images(ctx)).To(BeEmpty())
 		Expect(m.kluster.Run(ctx, "create", "--name", harness.Name("offline"))).To(
 			And(HaveField("Code", 4), HaveField("Stderr", ContainSubstring("no Go toolchain"))))
@@ -69,7 +69,7 @@ var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
 		Expect(m.images(ctx)).To(HaveLen(1))
 
 		r := m.kluster.Must(ctx, "bundle", "load", file)
-		AddReportEntry("kluster bundle load, one of two images there", r.Took.Round(100*time.Millisecond).String())
+		AddReportEntry("kluster bundle load, with one of two images already loaded", r.Took.Round(100*time.Millisecond).String())
 		Expect(m.images(ctx)).To(HaveLen(2))
 	}, NodeTimeout(loadTimeout))
 

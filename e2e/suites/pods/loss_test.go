@@ -31,7 +31,7 @@ func (b *bed) awaitBack(ctx context.Context, c *harness.Cluster, since time.Time
 		}).WithTimeout(patience).Should(Succeed())
 		c.AwaitNode(ctx, c.Name+"-"+node, started, patience)
 	}
-	AddReportEntry("back after", time.Since(since).Round(time.Second).String())
+	AddReportEntry("recovery time", time.Since(since).Round(time.Second).String())
 }
 
 func (b *bed) lossSpecs() {

@@ -149,7 +149,7 @@ var _ = Describe("a host cluster of one node without a registry", Ordered, harne
 		c.Must(ctx, "delete")
 		Eventually(ctx, b.leftovers).WithTimeout(patience).WithPolling(2 * time.Second).Should(BeEmpty())
 		_, err := c.NotReady(ctx)
-		Expect(err).To(MatchError(syscall.ECONNREFUSED), "the forward has ended")
+		Expect(err).To(MatchError(syscall.ECONNREFUSED), "the port forward should be closed")
 		Expect(os.ReadFile(b.Kubeconfig)).To(ContainSubstring("current-context: " + b.Summary.Context + "\n"))
 	})
 })

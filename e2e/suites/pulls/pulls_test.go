@@ -196,7 +196,7 @@ var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, harness.
 			_, image, err := e.API.ImageInspectWithRaw(ctx, inspected.Image) //nolint:staticcheck // the raw answer is what is looked at
 			Expect(err).NotTo(HaveOccurred())
 			mode := w.MustExec(ctx, n.Name, "stat", "--format", "%a %m", "/var/lib/kubelet/config.json")
-			Expect(strings.TrimSpace(mode)).To(Equal("600 /var/lib/kubelet"), "a file on a volume, for root alone")
+			Expect(strings.TrimSpace(mode)).To(Equal("600 /var/lib/kubelet"), "the file should be on a volume and readable only by root")
 			for _, form := range wordForms() {
 				Expect(string(raw)).NotTo(ContainSubstring(form))
 				Expect(string(image)).NotTo(ContainSubstring(form))
@@ -255,7 +255,7 @@ var _ = Describe("An existing cluster", harness.Long, func() {
 		image := w.image(ctx, r, r.at, "")
 		Expect(w.refused(ctx, w.Nodes(ctx)[0].Name, image)).To(MatchRegexp(noCredentials))
 		Expect(w.Must(ctx, "registry", "credentials", r.at, "--cluster", cluster).Lines()).To(Equal([]string{r.at}))
-		Expect(w.Must(ctx, "registry", "credentials", "--cluster", cluster).Lines()).To(Equal([]string{r.at}), "those that it has, renewed")
+		Expect(w.Must(ctx, "registry", "credentials", "--cluster", cluster).Lines()).To(Equal([]string{r.at}), "existing credentials should be refreshed")
 		given := time.Now()
 		c := corev1.Container{Name: "c", Image: image, ImagePullPolicy: corev1.PullAlways}
 		pod, err := w.Client.CoreV1().Pods(w.ns).Create(ctx, harness.Pod("soon", "", c), metav1.CreateOptions{})

@@ -108,7 +108,7 @@ func (s stack) state(ctx context.Context, c *harness.Cluster) state {
 	GinkgoHelper()
 	Eventually(ctx, func() []corev1.Pod {
 		return must(c.Client.CoreV1().Pods("local-path-storage").List(ctx, metav1.ListOptions{})).Items
-	}).WithTimeout(harness.PodTimeout).Should(HaveLen(1), "the provisioner's helpers have gone")
+	}).WithTimeout(harness.PodTimeout).Should(HaveLen(1), "the provisioner's helper pods should be deleted")
 	is := state{Objects: objects(ctx, c)}
 	for i := range s.Replicas {
 		is.Data = append(is.Data, ask(ctx, c, fmt.Sprint("db-", i), "/"))

@@ -23,7 +23,7 @@ func expectRefused(ctx SpecContext, r *run, code int, why string) {
 	Expect(result.Stderr).To(ContainSubstring(why))
 	Expect(result.Stderr).To(ContainSubstring("hint: "))
 	Expect(result.Took).To(BeNumerically("<", refusedWithin))
-	Expect(r.dir).NotTo(BeADirectory(), "a report of nothing")
+	Expect(r.dir).NotTo(BeADirectory(), "a refused run should not write a report")
 	r.expectNothingLeft()
 }
 

@@ -21,7 +21,7 @@ const graceTimeout = 4 * time.Minute
 func (r *run) resume(ctx SpecContext) {
 	GinkgoHelper()
 	_, passed := r.journal()
-	Expect(len(passed)).To(BeNumerically("<", quickSpecs), "specs were left")
+	Expect(len(passed)).To(BeNumerically("<", quickSpecs), "some specs should not have run yet")
 	r.begin(ctx, "--resume")
 	result := r.wait()
 	Expect(result.Code).To(Equal(0), result.String())

@@ -63,7 +63,7 @@ func refusesSwaps(ctx SpecContext, m *made) {
 		m.refuses(ctx, 2, "but not container runtime "+to, way{to: to}.swap(m.Name, "--all")...)
 	}
 	i := slices.IndexFunc(first.OCIRuntimes, func(name string) bool { return name != first.OCIRuntime })
-	Expect(i).NotTo(BeNumerically("<", 0), "another OCI runtime than %s in %s", first.OCIRuntime, first.OCIRuntimes)
+	Expect(i).NotTo(BeNumerically("<", 0), "no OCI runtime other than %s in %s", first.OCIRuntime, first.OCIRuntimes)
 	swap := way{first.Runtime, first.OCIRuntimes[i]}.swap(m.Name, "--node", first.Node)
 	if len(nodes) == 1 {
 		By("refusing to swap the only node")

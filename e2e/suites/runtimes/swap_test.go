@@ -121,7 +121,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 		m.AwaitNodes(ctx, e, 3*time.Minute)
 		m.AwaitDeployment(ctx, m.ns, "web")
 		Expect(m.lasting(ctx)).To(Equal(before))
-		w.Verify(ctx, "with one of three down")
+		w.Verify(ctx, "with one of three nodes down")
 	}, swapLimit)
 
 	It("are locked during a swap, and the next swap removes a stale lock", func(ctx SpecContext) {

@@ -53,7 +53,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		Expect(m.node(ctx, "add", "--count", "2", "--runtime", "cri-o")).To(Equal([]string{name("worker-1"), name("worker-2")}))
 		Expect(m.runtimes(ctx)).To(Equal(map[string]string{name("control-plane-1"): "containerd", name("worker-1"): "cri-o", name("worker-2"): "cri-o"}))
 		m.usable(ctx, name("worker-1"), name("worker-2"))
-		verify(ctx, "while workers came")
+		verify(ctx, "while workers were added")
 	}, limit)
 
 	It("adds two control planes, one with another runtime, while writes continue", func(ctx SpecContext) {
@@ -64,11 +64,11 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		m.voters(ctx, 3)
 		m.told(ctx, e)
 		m.usable(ctx, name("control-plane-2"), name("control-plane-3"))
-		verify(ctx, "while control planes came")
+		verify(ctx, "while control planes were added")
 	}, limit)
 
 	It("keeps no join tokens or credentials of the added nodes", func(ctx SpecContext) {
-		Expect(m.tokens(ctx)).To(Equal(tokens), "those of the create, which end by themselves")
+		Expect(m.tokens(ctx)).To(Equal(tokens), "only the expiring tokens from create should remain")
 		for _, n := range []string{"control-plane-2", "control-plane-3"} {
 			Expect(m.Exec(ctx, n, "sh", "-c", "ls /etc/kluster/join*").Stdout).To(Equal("/etc/kluster/joined\n"))
 		}
@@ -89,7 +89,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		m.told(ctx, e)
 		m.usable(ctx, name("worker-1"), name("control-plane-2"))
 		w.AwaitMore(ctx, 10, time.Minute)
-		w.Verify(ctx, "around a restart of all")
+		w.Verify(ctx, "during a restart of all nodes")
 	}, limit)
 
 	It("refuses a removal that would break etcd quorum, and reports the member counts", func(ctx SpecContext) {
@@ -102,7 +102,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		m.AwaitNodes(ctx, e, 3*time.Minute)
 		m.voters(ctx, 3)
 		w.AwaitMore(ctx, 10, time.Minute)
-		w.Verify(ctx, "with one of three down")
+		w.Verify(ctx, "with one of three nodes down")
 	}, limit)
 
 	It("removes its first control plane while a client writes, and the other nodes stay Ready", func(ctx SpecContext) {
@@ -110,7 +110,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 		w.Mark()
 		m.node(ctx, "remove", "control-plane-1")
 		Expect(m.NotReady(ctx)).To(BeEmpty())
-		verify(ctx, "while a control plane went")
+		verify(ctx, "while a control plane was removed")
 		m.voters(ctx, 2)
 		m.told(ctx, e)
 		Expect(e.Leftovers(ctx, m.Name)).NotTo(ContainElement(ContainSubstring("control-plane-1")))

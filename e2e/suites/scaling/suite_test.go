@@ -132,11 +132,11 @@ func (m *made) told(ctx context.Context, e *harness.Engine) {
 	for _, n := range m.Nodes(ctx) {
 		var told nodespec.Node
 		Expect(json.Unmarshal([]byte(m.MustExec(ctx, n.Name, "cat", nodespec.NodeFile)), &told)).To(Succeed())
-		Expect(told.APIServers).To(ConsistOf(want), "what %s knows", n.Name)
+		Expect(told.APIServers).To(ConsistOf(want), "API servers configured on %s", n.Name)
 	}
 	r, err := e.Exec(ctx, m.Name+"-lb", "sh", "-c", `sed -n 's/^  server [^ ]* //p' /etc/haproxy/haproxy.cfg`)
 	Expect(err).NotTo(HaveOccurred())
-	Expect(strings.Fields(r.Stdout)).To(ConsistOf(want), "what the load balancer knows")
+	Expect(strings.Fields(r.Stdout)).To(ConsistOf(want), "load balancer backends")
 }
 
 // things is the cluster state that a rollback must restore.

@@ -38,7 +38,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 		Expect(r.Stderr).To(ContainSubstring("the node was rolled back to " + old))
 		Expect(m.versions(ctx)).To(HaveEach(old))
 		Expect(m.NotReady(ctx)).To(BeEmpty())
-		w.Verify(ctx, "while an upgrade was taken back")
+		w.Verify(ctx, "during an upgrade rollback")
 	}, upgradeLimit)
 
 	It("resume a killed upgrade, keep serving and lose no write", func(ctx SpecContext) {

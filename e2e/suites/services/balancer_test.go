@@ -26,7 +26,7 @@ var _ = Describe("Services of type LoadBalancer", Ordered, harness.Long, func() 
 		made := time.Now()
 		first = c.Expose(ctx, ns, harness.Service("web", "web", corev1.ServiceTypeLoadBalancer))
 		harness.Answers(ctx, "http://"+harness.BalancerIP(first)+"/hostname", HavePrefix("web-"))
-		AddReportEntry("from the first Service to its first answer", time.Since(made).Round(100*time.Millisecond).String())
+		AddReportEntry("time until the first Service responds", time.Since(made).Round(100*time.Millisecond).String())
 	})
 
 	It("are reachable through a host port", func(ctx SpecContext) {
@@ -77,7 +77,7 @@ var _ = Describe("Services of type LoadBalancer", Ordered, harness.Long, func() 
 				}
 			}
 			return len(seen), err
-		}).WithTimeout(harness.BalancerTimeout).Should(Equal(addresses), "each an address of its own")
+		}).WithTimeout(harness.BalancerTimeout).Should(Equal(addresses), "each Service should have its own address")
 		Eventually(ctx, func(ctx context.Context) ([]string, error) {
 			list, err := c.Client.CoreV1().Events(ns).List(ctx, metav1.ListOptions{FieldSelector: "reason=AllocationFailed"})
 			var told []string

@@ -99,7 +99,7 @@ func next(ctx context.Context, c *harness.Cluster, from string) string {
 	wanted := slices.DeleteFunc(known.Kubernetes, func(v string) bool {
 		return semver.MajorMinor(v) != fmt.Sprintf("v%d.%d", major, minor+1)
 	})
-	Expect(wanted).NotTo(BeEmpty(), "there is nothing to upgrade %s to; give --kubernetes-version an older one", from)
+	Expect(wanted).NotTo(BeEmpty(), "%s has no newer version: pass an older --kubernetes-version", from)
 	return slices.MaxFunc(wanted, semver.Compare)
 }
 
