@@ -18,13 +18,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// The background process that applies a fault reports these states to its parent:
-//   - guardArmed: from now on, the fault will be undone even if the parent exits.
-//   - guardHolds: the fault is in effect.
-const (
-	guardArmed = "armed"
-	guardHolds = "holds"
-)
+// guardHolds is the state that a fault's background process reports once the fault is in effect.
+const guardHolds = "holds"
 
 // guardAnswer is a JSON status line that a fault's background process sends to its parent.
 type guardAnswer struct {
@@ -71,21 +66,20 @@ func (h *injection) underGuard(ctx context.Context) error {
 }
 
 // awaitGuard reads the background process's status messages until the fault is in effect.
+// It skips other states, which older kluster binaries report.
 func awaitGuard(answers io.ReadCloser) error {
 	defer answers.Close()
-	armed := false
 	for d := json.NewDecoder(answers); ; {
 		var a guardAnswer
 		err := d.Decode(&a)
 		switch {
 		case err != nil:
-			return fmt.Errorf("the background process exited before the fault took effect (injection started: %t): %w", armed, err)
+			return fmt.Errorf("the background process exited before the fault took effect: %w", err)
 		case a.Error != "":
 			return failure.New(a.Error, failure.Exit(a.Code))
 		case a.State == guardHolds:
 			return nil
 		}
-		armed = a.State == guardArmed
 	}
 }
 
@@ -157,7 +151,6 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault,
 		if err := checkDuplicate(ctx, env, g.Active); err != nil {
 			return err
 		}
-		reply(answers, guardAnswer{State: guardArmed})
 		var errs []error
 		for _, id := range g.Targets {
 			errs = append(errs, apply(id))

@@ -77,7 +77,7 @@ func TestGuardThatFails(t *testing.T) {
 		code         int
 	}{
 		"says why":  {`echo '{"error":"no freezer","code":4}' >&3; exit 1`, "no freezer", failure.CodeHost},
-		"just ends": {`exit 1`, "the background process exited before the fault took effect (injection started: true)", failure.CodeFailed},
+		"just ends": {`exit 1`, "the background process exited before the fault took effect: EOF", failure.CodeFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, guard, err := guardIn(t, test.answer)
