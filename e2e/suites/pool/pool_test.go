@@ -51,12 +51,6 @@ var _ = Describe("A pool", Ordered, func() {
 	var name string
 	var identity types.UID // of the first cluster, which no lease may replace
 
-	BeforeAll(func() {
-		k = harness.New()
-		options = privatePool(k)
-		deleteAfterwards(k, &name)
-	})
-
 	poolArgs := func(verb string, args ...string) []string {
 		return append([]string{"pool", verb, "--config", options.ConfigFile, "--size", "1"}, args...)
 	}
@@ -93,10 +87,18 @@ var _ = Describe("A pool", Ordered, func() {
 		Expect(err).To(Satisfy(apierrors.IsNotFound))
 	}
 
-	It("leases the same cluster again, clean", func(ctx SpecContext) {
+	BeforeAll(func(ctx SpecContext) {
+		k = harness.New()
+		options = privatePool(k)
+		deleteAfterwards(k, &name)
 		e, c := lease(ctx)
 		name = e.Name
 		identity = identityOf(ctx, c)
+		k.Must(ctx, "pool", "release", name)
+	}, NodeTimeout(10*time.Minute))
+
+	It("leases the same cluster again, clean", func(ctx SpecContext) {
+		e, c := lease(ctx)
 		Expect(e.PID).To(Equal(os.Getpid()))
 		dirty(ctx, c)
 		k.Must(ctx, "checkpoint", "--cluster", name)
@@ -151,7 +153,7 @@ var _ = Describe("A pool", Ordered, func() {
 		Expect(list(ctx)).To(ConsistOf(HaveField("PID", 0)))
 	}, SpecTimeout(5*time.Minute))
 
-	It("pauses the idle cluster, and resumes it for the next lease", Label("long"), func(ctx SpecContext) {
+	It("pauses the idle cluster, and resumes it for the next lease", harness.Long, func(ctx SpecContext) {
 		Eventually(ctx, list).WithPolling(time.Second).Should(ConsistOf(HaveField("State", "paused")))
 		Expect(k.Must(ctx, "status", name).Stdout).To(ContainSubstring("paused"))
 		l := klustertest.Cluster(GinkgoT(), options)
