@@ -185,8 +185,16 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.run(ctx, "checkpoint", "--delete", "created")
 		Expect(s.run(ctx, "checkpoint", "--list", "-o", "name").Lines()).To(Equal([]string{"default"}))
 	}, inTime)
+})
 
-	It("completes a reset that was killed at any later step", harness.Long, func(ctx SpecContext) {
+var _ = Describe("A hard reset", Ordered, ContinueOnFailure, harness.Long, func() {
+	var s *subject
+	BeforeAll(func(ctx SpecContext) {
+		s = create(ctx, "--nodes", *nodes)
+		s.prepare(ctx)
+	}, inTime)
+
+	It("completes a reset that was killed at a late step", func(ctx SpecContext) {
 		for _, step := range []string{"stage etcd", "control plane", "compare"} {
 			s.kubectl(ctx, "-n kube-system delete deployment coredns")
 			Expect(s.KilledAt(step).Run(ctx, "reset", "--cluster", s.Name).Code).To(Equal(-1))
@@ -195,7 +203,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		}
 	}, NodeTimeout(15*time.Minute))
 
-	It("replaces damaged etcd data", harness.Long, func(ctx SpecContext) {
+	It("replaces damaged etcd data", func(ctx SpecContext) {
 		s.MustExec(ctx, s.firstNode(), "sh", "-c", "echo damaged >/var/lib/etcd/member/snap/db; pkill -KILL -x etcd || true")
 		Expect(s.reset(ctx, "reset").Hard).To(BeTrue())
 		s.works(ctx)
