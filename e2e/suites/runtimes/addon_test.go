@@ -27,7 +27,7 @@ const (
 func measures(ctx SpecContext, m *made) {
 	m.Must(ctx, "addon", "install", "metrics-server", "--cluster", m.Name)
 	m.eachNode(ctx, func(n corev1.Node) {
-		pod := "busy-" + n.Name
+		pod := "measured-" + n.Name
 		m.RunPod(ctx, m.ns, harness.Pod(pod, n.Name, burner(m.busybox)))
 		Eventually(ctx, func(ctx context.Context) []string {
 			return m.kubectl(ctx, "", "top", "node", n.Name, "--no-headers").Lines()

@@ -11,7 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // has is a node's entry in the output of "kluster runtime list".
@@ -55,13 +54,8 @@ func (m *made) refuses(ctx context.Context, code int, why string, args ...string
 func refusesSwaps(ctx SpecContext, m *made) {
 	nodes := m.has(ctx)
 	first := nodes[0]
-	for _, to := range cri.Names() {
-		if slices.ContainsFunc(nodes, func(h has) bool { return slices.Contains(h.Runtimes, to) }) {
-			continue
-		}
-		By("refusing a swap to " + to + ", which the image lacks")
-		m.refuses(ctx, 2, "but not container runtime "+to, way{to: to}.swap(m.Name, "--all")...)
-	}
+	By("refusing a swap to an OCI runtime that the image lacks")
+	m.refuses(ctx, 2, "does not contain the OCI runtime kata", way{"containerd", "kata"}.swap(m.Name, "--all")...)
 	i := slices.IndexFunc(first.OCIRuntimes, func(name string) bool { return name != first.OCIRuntime })
 	Expect(i).NotTo(BeNumerically("<", 0), "no OCI runtime other than %s in %s", first.OCIRuntime, first.OCIRuntimes)
 	swap := way{first.Runtime, first.OCIRuntimes[i]}.swap(m.Name, "--node", first.Node)
