@@ -199,6 +199,9 @@ func (n *node) await(ctx context.Context, step status.Step) error {
 }
 
 func (n *node) awaitVersion(ctx context.Context, step status.Step, version string) error {
+	if err := n.awaitControlPlane(ctx, step); err != nil {
+		return err
+	}
 	return n.Await(ctx, step, n.started, func(info corev1.NodeSystemInfo) string {
 		if nodespec.Release(info.KubeletVersion) != version {
 			return "the kubelet reports version " + info.KubeletVersion

@@ -51,6 +51,8 @@ type aging struct {
 	broken   string            // a command that fails
 	mounted  string            // a file that the user mounted
 	donor    string            // version of the image that provides the new binaries
+
+	restarting map[string][][]corev1.Pod // by node: the kubelet's pod lists while static pods restart
 }
 
 // kept is a fake archive whose images are already on all nodes.
@@ -205,6 +207,8 @@ func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Comman
 	switch {
 	case strings.HasSuffix(line, "balancer cut"):
 		return a.served(n)
+	case strings.HasSuffix(line, "/nodes/"+n.Name+"/proxy/pods"):
+		fmt.Fprintf(cmd.Stdout, "%s", encode.JSON(a.kubeletPods(n.Name)))
 	case cmd.Args[0] == "findmnt":
 		fmt.Fprintln(cmd.Stdout, "/\n/var/lib/kubelet\n/var/lib/kubelet/config.json\n"+a.mounted)
 	case strings.Contains(line, "crictl"):

@@ -1,0 +1,54 @@
+package upgrade
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/snapshot/relocate"
+)
+
+// awaitControlPlane waits until the node's control plane pods are Ready. A kubelet of another minor
+// version can assign new UIDs to static pods. It then restarts them, but only after it has reported
+// the node as Ready.
+func (n *node) awaitControlPlane(ctx context.Context, step status.Step) error {
+	if !cluster.IsControlPlane(n.Machine) {
+		return nil
+	}
+	step.Detail("control plane pods")
+	var last error
+	if err := cluster.Until(ctx, func(ctx context.Context) bool { last = n.checkControlPlane(ctx); return last == nil }, nil); err != nil {
+		return fmt.Errorf("waiting for the control plane pods (%w): %w", last, err)
+	}
+	return nil
+}
+
+// checkControlPlane asks the kubelet, because the mirror pods may still describe the old pods.
+func (n *node) checkControlPlane(ctx context.Context) error {
+	out, err := n.OutputOf(ctx, n.Machine, "kubectl", "--kubeconfig", cluster.AdminConf, "get", "--raw", "/api/v1/nodes/"+n.Machine.Name+"/proxy/pods")
+	if err != nil {
+		return err
+	}
+	var list corev1.PodList
+	if err := json.Unmarshal([]byte(out), &list); err != nil {
+		return fmt.Errorf("decoding the kubelet's pod list: %w", err)
+	}
+	pods := xslices.Filter(list.Items, func(p corev1.Pod) bool {
+		return p.Annotations["kubernetes.io/config.source"] == "file" && p.Labels["tier"] == "control-plane"
+	})
+	if len(pods) == 0 {
+		return errors.New("the kubelet has not loaded its static pods")
+	}
+	for _, p := range pods {
+		if !relocate.IsReady(&p) {
+			return fmt.Errorf("pod %s is not Ready", p.Name)
+		}
+	}
+	return nil
+}
