@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/logs/collect"
 )
 
@@ -48,6 +49,7 @@ func (l podLog) file(ns string) string {
 
 // logsOf returns the available container logs, with unready pods first.
 func logsOf(pods []corev1.Pod) []podLog {
+	ready := func(pod corev1.Pod) bool { return condition.PodReady(&pod) }
 	unready := xslices.Filter(pods, func(pod corev1.Pod) bool { return !ready(pod) })
 	var logs []podLog
 	for _, pod := range append(unready, xslices.Filter(pods, ready)...) {
@@ -61,12 +63,6 @@ func logsOf(pods []corev1.Pod) []podLog {
 		}
 	}
 	return logs
-}
-
-func ready(pod corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
 }
 
 // maxLines is the maximum number of lines requested per log.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
 // unreachable converts the error of the first API request into a Problem.
@@ -117,10 +118,8 @@ func podProblem(pod *corev1.Pod) string {
 		}
 		return "failed: " + pod.Status.Reason
 	}
-	for _, c := range pod.Status.Conditions {
-		if c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue {
-			return ""
-		}
+	if condition.PodReady(pod) {
+		return ""
 	}
 	for _, c := range pod.Status.ContainerStatuses {
 		if w := c.State.Waiting; w != nil && w.Reason != "" {

@@ -22,6 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
 // Install installs the add-ons in order. If one fails, Install rolls it back and keeps the earlier
@@ -215,9 +216,7 @@ func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.
 }
 
 func readyOrSucceeded(pod *corev1.Pod) bool {
-	return pod.Status.Phase == corev1.PodSucceeded || slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
-		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
-	})
+	return pod.Status.Phase == corev1.PodSucceeded || condition.PodReady(pod)
 }
 
 // NotReady returns why a CRD, APIService, Deployment, StatefulSet or DaemonSet is not ready. It

@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
 
@@ -193,7 +194,7 @@ func (b *baseline) unready(live state) string {
 			return describe(o).name() + ": " + why
 		}
 	}
-	notReady := b.podsWhere(live, func(saved, now *corev1.Pod) bool { return relocate.IsReady(saved) && !relocate.IsReady(now) })
+	notReady := b.podsWhere(live, func(saved, now *corev1.Pod) bool { return condition.PodReady(saved) && !condition.PodReady(now) })
 	if len(notReady) > 0 {
 		o := live[sets.List(notReady)[0]]
 		return describe(o).name() + ": " + cluster.PodState(as[corev1.Pod](o))

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
 
@@ -148,12 +149,12 @@ func (b *baseline) podsWhere(live state, match func(saved, live *corev1.Pod) boo
 
 // hasExited reports whether a pod that was Ready has reached a final phase.
 func hasExited(saved, live *corev1.Pod) bool {
-	return relocate.IsReady(saved) && live != nil && hasFinished(live)
+	return condition.PodReady(saved) && live != nil && hasFinished(live)
 }
 
 // backsOff reports whether a pod that was Ready is in CrashLoopBackOff, which can last five minutes.
 func backsOff(saved, live *corev1.Pod) bool {
-	return relocate.IsReady(saved) && live != nil && slices.ContainsFunc(live.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+	return condition.PodReady(saved) && live != nil && slices.ContainsFunc(live.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 		return c.State.Waiting != nil && c.State.Waiting.Reason == "CrashLoopBackOff"
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/snapshot/relocate"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
 // awaitControlPlane waits until the node's control plane pods are Ready. A kubelet of another minor
@@ -46,7 +46,7 @@ func (n *node) checkControlPlane(ctx context.Context) error {
 		return errors.New("the kubelet has not loaded its static pods")
 	}
 	for _, p := range pods {
-		if !relocate.IsReady(&p) {
+		if !condition.PodReady(&p) {
 			return fmt.Errorf("pod %s is not Ready", p.Name)
 		}
 	}

@@ -22,6 +22,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -114,7 +115,7 @@ func (f *forwarder) ready(ctx context.Context) ([]string, error) {
 	for _, pod := range list.Items {
 		switch {
 		case !isRunning(&pod):
-		case !has(&pod, corev1.PodReady):
+		case !condition.PodReady(&pod):
 			slow = append(slow, pod.Name)
 		case f.last.Load() == pod.Name:
 			pods = slices.Insert(pods, 0, pod.Name)

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -152,11 +153,7 @@ func isRunning(pod *corev1.Pod) bool {
 	if c := containerOf(pod); c.State.Running == nil || c.Started == nil || !*c.Started || pod.DeletionTimestamp != nil {
 		return false
 	}
-	return has(pod, corev1.PodReady) || !has(pod, corev1.ContainersReady)
-}
-
-func has(pod *corev1.Pod, kind corev1.PodConditionType) bool {
-	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == kind && c.Status == corev1.ConditionTrue })
+	return condition.PodReady(pod) || !condition.PodHas(pod, corev1.ContainersReady)
 }
 
 // containerOf returns the status of the node's container, ignoring any containers that webhooks

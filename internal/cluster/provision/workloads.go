@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -99,7 +100,7 @@ func (w Workloads) pending(pods map[string]*corev1.Pod) pendingPods {
 			now.unschedulable = append(now.unschedulable, name+": "+cluster.PodState(p))
 		case w.isStale(p):
 			now.notReady = append(now.notReady, name+": not restarted yet")
-		case !relocate.IsReady(p):
+		case !condition.PodReady(p):
 			now.notReady = append(now.notReady, name+": "+cluster.PodState(p))
 		case w.Serving.Has(p.UID):
 			now.notServing[p.UID] = p

@@ -24,6 +24,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/logs/collect"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -234,10 +235,9 @@ func (r *Real) PodsReady(ctx context.Context, pods Pods) error {
 	if len(list.Items) == 0 {
 		return errors.New("no matching pods found")
 	}
-	isReady := func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }
 	var errs []error
 	for _, p := range list.Items {
-		if !slices.ContainsFunc(p.Status.Conditions, isReady) {
+		if !condition.PodReady(&p) {
 			errs = append(errs, fmt.Errorf("pod %s on %s is not Ready (%s)", p.Name, p.Spec.NodeName, p.Status.Phase))
 		}
 	}

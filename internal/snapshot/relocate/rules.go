@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
 const (
@@ -122,7 +123,7 @@ func (m *Move) pod(p *corev1.Pod) bool {
 	case gone && p.DeletionTimestamp == nil:
 		p.Spec.NodeName = ""
 	}
-	if IsReady(p) {
+	if condition.PodReady(p) {
 		m.Ready.Insert(p.UID)
 	}
 	ClearStatus(p)
