@@ -48,13 +48,18 @@ install_kind() {
 	echo "KLUSTER_KIND_VERSION=${KIND_VERSION#v}" >>"$GITHUB_ENV"
 }
 
+# pull_image IMAGE pulls a missing node image. kind's images are skipped: kluster reads only their tag.
+pull_image() {
+	[[ ${1#docker.io/} == kindest/node:* ]] || docker image inspect "$1" >/dev/null 2>&1 || docker pull --quiet "$1"
+}
+
 create_cluster() {
 	local flags
 	read -rd '' -a flags <<<"${ARGS:-}" || true # read fails at EOF without a NUL
 	[[ -z ${CONFIG:-} ]] || flags+=(--config "$CONFIG")
 	[[ -z ${CLUSTER_NAME:-} ]] || flags+=(--name "$CLUSTER_NAME")
 	if [[ -n ${NODE_IMAGE:-} ]]; then
-		docker image inspect "$NODE_IMAGE" >/dev/null 2>&1 || docker pull --quiet "$NODE_IMAGE"
+		pull_image "$NODE_IMAGE"
 		flags+=(--image "$NODE_IMAGE")
 	fi
 	[[ -z ${WAIT:-} ]] || flags+=(--wait "$WAIT")
