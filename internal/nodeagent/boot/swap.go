@@ -25,6 +25,9 @@ const (
 	apiServer = "^kube-apiserver$"
 	// stopGrace is the container stop grace period, in seconds.
 	stopGrace = "10"
+	// removeTimeout matches the kubelet's runtime request timeout. On a busy host, removing pods
+	// takes longer than crictl.yaml allows.
+	removeTimeout = "--timeout=2m"
 )
 
 // StopRuntime removes all of a runtime's pods and then stops its units.
@@ -48,13 +51,13 @@ func (m *Machine) removePods(ctx context.Context, runtime cri.Runtime) error {
 		}
 		var group errgroup.Group
 		for _, id := range strings.Fields(out) {
-			group.Go(func() error { _, err := crictl("stop", "--timeout", stopGrace, id); return err })
+			group.Go(func() error { _, err := crictl(removeTimeout, "stop", "--timeout", stopGrace, id); return err })
 		}
 		if err := group.Wait(); err != nil {
 			return err
 		}
 	}
-	_, err := crictl("rmp", "--force", "--all")
+	_, err := crictl(removeTimeout, "rmp", "--force", "--all")
 	return err
 }
 

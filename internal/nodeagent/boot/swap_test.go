@@ -167,8 +167,8 @@ func TestPodsEndBeforeTheirRuntime(t *testing.T) {
 	crictl := "crictl --runtime-endpoint " + runtime.Socket
 	want := []string{
 		"systemctl is-active crio.service",
-		crictl + " ps --quiet --name ^kube-apiserver$", crictl + " stop --timeout 10 abc",
-		crictl + " ps --quiet", crictl + " stop --timeout 10 def", crictl + " rmp --force --all",
+		crictl + " ps --quiet --name ^kube-apiserver$", crictl + " --timeout=2m stop --timeout 10 abc",
+		crictl + " ps --quiet", crictl + " --timeout=2m stop --timeout 10 def", crictl + " --timeout=2m rmp --force --all",
 		"systemctl stop crio.service",
 	}
 	if diff := cmp.Diff(want, kernel.calls); diff != "" {
