@@ -69,8 +69,8 @@ var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
 		Expect(m.images(ctx)).To(HaveLen(1))
 
 		r := m.kluster.Must(ctx, "bundle", "load", file)
-		AddReportEntry("kluster bundle load, with one of two images already loaded", r.Took.Round(100*time.Millisecond).String())
-		Expect(m.images(ctx)).To(HaveLen(2))
+		AddReportEntry("kluster bundle load, with one image already loaded", r.Took.Round(100*time.Millisecond).String())
+		Expect(m.images(ctx)).To(HaveLen(3), "the default, conformance and registry images")
 	}, NodeTimeout(loadTimeout))
 
 	It("creates a cluster", func(ctx SpecContext) {
