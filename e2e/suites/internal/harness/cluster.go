@@ -196,7 +196,7 @@ func (c *Cluster) Exec(ctx context.Context, node string, cmd ...string) Result {
 func (c *Cluster) MustExec(ctx context.Context, node string, cmd ...string) string {
 	ginkgo.GinkgoHelper()
 	r := c.Exec(ctx, node, cmd...)
-	gomega.Expect(r.Code).To(gomega.Equal(0), r.String())
+	gomega.Expect(r.Code).To(gomega.Equal(0), "%s", r)
 	return r.Stdout
 }
 

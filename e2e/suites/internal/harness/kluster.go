@@ -73,7 +73,7 @@ func (r Result) String() string {
 // Decode unmarshals stdout as JSON into v, ignoring unknown fields.
 func (r Result) Decode(v any) {
 	ginkgo.GinkgoHelper()
-	gomega.Expect(json.Unmarshal([]byte(r.Stdout), v)).To(gomega.Succeed(), r.String())
+	gomega.Expect(json.Unmarshal([]byte(r.Stdout), v)).To(gomega.Succeed(), "%s", r)
 }
 
 // Lines returns the lines of stdout.
@@ -103,7 +103,7 @@ func (k *Kluster) RunIn(ctx context.Context, stdin io.Reader, args ...string) Re
 func (k *Kluster) Must(ctx context.Context, args ...string) Result {
 	ginkgo.GinkgoHelper()
 	r := k.Run(ctx, args...)
-	gomega.Expect(r.Code).To(gomega.Equal(0), r.String())
+	gomega.Expect(r.Code).To(gomega.Equal(0), "%s", r)
 	return r
 }
 
