@@ -107,7 +107,7 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 			return nil, err
 		}
 	}
-	return nodeNames(nodes), removeContext(ctx, name, file)
+	return cluster.NodeNames(nodes), removeContext(ctx, name, file)
 }
 
 // isForeign reports whether a node was created by kind rather than kluster.

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/cluster"
 )
 
 func newGetClustersCmd(a *app) *cobra.Command {
@@ -53,7 +55,7 @@ func newGetNodesCmd(a *app) *cobra.Command {
 			if len(nodes) == 0 && !all {
 				defer a.sayNativeHint(cmd.Context(), name, "get nodes")
 			}
-			return a.printLines(nodeNames(nodes), none)
+			return a.printLines(cluster.NodeNames(nodes), none)
 		},
 	}
 	a.addName(cmd, &name)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -49,7 +50,7 @@ func (a *app) targets(ctx context.Context, opts *loadOptions) (load.Options, err
 		return to, a.notFound(ctx, fmt.Errorf("no nodes found for cluster %q", to.Cluster), to.Cluster, "load IMAGE")
 	}
 	for _, wanted := range opts.nodes {
-		if !slices.Contains(nodeNames(nodes), wanted) {
+		if !slices.Contains(cluster.NodeNames(nodes), wanted) {
 			return to, fmt.Errorf("unknown node: %q", wanted)
 		}
 	}

@@ -43,14 +43,6 @@ func (a *app) clusterNames(ctx context.Context) ([]string, error) {
 	return slices.Compact(names), err
 }
 
-func nodeNames(nodes []provider.Node) []string {
-	names := make([]string, 0, len(nodes))
-	for _, n := range nodes {
-		names = append(names, n.Name)
-	}
-	return names
-}
-
 // nativeHint suggests the equivalent kluster command if the cluster was created by
 // "kluster create", because kind commands cannot see such clusters. Otherwise it returns "".
 func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
