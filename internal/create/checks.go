@@ -58,7 +58,8 @@ func (c *creation) checkFree(ctx context.Context) error {
 // the kubeconfig is writable.
 func (c *creation) checkRequirements(ctx context.Context) error {
 	err := steps.InOrder(ctx, c.checkKubeconfig, c.fitHostCluster, c.checkAccess, c.createCAs, c.checkEngine,
-		c.checkSnapshot, c.checkRuntimes, c.findDevices, c.checkLowPorts, c.checkIPVS, c.checkDisk, c.readCredentials, c.checkPrepare)
+		c.checkSnapshot, c.checkRuntimes, c.findDevices, c.checkLowPorts, c.checkIPVS, c.checkDisk,
+		c.checkRegistries, c.readCredentials, c.checkPrepare)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,10 @@ import (
 	"github.com/kluster-project/kluster/internal/registry/registryserver"
 )
 
+func (c *creation) checkRegistries(ctx context.Context) error {
+	return registry.Servers(c.Env).CheckConflicts(ctx, registry.Specs(c.Cfg.Registries))
+}
+
 // readCredentials reads the user's credentials for the configured registries, to pass on to the
 // nodes.
 func (c *creation) readCredentials(ctx context.Context) error {

@@ -28,6 +28,16 @@ type Servers struct {
 // New returns a manager for the registry containers that run on provider p.
 func New(p provider.Provider, r status.Reporter) *Servers { return &Servers{provider: p, reporter: r} }
 
+// CheckConflicts returns an error if any of the registries already exists with other settings.
+func (m *Servers) CheckConflicts(ctx context.Context, specs []Spec) error {
+	for _, s := range specs {
+		if _, err := m.find(ctx, s); err != nil {
+			return fmt.Errorf("%s: %w", s, err)
+		}
+	}
+	return nil
+}
+
 // ensureTries limits Ensure's attempts. It retries if another process creates the registry and then
 // removes it again.
 const ensureTries = 3
