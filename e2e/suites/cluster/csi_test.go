@@ -8,6 +8,7 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -16,6 +17,7 @@ import (
 
 var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 	const name = "csi-local" // name of the add-on and its classes
+	const expanded = "3Gi"
 	var ns, busybox string
 
 	BeforeAll(func(ctx SpecContext) {
@@ -31,6 +33,9 @@ var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 		GinkgoHelper()
 		of, wanted := name, harness.Claim(called)
 		wanted.Spec.StorageClassName, wanted.Spec.DataSourceRef = &of, source
+		if source != nil { // a copy must be at least as large as its source
+			wanted.Spec.Resources.Requests[corev1.ResourceStorage] = resource.MustParse(expanded)
+		}
 		_, err := c.Client.CoreV1().PersistentVolumeClaims(ns).Create(ctx, wanted, metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
 	}
@@ -56,14 +61,14 @@ var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 	It("expands a volume while a pod uses it", func(ctx SpecContext) {
 		c.RunPod(ctx, ns, harness.ClaimPod("holder", "", "data", harness.Idle(busybox)))
 		claims := c.Client.CoreV1().PersistentVolumeClaims(ns)
-		patch := `{"spec": {"resources": {"requests": {"storage": "3Gi"}}}}`
+		patch := `{"spec": {"resources": {"requests": {"storage": "` + expanded + `"}}}}`
 		_, err := claims.Patch(ctx, "data", types.MergePatchType, []byte(patch), metav1.PatchOptions{})
 		Expect(err).NotTo(HaveOccurred())
 		Eventually(ctx, func(ctx context.Context) (string, error) {
 			got, err := claims.Get(ctx, "data", metav1.GetOptions{})
 			size := got.Status.Capacity[corev1.ResourceStorage]
 			return size.String(), err
-		}).WithTimeout(harness.PodTimeout).Should(Equal("3Gi"))
+		}).WithTimeout(harness.PodTimeout).Should(Equal(expanded))
 		c.DeletePod(ctx, ns, "holder")
 	})
 
