@@ -153,7 +153,8 @@ func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, node
 
 // Uninstall deletes add-ons and waits until their objects are gone. Deleting a CRD also deletes the
 // user's custom resources. Images stay on the nodes. Uninstall fails without changing anything if
-// an add-on is not installed, is required by another add-on, or is the pod network.
+// an add-on is not installed, is required by another add-on or by a VolumeSnapshot, or is the pod
+// network.
 func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	_, client, err := env.ClientsOf(ctx, opt.Cluster)
 	if err != nil {
@@ -170,10 +171,13 @@ func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	if err := checkNotNetwork(selected); err != nil {
 		return err
 	}
-	step := env.Reporter.Step("Removing add-ons", 0)
-	defer func() { step.End(err) }()
 	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
 	defer cancel()
+	if err := checkNoSnapshots(ctx, client, selected); err != nil {
+		return err
+	}
+	step := env.Reporter.Step("Removing add-ons", 0)
+	defer func() { step.End(err) }()
 	for _, r := range selected {
 		one := step.Step(r.Name, 0)
 		err := r.uninstall(ctx, client, one)

@@ -89,6 +89,14 @@ var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 		}
 	})
 
+	It("is not uninstalled while a snapshot exists", func(ctx SpecContext) {
+		r := c.Run(ctx, "addon", "uninstall", "--cluster", c.Name, name, "snapshot-controller")
+		Expect(r.Code).To(Equal(4), r.String())
+		Expect(r.Stderr).To(ContainSubstring("in use by VolumeSnapshot " + ns + "/snapshot"))
+		out, _ := run(ctx, "restored", "cat /data/file")
+		Expect(out).To(Equal("before\n"))
+	})
+
 	It("removes the data of deleted PVCs and snapshots", func(ctx SpecContext) {
 		c.Must(ctx, "kubectl", "--cluster", c.Name, "--", "delete", "-n", ns, "volumesnapshot,pvc", "--all", "--timeout=2m")
 		Eventually(ctx, func(ctx context.Context) string {
