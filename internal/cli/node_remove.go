@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"regexp"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -58,6 +59,9 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 	return cmd
 }
 
+// shortNodeName matches kluster's and kind's node names without the cluster name prefix.
+var shortNodeName = regexp.MustCompile(`^(control-plane|worker)(-?\d+)?$`)
+
 func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 	env, err := a.Existing(ctx, &opts.Cluster, opts.Nodes...)
 	if err != nil {
@@ -71,6 +75,8 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 	for i, wanted := range opts.Nodes {
 		if n, err := command.FindNode(machines, wanted); err == nil {
 			opts.Nodes[i] = n.Name
+		} else if shortNodeName.MatchString(wanted) {
+			opts.Nodes[i] = opts.Cluster + "-" + wanted
 		}
 	}
 	began := time.Now()
