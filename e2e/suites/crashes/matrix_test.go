@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -18,7 +19,10 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var every = flag.Int("every", 1, "run only every Nth case of each command; N should not be a multiple of 2 or 3")
+var (
+	every  = flag.Int("every", 1, "run only every Nth case of each command; N should not be a multiple of 2 or 3")
+	passed = flag.String("passed", os.DevNull, "record passed cases in this `file` and skip those that it already lists")
+)
 
 // plan describes a command to crash. In its command lines, C stands for the cluster name and DIR
 // for a temporary directory.
@@ -133,9 +137,11 @@ var _ = Describe("A command that crashes before each step recovers or refuses", 
 						if cases++; (cases-4)%*every != 0 { // case 4 is the first that kills the command
 							continue
 						}
-						By(fmt.Sprintf("at %q, killed: %v, then %q", step, killed, next))
-						p.crash(ctx, step, killed, next)
-						ran++
+						unlessPassed(fmt.Sprintf("%s %d", name, cases), func() {
+							By(fmt.Sprintf("case %d: at %q, killed: %v, then %q", cases, step, killed, next))
+							p.crash(ctx, step, killed, next)
+							ran++
+						})
 					}
 				}
 			}
@@ -143,6 +149,18 @@ var _ = Describe("A command that crashes before each step recovers or refuses", 
 		})
 	}
 })
+
+// unlessPassed runs and records a case that -passed does not list yet. The matrix takes hours, so
+// it must be possible to resume it.
+func unlessPassed(id string, run func()) {
+	GinkgoHelper()
+	file := must(os.OpenFile(*passed, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600))
+	defer file.Close()
+	if !slices.Contains(strings.Split(string(must(io.ReadAll(file))), "\n"), id) {
+		run()
+		must(fmt.Fprintln(file, id))
+	}
+}
 
 func (p plan) crash(ctx context.Context, step string, killed bool, next string) {
 	GinkgoHelper()
