@@ -28,9 +28,12 @@ var (
 // for a temporary directory.
 type plan struct {
 	run string
-	// before lists the setup commands.
+	// before lists the setup commands. The first one creates the cluster.
 	before []string
 	other  string
+	// reusable is set if the command keeps the cluster's nodes and versions, so that consecutive
+	// cases can share a cluster.
+	reusable bool
 }
 
 const (
@@ -41,23 +44,23 @@ const (
 )
 
 var plans = map[string]plan{
-	"create":                 {two, nil, "stop C"},
-	"restore":                {one + " --from DIR/s.kluster", []string{one, "snapshot save s --cluster C --to DIR/s.kluster", "delete C"}, "stop C"},
-	"save":                   {"snapshot save C --cluster C", []string{one}, addition},
-	"add a worker":           {addition, []string{one}, start},
-	"add a control plane":    {addition + " --role control-plane", []string{one}, start},
-	"remove a worker":        {"node remove C-worker-1 --cluster C", []string{two}, start},
-	"remove a control plane": {"node remove C-control-plane-3 --cluster C", []string{one + " --nodes 3"}, start},
-	"swap":                   {"runtime swap --cluster C --node worker-1 --to cri-o", []string{two}, start},
-	"upgrade":                {"upgrade --cluster C --to " + newVersion, []string{two + " --kubernetes-version " + oldVersion}, start},
-	"stop":                   {"stop C", []string{one}, start},
-	"start":                  {start, []string{one, "stop C"}, "stop C"},
-	"restart":                {"restart C", []string{one}, start},
-	"reboot":                 {"node reboot C-worker-1", []string{two}, start},
-	"pause":                  {"pause C", []string{one}, start},
-	"resume":                 {"resume C", []string{one, "pause C"}, "stop C"},
-	"reset":                  {"reset --cluster C --hard", []string{two}, start},
-	"renew":                  {"certs renew --cluster C", []string{two}, start},
+	"create":                 {two, nil, "stop C", false},
+	"restore":                {one + " --from DIR/s.kluster", []string{one, "snapshot save s --cluster C --to DIR/s.kluster", "delete C"}, "stop C", false},
+	"save":                   {"snapshot save C --cluster C", []string{one}, addition, false},
+	"add a worker":           {addition, []string{one}, start, false},
+	"add a control plane":    {addition + " --role control-plane", []string{one}, start, false},
+	"remove a worker":        {"node remove C-worker-1 --cluster C", []string{two}, start, false},
+	"remove a control plane": {"node remove C-control-plane-3 --cluster C", []string{one + " --nodes 3"}, start, false},
+	"swap":                   {"runtime swap --cluster C --node worker-1 --to cri-o", []string{two}, start, false},
+	"upgrade":                {"upgrade --cluster C --to " + newVersion, []string{two + " --kubernetes-version " + oldVersion}, start, false},
+	"stop":                   {"stop C", []string{one}, start, true},
+	"start":                  {start, []string{one, "stop C"}, "stop C", true},
+	"restart":                {"restart C", []string{one}, start, true},
+	"reboot":                 {"node reboot C-worker-1", []string{two}, start, true},
+	"pause":                  {"pause C", []string{one}, start, true},
+	"resume":                 {"resume C", []string{one, "pause C"}, "stop C", true},
+	"reset":                  {"reset --cluster C --hard", []string{two}, start, true},
+	"renew":                  {"certs renew --cluster C", []string{two}, start, true},
 }
 
 // trial is one cluster on which a plan runs.
@@ -66,23 +69,29 @@ type trial struct {
 	name, dir string
 }
 
-func (p plan) prepare(ctx context.Context) trial {
+// prepare runs the setup commands. It creates a cluster unless t already has one.
+func (p plan) prepare(ctx context.Context, t *trial) *trial {
 	GinkgoHelper()
-	t := trial{harness.New(), harness.Name("crash"), GinkgoT().TempDir()}
-	DeferCleanup(t.Delete, t.name)
-	for _, line := range p.before {
+	setup := p.before
+	if t == nil {
+		t = &trial{harness.New(), harness.Name("crash"), GinkgoT().TempDir()}
+		DeferCleanup(t.Delete, t.name)
+	} else {
+		setup = setup[1:]
+	}
+	for _, line := range setup {
 		t.Must(ctx, t.args(line)...)
 	}
 	return t
 }
 
-func (t trial) args(line string) []string {
+func (t *trial) args(line string) []string {
 	return strings.Fields(strings.NewReplacer("DIR", t.dir, "C", t.name).Replace(line))
 }
 
 func (p plan) steps(ctx context.Context) []string {
 	GinkgoHelper()
-	t := p.prepare(ctx)
+	t := p.prepare(ctx, nil)
 	file := filepath.Join(GinkgoT().TempDir(), "steps")
 	t.Recording(file).Must(ctx, t.args(p.run)...)
 	t.finish(ctx)
@@ -96,7 +105,7 @@ func (p plan) steps(ctx context.Context) []string {
 }
 
 // follow runs the next command after a crash. That command must either succeed or fail with a hint.
-func (t trial) follow(ctx context.Context, line string, recovers bool) {
+func (t *trial) follow(ctx context.Context, line string, recovers bool) {
 	GinkgoHelper()
 	r := t.Run(ctx, t.args(line)...)
 	if r.Code != 0 {
@@ -118,7 +127,7 @@ func expectNoContainer(ctx context.Context, name string) {
 	Expect(must(harness.NewEngine(ctx)).API.ContainerList(ctx, named)).To(BeEmpty())
 }
 
-func (t trial) finish(ctx context.Context) {
+func (t *trial) finish(ctx context.Context) {
 	GinkgoHelper()
 	t.Must(ctx, "delete", t.name)
 	if slices.Contains(t.Must(ctx, "snapshot", "list", "-o", "name").Lines(), t.name) {
@@ -131,19 +140,27 @@ var _ = Describe("A command that crashes before each step recovers or refuses", 
 	for _, name := range slices.Sorted(maps.Keys(plans)) {
 		It(name, func(ctx SpecContext) {
 			p, cases, ran := plans[name], 0, 0
+			var kept *trial
 			for _, step := range p.steps(ctx) {
 				for _, killed := range []bool{false, true} {
 					for _, next := range []string{p.run, p.other, "delete C"} {
 						if cases++; (cases-4)%*every != 0 { // case 4 is the first that kills the command
 							continue
 						}
-						unlessPassed(fmt.Sprintf("%s %d", name, cases), func() {
-							By(fmt.Sprintf("case %d: at %q, killed: %v, then %q", cases, step, killed, next))
-							p.crash(ctx, step, killed, next)
+						// Parallel steps start in any order, so a case's number does not identify it.
+						id := fmt.Sprintf("%s at %q, killed: %v, then %q", name, step, killed, next)
+						unlessPassed(id, func() {
+							By(id)
+							t := p.prepare(ctx, kept)
+							p.crash(ctx, t, step, killed, next)
+							kept = p.keepOrFinish(ctx, t)
 							ran++
 						})
 					}
 				}
+			}
+			if kept != nil {
+				kept.finish(ctx)
 			}
 			AddReportEntry("cases", fmt.Sprintf("%d of %d", ran, cases))
 		})
@@ -162,9 +179,8 @@ func unlessPassed(id string, run func()) {
 	}
 }
 
-func (p plan) crash(ctx context.Context, step string, killed bool, next string) {
+func (p plan) crash(ctx context.Context, t *trial, step string, killed bool, next string) {
 	GinkgoHelper()
-	t := p.prepare(ctx)
 	if killed {
 		Expect(t.KilledAt(step).Run(ctx, t.args(p.run)...)).To(HaveField("Code", -1))
 	} else { // an interrupted command still succeeds if it is too late to roll back
@@ -174,5 +190,15 @@ func (p plan) crash(ctx context.Context, step string, killed bool, next string) 
 	if strings.HasPrefix(p.run, "snapshot") { // helper container names do not include the cluster name
 		expectNoContainer(ctx, "kluster-helper-")
 	}
+}
+
+// keepOrFinish returns t if the next case can use its cluster. Otherwise it deletes the cluster and
+// returns nil.
+func (p plan) keepOrFinish(ctx context.Context, t *trial) *trial {
+	GinkgoHelper()
+	if p.reusable && t.Run(ctx, t.args(start)...).Code == 0 {
+		return t
+	}
 	t.finish(ctx)
+	return nil
 }
