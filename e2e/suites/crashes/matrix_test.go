@@ -46,7 +46,7 @@ const (
 var plans = map[string]plan{
 	"create":                 {two, nil, "stop C", false},
 	"restore":                {one + " --from DIR/s.kluster", []string{one, "snapshot save s --cluster C --to DIR/s.kluster", "delete C"}, "stop C", false},
-	"save":                   {"snapshot save C --cluster C", []string{one}, addition, false},
+	"save":                   {"snapshot save C --cluster C", []string{one}, addition, true},
 	"add a worker":           {addition, []string{one}, start, false},
 	"add a control plane":    {addition + " --role control-plane", []string{one}, start, false},
 	"remove a worker":        {"node remove C-worker-1 --cluster C", []string{two}, start, false},
@@ -130,10 +130,15 @@ func expectNoContainer(ctx context.Context, name string) {
 func (t *trial) finish(ctx context.Context) {
 	GinkgoHelper()
 	t.Must(ctx, "delete", t.name)
+	t.deleteSnapshot(ctx)
+	Expect(must(harness.NewEngine(ctx)).Leftovers(ctx, t.name)).To(BeEmpty())
+}
+
+func (t *trial) deleteSnapshot(ctx context.Context) {
+	GinkgoHelper()
 	if slices.Contains(t.Must(ctx, "snapshot", "list", "-o", "name").Lines(), t.name) {
 		t.Must(ctx, "snapshot", "delete", t.name)
 	}
-	Expect(must(harness.NewEngine(ctx)).Leftovers(ctx, t.name)).To(BeEmpty())
 }
 
 var _ = Describe("A command that crashes before each step recovers or refuses", harness.Long, func() {
@@ -197,6 +202,7 @@ func (p plan) crash(ctx context.Context, t *trial, step string, killed bool, nex
 func (p plan) keepOrFinish(ctx context.Context, t *trial) *trial {
 	GinkgoHelper()
 	if p.reusable && t.Run(ctx, t.args(start)...).Code == 0 {
+		t.deleteSnapshot(ctx)
 		return t
 	}
 	t.finish(ctx)
