@@ -37,7 +37,7 @@ func (env *Env) WaitBooted(ctx context.Context, n provider.Node) error {
 
 // stillRuns returns an error if the node's init process has exited or the node was removed.
 func (env *Env) stillRuns(ctx context.Context, n provider.Node) error {
-	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCreation: n.Labels[nodespec.LabelCreation]})
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: n.Labels[nodespec.LabelCluster]})
 	if err != nil {
 		return err
 	}

@@ -174,12 +174,15 @@ const (
 	// rebootTime is how long the container engine gets to restart a rebooting node. After that,
 	// kluster starts the node itself.
 	rebootTime = 5 * time.Second
+	// bootTime is how long a reboot waits for a node that is still booting.
+	bootTime = 30 * time.Second
 )
 
 // reboot asks systemd to reboot each node and waits for the new boot. The container exits, and the
 // engine's restart policy starts it again.
 func (l *operation) reboot(ctx context.Context, step status.Step) error {
 	return l.each(isUp, func(n *machine) error {
+		l.finishBooting(ctx, n)
 		before, err := l.initStartTime(ctx, n)
 		if err != nil {
 			return err
@@ -193,6 +196,14 @@ func (l *operation) reboot(ctx context.Context, step status.Step) error {
 		step.Detail(n.Name + " is rebooting")
 		return l.awaitReboot(ctx, n, before)
 	})
+}
+
+// finishBooting waits for a node that has just started, because its systemd does not accept
+// requests yet. It gives up after bootTime, so that a node whose boot hangs can be rebooted too.
+func (l *operation) finishBooting(ctx context.Context, n *machine) {
+	ctx, cancel := context.WithTimeout(ctx, bootTime)
+	defer cancel()
+	_ = l.env.WaitBooted(ctx, n.Node) // if the node is gone, the next command reports it
 }
 
 // awaitReboot waits until a node has a new PID 1.
