@@ -187,9 +187,11 @@ func unlessPassed(id string, run func()) {
 func (p plan) crash(ctx context.Context, t *trial, step string, killed bool, next string) {
 	GinkgoHelper()
 	if killed {
-		Expect(t.KilledAt(step).Run(ctx, t.args(p.run)...)).To(HaveField("Code", -1))
+		r := t.KilledAt(step).Run(ctx, t.args(p.run)...)
+		Expect(r.Code).To(Equal(-1), "%s", r)
 	} else { // an interrupted command still succeeds if it is too late to roll back
-		Expect(t.InterruptedAt(step).Run(ctx, t.args(p.run)...)).To(HaveField("Code", BeElementOf(0, 130)))
+		r := t.InterruptedAt(step).Run(ctx, t.args(p.run)...)
+		Expect(r.Code).To(BeElementOf(0, 130), "%s", r)
 	}
 	t.follow(ctx, next, next == p.run)
 	if strings.HasPrefix(p.run, "snapshot") { // helper container names do not include the cluster name
