@@ -8,6 +8,9 @@ SHELL := /bin/bash
 # Use the same flags for every build, including tests and node images, so that they share the Go
 # build cache.
 export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
+export CGO_ENABLED := 0
+# "make lint" vets the source. Vetting in "go test" too would analyze every dependency again.
+GOFLAGS += -vet=off
 # Tests never contact upstream servers. They build from source or download from a local test server.
 TESTS := test unit integration integration-all framework smoke conformance chaos crashes pods snapshots offline readme vm engine-restarts downloads versions ecosystem release-test bench bench-reset resets components bench-components podman
 $(TESTS): export KLUSTER_UPSTREAM ?= off
@@ -78,10 +81,10 @@ test: tools unit lint integration framework smoke ## install the test dependenci
 
 .PHONY: build
 build: ## build bin/kluster
-	CGO_ENABLED=0 go build $(if $(OVERLAY),-overlay='$(OVERLAY)') -gcflags='$(GCFLAGS)' -ldflags '$(LDFLAGS) -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT)' -o $(BIN)/ ./cmd/kluster
+	go build $(if $(OVERLAY),-overlay='$(OVERLAY)') -gcflags='$(GCFLAGS)' -ldflags '$(LDFLAGS) -X $(CLI).version=$(VERSION) -X $(CLI).commit=$(COMMIT)' -o $(BIN)/ ./cmd/kluster
 
 $(QUICKGO): $(wildcard hack/quickgo/*.go internal/base/quickgo/*.go)
-	GOOS= GOARCH= CGO_ENABLED=0 go build -o bin/ ./hack/quickgo
+	GOOS= GOARCH= go build -o bin/ ./hack/quickgo
 
 .PHONY: install
 install: build ## install kluster to PREFIX/bin (default: /usr/local if writable, otherwise ~/.local)
@@ -137,7 +140,9 @@ fuzz: ## run each fuzz test for FUZZTIME
 
 .PHONY: lint
 lint: bin/golangci-lint bin/actionlint $(QUICKGO) ## run the linters, cross-compile for macOS and Windows, and check backward compatibility
-	$(QUICKGO) bin/golangci-lint run ./...
+	for module in . e2e/framework hack/release; do \
+		(cd $$module && $(CURDIR)/$(QUICKGO) $(CURDIR)/bin/golangci-lint run ./...); \
+	done
 	bin/actionlint
 	$(QUICKGO) go test ./internal/testing/archtest -run "OtherSystems|Released" # run here because they are slow under the race detector
 
@@ -145,7 +150,7 @@ bin/golangci-lint: hack/tools/go.mod hack/tools/go.sum | $(QUICKGO)
 	$(QUICKGO) go build -C hack/tools -o $(CURDIR)/bin/ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
 bin/actionlint bin/govulncheck: hack/tools/ci/go.mod hack/tools/ci/go.sum | $(QUICKGO)
-	CGO_ENABLED=0 $(QUICKGO) go build -C hack/tools/ci -o $(CURDIR)/bin/ $$(go list -C hack/tools/ci tool | grep /$(@F)$$)
+	$(QUICKGO) go build -C hack/tools/ci -o $(CURDIR)/bin/ $$(go list -C hack/tools/ci tool | grep /$(@F)$$)
 
 .PHONY: vulncheck
 vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet access)
@@ -158,7 +163,7 @@ integration: build ## run the integration specs against real clusters (LABELS= f
 
 .PHONY: framework
 framework: build ## test the sigs.k8s.io/e2e-framework provider module
-	CGO_ENABLED=0 KLUSTER_BIN=$(CURDIR)/$(KLUSTER) $(CURDIR)/$(QUICKGO) go test -C e2e/framework -count=1 ./...
+	KLUSTER_BIN=$(CURDIR)/$(KLUSTER) $(CURDIR)/$(QUICKGO) go test -C e2e/framework -count=1 ./...
 
 .PHONY: integration-all
 integration-all: ## run all integration specs, including the long ones
