@@ -185,21 +185,23 @@ func TestGuardedFaults(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := newTestCluster(t)
 				before := len(h.Calls())
+				// The fault ends between two lease renewals, which would otherwise race with the undo.
+				spec := faultspec.Spec{Kind: kind, Nodes: []string{"worker-1"}, For: 20 * time.Second}
 				began := time.Now()
-				a, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: kind, Nodes: []string{"worker-1"}})
+				a, err := inject(t.Context(), h.env, h.startGuard, "c", spec)
 				if err != nil {
 					t.Fatal(err)
 				}
 				if got := h.state(t, "c-worker-1"); got != test.while {
 					t.Errorf("the node is %s, want %s", got, test.while)
 				}
-				if _, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: kind, Nodes: []string{"worker-1"}}); failure.Code(err) != failure.CodeHost {
+				if _, err := inject(t.Context(), h.env, h.startGuard, "c", spec); failure.Code(err) != failure.CodeHost {
 					t.Errorf("the same again: %v", err)
 				}
 				if err := Await(t.Context(), h.env, *a); err != nil {
 					t.Error(err)
 				}
-				if took := time.Since(began); took < faultspec.DefaultFor || took > faultspec.DefaultFor+2*time.Second {
+				if took := time.Since(began); took < spec.For || took > spec.For+2*time.Second {
 					t.Errorf("it was undone after %v", took)
 				}
 				h.guards.Wait()
