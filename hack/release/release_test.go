@@ -2,8 +2,7 @@
 package release
 
 import (
-	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -48,6 +47,7 @@ func TestRelease(t *testing.T) {
 
 // reproducible checks that the output does not depend on the directory, time zone or umask.
 func reproducible(t *testing.T, clone string) {
+	t.Helper()
 	t.Setenv("TZ", "Pacific/Auckland")
 	defer syscall.Umask(syscall.Umask(0o077))
 	if first, second := sums(t, clone), sums(t, release(t)); second != first {
@@ -84,7 +84,7 @@ func newRepository(t *testing.T) string {
 	t.Helper()
 	server := httptest.NewServer(registry.New(
 		registry.WithBlobHandler(registry.NewDiskBlobHandler(t.TempDir())),
-		registry.Logger(log.New(io.Discard, "", 0)),
+		registry.Logger(slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo)),
 	))
 	t.Cleanup(server.Close)
 	return strings.TrimPrefix(server.URL, "http://") + "/kluster/node"
