@@ -129,6 +129,8 @@ engine: build source-tools ## check for Docker; install and start it if root on 
 	KLUSTER=$(KLUSTER) hack/engine.sh
 
 .PHONY: unit
+# By default the race detector sleeps for a second whenever a process exits, and the tests start hundreds.
+unit: export GORACE ?= atexit_sleep_ms=0
 unit: ## run the unit tests with the race detector (KLUSTER_REQUIRE_ENGINE=0 to run without Docker)
 	KLUSTER_REQUIRE_ENGINE=$(KLUSTER_REQUIRE_ENGINE) CGO_ENABLED=1 $(QUICKGO) go test -race -timeout 15m $$(go list ./... | grep -v /e2e/suites/)
 
