@@ -158,6 +158,7 @@ bin/actionlint bin/govulncheck: hack/tools/ci/go.mod hack/tools/ci/go.sum | $(QU
 vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet access)
 	bin/govulncheck -db $(VULNDB) ./...
 
+# The suites run one at a time, because they share the local registry and some check the whole engine.
 .PHONY: integration
 integration: build ## run the integration specs against real clusters (LABELS= for all)
 	$(KLUSTER) build node-image
