@@ -143,7 +143,7 @@ fuzz: ## run each fuzz test for FUZZTIME
 .PHONY: lint
 lint: bin/golangci-lint bin/actionlint $(QUICKGO) ## run the linters, cross-compile for macOS and Windows, and check backward compatibility
 	for module in . e2e/framework hack/release; do \
-		(cd $$module && $(CURDIR)/$(QUICKGO) $(CURDIR)/bin/golangci-lint run ./...); \
+		(cd $$module && $(CURDIR)/$(QUICKGO) $(CURDIR)/bin/golangci-lint run ./...) || exit; \
 	done
 	bin/actionlint
 	$(QUICKGO) go test ./internal/testing/archtest -run "OtherSystems|Released" # run here because they are slow under the race detector
