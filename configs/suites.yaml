@@ -66,7 +66,7 @@ suites:
   description: kluster's own specs, which create their own clusters
   program: package
   labels: "!long"
-  packages: [e2e/suites/cluster, e2e/suites/ha, e2e/suites/lifecycle, e2e/suites/configs, e2e/suites/parity, e2e/suites/runs]
+  packages: [e2e/suites/cluster, e2e/suites/ha, e2e/suites/lifecycle, e2e/suites/configs, e2e/suites/kubeadm, e2e/suites/e2erun]
   environment: {KLUSTER_INTEGRATION: "1"}
   makesClusters: true
   estimate: 8m

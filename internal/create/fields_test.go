@@ -170,7 +170,7 @@ const prepareSuite, helmTest = "e2e/suites/prepare/prepare_test.go", "internal/p
 // shownElsewhere lists the fields that trigger a build or download and cannot be tested here. It
 // maps each field to the file that tests it.
 var shownElsewhere = map[string]string{
-	"kubernetesVersion": "e2e/suites/versions/versions_test.go", "imageFrom": "e2e/suites/fetching/downloads_test.go",
+	"kubernetesVersion": "e2e/suites/versions/versions_test.go", "imageFrom": "e2e/suites/downloads/downloads_test.go",
 	"simulatedNodes": "e2e/suites/configs/simulated_test.go", "addons": "internal/create/addons_install_test.go",
 	"prepare.images": prepareSuite, "prepare.manifests": prepareSuite,
 	"prepare.charts.name": helmTest, "prepare.charts.chart": helmTest, "prepare.charts.repo": helmTest, "prepare.charts.version": helmTest,

@@ -10,10 +10,14 @@ import (
 	"testing"
 )
 
+// TestNoPackagesDifferOnlyByAPlural guards against importing the wrong package. It ignores the
+// suites, which have only test files and cannot be imported.
 func TestNoPackagesDifferOnlyByAPlural(t *testing.T) {
 	byName := map[string]string{}
-	for dir := range packages(t) {
-		byName[path.Base(dir)] = dir
+	for dir, p := range packages(t) {
+		if len(p.GoFiles) > 0 {
+			byName[path.Base(dir)] = dir
+		}
 	}
 	for name, dir := range byName {
 		for _, plural := range []string{name + "s", name + "es", strings.TrimSuffix(name, "y") + "ies"} {
