@@ -81,4 +81,5 @@ issues:
   max-same-issues: 0
 
 run:
+  build-tags: [integration, lint]
   timeout: 10m

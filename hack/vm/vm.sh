@@ -32,7 +32,7 @@ pack() {
 		docker save "$image" >"$vm/tools/node.tar" # with -o, only root could read it
 	fi
 	if [[ $1 == podman* ]]; then
-		CGO_ENABLED=0 go test -c -o "$vm/tools/provider.test" ./provider/docker
+		CGO_ENABLED=0 go test -tags integration -c -o "$vm/tools/provider.test" ./provider/docker
 		CGO_ENABLED=0 go build -o "$vm/tools/" ./provider/providertest/testnode
 	fi
 	truncate -s 4G "$vm/tools.raw"
@@ -83,6 +83,7 @@ for kind in "$@"; do
 	boot "$kind"
 	engine "$kind"
 	# Read the whole script first, so that none of its commands can consume the rest from stdin.
+	# shellcheck disable=SC2016 # the VM's shell expands it
 	in_vm "$user" "KLUSTER_PROVIDER=$provider DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1}" 'bash -c "$(cat)"' < <(cd hack/vm && cat lib.sh "${scripts[@]}")
 	in_vm root systemctl poweroff || true
 	wait "$machine"

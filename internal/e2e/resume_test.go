@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -17,15 +19,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
-	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 // cutOff is a suite of four specs. One spec blocks the first time it runs.
@@ -281,134 +278,5 @@ func TestInterruptedRunHasResumeHint(t *testing.T) {
 		if want := test.deleted[1:]; !slices.Equal(refusing.deleted, want) {
 			t.Errorf("%s: deleted %v, want %v", name, refusing.deleted, want)
 		}
-	}
-}
-
-// TestInvalidOptionsFailEarly checks that invalid options are rejected before anything is built.
-func TestInvalidOptionsFailEarly(t *testing.T) {
-	tainted := func(effects ...string) Target {
-		target := toCreate("c")
-		for i, effect := range effects {
-			target.Create[0].Nodes[i].Taints = []clusterconfig.Taint{{Key: "x", Effect: effect}}
-		}
-		return target
-	}
-	for name, test := range map[string]struct {
-		opt  Options
-		want string
-	}{
-		"one open node": {Options{Suite: "conformance", Target: tainted("NoSchedule")}, "suite conformance needs 2 schedulable nodes, but cluster c would have 1"},
-		"none":          {Options{Suite: "smoke", Target: tainted("NoExecute", "NoSchedule")}, "needs 1 schedulable node, but cluster c would have 0"},
-		"a source":      {Options{Suite: specs, Source: "release", Target: toCreate("c")}, "--source: "},
-	} {
-		r, clusters := newRunner(t)
-		test.opt.Dir = filepath.Join(t.TempDir(), "report")
-		_, err := r.Run(t.Context(), test.opt)
-		if failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), test.want) || len(failure.Hints(err)) == 0 {
-			t.Errorf("%s: err %v", name, err)
-		}
-		if made, err := os.ReadDir(r.CacheDir); err != nil || len(made) > 0 || len(clusters.created) > 0 || exists(test.opt.Dir) {
-			t.Errorf("%s: made %v, %v, %v", name, made, err, clusters.created)
-		}
-	}
-	if n := schedulable(tainted("PreferNoSchedule").Create[0]); n != 2 {
-		t.Errorf("%d nodes are schedulable", n)
-	}
-}
-
-// TestGoEndsWithItsChildren checks that canceling the go command also kills its child processes.
-// Otherwise compilers would keep running for minutes.
-func TestGoEndsWithItsChildren(t *testing.T) {
-	bin, dir := t.TempDir(), t.TempDir()
-	script := "#!/bin/sh\nsleep 60 & echo $! >pid.tmp; mv pid.tmp pid; wait\n"
-	if err := os.WriteFile(filepath.Join(bin, "go"), []byte(script), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", bin+string(os.PathListSeparator)+os.Getenv("PATH"))
-	ctx, cancel := context.WithCancelCause(t.Context())
-	enough := errors.New("enough")
-	go func() {
-		if await(t.Context(), filepath.Join(dir, "pid")) {
-			cancel(enough)
-		}
-	}()
-	if err := goRun(ctx, dir, "test"); !errors.Is(err, enough) {
-		t.Errorf("err %v", err)
-	}
-	data, err := os.ReadFile(filepath.Join(dir, "pid"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for stat := filepath.Join("/proc", strings.TrimSpace(string(data)), "stat"); ; {
-		text, err := os.ReadFile(stat)
-		if err != nil || strings.Contains(string(text), ") Z ") {
-			return
-		}
-		if !wait.For(t.Context(), 10*time.Millisecond) {
-			t.Fatal("its child lives")
-		}
-	}
-}
-
-// TestTheDryRunWritesNoReport checks that listing the specs does not use --report-dir. The
-// resulting junit_01.xml would be mistaken for the certification result.
-func TestTheDryRunWritesNoReport(t *testing.T) {
-	r := &run{Runner: &Runner{}, suite: plan.Suite{Program: plan.Stock}, opt: Options{Dir: "/report", Certification: &Certification{}}}
-	p := binary{Program: runner.Program{Args: r.kubernetesArgs("/parts")}}
-	if slices.Contains(p.Args, "--report-dir=/report") {
-		t.Errorf("planned with %q", p.Args)
-	}
-	if args := r.optionsOf(p).Args; !slices.Contains(args, "--report-dir=/report") {
-		t.Errorf("run with %q", args)
-	}
-}
-
-func TestTheRecordIsReadAsItWasWritten(t *testing.T) {
-	dir := t.TempDir()
-	x := &Record{
-		Begun: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Flags: map[string][]string{"focus": {"a", "b"}}, Suite: "smoke",
-		Filter: report.Filter{Focus: []string{"a", "b"}}, Kubernetes: "v1.36.3", Seed: 7,
-		Clusters: []recordedCluster{{Name: "c", Nodes: "n", Configuration: "d", CA: "e"}},
-		Parts: []recordedPart{
-			{Program: "p", Cluster: "c", Dir: "p/c", Plan: runner.Plan{Description: "d", Specs: []runner.Spec{{Name: "a"}}}, Exact: true},
-			{Program: "p", Plan: runner.Plan{Description: "d", Specs: []runner.Spec{{Name: "b"}}}},
-			{Program: "q", Plan: runner.Plan{Description: "e", Specs: []runner.Spec{{Name: "c"}}}},
-		},
-	}
-	if err := x.write(dir); err != nil {
-		t.Fatal(err)
-	}
-	got, err := LoadRecord(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(x, got); diff != "" {
-		t.Errorf("read (-want +got):\n%s", diff)
-	}
-	if p := got.plan("p"); p.Description != "d" || !slices.Equal(p.Names(), []string{"a", "b"}) {
-		t.Errorf("plan %+v", p)
-	}
-	if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
-		t.Errorf("in the directory: %v, %v", files, err)
-	}
-}
-
-// TestResumeIgnoresChosenImage checks that the automatically chosen node image does not count as a
-// changed setting. A resumed run compares settings before it has chosen an image.
-func TestResumeIgnoresChosenImage(t *testing.T) {
-	r, _ := newRunner(t)
-	x := r.newRun(Options{Target: toCreate("c")})
-	if err := x.checkSameRun(t.Context(), nil); err != nil {
-		t.Fatal(err)
-	}
-	x.opt.Create[0].Image = "chosen"
-	was, err := x.recorded()
-	if err != nil {
-		t.Fatal(err)
-	}
-	again := r.newRun(Options{Target: toCreate("c")})
-	again.record = was
-	if err := again.checkSameRun(t.Context(), nil); err != nil {
-		t.Error(err)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package e2e
 
 import (
@@ -14,7 +16,6 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
 // waiting is a suite of two specs. The first spec blocks until it is interrupted.
@@ -43,21 +44,6 @@ func waitingRun(t *testing.T, readyz http.HandlerFunc) (*Runner, Options, *waiti
 type waitingFiles struct {
 	waiting string // created when the first spec starts to block
 	clean   string // if CLEAN_WHEN is set to this path, the spec's cleanup blocks until the file exists
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
-
-// await waits for a file and reports whether it appeared.
-func await(ctx context.Context, path string) bool {
-	for !exists(path) {
-		if !wait.For(ctx, 10*time.Millisecond) {
-			return false
-		}
-	}
-	return true
 }
 
 func TestALostAPIEndsTheRun(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package docker
 
 import (
@@ -18,14 +20,10 @@ import (
 
 const testPrefix = "t-docker-"
 
-// newProvider connects to the selected engine. If it is unavailable, it skips the test, or fails the test if
-// KLUSTER_REQUIRE_ENGINE=1 is set.
+// newProvider connects to the selected engine.
 func newProvider(t *testing.T) *Provider {
 	t.Helper()
 	p, err := NewFor(t.Context(), os.Getenv(provider.Variable))
-	if err != nil && os.Getenv("KLUSTER_REQUIRE_ENGINE") != "1" {
-		t.Skipf("skipped without a Docker engine (KLUSTER_REQUIRE_ENGINE=1 makes this a failure): %v", err)
-	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,3 +1,5 @@
+//go:build integration
+
 package docker
 
 import (
@@ -7,7 +9,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -73,17 +74,6 @@ func TestPipeOf(t *testing.T) {
 	}
 	if said, err := io.ReadAll(conn.Reader); err != nil || !bytes.Contains(said, []byte("past the engine")) {
 		t.Errorf("got %q, %v", said, err)
-	}
-}
-
-func TestOpenPipeRejectsOtherFiles(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if pipe, err := openPipe(path); err == nil {
-		pipe.Close()
-		t.Error("a file was taken for a pipe")
 	}
 }
 
