@@ -75,7 +75,7 @@ suites:
   description: workload and client availability during an upgrade to the next Kubernetes minor version
   program: package
   packages: [e2e/suites/upgrade]
-  environment: {KLUSTER_INTEGRATION: "1"}
+  environment: {KLUSTER_INTEGRATION: "1", KLUSTER_TEST_LIMITS: "1"}
   cluster: {control-planes: "3", workers: "1", kubernetes-version: v1.36}
   nodes: 1
   estimate: 15m

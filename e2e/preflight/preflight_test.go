@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,6 +43,8 @@ type world struct {
 	say map[string]string
 	// mute is the node whose commands fail.
 	mute string
+	// podLists counts the requests for the pods in kube-system.
+	podLists atomic.Int32
 
 	target Target
 }
@@ -90,6 +93,9 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	if code := w.refuse[r.URL.Path]; code != 0 {
 		http.Error(out, "no", code)
 		return
+	}
+	if r.URL.Path == "/api/v1/namespaces/kube-system/pods" {
+		w.podLists.Add(1)
 	}
 	response := map[string]any{
 		"/version":                            map[string]string{"gitVersion": w.version},
@@ -144,10 +150,9 @@ func TestFailedCheckSkipsWaitingForPods(t *testing.T) {
 	young := pod("etcd", corev1.PodRunning, corev1.ConditionFalse)
 	young.CreationTimestamp = metav1.Now()
 	w.pods = []corev1.Pod{young}
-	began := time.Now()
 	_, got := w.check(t)
-	if took := time.Since(began); took > requestTimeout || len(got) != 2 {
-		t.Errorf("after %s: %q", took, got)
+	if lists := w.podLists.Load(); lists != 1 || len(got) != 2 {
+		t.Errorf("after listing the pods %d times: %q", lists, got)
 	}
 }
 

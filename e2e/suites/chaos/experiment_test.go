@@ -328,7 +328,7 @@ func (x *experiment) judge(ctx context.Context, verdict Verdict, result Row) {
 	Expect(verdict.Right).To(BeTrue(), "the history is not linearizable: %q", verdict.Wrong)
 	Expect(result.MostLeaders).To(BeNumerically("<=", 1), "etcd should have at most one leader per term")
 	Expect(result.CutOff).To(BeZero(), "writes acknowledged without a quorum")
-	Expect(broken(result, strict)).To(BeEmpty(), "exceeded budgets")
+	Expect(broken(result, harness.LimitsEnforced())).To(BeEmpty(), "exceeded budgets")
 }
 
 // broken describes the unmet budgets that fail a row. Time budgets count only in strict mode. The

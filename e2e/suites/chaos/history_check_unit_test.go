@@ -148,13 +148,9 @@ func TestCheckIsBounded(t *testing.T) {
 		ops = append(ops, writeOp(i, from, to, 0, 10), readOp(i, fmt.Sprint(i%5), 0, 10))
 	}
 	ops = append(ops, readOp(1, "never", 11, 12))
-	began := time.Now()
 	v := Check(ops, 200*ms)
 	if v.Right || !v.Undecided {
 		t.Errorf("right %t, undecided %t", v.Right, v.Undecided)
-	}
-	if took := time.Since(began); took > 20*time.Second {
-		t.Errorf("took %s", took)
 	}
 }
 

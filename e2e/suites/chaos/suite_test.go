@@ -8,7 +8,6 @@
 //	KLUSTER_CHAOS_STEADY    how long clients run before and after each fault; 30s by default
 //	KLUSTER_CHAOS_RUNTIME   the container runtime of the nodes
 //	KLUSTER_CHAOS_BALANCER  the API load balancer
-//	KLUSTER_CHAOS_STRICT    if 1, exceeding a time budget also fails the row
 package chaos_test
 
 import (
@@ -45,9 +44,6 @@ const recovery = 4 * time.Minute
 // deleteLimit is the timeout for deleting a cluster.
 const deleteLimit = 2 * time.Minute
 
-// strict makes exceeded time budgets fail a row.
-var strict = os.Getenv("KLUSTER_CHAOS_STRICT") == "1"
-
 // steady is how long clients run before and after a fault.
 func steady() time.Duration {
 	if d, err := time.ParseDuration(os.Getenv("KLUSTER_CHAOS_STEADY")); err == nil {
@@ -68,7 +64,7 @@ func controlPlanes() []string {
 
 func loadBalancer() string { return c.Name + "-lb" }
 
-var _ = Describe("A cluster under faults", Serial, harness.Long, func() {
+var _ = Describe("A cluster under faults", Serial, harness.Long, harness.Timed, func() {
 	harness.GatherOnFailure()
 	for _, r := range rows {
 		It(r.name, func(ctx SpecContext) { r.run(ctx) }, NodeTimeout(rowLimit))

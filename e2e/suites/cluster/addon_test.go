@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("kluster addon", harness.Short, Ordered, func() {
+var _ = Describe("kluster addon", Ordered, func() {
 	// ofAddon returns the kind and name of every object that has the add-on's label.
 	ofAddon := func(ctx context.Context, name string) []string {
 		GinkgoHelper()

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, harness.Short, func() {
+var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, func() {
 	var ns string
 	var first *corev1.Service
 
@@ -30,7 +30,7 @@ var _ = Describe("A Service of type LoadBalancer", Ordered, ContinueOnFailure, h
 		first = c.Expose(ctx, ns, balanced("first"))
 	})
 
-	It("is reached from the host by curl", func(ctx SpecContext) {
+	It("is reached from the host by curl", harness.Gate, func(ctx SpecContext) {
 		url := "http://" + harness.BalancerIP(first) + "/hostname"
 		harness.Answers(ctx, url, HavePrefix("web-"))
 		out, err := exec.CommandContext(ctx, "curl", "--noproxy", "*", "-fsS", "--max-time", "5", url).CombinedOutput()

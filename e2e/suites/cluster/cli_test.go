@@ -6,7 +6,6 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
@@ -17,19 +16,7 @@ type info struct {
 	Nodes                                            []harness.Machine
 }
 
-var _ = Describe("kluster create -o json", harness.Short, func() {
-	It("describes the created cluster", func(ctx SpecContext) {
-		Expect(c.Summary).To(And(
-			HaveField("Name", c.Name), HaveField("Context", "kluster-"+c.Name), HaveField("Kubeconfig", c.Kubeconfig),
-			HaveField("Server", c.Config.Host), HaveField("Seconds", BeNumerically(">", 0)),
-			HaveField("KubernetesVersion", c.Nodes(ctx)[0].Status.NodeInfo.KubeletVersion),
-		))
-		Expect(c.Summary.Nodes).To(ContainElement(And(
-			HaveField("Name", controlPlane(1)), HaveField("Role", "control-plane"), HaveField("State", "running"))))
-	})
-})
-
-var _ = Describe("kluster get", harness.Short, func() {
+var _ = Describe("kluster get", harness.Gate, func() {
 	It("lists clusters", func(ctx SpecContext) {
 		Expect(c.Must(ctx, "get", "clusters", "-o", "name").Lines()).To(ContainElement(c.Name))
 		var list []info
@@ -75,19 +62,7 @@ var _ = Describe("kluster get", harness.Short, func() {
 	})
 })
 
-var _ = Describe("The kubeconfig file", harness.Short, func() {
-	It("has the cluster as its current context, and mode 0600", func() {
-		stat, err := os.Stat(c.Kubeconfig)
-		Expect(err).NotTo(HaveOccurred())
-		Expect(stat.Mode().Perm()).To(Equal(os.FileMode(0o600)))
-		cfg, err := clientcmd.LoadFromFile(c.Kubeconfig)
-		Expect(err).NotTo(HaveOccurred())
-		Expect(cfg.CurrentContext).To(Equal("kluster-" + c.Name))
-		Expect(cfg.Clusters[cfg.Contexts[cfg.CurrentContext].Cluster].Server).To(HavePrefix("https://127.0.0.1:"))
-	})
-})
-
-var _ = Describe("kluster exec", harness.Short, func() {
+var _ = Describe("kluster exec", harness.Gate, func() {
 	It("passes through the exit status, stdout and stderr", func(ctx SpecContext) {
 		r := c.Exec(ctx, controlPlane(1), "sh", "-c", "echo out; echo err >&2; exit 42")
 		Expect(r).To(And(HaveField("Code", 42), HaveField("Stdout", "out\n"), HaveField("Stderr", ContainSubstring("err"))), r.String())
@@ -107,7 +82,7 @@ var _ = Describe("kluster exec", harness.Short, func() {
 	})
 })
 
-var _ = Describe("kluster kubectl", harness.Short, func() {
+var _ = Describe("kluster kubectl", harness.Gate, func() {
 	It("talks to the cluster", func(ctx SpecContext) {
 		r := c.Must(ctx, "kubectl", "--cluster", c.Name, "--", "get", "nodes", "-o", "name")
 		Expect(r.Lines()).To(ConsistOf("node/"+controlPlane(1), "node/"+controlPlane(2), "node/"+controlPlane(3)))

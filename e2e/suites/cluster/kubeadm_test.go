@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("kubeadm inside a control plane", harness.Short, func() {
+var _ = Describe("kubeadm inside a control plane", func() {
 	It("finds every certificate", func(ctx SpecContext) {
 		out := c.MustExec(ctx, controlPlane(1), "kubeadm", "certs", "check-expiration")
 		Expect(out).NotTo(ContainSubstring("MISSING"))

@@ -7,8 +7,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("kluster load", harness.Short, func() {
-	It("puts an archive's image on every node", func(ctx SpecContext) {
+var _ = Describe("kluster load", func() {
+	It("puts an archive's image on every node", harness.Gate, func(ctx SpecContext) {
 		const ref = "kluster.test/it-hello:v1"
 		archive, err := harness.ProgramImage(ctx, GinkgoT().TempDir(), ref, "package main\n\nfunc main() { print(\"hello\") }\n")
 		Expect(err).NotTo(HaveOccurred())

@@ -93,7 +93,7 @@ func seen(dir string, texts ...string) ([]string, error) {
 	return found, err
 }
 
-var _ = Describe("kluster export logs", Serial, harness.Short, func() {
+var _ = Describe("kluster export logs", Serial, func() {
 	It("reports failure causes and leaks no secrets", func(ctx SpecContext) {
 		ns, stopped := c.Namespace(ctx), controlPlane(nodes)
 		plant(ctx, ns, c.Image(ctx, "busybox"))
@@ -135,7 +135,7 @@ var _ = Describe("kluster export logs", Serial, harness.Short, func() {
 	})
 })
 
-var _ = Describe("kluster logs", harness.Short, func() {
+var _ = Describe("kluster logs", func() {
 	It("prints the logs of the kubelet and the runtime, and follows them until it is interrupted", func(ctx SpecContext) {
 		said := c.Must(ctx, "logs", "--cluster", c.Name, "control-plane-1").Stdout
 		Expect(said).To(And(ContainSubstring(" kubelet["), ContainSubstring(" containerd[")))

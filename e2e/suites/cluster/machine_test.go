@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("A pod with host requirements", harness.Short, func() {
+var _ = Describe("A pod with host requirements", func() {
 	It("starts without a capability that nodes do not have, and gets a warning", func(ctx SpecContext) {
 		ns := c.Namespace(ctx)
 		pod := harness.Pod("clock", "", harness.Idle(c.Image(ctx, "busybox")))
@@ -53,7 +53,7 @@ var _ = Describe("A pod with host requirements", harness.Short, func() {
 	})
 })
 
-var _ = Describe("Timers", harness.Short, func() {
+var _ = Describe("Timers", func() {
 	It("have extra slack in etcd and the kubelet, but not in kube-proxy or workloads", func(ctx SpecContext) {
 		ns := c.Namespace(ctx)
 		c.RunPod(ctx, ns, harness.Pod("timers", controlPlane(1), harness.Idle(c.Image(ctx, "busybox"))))
@@ -64,7 +64,7 @@ var _ = Describe("Timers", harness.Short, func() {
 	})
 })
 
-var _ = Describe("A kubelet", harness.Short, func() {
+var _ = Describe("A kubelet", func() {
 	It("reports the container runtime's resource usage", func(ctx SpecContext) {
 		path := "/api/v1/nodes/" + controlPlane(1) + "/proxy/stats/summary"
 		Eventually(ctx, func(ctx context.Context) ([]string, error) {

@@ -18,7 +18,7 @@ import (
 // reach is the timeout for a new Service to be programmed on all nodes.
 const reach = time.Minute
 
-var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func() {
+var _ = Describe("The network", Ordered, ContinueOnFailure, func() {
 	var (
 		ns      string
 		servers []corev1.Pod
@@ -63,7 +63,7 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func(
 		Expect(servers).To(HaveLen(nodes))
 	})
 
-	It("connects pods across nodes without NAT", func(ctx SpecContext) {
+	It("connects pods across nodes without NAT", harness.Gate, func(ctx SpecContext) {
 		for _, client := range clients {
 			for _, server := range servers {
 				url := fmt.Sprintf("http://%s/clientip", net.JoinHostPort(server.Status.PodIP, fmt.Sprint(harness.WebPort)))
@@ -75,7 +75,7 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func(
 		}
 	})
 
-	It("routes to a ClusterIP Service from every node and pod", func(ctx SpecContext) {
+	It("routes to a ClusterIP Service from every node and pod", harness.Gate, func(ctx SpecContext) {
 		s := service(ctx, harness.Service("cluster-ip", "web", corev1.ServiceTypeClusterIP))
 		everywhere(ctx, "http://"+s.Spec.ClusterIP+"/hostname")
 	})
@@ -87,7 +87,7 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func(
 		}
 	})
 
-	It("resolves Services in pods", func(ctx SpecContext) {
+	It("resolves Services in pods", harness.Gate, func(ctx SpecContext) {
 		service(ctx, harness.Service("by-name", "web", corev1.ServiceTypeClusterIP))
 		for _, client := range clients {
 			for _, name := range []string{"by-name", "by-name." + ns, "by-name." + ns + ".svc.cluster.local"} {
@@ -108,7 +108,7 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func(
 		}
 	})
 
-	It("immediately refuses connections to unexposed Service ports and Services without endpoints", func(ctx SpecContext) {
+	It("immediately refuses connections to unexposed Service ports and Services without endpoints", harness.Timed, func(ctx SpecContext) {
 		s := service(ctx, harness.Service("one-port", "web", corev1.ServiceTypeClusterIP))
 		none := service(ctx, harness.Service("no-pods", "nobody", corev1.ServiceTypeClusterIP))
 		for _, target := range []string{s.Spec.ClusterIP + ":81", s.Spec.ClusterIP + ":443", none.Spec.ClusterIP + ":80"} {
@@ -118,12 +118,12 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, harness.Short, func(
 				}).WithTimeout(reach).Should(HaveField("Code", 7), "%s from node %s: 7 is curl's \"connection refused\"", target, n.Name)
 			}
 			for _, p := range servers {
-				Eventually(ctx, func(ctx context.Context) harness.Result {
-					return c.PodExec(ctx, ns, p.Name, "/agnhost", "connect", "--timeout=5s", target)
-				}).WithTimeout(reach).Should(And(
-					HaveField("Stderr", ContainSubstring("REFUSED")),
-					HaveField("Took", BeNumerically("<", 3*time.Second)),
-				), "%s from a pod of %s", target, p.Spec.NodeName)
+				var r harness.Result
+				Eventually(ctx, func(ctx context.Context) string {
+					r = c.PodExec(ctx, ns, p.Name, "/agnhost", "connect", "--timeout=5s", target)
+					return r.Stderr
+				}).WithTimeout(reach).Should(ContainSubstring("REFUSED"), "%s from a pod of %s", target, p.Spec.NodeName)
+				harness.WithinLimit("time until a connection is refused", r.Took, 3*time.Second)
 			}
 		}
 	})

@@ -20,7 +20,7 @@ import (
 // policyReach is the timeout for a NetworkPolicy to take effect on all nodes.
 const policyReach = 10 * time.Second
 
-var _ = Describe("A NetworkPolicy", Ordered, harness.Short, func() {
+var _ = Describe("A NetworkPolicy", Ordered, func() {
 	var (
 		ns, agnhost, busybox string
 		servers              []corev1.Pod

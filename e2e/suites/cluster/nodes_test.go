@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-var _ = Describe("The nodes", harness.Short, func() {
-	It("are all Ready when create returns", func(ctx SpecContext) {
+var _ = Describe("The nodes", harness.Gate, func() {
+	It("are all Ready", func(ctx SpecContext) {
 		Expect(c.Nodes(ctx)).To(HaveLen(nodes))
 		Expect(c.NotReady(ctx)).To(BeEmpty())
 	})

@@ -22,7 +22,7 @@ func podReady(ns, name string) func(context.Context) (bool, error) {
 	}
 }
 
-var _ = Describe("A workload", harness.Short, func() {
+var _ = Describe("A workload", func() {
 	var ns, agnhost, busybox string
 
 	BeforeEach(func(ctx SpecContext) {

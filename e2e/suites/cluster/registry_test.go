@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("kluster registry", harness.Short, func() {
+var _ = Describe("kluster registry", func() {
 	It("lets nodes pull by the name that the host pushes to", func(ctx SpecContext) {
 		e, local := engine(ctx), c.LocalRegistry(ctx)
 		c.Must(ctx, "registry", "connect", "--cluster", c.Name, local.Name)

@@ -69,7 +69,7 @@ func plantSecret(ctx SpecContext, e *harness.Engine, node string) {
 		WithTimeout(10 * time.Second).Should(ContainSubstring(planted))
 }
 
-var _ = Describe("Keys and tokens of a cluster", Serial, harness.Short, func() {
+var _ = Describe("Keys and tokens of a cluster", Serial, func() {
 	It("do not leak into container metadata, processes or logs", func(ctx SpecContext) {
 		e := engine(ctx)
 		secrets := c.Secrets(ctx, e)
@@ -138,8 +138,8 @@ func layered(ctx SpecContext, e *harness.Engine, image, script string) string {
 	return committed.ID
 }
 
-var _ = Describe("A cluster", harness.Short, func() {
-	It("publishes ports only on the loopback address", func(ctx SpecContext) {
+var _ = Describe("A cluster", func() {
+	It("publishes ports only on the loopback address", harness.Gate, func(ctx SpecContext) {
 		list, err := engine(ctx).Containers(ctx, c.Name)
 		Expect(err).NotTo(HaveOccurred())
 		published := 0
@@ -223,7 +223,7 @@ var _ = Describe("A cluster", harness.Short, func() {
 	})
 })
 
-var _ = Describe("kluster kubectl --save", harness.Short, func() {
+var _ = Describe("kluster kubectl --save", func() {
 	It("refreshes its own file without --force", func(ctx SpecContext) {
 		file := filepath.Join(GinkgoT().TempDir(), "kubectl")
 		for range 2 {
@@ -232,7 +232,7 @@ var _ = Describe("kluster kubectl --save", harness.Short, func() {
 	})
 })
 
-var _ = Describe("kluster get kubeconfig --user", harness.Short, func() {
+var _ = Describe("kluster get kubeconfig --user", func() {
 	It("creates a user with only the permissions that RBAC grants", func(ctx SpecContext) {
 		ns, file := c.Namespace(ctx), filepath.Join(GinkgoT().TempDir(), "dev.conf")
 		c.Must(ctx, "get", "kubeconfig", "--cluster", c.Name, "--user", "dev", "--group", "readers", "--group", "testers", "--expires", "1h", "--out", file)

@@ -11,12 +11,12 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("Storage", harness.Short, func() {
+var _ = Describe("Storage", func() {
 	var ns, busybox string
 
 	BeforeEach(func(ctx SpecContext) { ns, busybox = c.Namespace(ctx), c.Image(ctx, "busybox") })
 
-	It("keeps a PVC's data from one pod to the next", func(ctx SpecContext) {
+	It("keeps a PVC's data from one pod to the next", harness.Gate, func(ctx SpecContext) {
 		_, err := c.Client.CoreV1().PersistentVolumeClaims(ns).Create(ctx, harness.Claim("data"), metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
 		user := func(name, script string) *corev1.Pod {

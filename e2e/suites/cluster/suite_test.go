@@ -15,7 +15,7 @@ func TestCluster(t *testing.T) { harness.RunSuite(t, "kluster: one cluster") }
 // nodes is the number of nodes in the suite's cluster. All are control plane nodes.
 const nodes = 3
 
-var c = harness.Shared("cluster", "--nodes", "3")
+var c = harness.SharedLease(nodes)
 
 // engine returns a container engine client that is closed when the spec ends.
 func engine(ctx SpecContext) *harness.Engine {

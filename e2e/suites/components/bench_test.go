@@ -14,7 +14,7 @@ func median(times []time.Duration) float64 {
 	return slices.Sorted(slices.Values(times))[len(times)/2].Seconds()
 }
 
-// This spec only reports: "make bench-components" prints its table.
+// This spec only reports: "make bench BENCH=components" prints its table.
 var _ = It("benchmarks component set against create", harness.Long, Label("bench"), func(ctx SpecContext) {
 	const times = 5
 	var creates []time.Duration

@@ -90,10 +90,10 @@ func main() { println("planted failure"); signal.Ignore(syscall.SIGTERM); time.S
 
 var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 	var l *lab
-	BeforeAll(func(ctx SpecContext) { l = create(ctx, "--nodes", "1") }, createLimit)
+	BeforeAll(func(ctx SpecContext) { l = newLab(ctx, harness.Lease(ctx, 1)) }, createLimit)
 	AfterEach(func(ctx SpecContext) { l.isTidy(ctx) })
 
-	It("replacing runc, the kubelet and containerd restarts no pod", harness.Short, func(ctx SpecContext) {
+	It("replacing runc, the kubelet and containerd restarts no pod", harness.Gate, func(ctx SpecContext) {
 		containers := func() string { return l.sh(ctx, "crictl ps --quiet | sort").Stdout }
 		before := containers()
 		Expect(before).NotTo(BeEmpty())
@@ -115,10 +115,10 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 		Expect(l.replaced(ctx)).To(BeEmpty())
 		l.works(ctx)
 	},
-		Entry("a kubelet that exits", harness.Short, "kubelet", exits),
+		Entry("a kubelet that exits", "kubelet", exits),
 		Entry("a kubelet that hangs", harness.Long, "kubelet", hangs),
 		Entry("a containerd that hangs", harness.Long, "containerd", hangs),
-		Entry("a runc that exits", harness.Short, "runc", exits),
+		Entry("a runc that exits", "runc", exits),
 		Entry("a runc that hangs", harness.Long, "runc", hangs),
 		Entry("a CNI plugin that exits", harness.Long, "ptp", exits),
 		Entry("an API server that exits", harness.Long, "kube-apiserver", exits),
@@ -239,13 +239,14 @@ var _ = DescribeTable("an added runtime runs the pods of its RuntimeClass", harn
 	Entry("a shim", "containerd", "/usr/local/bin/"+shim, "containerd-shim-mine-v1", createLimit),
 )
 
-var _ = It("replacing the API servers and etcd of three control planes loses no write", harness.Long, func(ctx SpecContext) {
+var _ = It("replacing the API servers and etcd of three control planes loses no write", harness.Timed, harness.Long, func(ctx SpecContext) {
 	l := create(ctx, "--nodes", "3")
 	counter := l.StartCounter(ctx)
 	for _, args := range [][]string{{"set", l.marked(ctx, "kube-apiserver")}, {"set", l.marked(ctx, "etcd")}, {"reset"}} {
 		counter.Mark()
 		Expect(len(l.component(ctx, args...).Lines())).To(BeNumerically(">=", 3))
 		counter.AwaitMore(ctx, 10, time.Minute)
-		Expect(counter.Verify(ctx, filepath.Base(args[len(args)-1])).Gap).To(BeNumerically("<=", 5*time.Second))
+		writes := counter.Verify(ctx, filepath.Base(args[len(args)-1]))
+		harness.WithinLimit("longest time without a write", writes.Gap, 5*time.Second)
 	}
 }, createLimit)

@@ -34,7 +34,12 @@ func create(ctx context.Context, args ...string) *lab {
 	GinkgoHelper()
 	k, name := harness.New(), harness.Name("component")
 	DeferCleanup(k.Delete, name)
-	l := &lab{Cluster: k.Create(ctx, name, args...), node: name + "-control-plane-1", dir: GinkgoT().TempDir()}
+	return newLab(ctx, k.Create(ctx, name, args...))
+}
+
+func newLab(ctx context.Context, c *harness.Cluster) *lab {
+	GinkgoHelper()
+	l := &lab{Cluster: c, node: c.Name + "-control-plane-1", dir: GinkgoT().TempDir()}
 	l.ns, l.busybox = l.Namespace(ctx), l.Image(ctx, "busybox")
 	return l
 }

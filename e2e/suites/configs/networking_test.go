@@ -43,7 +43,7 @@ var _ = DescribeTable("A control plane and a worker", harness.Long,
 	}}),
 )
 
-var _ = Describe("A node with limits", harness.Short, func() {
+var _ = Describe("A node with limits", func() {
 	It("reports allocatable resources that match its limits", limit, func(ctx SpecContext) {
 		c := createText(ctx, "nodes: [{role: control-plane}, {role: worker, cpus: \"1\", memory: 2Gi}]\n")
 		row{nodes: pairNodes, checks: []check{limited("worker-1", "1", "2Gi")}}.check(ctx, c)

@@ -80,7 +80,7 @@ var _ = Describe("docs/examples.md", Ordered, ContinueOnFailure, func() {
 		a.must(ctx, "the reader's configuration", "cat > cluster.yaml <<'END'\n"+onlyBlock(page("examples.md"), "yaml")+"END", inside)
 	}, NodeTimeout(limit))
 
-	It("has the examples that are run here, in this order", harness.Short, func() {
+	It("has the examples that are run here, in this order", func() {
 		var lines []string
 		for _, e := range examples {
 			lines = append(lines, e.line)
@@ -99,7 +99,7 @@ var _ = Describe("docs/examples.md", Ordered, ContinueOnFailure, func() {
 	}, NodeTimeout(limit))
 
 	for _, e := range examples {
-		label := harness.Short
+		var label Labels
 		if e.long {
 			label = harness.Long
 		}

@@ -50,7 +50,7 @@ func freePort(ctx context.Context) string {
 	return port
 }
 
-var _ = Describe("docs/quick-start.md", harness.Short, func() {
+var _ = Describe("docs/quick-start.md", func() {
 	It("serves the reader's image through a Service, and cleans up", func(ctx SpecContext) {
 		// The container engine is shared, so the cluster, the image and the port must be unique.
 		name := harness.Name("quickstart")

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("a release binary without a toolchain", Serial, harness.Short, func() {
+var _ = Describe("a release binary without a toolchain", Serial, func() {
 	It("creates a cluster from downloads despite transient faults, and the next one from its cache", func(ctx SpecContext) {
 		h := newHost(ctx)
 		h.inject("503:1:^/token", "429:1:/manifests/", "truncate:1:/kubelet$", "truncate:1:^/storage/", "redirect:1:/kubeadm$", `503:1:\.deb$`)

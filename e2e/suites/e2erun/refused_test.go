@@ -22,7 +22,7 @@ func expectRefused(ctx SpecContext, r *run, code int, why string) {
 	Expect(result.Code).To(Equal(code), result.String())
 	Expect(result.Stderr).To(ContainSubstring(why))
 	Expect(result.Stderr).To(ContainSubstring("hint: "))
-	Expect(result.Took).To(BeNumerically("<", refusedWithin))
+	harness.WithinLimit("time until the run is refused", result.Took, refusedWithin)
 	Expect(r.dir).NotTo(BeADirectory(), "a refused run should not write a report")
 	r.expectNothingLeft()
 }
@@ -34,7 +34,7 @@ func cordon(ctx context.Context, node string, yes bool) {
 	c.Must(ctx, "kubectl", "--cluster", c.Name, "--", verb, node)
 }
 
-var _ = Describe("An invalid run", harness.Short, func() {
+var _ = Describe("An invalid run", harness.Timed, func() {
 	It("is refused if only one node is schedulable", func(ctx SpecContext) {
 		node := c.Name + "-worker-2"
 		DeferCleanup(func(ctx SpecContext) { cordon(ctx, node, false) })

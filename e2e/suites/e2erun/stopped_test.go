@@ -48,7 +48,7 @@ var _ = Describe("A run that is stopped", func() {
 		r.resume(ctx)
 	}, NodeTimeout(startTimeout+graceTimeout+backTimeout))
 
-	It("writes a partial report at the first Ctrl-C, and can be resumed", harness.Short, func(ctx SpecContext) {
+	It("writes a partial report at the first Ctrl-C, and can be resumed", func(ctx SpecContext) {
 		r := start(ctx)
 		r.awaitSpecs(ctx)
 		Expect(r.Signal(syscall.SIGINT)).To(Succeed())
@@ -68,7 +68,7 @@ var _ = Describe("A run that is stopped", func() {
 		r.expectNothingLeft()
 	}, NodeTimeout(startTimeout+graceTimeout+backTimeout))
 
-	It("exits immediately on the second Ctrl-C and names its leftover cluster", harness.Long, func(ctx SpecContext) {
+	It("exits immediately on the second Ctrl-C and names its leftover cluster", harness.Timed, harness.Long, func(ctx SpecContext) {
 		name := harness.Name("runs")
 		DeferCleanup(c.Kluster.Delete, name)
 		r := start(ctx, "--create", "--name", name)
@@ -80,7 +80,7 @@ var _ = Describe("A run that is stopped", func() {
 		asked := time.Now()
 		result := r.wait()
 		Expect(result.Code).To(Equal(interrupted), result.String())
-		Expect(time.Since(asked)).To(BeNumerically("<", 15*time.Second))
+		harness.WithinLimit("time until the run exits", time.Since(asked), 15*time.Second)
 		Expect(r.processes()).To(BeEmpty())
 		left, err := engine(ctx).Leftovers(ctx, name)
 		Expect(err).NotTo(HaveOccurred())

@@ -14,7 +14,7 @@ import (
 var _ = Describe("A fault with a guard process", Serial, func() {
 	// Map each fault kind to the container state that the engine reports during the fault.
 	for kind, while := range map[string]string{"pause": "paused", "kill": "exited"} {
-		It(kind+": the command waits until it is undone", harness.Short, func(ctx SpecContext) {
+		It(kind+": the command waits until it is undone", func(ctx SpecContext) {
 			p, err := c.Start(ctx, nil, "fault", kind, "worker-1", "--cluster", c.Name, "--for", "3s")
 			Expect(err).NotTo(HaveOccurred())
 			Eventually(ctx, engineState).WithArguments(worker(1)).WithTimeout(late).WithPolling(100 * time.Millisecond).Should(Equal(while))
@@ -28,7 +28,7 @@ var _ = Describe("A fault with a guard process", Serial, func() {
 		})
 	}
 
-	It("is undone on expiry after kluster has exited", harness.Short, func(ctx SpecContext) {
+	It("is undone on expiry after kluster has exited", func(ctx SpecContext) {
 		a := begin(ctx, "pause", "worker-1", "--for", "4s")
 		Expect(engineState(ctx, worker(1))).To(Equal("paused"))
 		// Only the background guard process can undo the fault, because no kluster command runs
@@ -58,7 +58,7 @@ var _ = Describe("A fault with a guard process", Serial, func() {
 		}
 	})
 
-	It("is undone by the next command when its guard is killed", harness.Short, func(ctx SpecContext) {
+	It("is undone by the next command when its guard is killed", func(ctx SpecContext) {
 		begin(ctx, "pause", "worker-1", "--for", "10m")
 		killGuards()
 		Expect(engineState(ctx, worker(1))).To(Equal("paused"), "the fault should remain without its guard process")
@@ -66,7 +66,7 @@ var _ = Describe("A fault with a guard process", Serial, func() {
 		nothingLeft(ctx)
 	})
 
-	It("is undone immediately by Ctrl-C and by fault clear", harness.Short, func(ctx SpecContext) {
+	It("is undone immediately by Ctrl-C and by fault clear", func(ctx SpecContext) {
 		p, err := c.Start(ctx, nil, "fault", "pause", "lb", "--cluster", c.Name, "--for", "10m")
 		Expect(err).NotTo(HaveOccurred())
 		Eventually(ctx, engineState).WithArguments(loadBalancer()).WithTimeout(late).Should(Equal("paused"))

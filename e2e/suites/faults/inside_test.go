@@ -25,7 +25,7 @@ func pidOf(ctx context.Context, node, program string) string {
 
 var _ = Describe("A process that is killed", Serial, func() {
 	for process, unit := range map[string]string{"kubelet": "kubelet.service", "runtime": "containerd.service"} {
-		It("restarts: "+process, harness.Short, func(ctx SpecContext) {
+		It("restarts: "+process, func(ctx SpecContext) {
 			before := mainPID(ctx, worker(1), unit)
 			killed := time.Now()
 			c.Must(ctx, "fault", "kill-process", "worker-1", "--process", process, "--cluster", c.Name)
@@ -71,7 +71,7 @@ var _ = Describe("A process that is killed", Serial, func() {
 		c.AwaitNodes(ctx, engine(ctx), 3*time.Minute)
 	})
 
-	It("must run on the target node, or the fault is rejected", harness.Short, func(ctx SpecContext) {
+	It("must run on the target node, or the fault is rejected", func(ctx SpecContext) {
 		r := c.Run(ctx, "fault", "kill-process", "worker-1", "--process", "etcd", "--cluster", c.Name)
 		Expect(r.Code).To(Equal(2), r.String())
 		Expect(r.Stderr).To(ContainSubstring("does not run etcd"))

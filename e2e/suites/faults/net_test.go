@@ -16,13 +16,13 @@ import (
 )
 
 var (
-	pingTimes = regexp.MustCompile(`= [0-9.]+/([0-9.]+)/`)
+	pingTimes = regexp.MustCompile(`= ([0-9.]+)/`)
 	pingLost  = regexp.MustCompile(`([0-9.]+)% packet loss`)
 )
 
-// ping sends packets from one node to another, and returns the mean round-trip time and the
-// percentage lost. It passes -U because ping otherwise uses the kernel's timestamp, which is taken
-// before a fault delays the reply.
+// ping sends packets from one node to another, and returns the percentage lost and the shortest
+// round-trip time, which a busy host does not raise as it raises the mean. It passes -U because ping
+// otherwise uses the kernel's timestamp, which is taken before a fault delays the reply.
 func ping(ctx context.Context, from, to string, n int) (rtt time.Duration, lost float64) {
 	GinkgoHelper()
 	r := c.Exec(ctx, from, "ping", "-U", "-q", "-c", strconv.Itoa(n), "-i", "0.02", "-W", "2", address(to))
@@ -75,7 +75,7 @@ func losesPackets(ctx SpecContext) {
 }
 
 var _ = Describe("A slow network", Serial, func() {
-	It("latency: delays round trips only between the named nodes", harness.Short, func(ctx SpecContext) {
+	It("latency: delays round trips only between the named nodes", func(ctx SpecContext) {
 		before, _ := ping(ctx, worker(1), worker(2), 10)
 		begin(ctx, "latency", "worker-1", "--from", "worker-2", "--delay", "80ms", "--for", "5m")
 		there, _ := ping(ctx, worker(1), worker(2), 20)
@@ -96,7 +96,7 @@ var _ = Describe("A slow network", Serial, func() {
 	It("latency: packets pass when the delaying process is killed", harness.Long, func(ctx SpecContext) {
 		begin(ctx, "latency", "worker-1", "--delay", "200ms", "--for", "5m")
 		slow, _ := ping(ctx, worker(1), worker(2), 5)
-		Expect(slow).To(BeNumerically(">", 200*time.Millisecond))
+		Expect(slow).To(BeNumerically(">=", 200*time.Millisecond))
 		c.MustExec(ctx, worker(1), "sh", "-c", "systemctl kill --signal=KILL 'kluster-fault-*.service'")
 		Eventually(ctx, func(ctx context.Context) time.Duration {
 			rtt, _ := ping(ctx, worker(1), worker(2), 5)
@@ -129,7 +129,7 @@ var _ = Describe("A slow network", Serial, func() {
 		nothingLeft(ctx)
 	})
 
-	It("is undone on expiry and leaves nothing on the node", harness.Short, func(ctx SpecContext) {
+	It("is undone on expiry and leaves nothing on the node", func(ctx SpecContext) {
 		a := begin(ctx, "latency", "worker-1", "--for", "4s")
 		begin(ctx, "loss", "worker-1", "--for", "4s")
 		b := begin(ctx, "bandwidth", "worker-1", "--for", "4s")

@@ -22,7 +22,7 @@ func canTalk(ctx context.Context, a, b string, want bool) {
 }
 
 var _ = Describe("A partition", Serial, func() {
-	It("cuts a node off from all others", harness.Short, func(ctx SpecContext) {
+	It("cuts a node off from all others", func(ctx SpecContext) {
 		canTalk(ctx, worker(1), worker(2), true)
 		a := begin(ctx, "partition", "worker-1", "--for", "10m")
 		Expect(list(ctx)).To(ConsistOf(HaveField("ID", a.ID)))
@@ -34,7 +34,7 @@ var _ = Describe("A partition", Serial, func() {
 		nothingInside(ctx)
 	})
 
-	It("is undone on expiry when kluster is killed", harness.Short, func(ctx SpecContext) {
+	It("is undone on expiry when kluster is killed", func(ctx SpecContext) {
 		p, err := c.Start(ctx, nil, "fault", "partition", "worker-1", "--cluster", c.Name, "--for", "6s")
 		Expect(err).NotTo(HaveOccurred())
 		Eventually(ctx, answers).WithArguments(worker(2), worker(1)).WithTimeout(late).Should(BeFalse())

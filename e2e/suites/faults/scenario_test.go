@@ -59,7 +59,7 @@ func scenarioFile(text string) string {
 	return file
 }
 
-var _ = Describe("A scenario", Serial, harness.Short, func() {
+var _ = Describe("A scenario", Serial, func() {
 	It("exits with status 1 when a check fails, and undoes its faults", func(ctx SpecContext) {
 		file := scenarioFile(`name: s
 steps:

@@ -2,7 +2,6 @@ package ha_test
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -11,26 +10,24 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("A control plane that is killed", Serial, harness.Short, func() {
-	for i := range nodes {
-		It(fmt.Sprintf("does not stop writes, and recovers: control plane %d", i+1), func(ctx SpecContext) {
-			e, victim := engine(ctx), controlPlane(i+1)
-			w := c.StartCounter(ctx)
+var _ = Describe("A control plane that is killed", Serial, harness.Gate, harness.Timed, func() {
+	It("does not stop writes, and recovers", func(ctx SpecContext) {
+		e, victim := engine(ctx), controlPlane(1)
+		w := c.StartCounter(ctx)
 
-			killed := time.Now()
-			Expect(e.Kill(ctx, victim)).To(Succeed())
-			DeferCleanup(e.Start, victim)
-			w.AwaitMore(ctx, 50, outage+30*time.Second)
+		killed := time.Now()
+		Expect(e.Kill(ctx, victim)).To(Succeed())
+		DeferCleanup(e.Start, victim)
+		w.AwaitMore(ctx, 50, recovery)
 
-			started := time.Now()
-			Expect(e.Start(ctx, victim)).To(Succeed())
-			awaitWhole(ctx, e)
-			report("recovery time after start", time.Since(started))
-			report("recovery time after kill", time.Since(killed))
-			w.AwaitMore(ctx, 20, time.Minute)
-			verifyNoOutage(ctx, w)
-		})
-	}
+		started := time.Now()
+		Expect(e.Start(ctx, victim)).To(Succeed())
+		awaitWhole(ctx, e)
+		report("recovery time after start", time.Since(started))
+		report("recovery time after kill", time.Since(killed))
+		w.AwaitMore(ctx, 20, time.Minute)
+		verifyNoOutage(ctx, w)
+	})
 })
 
 var _ = Describe("Two control planes that are killed", Serial, harness.Long, func() {
@@ -56,7 +53,7 @@ var _ = Describe("Two control planes that are killed", Serial, harness.Long, fun
 })
 
 var _ = Describe("A control plane that crashes", Serial, harness.Long, func() {
-	It("restarts automatically", func(ctx SpecContext) {
+	It("restarts automatically", harness.Timed, func(ctx SpecContext) {
 		e := engine(ctx)
 		w := c.StartCounter(ctx)
 		before, err := e.Inspect(ctx, controlPlane(1))

@@ -15,12 +15,12 @@ import (
 )
 
 var _ = Describe("The load balancer", Serial, func() {
-	It("restarts automatically when haproxy is killed, and no node goes NotReady", harness.Short, func(ctx SpecContext) {
+	It("restarts automatically when haproxy is killed, and no node goes NotReady", harness.Timed, func(ctx SpecContext) {
 		e := engine(ctx)
 		w := c.StartCounter(ctx)
 		port := portOf(ctx, e)
 		Expect(crash(ctx, e, loadBalancer())).To(Succeed())
-		w.AwaitMore(ctx, 50, outage+30*time.Second)
+		w.AwaitMore(ctx, 50, recovery)
 		Expect(portOf(ctx, e)).To(Equal(port))
 		Consistently(ctx, func(ctx context.Context) ([]string, error) { return c.NotReady(ctx) }).
 			WithTimeout(10 * time.Second).Should(BeEmpty())

@@ -14,7 +14,7 @@ import (
 )
 
 var _ = Describe("kluster node", Serial, func() {
-	It("stops and starts a control plane, but refuses to break etcd quorum", harness.Short, func(ctx SpecContext) {
+	It("stops and starts a control plane, but refuses to break etcd quorum", harness.Timed, func(ctx SpecContext) {
 		e := engine(ctx)
 		w := c.StartCounter(ctx)
 		c.Must(ctx, "node", "stop", controlPlane(1))
@@ -23,7 +23,7 @@ var _ = Describe("kluster node", Serial, func() {
 		refused := c.Run(ctx, "node", "stop", controlPlane(2))
 		Expect(refused.Code).To(Equal(4), refused.String())
 		Expect(refused.Stderr).To(And(ContainSubstring("leaves 1 of 3 control planes"), ContainSubstring("--force")))
-		w.AwaitMore(ctx, 20, outage)
+		w.AwaitMore(ctx, 20, recovery)
 
 		began := time.Now()
 		r := c.Must(ctx, "node", "start", "control-plane-1", "--cluster", c.Name, "-o", "json")
@@ -44,7 +44,7 @@ var _ = Describe("kluster node", Serial, func() {
 	})
 
 	for _, verb := range []string{"restart", "reboot"} {
-		It(verb+"s all control planes one after the other, and writes continue", harness.Long, func(ctx SpecContext) {
+		It(verb+"s all control planes one after the other, and writes continue", harness.Timed, harness.Long, func(ctx SpecContext) {
 			e := engine(ctx)
 			before, boots := started(ctx, e), bootsOf(ctx)
 			w := c.StartCounter(ctx)
@@ -85,7 +85,7 @@ func bootsOf(ctx context.Context) map[string]string {
 	return out
 }
 
-var _ = Describe("The Go API", Serial, harness.Short, func() {
+var _ = Describe("The Go API", Serial, func() {
 	It("stops and starts a node of a cluster created by the CLI", func(ctx SpecContext) {
 		e, err := kluster.Connect(ctx, kluster.Options{Program: c.Bin, Log: GinkgoWriter})
 		Expect(err).NotTo(HaveOccurred())

@@ -14,14 +14,14 @@ import (
 
 var _ = Describe("A cluster that goes down completely", Serial, func() {
 	for _, away := range []struct {
-		how   string
-		size  Labels
-		there func(ctx SpecContext, e *harness.Engine) // takes the cluster down and starts its recovery
+		how    string
+		labels Labels
+		there  func(ctx SpecContext, e *harness.Engine) // takes the cluster down and starts its recovery
 	}{
-		{"restarted by Docker, all containers at once", harness.Short, func(ctx SpecContext, e *harness.Engine) {
+		{"restarted by Docker, all containers at once", nil, func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, e.Restart)
 		}},
-		{"stopped and started", harness.Short, func(ctx SpecContext, _ *harness.Engine) {
+		{"stopped and started", harness.Gate, func(ctx SpecContext, _ *harness.Engine) {
 			c.Must(ctx, "stop", c.Name)
 			Expect(statusOf(ctx)).To(Equal("stopped"))
 			c.Must(ctx, "start", c.Name)
@@ -45,7 +45,7 @@ var _ = Describe("A cluster that goes down completely", Serial, func() {
 			c.Must(ctx, "start", c.Name)
 		}},
 	} {
-		It("keeps its data, addresses and ports after it is "+away.how, away.size, func(ctx SpecContext) {
+		It("keeps its data, addresses and ports after it is "+away.how, away.labels, func(ctx SpecContext) {
 			e := engine(ctx)
 			ns := c.Namespace(ctx)
 			c.Deploy(ctx, ns, harness.Deployment("web", nodes, harness.Web(c.Image(ctx, "agnhost"))))

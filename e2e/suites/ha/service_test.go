@@ -13,7 +13,7 @@ import (
 )
 
 var _ = Describe("A Service of type LoadBalancer", Serial, harness.Long, func() {
-	It("survives the death of the node that serves it", func(ctx SpecContext) {
+	It("survives the death of the node that serves it", harness.Timed, func(ctx SpecContext) {
 		e, ns := engine(ctx), c.Namespace(ctx)
 		c.Deploy(ctx, ns, harness.Deployment("web", nodes, harness.Web(c.Image(ctx, "agnhost"))))
 		s := c.Expose(ctx, ns, harness.Service("web", "web", corev1.ServiceTypeLoadBalancer))
@@ -31,8 +31,8 @@ var _ = Describe("A Service of type LoadBalancer", Serial, harness.Long, func() 
 			defer cancel()
 			_, err := harness.Get(ctx, url)
 			return err
-		}).WithTimeout(outage).WithPolling(100 * time.Millisecond).Should(Succeed())
-		report("time from kill until another node responds", time.Since(killed))
+		}).WithTimeout(recovery).WithPolling(100 * time.Millisecond).Should(Succeed())
+		harness.WithinLimit("time from kill until another node responds", time.Since(killed), outage)
 
 		// The Service keeps sending connections to the node's pod until the node is marked
 		// NotReady.

@@ -18,7 +18,12 @@ func TestHA(t *testing.T) { harness.RunSuite(t, "kluster: high availability") }
 
 const nodes = 3
 
-var c = harness.Shared("ha", "--nodes", "3")
+func init() { harness.GatherOnFailure() }
+
+// c is the cluster that the current spec has leased.
+var c *harness.Cluster
+
+var _ = BeforeEach(func(ctx SpecContext) { c = harness.Lease(ctx, nodes) }, NodeTimeout(harness.CreateTimeout))
 
 // These limits are generous. The report has the measured times.
 const (
@@ -48,7 +53,7 @@ func awaitWhole(ctx SpecContext, e *harness.Engine) {
 // verifyNoOutage checks that no acknowledged write was lost and that writes never stalled for long.
 func verifyNoOutage(ctx context.Context, w *harness.Counter) {
 	GinkgoHelper()
-	Expect(w.Verify(ctx, "during the failure").Gap).To(BeNumerically("<", outage))
+	harness.WithinLimit("longest time without a write", w.Verify(ctx, "during the failure").Gap, outage)
 }
 
 // report prints a measurement and adds it to the Ginkgo report.

@@ -119,7 +119,7 @@ func (b *bed) leftovers(ctx context.Context) []string {
 
 var ofPod = regexp.MustCompile(`pod(?:s/)?([0-9a-f]{8}[-_][-_0-9a-f]{27})`)
 
-var _ = Describe("a host cluster of one node without a registry", Ordered, harness.Short, func() {
+var _ = Describe("a host cluster of one node without a registry", Ordered, func() {
 	var b *bed
 	BeforeAll(func(ctx SpecContext) { b = newBed(ctx, "--nodes", "1", "--ephemeral") }, limit)
 

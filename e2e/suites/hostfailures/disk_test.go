@@ -30,14 +30,14 @@ var _ = Describe("A full disk", Serial, harness.Long, func() {
 		Expect(files(filepath.Join(room.Path("data"), "tmp"))).To(BeEmpty())
 	}, NodeTimeout(loadTimeout))
 
-	It("in the container engine fails create early and leaves nothing behind", func(ctx SpecContext) {
+	It("in the container engine fails create early and leaves nothing behind", harness.Timed, func(ctx SpecContext) {
 		room := harness.NewSmallRoom(ctx, 6<<30)
 		k := kluster(room)
 		k.Must(ctx, "build", "node-image")
 		fillData(room, 100<<20)
 		r := k.Run(ctx, "create", "--name", "races", "--nodes", "3")
 		Expect(r).To(full(`hint: `), r.String())
-		Expect(r.Took).To(BeNumerically("<", 30*time.Second))
+		harness.WithinLimit("time until create fails", r.Took, 30*time.Second)
 		Expect(room.Engine().Leftovers(ctx, "races")).To(BeEmpty())
 		Expect(k.Kubeconfig).NotTo(BeAnExistingFile())
 	}, NodeTimeout(loadTimeout))

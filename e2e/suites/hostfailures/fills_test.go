@@ -29,7 +29,7 @@ var moments = []struct {
 	}},
 }
 
-var _ = Describe("A disk that fills in the middle of a create", Ordered, Serial, harness.Long, func() {
+var _ = Describe("A disk that fills in the middle of a create", harness.Timed, Ordered, Serial, harness.Long, func() {
 	var (
 		room *harness.Room
 		k    *harness.Kluster
@@ -53,9 +53,8 @@ var _ = Describe("A disk that fills in the middle of a create", Ordered, Serial,
 			filled := time.Now()
 			r := p.Wait()
 			GinkgoWriter.Println(r)
-			AddReportEntry("time until create fails on a full disk", time.Since(filled).Round(100*time.Millisecond).String())
 			Expect(r).To(full(`hint: free up disk space in \S+`), r.String())
-			Expect(time.Since(filled)).To(BeNumerically("<", time.Minute), r.String())
+			harness.WithinLimit("time until create fails on a full disk", time.Since(filled), time.Minute)
 			Expect(room.Engine().Leftovers(ctx, "races")).To(BeEmpty(), r.String())
 			Expect(k.Kubeconfig).NotTo(BeAnExistingFile())
 		}, NodeTimeout(loadTimeout))

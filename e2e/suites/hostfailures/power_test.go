@@ -14,7 +14,7 @@ import (
 // powerCuts is the number of simulated power failures.
 const powerCuts = 3
 
-var _ = Describe("A cluster whose host loses power", Serial, harness.Long, func() {
+var _ = Describe("A cluster whose host loses power", harness.Timed, Serial, harness.Long, func() {
 	It("recovers automatically with every acknowledged write", func(ctx SpecContext) {
 		room := harness.NewSmallRoom(ctx, 16<<30)
 		k := kluster(room)
@@ -48,6 +48,6 @@ var _ = Describe("A cluster whose host loses power", Serial, harness.Long, func(
 			}
 		}
 		report("time until all nodes are Ready after a power loss", took)
-		Expect(took).To(HaveEach(BeNumerically("<=", soon.Seconds())))
+		harness.WithinLimit("slowest recovery", took.longest(), soon)
 	}, NodeTimeout(20*time.Minute))
 })

@@ -36,7 +36,7 @@ func often() int {
 	return n
 }
 
-var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("A cluster of three control planes", harness.Timed, Ordered, ContinueOnFailure, Serial, harness.Long, func() {
 	var (
 		room *harness.Room
 		k    *harness.Kluster
@@ -97,7 +97,7 @@ var _ = Describe("A cluster of three control planes", Ordered, ContinueOnFailure
 			Expect(places(ctx)).To(Equal(before), "addresses and ports")
 		}
 		c.AwaitDeployment(ctx, ns, "web")
-		Expect(took).To(HaveEach(BeNumerically("<=", soon.Seconds())))
+		harness.WithinLimit("slowest recovery", took.longest(), soon)
 	}
 
 	restartEngine := func(ctx SpecContext, signal string) func(int) time.Time {

@@ -63,6 +63,10 @@ func (s seconds) String() string {
 	return fmt.Sprintf("%d times: %.1f to %.1f s, median %.1f s", len(s), sorted[0], sorted[len(sorted)-1], sorted[len(sorted)/2])
 }
 
+func (s seconds) longest() time.Duration {
+	return time.Duration(slices.Max(s) * float64(time.Second))
+}
+
 // report prints measured durations and adds them to the Ginkgo report.
 func report(what string, took seconds) {
 	AddReportEntry(what, took.String())

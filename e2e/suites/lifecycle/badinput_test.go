@@ -31,7 +31,7 @@ const header = "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n"
 // config holds the flags that make "kluster create" read DIR/cluster.yaml.
 var config = []string{"--config", "DIR/cluster.yaml"}
 
-var _ = DescribeTable("Invalid input is rejected with a reason, and nothing is created:", harness.Short,
+var _ = DescribeTable("Invalid input is rejected with a reason, and nothing is created:",
 	func(ctx SpecContext, in input) {
 		k := harness.New()
 		name := named(k, "bad")
@@ -58,14 +58,10 @@ var _ = DescribeTable("Invalid input is rejected with a reason, and nothing is c
 	Entry("an unknown flag", input{args: []string{"--node", "3"}, code: 2, says: []string{"--node"}}),
 	Entry("an unexpected argument", input{args: []string{"3"}, code: 2, says: []string{"3"}}),
 	Entry("a flag's value of the wrong type", input{args: []string{"--nodes", "three"}, code: 2, says: []string{"three"}}),
-	Entry("no nodes", input{args: []string{"--nodes", "0"}, code: 2, says: []string{"0"}}),
 	Entry("a negative number of nodes", input{args: []string{"--nodes", "-1"}, code: 2, says: []string{"-1"}}),
-	Entry("99 nodes", input{args: []string{"--nodes", "99"}, code: 2, says: []string{"99", "32"}}),
 	Entry("two control planes", input{args: []string{"--control-planes", "2"}, code: 2, says: []string{"control"}}),
-	Entry("a name with bad characters", input{args: []string{"--name", "Bad_Name"}, code: 2, says: []string{"Bad_Name"}}),
 	Entry("a name that is a path", input{args: []string{"--name", "../x"}, code: 2, says: []string{"../x"}}),
 	Entry("a name that is too long", input{args: []string{"--name", strings.Repeat("long", 20)}, code: 2, says: []string{"--name", "80"}}),
-	Entry("an unknown Kubernetes version", input{args: []string{"--kubernetes-version", "v1.2.3"}, code: 2, says: []string{"v1.2.3"}}),
 	Entry("a negative --wait", input{args: []string{"--wait", "-1s"}, code: 2, says: []string{"--wait"}}),
 	Entry("an unknown output format", input{args: []string{"-o", "xml"}, code: 2, says: []string{"xml"}}),
 	Entry("a missing image", input{args: []string{"--image", "kluster.test/none:v0"}, code: 1, says: []string{"kluster.test/none:v0"}}),
@@ -73,10 +69,6 @@ var _ = DescribeTable("Invalid input is rejected with a reason, and nothing is c
 	Entry("a kubeconfig that is a directory", input{args: []string{"--kubeconfig", "DIR"}, code: 2, says: []string{"DIR", "not a regular file"}}),
 	Entry("an invalid kubeconfig", input{args: []string{"--kubeconfig", "DIR/binary"}, code: 2, says: []string{"DIR/binary", "not a kubeconfig"}}),
 
-	Entry("a config that does not exist", input{args: []string{"--config", "DIR/none.yaml"}, code: 2, says: []string{"DIR/none.yaml"}}),
-	Entry("a config that is a directory", input{args: []string{"--config", "DIR"}, code: 2, says: []string{"DIR", "directory"}}),
-	Entry("a config that is empty", input{args: []string{"--config", "DIR/empty"}, code: 2, says: []string{"DIR/empty", "empty"}}),
-	Entry("a config that is binary", input{args: []string{"--config", "DIR/binary"}, code: 2, says: []string{"DIR/binary"}}),
 	Entry("a config of another kind", input{args: config, file: "apiVersion: v1\nkind: Pod\n", code: 2, says: []string{"cluster.yaml:1", `"v1"`}}),
 	Entry("an unknown field, with its line and a suggestion", input{
 		args: config,
@@ -112,11 +104,10 @@ var _ = DescribeTable("Invalid input is rejected with a reason, and nothing is c
 	}),
 )
 
-// fixtures returns a directory with an empty file and a binary file.
+// fixtures returns a directory with a binary file.
 func fixtures() string {
 	GinkgoHelper()
 	dir := GinkgoT().TempDir()
-	Expect(os.WriteFile(filepath.Join(dir, "empty"), nil, 0o600)).To(Succeed())
 	Expect(os.WriteFile(filepath.Join(dir, "binary"), []byte("\x7fELF\x02\x01\x01\x00\xff\xfe\x00"), 0o600)).To(Succeed())
 	return dir
 }

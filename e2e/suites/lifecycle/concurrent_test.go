@@ -103,7 +103,7 @@ var _ = Describe("Four concurrent clusters", harness.Long, func() {
 	})
 })
 
-var _ = Describe("Two concurrent creates with the same name", harness.Short, func() {
+var _ = Describe("Two concurrent creates with the same name", func() {
 	It("create one cluster, which the failing command leaves intact", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "race")
@@ -128,7 +128,7 @@ var _ = Describe("Two concurrent creates with the same name", harness.Short, fun
 })
 
 var _ = Describe("A delete during another command", func() {
-	It("aborts a create, which cleans up and reports why", harness.Short, func(ctx SpecContext) {
+	It("aborts a create, which cleans up and reports why", harness.Timed, func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "race")
 		p, err := k.Start(ctx, nil, "create", "--name", name, "--nodes", "1")
@@ -138,7 +138,7 @@ var _ = Describe("A delete during another command", func() {
 		r := p.Wait()
 		Expect(r.Code).To(Equal(1), r.String())
 		Expect(r.Stderr).To(ContainSubstring("was deleted while it was being created"))
-		Expect(r.Took).To(BeNumerically("<", time.Minute))
+		harness.WithinLimit("time until the create fails", r.Took, time.Minute)
 		expectNothingLeft(ctx, k, name)
 	})
 
@@ -159,14 +159,14 @@ var _ = Describe("A delete during another command", func() {
 		Expect(c.NotReady(ctx)).To(BeEmpty())
 	})
 
-	It("removes the cluster despite a concurrent start", harness.Long, func(ctx SpecContext) {
+	It("removes the cluster despite a concurrent start", harness.Timed, harness.Long, func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "race")
 		k.Create(ctx, name, "--nodes", "1")
 		k.Must(ctx, "stop", name)
 		results := together(ctx, k, []string{"delete", name}, []string{"start", name})
 		Expect(results[0].Code).To(Equal(0), results[0].String())
-		Expect(results[1].Took).To(BeNumerically("<", time.Minute), results[1].String())
+		harness.WithinLimit("time until the start exits", results[1].Took, time.Minute)
 		expectNothingLeft(ctx, k, name)
 	})
 })

@@ -7,6 +7,7 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 	"github.com/kluster-project/kluster/internal/create"
@@ -43,18 +44,47 @@ func spanNames(file string) map[string][]string {
 	return names
 }
 
-var _ = Describe("kluster create --trace", harness.Short, func() {
-	It("records spans for every step and every node", func(ctx SpecContext) {
-		k := harness.New()
-		name := named(k, "trace")
-		file := filepath.Join(GinkgoT().TempDir(), "trace.json")
-		k.Must(ctx, "create", "--name", name, "--control-planes", "1", "--workers", "1", "--trace", file)
+var _ = Describe("kluster create", Ordered, ContinueOnFailure, func() {
+	var c *harness.Cluster
+	var traceFile string
 
-		names := spanNames(file)
+	BeforeAll(func(ctx SpecContext) {
+		k := harness.New()
+		traceFile = filepath.Join(GinkgoT().TempDir(), "trace.json")
+		c = k.Create(ctx, named(k, "create"), "--control-planes", "3", "--workers", "1", "--trace", traceFile)
+	}, NodeTimeout(harness.CreateTimeout))
+
+	It("returns when all nodes are Ready", func(ctx SpecContext) {
+		Expect(c.Nodes(ctx)).To(HaveLen(4))
+		Expect(c.NotReady(ctx)).To(BeEmpty())
+	})
+
+	It("describes the cluster with -o json", func(ctx SpecContext) {
+		Expect(c.Summary).To(And(
+			HaveField("Name", c.Name), HaveField("Context", "kluster-"+c.Name), HaveField("Kubeconfig", c.Kubeconfig),
+			HaveField("Server", c.Config.Host), HaveField("Seconds", BeNumerically(">", 0)),
+			HaveField("KubernetesVersion", c.Nodes(ctx)[0].Status.NodeInfo.KubeletVersion),
+		))
+		Expect(c.Summary.Nodes).To(ContainElement(And(
+			HaveField("Name", c.Name+"-control-plane-1"), HaveField("Role", "control-plane"), HaveField("State", "running"))))
+	})
+
+	It("writes a kubeconfig with the cluster as its current context, and mode 0600", func() {
+		stat, err := os.Stat(c.Kubeconfig)
+		Expect(err).NotTo(HaveOccurred())
+		Expect(stat.Mode().Perm()).To(Equal(os.FileMode(0o600)))
+		cfg, err := clientcmd.LoadFromFile(c.Kubeconfig)
+		Expect(err).NotTo(HaveOccurred())
+		Expect(cfg.CurrentContext).To(Equal("kluster-" + c.Name))
+		Expect(cfg.Clusters[cfg.Contexts[cfg.CurrentContext].Cluster].Server).To(HavePrefix("https://127.0.0.1:"))
+	})
+
+	It("records spans for every step and every node with --trace", func() {
+		names := spanNames(traceFile)
 		for _, step := range create.Steps() {
 			Expect(names["plan"]).To(ContainElement(step))
 		}
-		for _, node := range []string{name + "-control-plane-1", name + "-worker-1"} {
+		for _, node := range []string{c.Name + "-control-plane-1", c.Name + "-worker-1"} {
 			Expect(names[node]).To(ContainElements("create", "copy files to it", "start", "wait until it has booted"), node)
 		}
 	})

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("kluster delete", harness.Short, func() {
+var _ = Describe("kluster delete", func() {
 	It("removes the whole cluster, is idempotent, and keeps other contexts", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "delete")

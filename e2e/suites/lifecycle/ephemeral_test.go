@@ -66,7 +66,7 @@ func configMaps(ctx context.Context, c *harness.Cluster) ([]string, error) {
 }
 
 var _ = Describe("kluster create --ephemeral", func() {
-	It("marks the cluster as ephemeral, disables etcd fsync and limits log size", harness.Short, func(ctx SpecContext) {
+	It("marks the cluster as ephemeral, disables etcd fsync and limits log size", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "ephemeral")
 		c, node := k.Create(ctx, name, "--nodes", "1", "--ephemeral"), name+"-control-plane-1"

@@ -11,10 +11,10 @@ import (
 	"github.com/kluster-project/kluster/internal/create"
 )
 
-// lengthOf labels the specs for the middle and last steps as Short, and all others as Long.
+// lengthOf labels the specs as Long, except those for the middle and last steps.
 func lengthOf(i int, all []string) Labels {
 	if i == len(all)/2 || i == len(all)-1 {
-		return harness.Short
+		return nil
 	}
 	return harness.Long
 }
@@ -97,7 +97,7 @@ var _ = Describe("A create that is killed", func() {
 		Expect(k.Registries(ctx)).To(ContainElement(And(HaveField("Name", shared.Name), HaveField("State", "running"), HaveField("Clusters", Not(ContainElement(name))))))
 	})
 
-	It("is cleaned up by delete", harness.Short, func(ctx SpecContext) {
+	It("is cleaned up by delete", harness.Gate, func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "kill")
 		kill(ctx, k, name)
@@ -105,7 +105,7 @@ var _ = Describe("A create that is killed", func() {
 		expectNothingLeft(ctx, k, name)
 	})
 
-	It("does not block the next create with the same name", harness.Short, func(ctx SpecContext) {
+	It("does not block the next create with the same name", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "kill")
 		kill(ctx, k, name)

@@ -74,7 +74,7 @@ var _ = DescribeTable("A node image built from source has upstream's main packag
 		slices.Sort(problems)
 		Expect(strings.Join(problems, "\n")).To(BeEmpty())
 	},
-	Entry("with containerd", harness.Short, "containerd", []string{"crio", "dockerd", "cri-dockerd"}),
+	Entry("with containerd", "containerd", []string{"crio", "dockerd", "cri-dockerd"}),
 	Entry("with all runtimes", harness.Long, "containerd,cri-dockerd,cri-o", nil),
 )
 

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/semver"
 
-	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -32,7 +31,7 @@ func substitutes(g nodeimage.Graph, k nodeimage.KubernetesVersion) map[string]st
 	return all
 }
 
-var _ = Describe("The module graphs of source builds", harness.Short, func() {
+var _ = Describe("The module graphs of source builds", func() {
 	It("select the versions of upstream's go.mod", func(ctx SpecContext) {
 		c, problems := catalog(), map[string][]string{}
 		for _, k := range c.Kubernetes {

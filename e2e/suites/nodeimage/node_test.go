@@ -24,7 +24,7 @@ var mounted = map[string]string{
 	"/etc/crictl.yaml": "runtime-endpoint: unix:///run/containerd/containerd.sock\n# mine\n",
 }
 
-var _ = Describe("A node with --kubeadm-defaults and the user's mounts", harness.Short, Ordered, ContinueOnFailure, func() {
+var _ = Describe("A node with --kubeadm-defaults and the user's mounts", Ordered, ContinueOnFailure, func() {
 	var c *harness.Cluster
 	var node, dir string
 	sh := func(ctx context.Context, script string) string {

@@ -10,11 +10,9 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
-var _ = Describe("A cluster of one node", Ordered, harness.Short, func() {
-	m := &made{}
-	BeforeAll(func(ctx SpecContext) { *m = *create(ctx, "--nodes", "1") }, createLimit)
-
+var _ = Describe("A cluster of one node", harness.Gate, func() {
 	It("adds and removes a worker", func(ctx SpecContext) {
+		m := &made{Cluster: harness.Lease(ctx, 1)}
 		e, first := harness.SpecEngine(ctx), m.Name+"-control-plane-1"
 		before := m.things(ctx, e, first)
 		Expect(m.node(ctx, "add")).To(Equal([]string{m.Name + "-worker-1"}))
@@ -29,7 +27,7 @@ var _ = Describe("A cluster of one node", Ordered, harness.Short, func() {
 	}, limit)
 })
 
-var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, func() {
+var _ = Describe("A cluster that grows from one node", harness.Timed, Ordered, harness.Long, func() {
 	m := &made{}
 	var w *harness.Counter
 	var tokens []string
@@ -44,7 +42,7 @@ var _ = Describe("A cluster that grows from one node", Ordered, harness.Long, fu
 	verify := func(ctx context.Context, about string) {
 		GinkgoHelper()
 		w.AwaitMore(ctx, 10, time.Minute)
-		Expect(w.Verify(ctx, about).Gap).To(BeNumerically("<", gap))
+		harness.WithinLimit("longest time without a write", w.Verify(ctx, about).Gap, gap)
 		w.Mark()
 	}
 

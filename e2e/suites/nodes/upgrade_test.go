@@ -41,7 +41,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 		w.Verify(ctx, "during an upgrade rollback")
 	}, upgradeLimit)
 
-	It("resume a killed upgrade, keep serving and lose no write", func(ctx SpecContext) {
+	It("resume a killed upgrade, keep serving and lose no write", harness.Timed, func(ctx SpecContext) {
 		w.Mark()
 		Expect(upgrade(ctx, m.KilledAt("kubelet")).Code).To(Equal(-1))
 		r := upgrade(ctx, m.Kluster)
@@ -50,7 +50,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 		Expect(m.versions(ctx)).To(And(HaveLen(3), HaveEach(next)))
 		m.voters(ctx, 3)
 		m.AwaitDeployment(ctx, ns, "web")
-		Expect(w.Verify(ctx, "while nodes were upgraded").Gap).To(BeNumerically("<", gap))
+		harness.WithinLimit("longest time without a write", w.Verify(ctx, "while nodes were upgraded").Gap, gap)
 		Expect(m.MustExec(ctx, m.Name+"-control-plane-1", "kubeadm", "upgrade", "plan", next, "--ignore-preflight-errors=all")).
 			NotTo(ContainSubstring(old))
 		Expect(m.MustExec(ctx, m.Name+"-control-plane-1", "crictl", "inspecti", "registry.k8s.io/kube-proxy:"+next)).

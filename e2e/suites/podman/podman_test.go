@@ -23,7 +23,7 @@ import (
 
 func TestPodman(t *testing.T) {
 	if os.Getenv("KLUSTER_TEST_PODMAN") == "" {
-		t.Skip("this suite needs a private Podman: run make podman")
+		t.Skip("this suite needs a private Podman: run make suite NAME=podman")
 	}
 	harness.RunSuite(t, "kluster: Podman")
 }

@@ -287,7 +287,7 @@ func holding(dir string) []string {
 	return found
 }
 
-var _ = Describe("An invalid registry configuration", harness.Short, func() {
+var _ = Describe("An invalid registry configuration", func() {
 	DescribeTable("is rejected before anything is created", func(ctx SpecContext, fields, says string) {
 		k, cluster := harness.New(), harness.Name("nothing")
 		dir := filepath.Dir(k.Kubeconfig)

@@ -35,7 +35,7 @@ func median(times []time.Duration) time.Duration {
 	return slices.Sorted(slices.Values(times))[len(times)/2]
 }
 
-// This spec only reports: "make bench-reset" prints its table.
+// This spec only reports: "make bench BENCH=reset" prints its table.
 var _ = It("benchmarks reset against delete and create --from", harness.Long, Label("bench"), func(ctx SpecContext) {
 	const times = 5
 	rows := []struct {

@@ -12,7 +12,7 @@ import (
 )
 
 var _ = It("resets a cluster after any sequence of changes", harness.Long, func(ctx SpecContext) {
-	s := create(ctx, "--nodes", *nodes)
+	s := lease(ctx)
 	s.prepare(ctx)
 	random := rand.New(rand.NewPCG(uint64(GinkgoRandomSeed()), 0))
 	reasons := map[string]int{}

@@ -44,18 +44,18 @@ func (s *subject) volumes(ctx context.Context) []string {
 var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func() {
 	var s *subject
 	BeforeAll(func(ctx SpecContext) {
-		s = create(ctx, "--nodes", *nodes)
+		s = lease(ctx)
 		s.want = s.objects(ctx)
 	}, inTime)
 
-	It("resets to its state right after create", func(ctx SpecContext) {
+	It("resets to its state right after create", harness.Gate, func(ctx SpecContext) {
 		s.apply(ctx, stuck)
 		Expect(s.reset(ctx, "reset")).To(And(HaveField("Checkpoint", "created"), HaveField("Hard", false)))
 		s.prepare(ctx)
 		Expect(s.run(ctx, "checkpoint", "--list", "-o", "name").Lines()).To(Equal([]string{"default", "created"}))
 	}, inTime)
 
-	It("lists only changed objects in kluster diff", func(ctx SpecContext) {
+	It("lists only changed objects in kluster diff", harness.Gate, func(ctx SpecContext) {
 		Expect(s.run(ctx, "diff", "--exit-code").Stdout).To(BeEmpty())
 		s.apply(ctx, stuck)
 		s.kubectl(ctx, "-n base delete configmap site")
@@ -66,7 +66,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.reset(ctx, "reset")
 	}, inTime)
 
-	It("removes pods, volumes and faults behind a broken webhook, and keeps all other containers", func(ctx SpecContext) {
+	It("removes pods, volumes and faults behind a broken webhook, and keeps all other containers", harness.Gate, func(ctx SpecContext) {
 		containers, volumes := s.containers(ctx), s.volumes(ctx)
 		s.apply(ctx, fmt.Sprintf(sleepers, 2))
 		s.kubectl(ctx, "rollout status deployment/sleeper --timeout 3m")
@@ -119,13 +119,13 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
 	}, inTime)
 
-	It("restores a deleted volume", func(ctx SpecContext) {
+	It("restores a deleted volume", harness.Gate, func(ctx SpecContext) {
 		s.kubectl(ctx, "-n base delete pvc,pods -l app=store")
 		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
 	}, inTime)
 
-	DescribeTable("keeps an informer's cache consistent", func(ctx SpecContext, args ...string) {
+	DescribeTable("keeps an informer's cache consistent", harness.Gate, func(ctx SpecContext, args ...string) {
 		cached, containers := s.follow(), s.containers(ctx)
 		s.kubectl(ctx, "-n base create configmap extra")
 		s.kubectl(ctx, `-n base patch configmap site -p {"data":{"hello":"changed"}}`)
@@ -180,6 +180,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		Expect(s.Run(ctx, "checkpoint", "created", "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("--force"))))
 		Expect(s.run(ctx, "diff").Lines()).To(Equal([]string{"added ConfigMap default/stuck"}))
 		By("deleting a damaged checkpoint")
+		s.Discard()
 		s.MustExec(ctx, s.firstNode(), "truncate", "-s", "0", "/var/lib/kubelet/kluster-checkpoints/created.checkpoint")
 		Expect(s.Run(ctx, "reset", "created", "--cluster", s.Name).Stderr).To(ContainSubstring("damaged"))
 		s.run(ctx, "checkpoint", "--delete", "created")
@@ -190,7 +191,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 var _ = Describe("A hard reset", Ordered, ContinueOnFailure, harness.Long, func() {
 	var s *subject
 	BeforeAll(func(ctx SpecContext) {
-		s = create(ctx, "--nodes", *nodes)
+		s = lease(ctx)
 		s.prepare(ctx)
 	}, inTime)
 

@@ -26,7 +26,7 @@ import (
 
 var (
 	rounds = flag.Int("rounds", 200, "rounds of the property test")
-	nodes  = flag.String("nodes", "1", "nodes of the property test's cluster")
+	nodes  = flag.Int("nodes", 1, "nodes of the cluster")
 )
 
 func TestReset(t *testing.T) { harness.RunSuite(t, "kluster: checkpoint and reset") }
@@ -51,9 +51,18 @@ func create(ctx context.Context, args ...string) *subject {
 	GinkgoHelper()
 	k, name := harness.New(), harness.Name("reset")
 	DeferCleanup(k.Delete, name)
-	s := &subject{Cluster: k.Create(ctx, name, args...)}
-	s.busybox = s.Image(ctx, "busybox")
-	return s
+	return newSubject(ctx, k.Create(ctx, name, args...))
+}
+
+// lease leases a cluster of the size that the -nodes flag selects.
+func lease(ctx context.Context) *subject {
+	GinkgoHelper()
+	return newSubject(ctx, harness.Lease(ctx, *nodes))
+}
+
+func newSubject(ctx context.Context, c *harness.Cluster) *subject {
+	GinkgoHelper()
+	return &subject{Cluster: c, busybox: c.Image(ctx, "busybox")}
 }
 
 // prepare installs testdata/base.yaml and saves a checkpoint.

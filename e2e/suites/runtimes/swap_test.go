@@ -46,7 +46,24 @@ func (w way) swap(cluster string, nodes ...string) []string {
 	return append(args, "--oci-runtime", w.oci)
 }
 
-var _ = Describe("Three control planes whose runtimes are swapped", Ordered, harness.Long, func() {
+var _ = It("A control plane swaps its OCI runtime, and loses no write", harness.Gate, func(ctx SpecContext) {
+	m := &made{Cluster: harness.Lease(ctx, 3)}
+	m.Discard()
+	node := m.Name + "-control-plane-3"
+	before := m.lasting(ctx)
+	w := m.StartCounter(ctx)
+
+	m.Must(ctx, way{"containerd", "crun"}.swap(m.Name, "--node", node)...)
+
+	Expect(m.has(ctx)).To(HaveExactElements(HaveField("OCIRuntime", "runc"), HaveField("OCIRuntime", "runc"), HaveField("OCIRuntime", "crun")))
+	Eventually(ctx, m.runBy).WithArguments(node).WithTimeout(reach).Should(And(Not(BeEmpty()), HaveEach([]string{"crun"})))
+	Expect(m.NotReady(ctx)).To(BeEmpty())
+	Expect(m.Nodes(ctx)).To(HaveEach(HaveField("Spec.Unschedulable", false)))
+	Expect(m.lasting(ctx)).To(Equal(before))
+	w.Verify(ctx, "during the swap")
+}, swapLimit)
+
+var _ = Describe("Three control planes whose runtimes are swapped", harness.Timed, Ordered, harness.Long, func() {
 	m := &made{}
 	var w *harness.Counter
 	var before lasting
@@ -82,7 +99,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", Ordered, har
 			}
 			writes := w.Verify(ctx, "on the way to "+way.String())
 			Expect(writes.Acknowledged).To(BeNumerically(">", 20))
-			Expect(writes.Gap).To(BeNumerically("<", swapGap))
+			harness.WithinLimit("longest time without a write", writes.Gap, swapGap)
 		}, swapLimit)
 	}
 

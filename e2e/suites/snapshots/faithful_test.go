@@ -20,7 +20,7 @@ chown 1234:5678 file dir && chmod 4750 file && touch -d '2001-02-03 04:05:06.789
 find . -printf '%p %y %m %U:%G %n %T@ %l\n' | sort; find . -type f -printf '%p %s %b\n' | sort; cat file; tail -c 4 sparse`
 )
 
-var _ = It("A restore preserves volumes and expires old watches", harness.Short, func(ctx SpecContext) {
+var _ = It("A restore preserves volumes and expires old watches", func(ctx SpecContext) {
 	k, file := harness.New(), filepath.Join(GinkgoT().TempDir(), "s.kluster")
 	c := create(ctx, k, "--nodes", "1")
 	node := c.Name + "-control-plane-1"

@@ -32,7 +32,7 @@ const gap = 5 * time.Second
 // limit is the timeout for creating or upgrading a cluster, including building the node image.
 const limit = NodeTimeout(90 * time.Minute)
 
-var _ = Describe("A cluster that is upgraded to the next minor version", Ordered, harness.Long, func() {
+var _ = Describe("A cluster that is upgraded to the next minor version", harness.Timed, Ordered, harness.Long, func() {
 	var c *harness.Cluster
 	var ns, from, to string
 	var nodes []corev1.Node
@@ -65,14 +65,14 @@ var _ = Describe("A cluster that is upgraded to the next minor version", Ordered
 	It("has kept every acknowledged write", func(ctx SpecContext) {
 		w := writes.Verify(ctx, "while nodes were upgraded")
 		if controlPlanes(nodes) > 2 {
-			Expect(w.Gap).To(BeNumerically("<", gap))
+			harness.WithinLimit("longest time without a write", w.Gap, gap)
 		}
 	})
 
 	It("has answered requests to a Service", func() {
 		AddReportEntry("requests to a Service", answers.String())
 		if len(nodes) > 1 {
-			Expect(answers.Gap()).To(BeNumerically("<", gap), answers.String())
+			harness.WithinLimit("longest time without a response", answers.Gap(), gap)
 		}
 	})
 

@@ -27,7 +27,7 @@ func inOwnMounts(t *testing.T) {
 		t.Skip("mounts need root")
 	}
 	if _, err := exec.LookPath("mke2fs"); err != nil {
-		t.Skip("no mke2fs: make tools installs it")
+		t.Skip("no mke2fs: install e2fsprogs")
 	}
 	runtime.LockOSThread() // never unlocked: the thread ends with the test
 	if err := unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_FS); err != nil {

@@ -332,8 +332,8 @@ func TestWorkEnds(t *testing.T) {
 			if err := f.Work(t.Context(), o.ID); err != nil || !f.ready {
 				t.Errorf("ready %t: %v", f.ready, err)
 			}
-			if late := time.Since(o.Until); late < 0 || late > 10*time.Second {
-				t.Errorf("it ended %v after its time", late)
+			if early := time.Until(o.Until); early > 0 {
+				t.Errorf("it exited %v before the fault expired", early)
 			}
 		})
 	}

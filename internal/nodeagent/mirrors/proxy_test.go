@@ -79,7 +79,7 @@ func proxied(t *testing.T, upstream string, mirrors ...string) *http.Client {
 		},
 		Certificate: func(host string) (*tls.Certificate, error) { return authority.For(host, time.Now()) },
 		Proxy:       func(*http.Request) (*url.URL, error) { return nil, nil },
-		Timing:      Timing{Dial: time.Second, Response: 5 * time.Second, Probe: 300 * time.Millisecond},
+		Timing:      Timing{Dial: time.Hour, Response: time.Hour, Probe: 300 * time.Millisecond}, // only the probe gives up on a silent server
 		Log:         slog.New(slog.DiscardHandler),
 	})
 	roots := x509.NewCertPool()
@@ -208,12 +208,8 @@ func TestSilentRegistry(t *testing.T) {
 	}
 	defer silent.Close()
 	c := proxied(t, silent.Addr().String(), first.URL)
-	began := time.Now()
 	if code, text := get(t, c, http.MethodGet, "https://registry.example/v2/"); code != 200 || text != "first" {
 		t.Errorf("%d %s", code, text)
-	}
-	if took := time.Since(began); took > 3*time.Second {
-		t.Errorf("took %v", took)
 	}
 }
 

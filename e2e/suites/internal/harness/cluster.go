@@ -2,7 +2,6 @@ package harness
 
 import (
 	"context"
-	"encoding/json"
 	"net"
 	"os"
 	"strings"
@@ -32,8 +31,10 @@ type Cluster struct {
 	Name   string
 	Config *rest.Config
 	Client kubernetes.Interface
-	// Summary is the output of kluster create.
+	// Summary is the output of kluster create. It is empty for a leased cluster.
 	Summary Summary
+
+	discarded bool
 }
 
 // Summary is the output of `kluster create -o json`.
@@ -123,47 +124,14 @@ func (c *Cluster) Delete(ctx context.Context) {
 // Delete removes a cluster by name, even a partially created one, unless KLUSTER_KEEP=1.
 func (k *Kluster) Delete(ctx context.Context, name string) {
 	ginkgo.GinkgoHelper()
-	if os.Getenv("KLUSTER_KEEP") == "1" {
+	if keepClusters() {
 		ginkgo.GinkgoWriter.Printf("keeping cluster %s (KUBECONFIG=%s)\n", name, k.Kubeconfig)
 		return
 	}
 	k.Must(ctx, "delete", name)
 }
 
-// Shared declares a cluster that all specs in the suite share. Ginkgo's first parallel process
-// creates it before the first spec and deletes it after the last. Logs are collected when a spec
-// fails. Call Shared once, at package level. The returned Cluster is filled in before the specs
-// run.
-func Shared(kind string, createArgs ...string) *Cluster {
-	type address struct {
-		Bin, Kubeconfig, Name string
-		Summary               Summary
-	}
-	var created address
-	shared := &Cluster{}
-	ginkgo.SynchronizedBeforeSuite(func(ctx ginkgo.SpecContext) []byte {
-		k := SuiteKluster()
-		created = address{Bin: k.Bin, Kubeconfig: k.Kubeconfig, Name: Name(kind)}
-		created.Summary = k.Create(ctx, created.Name, createArgs...).Summary
-		b, err := json.Marshal(created)
-		gomega.Expect(err).NotTo(gomega.HaveOccurred())
-		return b
-	}, func(_ ginkgo.SpecContext, b []byte) {
-		var a address
-		gomega.Expect(json.Unmarshal(b, &a)).To(gomega.Succeed())
-		c, err := Connect(&Kluster{Bin: a.Bin, Kubeconfig: a.Kubeconfig}, a.Name)
-		gomega.Expect(err).NotTo(gomega.HaveOccurred())
-		*shared = *c
-		shared.Summary = a.Summary
-	}, ginkgo.NodeTimeout(CreateTimeout))
-	ginkgo.SynchronizedAfterSuite(func() {}, func(ctx ginkgo.SpecContext) {
-		if created.Name != "" {
-			(&Kluster{Bin: created.Bin, Kubeconfig: created.Kubeconfig}).Delete(ctx, created.Name)
-		}
-	}, ginkgo.NodeTimeout(2*time.Minute))
-	GatherOnFailure()
-	return shared
-}
+func keepClusters() bool { return os.Getenv("KLUSTER_KEEP") == "1" }
 
 // SuiteKluster is like New, but the kubeconfig lasts as long as the suite. It is for suites that
 // create their own cluster.
@@ -173,7 +141,7 @@ func SuiteKluster() *Kluster {
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	dir, err := os.MkdirTemp("", "kluster-it-")
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	if os.Getenv("KLUSTER_KEEP") != "1" {
+	if !keepClusters() {
 		ginkgo.DeferCleanup(os.RemoveAll, dir)
 	}
 	return &Kluster{Bin: bin, Kubeconfig: dir + "/kubeconfig"}

@@ -3,8 +3,8 @@
 // container engine.
 //
 // The suites are black-box tests: specs observe only the command line, the Kubernetes API and the
-// container engine. Everything that a suite creates has a name that starts with "it-" and ends with
-// random digits, and the suite removes it. Nothing else is touched.
+// container engine. A spec either leases a cluster from the run's private pool, or creates one whose
+// name starts with "it-" and ends with random digits. Nothing else is touched.
 //
 // Environment:
 //
@@ -12,17 +12,22 @@
 //	KLUSTER_BIN            the binary under test (default: bin/kluster in this module)
 //	KLUSTER_TEST_RUN       hex digits that distinguish this run's clusters from those
 //	                       of other runs on the same engine
+//	KLUSTER_TEST_POOL      directory of a pool that several suites share, and that the
+//	                       caller deletes (default: a pool for this suite alone)
+//	KLUSTER_TEST_LIMITS=1  fail the specs that exceed a time limit
 //	KLUSTER_KEEP=1         keep the clusters for debugging
 //	KLUSTER_EVIDENCE       directory for the logs of failed specs
 //	                       (default: kluster-evidence in the temporary directory)
-//
-// Every change must pass the specs labelled Short. The rest are labelled Long.
 package harness
 
 import "github.com/onsi/ginkgo/v2"
 
-// Spec labels. -ginkgo.label-filter=short selects the quick specs.
+// Spec labels. A spec without a label runs in "make test-all" and "make test-affected".
 var (
-	Short = ginkgo.Label("short")
-	Long  = ginkgo.Label("long")
+	// Gate adds a spec to "make test". It should use Lease instead of creating a cluster.
+	Gate = ginkgo.Label("gate")
+	// Long removes a spec from "make test-all".
+	Long = ginkgo.Label("long")
+	// Timed marks a spec that calls WithinLimit, so that the benchmarks can select it.
+	Timed = ginkgo.Label("timed")
 )

@@ -34,9 +34,11 @@ func RunSuite(t *testing.T, name string) {
 	if _, err := NewEngine(ctx); err != nil {
 		t.Fatalf("KLUSTER_INTEGRATION=1 requires a container engine: %v", err)
 	}
-	if _, err := Binary(); err != nil {
+	bin, err := Binary()
+	if err != nil {
 		t.Fatalf("KLUSTER_INTEGRATION=1 requires the kluster binary: %v", err)
 	}
+	openPool(t, bin)
 	gomega.RegisterFailHandler(ginkgo.Fail)
 	gomega.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
 	gomega.SetDefaultConsistentlyPollingInterval(500 * time.Millisecond)
