@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # engine.sh ensures that Docker is running. If it is not, and the script runs as root on Debian or
 # Ubuntu, it installs and starts docker.io. It is idempotent. KLUSTER is the kluster binary, which
-# is used to probe Docker.
+# is used to probe Docker. It also checks for the tools that build node images.
 set -euo pipefail
 
 kluster=${KLUSTER:-bin/kluster}
@@ -58,6 +58,7 @@ if [[ ! -x $kluster ]]; then
 	echo "error: $kluster does not exist: run make build" >&2
 	exit 1
 fi
+"$(dirname "$0")/source-tools.sh"
 reachable && exit 0
 if [[ -n ${DOCKER_HOST:-}${DOCKER_CONTEXT:-} ]]; then
 	give_up "unset DOCKER_HOST and DOCKER_CONTEXT to use Docker on the host"

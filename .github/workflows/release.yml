@@ -51,7 +51,7 @@ jobs:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist}
       - name: Install what a source build needs
-        run: sudo make source-tools
+        run: sudo hack/source-tools.sh
       - name: Log in to ghcr.io
         run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:

@@ -5,33 +5,91 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 4 * * 1" # upstream's servers and the vulnerability database change without a commit
+    - cron: "17 4 * * 1" # the long specs; also, upstream's servers and the vulnerability database change without a commit
   workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
+  # Compiles Kubernetes once for all the jobs below, and only when its inputs have changed.
+  binaries:
     strategy:
       fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 120
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with: {persist-credentials: false}
+      - uses: ./.github/actions/setup
+        id: setup
+      - if: steps.setup.outputs.cache-hit != 'true'
+        run: |
+          sudo env "PATH=$PATH" KLUSTER_CACHE=/var/cache/kluster make suite NAME=smoke
+          sudo tar -C /var/cache/kluster -cf /tmp/kluster-cache.tar steps
+      - if: steps.setup.outputs.cache-hit != 'true'
+        uses: actions/cache/save@8b402f58fbc84540c8b491a91e594a4576fec3d7 # v5.0.2
+        with:
+          path: /tmp/kluster-cache.tar
+          key: ${{ steps.setup.outputs.cache-key }}
+
+  test-all:
+    needs: binaries
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        shard: [1, 2, 3, 4]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with: {persist-credentials: false}
+      - uses: ./.github/actions/setup
+      - run: sudo env "PATH=$PATH" KLUSTER_CACHE=/var/cache/kluster .ci/run test-all SHARD=${{ matrix.shard }}/4
+      - if: always()
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with:
+          name: times-${{ matrix.runner }}-${{ matrix.shard }}
+          path: bin/test-results/times.tsv
+
+  long-suites:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    outputs:
+      names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with: {persist-credentials: false}
       - uses: actions/setup-go@4a3601121dd01d1626a1e23e37211e3254c1c06c # v6.4.0
         with: {go-version: "1.26", check-latest: true, cache: false}
-      - name: Free disk space for compiling Kubernetes
-        run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
-      - name: make test
-        run: sudo env "PATH=$PATH" .ci/run
+      - id: list
+        run: echo "names=$(go run ./hack/testrun list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  long:
+    needs: [binaries, long-suites]
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.long-suites.outputs.names) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with: {persist-credentials: false, fetch-depth: 0}
+      - uses: ./.github/actions/setup
+      - run: sudo env "PATH=$PATH" KLUSTER_CACHE=/var/cache/kluster .ci/run suite "NAME=$SUITE" "ARGS=$ARGS"
+        env:
+          SUITE: ${{ matrix.suite }}
+          # The whole crash matrix takes longer than a job may run.
+          ARGS: ${{ matrix.suite == 'crashes' && '-every 5' || '' }}
 
   upstream:
     strategy:

@@ -29,7 +29,7 @@ func browser(t *testing.T) string {
 			return path
 		}
 	}
-	t.Skip("no browser among " + strings.Join(browsers, ", ") + ": \"make tools\" installs one")
+	t.Skip("no browser among " + strings.Join(browsers, ", ") + ": \"hack/test-tools.sh\" installs one")
 	return ""
 }
 

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# run.sh BENCHMARK... runs benchmarks for "make bench". docs/testing.md describes them.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+
+testrun() { bin/quickgo bin/testrun "$@"; }
+
+for benchmark in "$@"; do
+	case $benchmark in
+	create)
+		hack/bench/bench.sh
+		;;
+	reset | components)
+		testrun -name "$benchmark" -labels bench suite
+		;;
+	limits)
+		testrun -name "${NAME:-}" limits
+		;;
+	check)
+		SHAPES='1 3' IDLE=0 hack/bench/bench.sh
+		jq -rs -f hack/bench/check.jq --slurpfile recorded hack/bench/recorded.json bin/bench.json
+		;;
+	record)
+		hack/bench/record.sh
+		;;
+	*)
+		echo "error: unknown benchmark $benchmark; choose from: create, reset, components, limits, check, record" >&2
+		exit 2
+		;;
+	esac
+done

@@ -1,0 +1,10 @@
+#!/usr/bin/env bash
+# test-tools.sh checks for the tools that the tests run. As root, it installs the missing ones.
+set -euo pipefail
+cd "$(dirname "$0")"
+
+./need.sh gcc=gcc /usr/include/stdlib.h=libc6-dev jq=jq curl=curl ip=iproute2 pgrep=procps
+./need.sh --optional "some unit tests will be skipped" haproxy=haproxy nft=nftables
+# Not every distribution has a package for the browser.
+./need.sh --optional "e2e reports will not be tested in a browser" 'chromium-headless-shell=chromium-headless-shell|chromium' ||
+	echo "note: no browser: tests that need one are skipped" >&2

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"regexp"
+)
+
+var specPackage = regexp.MustCompile(`/e2e/suites/[^/]+$`)
+
+// unitPackages returns the packages that have unit tests, split by whether they start goroutines.
+func unitPackages(ctx context.Context) (concurrent, sequential []string, err error) {
+	out, err := output(ctx, "go", "list", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles", "./...")
+	if err != nil {
+		return nil, nil, err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(out))
+	for decoder.More() {
+		var p struct {
+			ImportPath, Dir                    string
+			GoFiles, TestGoFiles, XTestGoFiles []string
+		}
+		if err := decoder.Decode(&p); err != nil {
+			return nil, nil, fmt.Errorf("reading the output of go list: %w", err)
+		}
+		if len(p.TestGoFiles)+len(p.XTestGoFiles) == 0 || specPackage.MatchString(p.ImportPath) {
+			continue
+		}
+		starts, err := startsGoroutines(p.Dir, p.GoFiles)
+		if err != nil {
+			return nil, nil, err
+		}
+		if starts {
+			concurrent = append(concurrent, p.ImportPath)
+		} else {
+			sequential = append(sequential, p.ImportPath)
+		}
+	}
+	return concurrent, sequential, nil
+}
+
+// startsGoroutines reports whether any of the files has a go statement, or calls a method Go, as
+// errgroup.Group and sync.WaitGroup have.
+func startsGoroutines(dir string, files []string) (bool, error) {
+	for _, name := range files {
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, name), nil, parser.SkipObjectResolution)
+		if err != nil {
+			return false, err
+		}
+		for node := range ast.Preorder(file) {
+			switch node := node.(type) {
+			case *ast.GoStmt:
+				return true, nil
+			case *ast.CallExpr:
+				if method, ok := node.Fun.(*ast.SelectorExpr); ok && method.Sel.Name == "Go" {
+					return true, nil
+				}
+			}
+		}
+	}
+	return false, nil
+}
