@@ -99,8 +99,11 @@ func serviceAccountKey(given map[string][]byte) (crypto.Signer, error) {
 	case given["sa.pub"] != nil:
 		return nil, errors.New(Dir + "/sa.pub was provided without sa.key")
 	}
-	return RSA()
+	return NewServiceAccountKey()
 }
+
+// NewServiceAccountKey generates the service account key. Only tests replace it.
+var NewServiceAccountKey KeyType = RSA
 
 // CACertificate returns the PEM-encoded cluster CA certificate.
 func (a *CAs) CACertificate() []byte { return certPEM(a.cluster.cert) }
