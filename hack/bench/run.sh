@@ -14,6 +14,7 @@ for benchmark in "$@"; do
 		testrun -name "$benchmark" -labels bench suite
 		;;
 	limits)
+		[[ -n ${NAME:-} ]] || KLUSTER_TEST_LIMITS=1 bin/quickgo go test -count=1 ./e2e/report -run TestBrowserIsQuick
 		testrun -name "${NAME:-}" limits
 		;;
 	check)

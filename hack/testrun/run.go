@@ -93,6 +93,7 @@ func deletePool(ctx context.Context, at paths) error {
 		fmt.Printf("to delete the leased clusters: KLUSTER_CACHE=%s kluster pool delete --all\n", at.pool)
 		return nil
 	}
+	fmt.Println("\nDeleting the leased clusters")
 	deletion := step{
 		command: []string{at.kluster(), "--quiet", "pool", "delete", "--all", "--force"},
 		env:     []string{"KLUSTER_CACHE=" + at.pool},

@@ -3,8 +3,11 @@ package main
 import (
 	"cmp"
 	"context"
+	"os"
 	"path/filepath"
 	"slices"
+
+	"golang.org/x/term"
 )
 
 const defaultTimeout = "2h"
@@ -117,6 +120,9 @@ func (p plan) specStep(s suite, at paths) step {
 		"-ginkgo.label-filter="+p.labels,
 		"-ginkgo.gojson-report="+st.specEvents,
 	)
+	if !term.IsTerminal(int(os.Stdout.Fd())) {
+		st.command = append(st.command, "-ginkgo.no-color")
+	}
 	if p.verbose {
 		st.command = append(st.command, "-ginkgo.v", "-ginkgo.silence-skips")
 	}

@@ -14,6 +14,10 @@ import (
 
 var specPackage = regexp.MustCompile(`/e2e/suites/[^/]+$`)
 
+// slowWithRace is a package that gets the race detector only in "make test-all". Its tests start 700
+// processes, which then take three minutes, and the operations that it calls have their own tests.
+const slowWithRace = modulePath + "internal/cli"
+
 // unitPackages returns the packages that have unit tests, split by whether they start goroutines.
 func unitPackages(ctx context.Context) (concurrent, sequential []string, err error) {
 	out, err := output(ctx, "go", "list", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles", "./...")
@@ -36,7 +40,7 @@ func unitPackages(ctx context.Context) (concurrent, sequential []string, err err
 		if err != nil {
 			return nil, nil, err
 		}
-		if starts {
+		if starts && p.ImportPath != slowWithRace {
 			concurrent = append(concurrent, p.ImportPath)
 		} else {
 			sequential = append(sequential, p.ImportPath)

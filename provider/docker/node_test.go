@@ -6,10 +6,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/network"
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
@@ -176,5 +180,75 @@ func TestDefaultNetworkOfNode(t *testing.T) {
 		return slices.Contains(node.Networks, n.Name) && slices.Contains([]string{"", n.ID}, node.NetworkIDs[n.Name])
 	}) {
 		t.Errorf("the node is on %v %v, but the networks are %v, %v", node.Networks, node.NetworkIDs, all, err)
+	}
+}
+
+// TestFixedAddressWithoutASubnet checks that a node with a fixed address starts on a network whose
+// subnet Docker chose, and that the node still reports that address.
+func TestFixedAddressWithoutASubnet(t *testing.T) {
+	p, spec := withImage(t, "addresses")
+	spec.Network = spec.Name + "-net"
+	created, err := p.api.NetworkCreate(t.Context(), spec.Network, network.CreateOptions{Labels: spec.Labels})
+	if err != nil {
+		t.Fatal(err)
+	}
+	existing, err := p.api.NetworkInspect(t.Context(), created.ID, network.InspectOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if allowsFixedAddrs(existing) {
+		t.Errorf("somebody seems to have chosen %+v", existing.IPAM.Config)
+	}
+	subnet := netip.MustParsePrefix(existing.IPAM.Config[0].Subnet)
+	spec.Addrs = []netip.Addr{subnet.Addr().Next().Next().Next().Next()}
+	node, err := p.CreateNode(t.Context(), spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := p.StartNode(t.Context(), node.ID); err != nil {
+		t.Fatal(err)
+	}
+	if node, err = p.node(t.Context(), node.ID); err != nil || !slices.Equal(node.Addrs, spec.Addrs) {
+		t.Errorf("its addresses are %v, want %v, %v", node.Addrs, spec.Addrs, err)
+	}
+}
+
+// TestPolicyOfANode checks that a running node's restart policy restarts it no matter how the
+// daemon exits, and that a stopped node's policy keeps it stopped.
+func TestPolicyOfANode(t *testing.T) {
+	p, spec := withImage(t, "policy")
+	spec.Restart = true
+	node, err := p.CreateNode(t.Context(), spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := func() error { return p.StartNode(t.Context(), node.ID) }
+	stop := func() error { return p.StopNode(t.Context(), node.ID, time.Second) }
+	kill := func() error { return p.KillNode(t.Context(), node.ID, "KILL") }
+	byEngine := func() error { return p.api.ContainerStop(t.Context(), node.ID, container.StopOptions{}) }
+	for i, step := range []struct {
+		do   func() error
+		want container.RestartPolicyMode
+	}{
+		{func() error { return nil }, container.RestartPolicyAlways},
+		{start, container.RestartPolicyAlways},
+		{stop, container.RestartPolicyUnlessStopped},
+		{stop, container.RestartPolicyUnlessStopped},
+		{start, container.RestartPolicyAlways},
+		{kill, container.RestartPolicyAlways},
+		{start, container.RestartPolicyAlways},
+		{byEngine, container.RestartPolicyAlways},
+		{stop, container.RestartPolicyUnlessStopped},
+	} {
+		if err := step.do(); err != nil {
+			t.Fatal(err)
+		}
+		c, err := p.api.ContainerInspect(t.Context(), node.ID)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.HostConfig.RestartPolicy.Name; got != step.want {
+			t.Errorf("after step %d the policy is %q, want %q", i+1, got, step.want)
+		}
 	}
 }

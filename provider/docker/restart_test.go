@@ -9,51 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/google/go-cmp/cmp"
 )
-
-// TestPolicyOfANode checks that a running node's restart policy restarts it no matter how the
-// daemon exits, and that a stopped node's policy keeps it stopped.
-func TestPolicyOfANode(t *testing.T) {
-	p, spec := withImage(t, "policy")
-	spec.Restart = true
-	node, err := p.CreateNode(t.Context(), spec)
-	if err != nil {
-		t.Fatal(err)
-	}
-	start := func() error { return p.StartNode(t.Context(), node.ID) }
-	stop := func() error { return p.StopNode(t.Context(), node.ID, time.Second) }
-	kill := func() error { return p.KillNode(t.Context(), node.ID, "KILL") }
-	byEngine := func() error { return p.api.ContainerStop(t.Context(), node.ID, container.StopOptions{}) }
-	for i, step := range []struct {
-		do   func() error
-		want container.RestartPolicyMode
-	}{
-		{func() error { return nil }, container.RestartPolicyAlways},
-		{start, container.RestartPolicyAlways},
-		{stop, container.RestartPolicyUnlessStopped},
-		{stop, container.RestartPolicyUnlessStopped},
-		{start, container.RestartPolicyAlways},
-		{kill, container.RestartPolicyAlways},
-		{start, container.RestartPolicyAlways},
-		{byEngine, container.RestartPolicyAlways},
-		{stop, container.RestartPolicyUnlessStopped},
-	} {
-		if err := step.do(); err != nil {
-			t.Fatal(err)
-		}
-		c, err := p.api.ContainerInspect(t.Context(), node.ID)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := c.HostConfig.RestartPolicy.Name; got != step.want {
-			t.Errorf("after step %d the policy is %q, want %q", i+1, got, step.want)
-		}
-	}
-}
 
 // policyEngine is a fake Docker daemon with a single container named "a".
 type policyEngine struct {

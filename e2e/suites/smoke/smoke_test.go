@@ -24,7 +24,7 @@ var mayBuild = NodeTimeout(time.Hour)
 
 func expectSmokePasses(ctx context.Context, k *harness.Kluster, args ...string) {
 	GinkgoHelper()
-	evidence, err := harness.EvidenceDir("smoke")
+	evidence, err := os.MkdirTemp("", "kluster-smoke-") // kept if the spec fails
 	Expect(err).NotTo(HaveOccurred())
 	dir := filepath.Join(evidence, "report")
 	k.Must(ctx, append([]string{"e2e", "run", "--suite", "smoke", "--report-dir", dir}, args...)...)
@@ -37,6 +37,8 @@ func expectSmokePasses(ctx context.Context, k *harness.Kluster, args ...string) 
 
 var _ = Describe("The smoke suite", func() {
 	It("passes on three control planes", harness.Gate, func(ctx SpecContext) {
+		// Compile before the lease, so that the pool can pause the cluster meanwhile.
+		harness.New().Must(ctx, "e2e", "run", "--suite", "smoke", "--create", "--dry-run")
 		c := harness.Lease(ctx, 3)
 		expectSmokePasses(ctx, c.Kluster, "--cluster", c.Name)
 	}, mayBuild)
