@@ -141,7 +141,7 @@ func TestRaceDetectorRunsOnConcurrentPackages(t *testing.T) {
 	writeFile(t, "untested/p.go", "package p\n")
 
 	for everywhere, want := range map[bool][]string{
-		false: {"m/e2e/suites/internal/harness m/plain", "-race m/group m/statement"},
+		false: {"m/e2e/suites/internal/harness m/plain", "-race m/group m/statement", "-race"},
 		true:  {"-race m/group m/statement m/e2e/suites/internal/harness m/plain"},
 	} {
 		steps, err := plan{raceEverywhere: everywhere}.unitSteps(t.Context(), paths{})
@@ -155,6 +155,17 @@ func TestRaceDetectorRunsOnConcurrentPackages(t *testing.T) {
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("race everywhere %t (-want +got):\n%s", everywhere, diff)
+		}
+	}
+}
+
+func TestRaceSampleNamesExistingTests(t *testing.T) {
+	inRepository(t)
+	for dir, tests := range slowWithRace {
+		for _, name := range tests {
+			if _, err := output(t.Context(), "git", "grep", "-q", "^func "+name+"(", "--", dir+"/*_test.go"); err != nil {
+				t.Errorf("%s has no %s", dir, name)
+			}
 		}
 	}
 }

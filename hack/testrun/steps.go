@@ -3,8 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 
 	"golang.org/x/term"
@@ -74,7 +76,6 @@ func (p plan) testSteps(ctx context.Context, at paths) ([]step, error) {
 	return steps, nil
 }
 
-// unitSteps returns a step with the race detector and, if any packages are left, one without it.
 func (p plan) unitSteps(ctx context.Context, at paths) ([]step, error) {
 	concurrent, sequential, err := unitPackages(ctx)
 	if err != nil {
@@ -83,7 +84,11 @@ func (p plan) unitSteps(ctx context.Context, at paths) ([]step, error) {
 	if p.raceEverywhere {
 		return []step{p.unitStep("unit-race", at, true, append(concurrent, sequential...))}, nil
 	}
-	return []step{p.unitStep("unit", at, false, sequential), p.unitStep("unit-race", at, true, concurrent)}, nil
+	return []step{
+		p.unitStep("unit", at, false, sequential),
+		p.unitStep("unit-race", at, true, concurrent),
+		p.unitStep("unit-race-sample", at, true, raceSample()),
+	}, nil
 }
 
 func (p plan) unitStep(name string, at paths, race bool, packages []string) step {
@@ -94,7 +99,9 @@ func (p plan) unitStep(name string, at paths, race bool, packages []string) step
 		s.command = append(s.command, "-race")
 		s.env = append(s.env, raceEnv...)
 	}
-	s.command = slices.Concat(s.command, []string{"-timeout=15m"}, packages, p.testFlags)
+	// Some tests mostly wait, so one package per CPU would leave CPUs idle.
+	parallel := fmt.Sprintf("-p=%d", runtime.GOMAXPROCS(0)+1)
+	s.command = slices.Concat(s.command, []string{"-timeout=15m", parallel}, packages, p.testFlags)
 	return s
 }
 

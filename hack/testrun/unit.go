@@ -8,15 +8,35 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 )
 
 var specPackage = regexp.MustCompile(`/e2e/suites/[^/]+$`)
 
-// slowWithRace is a package that gets the race detector only in "make test-all". Its tests start 700
-// processes, which then take three minutes, and the operations that it calls have their own tests.
-const slowWithRace = modulePath + "internal/cli"
+// slowWithRace lists the concurrent packages whose tests take over a minute with the race detector.
+// Except in "make test-all", they run without it, and only the listed tests run again with it.
+var slowWithRace = map[string][]string{
+	"internal/cli":     nil, // the operations that it calls have their own tests
+	"internal/create":  {"TestFailedCreateExportsLogs", "TestOlderKubelets", "TestTwoCreatesOfOneName"},
+	"internal/node":    {"TestControlPlaneIsRemoved", "TestControlPlanesAreAdded", "TestWorkersAreAdded"},
+	"node-image/build": {"TestBuildIsDeterministic", "TestEveryUpstreamComponentIsDownloadable"},
+}
+
+// raceSample returns the arguments of "go test" that select the tests in slowWithRace.
+func raceSample() []string {
+	var packages, tests []string
+	for _, dir := range slices.Sorted(maps.Keys(slowWithRace)) {
+		if len(slowWithRace[dir]) > 0 {
+			packages = append(packages, "./"+dir)
+			tests = append(tests, slowWithRace[dir]...)
+		}
+	}
+	return append(packages, "-run=^("+strings.Join(tests, "|")+")$")
+}
 
 // unitPackages returns the packages that have unit tests, split by whether they start goroutines.
 func unitPackages(ctx context.Context) (concurrent, sequential []string, err error) {
@@ -40,7 +60,8 @@ func unitPackages(ctx context.Context) (concurrent, sequential []string, err err
 		if err != nil {
 			return nil, nil, err
 		}
-		if starts && p.ImportPath != slowWithRace {
+		_, slow := slowWithRace[strings.TrimPrefix(p.ImportPath, modulePath)]
+		if starts && !slow {
 			concurrent = append(concurrent, p.ImportPath)
 		} else {
 			sequential = append(sequential, p.ImportPath)
