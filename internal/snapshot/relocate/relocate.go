@@ -16,7 +16,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -93,8 +92,7 @@ func (m *Move) Apply(entries []*etcddb.Entry) ([]*etcddb.Entry, error) {
 	return kept, nil
 }
 
-// entry rewrites one etcd entry for the new cluster. A modified value is stored as JSON, which the
-// API server can read for every resource.
+// entry rewrites one etcd entry for the new cluster.
 func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 	r := ruleOf(e.Key)
 	if r.drop {
@@ -124,9 +122,9 @@ func (m *Move) entry(e *etcddb.Entry) (keep bool, err error) {
 		e.Key, text = m.key(e.Key, shared), m.translate(text, shared)
 	}
 	if !bytes.Equal(text, before) {
-		e.Value = text
+		e.Value, err = Edited(e.Value, text)
 	}
-	return true, nil
+	return true, err
 }
 
 // isPerNode reports whether an object is a Node or CSINode, or is owned by a Node.
@@ -152,24 +150,6 @@ func (m *Move) findShared(entries []*etcddb.Entry) {
 			m.shared.Insert(name)
 		}
 	}
-}
-
-var errEncrypted = errors.New("the object is encrypted in etcd and cannot be adapted to new nodes")
-
-// JSONOf converts an object from the encoding in which etcd stores it to JSON.
-func JSONOf(stored []byte) ([]byte, error) {
-	switch {
-	case bytes.HasPrefix(stored, []byte("{")):
-		return stored, nil
-	case bytes.HasPrefix(stored, []byte("k8s:enc:")):
-		return nil, errEncrypted
-	}
-	o, kind, err := scheme.Codecs.UniversalDeserializer().Decode(stored, nil, nil)
-	if err != nil {
-		return nil, err
-	}
-	o.GetObjectKind().SetGroupVersionKind(*kind)
-	return json.Marshal(o)
 }
 
 // Nodes returns the Node objects, keyed by name. It returns an error if an entry that a restore
