@@ -42,6 +42,7 @@ require (
 	k8s.io/client-go v0.37.3
 	k8s.io/kubelet v0.37.3
 	k8s.io/streaming v0.37.3
+	sigs.k8s.io/cli-utils v0.37.2
 	sigs.k8s.io/yaml v1.6.0
 	tags.cncf.io/container-device-interface v1.1.1
 	tags.cncf.io/container-device-interface/specs-go v1.1.1

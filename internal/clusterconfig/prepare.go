@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
 
@@ -58,16 +59,65 @@ func (r prepareResolver) resolve(in v1alpha1.Prepare) (out v1alpha1.Prepare) {
 		}
 		out.Images = append(out.Images, image)
 	}
+	var releases []v1alpha1.Chart
+	release := func(c v1alpha1.Chart, field string) v1alpha1.Chart {
+		c = r.chart(c, field)
+		if slices.ContainsFunc(releases, func(other v1alpha1.Chart) bool { return other.Name == c.Name && other.Namespace == c.Namespace }) {
+			r.p.add(field+".name", "give each release its own name", "duplicate release %s in namespace %s", quote(c.Name), c.Namespace)
+		}
+		releases = append(releases, c)
+		return c
+	}
+	for i, step := range in.Steps {
+		field := item("prepare.steps", i)
+		switch {
+		case step.Manifest != "" && step.Chart == nil && step.Wait == nil:
+			step.Manifest = r.path(step.Manifest, field+".manifest")
+		case step.Manifest == "" && step.Chart != nil && step.Wait == nil:
+			step.Chart = new(release(*step.Chart, field+".chart"))
+		case step.Manifest == "" && step.Chart == nil && step.Wait != nil:
+			step.Wait = new(r.wait(*step.Wait, field+".wait"))
+		default:
+			r.p.add(field, "", "must have exactly one of manifest, chart and wait")
+		}
+		out.Steps = append(out.Steps, step)
+	}
 	out.Manifests = r.paths(in.Manifests, "prepare.manifests")
 	for i, chart := range in.Charts {
-		field := item("prepare.charts", i)
-		chart = r.chart(chart, field)
-		if slices.ContainsFunc(out.Charts, func(c v1alpha1.Chart) bool { return c.Name == chart.Name && c.Namespace == chart.Namespace }) {
-			r.p.add(field+".name", "give each release its own name", "duplicate release %s in namespace %s", quote(chart.Name), chart.Namespace)
-		}
-		out.Charts = append(out.Charts, chart)
+		out.Charts = append(out.Charts, release(chart, item("prepare.charts", i)))
+	}
+	for i, w := range in.Wait {
+		out.Wait = append(out.Wait, r.wait(w, item("prepare.wait", i)))
 	}
 	return out
+}
+
+// waitCondition matches the values of "kubectl wait --for".
+var waitCondition = regexp.MustCompile(`^(create|delete|condition=.+|jsonpath=.+)$`)
+
+func (r prepareResolver) wait(w v1alpha1.Wait, field string) v1alpha1.Wait {
+	if w.Resource == "" || strings.ContainsAny(w.Resource, " \t") {
+		r.p.add(field+".resource", "", "must be TYPE/NAME or TYPE, such as deployment/db")
+	}
+	if !waitCondition.MatchString(w.For) {
+		r.p.add(field+".for", "", "must be condition=NAME, jsonpath=EXPRESSION, create or delete")
+	}
+	if _, err := labels.Parse(w.Selector); err != nil {
+		r.p.add(field+".selector", "", "%v", err)
+	}
+	if w.Selector != "" && strings.Contains(w.Resource, "/") {
+		r.p.add(field+".selector", "omit the name from resource", "cannot be combined with the name of an object")
+	}
+	w.Namespace = r.namespace(w.Namespace, field+".namespace")
+	return w
+}
+
+func (r prepareResolver) namespace(written, field string) string {
+	name := cmp.Or(written, "default")
+	if len(validation.IsDNS1123Label(name)) > 0 {
+		r.p.add(field, "", "%s is not a valid namespace name", quote(name))
+	}
+	return name
 }
 
 func (r prepareResolver) chart(c v1alpha1.Chart, field string) v1alpha1.Chart {
@@ -85,9 +135,7 @@ func (r prepareResolver) chart(c v1alpha1.Chart, field string) v1alpha1.Chart {
 	if len(c.Name) > maxReleaseName || len(validation.IsDNS1123Subdomain(c.Name)) > 0 {
 		r.p.add(field+".name", "set a name of at most 53 lowercase letters, digits and hyphens", "%s is not a valid release name", quote(c.Name))
 	}
-	if c.Namespace = cmp.Or(c.Namespace, "default"); len(validation.IsDNS1123Label(c.Namespace)) > 0 {
-		r.p.add(field+".namespace", "", "%s is not a valid namespace name", quote(c.Namespace))
-	}
+	c.Namespace = r.namespace(c.Namespace, field+".namespace")
 	c.ValuesFiles = r.paths(c.ValuesFiles, field+".valuesFiles")
 	if yaml.Unmarshal([]byte(c.Values), new(map[string]any)) != nil {
 		r.p.add(field+".values", "list files in valuesFiles", "must be a YAML mapping")
@@ -133,12 +181,31 @@ func (r prepareResolver) path(written, field string) string {
 // absolute makes a path absolute. A path from the configuration file is relative to that file's
 // directory, and a path from a flag is relative to the working directory.
 func (r prepareResolver) absolute(written, field string) string {
-	if fromFlag := r.p.displayName(field) != field; !fromFlag && !filepath.IsAbs(written) {
-		written = filepath.Join(r.o.fileDir, written)
+	if !filepath.IsAbs(written) {
+		base := r.o.fileDir
+		if fromFlag := r.p.displayName(field) != field; fromFlag {
+			base = "."
+		}
+		base, err := filepath.Abs(base)
+		if err != nil {
+			r.p.add(field, "use an absolute path", "%v", err)
+		}
+		written = base + string(filepath.Separator) + written
 	}
-	absolute, err := filepath.Abs(written)
+	return cleanAsTheOS(written)
+}
+
+// cleanAsTheOS is like filepath.Clean, but ".." leaves the target of a symbolic link, as it does
+// when the OS opens the path.
+func cleanAsTheOS(path string) string {
+	const up = string(filepath.Separator) + ".."
+	at := strings.LastIndex(path+string(filepath.Separator), up+string(filepath.Separator))
+	if at < 0 {
+		return filepath.Clean(path)
+	}
+	parent, err := filepath.EvalSymlinks(path[:at+len(up)])
 	if err != nil {
-		r.p.add(field, "use an absolute path", "%v", err)
+		return filepath.Clean(path)
 	}
-	return absolute
+	return filepath.Join(parent, path[at+len(up):])
 }

@@ -57,18 +57,26 @@ func TestBadPrepare(t *testing.T) {
 	o := testOptions()
 	o.PathExists = func(path string) bool { return !strings.Contains(path, "gone") }
 	for section, want := range map[string]string{
-		"images: [gone.tar]":                                "gone.tar does not exist",
-		"images: ['']":                                      "f:3:20: prepare.images[0]: must not be empty",
-		"manifests: [gone]":                                 "gone does not exist",
-		"manifests: ['https://a.example/x.yaml']":           "must be a local path",
-		"charts: [{name: a}]":                               "prepare.charts[0].chart: is required",
-		"charts: [{chart: gone}]":                           "gone does not exist",
-		"charts: [{chart: ./a, repo: 'https://a.example'}]": "cannot be combined",
-		"charts: [{chart: ./a, valuesFiles: [gone]}]":       "gone does not exist",
-		"charts: [{chart: ./a, values: v.yaml}]":            "must be a YAML mapping",
-		"charts: [{chart: ./a, name: -x}]":                  "not a valid release name",
-		"charts: [{chart: ./a, namespace: A}]":              "not a valid namespace name",
-		"charts: [{chart: ./a}, {chart: ../a}]":             "duplicate release",
+		"images: [gone.tar]":                                     "gone.tar does not exist",
+		"images: ['']":                                           "f:3:20: prepare.images[0]: must not be empty",
+		"manifests: [gone]":                                      "gone does not exist",
+		"manifests: ['https://a.example/x.yaml']":                "must be a local path",
+		"charts: [{name: a}]":                                    "prepare.charts[0].chart: is required",
+		"charts: [{chart: gone}]":                                "gone does not exist",
+		"charts: [{chart: ./a, repo: 'https://a.example'}]":      "cannot be combined",
+		"charts: [{chart: ./a, valuesFiles: [gone]}]":            "gone does not exist",
+		"charts: [{chart: ./a, values: v.yaml}]":                 "must be a YAML mapping",
+		"charts: [{chart: ./a, name: -x}]":                       "not a valid release name",
+		"charts: [{chart: ./a, namespace: A}]":                   "not a valid namespace name",
+		"steps: [{}]":                                            "prepare.steps[0]: must have exactly one",
+		"steps: [{manifest: a, chart: {chart: ./a}}]":            "must have exactly one",
+		"steps: [{manifest: gone}]":                              "gone does not exist",
+		"steps: [{chart: {chart: ./a}}], charts: [{chart: ./a}]": "duplicate release",
+		"steps: [{wait: {for: create}}]":                         "prepare.steps[0].wait.resource: must be TYPE/NAME",
+		"wait: [{resource: db/a, for: Ready}]":                   "prepare.wait[0].for: must be condition=NAME",
+		"wait: [{resource: db/a, for: create, selector: a=b}]":   "cannot be combined",
+		"wait: [{resource: db, for: create, selector: 'a b'}]":   "prepare.wait[0].selector",
+		"charts: [{chart: ./a}, {chart: ../a}]":                  "duplicate release",
 	} {
 		if _, err := Parse("f", []byte(kluster("prepare: {"+section+"}")), Flags{}, o); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %q", section, err, want)
@@ -90,5 +98,23 @@ func TestRestorePreparesOnlyWhatFlagsRequest(t *testing.T) {
 	}
 	if diff := cmp.Diff(v1alpha1.Prepare{Images: []string{"new:1"}}, restored.Prepare); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestParentOfALinkIsThatOfItsTarget(t *testing.T) {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.MkdirAll(filepath.Join(dir, "real", "test"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(filepath.Join(dir, "real", "test"), filepath.Join(dir, "link")); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(filepath.Join(dir, "link"))
+	c, err := FromFlags(Flags{Manifests: []string{filepath.Join("..", "app.yaml")}}, testOptions())
+	if want := filepath.Join(dir, "real", "app.yaml"); err != nil || c.Prepare.Manifests[0] != want {
+		t.Errorf("got %+v, %v; want %s", c, err, want)
 	}
 }

@@ -34,6 +34,9 @@ func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 	if err == nil {
 		err = c.rehearseFiles(ctx)
 	}
+	if err == nil && c.prepares() {
+		err = c.preparation.Rehearse(ctx, cfg.KubernetesVersion)
+	}
 	if err != nil {
 		return err
 	}

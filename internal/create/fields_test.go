@@ -175,6 +175,7 @@ var shownElsewhere = map[string]string{
 	"prepare.images": prepareSuite, "prepare.manifests": prepareSuite,
 	"prepare.charts.name": helmTest, "prepare.charts.chart": helmTest, "prepare.charts.repo": helmTest, "prepare.charts.version": helmTest,
 	"prepare.charts.namespace": helmTest, "prepare.charts.valuesFiles": helmTest, "prepare.charts.values": helmTest,
+	"prepare.charts.wait": helmTest, "prepare.charts.args": helmTest, "prepare.steps": helmTest, "prepare.wait": prepareSuite,
 	"nodes.devices":              "e2e/suites/devices/devices_test.go",
 	"nodes.kubernetesVersion":    "internal/create/kubelets_test.go",
 	"registries.local.hostPort":  "internal/create/use_registries_test.go",
@@ -186,7 +187,7 @@ func fieldsOf(of reflect.Type, path string) (all []string) {
 	for of.Kind() == reflect.Pointer || of.Kind() == reflect.Slice {
 		of = of.Elem()
 	}
-	if of.Kind() != reflect.Struct {
+	if of.Kind() != reflect.Struct || shownElsewhere[strings.TrimPrefix(path, ".")] != "" {
 		return []string{path[1:]}
 	}
 	for field := range of.Fields() {

@@ -38,12 +38,12 @@ func (r *run) apply(ctx context.Context, objects []object) error {
 			return err
 		}
 		r.step.Detail("retrying " + rejected[0].String())
-		pending := r.unready(ctx, accepted)
+		pending := unready(ctx, accepted, r.stateOf)
 		if len(pending) > 0 {
 			deadline = time.Now().Add(settleTime)
 		}
 		if slices.ContainsFunc(pending, state.hasFailed) || !wait.For(ctx, applyRetryInterval) {
-			return errors.Join(err, r.explain(ctx, accepted))
+			return errors.Join(err, r.explain(ctx, accepted, r.stateOf))
 		}
 		// If ctx ends during the retry, keep the previous error, which says why the apply failed.
 		if still, again := r.kubectlApply(ctx, rejected); again == nil || ctx.Err() == nil {
@@ -53,15 +53,25 @@ func (r *run) apply(ctx context.Context, objects []object) error {
 	return nil
 }
 
-// kubectlApply runs kubectl once. On failure, it returns at least one rejected object. Server-side
-// apply is needed because large CRDs exceed the size limit of client-side apply's annotation.
+// kubectlApply applies objects once. On failure, it returns at least one rejected object.
+//
+// Large CRDs exceed the size limit of client-side apply's annotation. Server-side apply rejects other
+// objects that work by hand, such as a container that names a variable twice. So it tries both.
 func (r *run) kubectlApply(ctx context.Context, objects []object) (rejected []object, err error) {
+	rejected, err = r.kubectlApplyWith(ctx, objects, "--server-side", "--force-conflicts")
+	if err == nil || ctx.Err() != nil {
+		return rejected, err
+	}
+	return r.kubectlApplyWith(ctx, rejected)
+}
+
+func (r *run) kubectlApplyWith(ctx context.Context, objects []object, flags ...string) (rejected []object, err error) {
 	var in, out, stderr bytes.Buffer
 	for _, o := range objects {
 		in.Write(encode.JSON(o.Object))
 	}
 	err = r.env.Provider.Exec(ctx, r.controlPlane().ID, provider.Command{
-		Args:  []string{"kubectl", "--kubeconfig", cluster.AdminConf, "apply", "--server-side", "--force-conflicts", "-o", "name", "-f", "-"},
+		Args:  append([]string{"kubectl", "--kubeconfig", cluster.AdminConf, "apply", "-o", "name", "-f", "-"}, flags...),
 		Stdin: &in, Stdout: &out, Stderr: &stderr,
 	})
 	message := strings.TrimSpace(stderr.String())

@@ -33,10 +33,10 @@ func forExplaining(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // explain describes the objects that exist but are not ready. It returns nil if there are none.
-func (r *run) explain(ctx context.Context, objects []object) error {
+func (r *run) explain(ctx context.Context, objects []object, check checker) error {
 	ctx, cancel := forExplaining(ctx)
 	defer cancel()
-	return r.describe(ctx, slices.DeleteFunc(r.unready(ctx, objects), func(s state) bool { return s.live == nil }))
+	return r.describe(ctx, slices.DeleteFunc(unready(ctx, objects, check), func(s state) bool { return s.live == nil }))
 }
 
 // describe returns an error that says why each object is not ready and lists its pods and events.

@@ -3,6 +3,7 @@ package prepare
 import (
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 )
@@ -19,7 +20,7 @@ type Inputs struct {
 
 // InputsOf lists the local files and images that spec uses, so that a caller can detect changes.
 func InputsOf(spec v1alpha1.Prepare) (Inputs, error) {
-	manifests, err := readManifests(spec.Manifests)
+	manifests, err := readManifests(allManifests(spec))
 	if err != nil {
 		return Inputs{}, err
 	}
@@ -34,13 +35,27 @@ func InputsOf(spec v1alpha1.Prepare) (Inputs, error) {
 			in.Images = append(in.Images, image)
 		}
 	}
-	for _, chart := range spec.Charts {
+	for _, chart := range allCharts(spec) {
 		if filepath.IsAbs(chart.Chart) {
 			in.Paths = append(in.Paths, chart.Chart)
 		}
 		in.Paths = append(in.Paths, chart.ValuesFiles...)
+		in.Paths = append(in.Paths, filesIn(chart.Args)...)
 	}
 	slices.Sort(in.Paths)
 	slices.Sort(in.Images)
 	return Inputs{Paths: slices.Compact(in.Paths), Images: slices.Compact(in.Images)}, nil
+}
+
+// filesIn returns the files that Helm flags name, as in "-f FILE" or "--set-file=KEY=FILE".
+func filesIn(args []string) []string {
+	var files []string
+	for _, arg := range args {
+		for _, word := range strings.FieldsFunc(arg, func(r rune) bool { return r == '=' || r == ',' }) {
+			if file, err := filepath.Abs(word); err == nil && isFile(file) {
+				files = append(files, file)
+			}
+		}
+	}
+	return files
 }

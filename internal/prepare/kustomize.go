@@ -3,10 +3,13 @@ package prepare
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -44,13 +47,16 @@ func readKustomization(dir string) (manifest, error) {
 	if err != nil {
 		return manifest{}, err
 	}
-	files := references{sets.New[string]()}
+	files := references{Set: sets.New[string](), links: map[string]string{}}
 	err = files.addKustomization(dir)
-	return manifest{kustomization: dir, files: sets.List(files.Set)}, err
+	return manifest{kustomization: dir, files: sets.List(files.Set), links: files.links}, err
 }
 
 // references collects the files that kustomizations refer to.
-type references struct{ sets.Set[string] }
+type references struct {
+	sets.Set[string]
+	links map[string]string // see manifest.links
+}
 
 func (r references) addKustomization(dir string) error {
 	file := kustomizationIn(dir)
@@ -79,7 +85,14 @@ func (r references) addEntry(dir, field, entry string) error {
 	case notLocal.MatchString(entry):
 		return nil
 	case isDir(path):
-		return r.addKustomization(path)
+		target, err := filepath.EvalSymlinks(path) // kustomize resolves ".." from the real directory
+		if err != nil {
+			return err
+		}
+		if target != path {
+			r.links[path] = target
+		}
+		return r.addKustomization(target)
 	case !isFile(path):
 		return fmt.Errorf("%s does not exist", path)
 	case field == "generators" || field == "transformers": // their configuration can name more files
@@ -134,12 +147,41 @@ func (r references) addNamed(dir string, value any) {
 	}
 }
 
-// kustomizeScript untars stdin into a temporary directory and runs kustomize on subdirectory $1.
-const kustomizeScript = `set -e; dir=$(mktemp -d); trap 'rm -rf "$dir"' EXIT; tar -xf - -C "$dir"; kubectl kustomize "$dir$1"`
+//go:embed kustomize.sh
+var kustomizeScript string
 
-// kustomize copies a kustomization's files to a node and runs "kubectl kustomize" there. It keeps
-// the directory structure, so that references such as ../base still work.
+// kustomize builds a kustomization with the node's kubectl. If that fails, it tries the host's,
+// which can also use git and the user's credentials.
 func (r *run) kustomize(ctx context.Context, m manifest) ([]object, error) {
+	objects, err := r.kustomizeInNode(ctx, m)
+	command := hostKustomize()
+	if err == nil || command == nil || ctx.Err() != nil {
+		return objects, err
+	}
+	return kustomizeOnHost(ctx, command, m.kustomization)
+}
+
+// hostKustomize returns the command that builds kustomizations on the host, or nil if there is none.
+func hostKustomize() []string {
+	for _, command := range [][]string{{"kubectl", "kustomize"}, {"kustomize", "build"}} {
+		if _, err := exec.LookPath(command[0]); err == nil {
+			return command
+		}
+	}
+	return nil
+}
+
+func kustomizeOnHost(ctx context.Context, command []string, dir string) ([]object, error) {
+	out, err := outputOf(command[0], exec.CommandContext(ctx, command[0], command[1], dir))
+	if err != nil {
+		return nil, err
+	}
+	return parseObjects(out, dir)
+}
+
+// kustomizeInNode copies a kustomization's files to a node and runs "kubectl kustomize" there. It
+// keeps the directory structure and its links, so that references such as ../base still work.
+func (r *run) kustomizeInNode(ctx context.Context, m manifest) ([]object, error) {
 	var files []nodespec.File
 	for _, file := range m.files {
 		data, err := os.ReadFile(file)
@@ -152,8 +194,12 @@ func (r *run) kustomize(ctx context.Context, m manifest) ([]object, error) {
 	if err != nil {
 		return nil, err
 	}
+	args := []string{nodePath(m.kustomization)}
+	for _, link := range slices.Sorted(maps.Keys(m.links)) {
+		args = append(args, nodePath(link), nodePath(m.links[link]))
+	}
 	var out bytes.Buffer
-	cmd := provider.Command{Args: []string{nodePath(m.kustomization)}, Stdin: archive, Stdout: &out}
+	cmd := provider.Command{Args: args, Stdin: archive, Stdout: &out}
 	if err := r.env.RunScript(ctx, r.controlPlane().ID, kustomizeScript, cmd); err != nil {
 		return nil, err
 	}

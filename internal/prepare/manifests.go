@@ -27,6 +27,8 @@ type manifest struct {
 	objects []object // empty for a kustomization, which is built in a node
 	// kustomization is the directory to build, or "" for plain files.
 	kustomization string
+	// links maps the paths by which a kustomization reaches other directories to their real paths.
+	links map[string]string
 }
 
 // object is an API object and the file, kustomization or chart that it came from.
@@ -49,14 +51,14 @@ func (o object) groupKind() string { return o.GroupVersionKind().GroupKind().Str
 // isDefinition reports whether other objects may need o before they can be created.
 func (o object) isDefinition() bool { return o.groupKind() == crdKind || o.groupKind() == "Namespace" }
 
-func readManifests(paths []string) ([]manifest, error) {
-	var all []manifest
+func readManifests(paths []string) (map[string]manifest, error) {
+	all := map[string]manifest{}
 	for _, path := range paths {
 		m, err := readManifest(path)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, m)
+		all[path] = m
 	}
 	return all, nil
 }
@@ -158,9 +160,10 @@ func decodeNext(decoder *yaml.YAMLOrJSONDecoder) (*unstructured.Unstructured, er
 	return u, utiljson.Unmarshal(raw, &u.Object)
 }
 
-// objects returns the objects of all manifests, in order.
-func (r *run) objects(ctx context.Context) (all []object, err error) {
-	for _, m := range r.manifests {
+// objects returns the objects of the manifests at the given paths, in order.
+func (r *run) objects(ctx context.Context, paths []string) (all []object, err error) {
+	for _, path := range paths {
+		m := r.manifests[path]
 		if m.kustomization != "" {
 			if m.objects, err = r.kustomize(ctx, m); err != nil {
 				return nil, fmt.Errorf("building kustomization %s: %w", m.kustomization, err)

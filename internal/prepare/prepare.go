@@ -24,10 +24,10 @@ import (
 // Job holds the validated images, charts and manifests to install into a cluster.
 type Job struct {
 	env       *cluster.Env
+	spec      v1alpha1.Prepare
 	images    []imagestream.Source
-	manifests []manifest
-	charts    []v1alpha1.Chart
-	helm      string // path of the binary; set only if there are charts
+	manifests map[string]manifest // by path
+	helm      string              // path of the binary; set only if there are charts
 }
 
 // Target is the cluster to prepare.
@@ -43,14 +43,14 @@ type Target struct {
 // NewJob reads the manifests, and checks that the images and Helm are available. It changes
 // nothing and needs no cluster. It returns nil if the section is empty.
 func NewJob(ctx context.Context, env *cluster.Env, spec v1alpha1.Prepare) (_ *Job, err error) {
-	if len(spec.Images)+len(spec.Manifests)+len(spec.Charts) == 0 {
+	if len(spec.Images)+len(spec.Steps)+len(spec.Manifests)+len(spec.Charts)+len(spec.Wait) == 0 {
 		return nil, nil
 	}
-	j := &Job{env: env, charts: spec.Charts}
-	if j.manifests, err = readManifests(spec.Manifests); err != nil {
+	j := &Job{env: env, spec: spec}
+	if j.manifests, err = readManifests(allManifests(spec)); err != nil {
 		return nil, &cluster.InputError{Err: err}
 	}
-	if len(spec.Charts) > 0 {
+	if len(allCharts(spec)) > 0 {
 		if j.helm, err = findHelm(); err != nil {
 			return nil, err
 		}
@@ -63,6 +63,24 @@ func NewJob(ctx context.Context, env *cluster.Env, spec v1alpha1.Prepare) (_ *Jo
 		j.images = append(j.images, opened)
 	}
 	return j, nil
+}
+
+// InstallsObjects reports whether the job does more than load images.
+func (j *Job) InstallsObjects() bool { return len(j.manifests)+len(allCharts(j.spec)) > 0 }
+
+func allManifests(spec v1alpha1.Prepare) []string {
+	inSteps := xslices.Map(spec.Steps, func(s v1alpha1.PrepareStep) string { return s.Manifest })
+	return xslices.Distinct(append(inSteps, spec.Manifests...))
+}
+
+func allCharts(spec v1alpha1.Prepare) []v1alpha1.Chart {
+	var charts []v1alpha1.Chart
+	for _, s := range spec.Steps {
+		if s.Chart != nil {
+			charts = append(charts, *s.Chart)
+		}
+	}
+	return append(charts, spec.Charts...)
 }
 
 // imageSources groups images for loading. Each archive or OCI layout is loaded separately, and all
@@ -90,29 +108,66 @@ type run struct {
 	*Job
 	Target
 	step status.Step
+	jobs deletedJobs
+	// installed holds the objects of the manifests, and of the charts that are waited for.
+	installed []object
 }
 
-// Run prepares a cluster, and returns when its objects are ready or ctx is done. The order is:
-// images, the manifests' CRDs and Namespaces, charts, and the manifests' other objects. Charts can
-// therefore use the manifests' CRDs, and manifests can use the charts' CRDs and webhooks.
-//
-// Run undoes nothing if it fails, so that the user can inspect the objects.
+// Run prepares a cluster, and returns when its objects are ready or ctx is done. docs/prepare.md has
+// the order. Run undoes nothing if it fails, so that the user can inspect the objects.
 func (j *Job) Run(ctx context.Context, to Target, step status.Step) error {
 	r := &run{Job: j, Target: to, step: step}
-	objects, err := r.objects(ctx)
-	if err != nil {
-		return err
-	}
 	for _, source := range j.images {
 		if err := load.Send(ctx, j.env, to.Nodes, source, false, step); err != nil {
 			return err
 		}
 		load.WarnOfLatest(step, source)
 	}
+	stopWatching, err := r.jobs.watch(ctx, to.Dynamic)
+	if err != nil {
+		return err
+	}
+	defer stopWatching()
+
+	for _, s := range j.spec.Steps {
+		if err := r.runStep(ctx, s); err != nil {
+			return err
+		}
+	}
+	if err := r.installAll(ctx, j.spec.Manifests, j.spec.Charts); err != nil {
+		return err
+	}
+	for _, w := range j.spec.Wait {
+		if err := r.waitFor(ctx, w); err != nil {
+			return err
+		}
+	}
+	// Custom resources come last, because their operator may be installed after them.
+	return r.waitCustomResources(ctx)
+}
+
+func (r *run) runStep(ctx context.Context, s v1alpha1.PrepareStep) error {
+	switch {
+	case s.Chart != nil:
+		return r.installAll(ctx, nil, []v1alpha1.Chart{*s.Chart})
+	case s.Wait != nil:
+		return r.waitFor(ctx, *s.Wait)
+	}
+	return r.installAll(ctx, []string{s.Manifest}, nil)
+}
+
+// installAll installs the manifests' CRDs and Namespaces, the charts, and the manifests' other
+// objects. Charts can therefore use the manifests' CRDs, and manifests can use the charts' CRDs and
+// webhooks.
+func (r *run) installAll(ctx context.Context, manifests []string, charts []v1alpha1.Chart) error {
+	objects, err := r.objects(ctx, manifests)
+	if err != nil {
+		return err
+	}
 	if err := r.install(ctx, "Applying CRDs and Namespaces", xslices.Filter(objects, object.isDefinition)); err != nil {
 		return err
 	}
-	for _, chart := range j.charts {
+	for _, chart := range charts {
 		if err := r.substep("Installing chart "+chart.Name, func() error { return r.installChart(ctx, chart) }); err != nil {
 			return err
 		}
@@ -125,11 +180,12 @@ func (r *run) install(ctx context.Context, title string, objects []object) error
 	if len(objects) == 0 {
 		return nil
 	}
+	r.installed = append(r.installed, objects...)
 	return r.substep(title, func() error {
 		if err := r.apply(ctx, objects); err != nil {
 			return err
 		}
-		return r.waitReady(ctx, objects)
+		return r.waitReady(ctx, objects, r.stateOf)
 	})
 }
 

@@ -64,6 +64,9 @@ type fakeCluster struct {
 	// reject returns kubectl's error message for an object, or "" to accept it.
 	reject  func(name string) string
 	applied []string // for each call, the names that were sent
+	// failedWaits is how often "kubectl wait" still fails. serverSideOnly limits reject to --server-side.
+	failedWaits    int
+	serverSideOnly bool
 }
 
 func newCluster(t *testing.T) *fakeCluster {
@@ -72,6 +75,10 @@ func newCluster(t *testing.T) *fakeCluster {
 }
 
 func (c *fakeCluster) Exec(_ context.Context, _ string, cmd provider.Command) (failed error) {
+	if slices.Contains(cmd.Args, "wait") {
+		return c.wait(cmd)
+	}
+	mayReject := !c.serverSideOnly || slices.Contains(cmd.Args, "--server-side")
 	text, _ := io.ReadAll(cmd.Stdin)
 	objects, err := parseObjects(text, "stdin")
 	if err != nil {
@@ -80,12 +87,12 @@ func (c *fakeCluster) Exec(_ context.Context, _ string, cmd provider.Command) (f
 	var names []string
 	for _, o := range objects {
 		names = append(names, o.GetName())
-		if message := c.reject(o.GetName()); message != "" {
+		if message := c.reject(o.GetName()); message != "" && mayReject {
 			fmt.Fprintln(cmd.Stderr, message)
 			failed = &provider.ExecError{Code: 1}
 			continue
 		}
-		if awaited[o.groupKind()].namespaced {
+		if awaited[o.groupKind()].namespaced || o.GetAPIVersion() == "a.example/v1" {
 			o.SetNamespace("default")
 		}
 		o.SetUID(types.UID(o.GetName()))
@@ -98,11 +105,25 @@ func (c *fakeCluster) Exec(_ context.Context, _ string, cmd provider.Command) (f
 	return failed
 }
 
-// prepare applies a manifest and charts. The cluster has one event for each of two objects, "web"
-// and "other".
+func (c *fakeCluster) wait(cmd provider.Command) error {
+	c.applied = append(c.applied, strings.Join(cmd.Args, " "))
+	if c.failedWaits == 0 {
+		return nil
+	}
+	c.failedWaits--
+	fmt.Fprintln(cmd.Stderr, "not found")
+	return &provider.ExecError{Code: 1}
+}
+
+// prepare applies a manifest and charts.
 func (c *fakeCluster) prepare(t *testing.T, manifest string, charts ...v1alpha1.Chart) error {
 	t.Helper()
-	spec := v1alpha1.Prepare{Manifests: []string{tree(t, map[string]string{"m.yaml": manifest})}, Charts: charts}
+	return c.run(t, v1alpha1.Prepare{Manifests: []string{tree(t, map[string]string{"m.yaml": manifest})}, Charts: charts})
+}
+
+// run prepares the cluster, which has one event for each of two objects, "web" and "other".
+func (c *fakeCluster) run(t *testing.T, spec v1alpha1.Prepare) error {
+	t.Helper()
 	job, err := NewJob(t.Context(), clustertest.Env(t, c), spec)
 	if err != nil {
 		t.Fatal(err)
@@ -112,11 +133,18 @@ func (c *fakeCluster) prepare(t *testing.T, manifest string, charts ...v1alpha1.
 			ObjectMeta: metav1.ObjectMeta{Name: of, Namespace: "default"}, InvolvedObject: corev1.ObjectReference{UID: types.UID(of)}, Message: "event of " + of,
 		}
 	}
+	client := fake.NewClientset(event("web"), event("other"))
+	client.Resources = []*metav1.APIResourceList{{GroupVersion: "a.example/v1", APIResources: []metav1.APIResource{
+		{Kind: "Database", Name: "databases/status"},
+		{Kind: "Database", Name: "databases", Namespaced: true},
+		{Kind: "Job", Name: "jobs", Namespaced: true},
+		{Kind: "Widget", Name: "widgets", Namespaced: true},
+	}}}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	return job.Run(ctx, Target{
 		Nodes:  []provider.Node{{Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleControlPlane)}}},
-		Client: fake.NewClientset(event("web"), event("other")), Dynamic: c.api, Kubeconfig: []byte("the kubeconfig"),
+		Client: client, Dynamic: c.api, Kubeconfig: []byte("the kubeconfig"),
 	}, status.Discard)
 }
 
@@ -187,7 +215,7 @@ func TestOnlyObjectsThatCameTooEarlyAreRetried(t *testing.T) {
 		message string
 		times   int
 		ok      bool
-	}{{"failed calling webhook", 3, true}, {"no matches for kind", 1000, false}, {"is invalid", 1, false}} {
+	}{{"failed calling webhook", 3, true}, {"no matches for kind", 1000, false}, {"is invalid", 2, false}} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t)
 			c.reject = func(name string) string {
@@ -202,6 +230,16 @@ func TestOnlyObjectsThatCameTooEarlyAreRetried(t *testing.T) {
 				t.Errorf("%s: err = %v", test.message, err)
 			}
 		})
+	}
+}
+
+func TestWhatOnlyServerSideApplyRejectsIsAppliedByTheClient(t *testing.T) {
+	c := newCluster(t)
+	c.serverSideOnly = true
+	c.reject = func(name string) string { return map[string]string{"twice": "duplicate entries for key"}[name] }
+	err := c.prepare(t, doc("v1", "ConfigMap", "map", "")+doc("v1", "ConfigMap", "twice", ""))
+	if want := []string{"map twice", "twice"}; err != nil || !slices.Equal(c.applied, want) {
+		t.Errorf("applied %q, %v", c.applied, err)
 	}
 }
 

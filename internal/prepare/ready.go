@@ -20,6 +20,7 @@ import (
 
 const (
 	crdKind           = "CustomResourceDefinition.apiextensions.k8s.io"
+	jobKind           = "Job.batch"
 	readyPollInterval = 200 * time.Millisecond
 )
 
@@ -34,7 +35,7 @@ var awaited = map[string]struct {
 	"DaemonSet.apps":                    {true, checkStatus},
 	"StatefulSet.apps":                  {true, checkStatus},
 	"Deployment.apps":                   {true, checkDeployment},
-	"Job.batch":                         {true, checkJob},
+	jobKind:                             {true, checkJob},
 	"Pod":                               {true, checkPod},
 }
 
@@ -101,12 +102,16 @@ type state struct {
 
 func (s state) hasFailed() bool { return s.failed }
 
+// checker returns the current state of an object.
+type checker func(context.Context, object) state
+
 // unready returns the states of the objects that are not ready.
-func (r *run) unready(ctx context.Context, objects []object) []state {
-	states := xslices.Map(objects, func(o object) state { return r.stateOf(ctx, o) })
+func unready(ctx context.Context, objects []object, check checker) []state {
+	states := xslices.Map(objects, func(o object) state { return check(ctx, o) })
 	return slices.DeleteFunc(states, func(s state) bool { return s.why == "" })
 }
 
+// stateOf is the checker for built-in kinds. All others count as ready.
 func (r *run) stateOf(ctx context.Context, o object) state {
 	kind, ok := awaited[o.groupKind()]
 	if !ok {
@@ -119,8 +124,8 @@ func (r *run) stateOf(ctx context.Context, o object) state {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	live, err := r.Dynamic.Resource(cluster.ResourceOf(o.GroupVersionKind())).Namespace(namespace).Get(ctx, o.GetName(), metav1.GetOptions{})
-	if _, expires, _ := unstructured.NestedInt64(o.Object, "spec", "ttlSecondsAfterFinished"); expires && apierrors.IsNotFound(err) {
-		return state{object: o} // the Job finished and was deleted
+	if o.groupKind() == jobKind && apierrors.IsNotFound(err) {
+		return r.stateOfDeletedJob(o, namespace)
 	}
 	if err != nil {
 		return state{object: o, why: err.Error()}
@@ -129,10 +134,22 @@ func (r *run) stateOf(ctx context.Context, o object) state {
 	return state{o, live, why, failed}
 }
 
+func (r *run) stateOfDeletedJob(o object, namespace string) state {
+	last := r.jobs.lastState(namespace, o.GetName())
+	if last == nil {
+		return state{object: o, why: "it was deleted, and its result is not known"}
+	}
+	why, failed := checkJob(last)
+	if why != "" && !failed {
+		return state{object: o, live: last, why: "it was deleted before it completed", failed: true}
+	}
+	return state{object: o, live: last, why: why, failed: failed}
+}
+
 // waitReady waits until each object has become ready. It stops early if one fails or ctx is done.
-func (r *run) waitReady(ctx context.Context, objects []object) error {
+func (r *run) waitReady(ctx context.Context, objects []object, check checker) error {
 	for pace := wait.Every(readyPollInterval); ; {
-		pending := r.unready(ctx, objects)
+		pending := unready(ctx, objects, check)
 		if len(pending) == 0 {
 			return nil
 		}
@@ -142,7 +159,7 @@ func (r *run) waitReady(ctx context.Context, objects []object) error {
 		objects = xslices.Map(pending, func(s state) object { return s.object })
 		r.step.Detail(fmt.Sprintf("%s %s: %s", pending[0].GetKind(), pending[0].GetName(), pending[0].why))
 		if !pace.For(ctx) {
-			return cmp.Or(r.explain(ctx, objects), fmt.Errorf("waiting for %s: %w", objects[0], context.Cause(ctx)))
+			return cmp.Or(r.explain(ctx, objects, check), fmt.Errorf("waiting for %s: %w", objects[0], context.Cause(ctx)))
 		}
 	}
 }

@@ -50,6 +50,14 @@ var _ = Describe("kluster create", func() {
 		Expect(get(ctx, "configmaps", ".items[*].data.MODE")).To(Equal("dev"))
 	})
 
+	It("fails if a Job fails, although its TTL deletes it", limit, func(ctx SpecContext) {
+		archive, err := harness.ProgramImage(ctx, GinkgoT().TempDir(), "kluster.test/failing:v1", "package main\n\nfunc main() { panic(1) }\n")
+		Expect(err).NotTo(HaveOccurred())
+		r := k.Run(ctx, "create", name, "--load", archive, "--manifest", "testdata/failing-job.yaml")
+		Expect(r.Code).To(Equal(1), r.String())
+		Expect(r.Stderr).To(MatchRegexp(`Job migrate \(from .*\) failed: BackoffLimitExceeded`))
+	})
+
 	It("names a failing Deployment with its events, and keeps the cluster", limit, func(ctx SpecContext) {
 		r := k.Run(ctx, "create", name, "--manifest", "testdata/broken.yaml")
 		GinkgoWriter.Println(r.Stderr)

@@ -1,0 +1,104 @@
+package prepare
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/cluster"
+)
+
+// Rehearse renders the kustomizations and local charts without a cluster, and rejects broken ones.
+// It reports what it cannot check.
+func (j *Job) Rehearse(ctx context.Context, kubernetesVersion string) error {
+	for _, path := range allManifests(j.spec) {
+		if err := j.rehearseKustomization(ctx, j.manifests[path].kustomization); err != nil {
+			return &cluster.InputError{Err: err}
+		}
+	}
+	for _, chart := range allCharts(j.spec) {
+		if err := j.rehearseChart(ctx, chart, kubernetesVersion); err != nil {
+			return &cluster.InputError{Err: fmt.Errorf("rendering chart %s: %w", chart.Name, err)}
+		}
+	}
+	return nil
+}
+
+func (j *Job) rehearseKustomization(ctx context.Context, dir string) error {
+	if dir == "" {
+		return nil
+	}
+	command := hostKustomize()
+	if command == nil {
+		j.env.Reporter.Note("did not check kustomization %s: neither kubectl nor kustomize is in PATH", dir)
+		return nil
+	}
+	if _, err := kustomizeOnHost(ctx, command, dir); err != nil {
+		return fmt.Errorf("building kustomization %s: %w", dir, err)
+	}
+	return nil
+}
+
+func (j *Job) rehearseChart(ctx context.Context, chart v1alpha1.Chart, kubernetesVersion string) error {
+	for _, file := range chart.ValuesFiles {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		if err := yaml.Unmarshal(text, new(map[string]any)); err != nil {
+			return fmt.Errorf("parsing %s: %w", file, err)
+		}
+	}
+	if !filepath.IsAbs(chart.Chart) {
+		j.env.Reporter.Note("did not check chart %s: it would have to be downloaded", chart.Name)
+		return nil
+	}
+	args := []string{"template"}
+	if kubernetesVersion != "" {
+		args = append(args, "--kube-version="+kubernetesVersion)
+	}
+	_, err := j.runHelm(ctx, helmCall{args: slices.Concat(args, chartArgs(chart)), stdin: string(chart.Values)})
+	switch {
+	case err == nil:
+		return nil
+	case strings.Contains(err.Error(), "unknown flag") && len(chart.Args) > 0:
+		j.env.Reporter.Note("did not check chart %s: helm template does not take its args: %v", chart.Name, err)
+		return nil
+	case templateFailed.MatchString(err.Error()) && asksCluster(chart.Chart):
+		j.env.Reporter.Note("did not check chart %s: it reads from the cluster, and fails without one: %v", chart.Name, err)
+		return nil
+	}
+	return err
+}
+
+var (
+	templateFailed = regexp.MustCompile(`execution error at|executing "`)
+	clusterQuery   = regexp.MustCompile(`\blookup\s+["$.(]|\.Capabilities\.APIVersions`)
+)
+
+// asksCluster reports whether the templates in a chart's directory or archive depend on the cluster.
+func asksCluster(chart string) bool {
+	found := false
+	// Helm has read these files, so an error can only be a race.
+	chart, _ = filepath.EvalSymlinks(chart)
+	_ = filepath.WalkDir(chart, func(path string, _ fs.DirEntry, _ error) error {
+		text, _ := os.ReadFile(path)
+		if archive, err := gzip.NewReader(bytes.NewReader(text)); err == nil {
+			text, _ = io.ReadAll(archive)
+		}
+		found = found || clusterQuery.Match(text)
+		return nil
+	})
+	return found
+}
