@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 
@@ -41,6 +42,13 @@ func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]stri
 	if err != nil {
 		return nil, err
 	}
+	mounts := xslices.FlatMap(cfg.Nodes, func(n clusterconfig.Node) []clusterconfig.Mount { return n.Mounts })
+	for _, path := range xslices.Distinct(xslices.Map(mounts, func(m clusterconfig.Mount) string { return m.HostPath })) {
+		ids = append(ids, digestMount(path)...)
+	}
+	if cfg.Proxy == nil { // the nodes get the host's proxy
+		ids = append(ids, xslices.Distinct(xslices.Map(proxyVariables, setVariable))...)
+	}
 	images := xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, fallback) })
 	for _, ref := range xslices.Distinct(append(images, prepared.Images...)) {
 		lookUp := e.env.Provider.Image
@@ -54,6 +62,16 @@ func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]stri
 		ids = append(ids, cmp.Or(img.ID, ref))
 	}
 	return ids, nil
+}
+
+var proxyVariables = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "no_proxy"}
+
+// setVariable returns "NAME=VALUE", or "" if the variable is empty.
+func setVariable(name string) string {
+	if os.Getenv(name) == "" {
+		return ""
+	}
+	return name + "=" + os.Getenv(name)
 }
 
 // hash returns a digest of the values that is short enough for a cluster name.

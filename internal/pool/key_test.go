@@ -1,9 +1,11 @@
 package pool
 
 import (
+	"crypto/rand"
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/encode"
@@ -74,6 +76,57 @@ func TestKeyCoversThePrepareSection(t *testing.T) {
 		if key = keyOf(t, env, cfg); key == before {
 			t.Errorf("the key ignores the content of the %s", what)
 		}
+	}
+}
+
+func TestKeyCoversMountsAndTheProxy(t *testing.T) {
+	env, cfg, dir := clustertest.Env(t, clustertest.Engine(t)), clustertest.Config(t, "a", 1), t.TempDir()
+	policy := filepath.Join(t.TempDir(), "policy")
+	cfg.Nodes[0].Mounts = []clusterconfig.Mount{{HostPath: policy}, {HostPath: dir}, {HostPath: "/on/another/host"}}
+	write := func(file string) func() {
+		return func() {
+			if err := os.WriteFile(file, []byte(rand.Text()), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for _, test := range []struct {
+		what   string
+		change func()
+		counts bool
+	}{
+		{"a mounted file", write(policy), true},
+		{"a configuration file in a mounted directory", write(filepath.Join(dir, "scheduler.yaml")), true},
+		{"a log in a mounted directory", write(filepath.Join(dir, "audit.log")), false},
+		{"the host's proxy", func() { t.Setenv("HTTPS_PROXY", "http://"+rand.Text()) }, true},
+	} {
+		test.change()
+		before := keyOf(t, env, cfg)
+		test.change()
+		if changed := keyOf(t, env, cfg) != before; changed != test.counts {
+			t.Errorf("%s changes the key: %t, want %t", test.what, changed, test.counts)
+		}
+	}
+}
+
+// A reproducible build gives each archive the same modification time.
+func TestLargeFilesAreDigestedByContent(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "image.tar")
+	digestWith := func(last byte) string {
+		if err := os.WriteFile(file, append(make([]byte, 17<<20), last), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Chtimes(file, time.Unix(1, 0), time.Unix(1, 0)); err != nil {
+			t.Fatal(err)
+		}
+		digests, err := digestFiles(t.Context(), []string{file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return digests[0]
+	}
+	if digestWith('a') == digestWith('b') {
+		t.Error("different content has the same digest")
 	}
 }
 
