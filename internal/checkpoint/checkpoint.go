@@ -18,6 +18,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
@@ -65,14 +66,12 @@ type Node struct {
 
 func (n Node) String() string { return fmt.Sprintf("%s %v %s", n.Name, n.Addrs, n.Runtime) }
 
-func (i Info) volumesOf(node string) []string {
-	n, _ := xslices.Find(i.Nodes, func(n Node) bool { return n.Name == node })
-	return n.Volumes
-}
+// hostMounts holds the container paths of the nodes' extraMounts.
+type hostMounts []string
 
-// isMounted reports whether a directory is inside a host mount, or contains one.
-func (i Info) isMounted(dir string) bool {
-	return slices.ContainsFunc(i.Mounts, func(at string) bool { return cluster.Within(dir, at) || cluster.Within(at, dir) })
+// overlap reports whether a directory is inside a host mount, or contains one.
+func (m hostMounts) overlap(dir string) bool {
+	return slices.ContainsFunc(m, func(at string) bool { return cluster.Within(dir, at) || cluster.Within(at, dir) })
 }
 
 func mountsOf(config clusterconfig.Record) (paths []string) {
@@ -87,11 +86,14 @@ func mountsOf(config clusterconfig.Record) (paths []string) {
 // source is the state to return to. It comes from a checkpoint or from a snapshot.
 type source struct {
 	Info
-	title string // such as `checkpoint "base"`
-	db    *etcddb.DB
+	title   string // such as `checkpoint "base"`
+	db      *etcddb.DB
+	volumes savedVolumes
 	// restoreVolume replaces a volume's directory with the saved one.
-	restoreVolume func(ctx context.Context, n cluster.Member, dir string) error
+	restoreVolume func(context.Context, localvolume.Volume) error
 }
+
+func (s *source) goal() goal { return goal{newBaseline(stateOf(s.db)), s.volumes} }
 
 // target is a running cluster.
 type target struct {

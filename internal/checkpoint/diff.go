@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // Values of Change.Type.
@@ -17,7 +19,10 @@ const (
 	Deleted = "deleted"
 )
 
-// Change is an object that differs from a checkpoint.
+// volumeKind is the Change.Kind of a volume's directory, whose Name is "NODE:PATH".
+const volumeKind = "Volume"
+
+// Change is an object or a volume that differs from a checkpoint.
 type Change struct {
 	Type       string `json:"type"`
 	APIVersion string `json:"apiVersion,omitempty"`
@@ -62,22 +67,30 @@ func (d difference) change() Change {
 	return c
 }
 
-// changesOf converts differences to the sorted list that users see. It omits minor differences and
-// the API server's internal allocation records.
+// changesOf converts differences to the sorted list that users see.
 func changesOf(all []difference) []Change {
 	changes := []Change{}
 	for _, d := range all {
-		if !d.minor && !d.object().is("ranges/") { // the allocation of node ports
+		if !d.quiet && !d.object().is("ranges/") { // the allocation of node ports
 			changes = append(changes, d.change())
 		}
 	}
+	return sorted(changes)
+}
+
+func sorted(changes []Change) []Change {
 	slices.SortStableFunc(changes, func(a, b Change) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 	})
 	return changes
 }
 
-// Diff returns the objects that changed since a checkpoint, or since the newest one if name is empty.
+func (g goal) changes(seen *observation) []Change {
+	return sorted(append(changesOf(g.compare(seen.live)), g.volumeChanges(seen)...))
+}
+
+// Diff returns the objects and volumes that changed since a checkpoint, or since the newest one if
+// name is empty. It skips the volumes of nodes that are not running.
 func Diff(ctx context.Context, env *cluster.Env, clusterName, name string) ([]Change, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err
@@ -94,5 +107,16 @@ func Diff(ctx context.Context, env *cluster.Env, clusterName, name string) ([]Ch
 	if err != nil {
 		return nil, err
 	}
-	return changesOf(newBaseline(stateOf(s.db)).compare(live)), nil
+	seen := &observation{live: live, nodes: map[string]nodeState{}}
+	for _, n := range t.nodes {
+		if n.State != provider.StateRunning {
+			continue
+		}
+		dirs, err := localvolume.List(ctx, env, n.Node)
+		if err != nil {
+			return nil, err
+		}
+		seen.nodes[n.Name] = nodeState{volumes: dirs}
+	}
+	return s.goal().changes(seen), nil
 }

@@ -13,6 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
 
 // This file defines when a cluster equals a checkpoint. docs/reset.md states the same rules.
@@ -20,14 +22,9 @@ import (
 var (
 	// heartbeats are the etcd key prefixes of component liveness objects, which a reset ignores.
 	heartbeats = []string{"masterleases/", "peerserverleases/", "leases/kube-node-lease/", "leases/kube-system/apiserver-", "leases/kube-system/kube-", "storageversions/"}
-	// chatter lists the etcd key prefixes of objects that change constantly, such as Events. A
-	// reset deletes new ones, but otherwise ignores them.
-	chatter = []string{"events/", "leases/", "leasecandidates/"}
-	// liveStatus lists the kinds whose status Kubernetes derives from the running pods and nodes.
-	liveStatus = []string{
-		pods, nodes, "controllers/", "cronjobs/", "daemonsets/", "deployments/", "flowschemas/", "horizontalpodautoscalers/", "jobs/",
-		"poddisruptionbudgets/", "replicasets/", "resourcequotas/", "statefulsets/", "apiregistration.k8s.io/",
-	}
+	// chatter lists the etcd key prefixes of objects that change constantly. A reset deletes new
+	// ones without reporting them.
+	chatter = []string{"events/", leases, "leasecandidates/"}
 )
 
 // baseline holds the API objects saved in a checkpoint.
@@ -99,8 +96,11 @@ type difference struct {
 	saved, live *object
 	// fields lists the paths of the changed fields. It is empty for an added or deleted object.
 	fields []string
-	// minor is true for a difference, such as a new Event, that only a reset's first pass undoes.
-	minor bool
+	// once is true if only a reset's first pass undoes the difference. If it returns, a controller
+	// computes it.
+	once bool
+	// quiet is true if the difference is not reported.
+	quiet bool
 }
 
 func (d difference) object() *object {
@@ -111,34 +111,62 @@ func (d difference) object() *object {
 }
 
 // compare returns the differences from the live state, sorted by key.
-func (b *baseline) compare(live state) (all []difference) {
+func (b *baseline) compare(live state) []difference {
+	var all []difference
 	for _, key := range sets.List(sets.KeySet(b.state).Union(sets.KeySet(live))) {
-		d := difference{saved: b.state[key], live: live[key]}
-		both := d.saved != nil && d.live != nil
-		if both && bytes.Equal(d.saved.stored, d.live.stored) || b.isDerived(d.object()) {
-			continue
+		if d, differs := b.compareOne(b.state[key], live[key]); differs {
+			all = append(all, d)
 		}
-		switch {
-		case d.object().is(chatter...):
-			if d.minor = true; d.saved != nil {
-				continue
-			}
-		case both && d.saved.fields().Object == nil: // encrypted
-			d.fields = []string{"encrypted content"}
-		case both:
-			d.fields = changedFields("", essence(d.saved), essence(d.live))
-			if d.minor = len(d.fields) == 0; d.minor && (d.saved.is(liveStatus...) || d.saved.key == clusterInfo) {
-				continue
-			}
-		}
-		all = append(all, d)
 	}
 	return all
 }
 
+func (b *baseline) compareOne(saved, live *object) (d difference, differs bool) {
+	d = difference{saved: saved, live: live}
+	switch {
+	case saved != nil && live != nil && bytes.Equal(saved.stored, live.stored), b.isDerived(d.object()):
+		return d, false
+	case saved == nil:
+		d.once = live.is(chatter...)
+		d.quiet = d.once
+		return d, true
+	case saved.is(chatter...) && (!saved.is(leases) || b.isElection(saved.key)):
+		return d, false
+	case live == nil:
+		return d, true
+	case saved.fields().Object == nil:
+		d.fields = []string{"encrypted content"}
+		return d, true
+	}
+	return compareVersions(saved, live)
+}
+
+// compareVersions compares two versions of an object whose stored bytes differ.
+func compareVersions(saved, live *object) (d difference, differs bool) {
+	d = difference{saved: saved, live: live, fields: changedFields("", essence(saved), essence(live))}
+	if !maps.Equal(unknownFields(saved), unknownFields(live)) {
+		d.fields = append(d.fields, "fields that kluster does not know")
+	}
+	d.once = len(d.fields) == 0 || saved.is(leases)
+	d.fields = append(d.fields, changedStatus(saved, live)...)
+	if len(d.fields) > 0 {
+		return d, true
+	}
+	// Only timestamps, managedFields or a computed status differ.
+	d.quiet = true
+	return d, !saved.hasComputedStatus() && !saved.is(leases) && saved.key != clusterInfo
+}
+
+// unknownFields returns the fields outside the status that are newer than kluster's client-go.
+func unknownFields(o *object) map[string]string {
+	fields := relocate.UnknownFields(o.stored)
+	maps.DeleteFunc(fields, func(path, _ string) bool { return strings.HasPrefix(path, relocate.StatusPath) })
+	return fields
+}
+
 const clusterInfo = "configmaps/kube-public/cluster-info"
 
-// essence returns an object without the fields that comparisons ignore, such as its status.
+// essence returns an object without its status and the fields that comparisons ignore.
 func essence(o *object) map[string]any {
 	u := o.fields().DeepCopy()
 	delete(u.Object, "status")
@@ -153,6 +181,8 @@ func essence(o *object) map[string]any {
 			}
 		}
 		_ = unstructured.SetNestedSlice(u.Object, append([]any{}, taints...), "spec", "taints") // spec is a map
+	case o.is(leases):
+		unstructured.RemoveNestedField(u.Object, "spec", "renewTime")
 	case o.key == clusterInfo: // ignore cluster-info's signatures, which expire with their tokens
 		data, _ := u.Object["data"].(map[string]any)
 		maps.DeleteFunc(data, func(key string, _ any) bool { return strings.HasPrefix(key, "jws-") })

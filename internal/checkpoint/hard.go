@@ -29,14 +29,12 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 		return err
 	}
 	// If etcd is unreadable, seen.live is nil, so all pods look deleted and are restarted.
-	r.forgotten.Clear()
-	r.staged = r.plan(seen.live, r.compare(seen.live), r.toRestart(seen, r.restores(seen)))
-	r.staged.rearm = r.staged.rearm || seen.live == nil
-	r.stagedCleanups = r.cleanups(seen, r.staged)
-	if err := r.recordTodo(ctx, seen, r.staged); err != nil {
+	r.done = r.done.beforeHardReset()
+	r.staged = r.goal.undo(seen, r.done, r.goal.compare(seen.live))
+	if err := r.editTodo(ctx, "add_todo", r.staged.todo); err != nil {
 		return err
 	}
-	data, err := r.database(r.image(seen.live, r.staged.edits))
+	data, err := r.database(r.goal.image(seen.live, r.staged.edits))
 	if err != nil {
 		return err
 	}
@@ -96,7 +94,7 @@ func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
 
 // finishHard cleans up pods and volumes after an etcd restore, then undoes any remaining changes.
 func (r *reset) finishHard(ctx context.Context, step status.Step) error {
-	if err := r.finishPass(ctx, r.staged, r.stagedCleanups); err != nil {
+	if err := r.finishPass(ctx, r.staged); err != nil {
 		return err
 	}
 	why, err := r.converge(ctx, step)

@@ -1,5 +1,6 @@
+# shellcheck shell=bash
 # The parts of a reset that run in a node. The first argument names the function to call. The caller
-# defines list_dirs and etcdutl_restore.
+# defines list_volumes and etcdutl_restore.
 manifests=/etc/kubernetes/manifests
 # Each file in this directory names work that a reset has yet to do.
 todo=/var/lib/kubelet/kluster-reset
@@ -14,10 +15,10 @@ api_up() {
 	curl -sfk --noproxy '*' --max-time 5 -o /dev/null --cert $client.crt --key $client.key https://127.0.0.1:6443/readyz
 }
 
-# inspect ROOT... prints the running pods, the volume directories and any problems.
+# inspect prints the running pods, the volume directories and any problems.
 inspect() {
 	cgroups '[0-9a-f]{8}[-_][-_0-9a-f]{27}' | cut -d : -f 2 | sort -u
-	list_dirs "$@"
+	list_volumes || fail "cannot list the volumes"
 	[ -f $manifests/etcd.yaml ] || return 0
 	[ ! -d "$(etcd_flag data-dir)/restored" ] || echo half-restored
 	for name in "$todo"/*; do [ ! -f "$name" ] || echo "todo ${name##*/}"; done
@@ -34,7 +35,7 @@ drop_todo() { rm -f -- "${@/#/$todo/}"; }
 post_lines() {
 	local out
 	dir=$(mktemp -d) && trap 'rm -rf "$dir"' EXIT && split -l 1 -d -a 7 - "$dir/" || exit
-	out=$("$@" --fail-early -X POST -w '\n' -T "$dir/[0000000-$(ls "$dir" | tail -n 1)]" 2>&1) || fail "$(tail -n 2 <<<"$out")"
+	out=$("$@" --fail-early -X POST -w '\n' -T "$dir/[0000000-$(cd "$dir" && printf '%s\n' * | tail -n 1)]" 2>&1) || fail "$(tail -n 2 <<<"$out")"
 }
 
 # kill_pods UID... skips the grace period. It succeeds if the pods had no processes. conmon is
@@ -82,11 +83,13 @@ forget() {
 
 # clean "STOP..." "FORGET..." REARM DIR... stops pods and removes volume directories.
 clean() {
-	local stop=$1 forget=$2
+	local stop forget
+	read -ra stop <<<"$1"
+	read -ra forget <<<"$2"
 	# The MetalLB installer is part of the network agent, and runs once per start.
 	[ "$3" = false ] || { systemctl try-restart kluster-network && rm -f $todo/_rearm; } || exit
-	[ -z "$stop$forget" ] || await released $stop $forget
-	[ -z "$forget" ] || forget $forget
+	[ -z "$1$2" ] || await released "${stop[@]}" "${forget[@]}"
+	[ -z "$2" ] || forget "${forget[@]}"
 	rm -rf --one-file-system -- "${@:4}"
 }
 

@@ -7,14 +7,15 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/encoding/protowire"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // objects maps keys to YAML. A value that starts with "k8s:enc:" is stored as it is.
@@ -67,14 +68,22 @@ func TestCompare(t *testing.T) {
 			1,
 		},
 		"encrypted": {objects{"secrets/ns/a": "k8s:enc:1"}, objects{"secrets/ns/a": "k8s:enc:2"}, []string{"changed Secret ns/a (encrypted content)"}, 1},
-		"the status of a custom resource is restored, but not reported": {
-			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {a: 1}")}, objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {a: 2}")}, nil, 1,
+		"the status of a custom resource": {
+			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {a: 1}")},
+			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {a: 2}")},
+			[]string{"changed W ns/a (status.a)"},
+			1,
+		},
+		"a timestamp in a status is restored, but not reported": {
+			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {c: [{at: '2026-01-01T00:00:00Z'}]}")},
+			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {c: [{at: '2026-01-01T00:00:09Z'}]}")},
+			nil, 1,
 		},
 		"the status of a pod is left alone": {
 			objects{"pods/ns/a": manifest("Pod", "a", "", "status: {phase: Pending}")}, objects{"pods/ns/a": manifest("Pod", "a", "", "status: {phase: Running}")}, nil, 0,
 		},
 		"new events and leases are removed, but not reported": {
-			objects{"leases/ns/old": "{a: 1}"}, objects{"events/ns/a": "{}", "leases/ns/a": "{}", "leases/ns/old": "{a: 2}", "leases/kube-node-lease/a": "{}"}, nil, 2,
+			nil, objects{"events/ns/a": "{}", "leases/ns/a": "{}", "leases/kube-node-lease/a": "{}"}, nil, 2,
 		},
 		"condition taints": {
 			objects{"minions/a": manifest("Node", "a", "", "spec: {}")},
@@ -99,12 +108,12 @@ func TestCompare(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p, live := planner{baseline: newBaseline(c.saved.state(t))}, c.live.state(t)
+			p, live := newBaseline(c.saved.state(t)), c.live.state(t)
 			differences := p.compare(live)
 			if diff := cmp.Diff(c.changes, xslices.Map(changesOf(differences), Change.String)); diff != "" {
 				t.Error(diff)
 			}
-			if edits := p.plan(live, differences, nil).edits; len(edits) != c.edits {
+			if edits := p.plan(live, differences, restarts{}).edits; len(edits) != c.edits {
 				t.Errorf("got %d edits, want %d", len(edits), c.edits)
 			}
 		})
@@ -114,9 +123,9 @@ func TestCompare(t *testing.T) {
 func TestDeletedPodIsParkedUntilTheKubeletForgetsIt(t *testing.T) {
 	saved := objects{"pods/ns/p": manifest("Pod", "p", "uid: p", "spec: {nodeName: a, containers: [], "+withClaim+"}, status: {phase: Running, podIP: 10.0.0.1}")}
 	live := objects{"pods/ns/p": manifest("Pod", "p", "uid: p, deletionTimestamp: '2026-01-01T00:00:00Z'", "spec: {nodeName: a}")}.state(t)
-	p := planner{baseline: newBaseline(saved.state(t)), forgotten: sets.New[types.UID]()}
+	p, r := newBaseline(saved.state(t)), restarts{forgotten: sets.New[types.UID]()}
 	pass := func() (edit, *corev1.Pod) {
-		e := p.plan(live, p.compare(live), nil).edits[0]
+		e := p.plan(live, p.compare(live), r).edits[0]
 		live.add(root+e.key, e.value)
 		return e, as[corev1.Pod](live[e.key])
 	}
@@ -126,12 +135,12 @@ func TestDeletedPodIsParkedUntilTheKubeletForgetsIt(t *testing.T) {
 	if _, pod := pass(); pod.Spec.NodeName != "" {
 		t.Fatal("the pod was bound before the kubelet forgot it")
 	}
-	p.forgotten.Insert("p")
-	p.holdsPods = true
-	if edits := p.plan(live, p.compare(live), nil).edits; len(edits) > 0 {
+	r.forgotten.Insert("p")
+	r.holdsPods = true
+	if edits := p.plan(live, p.compare(live), r).edits; len(edits) > 0 {
 		t.Fatal("the pod was bound before its volumes were restored")
 	}
-	p.holdsPods = false
+	r.holdsPods = false
 	if e, pod := pass(); pod.Spec.NodeName != "a" || pod.UID != "p" || pod.Status.Phase != corev1.PodPending || pod.Status.PodIP != "" || e.replace {
 		t.Fatalf("the last pass stored %s, replace=%v", e.value, e.replace)
 	}
@@ -180,16 +189,17 @@ func TestCSIDriverRunsAgainBeforeItsUsersAreForgotten(t *testing.T) {
 		"pods/ns/app":    manifest("Pod", "app", "uid: app", "spec: {nodeName: a, containers: [], "+withClaim+"}"),
 		"pods/ns/driver": manifest("Pod", "driver", "uid: driver", "spec: {nodeName: a, containers: []}"),
 	}
-	p, live := planner{baseline: newBaseline(saved.state(t)), forgotten: sets.New[types.UID](), holdsPods: true}, state{}
+	p, live := newBaseline(saved.state(t)), state{}
+	r := restarts{forgotten: sets.New[types.UID](), holdsPods: true}
 	for _, want := range []types.UID{"driver", "app"} {
-		next := p.plan(live, p.compare(live), nil)
+		next := p.plan(live, p.compare(live), r)
 		if len(next.parked) != 1 || next.parked[0].UID != want {
 			t.Fatalf("forgets %v, want %s", next.parked, want)
 		}
 		for _, e := range next.edits {
 			live.add(root+e.key, e.value)
 		}
-		p.forgotten.Insert(want)
+		r.forgotten.Insert(want)
 	}
 	if live["pods/ns/driver"].text("spec", "nodeName") != "a" {
 		t.Error("the driver is still parked")
@@ -225,23 +235,34 @@ func TestTransactions(t *testing.T) {
 	}
 }
 
-func TestCleanupsSpareSavedPodsVolumesAndHostMounts(t *testing.T) {
-	const dir = "/var/local-path-provisioner/"
-	r := &reset{
-		target:  &target{nodes: []cluster.Member{{Node: provider.Node{Name: "a"}}}},
-		planner: planner{baseline: newBaseline(objects{"pods/ns/p": manifest("Pod", "p", "uid: saved", "")}.state(t))},
-		from: &source{Info: Info{
-			Nodes: []Node{{Name: "a", Volumes: []string{dir + "saved", dir + "lost"}}}, Mounts: []string{dir + "mine", dir + "outer/inner"},
-		}},
+// storedPod returns a pod in etcd's protobuf encoding, with a field that no Kubernetes version has.
+func storedPod(t *testing.T, unknown string) state {
+	t.Helper()
+	pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p", Namespace: "ns", UID: "p"}, Spec: corev1.PodSpec{NodeName: "a"}}
+	raw, err := pod.Marshal()
+	if err != nil {
+		t.Fatal(err)
 	}
-	has := parseNodeState("podsaved\npodnew\n/etc\n" + dir + "saved\n" + dir + "new\n" + dir + "mine\n" + dir + "outer\n")
-	seen := &observation{nodes: map[string]nodeState{"a": has}}
-	// A volume is restored only after the pass that stops the new pod.
-	for _, want := range []cleanup{{stop: []string{"new"}, remove: []string{dir + "new"}}, {restore: []string{dir + "lost"}}} {
-		_, work := r.nextPass(seen, nil)
-		if diff := cmp.Diff(want, work["a"], cmp.AllowUnexported(cleanup{})); diff != "" {
-			t.Error(diff)
+	raw = protowire.AppendString(protowire.AppendTag(raw, 999, protowire.BytesType), unknown)
+	envelope, err := (&runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: "v1", Kind: "Pod"}, Raw: raw}).Marshal()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := state{}
+	s.add(root+"pods/ns/p", append([]byte("k8s\x00"), envelope...))
+	return s
+}
+
+func TestUnknownFieldsAreComparedAndRestored(t *testing.T) {
+	for want, live := range map[string]state{"changed Pod ns/p (fields that kluster does not know)": storedPod(t, "changed"), "deleted Pod ns/p": {}} {
+		w := newWorld(t, objects{}, nil)
+		w.goal.baseline, w.seen.live = newBaseline(storedPod(t, "saved value")), live
+		if got := fmt.Sprint(w.goal.changes(w.seen)); got != "["+want+"]" {
+			t.Errorf("got %s, want %s", got, want)
 		}
-		seen.nodes["a"] = parseNodeState(dir + "saved")
+		passes := w.run(nil)
+		if stored := string(live["pods/ns/p"].stored); passes[len(passes)-1] != "finished" || !strings.Contains(stored, "saved value") {
+			t.Errorf("%s: after %q, etcd has %q", want, passes, stored)
+		}
 	}
 }

@@ -10,9 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -43,27 +40,42 @@ type Result struct {
 	Reason string `json:"reason,omitempty"`
 	// Changes lists what was undone. It is empty if etcd was unreadable.
 	Changes []Change `json:"changes"`
-	Seconds float64  `json:"seconds"`
+	// Volumes lists the volumes that were deleted, restored or kept.
+	Volumes []VolumeResult `json:"volumes,omitempty"`
+	// NodesWithoutData lists the nodes that were not running when a snapshot was saved.
+	NodesWithoutData []string `json:"nodesWithoutData,omitempty"`
+	Seconds          float64  `json:"seconds"`
 }
+
+// VolumeResult says what a reset did with a volume's directory on a node.
+type VolumeResult struct {
+	Action VolumeAction `json:"action"`
+	Node   string       `json:"node"`
+	Path   string       `json:"path"`
+}
+
+// VolumeAction is what a reset did with a volume.
+type VolumeAction string
+
+// A volume is kept if the saved state neither has it nor proves that it is new. It is restored empty
+// if it is missing and the snapshot has no volume data.
+const (
+	VolumeDeleted       VolumeAction = "deleted"
+	VolumeRestored      VolumeAction = "restored"
+	VolumeRestoredEmpty VolumeAction = "restored-empty"
+	VolumeKept          VolumeAction = "kept"
+)
 
 // reset holds the state of one reset.
 type reset struct {
 	*target
-	planner
 	from   *source
+	goal   goal
+	done   progress
 	result Result
+
 	early  *observation // cluster state prefetched while the checkpoint loaded; nil once used
-
-	// fresh is true until the first iteration of the reset loop ends. staleVolumes is true while the
-	// volume restore requested with --volumes is pending.
-	fresh, staleVolumes bool
-	// newEndpoints is true if the reset wrote pods or Services, and so must wait for kube-proxy.
-	newEndpoints bool
-	// written is the time of the most recent etcd edit.
-	written time.Time
-
-	staged         plan // of a hard reset
-	stagedCleanups map[string]cleanup
+	staged pass         // the pass whose edits a hard reset writes to the new etcd data
 }
 
 var resetPlan = []steps.Step[*reset]{
@@ -72,7 +84,7 @@ var resetPlan = []steps.Step[*reset]{
 	{Name: "swap etcd", When: (*reset).isHard, Run: steps.Quiet((*reset).swapEtcd)},
 	{Name: "control plane", Title: "Restarting the control plane", When: (*reset).isHard, Run: (*reset).waitControlPlanes},
 	{Name: "compare", Title: "Comparing with the checkpoint", When: (*reset).isHard, Run: (*reset).finishHard},
-	{Name: "services", When: func(r *reset) bool { return r.newEndpoints }, Run: steps.Quiet((*reset).waitProxies)},
+	{Name: "services", When: func(r *reset) bool { return r.done.newEndpoints }, Run: steps.Quiet((*reset).waitProxies)},
 }
 
 func (r *reset) isHard() bool { return r.result.Hard }
@@ -120,13 +132,13 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load loader) (
 		return nil, err
 	}
 	defer unlock()
-	r := &reset{target: t, fresh: true}
+	r := &reset{target: t}
 	if err := r.begin(ctx, load); err != nil {
 		return nil, err
 	}
 	from := r.from
-	r.staleVolumes = opt.Volumes && slices.ContainsFunc(from.Nodes, func(n Node) bool { return len(n.Volumes) > 0 })
-	r.planner = planner{baseline: newBaseline(stateOf(from.db)), forgotten: sets.New[types.UID]()}
+	r.goal = from.goal()
+	r.done.allVolumesStale = opt.Volumes && slices.ContainsFunc(from.Nodes, func(n Node) bool { return len(n.Volumes) > 0 })
 	r.result = Result{Cluster: t.name, Checkpoint: from.Name, Hard: opt.Hard}
 	if opt.Hard {
 		r.result.Reason = "requested"
@@ -137,6 +149,7 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load loader) (
 	if r.result.Changes == nil {
 		r.result.Changes = []Change{}
 	}
+	r.result.Volumes = xslices.Distinct(r.result.Volumes)
 	r.result.Seconds = time.Since(began).Seconds()
 	return &r.result, nil
 }

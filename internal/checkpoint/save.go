@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/snapshot"
@@ -62,11 +62,22 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 }
 
 // SaveCreated saves the "created" checkpoint during cluster creation. It does not lock the cluster.
-func SaveCreated(ctx context.Context, env *cluster.Env, name string) error {
+// If the cluster may run operators, it first waits until they stop changing objects.
+func SaveCreated(ctx context.Context, env *cluster.Env, name string, mayRunOperators bool) error {
 	t, err := open(ctx, env, name)
-	if err == nil {
-		_, err = t.save(ctx, Info{Name: Created})
+	if err != nil {
+		return err
 	}
+	if mayRunOperators {
+		busy, err := awaitQuiet(ctx, t.read)
+		if err != nil {
+			return err
+		}
+		if busy != "" {
+			t.Reporter.Note("warning: objects are still changing after %s (%s); a reset to checkpoint %q may fail", quietTimeout, busy, Created)
+		}
+	}
+	_, err = t.save(ctx, Info{Name: Created})
 	return err
 }
 
@@ -118,41 +129,38 @@ func (t *target) mounts(ctx context.Context) ([]string, error) {
 	return mountsOf(config), err
 }
 
-// capture copies etcd and the volumes while the pods that write to the volumes are frozen.
-func (t *target) capture(ctx context.Context, info *Info) (db *etcddb.DB, err error) {
-	seen, err := t.inspectNodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	info.Nodes = nil
-	frozen := map[string][]string{}
-	for _, n := range t.nodes {
-		node := nodeOf(n)
-		for _, r := range t.replaced {
-			if r.Node == n.Name {
-				node.Replaced = append(node.Replaced, r.Name)
-			}
-		}
-		for _, dir := range xslices.Filter(seen[n.Name].volumes, info.isMounted) {
-			t.Reporter.Note("skipping volume %s on %s: a node mounts that path from the host", dir, n.Name)
-		}
-		if node.Volumes = slices.DeleteFunc(seen[n.Name].volumes, info.isMounted); len(node.Volumes) > 0 {
-			frozen[n.ID] = xslices.Map(node.Volumes, path.Base)
-		}
-		info.Nodes = append(info.Nodes, node)
-	}
-	err = snapshot.WhileFrozen(ctx, t.Env, frozen, func() error {
-		if db, err = t.copyEtcd(ctx); err != nil {
+// capture copies etcd and the volumes, and records the nodes in info.
+func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
+	var db *etcddb.DB
+	copied, err := localvolume.Capture{
+		Nodes:       cluster.MachinesIn(t.nodes),
+		Freeze:      true,
+		IsHostMount: func(v localvolume.Volume) bool { return hostMounts(info.Mounts).overlap(v.Dir) },
+		CopyEtcd: func(ctx context.Context) (err error) {
+			db, err = t.copyEtcd(ctx)
 			return err
-		}
-		return xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n cluster.Member) (err error) {
-			if dirs := info.volumesOf(n.Name); len(dirs) > 0 {
-				_, err = t.store(ctx, n, nil, append([]string{"save_volumes", info.ID}, dirs...)...)
-			}
-			return err
-		})
-	})
+		},
+		CopyVolume: func(ctx context.Context, v localvolume.Volume) error {
+			return v.ArchiveInNode(ctx, t.Env, archiveOf(info.ID, v))
+		},
+	}.Run(ctx, t.Env)
+	info.Nodes = xslices.Map(t.nodes, func(n cluster.Member) Node { return t.record(n, copied) })
 	return db, err
+}
+
+func (t *target) record(n cluster.Member, copied []localvolume.Volume) Node {
+	node := nodeOf(n)
+	for _, r := range t.replaced {
+		if r.Node == n.Name {
+			node.Replaced = append(node.Replaced, r.Name)
+		}
+	}
+	for _, v := range copied {
+		if v.Node.Name == n.Name {
+			node.Volumes = append(node.Volumes, v.Dir)
+		}
+	}
+	return node
 }
 
 func (t *target) copyEtcd(ctx context.Context) (*etcddb.DB, error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -19,7 +20,12 @@ func Restore(ctx context.Context, env *cluster.Env, from *snapshotfmt.Snapshot, 
 	if opt.Volumes && !from.Content.VolumeData {
 		return nil, failure.New(fmt.Sprintf("snapshot %q was saved without volume data", from.Content.Name), failure.Exit(failure.CodeUsage), failure.Hint("omit --volumes"))
 	}
-	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) { return t.loadSnapshot(ctx, from) })
+	result, err := run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) { return t.loadSnapshot(ctx, from) })
+	if err != nil {
+		return nil, err
+	}
+	result.NodesWithoutData = from.Content.NodesWithoutData()
+	return result, nil
 }
 
 func (t *target) loadSnapshot(ctx context.Context, from *snapshotfmt.Snapshot) (*source, error) {
@@ -35,24 +41,34 @@ func (t *target) loadSnapshot(ctx context.Context, from *snapshotfmt.Snapshot) (
 	if s.Info, err = infoOf(from); err != nil {
 		return nil, err
 	}
-	mounts, err := t.mounts(ctx)
-	if s.Mounts = mounts; err != nil {
+	s.Mounts, err = t.mounts(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if v, ok := xslices.Find(from.Content.Volumes, func(v snapshotfmt.Volume) bool { return s.isMounted(v.Path) }); ok {
+	s.volumes = volumesOf(from.Content, s.Info)
+	if v, ok := xslices.Find(from.Content.Volumes, func(v snapshotfmt.Volume) bool { return s.volumes.mounts.overlap(v.Path) }); ok {
 		return nil, &cluster.InputError{Err: fmt.Errorf("volume %s of the snapshot conflicts with a host mount", v.Path)}
 	}
-	s.restoreVolume = func(ctx context.Context, n cluster.Member, dir string) error {
-		v, _ := xslices.Find(from.Content.Volumes, func(v snapshotfmt.Volume) bool { return v.Node == n.Name && v.Path == dir })
-		return from.Unpack(ctx, v.Blob, func(r io.Reader) error {
-			_, err := t.store(ctx, n, r, "restore_volume", dir)
-			return err
-		})
+	s.restoreVolume = func(ctx context.Context, v localvolume.Volume) error {
+		saved, _ := xslices.Find(from.Content.Volumes, func(saved snapshotfmt.Volume) bool { return saved.Node == v.Node.Name && saved.Path == v.Dir })
+		return from.Unpack(ctx, saved.Blob, func(r io.Reader) error { return v.Restore(ctx, t.Env, r) })
 	}
 	return s, from.Unpack(ctx, from.Content.Etcd, func(r io.Reader) (err error) {
 		s.db, err = etcddb.Open(r, t.CacheDir)
 		return err
 	})
+}
+
+func volumesOf(content snapshotfmt.Content, info Info) savedVolumes {
+	saved := info.savedVolumes()
+	saved.hasData = content.VolumeData
+	for _, n := range content.Nodes {
+		// An older snapshot does not say whether it skipped a node, but it has no volume of one that it did.
+		if n.Data != snapshotfmt.DataSaved && len(saved.dirs[n.Name]) == 0 {
+			saved.listed.Delete(n.Name)
+		}
+	}
+	return saved
 }
 
 func infoOf(from *snapshotfmt.Snapshot) (Info, error) {

@@ -2,7 +2,6 @@ package checkpoint
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 
@@ -17,16 +16,20 @@ import (
 
 // root is the prefix of the API server's keys in etcd. The other constants are relative to it.
 const (
-	root           = "/registry/"
-	claims         = "persistentvolumeclaims/"
-	crds           = "apiextensions.k8s.io/customresourcedefinitions/"
-	csiDrivers     = "csidrivers/"
-	endpointSlices = "endpointslices/"
-	namespaces     = "namespaces/"
-	nodes          = "minions/"
-	pods           = "pods/"
-	services       = "services/specs/"
-	volumes        = "persistentvolumes/"
+	root             = "/registry/"
+	claims           = "persistentvolumeclaims/"
+	configMaps       = "configmaps/"
+	crds             = "apiextensions.k8s.io/customresourcedefinitions/"
+	csiDrivers       = "csidrivers/"
+	endpointSlices   = "endpointslices/"
+	leases           = "leases/"
+	namespaces       = "namespaces/"
+	nodes            = "minions/"
+	pods             = "pods/"
+	secrets          = "secrets/"
+	services         = "services/specs/"
+	snapshotContents = "snapshot.storage.k8s.io/volumesnapshotcontents/"
+	volumes          = "persistentvolumes/"
 )
 
 // state holds a cluster's objects by key, relative to root.
@@ -48,11 +51,12 @@ func (s state) add(key string, value []byte) {
 
 // under returns the objects whose keys have one of the prefixes, sorted by key.
 func (s state) under(prefixes ...string) (found []*object) {
-	for _, key := range slices.Sorted(maps.Keys(s)) {
-		if s[key].is(prefixes...) {
-			found = append(found, s[key])
+	for _, o := range s {
+		if o.is(prefixes...) {
+			found = append(found, o)
 		}
 	}
+	slices.SortFunc(found, func(a, b *object) int { return strings.Compare(a.key, b.key) })
 	return found
 }
 
@@ -64,8 +68,10 @@ type object struct {
 	decoded *unstructured.Unstructured
 }
 
-func (o *object) is(prefixes ...string) bool {
-	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(o.key, p) })
+func (o *object) is(prefixes ...string) bool { return hasPrefix(o.key, prefixes...) }
+
+func hasPrefix(key string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
 }
 
 // fields returns the decoded object. It is empty if the object is encrypted.
@@ -98,10 +104,12 @@ func as[T any](o *object) *T {
 	return typed
 }
 
-// toStored encodes an object as JSON, which the API server can read for every resource.
-func toStored(o runtime.Object) []byte {
-	text, _ := json.Marshal(o) // it was decoded from JSON
-	return text
+// edited returns the value to store for an edited copy of o.fields().
+func (o *object) edited(fields *unstructured.Unstructured) []byte {
+	// Neither call can fail, because fields came from decoding o.
+	text, _ := json.Marshal(fields.Object)
+	value, _ := relocate.Edited(o.stored, text)
+	return value
 }
 
 // unsettled describes an object that a controller is about to act on, or returns "" if there is none.

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -22,11 +22,19 @@ import (
 //go:embed store.sh
 var storeScript string
 
+// storeDir is the directory in which a node stores checkpoints.
+const storeDir = "/var/lib/kubelet/kluster-checkpoints"
+
+// archiveOf returns the file in a node that holds a checkpoint's copy of a volume.
+func archiveOf(checkpointID string, v localvolume.Volume) string {
+	return storeDir + "/volumes/" + checkpointID + v.Dir + ".tar"
+}
+
 // store calls a function of store.sh in a node.
 func (t *target) store(ctx context.Context, n cluster.Member, stdin io.Reader, args ...string) ([]byte, error) {
-	const functions = `archive() { ` + snapshot.TarCommand + ` "$@"; }; extract() { ` + snapshot.ExtractCommand + ` "$@"; }` + "\n"
+	args = append([]string{storeDir}, args...)
 	var out bytes.Buffer
-	if err := t.RunScript(ctx, n.ID, functions+storeScript, provider.Command{Args: args, Stdin: stdin, Stdout: &out}); err != nil {
+	if err := t.RunScript(ctx, n.ID, storeScript, provider.Command{Args: args, Stdin: stdin, Stdout: &out}); err != nil {
 		return nil, fmt.Errorf("%s: %w", n.Name, err)
 	}
 	return out.Bytes(), nil
@@ -90,9 +98,9 @@ func (t *target) loadWith(ctx context.Context, function, name string) (*source, 
 	if err != nil {
 		return nil, err
 	}
-	s.restoreVolume = func(ctx context.Context, n cluster.Member, dir string) error {
-		_, err := t.store(ctx, n, nil, "restore_volume", dir, s.ID)
-		return err
+	s.volumes = s.savedVolumes()
+	s.restoreVolume = func(ctx context.Context, v localvolume.Volume) error {
+		return v.RestoreInNode(ctx, t.Env, archiveOf(s.ID, v))
 	}
 	return s, nil
 }
@@ -102,7 +110,7 @@ func decode(file []byte, scratch string) (s *source, err error) {
 	head, db, _ := bytes.Cut(file, []byte("\n"))
 	s = &source{}
 	if err := json.Unmarshal(head, &s.Info); err != nil {
-		return nil, failure.With(fmt.Errorf("the checkpoint is damaged: %w", err), failure.Hint("find it with kluster checkpoint --list, and delete it with --delete"))
+		return nil, failure.With(fmt.Errorf("the checkpoint is damaged: %w", err), failure.Hint("find it with kluster checkpoint list, and remove it with kluster checkpoint delete"))
 	}
 	s.title = fmt.Sprintf("checkpoint %q", s.Name)
 	if s.Version != Version {

@@ -1,14 +1,134 @@
 package checkpoint
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
 )
+
+// savedVolumes is what a checkpoint or snapshot knows about the nodes' volumes.
+type savedVolumes struct {
+	// dirs holds the saved volume directories, by node name.
+	dirs map[string][]string
+	// listed holds the nodes of which dirs has every volume.
+	listed sets.Set[string]
+	// hasData is false if the volumes were saved as empty directories.
+	hasData bool
+	mounts  hostMounts
+}
+
+func (i Info) savedVolumes() savedVolumes {
+	saved := savedVolumes{dirs: map[string][]string{}, listed: sets.New[string](), hasData: true, mounts: i.Mounts}
+	for _, n := range i.Nodes {
+		saved.dirs[n.Name] = n.Volumes
+		saved.listed.Insert(n.Name)
+	}
+	return saved
+}
+
+// isNew reports whether the saved state proves that a volume did not exist yet. Only such a volume
+// may be deleted.
+func (g goal) isNew(node, dir string) bool {
+	return g.isUnsaved(node, dir) && g.listed.Has(node) && !g.refersTo(dir)
+}
+
+func (g goal) isUnsaved(node, dir string) bool {
+	return !slices.Contains(g.dirs[node], dir) && !g.mounts.overlap(dir)
+}
+
+// refersTo reports whether a saved PersistentVolume or VolumeSnapshotContent has its data in dir.
+func (b *baseline) refersTo(dir string) bool {
+	if b.state[volumes+volumeOf(dir)] != nil {
+		return true
+	}
+	for _, o := range b.under(volumes, snapshotContents) {
+		for _, handle := range []string{o.text("spec", "csi", "volumeHandle"), o.text("status", "snapshotHandle"), o.text("spec", "source", "snapshotHandle")} {
+			if path.Base(handle) == path.Base(dir) {
+				return true
+			}
+		}
+		for _, at := range []string{o.text("spec", "hostPath", "path"), o.text("spec", "local", "path")} {
+			if at != "" && (cluster.Within(at, dir) || cluster.Within(dir, at)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// restores returns the volumes to restore, by node name. An existing volume is never replaced with an
+// empty one.
+func (g goal) restores(seen *observation, done progress) map[string]cleanup {
+	all := map[string]cleanup{}
+	stale := slices.Concat(g.deletedVolumes(seen.live), seen.todo)
+	for node, dirs := range g.dirs {
+		needed := xslices.Filter(dirs, func(dir string) bool {
+			isMissing := !slices.Contains(seen.nodes[node].volumes, dir)
+			isStale := done.allVolumesStale || slices.Contains(stale, volumeOf(dir))
+			return isMissing || isStale && g.hasData
+		})
+		if len(needed) > 0 {
+			all[node] = cleanup{restore: needed}
+		}
+	}
+	return all
+}
+
+// volumeChanges returns the volumes that were added or deleted on the nodes that were seen.
+func (g goal) volumeChanges(seen *observation) []Change {
+	var changes []Change
+	for node, n := range seen.nodes {
+		for _, dir := range n.volumes {
+			if g.isNew(node, dir) {
+				changes = append(changes, Change{Type: Added, Kind: volumeKind, Name: node + ":" + dir})
+			}
+		}
+		for _, dir := range g.dirs[node] {
+			if !slices.Contains(n.volumes, dir) {
+				changes = append(changes, Change{Type: Deleted, Kind: volumeKind, Name: node + ":" + dir})
+			}
+		}
+	}
+	return changes
+}
+
+// keptVolumes returns the volumes that the saved state lacks, but does not prove to be new.
+func (g goal) keptVolumes(seen *observation) []VolumeResult {
+	var kept []VolumeResult
+	for _, node := range slices.Sorted(maps.Keys(seen.nodes)) {
+		for _, dir := range seen.nodes[node].volumes {
+			if g.isUnsaved(node, dir) && !g.isNew(node, dir) {
+				kept = append(kept, VolumeResult{Action: VolumeKept, Node: node, Path: dir})
+			}
+		}
+	}
+	return kept
+}
+
+// volumeActions returns the volumes that a pass deletes and restores.
+func (g goal) volumeActions(p pass) []VolumeResult {
+	restoreAction := VolumeRestored
+	if !g.hasData {
+		restoreAction = VolumeRestoredEmpty
+	}
+	var actions []VolumeResult
+	for _, node := range slices.Sorted(maps.Keys(p.cleanups)) {
+		for _, dir := range p.cleanups[node].remove {
+			actions = append(actions, VolumeResult{Action: VolumeDeleted, Node: node, Path: dir})
+		}
+		for _, dir := range p.cleanups[node].restore {
+			actions = append(actions, VolumeResult{Action: restoreAction, Node: node, Path: dir})
+		}
+	}
+	return actions
+}
 
 // isProvisioner reports whether a pod provisions kluster's local volumes.
 func isProvisioner(pod *corev1.Pod) bool {
@@ -27,12 +147,18 @@ func claimKey(volume *object) string {
 }
 
 // deletedVolumes returns the checkpoint's volumes whose data a provisioner may be deleting.
-func (r *reset) deletedVolumes(live state) (names []string) {
-	gone := func(key string) bool { return live != nil && isGone(difference{saved: r.state[key], live: live[key]}) }
-	for _, dir := range xslices.FlatMap(r.from.Nodes, func(n Node) []string { return n.Volumes }) {
-		v := r.state[volumes+volumeOf(dir)]
-		if v != nil && v.text("spec", "persistentVolumeReclaimPolicy") == string(corev1.PersistentVolumeReclaimDelete) &&
-			(gone(claimKey(v)) || gone(namespaces+v.text("spec", "claimRef", "namespace"))) {
+func (g goal) deletedVolumes(live state) []string {
+	if live == nil {
+		return nil
+	}
+	gone := func(key string) bool { return isGone(difference{saved: g.state[key], live: live[key]}) }
+	var names []string
+	for _, dir := range slices.Concat(slices.Collect(maps.Values(g.dirs))...) {
+		v := g.state[volumes+volumeOf(dir)]
+		if v == nil || v.text("spec", "persistentVolumeReclaimPolicy") != string(corev1.PersistentVolumeReclaimDelete) {
+			continue
+		}
+		if gone(claimKey(v)) || gone(namespaces+v.text("spec", "claimRef", "namespace")) {
 			names = append(names, volumeOf(dir))
 		}
 	}

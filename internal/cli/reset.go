@@ -90,7 +90,21 @@ func addResetFlags(cmd *cobra.Command, opt *checkpoint.ResetOptions, output *com
 	command.AddChoice(cmd, output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 }
 
+// volumeMessages holds formats that take a volume's path and node.
+var volumeMessages = map[checkpoint.VolumeAction]string{
+	checkpoint.VolumeDeleted:       "deleted the new volume %s on %s",
+	checkpoint.VolumeRestored:      "restored volume %s on %s",
+	checkpoint.VolumeRestoredEmpty: "warning: restored volume %s on %s without its data, because the snapshot was saved without --volumes",
+	checkpoint.VolumeKept:          "warning: left volume %s on %s unchanged, because it was not saved and may not be new",
+}
+
 func (a *app) printReset(r *checkpoint.Result, format string) error {
+	for _, node := range r.NodesWithoutData {
+		a.Reporter().Note("warning: the snapshot has no volumes of %s, which was not running when it was saved", node)
+	}
+	for _, v := range r.Volumes {
+		a.Reporter().Note(volumeMessages[v.Action], v.Path, v.Node)
+	}
 	how := "undid " + status.Count(len(r.Changes), "change")
 	if r.Hard {
 		how = "restored etcd: " + r.Reason

@@ -174,6 +174,9 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 	if from := c.opt.From; from != nil && len(from.Content.Replaced()) > 0 {
 		c.Note("the snapshot does not contain the local builds of " + strings.Join(from.Content.Replaced(), ", ") + "; install them again with kluster component")
 	}
+	if from := c.opt.From; from != nil && len(from.Content.NodesWithoutData()) > 0 {
+		c.Note("the snapshot does not contain the volumes and images of " + strings.Join(from.Content.NodesWithoutData(), ", ") + ", which did not run when it was saved")
+	}
 	c.noteRuntimes()
 	nodes, err := c.Env.Nodes(ctx, c.Cfg.Name)
 	if err != nil {

@@ -7,10 +7,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
-	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -38,8 +38,6 @@ func (c *creation) checkVolumes() error {
 	return nil
 }
 
-const extractVolume = snapshot.ExtractCommand + ` -C / -- "$1" && cat >/dev/null`
-
 // restoreVolumes copies the snapshot's volume data to the nodes. It then writes a marker file that
 // etcd's startup waits for, so that no pod runs before its data is complete.
 func (c *creation) restoreVolumes(ctx context.Context) error {
@@ -60,11 +58,10 @@ func (c *creation) fillVolumes(ctx context.Context, config clusterconfig.Node) e
 		return err
 	}
 	for _, v := range volumes {
-		err := c.opt.From.Unpack(ctx, v.Blob, func(r io.Reader) error {
-			return c.RunScript(ctx, n.ID, extractVolume, provider.Command{Args: []string{v.Path[1:]}, Stdin: r, Bulk: true})
-		})
+		volume := localvolume.Volume{Node: n, Dir: v.Path}
+		err := c.opt.From.Unpack(ctx, v.Blob, func(r io.Reader) error { return volume.Restore(ctx, c.Env, r) })
 		if err != nil {
-			return fmt.Errorf("restoring %s: %w", v.Path, err)
+			return err
 		}
 	}
 	return nil

@@ -6,13 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"path"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -21,35 +19,23 @@ import (
 
 // capture copies etcd and the volumes while the pods that write to the volumes are frozen.
 func (s *saver) capture(ctx context.Context, step status.Step) (err error) {
-	if err := s.findVolumes(ctx); err != nil {
-		return err
-	}
 	member, err := s.findEtcdMember(ctx)
 	if err != nil {
 		return err
 	}
 	s.content.Created = time.Now().UTC().Truncate(time.Second)
+	s.volumes, err = localvolume.Capture{
+		Nodes:       cluster.MachinesIn(s.running),
+		Freeze:      s.opt.Volumes,
+		IsHostMount: s.isHostMount,
+		CopyEtcd:    func(ctx context.Context) error { return s.copyEtcd(ctx, member) },
+		CopyVolume:  s.copyVolume,
+	}.Run(ctx, s.Env)
 	if len(s.volumes) > 0 && !s.opt.Volumes {
 		step.Note("%s will be empty after a restore; use --volumes to include the data", status.Count(len(s.volumes), "volume"))
 	}
-	dirs := map[string][]string{}
-	for _, v := range s.volumes {
-		if s.opt.Volumes {
-			dirs[v.node.ID] = append(dirs[v.node.ID], path.Base(v.path))
-		}
-	}
-	return WhileFrozen(ctx, s.Env, dirs, func() error {
-		group, ctx := errgroup.WithContext(ctx)
-		group.SetLimit(parallelCopies)
-		group.Go(func() error { return s.copyEtcd(ctx, member) })
-		for _, v := range s.volumes {
-			group.Go(func() error { return s.copyVolume(ctx, v) })
-		}
-		return group.Wait()
-	})
+	return err
 }
-
-const parallelCopies = 4
 
 // findEtcdMember returns a control plane whose etcd member has quorum.
 func (s *saver) findEtcdMember(ctx context.Context) (n cluster.Member, err error) {

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -58,7 +59,7 @@ func (s *saver) saveImage(ctx context.Context, img imageOnNode, known map[string
 }
 
 func (s *saver) saveLayer(ctx context.Context, img imageOnNode, chain string, diffIDs []string) (snapshotfmt.Layer, error) {
-	script := img.runtime.ReadScript() + `dir=$(layer "$@"); ` + TarCommand + ` -C "${dir:?}" .`
+	script := img.runtime.ReadScript() + `dir=$(layer "$@"); ` + localvolume.TarCommand + ` -C "${dir:?}" .`
 	pack := func(w io.Writer) error {
 		return s.RunScript(ctx, img.node.ID, script, provider.Command{Args: append([]string{digest.Digest(chain).Encoded()}, diffIDs...), Stdout: w})
 	}

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -13,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -47,8 +50,11 @@ type saver struct {
 	put   func(context.Context, *snapshotfmt.Snapshot) (added int64, err error)
 
 	etcd    []byte
-	volumes []*volume
+	volumes []localvolume.Volume
 	result  Info
+
+	archivesMu sync.Mutex
+	archives   map[string]*os.File // by archiveKey
 }
 
 var savePlan = []steps.Step[*saver]{
@@ -91,7 +97,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 		return nil, err
 	}
 	defer unlock()
-	s := &saver{Env: env, opt: opt, draft: snapshotfmt.NewDraft(env.CacheDir)}
+	s := &saver{Env: env, opt: opt, draft: snapshotfmt.NewDraft(env.CacheDir), archives: map[string]*os.File{}}
 	s.content = snapshotfmt.Content{Name: opt.Name, Cluster: opt.Cluster, VolumeData: opt.Volumes}
 	err = steps.Run(ctx, s, env.Reporter, steps.Back{}, savePlan)
 	if host.DiskFull(err) {
@@ -104,8 +110,8 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 }
 
 func (s *saver) close(ctx context.Context, failed bool) error {
-	for _, v := range s.volumes {
-		v.archive.Close()
+	for _, archive := range s.archives {
+		archive.Close()
 	}
 	switch err := s.draft.Close(); {
 	case s.store == nil:

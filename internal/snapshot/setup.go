@@ -76,7 +76,11 @@ func (s *saver) recordNodes(ctx context.Context) {
 			n.Spec.KubernetesVersion = now.Kubernetes
 		}
 		is.Nodes = append(is.Nodes, n)
-		s.content.Nodes = append(s.content.Nodes, snapshotfmt.Node{Name: now.Name, Role: conf.Role, Addrs: conf.Addrs, Replaced: now.Replaced})
+		saved := snapshotfmt.Node{Name: now.Name, Role: conf.Role, Addrs: conf.Addrs, Replaced: now.Replaced, Data: snapshotfmt.DataSaved}
+		if s.members[i].State != provider.StateRunning {
+			saved.Data = snapshotfmt.DataMissing
+		}
+		s.content.Nodes = append(s.content.Nodes, saved)
 	}
 	is.Nodes[0].Patches = was.Nodes[0].Patches // the first node's patches apply to the whole cluster
 }

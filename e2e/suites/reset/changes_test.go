@@ -6,16 +6,44 @@ import (
 	"strings"
 )
 
-// change is something that a test might do to a cluster: kubectl arguments, and optionally a manifest.
-type change struct{ kubectl, manifest string }
+// change is something that a test might do to a cluster: kubectl arguments and optionally a manifest,
+// or a script that runs in every node.
+type change struct{ kubectl, manifest, script string }
 
 func applying(manifests ...string) change {
-	return change{"apply --server-side -f -", strings.Join(manifests, "\n---\n")}
+	return change{kubectl: "apply --server-side -f -", manifest: strings.Join(manifests, "\n---\n")}
 }
 
 func (s *subject) try(ctx context.Context, c change) bool {
-	return s.tryKubectl(ctx, c.manifest, c.kubectl).Code == 0
+	if c.script == "" {
+		return s.tryKubectl(ctx, c.manifest, c.kubectl).Code == 0
+	}
+	for _, n := range s.Must(ctx, "get", "nodes", "--cluster", s.Name, "-o", "name").Lines() {
+		if !strings.HasSuffix(n, "-lb") && s.Exec(ctx, n, "bash", "-ec", scriptFunctions+c.script).Code != 0 {
+			return false
+		}
+	}
+	return true
 }
+
+// scriptFunctions defines deliver, which waits until this node's pods with a label see the word
+// "leaked" in a file of a ConfigMap. A new annotation makes the kubelet update their files at once.
+const scriptFunctions = `export KUBECONFIG=/etc/kubernetes/admin.conf
+deliver() {
+	for i in $(seq 20); do
+		stale=$(grep -sL leaked /var/lib/kubelet/pods/*/volumes/kubernetes.io~configmap/*/"$3" || true)
+		[ -n "$stale" ] || return 0
+		kubectl -n "$1" annotate pods -l "$2" --overwrite "sync=$i"
+	done
+}
+`
+
+var (
+	changedPage = change{script: `kubectl -n base patch configmap page -p '{"data":{"hello":"leaked"}}'; deliver base app=web hello`}
+	changedDNS  = change{script: `kubectl -n kube-system get configmap coredns -o json |
+		jq '.data.Corefile |= sub("errors\n"; "errors # ours\n    rewrite name leaked.cluster.local kubernetes.default.svc.cluster.local\n")' | kubectl replace -f -
+	deliver kube-system k8s-app=kube-dns Corefile; pkill -USR1 -x coredns || true`}
+)
 
 func namespace(name string) string {
 	return "{apiVersion: v1, kind: Namespace, metadata: {name: " + name + "}}"
@@ -65,6 +93,14 @@ var changes = []change{
 	{kubectl: `-n base patch widget first --type merge -p {"spec":{"size":2},"status":{"phase":"changed"}}`},
 	{kubectl: `-n base patch secret password -p {"stringData":{"value":"changed"}}`},
 	{kubectl: `-n base patch service web -p {"spec":{"selector":{"app":"none"}}}`},
+	changedPage,
+	changedDNS,
+	{kubectl: `-n base patch widget first --type merge -p {"status":{"phase":"written"}}`},
+	{kubectl: `-n base patch service web --subresource status -p {"status":{"conditions":[{"type":"Mine","status":"True","reason":"Test","message":"","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}`},
+	{script: `kubectl patch node "$HOSTNAME" --subresource status -p '{"status":{"capacity":{"example.com/dongle":"1"},"conditions":[{"type":"example.com/Mine","status":"True"}]}}'`},
+	{script: `kubectl -n base patch $(kubectl -n base get pods -l app=web -o name) --subresource status -p '{"status":{"conditions":[{"type":"example.com/Mine","status":"True"}]}}'`},
+	{kubectl: `-n base patch lease turn --type merge -p {"spec":{"holderIdentity":"test"}}`},
+	{kubectl: "-n base delete configmap widget-first"},
 	{kubectl: "-n base delete configmap site"},
 	{kubectl: "-n base delete serviceaccount default"},
 	{kubectl: "-n base scale deployment web --replicas 3"},

@@ -14,6 +14,9 @@ import (
 var _ = It("resets a cluster after any sequence of changes", harness.Long, func(ctx SpecContext) {
 	s := lease(ctx)
 	s.prepare(ctx)
+	s.startController(ctx)
+	s.checkpoint(ctx)
+	files := s.volumeFiles(ctx)
 	random := rand.New(rand.NewPCG(uint64(GinkgoRandomSeed()), 0))
 	reasons := map[string]int{}
 	DeferCleanup(func() {
@@ -24,7 +27,7 @@ var _ = It("resets a cluster after any sequence of changes", harness.Long, func(
 		for _, i := range random.Perm(len(changes))[:1+random.IntN(3)] {
 			// An earlier change may have made the API reject this one.
 			if s.try(ctx, changes[i]) {
-				accepted = append(accepted, fmt.Sprintf("%d (%s)", i, changes[i].kubectl))
+				accepted = append(accepted, fmt.Sprintf("%d (%s)", i, changes[i].kubectl+changes[i].script))
 			}
 		}
 		By(fmt.Sprintf("round %d: %v", round, accepted))
@@ -32,7 +35,7 @@ var _ = It("resets a cluster after any sequence of changes", harness.Long, func(
 		r := s.reset(ctx, "reset")
 		By(fmt.Sprintf("reset in %v %s", r.took.Round(time.Millisecond), r.Reason))
 		s.works(ctx)
-		Expect(s.MustExec(ctx, s.nodeOfStore(ctx), "sh", "-c", "ls /var/local-path-provisioner/*_base_store")).To(Equal("saved\n"))
+		Expect(s.volumeFiles(ctx)).To(Equal(files))
 		s.DeletePod(ctx, "default", "probe")
 		if !r.Hard {
 			r.Reason = "fast"

@@ -74,7 +74,8 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.kubectl(ctx, "delete configmap stuck --wait=false")
 		s.run(ctx, "fault", "latency", "control-plane-1", "--delay", "1ms", "--for", "10m", "--detach")
 		s.apply(ctx, rejectAll)
-		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
+		Expect(s.run(ctx, "diff").Lines()).To(ContainElement(MatchRegexp(`^added Volume \S+_default_scratch$`)))
+		Expect(s.reset(ctx, "reset")).To(And(HaveField("Hard", false), HaveField("Volumes", ConsistOf(HaveField("Action", "deleted")))))
 		Expect(s.containers(ctx)).To(Equal(containers))
 		Expect(s.volumes(ctx)).To(Equal(volumes))
 		Expect(s.run(ctx, "fault", "list", "-o", "name").Stdout).To(BeEmpty())
@@ -95,6 +96,26 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		Expect(others()).To(Equal(before))
 		s.works(ctx)
 		s.reset(ctx, "reset")
+	}, inTime)
+
+	It("returns only when pods see the restored ConfigMaps", func(ctx SpecContext) {
+		Expect(s.try(ctx, changedPage)).To(BeTrue())
+		Expect(s.try(ctx, changedDNS)).To(BeTrue())
+		Expect(s.kubectl(ctx, "-n base exec deploy/web -- cat /page/hello")).To(Equal("leaked"))
+		Eventually(ctx, s.tryKubectl).WithArguments("", "-n base exec deploy/web -- nslookup -type=a leaked.cluster.local.").
+			WithTimeout(time.Minute).Should(HaveField("Code", 0))
+		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
+		s.works(ctx)
+		s.reset(ctx, "reset")
+	}, inTime)
+
+	It("fails and names an operator that redoes its work", func(ctx SpecContext) {
+		stop := s.startController(ctx)
+		r := s.Run(ctx, "reset", "--cluster", s.Name)
+		stop()
+		Expect(r.Code).To(Equal(1), r.String())
+		Expect(r.Stderr).To(And(ContainSubstring(`the controller "`+controllerName+`" keeps making this change`), ContainSubstring("kluster checkpoint")))
+		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
 	}, inTime)
 
 	It("completes a reset that was killed on the fast path", func(ctx SpecContext) {
@@ -121,7 +142,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 
 	It("restores a deleted volume", harness.Gate, func(ctx SpecContext) {
 		s.kubectl(ctx, "-n base delete pvc,pods -l app=store")
-		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
+		Expect(s.reset(ctx, "reset")).To(And(HaveField("Hard", false), HaveField("Volumes", ContainElement(HaveField("Action", "restored")))))
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
 	}, inTime)
 
@@ -131,7 +152,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.kubectl(ctx, `-n base patch configmap site -p {"data":{"hello":"changed"}}`)
 		Eventually(ctx, cached).Should(And(HaveKey("extra"), HaveKeyWithValue("site", "changed")))
 		Expect(s.reset(ctx, args...).Hard).To(Equal(slices.Contains(args, "--hard")))
-		Eventually(ctx, cached).Should(Equal(map[string]string{"site": "hello", "kube-root-ca.crt": ""}))
+		Eventually(ctx, cached).Should(Equal(map[string]string{"site": "hello", "page": "hello", "kube-root-ca.crt": ""}))
 		for pod, id := range s.containers(ctx) {
 			if !strings.HasSuffix(pod, s.firstNode()) {
 				Expect(id).To(Equal(containers[pod]), "pod %s should not restart", pod)

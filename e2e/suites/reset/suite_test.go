@@ -5,6 +5,7 @@ import (
 	"context"
 	_ "embed"
 	"flag"
+	"fmt"
 	"path"
 	"regexp"
 	"strings"
@@ -73,7 +74,12 @@ func (s *subject) prepare(ctx context.Context) {
 	s.kubectl(ctx, "wait --for condition=Established crd/widgets.example.com")
 	s.apply(ctx, rest)
 	s.kubectl(ctx, "wait --for condition=Available --timeout 5m --all --all-namespaces deployment")
-	s.kubectl(ctx, "-n base exec deploy/store -- touch /data/saved")
+	Expect(s.tryKubectl(ctx, "content", "-n base exec -i deploy/store -- tee /data/saved").Code).To(BeZero())
+	s.checkpoint(ctx)
+}
+
+func (s *subject) checkpoint(ctx context.Context) {
+	GinkgoHelper()
 	s.run(ctx, "checkpoint")
 	s.want = s.objects(ctx)
 }
@@ -105,6 +111,7 @@ func (s *subject) apply(ctx context.Context, manifest string) {
 type result struct {
 	Checkpoint, Reason string
 	Hard               bool
+	Volumes            []struct{ Action, Node, Path string }
 	took               time.Duration
 }
 
@@ -119,7 +126,10 @@ func (s *subject) reset(ctx context.Context, args ...string) (r result) {
 }
 
 // noise matches the objects that docs/reset.md excludes from equality.
-var noise = regexp.MustCompile(`^(events|leases|componentstatuses|endpointslices)/|^secrets/kube-system/bootstrap-token-|^configmaps/kube-public/cluster-info$`)
+var noise = regexp.MustCompile(`^(events|leases/kube-[^/]*|componentstatuses|endpointslices)/|^secrets/kube-system/bootstrap-token-|^configmaps/kube-public/cluster-info$`)
+
+// writtenByTests matches the conditions and resources that changes add to a status.
+var writtenByTests = regexp.MustCompile(`example\.com/\w+`)
 
 // objects lists all objects through the API. It shares no code with kluster's own comparison.
 func (s *subject) objects(ctx context.Context) map[string]unstructured.Unstructured {
@@ -137,7 +147,11 @@ func (s *subject) objects(ctx context.Context) map[string]unstructured.Unstructu
 			o.SetResourceVersion("")
 			o.SetManagedFields(nil)
 			switch o.GetKind() {
-			case "Widget":
+			case "Widget", "Service", "Namespace":
+			case "PersistentVolumeClaim": // Kubernetes computes its conditions
+				unstructured.RemoveNestedField(o.Object, "status", "conditions")
+			case "Node", "Pod":
+				o.Object["status"] = writtenByTests.FindAllString(fmt.Sprint(o.Object["status"]), -1)
 			case "Endpoints":
 				o.Object = nil
 			default:
@@ -149,11 +163,24 @@ func (s *subject) objects(ctx context.Context) map[string]unstructured.Unstructu
 	return all
 }
 
-// works checks that a new pod is scheduled, resolves a Service's name and reaches the Service.
+// works checks that a new pod is scheduled, resolves a Service's name and reaches the Service. The
+// first answers must already be free of what changedPage and changedDNS leak.
 func (s *subject) works(ctx context.Context) {
 	GinkgoHelper()
-	const script = "for i in $(seq 300); do wget -q -T 1 -O - http://web.base.svc.cluster.local/hello && exit; sleep 0.2; done; exit 1"
-	Expect(s.FinishPod(ctx, "default", harness.Pod("probe", "", harness.Command(s.busybox, "sh", "-c", script)))).To(ContainSubstring("hello"))
+	const script = `for i in $(seq 300); do wget -q -T 1 -O - http://web.base.svc.cluster.local/hello && break; sleep 0.2; done
+		for i in 1 2 3 4; do ! nslookup -type=a leaked.cluster.local. >/dev/null || echo leaked name; done`
+	logs := s.FinishPod(ctx, "default", harness.Pod("probe", "", harness.Command(s.busybox, "sh", "-c", script)))
+	Expect(logs).To(And(HaveSuffix("hello"), Not(ContainSubstring("leaked"))))
+}
+
+// volumeFiles returns the path and checksum of every file in the nodes' volumes.
+func (s *subject) volumeFiles(ctx context.Context) map[string]string {
+	GinkgoHelper()
+	files := map[string]string{}
+	for _, n := range s.Nodes(ctx) {
+		files[n.Name] = s.MustExec(ctx, n.Name, "sh", "-c", `find /var/local-path-provisioner/* -print -type f -exec cksum {} + 2>/dev/null | sort`)
+	}
+	return files
 }
 
 // containers returns the IDs of the running containers, by pod name.
@@ -166,10 +193,6 @@ func (s *subject) containers(ctx context.Context) map[string]string {
 		all[pod] = id
 	}
 	return all
-}
-
-func (s *subject) nodeOfStore(ctx context.Context) string {
-	return must(s.Client.CoreV1().Pods("base").List(ctx, metav1.ListOptions{LabelSelector: "app=store"})).Items[0].Spec.NodeName
 }
 
 func (s *subject) firstNode() string { return s.Name + "-control-plane-1" }

@@ -66,6 +66,23 @@ type Node struct {
 	Addrs []netip.Addr  `json:"addrs"`
 	// Replaced lists the components that run user-supplied binaries. Snapshots omit those binaries.
 	Replaced []string `json:"replaced,omitempty"`
+	// Data is empty in snapshots that were saved before kluster recorded it.
+	Data NodeData `json:"data,omitempty"`
+}
+
+// NodeData says whether a snapshot has a node's volumes and images.
+type NodeData string
+
+// The data is missing if the node was not running.
+const (
+	DataSaved   NodeData = "saved"
+	DataMissing NodeData = "missing"
+)
+
+// NodesWithoutData returns the names of the nodes whose volumes and images are known to be missing.
+func (c Content) NodesWithoutData() []string {
+	missing := xslices.Filter(c.Nodes, func(n Node) bool { return n.Data == DataMissing })
+	return xslices.Map(missing, func(n Node) string { return n.Name })
 }
 
 // Replaced returns the components that run user-supplied binaries on any node.

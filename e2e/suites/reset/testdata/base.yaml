@@ -14,6 +14,10 @@ spec:
 ---
 {apiVersion: v1, kind: ConfigMap, metadata: {name: site, namespace: base}, data: {hello: hello}}
 ---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: page, namespace: base}, data: {hello: hello}}
+---
+{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: turn, namespace: base}, spec: {holderIdentity: saved}}
+---
 {apiVersion: v1, kind: Secret, metadata: {name: password, namespace: base}, stringData: {value: saved}}
 ---
 {apiVersion: v1, kind: Service, metadata: {name: web, namespace: base}, spec: {selector: {app: web}, ports: [{port: 80}]}}
@@ -26,8 +30,9 @@ spec:
   template:
     metadata: {labels: {app: web}}
     spec:
+      volumes: [{name: page, configMap: {name: page}}]
       containers:
-      - {name: c, image: BUSYBOX, command: [sh, -c, "echo hello >/tmp/hello && exec httpd -f -h /tmp"]}
+      - {name: c, image: BUSYBOX, command: [httpd, -f, -h, /page], volumeMounts: [{name: page, mountPath: /page}]}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -1,4 +1,4 @@
-package snapshot
+package localvolume
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"context"
 	_ "embed"
 	"io"
+	"path"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -17,9 +18,12 @@ import (
 //go:embed freeze.sh
 var freezeScript string
 
-// WhileFrozen freezes the pods that use the given volumes, calls do(), and thaws the pods. The dirs
-// argument maps each node ID to the base names of its volume directories.
-func WhileFrozen(ctx context.Context, env *cluster.Env, dirs map[string][]string, do func() error) error {
+// whileFrozen freezes the pods that use the volumes, calls do(), and thaws the pods.
+func whileFrozen(ctx context.Context, env *cluster.Env, volumes []Volume, do func() error) error {
+	dirs := map[string][]string{} // base names by node ID
+	for _, v := range volumes {
+		dirs[v.Node.ID] = append(dirs[v.Node.ID], path.Base(v.Dir))
+	}
 	// Do not kill the script when ctx is canceled, because that would leave the pods frozen.
 	scriptCtx, killScripts := context.WithCancel(context.WithoutCancel(ctx))
 	defer killScripts()

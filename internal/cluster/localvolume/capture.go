@@ -1,0 +1,88 @@
+package localvolume
+
+import (
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const parallelCopies = 4
+
+// Capture copies etcd and all volumes that the copy of etcd refers to.
+type Capture struct {
+	// Nodes are the running nodes.
+	Nodes []provider.Node
+	// IsHostMount reports whether a volume belongs to the host. Such a volume is skipped, because a
+	// restore must not overwrite it.
+	IsHostMount func(Volume) bool
+	// Freeze freezes the pods that use the volumes until everything is copied.
+	Freeze     bool
+	CopyEtcd   func(context.Context) error
+	CopyVolume func(context.Context, Volume) error
+}
+
+// Run returns the volumes that it copied, in the order of c.Nodes.
+func (c Capture) Run(ctx context.Context, env *cluster.Env) ([]Volume, error) {
+	var early, all []Volume
+	if c.Freeze {
+		found, err := listAll(ctx, env, c.Nodes)
+		if err != nil {
+			return nil, err
+		}
+		early = slices.DeleteFunc(found, c.IsHostMount)
+	}
+	err := whileFrozen(ctx, env, early, func() (err error) {
+		if err := c.CopyEtcd(ctx); err != nil {
+			return err
+		}
+		// A provisioner creates a directory before its PersistentVolume, so only a list that is taken
+		// after the copy of etcd is complete.
+		all, err = c.listForCopy(ctx, env)
+		if err != nil {
+			return err
+		}
+		late := xslices.Filter(all, func(v Volume) bool { return c.Freeze && !slices.ContainsFunc(early, v.is) })
+		return whileFrozen(ctx, env, late, func() error { return c.copyVolumes(ctx, all) })
+	})
+	return all, err
+}
+
+func (v Volume) is(other Volume) bool { return v.Node.ID == other.Node.ID && v.Dir == other.Dir }
+
+func (c Capture) listForCopy(ctx context.Context, env *cluster.Env) ([]Volume, error) {
+	all, err := listAll(ctx, env, c.Nodes)
+	for _, v := range xslices.Filter(all, c.IsHostMount) {
+		env.Reporter.Note("skipping volume %s on %s: it is mounted from the host", v.Dir, v.Node.Name)
+	}
+	return slices.DeleteFunc(all, c.IsHostMount), err
+}
+
+func (c Capture) copyVolumes(ctx context.Context, all []Volume) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(parallelCopies)
+	for _, v := range all {
+		group.Go(func() error { return c.CopyVolume(ctx, v) })
+	}
+	return group.Wait()
+}
+
+func listAll(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]Volume, error) {
+	byNode := make([][]Volume, len(nodes))
+	group, ctx := errgroup.WithContext(ctx)
+	for i, n := range nodes {
+		group.Go(func() error {
+			dirs, err := List(ctx, env, n)
+			byNode[i] = xslices.Map(dirs, func(dir string) Volume { return Volume{Node: n, Dir: dir} })
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.Concat(byNode...), nil
+}

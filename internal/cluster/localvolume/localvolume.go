@@ -1,0 +1,101 @@
+// Package localvolume lists, freezes, archives and restores the directories in which kluster's
+// storage provisioners keep volumes. Snapshots and checkpoints both use it.
+package localvolume
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Volume is a directory on a node that holds a PersistentVolume or a CSI snapshot.
+type Volume struct {
+	Node provider.Node
+	Dir  string
+}
+
+// TarCommand creates reproducible archives: the same files always yield the same bytes.
+const TarCommand = `tar --create --blocking-factor=128 --sort=name --numeric-owner --xattrs --format=posix ` +
+	`--sparse --sparse-version=0.0 ` + // later format versions put the PID in file names
+	`--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime`
+
+//go:embed volume.sh
+var volumeScript string
+
+// ListFunction defines the shell function list_volumes, for scripts that save an exec by listing the
+// volumes themselves. ParseList reads its output.
+func ListFunction() string {
+	roots := strings.Join(slices.Sorted(maps.Keys(snapshotfmt.Provisioners)), " ")
+	return `list_volumes() { for root in ` + roots + `; do
+	[ ! -d "$root" ] || find "$root" -mindepth 1 -maxdepth 1 -type d ! -name lost+found ! -name .kluster-restore || return
+done; }
+`
+}
+
+// ParseList returns the volume directories in a script's output, sorted. It ignores other lines.
+func ParseList(out string) []string {
+	var dirs []string
+	for line := range strings.Lines(out) {
+		dir := strings.TrimSuffix(line, "\n")
+		if snapshotfmt.Provisioners[path.Dir(dir)] != "" {
+			dirs = append(dirs, dir)
+		}
+	}
+	slices.Sort(dirs)
+	return dirs
+}
+
+// List returns the volume directories of a running node.
+func List(ctx context.Context, env *cluster.Env, n provider.Node) ([]string, error) {
+	var out strings.Builder
+	if err := env.RunScript(ctx, n.ID, ListFunction()+"list_volumes", provider.Command{Stdout: &out}); err != nil {
+		return nil, fmt.Errorf("listing volumes on %s: %w", n.Name, err)
+	}
+	return ParseList(out.String()), nil
+}
+
+// Archive writes the volume as a tar archive relative to "/". It does not compress it, because pods
+// are frozen while it runs.
+func (v Volume) Archive(ctx context.Context, env *cluster.Env, w io.Writer) error {
+	return v.call(ctx, env, "copying", provider.Command{Args: []string{"archive", v.Dir}, Stdout: w})
+}
+
+// ArchiveEmpty is like Archive, but omits the volume's data.
+func (v Volume) ArchiveEmpty(ctx context.Context, env *cluster.Env, w io.Writer) error {
+	data := snapshotfmt.Provisioners[path.Dir(v.Dir)]
+	return v.call(ctx, env, "copying", provider.Command{Args: []string{"archive_without", v.Dir, data}, Stdout: w})
+}
+
+// ArchiveInNode is like Archive, but writes to a file in the volume's node that only root can read.
+func (v Volume) ArchiveInNode(ctx context.Context, env *cluster.Env, file string) error {
+	return v.call(ctx, env, "copying", provider.Command{Args: []string{"archive_to", v.Dir, file}})
+}
+
+// Restore replaces the volume with an archive. It leaves the volume unchanged if the archive is
+// incomplete.
+func (v Volume) Restore(ctx context.Context, env *cluster.Env, archive io.Reader) error {
+	return v.call(ctx, env, "restoring", provider.Command{Args: []string{"restore", v.Dir}, Stdin: archive, Bulk: true})
+}
+
+// RestoreInNode is like Restore, but reads a file in the volume's node.
+func (v Volume) RestoreInNode(ctx context.Context, env *cluster.Env, file string) error {
+	return v.call(ctx, env, "restoring", provider.Command{Args: []string{"restore_from", v.Dir, file}})
+}
+
+func script() string { return "create_tar() { " + TarCommand + ` "$@"; }` + "\n" + volumeScript }
+
+func (v Volume) call(ctx context.Context, env *cluster.Env, doing string, cmd provider.Command) error {
+	if err := env.RunScript(ctx, v.Node.ID, script(), cmd); err != nil {
+		return fmt.Errorf("%s volume %s on %s: %w", doing, v.Dir, v.Node.Name, err)
+	}
+	return nil
+}
