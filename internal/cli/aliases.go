@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -116,6 +118,25 @@ func notAGroup(cmd *cobra.Command, args []string) error {
 	}
 	if meant, rest, err := cmd.Root().Find([]string{args[0], cmd.Name()}); err == nil && len(rest) == 0 {
 		return command.UsageError(cmd, "%q is a command; did you mean %q? To use it as a cluster name, specify --name %[1]s", args[0], meant.CommandPath())
+	}
+	return nil
+}
+
+var verbosityLevel = regexp.MustCompile(`^\d+$`)
+
+// refuseVerbosityLevel catches "-v 3", which sets a level in kubectl and kind. Here the number would
+// become an argument, such as a cluster's name. args is the whole command line.
+func refuseVerbosityLevel(cmd *cobra.Command, args []string) error {
+	verbose := cmd.Flags().Lookup("verbose")
+	if verbose == nil || !verbose.Changed {
+		return nil
+	}
+	if end := slices.Index(args, "--"); end >= 0 {
+		args = args[:end]
+	}
+	i := slices.IndexFunc(args, func(arg string) bool { return arg == "-v" || arg == "--verbose" })
+	if i >= 0 && i+1 < len(args) && verbosityLevel.MatchString(args[i+1]) {
+		return command.UsageError(cmd, "%s takes no level; remove %q, or put it before %[1]s if it is an argument", args[i], args[i+1])
 	}
 	return nil
 }

@@ -3,8 +3,12 @@ package cli
 import "github.com/kluster-project/kluster/internal/cli/command"
 
 // app wraps command.App so that this package can add methods to it.
-type app struct{ *command.App }
+type app struct {
+	*command.App
+	// args is the command line, without the binary's name.
+	args []string
+}
 
 func newApp(streams command.Streams, deps command.Deps) *app {
-	return &app{command.NewApp(streams, deps)}
+	return &app{App: command.NewApp(streams, deps)}
 }

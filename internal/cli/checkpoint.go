@@ -2,13 +2,13 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/checkpoint"
 	"github.com/kluster-project/kluster/internal/cli/command"
@@ -22,54 +22,154 @@ the cluster.
 NAME is the name of the checkpoint. It defaults to "default", which is replaced each time. Every
 cluster starts with the checkpoint "created".`
 
+type checkpointOptions struct {
+	checkpoint.SaveOptions
+	output command.Choice
+}
+
+// newCheckpointCmd returns a group that also runs by itself: without a verb, it saves.
 func newCheckpointCmd(a *app) *cobra.Command {
-	var opt checkpoint.SaveOptions
+	var opt checkpointOptions
 	var list, remove bool
-	var output command.Choice
 	cmd := &cobra.Command{
 		Use:     "checkpoint [NAME]",
 		Short:   "Record a state that the cluster can be reset to",
-		Long:    checkpointLong,
-		Example: "  kluster checkpoint\n  kluster checkpoint seeded --cluster dev\n  kluster checkpoint --list\n  kluster checkpoint --delete seeded",
+		Long:    checkpointLong + "\n\nWithout a subcommand, this is \"kluster checkpoint save\".",
+		Example: "  kluster checkpoint\n  kluster checkpoint save seeded --cluster dev\n  kluster checkpoint list\n  kluster checkpoint delete seeded",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if list && opt.Name != "" || remove && opt.Name == "" {
-				return command.UsageError(cmd, "--list takes no checkpoint name, and --delete requires one")
-			}
-			ctx := cmd.Context()
-			env, err := a.Existing(ctx, &opt.Cluster)
 			switch {
-			case err != nil:
-				return err
+			case list && opt.Name != "" || remove && opt.Name == "":
+				return command.UsageError(cmd, "--list takes no checkpoint name, and --delete requires one")
 			case list:
-				return a.listCheckpoints(ctx, env, opt.Cluster, output.Value)
+				return a.listCheckpoints(cmd.Context(), opt)
 			case remove:
-				if err := checkpoint.Delete(ctx, env, opt.Cluster, opt.Name); err != nil {
-					return err
-				}
-				return a.PrintNames([]string{opt.Name}, nil)
+				return a.deleteCheckpoint(cmd.Context(), opt)
 			}
-			info, err := checkpoint.Save(ctx, env, opt)
-			if err != nil {
+			if err := a.refuseLikelySlip(cmd, opt.Name); err != nil {
 				return err
 			}
-			return a.Print(output.Value, info, info.Name)
+			return a.saveCheckpoint(cmd.Context(), opt)
 		},
 	}
-	a.addCheckpointArg(cmd, &opt.Cluster, &opt.Name)
-	cmd.Flags().BoolVar(&opt.Force, "force", false, "replace an existing checkpoint")
-	cmd.Flags().BoolVar(&list, "list", false, "list the checkpoints, newest first")
-	cmd.Flags().BoolVar(&remove, "delete", false, "delete the checkpoint")
-	command.AddOutput(cmd, &output)
+	a.addSaveFlags(cmd, &opt)
+	cmd.Flags().BoolVar(&list, "list", false, `same as "kluster checkpoint list"`)
+	cmd.Flags().BoolVar(&remove, "delete", false, `same as "kluster checkpoint delete"`)
+	cmd.AddCommand(newCheckpointSaveCmd(a), newCheckpointListCmd(a), newCheckpointDeleteCmd(a))
 	return cmd
 }
 
-func (a *app) listCheckpoints(ctx context.Context, env *cluster.Env, name, format string) error {
-	all, err := checkpoint.List(ctx, env, name)
+func (a *app) addSaveFlags(cmd *cobra.Command, opt *checkpointOptions) {
+	a.addCheckpointArg(cmd, &opt.Cluster, &opt.Name)
+	cmd.Flags().BoolVar(&opt.Force, "force", false, "replace an existing checkpoint")
+	command.AddOutput(cmd, &opt.output)
+}
+
+func newCheckpointSaveCmd(a *app) *cobra.Command {
+	var opt checkpointOptions
+	cmd := &cobra.Command{
+		Use:     "save [NAME]",
+		Short:   "Save a checkpoint",
+		Long:    checkpointLong,
+		Example: "  kluster checkpoint save seeded",
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.saveCheckpoint(cmd.Context(), opt) },
+	}
+	a.addSaveFlags(cmd, &opt)
+	return cmd
+}
+
+func newCheckpointListCmd(a *app) *cobra.Command {
+	var opt checkpointOptions
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List a cluster's checkpoints, newest first",
+		Args:  command.AtMost(0),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return a.listCheckpoints(cmd.Context(), opt) },
+	}
+	a.AddCluster(cmd, &opt.Cluster)
+	command.AddOutput(cmd, &opt.output)
+	return cmd
+}
+
+func newCheckpointDeleteCmd(a *app) *cobra.Command {
+	var opt checkpointOptions
+	cmd := &cobra.Command{
+		Use:   "delete NAME",
+		Short: "Delete a checkpoint",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if opt.Name == "" {
+				return command.UsageError(cmd, "a checkpoint name is required")
+			}
+			return a.deleteCheckpoint(cmd.Context(), opt)
+		},
+	}
+	a.addCheckpointArg(cmd, &opt.Cluster, &opt.Name)
+	return cmd
+}
+
+// foreignVerbs are words that users try after "kluster checkpoint", although they are not subcommands.
+var foreignVerbs = []string{
+	"add", "clear", "del", "describe", "diff", "export", "get", "help", "inspect", "load", "new", "prune", "reset", "restore", "revert",
+	"rollback", "show", "status",
+}
+
+// refuseLikelySlip refuses a checkpoint name that was probably meant as a verb or a cluster. The new
+// checkpoint would become the default of "reset" and "diff", and hide every change before it.
+func (a *app) refuseLikelySlip(cmd *cobra.Command, name string) error {
+	if name == "" {
+		return nil
+	}
+	const ifMeant = "; to save a checkpoint with that name, run: kluster checkpoint save %[1]s"
+	if slices.Contains(foreignVerbs, name) {
+		return command.UsageError(cmd, "%q is not a subcommand of kluster checkpoint"+ifMeant, name)
+	}
+	env, err := a.Env(cmd.Context())
+	if err != nil {
+		return err
+	}
+	clusters, err := env.List(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(clusters, func(c cluster.Info) bool { return c.Name == name }) {
+		return command.UsageError(cmd, "%q is a cluster, which --cluster selects"+ifMeant, name)
+	}
+	return nil
+}
+
+func (a *app) saveCheckpoint(ctx context.Context, opt checkpointOptions) error {
+	env, err := a.Existing(ctx, &opt.Cluster)
+	if err != nil {
+		return err
+	}
+	info, err := checkpoint.Save(ctx, env, opt.SaveOptions)
+	if err != nil {
+		return err
+	}
+	return a.Print(opt.output.Value, info, info.Name)
+}
+
+func (a *app) deleteCheckpoint(ctx context.Context, opt checkpointOptions) error {
+	env, err := a.Existing(ctx, &opt.Cluster)
+	if err != nil {
+		return err
+	}
+	if err := checkpoint.Delete(ctx, env, opt.Cluster, opt.Name); err != nil {
+		return err
+	}
+	return a.PrintNames([]string{opt.Name}, nil)
+}
+
+func (a *app) listCheckpoints(ctx context.Context, opt checkpointOptions) error {
+	env, err := a.Existing(ctx, &opt.Cluster)
+	if err != nil {
+		return err
+	}
+	all, err := checkpoint.List(ctx, env, opt.Cluster)
 	if err != nil {
 		return err
 	}
 	a.Close()
-	return command.Show(a.Streams.Out, format, all, func(all []checkpoint.Info) command.Table {
+	return command.Show(a.Streams.Out, opt.output.Value, all, func(all []checkpoint.Info) command.Table {
 		return command.Table{Head: []string{"NAME", "OBJECTS", "SAVED"}, Rows: xslices.Map(all, func(i checkpoint.Info) []string {
 			if i.Damaged {
 				return []string{i.Name, "-", "damaged"}
@@ -98,40 +198,4 @@ func (a *app) addCheckpointArg(cmd *cobra.Command, clusterName, name *string) {
 			return xslices.Map(all, func(i checkpoint.Info) string { return i.Name }), err
 		})
 	}
-}
-
-const diffLong = `List the objects that were added, changed or deleted since a checkpoint. NAME is the name of the
-checkpoint, and defaults to the newest one.
-
-Events, Leases, status fields and other controller noise are left out. Changed fields are named,
-but their values are not shown.`
-
-func newDiffCmd(a *app) *cobra.Command {
-	var clusterName, name string
-	var exitCode bool
-	var output command.Choice
-	cmd := &cobra.Command{
-		Use:     "diff [NAME]",
-		Short:   "Show what changed since a checkpoint",
-		Long:    diffLong,
-		Example: "  kluster diff\n\n  # Fail if the tests leaked objects\n  go test ./... && kluster diff --exit-code",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			env, err := a.Existing(cmd.Context(), &clusterName)
-			if err != nil {
-				return err
-			}
-			changes, err := checkpoint.Diff(cmd.Context(), env, clusterName, name)
-			if err != nil {
-				return err
-			}
-			if err := a.Print(output.Value, changes, xslices.Map(changes, checkpoint.Change.String)...); err != nil || !exitCode || len(changes) == 0 {
-				return err
-			}
-			return command.ExitStatus(failure.CodeTests)
-		},
-	}
-	a.addCheckpointArg(cmd, &clusterName, &name)
-	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with status 3 if anything changed")
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatText, command.FormatJSON)
-	return cmd
 }

@@ -24,6 +24,7 @@ import (
 // is 130 if the command fails after ctx was canceled with the cause failure.ErrInterrupted.
 func Main(ctx context.Context, args []string, streams command.Streams, deps command.Deps) int {
 	a := newApp(streams, deps)
+	a.args = args
 	root := newRootCmd(a)
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)

@@ -46,6 +46,9 @@ func newRootCmd(a *app) *cobra.Command {
 			if a.Verbose && a.Quiet {
 				return command.UsageError(cmd, "--verbose and --quiet are mutually exclusive")
 			}
+			if err := refuseVerbosityLevel(cmd, a.args); err != nil {
+				return err
+			}
 			if f := cmd.Flags().Lookup("cluster"); f != nil && f.Name == "cluster" && f.Changed && f.Value.String() == "" {
 				return emptyClusterName(cmd)
 			}

@@ -41,9 +41,10 @@ var accepted = map[string][]cluster.State{
 	"addon install": usesAPI, "addon uninstall": usesAPI, "addon list": usesAPI,
 	"build node-image": anyState,
 	"bundle load":      anyState, "bundle push": anyState, "bundle save": anyState,
-	"certs renew": repairs,
-	"checkpoint":  {cluster.Running, cluster.Degraded, cluster.Locked}, // --list needs no lock
-	"diff":        usesAPI, "reset": repairs,
+	"certs renew":  repairs,
+	"checkpoint":   {cluster.Running, cluster.Degraded, cluster.Locked}, // --list needs no lock
+	"checkpoint *": changes, "checkpoint list": {cluster.Running, cluster.Degraded, cluster.Locked},
+	"diff": usesAPI, "reset": repairs,
 	"component list": filesOnly, "component *": repairs,
 	"debug":       repairs,
 	"create":      anyState, // create itself rejects a name that is in use

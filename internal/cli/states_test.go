@@ -25,11 +25,12 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// leaves returns the commands that have no subcommands, keyed by their path.
+// leaves returns the commands that do something, keyed by their path. "checkpoint" does, although
+// it has subcommands.
 func leaves() map[string]*cobra.Command {
 	all := map[string]*cobra.Command{}
 	eachCommand(newRootCmd(quietApp()), func(cmd *cobra.Command) {
-		if !cmd.HasSubCommands() {
+		if !cmd.HasSubCommands() || cmd.Name() == "checkpoint" {
 			all[strings.TrimPrefix(cmd.CommandPath(), "kluster ")] = cmd
 		}
 	})
@@ -129,7 +130,7 @@ var arguments = map[string]string{
 	"fault memory": "worker-1 --size 1Mi", "fault partition": "worker-1", "fault pause": "worker-1", "fault run": "lose-leader",
 	"kubectl": "-- version", "load": "app:1", "node reboot": "worker-1", "node remove": "worker-1", "node restart": "worker-1",
 	"node start": "worker-1", "node stop": "worker-1", "port add": "8080:80", "port remove": "8080",
-	"component add": "youki=.", "component set": "runc=.", "debug": "kubelet --port 0",
+	"checkpoint delete": "c1", "component add": "youki=.", "component set": "runc=.", "debug": "kubelet --port 0",
 	"runtime swap": "--to cri-o --all", "snapshot restore": "s", "snapshot save": "s", "upgrade": "--to v1.36.3",
 }
 

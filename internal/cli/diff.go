@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/checkpoint"
+	"github.com/kluster-project/kluster/internal/cli/command"
+)
+
+const diffLong = `List the objects and volumes that were added, changed or deleted since a checkpoint. NAME is the
+name of the checkpoint, and defaults to the newest one.
+
+Events, leader elections and the status that Kubernetes computes are left out. Changed fields are
+named, but their values are not shown.`
+
+func newDiffCmd(a *app) *cobra.Command {
+	var clusterName, name string
+	var exitCode bool
+	var output command.Choice
+	cmd := &cobra.Command{
+		Use:     "diff [NAME]",
+		Short:   "Show what changed since a checkpoint",
+		Long:    diffLong,
+		Example: "  kluster diff\n\n  # Fail if the tests leaked objects\n  go test ./... && kluster diff --exit-code",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			env, err := a.Existing(cmd.Context(), &clusterName)
+			if err != nil {
+				return err
+			}
+			changes, err := checkpoint.Diff(cmd.Context(), env, clusterName, name)
+			if err != nil {
+				return err
+			}
+			if err := a.Print(output.Value, changes, xslices.Map(changes, checkpoint.Change.String)...); err != nil || !exitCode || len(changes) == 0 {
+				return err
+			}
+			return command.ExitStatus(failure.CodeTests)
+		},
+	}
+	a.addCheckpointArg(cmd, &clusterName, &name)
+	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with status 3 if anything changed")
+	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatText, command.FormatJSON)
+	return cmd
+}
