@@ -107,6 +107,9 @@ func (k *kind) create(names ...string) {
 // progress matches the lines that report finished steps.
 var progress = regexp.MustCompile(`(?m)^[✓✗] .*\n`)
 
+// noCheckpoint matches the warning that create prints because the in-memory engine has no etcd.
+const noCheckpoint = `warning: could not save checkpoint "created", which kluster reset and pools need: copying etcd: .*\n`
+
 // TestCommands checks the exit statuses and output that scripts written for kind rely on. Each case
 // starts with two clusters, "a" and "kind", unless its none field is true.
 func TestCommands(t *testing.T) {
@@ -121,7 +124,7 @@ func TestCommands(t *testing.T) {
 		{args: "frob", code: 1, stderr: `ERROR: unknown command "frob" for "kind"\n`},
 		{args: "create cluster", none: true, stderr: `(?s).*Set kubectl context to "kind-kind"\n`},
 		{args: "create cluster -n b --wait 0s -v 4", stderr: `(?s).*Set kubectl context to "kind-b"\n`},
-		{args: "create cluster --name=b --wait=60s --verbosity=0 --image=kindest/node:v1.36.1", stderr: `Set kubectl context to "kind-b"\n`},
+		{args: "create cluster --name=b --wait=60s --verbosity=0 --image=kindest/node:v1.36.1", stderr: noCheckpoint + `Set kubectl context to "kind-b"\n`},
 		{args: "create cluster", env: "KIND_CLUSTER_NAME=b", stderr: `(?s).*Set kubectl context to "kind-b"\n`},
 		{args: "create cluster b", code: 1, stderr: `(?s)ERROR: .*`},
 		{args: "create cluster", code: 1, stderr: `ERROR: failed to create cluster: node\(s\) already exist for a cluster with the name "kind"\n`},
