@@ -38,6 +38,16 @@ type FaultSpec struct {
 	// Params holds kind-specific parameters, keyed by the flag names of "kluster fault KIND".
 	// Omitted parameters use their defaults.
 	Params map[string]string
+
+	// Pods replaces Nodes for a partition, latency or loss. The peers of these pods are FromPods and,
+	// with FromAPIServer, the API server. Without either, they are all other pods and the API server.
+	Pods, FromPods *Pods
+	FromAPIServer  bool
+}
+
+// Pods selects pods in a namespace by name or by label selector. With neither, it selects all.
+type Pods struct {
+	Namespace, Name, Selector string
 }
 
 // Fault is a handle to an injected fault, which may have been undone since.
@@ -49,9 +59,15 @@ type Fault struct {
 // Fault injects a fault and returns once it is in effect. The fault is undone when it expires, even
 // if this process has exited. An unsupported fault is rejected without changing the cluster.
 func (c *Cluster) Fault(ctx context.Context, spec FaultSpec) (*Fault, error) {
-	active, err := fault.Inject(ctx, c.engine.env, c.name, faultspec.Spec{
-		Kind: faultspec.Kind(spec.Kind), Nodes: spec.Nodes, For: spec.For, Params: spec.Params,
-	})
+	request := faultspec.Spec{Kind: faultspec.Kind(spec.Kind), Nodes: spec.Nodes, For: spec.For, Params: spec.Params}
+	request, err := request.WithPods((*faultspec.Pods)(spec.Pods), (*faultspec.Pods)(spec.FromPods))
+	if err != nil {
+		return nil, err
+	}
+	if spec.FromAPIServer {
+		request.Params[faultspec.ParamFrom] = faultspec.APIServer
+	}
+	active, err := fault.Inject(ctx, c.engine.env, c.name, request)
 	if err != nil {
 		return nil, markNotFound(err)
 	}
@@ -88,7 +104,7 @@ func (f *Fault) ID() string { return f.active.ID }
 // Kind returns the kind of the fault.
 func (f *Fault) Kind() FaultKind { return FaultKind(f.active.Kind) }
 
-// Nodes returns the names of the target nodes.
+// Nodes returns the names of the target nodes, or of the nodes that run the target pods.
 func (f *Fault) Nodes() []string { return f.active.Nodes }
 
 // Until returns the time at which the fault expires.

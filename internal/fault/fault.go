@@ -1,4 +1,4 @@
-// Package fault injects faults into a cluster's nodes and load balancers, and undoes them.
+// Package fault injects faults into a cluster's nodes, load balancers and pods, and undoes them.
 package fault
 
 import (
@@ -37,6 +37,7 @@ type injection struct {
 	faultspec.Active
 	targets  []provider.Node
 	machines []provider.Node // all machines in the cluster
+	pods     podTraffic      // nil if the targets are nodes
 }
 
 // Inject injects a fault and returns once it is in effect. The fault is undone when it expires,
@@ -61,6 +62,14 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 	if err != nil {
 		return nil, err
 	}
+	var pods podTraffic
+	if spec.TargetsPods() {
+		pods, err = findPodTraffic(ctx, env, name, nodes, spec.Params)
+		if err != nil {
+			return nil, err
+		}
+		spec.Nodes = pods.nodes()
+	}
 	targets, err := pick(name, nodes, spec.Nodes)
 	if err != nil {
 		return nil, err
@@ -69,7 +78,7 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 		return nil, err
 	}
 	now := time.Now().Round(time.Millisecond)
-	h := &injection{env: env, startGuard: start, info: info, targets: targets, machines: nodes, Active: faultspec.Active{
+	h := &injection{env: env, startGuard: start, info: info, targets: targets, machines: nodes, pods: pods, Active: faultspec.Active{
 		ID: newFaultID(), Cluster: name, Kind: spec.Kind, Nodes: cluster.NodeNames(targets), Params: spec.Params,
 		Since: now, Until: now.Add(spec.For), Undo: info.Undo,
 	}}

@@ -122,12 +122,12 @@ func logMessage(output string) string {
 
 // orders returns one request for each node that must apply the fault.
 func (h *injection) orders(ctx context.Context) ([]faultspec.Order, error) {
-	if h.info.Between {
+	if h.info.Between && h.pods == nil {
 		return h.ordersBetween(ctx)
 	}
 	var orders []faultspec.Order
 	for _, n := range h.targets {
-		orders = append(orders, faultspec.Order{Active: h.Active, Node: n.Name})
+		orders = append(orders, faultspec.Order{Active: h.Active, Node: n.Name, Pods: h.pods[n.Name]})
 	}
 	return orders, nil
 }

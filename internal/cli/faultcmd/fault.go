@@ -18,6 +18,6 @@ func New(all *command.App) *cobra.Command {
 	for _, info := range faultspec.Kinds() {
 		children = append(children, newFaultKindCmd(a, info))
 	}
-	return command.NewGroupCmd("fault", "Inject faults into nodes",
+	return command.NewGroupCmd("fault", "Inject faults into nodes and pods",
 		append(children, newFaultRunCmd(a), newFaultListCmd(a), newFaultClearCmd(a), newFaultGuardCmd(a))...)
 }

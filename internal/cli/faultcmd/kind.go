@@ -33,6 +33,9 @@ const faultOnceLong = `%s.
 By default the fault happens once. With --for, the command waits until the time is up and %s.
 Ctrl-C ends the fault immediately.`
 
+const faultPodsLong = `With --pods, the targets are the pods that match now. Their peers are the API server with
+"--from apiserver", other pods with --from-pods, or by default both.`
+
 // newFaultKindCmd returns the subcommand for one kind of fault.
 func newFaultKindCmd(a *app, info faultspec.Info) *cobra.Command {
 	opts := &faultOptions{Spec: faultspec.Spec{Kind: info.Kind, Params: map[string]string{}}}
@@ -43,7 +46,7 @@ func newFaultKindCmd(a *app, info faultspec.Info) *cobra.Command {
 		Long:    faultHelp(info),
 		Example: faultExample(info),
 		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
+			if len(args) == 0 && !cmd.Flags().Changed(faultspec.ParamPods) {
 				return command.UsageError(cmd, "%s requires at least one node", cmd.CommandPath())
 			}
 			return nil
@@ -61,6 +64,10 @@ func newFaultKindCmd(a *app, info faultspec.Info) *cobra.Command {
 			return runFault(cmd.Context(), a, opts)
 		},
 		ValidArgsFunction: a.MoreNodeNames,
+	}
+	if info.TakesPods() {
+		cmd.Use += " | --pods NAMESPACE/PODS"
+		cmd.Example += fmt.Sprintf("\n  kluster fault %s --pods default/app=web --from %s", info.Kind, faultspec.APIServer)
 	}
 	a.AddCluster(cmd, &opts.cluster)
 	f := cmd.Flags()
@@ -102,6 +109,9 @@ func faultHelp(info faultspec.Info) string {
 		form = faultOnceLong
 	}
 	text := fmt.Sprintf(form, capital(info.Help), info.Undone)
+	if info.TakesPods() {
+		text += "\n\n" + faultPodsLong
+	}
 	if info.Limits != "" {
 		text += "\n\n" + capital(info.Limits) + "."
 	}

@@ -115,7 +115,7 @@ var fromParam = Param{Name: ParamFrom, Word: "NODE,...", Help: "peers whose traf
 // between is the list of parameters that all network faults accept.
 var between = []Param{
 	fromParam,
-	{Name: ParamDirection, Words: []string{Both, In, Out}, Default: Both, Help: "direction of the affected traffic, as seen from the target nodes"},
+	{Name: ParamDirection, Words: []string{Both, In, Out}, Default: Both, Help: "direction of the affected traffic, as seen from the targets"},
 }
 
 // The sets of node roles that a fault can target.
@@ -147,6 +147,11 @@ func UndoesSlowly(kind Kind) bool {
 
 // AtLeast returns the minimum duration of a fault of this kind.
 func (i Info) AtLeast() time.Duration { return max(i.Shortest, Shortest) }
+
+// TakesPods reports whether the fault can target pods.
+func (i Info) TakesPods() bool {
+	return slices.ContainsFunc(i.Params, func(p Param) bool { return p.Name == ParamPods })
+}
 
 // TakesRole reports whether the fault can target a node with this role.
 func (i Info) TakesRole(role nodespec.Role) bool { return slices.Contains(i.Takes, role) }

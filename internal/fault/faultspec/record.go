@@ -27,6 +27,9 @@ func (a Active) Lasts() bool { return a.Until.After(a.Since) }
 
 // String returns a description such as "partition of c-worker-1, c-worker-2".
 func (a Active) String() string {
+	if pods := a.Params[ParamPods]; pods != "" {
+		return fmt.Sprintf("%s of pods %s", a.Kind, pods)
+	}
 	return fmt.Sprintf("%s of %s", a.Kind, strings.Join(a.Nodes, ", "))
 }
 
@@ -37,6 +40,8 @@ type Order struct {
 	Node string `json:"node"`
 	// Peers are the nodes on the other side of a network fault.
 	Peers []Peer `json:"peers,omitempty"`
+	// Pods replaces Peers if the targets are pods. Nodes then lists the nodes that run them.
+	Pods *PodTraffic `json:"pods,omitempty"`
 }
 
 // Peer is a node on the other side of a network fault. In is true if traffic from the peer is
@@ -51,6 +56,9 @@ type Peer struct {
 // OverdueTimeout is the timeout for cleaning up faults that expired but were never undone. A
 // process runs this cleanup before it starts its own work.
 const OverdueTimeout = 30 * time.Second
+
+// StateDir is the directory in which a node has a JSON file for each of its active faults.
+const StateDir = "/run/kluster/faults"
 
 // UndoUnit returns the name, without suffix, of the systemd timer and service that undo a fault on
 // a node.
@@ -78,6 +86,9 @@ func (o Order) Check() error {
 		}
 	}
 	spec := Spec{Kind: o.Kind, Nodes: o.Nodes, For: o.Until.Sub(o.Since), Params: o.Params}
+	if o.Pods != nil {
+		spec.Nodes = nil
+	}
 	_, err := spec.Complete()
 	return err
 }

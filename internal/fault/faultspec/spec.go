@@ -18,7 +18,7 @@ import (
 // Spec is a request to inject a fault.
 type Spec struct {
 	Kind Kind
-	// Nodes are the names of the target nodes.
+	// Nodes are the names of the target nodes. It is empty if Params has ParamPods.
 	Nodes []string
 	// For is the fault's duration. Zero selects the default for the fault kind.
 	For time.Duration
@@ -40,7 +40,7 @@ func (s Spec) Complete() (Spec, error) {
 	if s.For == 0 && !info.Once {
 		s.For = DefaultFor
 	}
-	return s, usageError(errors.Join(s.checkNodes(), s.checkFor(info), s.completeParams(info)))
+	return s, usageError(errors.Join(s.checkTargets(), s.checkFor(info), s.completeParams(info)))
 }
 
 func usageError(err error) error { return failure.With(err, failure.Exit(failure.CodeUsage)) }

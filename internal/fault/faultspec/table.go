@@ -26,24 +26,24 @@ var table = []Info{
 		Undo: ByGuard, Undone: "the nodes are unpaused", Takes: machines,
 	},
 	{
-		Kind: Partition, Help: "isolate nodes from the rest of the cluster",
-		Undo: ByNode, Undone: "the packet filter rules are removed", Takes: machines, Between: true, Params: between,
+		Kind: Partition, Help: "isolate nodes or pods from the rest of the cluster",
+		Undo: ByNode, Undone: "the packet filter rules are removed", Takes: machines, Between: true, Params: slices.Concat(between, podParams),
 		Limits: "the host can still reach the nodes. Packets to the other side are silently dropped, but UDP senders on an isolated node get EPERM",
 	},
 	{
-		Kind: Latency, Help: "delay the packets that nodes receive from their peers",
+		Kind: Latency, Help: "delay the packets that nodes or pods receive from their peers",
 		Undo: ByNode, Undone: "the delay is removed", Takes: machines, Between: true,
-		Params: []Param{
+		Params: slices.Concat(podParams, []Param{
 			fromParam,
 			{Name: ParamDelay, Word: "TIME", Default: "100ms", Help: "delay added to each round trip", Check: checkDelay},
 			{Name: ParamJitter, Word: "TIME", Default: "0s", Help: "random variation of the delay, plus or minus; packet order is preserved", Check: checkDelay},
-		},
+		}),
 		Limits: "the delay applies in one direction, so a round trip is delayed once, or twice if both nodes are targets",
 	},
 	{
-		Kind: Loss, Help: "drop a percentage of the packets between nodes and their peers",
+		Kind: Loss, Help: "drop a percentage of the packets between nodes or pods and their peers",
 		Undo: ByNode, Undone: "the packet filter rules are removed", Takes: machines, Between: true,
-		Params: slices.Concat(between, []Param{{Name: ParamPercent, Word: "N", Default: "10", Help: "percentage of packets to drop in each direction", Check: checkPercent}}),
+		Params: slices.Concat(between, podParams, []Param{{Name: ParamPercent, Word: "N", Default: "10", Help: "percentage of packets to drop in each direction", Check: checkPercent}}),
 		Limits: "packets are dropped independently of each other. Packets between nodes on one host carry up to 64 KiB, so drops are rarer than on a physical network but each loses more data",
 	},
 	{

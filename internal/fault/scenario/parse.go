@@ -161,7 +161,7 @@ func (c *checker) fault(path string, f *Fault) {
 		c.wrong(path+".kind", "", "%s", err)
 		return
 	}
-	if len(f.Nodes) == 0 {
+	if len(f.Nodes) == 0 && f.Pods == nil {
 		c.wrong(path+".nodes", "", "at least one node is required")
 	}
 	c.selectors(path+".nodes", f.Nodes)
@@ -182,14 +182,23 @@ func (c *checker) fault(path string, f *Fault) {
 	if !c.time(path+".for", f.For) {
 		return
 	}
-	// Validate with a placeholder node name, because selectors are not resolved until the step
-	// starts.
-	spec := faultspec.Spec{Kind: info.Kind, Nodes: []string{"node"}, For: duration(f.For), Params: f.Params}
-	if _, err := spec.Complete(); err != nil {
+	if err := f.validate(); err != nil {
 		for line := range strings.Lines(err.Error()) {
 			c.wrong(path, "", "%s", strings.TrimSpace(line))
 		}
 	}
+}
+
+func (f *Fault) validate() error {
+	spec, err := f.spec()
+	if err != nil {
+		return err
+	}
+	if len(f.Nodes) > 0 || f.Pods == nil {
+		spec.Nodes = []string{"node"} // a placeholder, because selectors are resolved when the step starts
+	}
+	_, err = spec.Complete()
+	return err
 }
 
 // selection holds the node selectors from one Condition field, and a format string for the step's

@@ -87,6 +87,17 @@ steps:
 			"steps[3].fault.from: not supported by fault kill",
 			"steps[4].fault.params[from]: not allowed in params",
 		}},
+		{"faults of pods", `name: a
+steps:
+- fault: {kind: partition, nodes: [all], pods: {namespace: ns}}
+- fault: {kind: loss, pods: {selector: a=b}, from: [leader]}
+- fault: {kind: latency, pods: {namespace: ns, name: a, selector: a=b}}
+`, []string{
+			"steps[0].fault: the targets must be either nodes or pods",
+			`steps[1].fault: from "leader": must be "apiserver"`,
+			`steps[1].fault: pods "/a=b": must start with a namespace`,
+			"steps[2].fault: select pods by name or by selector, not both",
+		}},
 		{"conditions", `name: a
 steps:
 - check: {within: soon}

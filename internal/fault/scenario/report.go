@@ -88,7 +88,11 @@ func (s *Step) title() string {
 }
 
 func (f *Fault) title() string {
-	return f.Kind + " " + strings.Join(f.Nodes, ", ") + optional(" for ", f.For)
+	targets := strings.Join(f.Nodes, ", ")
+	if f.Pods != nil {
+		targets = "pods " + f.Pods.String()
+	}
+	return f.Kind + " " + targets + optional(" for ", f.For)
 }
 
 func optional(word, text string) string {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -149,38 +148,60 @@ func (r *run) parallel(ctx context.Context, steps []Step, reports []*StepReport,
 	return errors.Join(errs...)
 }
 
-// fault resolves the selectors and injects a fault.
-func (r *run) fault(ctx context.Context, f *Fault, report *StepReport) error {
+// spec returns the fault without the nodes that its selectors stand for.
+func (f *Fault) spec() (faultspec.Spec, error) {
+	spec := faultspec.Spec{Kind: faultspec.Kind(f.Kind), For: duration(f.For), Params: f.Params}
+	spec, err := spec.WithPods(f.Pods, f.FromPods)
+	if err == nil && f.Pods != nil && len(f.From) > 0 {
+		spec.Params[faultspec.ParamFrom] = strings.Join(f.From, ",")
+	}
+	return spec, err
+}
+
+// resolve returns the fault with the nodes that match its selectors now.
+func (r *run) resolve(ctx context.Context, f *Fault) (faultspec.Spec, error) {
+	spec, err := f.spec()
+	if err != nil || spec.TargetsPods() {
+		return spec, err
+	}
 	machines, err := r.find(ctx, f.Nodes)
 	if err != nil {
-		return err
+		return spec, err
 	}
-	spec := faultspec.Spec{Kind: faultspec.Kind(f.Kind), Nodes: names(machines), For: duration(f.For), Params: map[string]string{}}
-	maps.Copy(spec.Params, f.Params)
-	if len(f.From) > 0 {
-		from, err := r.find(ctx, f.From)
-		if err != nil {
-			return err
-		}
-		from = pick(from, func(m Machine) bool { return !slices.Contains(spec.Nodes, m.Name) })
-		if len(from) == 0 {
-			return errors.New(`"from" must select at least one node that is not in "nodes"`)
-		}
-		spec.Params[faultspec.ParamFrom] = strings.Join(names(from), ",")
+	spec.Nodes = names(machines)
+	if len(f.From) == 0 {
+		return spec, nil
+	}
+	from, err := r.find(ctx, f.From)
+	if err != nil {
+		return spec, err
+	}
+	from = pick(from, func(m Machine) bool { return !slices.Contains(spec.Nodes, m.Name) })
+	if len(from) == 0 {
+		return spec, errors.New(`"from" must select at least one node that is not in "nodes"`)
+	}
+	spec.Params[faultspec.ParamFrom] = strings.Join(names(from), ",")
+	return spec, nil
+}
+
+func (r *run) fault(ctx context.Context, f *Fault, report *StepReport) error {
+	spec, err := r.resolve(ctx, f)
+	if err != nil {
+		return err
 	}
 	report.Nodes = spec.Nodes
 	active, err := r.cluster.Fault(ctx, spec)
 	if err != nil {
 		return err
 	}
-	report.Fault = active.ID
+	report.Fault, report.Nodes = active.ID, active.Nodes
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if active.Lasts() {
 		r.injected = append(r.injected, active.ID)
 	}
 	if f.As != "" {
-		r.names[f.As] = spec.Nodes
+		r.names[f.As] = active.Nodes
 	}
 	return nil
 }

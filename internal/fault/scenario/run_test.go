@@ -184,6 +184,25 @@ func TestRunPasses(t *testing.T) {
 	})
 }
 
+func TestFaultOfPods(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFake()
+		report, err := runs(t, f, `
+- fault: {kind: partition, pods: {namespace: a, selector: app=op}, fromPods: {namespace: b, name: db}, from: [apiserver]}
+`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := faultspec.Spec{
+			Kind: faultspec.Partition, For: faultspec.DefaultFor,
+			Params: map[string]string{"pods": "a/app=op", "from-pods": "b/db", "from": "apiserver", "direction": "both"},
+		}
+		if diff := cmp.Diff([]faultspec.Spec{want}, f.specs); diff != "" || report.Steps[0].Name != "partition pods a/app=op" {
+			t.Errorf("step %q: %s", report.Steps[0].Name, diff)
+		}
+	})
+}
+
 // TestRunFails checks that a failing step is reported and ends the scenario, and that the faults
 // are undone.
 func TestRunFails(t *testing.T) {

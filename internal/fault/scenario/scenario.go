@@ -3,7 +3,11 @@
 // always undone, however the run ends.
 package scenario
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
+)
 
 // Scenario is the content of a scenario file.
 type Scenario struct {
@@ -42,12 +46,17 @@ type Fault struct {
 	Kind string `json:"kind"`
 	// Nodes are node selectors, such as "leader" or "worker/any".
 	Nodes []string `json:"nodes"`
+	// Pods replaces Nodes for a network fault of pods.
+	Pods *faultspec.Pods `json:"pods"`
 	// As is an alias for the selected nodes. Later steps can refer to them as "$NAME".
 	As string `json:"as"`
 	// For is the fault's duration. If empty, the default for the fault kind is used.
 	For string `json:"for"`
-	// From selects the nodes at the other end of a network fault, excluding the fault's targets.
+	// From selects the nodes at the other end of a network fault, excluding the fault's targets. If
+	// those are pods, it can only be "apiserver".
 	From []string `json:"from"`
+	// FromPods selects the pods at the other end of a fault of pods.
+	FromPods *faultspec.Pods `json:"fromPods"`
 	// Params holds the remaining parameters, which depend on the fault kind.
 	Params map[string]string `json:"params"`
 }

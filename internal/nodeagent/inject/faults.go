@@ -73,6 +73,9 @@ var kinds = map[faultspec.Kind]kind{
 
 func kindOf(o faultspec.Order) (kind, error) {
 	k, ok := kinds[o.Kind]
+	if o.Pods != nil {
+		k, ok = podKinds[o.Kind]
+	}
 	if !ok {
 		return k, refuse("fault kind %q is not supported by this node", o.Kind)
 	}
@@ -107,19 +110,23 @@ func (m *Machine) Check(ctx context.Context, o faultspec.Order) error {
 // Start creates the timer that reverts a fault, and then injects the fault. If the injection fails,
 // Start reverts it immediately.
 func (m *Machine) Start(ctx context.Context, o faultspec.Order) error {
+	k, err := kindOf(o)
+	if err != nil {
+		return err
+	}
 	// A one-shot fault, such as killing a process once, has nothing to revert. Skip the state file,
 	// which a load balancer would have nowhere to store.
 	if !o.Lasts() {
 		if err := m.Check(ctx, o); err != nil {
 			return err
 		}
-		return kinds[o.Kind].apply(ctx, m, o)
+		return k.apply(ctx, m, o)
 	}
 	return m.locked(func() error {
 		if err := m.Check(ctx, o); err != nil {
 			return err
 		}
-		if err := m.do(ctx, kinds[o.Kind], o); err != nil {
+		if err := m.do(ctx, k, o); err != nil {
 			return errors.Join(err, m.undo(context.WithoutCancel(ctx), o))
 		}
 		return nil

@@ -3,12 +3,12 @@ package inject
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/nodeagent/delay"
+	"github.com/kluster-project/kluster/internal/nodeagent/nft"
 )
 
 // An NFQUEUE rule passes incoming packets to a process that delays them (see package delay). This
@@ -20,18 +20,27 @@ import (
 // delayQueue is the NFQUEUE number. A node has at most one latency fault at a time.
 const delayQueue = 27641
 
-// delayChain returns the name of a fault's iptables chain. The chain is in the raw table, ahead of
-// conntrack, because conntrack would otherwise treat the queued packets as lost.
+// delayChain returns the name of a fault's iptables chain.
 func delayChain(id string) string { return "KLUSTER-LATENCY-" + short(id) }
+
+// delayHooks returns the iptables table of a fault's chain, and the chains that jump to it. Packets
+// from nodes are queued ahead of conntrack, which would otherwise treat them as lost. Packets to pods
+// have their real addresses only later, and come from the node itself if it runs the API server.
+func delayHooks(o faultspec.Order) (table string, hooks []string) {
+	if o.Pods != nil {
+		return "mangle", []string{"FORWARD", "OUTPUT"}
+	}
+	return "raw", []string{"PREROUTING"}
+}
 
 // short truncates an ID to fit in chain and link names.
 func short(id string) string { return id[:min(len(id), 8)] }
 
 // families lists the iptables binaries for each IP family.
-var families = []struct {
-	v4            bool
-	name, restore string
-}{{true, "iptables", "iptables-restore"}, {false, "ip6tables", "ip6tables-restore"}}
+var families = []struct{ family, name, restore string }{
+	{nft.IPv4, "iptables", "iptables-restore"},
+	{nft.IPv6, "ip6tables", "ip6tables-restore"},
+}
 
 // checkLatency tests for kernel support by adding and removing the NFQUEUE rules; there is no other
 // way to check. The rules do not affect traffic, because no process reads the queue yet.
@@ -50,53 +59,72 @@ func checkLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
 }
 
 func applyLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
-	from, _, err := peerPrefixes(o)
-	if err != nil {
-		return err
-	}
 	for _, f := range families {
-		text := delayRules(o.ID, from, f.v4)
-		if text == "" {
+		matches, err := delayMatches(o, f.family)
+		if err != nil {
+			return err
+		}
+		if len(matches) == 0 {
 			continue
 		}
-		if _, err := m.Output(ctx, text, f.restore, "--noflush", "--wait"); err != nil {
+		if _, err := m.Output(ctx, delayRules(o, matches), f.restore, "--noflush", "--wait"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// delayRules returns iptables-restore input that queues packets from the given prefixes. It returns
-// "" if no prefix is in the IP family. Packets bypass the queue while it has no listener.
-func delayRules(id string, from []netip.Prefix, v4 bool) string {
-	var b strings.Builder
+// delayMatches returns iptables matches for the packets to delay in an IP family.
+func delayMatches(o faultspec.Order, family string) ([]string, error) {
+	if o.Pods != nil {
+		return podDelayMatches(o.Pods, family), nil
+	}
+	from, _, err := peerPrefixes(o)
+	if err != nil {
+		return nil, err
+	}
+	var matches []string
 	for _, p := range from {
-		if p.Addr().Is4() == v4 {
-			fmt.Fprintf(&b, "-A %s -s %s -j NFQUEUE --queue-num %d --queue-bypass\n", delayChain(id), p, delayQueue)
+		if nft.Family(p.Addr()) == family {
+			matches = append(matches, "-s "+p.String())
 		}
 	}
-	if b.Len() == 0 {
-		return ""
+	return matches, nil
+}
+
+// delayRules returns iptables-restore input that queues the matching packets. Packets bypass the
+// queue while it has no listener.
+func delayRules(o faultspec.Order, matches []string) string {
+	table, hooks := delayHooks(o)
+	chain := delayChain(o.ID)
+	var b strings.Builder
+	fmt.Fprintf(&b, "*%s\n:%s - [0:0]\n", table, chain)
+	for _, hook := range hooks {
+		fmt.Fprintf(&b, "-A %s -j %s\n", hook, chain)
 	}
-	return fmt.Sprintf("*raw\n:%[1]s - [0:0]\n-A PREROUTING -j %[1]s\n%[2]sCOMMIT\n", delayChain(id), b.String())
+	for _, match := range matches {
+		fmt.Fprintf(&b, "-A %s %s -j NFQUEUE --queue-num %d --queue-bypass\n", chain, match, delayQueue)
+	}
+	b.WriteString("COMMIT\n")
+	return b.String()
 }
 
 // undoLatency removes the latency rules from each IP family that has them.
 func undoLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
+	table, hooks := delayHooks(o)
 	chain := delayChain(o.ID)
 	for _, f := range families {
-		rule := []string{"--wait", "-t", "raw", "-D", "PREROUTING", "-j", chain}
-		for {
-			if err := m.run(ctx, f.name, rule...); err != nil {
-				break // no matching rule is left
+		for _, hook := range hooks {
+			for m.run(ctx, f.name, "--wait", "-t", table, "-D", hook, "-j", chain) == nil {
+				// Repeat until no matching rule is left.
 			}
 		}
-		have, err := m.Output(ctx, "", f.name, "--wait", "-t", "raw", "-S")
+		have, err := m.Output(ctx, "", f.name, "--wait", "-t", table, "-S")
 		if err != nil || !strings.Contains(have, "-N "+chain+"\n") {
 			continue
 		}
 		for _, act := range []string{"-F", "-X"} {
-			if err := m.run(ctx, f.name, "--wait", "-t", "raw", act, chain); err != nil {
+			if err := m.run(ctx, f.name, "--wait", "-t", table, act, chain); err != nil {
 				return err
 			}
 		}

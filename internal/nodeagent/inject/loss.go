@@ -33,10 +33,21 @@ func deleteLossTables(id string) string {
 // in steps of 0.01%.
 const lossParts = 10_000
 
+// lossChance returns an nftables expression that matches the percentage of packets to drop.
+func lossChance(o faultspec.Order) (string, error) {
+	percent, err := strconv.ParseFloat(o.Params[faultspec.ParamPercent], 64)
+	if err != nil {
+		return "", err
+	}
+	// nft rejects a bound that the random number cannot reach, so 100% needs "<=".
+	highest := int(math.Round(percent*lossParts/100)) - 1
+	return fmt.Sprintf("numgen random mod %d <= %d counter", lossParts, highest), nil
+}
+
 // lossRules returns nftables rules that drop a percentage of the traffic to and from the peer
 // nodes. Outgoing packets are dropped by forwarding them to the interface sinkLink.
 func lossRules(o faultspec.Order, sinkLink string) (string, error) {
-	percent, err := strconv.ParseFloat(o.Params[faultspec.ParamPercent], 64)
+	chance, err := lossChance(o)
 	if err != nil {
 		return "", err
 	}
@@ -44,7 +55,6 @@ func lossRules(o faultspec.Order, sinkLink string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	chance := fmt.Sprintf("numgen random mod %d < %d counter", lossParts, int(math.Round(percent*lossParts/100)))
 	var b strings.Builder
 	b.WriteString(deleteLossTables(o.ID))
 	if len(from) > 0 {

@@ -14,8 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// dir holds a state file for each active fault on the node.
-const dir = "/run/kluster/faults"
+const dir = faultspec.StateDir
 
 func (m *Machine) path(p string) string { return filepath.Join("/", m.Root, p) }
 
