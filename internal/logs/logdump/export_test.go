@@ -241,6 +241,9 @@ func TestExport(t *testing.T) {
 			t.Errorf("%s lacks %q: %q", name, want, got[name])
 		}
 	}
+	if link := `<a href="nodes/a/pods/x_p_uid/c/2.log">c/2</a>`; !strings.Contains(got["index.html"], link) {
+		t.Errorf("the table of pods lacks %s:\n%s", link, got["index.html"])
+	}
 	checkNoSecrets(t, got)
 	if len(s.Causes) > 0 || len(s.Missing) > 0 || !s.Complete || !s.API {
 		t.Errorf("causes %q, missing %q", texts(s), s.Missing)

@@ -18,6 +18,7 @@ var pageTemplate = template.Must(template.New("index").Funcs(template.FuncMap{"s
 // page is the data for the HTML template.
 type page struct {
 	*Summary
+	Pods   []*pagePod
 	Groups []pageGroup
 }
 
@@ -31,7 +32,7 @@ type pageGroup struct {
 
 // page renders the summary as an HTML page with links to the exported files.
 func (s *Summary) page(e *export) (string, error) {
-	p := page{Summary: s}
+	p := page{Summary: s, Pods: pagePods(e.api.pods, s.Files)}
 	for i, n := range e.nodes {
 		p.Groups = append(p.Groups, pageGroup{n.Name, &s.Nodes[i], below(s.Files, n.dir)})
 	}
