@@ -44,6 +44,8 @@ type Change struct {
 	APIVersion, Kind, Namespace, Name string
 	// Fields lists the paths of the changed fields.
 	Fields []string
+	// Addon names the add-on with which kluster installed an added object.
+	Addon string
 }
 
 // String returns a line such as "changed Deployment default/web (spec.replicas)".

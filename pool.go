@@ -22,7 +22,7 @@ type Lease struct {
 // processes on the host. The size argument is the pool's maximum size (default: 2). If all clusters
 // are leased, Lease waits. opt must not set Name, From, Kubeconfig or Retain.
 //
-// In a test, use package klustertest instead. See docs/pool.md.
+// In a test, use package klustertest/v2 instead. See docs/pool.md.
 func (e *Engine) Lease(ctx context.Context, opt CreateOptions, size int) (*Lease, error) {
 	if opt.Name != "" || opt.From != "" || opt.Kubeconfig != "" || opt.Retain {
 		return nil, errors.New("cannot set Name, From, Kubeconfig or Retain when leasing a cluster from a pool")
@@ -48,3 +48,14 @@ func (e *Engine) Lease(ctx context.Context, opt CreateOptions, size int) (*Lease
 // Release returns the cluster to its pool, even if ctx is canceled. It does nothing if the lease has
 // already ended.
 func (l *Lease) Release(ctx context.Context) error { return l.lease.Release(ctx) }
+
+// KeepEvidence chooses a new directory in parent that is named after a test, and returns its path.
+// The cluster's diff and logs are saved there by ReleaseFailed, or if this process exits without a
+// release.
+func (l *Lease) KeepEvidence(ctx context.Context, parent, test string) (dir string, err error) {
+	err = l.lease.KeepEvidence(ctx, parent, test)
+	return l.lease.Evidence, err
+}
+
+// ReleaseFailed is like Release, but first saves the evidence that KeepEvidence asked for.
+func (l *Lease) ReleaseFailed(ctx context.Context) error { return l.lease.ReleaseFailed(ctx) }

@@ -1,5 +1,8 @@
 // Package klustertest gives each test a clean Kubernetes cluster.
 //
+// New tests should use github.com/kluster-project/kluster/klustertest/v2, which has no dependencies.
+// This package adds kluster's to your module, and can raise its version of client-go.
+//
 //	func TestOperator(t *testing.T) {
 //		c := klustertest.Cluster(t, klustertest.Options{ConfigFile: "testdata/cluster.yaml"})
 //		client := kubernetes.NewForConfigOrDie(c.Config)
@@ -11,8 +14,13 @@
 package klustertest
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"io"
+	"os"
+	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -21,6 +29,7 @@ import (
 	"github.com/kluster-project/kluster"
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/pool"
 )
 
 // T is the subset of *testing.T and Ginkgo's GinkgoT() that [Cluster] uses.
@@ -96,19 +105,34 @@ func lease(t T, opt Options) (*Lease, error) {
 	if err != nil {
 		return nil, err
 	}
+	evidence, err := l.KeepEvidence(ctx, cmp.Or(opt.ArtifactDir, os.Getenv(pool.ArtifactsVariable), os.TempDir()), t.Name())
 	t.Cleanup(func() {
 		t.Helper()
-		ctx := context.WithoutCancel(ctx) // the test's context ends before its cleanup
-		if t.Failed() {
-			saveArtifacts(ctx, t, l.Cluster, opt.ArtifactDir)
-		}
-		if err := l.Release(ctx); err != nil {
-			t.Errorf("releasing cluster %s: %v", l.Name(), err)
-		}
+		release(context.WithoutCancel(ctx), t, l, evidence) // the test's context ends before its cleanup
 	})
+	if err != nil {
+		return nil, err
+	}
 	config, err := l.RESTConfig(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return &Lease{Cluster: l.Cluster, Config: config, KubeconfigPath: l.KubeconfigPath}, nil
+}
+
+func release(ctx context.Context, t T, l *kluster.Lease, evidence string) {
+	t.Helper()
+	// A test that panics is marked as failed only after its cleanup.
+	if !t.Failed() && !bytes.Contains(debug.Stack(), []byte("\npanic(")) {
+		if err := l.Release(ctx); err != nil {
+			t.Errorf("releasing cluster %s: %v", l.Name(), err)
+		}
+		return
+	}
+	if err := l.ReleaseFailed(ctx); err != nil {
+		t.Errorf("releasing cluster %s: %v", l.Name(), err)
+	}
+	if diff, err := os.ReadFile(filepath.Join(evidence, pool.DiffFile)); err == nil {
+		t.Logf("%sthe diff and logs are in %s", diff, evidence)
+	}
 }

@@ -10,7 +10,7 @@ for benchmark in "$@"; do
 	create)
 		hack/bench/bench.sh
 		;;
-	reset | components)
+	reset | pool | components)
 		testrun -name "$benchmark" -labels bench suite
 		;;
 	limits)
@@ -25,7 +25,7 @@ for benchmark in "$@"; do
 		hack/bench/record.sh
 		;;
 	*)
-		echo "error: unknown benchmark $benchmark; choose from: create, reset, components, limits, check, record" >&2
+		echo "error: unknown benchmark $benchmark; choose from: create, reset, pool, components, limits, check, record" >&2
 		exit 2
 		;;
 	esac

@@ -90,7 +90,7 @@ func checkConflicts(ctx context.Context, client dynamic.Interface, addon string,
 		if err != nil {
 			return err
 		}
-		if have != nil && have.GetName() != "" && have.GetLabels()[addonLabel] != addon {
+		if have != nil && have.GetName() != "" && have.GetLabels()[Label] != addon {
 			return failure.With(fmt.Errorf("%s %s already exists and does not belong to the add-on; nothing was changed", o.GetKind(), o.GetName()),
 				failure.Hint("use the existing installation, or remove it before installing the add-on"))
 		}
@@ -201,7 +201,7 @@ func get(ctx context.Context, client dynamic.Interface, r objectReference) (*uns
 func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured) []string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RequestTimeout)
 	defer cancel()
-	list, err := client.Resource(cluster.Pods).List(ctx, metav1.ListOptions{LabelSelector: addonLabel + "=" + o.GetLabels()[addonLabel]})
+	list, err := client.Resource(cluster.Pods).List(ctx, metav1.ListOptions{LabelSelector: Label + "=" + o.GetLabels()[Label]})
 	if err != nil {
 		return nil
 	}

@@ -160,7 +160,7 @@ func TestAddonsAreCompatible(t *testing.T) {
 // created one of the add-on's objects.
 func TestForeignObjectsAreNotOverwritten(t *testing.T) {
 	own, others := object("v1", "Namespace", "own"), object("v1", "Namespace", "others")
-	own.SetLabels(map[string]string{addonLabel: "a"})
+	own.SetLabels(map[string]string{Label: "a"})
 	client := dynamicfake.NewSimpleDynamicClient(runtime.NewScheme(), own.DeepCopy(), others.DeepCopy())
 	fresh := object("example.com/v1", "Thing", "t")
 	if err := checkConflicts(t.Context(), client, "a", []*unstructured.Unstructured{own, fresh}); err != nil {

@@ -128,13 +128,13 @@ func (j *Job) render(i int, v addonspec.Values) ([]*unstructured.Unstructured, e
 
 // setAddonLabel labels an object and its pod template with the add-on's name.
 func setAddonLabel(o *unstructured.Unstructured, name string) error {
-	if err := unstructured.SetNestedField(o.Object, name, "metadata", "labels", addonLabel); err != nil {
+	if err := unstructured.SetNestedField(o.Object, name, "metadata", "labels", Label); err != nil {
 		return err
 	}
 	if _, hasPodTemplate, err := unstructured.NestedMap(o.Object, "spec", "template", "spec"); !hasPodTemplate || err != nil {
 		return err
 	}
-	return unstructured.SetNestedField(o.Object, name, "spec", "template", "metadata", "labels", addonLabel)
+	return unstructured.SetNestedField(o.Object, name, "spec", "template", "metadata", "labels", Label)
 }
 
 // Load loads the prepared images into j.Nodes.

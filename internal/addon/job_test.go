@@ -49,7 +49,7 @@ func existingObjects(t *testing.T, client *dynamicfake.FakeDynamicClient) []stri
 		o, err := resource(client, r).Get(t.Context(), r.Name, metav1.GetOptions{})
 		if err == nil {
 			names = append(names, r.Name)
-			if o.GetLabels()[addonLabel] != "x" {
+			if o.GetLabels()[Label] != "x" {
 				t.Errorf("%s does not say whose it is", r.Name)
 			}
 		}
@@ -92,7 +92,7 @@ func TestInstallAndUninstall(t *testing.T) {
 func pendingPod(name, addon string) *unstructured.Unstructured {
 	o := object("v1", "Pod", name)
 	o.SetNamespace("ns")
-	o.SetLabels(map[string]string{addonLabel: addon})
+	o.SetLabels(map[string]string{Label: addon})
 	o.Object["status"] = map[string]any{"phase": "Pending", "conditions": []any{
 		map[string]any{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "no room"},
 	}}
@@ -106,7 +106,7 @@ func TestPodsHaveTheAddonLabel(t *testing.T) {
 		t.Fatal(err)
 	}
 	labels, _, _ := unstructured.NestedStringMap(o.Object, "spec", "template", "metadata", "labels")
-	if diff := cmp.Diff(map[string]string{"app": "d", addonLabel: "x"}, labels); diff != "" {
+	if diff := cmp.Diff(map[string]string{"app": "d", Label: "x"}, labels); diff != "" {
 		t.Error(diff)
 	}
 }

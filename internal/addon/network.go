@@ -48,7 +48,7 @@ func LoadNetwork(ctx context.Context, env *cluster.Env, cni string, client dynam
 func daemonImages(ctx context.Context, client dynamic.Interface, addon string) ([]string, error) {
 	var list *unstructured.UnstructuredList
 	err := cluster.Persist(ctx, "listing the DaemonSets of "+addon, func(ctx context.Context) (err error) {
-		list, err = client.Resource(appsv1.SchemeGroupVersion.WithResource("daemonsets")).List(ctx, metav1.ListOptions{LabelSelector: addonLabel + "=" + addon})
+		list, err = client.Resource(appsv1.SchemeGroupVersion.WithResource("daemonsets")).List(ctx, metav1.ListOptions{LabelSelector: Label + "=" + addon})
 		return err
 	})
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// addonLabel is set on every object of an add-on. Its value is the add-on's name.
-	addonLabel = "kluster.dev/addon"
+	// Label is set on every object of an add-on. Its value is the add-on's name.
+	Label = "kluster.dev/addon"
 	// The name prefix, namespace and data key of the ConfigMap that tracks an installed add-on.
 	recordPrefix    = "kluster-addon-"
 	recordNamespace = metav1.NamespaceSystem
@@ -106,7 +106,7 @@ func readRecord(ctx context.Context, client dynamic.Interface, name string) (*re
 func readRecords(ctx context.Context, client dynamic.Interface) ([]record, error) {
 	var all []record
 	err := cluster.Persist(ctx, "reading installed add-ons", func(ctx context.Context) error {
-		list, err := client.Resource(cluster.ConfigMaps).Namespace(recordNamespace).List(ctx, metav1.ListOptions{LabelSelector: addonLabel})
+		list, err := client.Resource(cluster.ConfigMaps).Namespace(recordNamespace).List(ctx, metav1.ListOptions{LabelSelector: Label})
 		if err != nil {
 			return err
 		}
@@ -143,7 +143,7 @@ func (r record) write(ctx context.Context, client dynamic.Interface) error {
 	o := &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "ConfigMap",
 		"metadata": map[string]any{
-			"name": recordPrefix + r.Name, "namespace": recordNamespace, "labels": map[string]any{addonLabel: r.Name},
+			"name": recordPrefix + r.Name, "namespace": recordNamespace, "labels": map[string]any{Label: r.Name},
 		},
 		"data": map[string]any{recordKey: string(encode.JSON(r))},
 	}}

@@ -7,14 +7,13 @@ package checkpoint
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/netip"
 	"path"
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -49,6 +48,10 @@ type Info struct {
 	Replaced bool `json:"replaced,omitempty"`
 	// Damaged is true if the checkpoint cannot be read. Only Name is then set.
 	Damaged bool `json:"damaged,omitempty"`
+}
+
+func (i Info) hasVolumes() bool {
+	return slices.ContainsFunc(i.Nodes, func(n Node) bool { return len(n.Volumes) > 0 })
 }
 
 // Node is a node at the time of a checkpoint.
@@ -107,6 +110,15 @@ type target struct {
 }
 
 func open(ctx context.Context, env *cluster.Env, name string) (*target, error) {
+	t, err := find(ctx, env, name)
+	if err != nil {
+		return nil, err
+	}
+	return t, t.readConfigs(ctx, nil)
+}
+
+// find is like open, but leaves out what readConfigs adds. That is enough to run scripts in the nodes.
+func find(ctx context.Context, env *cluster.Env, name string) (*target, error) {
 	if name == "" { // an empty name would select every cluster
 		return nil, env.NoSuchCluster(ctx, name)
 	}
@@ -114,20 +126,34 @@ func open(ctx context.Context, env *cluster.Env, name string) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &target{Env: env, name: name, kubernetes: facts.Kubernetes, machines: machines}
-	group, each := errgroup.WithContext(ctx)
-	group.Go(func() (err error) { t.nodes, err = env.Members(each, machines); return err })
-	group.Go(func() (err error) { t.replaced, err = component.ListIn(each, env, machines); return err })
-	if err := group.Wait(); err != nil {
-		return nil, err
-	}
-	slices.SortStableFunc(t.nodes, func(a, b cluster.Member) int {
-		return strings.Compare(string(a.NodeConf.Role), string(b.NodeConf.Role))
-	})
-	if len(t.controlPlanes()) == 0 {
+	controlPlanes := xslices.Filter(machines, cluster.IsControlPlane)
+	if len(controlPlanes) == 0 {
 		return nil, cluster.ErrNoAPI
 	}
-	return t, nil
+	workers := xslices.Filter(machines, func(n provider.Node) bool { return !cluster.IsControlPlane(n) && !cluster.IsLoadBalancer(n) })
+	nodes := xslices.Map(slices.Concat(controlPlanes, workers), func(n provider.Node) cluster.Member { return cluster.Member{Node: n} })
+	return &target{Env: env, name: name, kubernetes: facts.Kubernetes, machines: machines, nodes: nodes}, nil
+}
+
+// readConfigs adds the nodes' configurations and replaced components. It takes the configurations
+// from an observation if there is one, which is quicker than copying them from the nodes.
+func (t *target) readConfigs(ctx context.Context, seen *observation) (err error) {
+	t.replaced, err = component.ListIn(ctx, t.Env, t.machines)
+	if err != nil {
+		return err
+	}
+	if seen == nil {
+		t.nodes, err = t.Members(ctx, cluster.MachinesIn(t.nodes))
+		return err
+	}
+	for i := range t.nodes {
+		n := &t.nodes[i]
+		if err := json.Unmarshal(seen.nodes[n.Name].conf, &n.NodeConf); err != nil {
+			return fmt.Errorf("reading the configuration of %s: %w", n.Name, err)
+		}
+		n.Addrs = n.NodeConf.Addrs
+	}
+	return nil
 }
 
 func (t *target) controlPlanes() []cluster.Member {

@@ -6,8 +6,6 @@ import (
 	"log/slog"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
@@ -31,17 +29,15 @@ type observation struct {
 	broken string
 }
 
-func (t *target) look(ctx context.Context) (*observation, error) {
+// look observes the cluster with a function of nodes.sh.
+func (t *target) look(ctx context.Context, function ...string) (*observation, error) {
 	seen := &observation{at: time.Now()}
-	var group errgroup.Group
-	group.Go(func() (err error) {
-		seen.nodes, err = t.inspectNodes(ctx)
-		return err
-	})
-	live, unreadable := t.read(ctx)
-	if err := group.Wait(); err != nil {
+	var err error
+	seen.nodes, err = t.inspectNodes(ctx, function)
+	if err != nil {
 		return nil, err
 	}
+	live, unreadable := parseRange(seen.nodes[t.nodes[0].Name].etcd)
 	seen.live = live
 	seen.todo = seen.nodes[t.nodes[0].Name].todo
 	for name, n := range seen.nodes {
@@ -62,7 +58,7 @@ func (r *reset) observe(ctx context.Context) (*observation, error) {
 	r.early = nil
 	if seen == nil {
 		var err error
-		seen, err = r.look(ctx)
+		seen, err = r.look(ctx, "inspect")
 		if err != nil {
 			return nil, err
 		}

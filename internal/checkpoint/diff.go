@@ -31,6 +31,8 @@ type Change struct {
 	Name       string `json:"name"`
 	// Fields lists the paths of the changed fields. Values are omitted, because they may be secret.
 	Fields []string `json:"fields,omitempty"`
+	// Addon names the add-on with which kluster installed an added object.
+	Addon string `json:"addon,omitempty"`
 }
 
 func (c Change) name() string { return c.Kind + " " + path.Join(c.Namespace, c.Name) }
@@ -70,10 +72,16 @@ func (d difference) change() Change {
 // changesOf converts differences to the sorted list that users see.
 func changesOf(all []difference) []Change {
 	changes := []Change{}
+	addons := addonNamespaces(all)
 	for _, d := range all {
-		if !d.quiet && !d.object().is("ranges/") { // the allocation of node ports
-			changes = append(changes, d.change())
+		if d.quiet || d.object().is("ranges/") { // the allocation of node ports
+			continue
 		}
+		c := d.change()
+		if c.Type == Added {
+			c.Addon = cmp.Or(addonOf(d.live), addons[c.Namespace])
+		}
+		changes = append(changes, c)
 	}
 	return sorted(changes)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -62,15 +63,30 @@ func (t *target) get(ctx context.Context, keys keyRange) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
+var allObjects = keyRange{Key: []byte(root), RangeEnd: []byte("/registry0")} // "0" follows "/"
+
+// readCommand returns the command line that prints all objects, without the URL at its end.
+func readCommand() []string {
+	request := cluster.EtcdRequest(netip.IPv6Unspecified(), "", allObjects, etcdTimeout)
+	return request[:len(request)-1]
+}
+
 // read returns the cluster's current objects.
 func (t *target) read(ctx context.Context) (state, error) {
-	out, err := t.get(ctx, keyRange{Key: []byte(root), RangeEnd: []byte("/registry0")}) // "0" follows "/"
+	out, err := t.get(ctx, allObjects)
 	if err != nil {
 		return nil, err
 	}
+	return parseRange(out)
+}
+
+func parseRange(out []byte) (state, error) {
 	var response struct{ Kvs []keyValue }
 	if err := json.Unmarshal(out, &response); err != nil {
 		return nil, fmt.Errorf("reading etcd's response: %w", err)
+	}
+	if len(response.Kvs) == 0 { // an error message must not look like a cluster whose objects were deleted
+		return nil, fmt.Errorf("etcd returned no objects: %.200s", out)
 	}
 	live := state{}
 	for _, kv := range response.Kvs {

@@ -4,6 +4,7 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -32,6 +34,7 @@ func (t *target) onNode(ctx context.Context, n cluster.Member, cmd provider.Comm
 type nodeState struct {
 	isControlPlane bool
 
+	conf    []byte      // the content of nodespec.NodeFile
 	pods    []types.UID // pods that have processes, except static pods
 	volumes []string
 	// down names a control plane component that is not working, if there is one.
@@ -41,15 +44,23 @@ type nodeState struct {
 	// todo lists the volume restores and network agent restart that a reset has yet to do. It is
 	// set only for the first control plane.
 	todo []string
+	// etcd is etcd's response with all objects, or nil if there was none. It is set only for the first
+	// control plane.
+	etcd []byte
 }
 
-// inspectNodes returns the state of each node, by name.
-func (t *target) inspectNodes(ctx context.Context) (map[string]nodeState, error) {
+// inspectNodes returns the state of each node, by name. Each node needs only one exec, because an
+// exec takes longer than the work in it.
+func (t *target) inspectNodes(ctx context.Context, function []string) (map[string]nodeState, error) {
 	var mu sync.Mutex
 	all := map[string]nodeState{}
 	err := xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n cluster.Member) error {
+		args := function
+		if n.ID == t.nodes[0].ID {
+			args = slices.Concat(function, readCommand())
+		}
 		var out strings.Builder
-		err := t.onNode(ctx, n, provider.Command{Args: []string{"inspect"}, Stdout: &out})
+		err := t.onNode(ctx, n, provider.Command{Args: args, Env: []string{"NODE_FILE=" + nodespec.NodeFile}, Stdout: &out})
 		found := parseNodeState(out.String())
 		found.isControlPlane = cluster.IsControlPlane(n.Node)
 		mu.Lock()
@@ -68,6 +79,10 @@ func parseNodeState(out string) nodeState {
 			s.down = line[len("down "):]
 		case strings.HasPrefix(line, "todo "):
 			s.todo = append(s.todo, line[len("todo "):])
+		case strings.HasPrefix(line, "conf "):
+			s.conf = []byte(line[len("conf "):])
+		case strings.HasPrefix(line, "etcd "):
+			s.etcd = []byte(line[len("etcd "):])
 		case line == "half-restored":
 			s.halfRestored = true
 		case strings.HasPrefix(line, "pod"):

@@ -15,8 +15,30 @@ api_up() {
 	curl -sfk --noproxy '*' --max-time 5 -o /dev/null --cert $client.crt --key $client.key https://127.0.0.1:6443/readyz
 }
 
-# inspect prints the running pods, the volume directories and any problems.
+# inspect [CURL...] prints $NODE_FILE, the running pods, the volume directories and any problems. With a
+# command that lacks only its URL, it also prints etcd's objects.
 inspect() {
+	# The two requests run meanwhile. Their output is printed afterwards, so that no lines mix.
+	exec 7< <([ ! -f $manifests/etcd.yaml ] || api_up || echo "down kube-apiserver")
+	exec 8< <([ $# = 0 ] || read_etcd "$@")
+	inspect_node
+	cat <&7
+	cat <&8
+}
+
+# inspect_unless_faulty DIR [CURL...] fails at once if a fault is active, which could delay inspect.
+inspect_unless_faulty() {
+	! compgen -G "$1/*.json" >/dev/null || fail "a fault is active"
+	inspect "${@:2}"
+}
+
+read_etcd() {
+	local url
+	url=$(etcd_flag advertise-client-urls) && printf 'etcd ' && "$@" "${url%%,*}/v3/kv/range"
+}
+
+inspect_node() {
+	printf 'conf %s\n' "$(tr -d '\n' <"$NODE_FILE")"
 	cgroups '[0-9a-f]{8}[-_][-_0-9a-f]{27}' | cut -d : -f 2 | sort -u
 	list_volumes || fail "cannot list the volumes"
 	[ -f $manifests/etcd.yaml ] || return 0
@@ -25,7 +47,6 @@ inspect() {
 	for name in kube-scheduler kube-controller-manager; do
 		[ ! -f "$manifests/$name.yaml" ] || grep -sqx "${name:0:15}" /proc/[0-9]*/comm || echo "down $name"
 	done
-	api_up || echo "down kube-apiserver"
 }
 
 add_todo() { mkdir -p $todo && cd $todo && touch -- "$@"; }
@@ -49,6 +70,8 @@ kill_pods() {
 	done 2>/dev/null
 	return $found
 }
+
+kill_now() { [ $# = 0 ] || kill_pods "$@" || true; }
 
 # has_cgroup UID... succeeds until the kubelet has released the pods' volumes, addresses and ports.
 has_cgroup() {

@@ -13,28 +13,25 @@ const (
 	quietTimeout = 30 * time.Second
 )
 
-// awaitQuiet waits for a period in which "kluster diff" would report no change. If there is none
-// within quietTimeout, it returns the last change.
-func awaitQuiet(ctx context.Context, read func(context.Context) (state, error)) (lastChange string, err error) {
-	before, err := read(ctx)
-	if err != nil {
-		return "", err
-	}
+// awaitQuiet waits for a period in which "kluster diff" would report no change, starting from the
+// state before. It returns the state at the end. If there is no such period within quietTimeout, it
+// also returns the last change.
+func awaitQuiet(ctx context.Context, before state, read func(context.Context) (state, error)) (after state, lastChange string, err error) {
 	deadline := time.Now().Add(quietTimeout)
 	for {
 		if !wait.For(ctx, quietPeriod) {
-			return "", context.Cause(ctx)
+			return nil, "", context.Cause(ctx)
 		}
-		after, err := read(ctx)
+		after, err = read(ctx)
 		if err != nil {
-			return "", err
+			return nil, "", err
 		}
 		changes := changesOf(newBaseline(before).compare(after))
 		if len(changes) == 0 {
-			return "", nil
+			return after, "", nil
 		}
 		if time.Now().After(deadline) {
-			return changes[0].String(), nil
+			return after, changes[0].String(), nil
 		}
 		before = after
 	}

@@ -7,15 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -29,6 +33,12 @@ type ResetOptions struct {
 	Volumes bool
 	// Timeout limits the whole operation. It defaults to five minutes.
 	Timeout time.Duration
+	// Load holds images to load after the reset. The pods that use them restart, and the new state
+	// replaces the checkpoint. AwaitLoad, if set, waits for more than those pods.
+	Load      []load.Options
+	AwaitLoad func(context.Context, status.Step) error
+
+	pooled bool
 }
 
 // Result is the outcome of a reset.
@@ -44,7 +54,11 @@ type Result struct {
 	Volumes []VolumeResult `json:"volumes,omitempty"`
 	// NodesWithoutData lists the nodes that were not running when a snapshot was saved.
 	NodesWithoutData []string `json:"nodesWithoutData,omitempty"`
-	Seconds          float64  `json:"seconds"`
+	// Restarted lists the pods that were replaced because of a loaded image, as NAMESPACE/NAME. Finished
+	// lists those that ran the old image to completion, and did not run again.
+	Restarted []string `json:"restarted,omitempty"`
+	Finished  []string `json:"finished,omitempty"`
+	Seconds   float64  `json:"seconds"`
 }
 
 // VolumeResult says what a reset did with a volume's directory on a node.
@@ -69,13 +83,16 @@ const (
 // reset holds the state of one reset.
 type reset struct {
 	*target
+	opt    ResetOptions
+	images []imagestream.Source
 	from   *source
 	goal   goal
 	done   progress
 	result Result
 
-	early  *observation // cluster state prefetched while the checkpoint loaded; nil once used
-	staged pass         // the pass whose edits a hard reset writes to the new etcd data
+	hasFaults bool
+	early     *observation // cluster state prefetched while the checkpoint loaded; nil once used
+	staged    pass         // the pass whose edits a hard reset writes to the new etcd data
 }
 
 var resetPlan = []steps.Step[*reset]{
@@ -85,6 +102,9 @@ var resetPlan = []steps.Step[*reset]{
 	{Name: "control plane", Title: "Restarting the control plane", When: (*reset).isHard, Run: (*reset).waitControlPlanes},
 	{Name: "compare", Title: "Comparing with the checkpoint", When: (*reset).isHard, Run: (*reset).finishHard},
 	{Name: "services", When: func(r *reset) bool { return r.done.newEndpoints }, Run: steps.Quiet((*reset).waitProxies)},
+	{Name: "load", Title: "Loading images", When: (*reset).loads, Run: (*reset).loadImages},
+	{Name: "restart", Title: "Restarting their pods", When: (*reset).loads, Run: (*reset).restartPods},
+	{Name: "save", Title: "Saving the checkpoint", When: (*reset).hasRestarted, Run: steps.Quiet((*reset).saveAgain)},
 }
 
 func (r *reset) isHard() bool { return r.result.Hard }
@@ -99,52 +119,39 @@ func Reset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, er
 	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) { return t.load(ctx, opt.Name) })
 }
 
-// Recycle resets a cluster's objects and volumes to their state right after cluster creation. It
-// deletes all checkpoints saved since then.
-func Recycle(ctx context.Context, env *cluster.Env, name string, timeout time.Duration) error {
-	_, err := run(ctx, env, ResetOptions{Cluster: name, Volumes: true, Timeout: timeout}, func(t *target, ctx context.Context) (*source, error) {
+// Recycle resets a pool's cluster to its state right after cluster creation, and deletes all
+// checkpoints saved since then. It fails if a reset cannot return the cluster to that state.
+func Recycle(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, error) {
+	opt.pooled = true
+	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) {
 		from, err := t.loadWith(ctx, "get_only", Created)
 		if err == nil && from.Replaced {
 			err = fmt.Errorf("%s was overwritten and no longer holds the cluster's initial state", from.title)
 		}
 		return from, err
 	})
-	return err
 }
 
 type loader func(*target, context.Context) (*source, error)
 
-func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load loader) (*Result, error) {
+func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loader) (*Result, error) {
 	began, limit := time.Now(), cmp.Or(opt.Timeout, 5*time.Minute)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, &steps.TimeoutError{
 		Goal: "reset", After: limit, Advice: "see what still differs with kluster diff, or increase --timeout",
 	})
 	defer cancel()
-	t, err := open(ctx, env, opt.Cluster)
-	if err == nil {
-		err = t.startMachines(ctx)
-	}
+	r, err := newReset(ctx, env, opt)
 	if err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := t.lock(ctx, cluster.ResetWork)
-	if err != nil {
+	if err := r.inspect(ctx, loadSource); err != nil {
 		return nil, err
 	}
-	defer unlock()
-	r := &reset{target: t}
-	if err := r.begin(ctx, load); err != nil {
-		return nil, err
-	}
-	from := r.from
-	r.goal = from.goal()
-	r.done.allVolumesStale = opt.Volumes && slices.ContainsFunc(from.Nodes, func(n Node) bool { return len(n.Volumes) > 0 })
-	r.result = Result{Cluster: t.name, Checkpoint: from.Name, Hard: opt.Hard}
-	if opt.Hard {
-		r.result.Reason = "requested"
-	}
-	if err := steps.Run(ctx, r, env.Reporter, steps.Back{}, resetPlan); err != nil {
-		return nil, err
+	// Locking takes longer than comparing, so a reset that has nothing to change takes no lock.
+	if r.hasWork() {
+		if err := r.apply(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if r.result.Changes == nil {
 		r.result.Changes = []Change{}
@@ -154,36 +161,102 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, load loader) (
 	return &r.result, nil
 }
 
-// begin loads and validates the checkpoint or snapshot, and then clears any injected faults.
-func (r *reset) begin(ctx context.Context, load loader) (err error) {
-	// Inspect the cluster, list faults and load the checkpoint in parallel. Each needs an exec in a
-	// node, and these execs take most of the time of a small reset.
-	lookCtx, stopLooking := context.WithCancel(ctx)
-	defer stopLooking()
-	var others sync.WaitGroup
-	var hasFaults bool
-	others.Go(func() {
-		if seen, err := r.look(lookCtx); err == nil { // on error, the reset loop retries
-			r.early = seen
-		}
-	})
-	others.Go(func() {
-		active, err := fault.List(ctx, r.Env, r.name)
-		if hasFaults = err != nil || len(active) > 0; hasFaults {
-			stopLooking()
-		}
-	})
-	if r.from, err = load(r.target, ctx); err == nil {
-		err = cmp.Or(r.fits(r.from), checkReadable(r.from))
-	}
+// newReset checks the options and the cluster, and starts the machines that are not running.
+func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, error) {
+	images, err := openImages(ctx, env, opt.Load)
 	if err != nil {
-		stopLooking()
+		return nil, err
 	}
-	if others.Wait(); err == nil && hasFaults {
+	t, err := find(ctx, env, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	held, err := env.SweepLocks(ctx, t.name)
+	if err != nil {
+		return nil, err
+	}
+	if held != nil {
+		return nil, held
+	}
+	if err := t.startMachines(ctx); err != nil {
+		return nil, err
+	}
+	r := &reset{target: t, opt: opt, images: images, result: Result{Cluster: t.name, Hard: opt.Hard}}
+	if opt.Hard {
+		r.result.Reason = "requested"
+	}
+	return r, nil
+}
+
+// inspect loads the checkpoint or snapshot and looks at the cluster. It does so in parallel, because
+// these execs take most of the time of a small reset.
+func (r *reset) inspect(ctx context.Context, loadSource loader) error {
+	group, each := errgroup.WithContext(ctx)
+	group.Go(func() error {
+		// On error, faults are cleared and the reset loop looks again.
+		r.early, _ = r.look(each, "inspect_unless_faulty", faultspec.StateDir)
+		return nil
+	})
+	group.Go(func() (err error) {
+		r.from, err = loadSource(r.target, each)
+		if err == nil {
+			r.goal = r.from.goal()
+		}
+		return err
+	})
+	guarded, guardedErr := r.Guarded(ctx, r.name)
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	r.hasFaults = r.early == nil || guardedErr != nil || len(guarded) > 0
+	if err := r.readConfigs(ctx, r.early); err != nil {
+		return err
+	}
+	r.done.allVolumesStale = r.opt.Volumes && r.from.hasVolumes()
+	r.result.Checkpoint = r.from.Name
+	return r.checkSource()
+}
+
+// checkSource returns an error if the cluster cannot return to the checkpoint or snapshot.
+func (r *reset) checkSource() error {
+	if r.opt.pooled && len(r.replaced) > 0 {
+		return errors.New("the cluster runs a local build of " + r.replaced[0].Name)
+	}
+	if err := r.fits(r.from); err != nil {
+		return err
+	}
+	if err := checkReadable(r.from); err != nil {
+		return err
+	}
+	return r.checkReplaceable()
+}
+
+// hasWork reports whether the reset has anything to change, wait for or report.
+func (r *reset) hasWork() bool {
+	if r.hasFaults || r.opt.Hard || r.loads() {
+		return true
+	}
+	first := r.goal.decide(r.early, r.done, 0)
+	return first.phase != finished || len(first.edits)+len(first.todo)+len(r.goal.keptVolumes(r.early)) > 0
+}
+
+func (r *reset) apply(ctx context.Context) error {
+	work := cluster.ResetWork
+	if r.opt.pooled {
+		work = cluster.RecycleWork
+	}
+	ctx, unlock, err := r.lock(ctx, work)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if r.hasFaults {
 		r.early = nil
-		_, err = fault.Clear(ctx, r.Env, r.name)
+		if _, err := fault.Clear(ctx, r.Env, r.name); err != nil {
+			return err
+		}
 	}
-	return err
+	return steps.Run(ctx, r, r.Reporter, steps.Back{}, resetPlan)
 }
 
 // checkReadable returns an error if the saved Pod or Node objects are encrypted in etcd. A reset

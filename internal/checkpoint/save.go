@@ -69,27 +69,42 @@ func SaveCreated(ctx context.Context, env *cluster.Env, name string, mayRunOpera
 		return err
 	}
 	if mayRunOperators {
-		busy, err := awaitQuiet(ctx, t.read)
+		live, err := t.read(ctx)
 		if err != nil {
 			return err
 		}
-		if busy != "" {
-			t.Reporter.Note("warning: objects are still changing after %s (%s); a reset to checkpoint %q may fail", quietTimeout, busy, Created)
+		if _, err := t.awaitOperators(ctx, live, Created); err != nil {
+			return err
 		}
 	}
 	_, err = t.save(ctx, Info{Name: Created})
 	return err
 }
 
+// awaitOperators waits until objects stop changing, before the named checkpoint is saved.
+func (t *target) awaitOperators(ctx context.Context, live state, checkpoint string) (state, error) {
+	live, busy, err := awaitQuiet(ctx, live, t.read)
+	if busy != "" {
+		t.Reporter.Note("warning: objects are still changing after %s (%s); a reset to checkpoint %q may fail", quietTimeout, busy, checkpoint)
+	}
+	return live, err
+}
+
 // settleTimeout limits the wait for controllers before a checkpoint is saved.
 const settleTimeout = 10 * time.Second
 
 func (t *target) save(ctx context.Context, info Info) (*Info, error) {
-	info.Version, info.ID, info.Kubernetes = Version, rand.Text(), t.kubernetes
 	var err error
-	if info.Mounts, err = t.mounts(ctx); err != nil {
+	info.Mounts, err = t.mounts(ctx)
+	if err != nil {
 		return nil, err
 	}
+	return t.saveWithMounts(ctx, info)
+}
+
+// saveWithMounts is like save, for an info that already has its Mounts.
+func (t *target) saveWithMounts(ctx context.Context, info Info) (_ *Info, err error) {
+	info.Version, info.ID, info.Kubernetes = Version, rand.Text(), t.kubernetes
 	// Retry until the controllers are idle. If the checkpoint captured unfinished work, they would
 	// redo it after every reset, and the cluster would never match the checkpoint.
 	var db *etcddb.DB

@@ -82,3 +82,11 @@ func TestFits(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyACompleteResponseIsAState(t *testing.T) {
+	for _, response := range []string{"", `{"error": "etcdserver: no leader", "code": 14}`, `{"kvs": [{"key": "L3JlZ2lzdHJ5L2E="}`} {
+		if live, err := parseRange([]byte(response)); err == nil {
+			t.Errorf("%q was read as %v", response, live)
+		}
+	}
+}

@@ -13,17 +13,18 @@ const diffLong = `List the objects and volumes that were added, changed or delet
 name of the checkpoint, and defaults to the newest one.
 
 Events, leader elections and the status that Kubernetes computes are left out. Changed fields are
-named, but their values are not shown.`
+named, but their values are not shown. The objects that kluster installed itself, such as MetalLB's
+for a LoadBalancer Service, get one line for each add-on.`
 
 func newDiffCmd(a *app) *cobra.Command {
 	var clusterName, name string
-	var exitCode bool
+	var exitCode, all bool
 	var output command.Choice
 	cmd := &cobra.Command{
 		Use:     "diff [NAME]",
 		Short:   "Show what changed since a checkpoint",
 		Long:    diffLong,
-		Example: "  kluster diff\n\n  # Fail if the tests leaked objects\n  go test ./... && kluster diff --exit-code",
+		Example: "  kluster diff\n\n  # Fail if the tests leaked objects\n  go test -count=1 ./... && kluster diff --exit-code",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			env, err := a.Existing(cmd.Context(), &clusterName)
 			if err != nil {
@@ -33,7 +34,11 @@ func newDiffCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.Print(output.Value, changes, xslices.Map(changes, checkpoint.Change.String)...); err != nil || !exitCode || len(changes) == 0 {
+			lines := checkpoint.Summarize(changes)
+			if all {
+				lines = xslices.Map(changes, checkpoint.Change.String)
+			}
+			if err := a.Print(output.Value, changes, lines...); err != nil || !exitCode || len(changes) == 0 {
 				return err
 			}
 			return command.ExitStatus(failure.CodeTests)
@@ -41,6 +46,7 @@ func newDiffCmd(a *app) *cobra.Command {
 	}
 	a.addCheckpointArg(cmd, &clusterName, &name)
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with status 3 if anything changed")
+	cmd.Flags().BoolVar(&all, "all", false, "list each object that kluster installed")
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatText, command.FormatJSON)
 	return cmd
 }

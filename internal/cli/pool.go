@@ -15,14 +15,15 @@ import (
 )
 
 const poolLong = `Lease clean clusters to tests. Clusters with the same configuration form a pool. The first lease
-creates a cluster, and later leases reset it, which is much faster.
+creates a cluster. When a lease ends, the cluster is reset in the background for the next one. If only
+the content of a prepared image has changed, a lease loads it and restarts its pods.
 
 A cluster is paused after 30 idle seconds. After an idle hour, the next pool command deletes it.
-Go tests share the same pools through package klustertest (see docs/pool.md).`
+Go tests share the same pools through module klustertest/v2 (see docs/pool.md).`
 
 func newPoolCmd(a *app) *cobra.Command {
 	cmd := command.NewGroupCmd("pool", "Lease clean clusters to tests",
-		newPoolRunCmd(a), newPoolLeaseCmd(a), newPoolReleaseCmd(a), newPoolListCmd(a), newPoolDeleteCmd(a), newPoolPauseCmd(a))
+		newPoolRunCmd(a), newPoolLeaseCmd(a), newPoolReleaseCmd(a), newPoolListCmd(a), newPoolDeleteCmd(a), newPoolMaintainCmd(a))
 	cmd.Long = poolLong
 	return cmd
 }
@@ -48,19 +49,19 @@ func listPools(ctx context.Context, env *cluster.Env) ([]pool.Info, error) {
 }
 
 func poolTable(infos []pool.Info) command.Table {
-	t := command.Table{Head: []string{"NAME", "STATE", "SINCE", "PID"}}
+	t := command.Table{Head: []string{"NAME", "STATE", "SINCE", "PID", "CLEAN"}}
 	for _, c := range infos {
 		pid := "-"
 		if c.PID != 0 {
 			pid = strconv.Itoa(c.PID)
 		}
-		t.Rows = append(t.Rows, []string{c.Name, string(c.State), status.Short(time.Since(c.Since)), pid})
+		t.Rows = append(t.Rows, []string{c.Name, string(c.State), status.Short(time.Since(c.Since)), pid, strconv.FormatBool(c.Clean)})
 	}
 	return t
 }
 
 func newPoolReleaseCmd(a *app) *cobra.Command {
-	var force bool
+	var force, failed bool
 	var pid int
 	var output command.Choice
 	cmd := &cobra.Command{
@@ -81,12 +82,13 @@ that the calling process holds.`,
 			if err != nil {
 				return err
 			}
-			released, err := pools.Release(cmd.Context(), pool.ReleaseOptions{Names: names, Holder: holder, Force: force})
+			released, err := pools.Release(cmd.Context(), pool.ReleaseOptions{Names: names, Holder: holder, Force: force, Failed: failed})
 			return a.printPoolNames(output, released, err)
 		},
 	}
 	addHolder(cmd, &pid)
 	cmd.Flags().BoolVar(&force, "force", false, "release NAME even if another process holds it")
+	cmd.Flags().BoolVar(&failed, "failed", false, "first save the diff and logs, if the lease has --artifacts")
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return cmd
 }
@@ -124,14 +126,14 @@ func (a *app) printPoolNames(output command.Choice, names []string, err error) e
 	return errors.Join(err, a.Print(output.Value, command.ListOf(names), names...))
 }
 
-// newPoolPauseCmd returns the hidden command that pauses a pool's idle clusters. kluster runs it in
-// the background when a leased cluster is released.
-func newPoolPauseCmd(a *app) *cobra.Command {
+// newPoolMaintainCmd returns the hidden command that leases and releases run in the background.
+func newPoolMaintainCmd(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:    pool.PauseVerb,
-		Short:  "Pause idle clusters, then exit (internal)",
-		Args:   command.NoArgs,
-		Hidden: true,
+		Use:     pool.MaintainVerb,
+		Aliases: []string{"pause-idle"}, // released versions of the Go API run this
+		Short:   "Reset and pause idle clusters, then exit (internal)",
+		Args:    command.NoArgs,
+		Hidden:  true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			env, err := a.Reach(cmd.Context())
 			if err != nil {
@@ -141,7 +143,7 @@ func newPoolPauseCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return pools.PauseIdle(cmd.Context())
+			return pools.Maintain(cmd.Context())
 		},
 	}
 }

@@ -20,10 +20,11 @@ import (
 
 // leaseOptions holds the flags that "pool lease" and "pool run" share.
 type leaseOptions struct {
-	flags         clusterconfig.Flags
-	file          string
-	nodes, size   int
-	wait, timeout time.Duration
+	flags           clusterconfig.Flags
+	file            string
+	artifacts, test string
+	nodes, size     int
+	wait, timeout   time.Duration
 }
 
 func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
@@ -39,6 +40,8 @@ func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
 	f.StringArrayVar(&o.flags.Set, "set", nil, "set `FIELD=VALUE`, such as networking.kubeProxyMode=nftables (repeatable)")
 	addFields(cmd, reflect.ValueOf(&o.flags.Fields).Elem())
 	f.IntVar(&o.size, "size", pool.DefaultSize, "maximum number of clusters in the pool")
+	f.StringVar(&o.artifacts, "artifacts", "", "`DIR` for the diff and logs of a failed test (default: $"+pool.ArtifactsVariable+")")
+	f.StringVar(&o.test, "test-name", "", "`NAME` of the test, for its directory in --artifacts")
 	f.DurationVar(&o.timeout, "timeout", 0, "time to get a cluster, including the wait for a free one (default: no limit)")
 	addTimeout(cmd, &o.wait, "wait", "time to wait for a create or reset, excluding the image build")
 	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
@@ -71,7 +74,19 @@ func (a *app) lease(cmd *cobra.Command, o *leaseOptions, holder cluster.Creator)
 		ctx, cancel = context.WithTimeoutCause(ctx, o.timeout, fmt.Errorf("timed out after %v", o.timeout))
 		defer cancel()
 	}
-	return pools.Lease(ctx, pool.LeaseOptions{Config: cfg, Size: o.size, Holder: holder, Wait: o.wait})
+	l, err := pools.Lease(ctx, pool.LeaseOptions{Config: cfg, Size: o.size, Holder: holder, Wait: o.wait})
+	if err != nil {
+		return nil, err
+	}
+	fromEnv, _ := a.Deps.LookupEnv(pool.ArtifactsVariable)
+	artifacts := cmp.Or(o.artifacts, fromEnv)
+	if artifacts == "" {
+		return l, nil
+	}
+	if err := l.KeepEvidence(ctx, artifacts, o.test); err != nil {
+		return nil, errors.Join(err, l.Release(ctx))
+	}
+	return l, nil
 }
 
 func addHolder(cmd *cobra.Command, pid *int) {
@@ -94,7 +109,10 @@ const poolLeaseLong = `Lease a clean cluster and print the path of its kubeconfi
 all clusters in the pool are leased, wait for one.
 
 The lease ends with "kluster pool release", or when its holder exits. The holder is the calling
-process. In a shell, use --pid $$, because $(...) and pipelines can run in a short-lived subshell.`
+process. In a shell, use --pid $$, because $(...) and pipelines can run in a short-lived subshell.
+
+With --artifacts, the cluster's diff and logs are saved if the holder exits without a release, or
+releases the cluster with --failed.`
 
 const poolLeaseExample = `  KUBECONFIG=$(kluster pool lease --config cluster.yaml --pid $$) && export KUBECONFIG
   kubectl apply -f app.yaml
@@ -142,7 +160,7 @@ func newPoolRunCmd(a *app) *cobra.Command {
 		Use:   "run [flags] -- COMMAND [ARG...]",
 		Short: "Run a command with a clean cluster",
 		Long: `Lease a clean cluster, run a command with KUBECONFIG set to that cluster, and release the cluster.
-kluster exits with the command's status.`,
+kluster exits with the command's status. If it fails, --artifacts saves the cluster's diff and logs.`,
 		Example: "  kluster pool run -- kubectl get nodes\n  kluster pool run --config cluster.yaml -- pytest tests/e2e",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -158,7 +176,14 @@ kluster exits with the command's status.`,
 			a.Reporter().Note("leased cluster %q", l.Name)
 			a.Close()
 			err = a.runWithKubeconfig(cmd.Context(), l.Kubeconfig, args)
-			if err := l.Release(cmd.Context()); err != nil { // the lease ends with this process anyway
+			release := l.Release
+			if err != nil {
+				release = l.ReleaseFailed
+			}
+			if err != nil && l.Evidence != "" {
+				fmt.Fprintf(a.Streams.Err, "saving the diff and logs of cluster %q to %s\n", l.Name, l.Evidence)
+			}
+			if err := release(cmd.Context()); err != nil { // the lease ends with this process anyway
 				fmt.Fprintf(a.Streams.Err, "could not release cluster %q: %v\n", l.Name, err)
 			}
 			return err

@@ -18,21 +18,34 @@ cleared. Addresses, ports, the kubeconfig, loaded images and unchanged pods are 
 
 If the changes cannot be undone while the control plane runs, kluster restores etcd and restarts the
 control plane. The command succeeds only if the cluster equals the checkpoint (see docs/reset.md).
-If it is interrupted, run it again.`
+If it is interrupted, run it again.
+
+With --load, kluster then loads images, restarts the pods that use them, waits until they are ready
+and have finished their work, and replaces the checkpoint with that state.`
+
+const resetExample = `  kluster reset
+
+  # Also reset the data in the checkpoint's volumes
+  kluster reset seeded --cluster dev --volumes
+
+  # Start over with a rebuilt image
+  kluster reset --load operator:dev`
 
 func newResetCmd(a *app) *cobra.Command {
 	var opt checkpoint.ResetOptions
+	var images []string
 	var output command.Choice
 	cmd := &cobra.Command{
 		Use:     "reset [NAME]",
 		Short:   "Return a running cluster to a checkpoint",
 		Long:    resetLong,
-		Example: "  kluster reset\n\n  # Also reset the data in the checkpoint's volumes\n  kluster reset seeded --cluster dev --volumes",
+		Example: resetExample,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			env, err := a.Existing(cmd.Context(), &opt.Cluster)
 			if err != nil {
 				return err
 			}
+			opt.Load = sourcesOfArgs(images)
 			result, err := checkpoint.Reset(cmd.Context(), env, opt)
 			if err != nil {
 				return err
@@ -41,6 +54,7 @@ func newResetCmd(a *app) *cobra.Command {
 		},
 	}
 	a.addCheckpointArg(cmd, &opt.Cluster, &opt.Name)
+	cmd.Flags().StringArrayVar(&images, "load", nil, "`IMAGE` or image archive to run from now on; replaces the checkpoint (repeatable)")
 	addResetFlags(cmd, &opt, &output)
 	return cmd
 }
@@ -104,6 +118,12 @@ func (a *app) printReset(r *checkpoint.Result, format string) error {
 	}
 	for _, v := range r.Volumes {
 		a.Reporter().Note(volumeMessages[v.Action], v.Path, v.Node)
+	}
+	for _, pod := range r.Finished {
+		a.Reporter().Note("warning: pod %s has finished, and does not run again with the new image", pod)
+	}
+	if len(r.Restarted) > 0 {
+		a.Reporter().Note("restarted %s, and replaced checkpoint %q", status.Count(len(r.Restarted), "pod"), r.Checkpoint)
 	}
 	how := "undid " + status.Count(len(r.Changes), "change")
 	if r.Hard {

@@ -16,6 +16,9 @@ import (
 // module version instead.
 var version, commit string
 
+// klustertestVersion increases when klustertest/v2 starts to need a new command or flag.
+const klustertestVersion = 1
+
 // buildInfo is the output of "version -o json".
 type buildInfo struct {
 	Version  string `json:"version"`
@@ -25,6 +28,8 @@ type buildInfo struct {
 	// Protocol is the version of the interface between kluster and the kluster-node binary in a
 	// node image.
 	Protocol int `json:"protocol"`
+	// Klustertest is the version of the commands and flags that module klustertest/v2 relies on.
+	Klustertest int `json:"klustertest"`
 	// Kubernetes lists the known Kubernetes versions, with the default first.
 	Kubernetes []string `json:"kubernetes"`
 }
@@ -47,6 +52,7 @@ func runVersion(a *app, format string) error {
 		return err
 	}
 	b := thisBuild()
+	b.Klustertest = klustertestVersion
 	b.Kubernetes = options.KubernetesVersions
 	if format == command.FormatJSON {
 		return command.PrintJSON(a.Streams.Out, b)

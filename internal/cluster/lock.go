@@ -58,9 +58,10 @@ var (
 	CertsWork      = Work{"certs", "the certificates of cluster %q are being renewed", "rerunning the command renews the remaining certificates", false}
 	CheckpointWork = Work{"checkpoint", "a checkpoint of cluster %q is being saved", "nothing is saved", false}
 	ResetWork      = Work{"reset", "cluster %q is being reset", "rerunning the command completes the reset", false}
+	RecycleWork    = Work{"recycle", "cluster %q is being reset by its pool", "the next lease completes the reset", true}
 	ComponentWork  = Work{"component", "components of cluster %q are being replaced", "the node being changed is rolled back", false}
 	DebugWork      = Work{"debug", "cluster %q is being debugged", "the debugger detaches", true}
-	Works          = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork, CertsWork, CheckpointWork, ResetWork, ComponentWork, DebugWork}, maps.Values(LifecycleWorks))
+	Works          = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork, CertsWork, CheckpointWork, ResetWork, RecycleWork, ComponentWork, DebugWork}, maps.Values(LifecycleWorks))
 )
 
 // LifecycleWorks maps names such as "stop" and "start" to lifecycle operations. Deleting a cluster

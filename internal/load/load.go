@@ -77,6 +77,17 @@ func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src im
 	return l.load(ctx, targets, check)
 }
 
+// SendToMembers is like Send, for nodes whose configurations have been read.
+func SendToMembers(ctx context.Context, env *cluster.Env, members []cluster.Member, src imagestream.Source, reporter status.Reporter) error {
+	runtimes := map[string]string{}
+	for _, m := range members {
+		runtimes[m.Name] = m.NodeConf.Runtime
+	}
+	runtimeOf := func(_ context.Context, n provider.Node) (cri.Runtime, error) { return cri.Get(runtimes[n.Name]) }
+	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
+	return l.load(ctx, cluster.MachinesIn(members), false)
+}
+
 // SendToRuntime is like Send, but loads the images into the given container runtime instead of the
 // node's configured one. It is used while a node is switching runtimes.
 func SendToRuntime(ctx context.Context, env *cluster.Env, n provider.Node, runtime cri.Runtime, src imagestream.Source, reporter status.Reporter) error {

@@ -93,8 +93,11 @@ func (p *Pools) deleteWhere(ctx context.Context, match func(record) bool) (delet
 	var claimed []record
 	err = p.store.locked(ctx, func(all []record) error {
 		for _, r := range xslices.Filter(all, match) {
+			if r.State == Leased { // its test has not failed
+				r.Evidence = ""
+			}
 			r = r.heldBy(p.store.self, Deleting)
-			r.Complete = false
+			r.Complete, r.Clean = false, false
 			if err := p.store.save(r); err != nil {
 				return err
 			}
@@ -114,7 +117,11 @@ func (p *Pools) deleteWhere(ctx context.Context, match func(record) bool) (delet
 // discard deletes a reserved cluster and its lease record. If the deletion fails, it keeps the
 // record so that a later command can retry.
 func (p *Pools) discard(ctx context.Context, r record) error {
-	if err := p.destroy(ctx, r); err != nil {
+	err := p.savePendingEvidence(ctx, &r)
+	if err == nil {
+		err = p.destroy(ctx, r)
+	}
+	if err != nil {
 		return errors.Join(err, p.store.update(ctx, r, r.freed(Idle)))
 	}
 	if err := p.store.forget(ctx, r); !errors.Is(err, errClaimLost) {

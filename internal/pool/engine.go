@@ -3,32 +3,47 @@ package pool
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
+	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/checkpoint"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/internal/prepare"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // clusters is the interface through which a pool manages its clusters. Tests use a fake.
 type clusters interface {
-	key(ctx context.Context, cfg *clusterconfig.Cluster) (string, error)
+	key(ctx context.Context, cfg *clusterconfig.Cluster) (poolKey, error)
 	// creations returns the IDs of the create operations that produced the named cluster's containers
 	// and networks.
 	creations(ctx context.Context, name string) ([]string, error)
 	create(ctx context.Context, cfg *clusterconfig.Cluster, creation string, timeout time.Duration) error
-	reset(ctx context.Context, name string, timeout time.Duration) error
-	kubeconfig(ctx context.Context, name string) ([]byte, error)
+	reset(ctx context.Context, name string, opt resetOptions) error
+	saveEvidence(ctx context.Context, name, dir string) error
+	// kubeconfig may return known, which is an earlier result or nil.
+	kubeconfig(ctx context.Context, name string, known []byte) ([]byte, error)
+	canPause() bool
 	pause(ctx context.Context, name string) error
 	// delete deletes a cluster, and removes its context from the given kubeconfig file only.
 	delete(ctx context.Context, name, kubeconfig string) error
-	startPauser() error
+	startMaintainer() error
+}
+
+type resetOptions struct {
+	timeout time.Duration
+	// clean is true if no test has used the cluster since its last reset.
+	clean bool
+	// images are the prepared images to load again, and waits the conditions to wait for afterwards.
+	images []string
+	waits  []v1alpha1.Wait
 }
 
 // engine is the real implementation of the clusters interface.
@@ -46,19 +61,45 @@ func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creatio
 	return err
 }
 
-func (e *engine) reset(ctx context.Context, name string, timeout time.Duration) error {
-	// A reset would keep user-supplied binaries, so fail and let the pool recreate the cluster.
-	if replaced, err := component.List(ctx, e.env, name); err != nil {
-		return err
-	} else if len(replaced) > 0 {
-		return errors.New("the cluster runs a local build of " + replaced[0].Name)
+func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error {
+	reset := checkpoint.ResetOptions{
+		Cluster: name,
+		Timeout: opt.timeout,
+		Volumes: !opt.clean || len(opt.images) > 0,
+		Load:    prepare.ImageSources(opt.images),
+		AwaitLoad: func(ctx context.Context, step status.Step) error {
+			machines, err := e.env.Machines(ctx, name)
+			if err != nil {
+				return err
+			}
+			return prepare.Await(ctx, e.env, machines, opt.waits, step)
+		},
 	}
-	return checkpoint.Recycle(ctx, e.env, name, timeout)
+	result, err := checkpoint.Recycle(ctx, e.env, reset)
+	switch {
+	case err != nil:
+		return err
+	case len(result.Finished) > 0:
+		return fmt.Errorf("pod %s must run again with the new image", result.Finished[0])
+	case !reset.Volumes && len(result.Changes) > 0: // whatever changed the objects may have changed data too
+		return e.reset(ctx, name, resetOptions{timeout: opt.timeout})
+	}
+	return nil
 }
 
-func (e *engine) kubeconfig(ctx context.Context, name string) ([]byte, error) {
+func (e *engine) kubeconfig(ctx context.Context, name string, known []byte) ([]byte, error) {
+	access, err := e.env.Provider.Access(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// In a container or with nodes as pods, reading the kubeconfig also opens the way to its server.
+	if known != nil && access.Machine == "" && e.env.HostCluster() == nil {
+		return known, nil
+	}
 	return e.env.Kubeconfig(ctx, name, false)
 }
+
+func (e *engine) canPause() bool { return provider.Lacks(e.env.Provider.Abilities().Pauser) == nil }
 
 func (e *engine) pause(ctx context.Context, name string) error {
 	_, err := lifecycle.Run(ctx, e.env, lifecycle.Options{Verb: lifecycle.Pause, Cluster: name})
@@ -70,14 +111,11 @@ func (e *engine) delete(ctx context.Context, name, kubeconfig string) error {
 	return err
 }
 
-func (e *engine) startPauser() error {
-	if provider.Lacks(e.env.Provider.Abilities().Pauser) != nil {
-		return nil
-	}
+func (e *engine) startMaintainer() error {
 	if e.env.Binary == "" {
 		return errors.New("kluster binary not found in PATH")
 	}
-	cmd := e.env.Background("pool", PauseVerb)
+	cmd := e.env.Background("pool", MaintainVerb)
 	cmd.Env = append(cmd.Env, "KLUSTER_CACHE="+e.cache)
 	if err := cmd.Start(); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -22,13 +23,16 @@ const first, second = "pool-1n-1", "pool-1n-2"
 
 var errBroken = errors.New("broken")
 
-// fake implements clusters. Its key is the number of nodes, such as "1n", followed by inputs.
+// fake implements clusters. Its key is the number of nodes, such as "1n", followed by inputs
+// and image.
 type fake struct {
-	mu       sync.Mutex
-	existing map[string]string // creation IDs by cluster name
-	calls    []string
-	pausers  int
-	inputs   string
+	mu          sync.Mutex
+	existing    map[string]string // creation IDs by cluster name
+	calls       []string
+	maintainers int
+	inputs      string
+	// image is the content of the prepared image "op".
+	image string
 	// hooks run during the call of the same name, such as "reset pool-1n-1", and give its result.
 	hooks map[string]func() error
 }
@@ -49,8 +53,9 @@ func (f *fake) call(verb, name string, effect func()) error {
 	return nil
 }
 
-func (f *fake) key(_ context.Context, cfg *clusterconfig.Cluster) (string, error) {
-	return fmt.Sprint(len(cfg.Nodes), "n", f.inputs), nil
+func (f *fake) key(_ context.Context, cfg *clusterconfig.Cluster) (poolKey, error) {
+	base := fmt.Sprint(len(cfg.Nodes), "n", f.inputs)
+	return poolKey{pool: poolPrefix + base + f.image, base: base, images: map[string]string{"op": f.image, "db": "same"}}, nil
 }
 
 func (f *fake) creations(_ context.Context, name string) ([]string, error) {
@@ -70,11 +75,31 @@ func (f *fake) create(_ context.Context, cfg *clusterconfig.Cluster, creation st
 	return f.call("create", cfg.Name, func() {})
 }
 
-func (f *fake) reset(_ context.Context, name string, _ time.Duration) error {
-	return f.call("reset", name, func() {})
+func (f *fake) reset(_ context.Context, name string, opt resetOptions) error {
+	verb := "reset"
+	switch {
+	case len(opt.images) > 0:
+		verb = "load " + strings.Join(opt.images, ",") + " into"
+	case opt.clean:
+		verb = "confirm"
+	}
+	return f.call(verb, name, func() {})
 }
 
-func (f *fake) kubeconfig(_ context.Context, name string) ([]byte, error) { return []byte(name), nil }
+func (f *fake) saveEvidence(_ context.Context, name, _ string) error {
+	return f.call("save", name, func() {})
+}
+
+func (f *fake) canPause() bool { return true }
+
+func (f *fake) kubeconfig(_ context.Context, name string, known []byte) ([]byte, error) {
+	if known != nil {
+		return known, nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return []byte(f.existing[name]), nil
+}
 
 func (f *fake) pause(_ context.Context, name string) error { return f.call("pause", name, func() {}) }
 
@@ -85,10 +110,10 @@ func (f *fake) delete(ctx context.Context, name, _ string) error {
 	return f.call("delete", name, func() { delete(f.existing, name) })
 }
 
-func (f *fake) startPauser() error {
+func (f *fake) startMaintainer() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.pausers++
+	f.maintainers++
 	return nil
 }
 
@@ -125,6 +150,20 @@ func (w world) idle() {
 	w.t.Helper()
 	w.must(w.lease(LeaseOptions{}).Release(w.t.Context()))
 	w.wantCalls("create " + first)
+}
+
+// maintain runs Maintain in the background, until stop is called or the test ends.
+func (w world) maintain() (stop func()) {
+	ctx, cancel := context.WithCancel(w.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _ = w.Maintain(ctx) })
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	w.t.Cleanup(stop)
+	synctest.Wait()
+	return stop
 }
 
 func (w world) must(err error) {

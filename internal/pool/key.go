@@ -6,7 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"os"
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,59 +19,112 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// key identifies the pool for a configuration. Clusters with the same key are interchangeable.
-func (e *engine) key(ctx context.Context, cfg *clusterconfig.Cluster) (string, error) {
-	inputs, err := e.inputs(ctx, cfg)
-	if err != nil {
-		return "", err
-	}
-	return hash(e.scope, renamed(cfg, "pool"), inputs), nil
+// poolKey identifies the clusters that can serve a configuration.
+type poolKey struct {
+	// pool is equal for clusters that are interchangeable.
+	pool string
+	// base is equal for clusters that differ only in the content of their prepared images.
+	base string
+	// images holds a digest of that content for each entry of prepare.images.
+	images map[string]string
 }
 
-// inputs returns the digests of the files and the IDs of the images that cfg refers to.
-func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]string, error) {
-	fallback, err := create.DefaultImage(ctx, e.env, cfg)
-	if err != nil {
-		return nil, err
+// changedImages returns the prepared images that differ from those in r's cluster.
+func (k poolKey) changedImages(r record) []string {
+	if r.Pool == k.pool {
+		return nil
 	}
+	return xslices.Filter(slices.Sorted(maps.Keys(k.images)), func(image string) bool { return k.images[image] != r.Images[image] })
+}
+
+// input is a file, an image or a setting that shapes a cluster.
+type input struct {
+	// name is set for the files and images of the prepare section.
+	name    string
+	digests []string
+}
+
+func (e *engine) key(ctx context.Context, cfg *clusterconfig.Cluster) (poolKey, error) {
+	inputs, err := e.inputs(ctx, cfg)
+	if err != nil {
+		return poolKey{}, err
+	}
+	var all, withoutImages []string
+	images := map[string]string{}
+	for _, in := range inputs {
+		all = append(all, in.digests...)
+		if slices.Contains(cfg.Prepare.Images, in.name) {
+			images[in.name] = hash(in.digests)
+		} else {
+			withoutImages = append(withoutImages, in.digests...)
+		}
+	}
+	anonymous := renamed(cfg, "pool")
+	return poolKey{pool: poolPrefix + hash(e.scope, anonymous, all), base: hash(e.scope, anonymous, withoutImages), images: images}, nil
+}
+
+// inputs returns the files, settings and images that cfg refers to.
+func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]input, error) {
 	prepared, err := prepare.InputsOf(cfg.Prepare)
 	if err != nil {
 		return nil, &cluster.InputError{Err: err}
 	}
-	ids, err := digestFiles(ctx, prepared.Paths)
-	if err != nil {
-		return nil, err
+	var inputs []input
+	for _, path := range prepared.Paths {
+		digests, err := digestFiles(ctx, []string{path})
+		if err != nil {
+			return nil, err
+		}
+		inputs = append(inputs, input{path, digests})
 	}
 	mounts := xslices.FlatMap(cfg.Nodes, func(n clusterconfig.Node) []clusterconfig.Mount { return n.Mounts })
 	for _, path := range xslices.Distinct(xslices.Map(mounts, func(m clusterconfig.Mount) string { return m.HostPath })) {
-		ids = append(ids, digestMount(path)...)
+		inputs = append(inputs, input{digests: digestMount(path)})
 	}
-	if cfg.Proxy == nil { // the nodes get the host's proxy
-		ids = append(ids, xslices.Distinct(xslices.Map(proxyVariables, setVariable))...)
+	if cfg.Proxy == nil {
+		proxy, err := e.hostProxy(ctx)
+		if err != nil {
+			return nil, err
+		}
+		inputs = append(inputs, input{digests: []string{proxy}})
 	}
-	images := xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, fallback) })
-	for _, ref := range xslices.Distinct(append(images, prepared.Images...)) {
-		lookUp := e.env.Provider.Image
-		if slices.Contains(prepared.Images, ref) {
+	images, err := e.imageInputs(ctx, cfg, prepared.Images)
+	return append(inputs, images...), err
+}
+
+// hostProxy returns the proxy settings that nodes get if the configuration has none.
+func (e *engine) hostProxy(ctx context.Context) (string, error) {
+	host, err := e.env.Provider.Host(ctx)
+	var settings []string
+	for _, name := range slices.Sorted(maps.Keys(host.ProxyEnv)) {
+		settings = append(settings, name+"="+host.ProxyEnv[name])
+	}
+	return strings.Join(settings, " "), err
+}
+
+// imageInputs returns the IDs of the node images and the prepared images.
+func (e *engine) imageInputs(ctx context.Context, cfg *clusterconfig.Cluster, prepared []string) ([]input, error) {
+	fallback, err := create.DefaultImage(ctx, e.env, cfg)
+	if err != nil {
+		return nil, err
+	}
+	var inputs []input
+	nodeImages := xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, fallback) })
+	for _, ref := range xslices.Distinct(slices.Concat(nodeImages, prepared)) {
+		name, lookUp := "", e.env.Provider.Image
+		if slices.Contains(prepared, ref) {
 			lookUp = e.env.ImageStore().Image
+		}
+		if !slices.Contains(nodeImages, ref) {
+			name = ref
 		}
 		img, err := lookUp(ctx, ref)
 		if err != nil && !errors.Is(err, provider.ErrNotFound) { // cluster creation reports a missing image later
 			return nil, err
 		}
-		ids = append(ids, cmp.Or(img.ID, ref))
+		inputs = append(inputs, input{name, []string{cmp.Or(img.ID, ref)}})
 	}
-	return ids, nil
-}
-
-var proxyVariables = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "no_proxy"}
-
-// setVariable returns "NAME=VALUE", or "" if the variable is empty.
-func setVariable(name string) string {
-	if os.Getenv(name) == "" {
-		return ""
-	}
-	return name + "=" + os.Getenv(name)
+	return inputs, nil
 }
 
 // hash returns a digest of the values that is short enough for a cluster name.

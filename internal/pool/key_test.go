@@ -16,6 +16,11 @@ import (
 
 func keyOf(t *testing.T, env *cluster.Env, cfg *clusterconfig.Cluster) string {
 	t.Helper()
+	return wholeKeyOf(t, env, cfg).pool
+}
+
+func wholeKeyOf(t *testing.T, env *cluster.Env, cfg *clusterconfig.Cluster) poolKey {
+	t.Helper()
 	p, err := Open(t.Context(), env)
 	if err != nil {
 		t.Fatal(err)
@@ -71,16 +76,22 @@ func TestKeyCoversThePrepareSection(t *testing.T) {
 		"chart":    func() { write(values, "b") },
 		"image":    func() { build("b") },
 	} {
+		before := wholeKeyOf(t, env, cfg)
 		change()
-		before := key
-		if key = keyOf(t, env, cfg); key == before {
+		after := wholeKeyOf(t, env, cfg)
+		if after.pool == before.pool {
 			t.Errorf("the key ignores the content of the %s", what)
+		}
+		reusable := after.base == before.base && len(after.changedImages(record{Pool: before.pool, Images: before.images})) == 1
+		if reusable != (what == "image") {
+			t.Errorf("after a change to the %s, loading an image is enough: %t", what, reusable)
 		}
 	}
 }
 
 func TestKeyCoversMountsAndTheProxy(t *testing.T) {
-	env, cfg, dir := clustertest.Env(t, clustertest.Engine(t)), clustertest.Config(t, "a", 1), t.TempDir()
+	engine := clustertest.Engine(t)
+	env, cfg, dir := clustertest.Env(t, engine), clustertest.Config(t, "a", 1), t.TempDir()
 	policy := filepath.Join(t.TempDir(), "policy")
 	cfg.Nodes[0].Mounts = []clusterconfig.Mount{{HostPath: policy}, {HostPath: dir}, {HostPath: "/on/another/host"}}
 	write := func(file string) func() {
@@ -98,7 +109,7 @@ func TestKeyCoversMountsAndTheProxy(t *testing.T) {
 		{"a mounted file", write(policy), true},
 		{"a configuration file in a mounted directory", write(filepath.Join(dir, "scheduler.yaml")), true},
 		{"a log in a mounted directory", write(filepath.Join(dir, "audit.log")), false},
-		{"the host's proxy", func() { t.Setenv("HTTPS_PROXY", "http://"+rand.Text()) }, true},
+		{"the host's proxy", func() { engine.HostInfo.ProxyEnv = map[string]string{"HTTPS_PROXY": "http://" + rand.Text()} }, true},
 	} {
 		test.change()
 		before := keyOf(t, env, cfg)

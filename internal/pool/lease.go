@@ -42,11 +42,14 @@ const poolPrefix = "pool-"
 type request struct {
 	*Pools
 	LeaseOptions
-	pool, family string
-	foreign      []string // names that are used by clusters that the pool did not create
+	poolKey
+	family string
+	// wasClean is true if the reserved cluster had been reset since its last lease.
+	wasClean bool
+	foreign  []string // names that are used by clusters that the pool did not create
 }
 
-// Lease returns a cluster in its freshly created state. It resets an idle cluster or creates a new
+// Lease returns a cluster in its freshly created state. It takes an idle cluster or creates a new
 // one. If the pool is full, it waits until a cluster is free or ctx is done.
 func (p *Pools) Lease(ctx context.Context, opt LeaseOptions) (*Lease, error) {
 	if opt.Size < 0 {
@@ -61,7 +64,7 @@ func (p *Pools) Lease(ctx context.Context, opt LeaseOptions) (*Lease, error) {
 		return nil, err
 	}
 	p.expire(ctx)
-	q := &request{Pools: p, LeaseOptions: opt, pool: poolPrefix + key, family: hash(renamed(opt.Config, "pool"))}
+	q := &request{Pools: p, LeaseOptions: opt, poolKey: key, family: hash(renamed(opt.Config, "pool"))}
 	for {
 		r, err := q.await(ctx)
 		if err != nil {
@@ -69,6 +72,7 @@ func (p *Pools) Lease(ctx context.Context, opt LeaseOptions) (*Lease, error) {
 		}
 		switch err := q.prepare(ctx, &r); {
 		case err == nil:
+			_ = p.startMaintainer() // it notices if the holder exits; a release reports the error
 			return &Lease{Info: p.describe(r), pools: p, record: r}, nil
 		case !errors.Is(err, errForeign):
 			return nil, errors.Join(err, q.abandon(ctx, r))
@@ -87,13 +91,14 @@ func (q *request) await(ctx context.Context) (claimed record, err error) {
 	for noted := false; ; {
 		var members []record
 		err := q.store.locked(ctx, func(all []record) error {
-			members = xslices.Filter(all, func(r record) bool { return r.Pool == q.pool })
+			members = xslices.Filter(all, func(r record) bool { return r.Pool == q.pool || r.Base == q.base })
 			r, ok := q.choose(members)
 			if !ok {
 				return nil
 			}
 			claimed = r.heldBy(q.store.self, Leased)
-			claimed.Since = time.Now()
+			q.wasClean = r.Clean
+			claimed.Since, claimed.Clean = time.Now(), false
 			return q.store.save(claimed)
 		})
 		if err != nil || !claimed.free() {
@@ -110,28 +115,37 @@ func (q *request) await(ctx context.Context) (claimed record, err error) {
 	}
 }
 
-func soonFree(r record) bool { return r.State == Pausing }
+func soonFree(r record) bool { return r.State == Pausing || r.State == resetting }
 
 // choose picks a free cluster, or returns a lease record for a new one if the pool has room. ok is
 // false if the caller must wait.
 func (q *request) choose(members []record) (r record, ok bool) {
 	if free := xslices.Filter(members, record.free); len(free) > 0 {
-		// Prefer the most recently used cluster. It is the least likely to be paused, and this lets
-		// surplus clusters expire.
-		complete := xslices.Filter(free, func(r record) bool { return r.Complete })
-		if len(complete) == 0 {
-			return free[0], true
-		}
-		return slices.MaxFunc(complete, func(a, b record) int { return a.Since.Compare(b.Since) }), true
+		// Among equals, prefer the most recently used cluster. It is the least likely to be paused, and
+		// this lets surplus clusters expire.
+		return slices.MaxFunc(free, func(a, b record) int { return cmp.Or(q.readiness(a)-q.readiness(b), a.Since.Compare(b.Since)) }), true
 	}
 	if len(members) >= q.Size || slices.ContainsFunc(members, soonFree) {
 		return record{}, false
 	}
 	for n := 1; ; n++ {
 		if name := fmt.Sprintf("%s-%d", q.pool, n); !q.store.exists(name) && !slices.Contains(q.foreign, name) {
-			return record{Version: recordVersion, Name: name, Pool: q.pool, Family: q.family, Creation: rand.Text()}, true
+			return record{Version: recordVersion, Name: name, Pool: q.pool, Family: q.family, Base: q.base, Creation: rand.Text()}, true
 		}
 	}
+}
+
+// readiness ranks a free cluster by how soon it can be leased.
+func (q *request) readiness(r record) int {
+	switch {
+	case !r.Complete:
+		return 0
+	case r.Pool != q.pool:
+		return 1
+	case !r.Clean:
+		return 2
+	}
+	return 3
 }
 
 func holders(members []record) string {
@@ -147,11 +161,11 @@ func (q *request) prepare(ctx context.Context, r *record) error {
 	if err := q.resetOrCreate(ctx, r); err != nil {
 		return err
 	}
-	conf, err := q.clusters.kubeconfig(ctx, r.Name)
+	conf, err := q.clusters.kubeconfig(ctx, r.Name, r.Kubeconfig)
 	if err != nil {
 		return err
 	}
-	r.Holder = q.Holder.String()
+	r.Holder, r.Kubeconfig = q.Holder.String(), nil
 	return q.store.whileHeld(ctx, *r, func() error {
 		return cmp.Or(writeFile(q.store.kubeconfig(*r), conf), q.store.save(*r))
 	})
@@ -159,23 +173,49 @@ func (q *request) prepare(ctx context.Context, r *record) error {
 
 func (q *request) resetOrCreate(ctx context.Context, r *record) error {
 	found, err := q.presenceOf(ctx, *r)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case found == foreign:
+	}
+	if found == foreign {
 		return errForeign
-	case found == owned && r.Complete:
-		err := q.clusters.reset(ctx, r.Name, q.Wait)
+	}
+	if err := q.savePendingEvidence(ctx, r); err != nil {
+		return err
+	}
+	if found == owned && r.Complete {
+		err := q.reuse(ctx, r)
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		q.reporter.Note("replacing cluster %q, which could not be reset: %v", r.Name, err)
+		r.Problem = err.Error()
+	}
+	if found == owned && r.Problem != "" {
+		q.reporter.Note("replacing cluster %q, which could not be reset: %s", r.Name, r.Problem)
 	}
 	return q.recreate(ctx, r)
 }
 
-func (q *request) recreate(ctx context.Context, r *record) error {
+// reuse resets a cluster, and brings its prepared images up to date.
+func (q *request) reuse(ctx context.Context, r *record) error {
+	opt := resetOptions{timeout: q.Wait, clean: q.wasClean, images: q.changedImages(*r), waits: q.Config.Prepare.Wait}
+	if len(opt.images) == 0 {
+		r.Base, r.Images = q.base, q.images // the record may be older than these fields
+		return q.clusters.reset(ctx, r.Name, opt)
+	}
+	// Until the new checkpoint is saved, the cluster has neither the old images nor the new ones.
 	r.Complete = false
+	if err := q.store.update(ctx, *r, *r); err != nil {
+		return err
+	}
+	if err := q.clusters.reset(ctx, r.Name, opt); err != nil {
+		return err
+	}
+	q.complete(ctx, r)
+	return nil
+}
+
+func (q *request) recreate(ctx context.Context, r *record) error {
+	r.Complete, r.Problem, r.Kubeconfig = false, "", nil
 	if err := q.store.update(ctx, *r, *r); err != nil {
 		return err
 	}
@@ -187,15 +227,22 @@ func (q *request) recreate(ctx context.Context, r *record) error {
 		return err
 	}
 	// Free memory and host ports: delete idle clusters that have this configuration but were created
-	// from older images or files.
-	q.sweep(ctx, "was created from outdated images or files", func(old record) bool { return old.Family == q.family && old.Pool != q.pool })
+	// from an older node image or older files.
+	q.sweep(ctx, "was created from outdated images or files", func(old record) bool {
+		return old.Family == q.family && old.Pool != q.pool && old.Base != q.base
+	})
 	if err := q.clusters.create(ctx, renamed(q.Config, r.Name), r.Creation, q.Wait); err != nil {
 		return err
 	}
-	// Do not reuse the cluster if the images or files in its configuration changed during creation.
-	key, err := q.clusters.key(ctx, q.Config)
-	r.Complete = err == nil && poolPrefix+key == q.pool
+	q.complete(ctx, r)
 	return nil
+}
+
+// complete marks a cluster as reusable, unless its images or files changed while it was prepared.
+func (q *request) complete(ctx context.Context, r *record) {
+	key, err := q.clusters.key(ctx, q.Config)
+	r.Complete = err == nil && key.pool == q.pool
+	r.Pool, r.Base, r.Images = q.pool, q.base, q.images
 }
 
 // abandon releases the reserved cluster after Lease has failed. If the cluster was only partly

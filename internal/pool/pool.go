@@ -1,8 +1,9 @@
 // Package pool leases clean clusters to tests. Clusters with the same configuration form a pool of
-// bounded size, and are reset between leases.
+// bounded size, and are reset when their leases end.
 //
 // There is no daemon. Each cluster has a JSON file (its lease record) in the cache directory,
-// guarded by a file lock. A process must reserve the cluster in that file before using it.
+// guarded by a file lock. A process must reserve the cluster in that file before using it. A
+// background process resets and pauses clusters, and exits when none is left to look after.
 package pool
 
 import (
@@ -79,6 +80,8 @@ const (
 	Pausing  State = "pausing"
 	Paused   State = "paused"
 	Deleting State = "deleting"
+	// resetting is reserved too, but Info reports it as Idle.
+	resetting State = "resetting"
 )
 
 // Info describes a cluster in a pool.
@@ -86,18 +89,25 @@ type Info struct {
 	Name  string `json:"name"`
 	Pool  string `json:"pool"`
 	State State  `json:"state"`
+	// Clean is true if the cluster has been reset since its last lease.
+	Clean bool `json:"clean"`
 	// Since is when the cluster was last leased or released.
 	Since time.Time `json:"since"`
 	// PID is the process that holds the cluster, if any.
 	PID int `json:"pid,omitempty"`
 	// Kubeconfig is the path of a leased cluster's kubeconfig.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
+	// Evidence is the directory that gets the diff and logs if the lease's test fails.
+	Evidence string `json:"evidence,omitempty"`
 }
 
 func (p *Pools) describe(r record) Info {
-	info := Info{Name: r.Name, Pool: r.Pool, State: r.State, Since: r.Since, PID: r.holder().PID}
-	if r.State == Leased {
+	info := Info{Name: r.Name, Pool: r.Pool, State: r.State, Clean: r.Clean, Since: r.Since, PID: r.holder().PID, Evidence: r.Evidence}
+	switch r.State {
+	case Leased:
 		info.Kubeconfig = p.store.kubeconfig(r)
+	case resetting:
+		info.State, info.PID = Idle, 0
 	}
 	return info
 }

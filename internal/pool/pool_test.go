@@ -47,6 +47,39 @@ func TestNewInputsReplaceOnlyFreeClusters(t *testing.T) {
 	})
 }
 
+func TestNewImageIsLoadedIntoEachClusterOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		held := w.lease(LeaseOptions{})
+		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
+		w.wantCalls("create "+first, "create "+second)
+
+		w.image = "rebuilt"
+		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
+		w.pass(time.Second)
+		w.must(held.Release(t.Context()))
+		w.lease(LeaseOptions{})
+		w.lease(LeaseOptions{})
+		w.wantCalls("load op into "+second, "reset "+second, "load op into "+first)
+	})
+}
+
+func TestClusterWithAHalfLoadedImageIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.idle()
+		w.image = "rebuilt"
+		w.hooks["load op into "+first] = func() error {
+			if r, _ := w.store.read(first); r.Complete {
+				t.Error("after a kill, the cluster would pass for one with the old image")
+			}
+			return errBroken
+		}
+		w.lease(LeaseOptions{})
+		w.wantCalls("load op into "+first, "delete "+first, "create "+first)
+	})
+}
+
 func TestClusterIsNotReusedIfItsInputsChangedDuringTheCreate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -230,7 +263,7 @@ func TestForeignClusterIsNeverTouched(t *testing.T) {
 			return err
 		}, nil},
 		"expire": {func(ctx context.Context, w world) error { w.pass(2 * ExpireAfter); _, err := w.List(ctx); return err }, nil},
-		"pause":  {func(ctx context.Context, w world) error { return w.PauseIdle(ctx) }, nil},
+		"pause":  {func(ctx context.Context, w world) error { return w.Maintain(ctx) }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -274,12 +307,14 @@ func TestOnlyIdleClustersExpire(t *testing.T) {
 		w := newWorld(t)
 		idle, held := w.lease(LeaseOptions{}), w.lease(LeaseOptions{})
 		w.must(idle.Release(t.Context()))
-		w.must(w.PauseIdle(t.Context()))
-		w.pass(ExpireAfter - PauseAfter)
+		stop := w.maintain()
+		w.pass(2 * PauseAfter)
+		stop()
+		w.pass(ExpireAfter - 2*PauseAfter)
 		w.wantStates(map[string]State{first: Paused, second: Leased})
 		w.pass(time.Second)
 		w.must(held.Release(t.Context()))
-		w.wantCalls("create "+first, "create "+second, "pause "+first, "delete "+first)
+		w.wantCalls("create "+first, "create "+second, "reset "+first, "pause "+first, "delete "+first)
 		w.wantStates(map[string]State{second: Idle})
 	})
 }
@@ -349,45 +384,5 @@ func TestHalfDeletedClusterIsNotReset(t *testing.T) {
 		clear(w.hooks)
 		w.lease(LeaseOptions{})
 		w.wantCalls("delete "+first, "delete "+first, "create "+first)
-	})
-}
-
-func TestOnePauserPausesIdleClustersAndExits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		early, late := w.lease(LeaseOptions{}), w.lease(LeaseOptions{})
-		w.must(early.Release(t.Context()))
-		exited := make(chan error)
-		go func() { exited <- w.PauseIdle(t.Context()) }()
-		w.pass(PauseAfter / 2)
-		w.must(late.Release(t.Context()))
-		w.must(w.PauseIdle(t.Context())) // returns immediately
-		if w.pausers != 1 {
-			t.Errorf("%d background processes were started, want 1", w.pausers)
-		}
-		w.wantStates(map[string]State{first: Idle, second: Idle})
-		w.pass(PauseAfter / 2)
-		w.wantStates(map[string]State{first: Paused, second: Idle})
-		w.must(<-exited)
-		w.wantStates(map[string]State{first: Paused, second: Paused})
-
-		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
-		if w.pausers != 2 {
-			t.Error("no background process was started after the first one exited")
-		}
-	})
-}
-
-func TestLeaseWaitsForAPauseInsteadOfCreating(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.idle()
-		w.hooks["pause "+first] = func() error { <-time.After(time.Second); return nil }
-		exited := make(chan error)
-		go func() { exited <- w.PauseIdle(t.Context()) }()
-		w.pass(PauseAfter)
-		w.lease(LeaseOptions{})
-		w.must(<-exited)
-		w.wantCalls("pause "+first, "reset "+first)
 	})
 }

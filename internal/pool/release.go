@@ -15,7 +15,14 @@ import (
 // already ended.
 func (l *Lease) Release(ctx context.Context) error {
 	defer l.pools.expire(ctx)
+	l.record.Evidence = ""
 	return l.pools.release(ctx, l.record)
+}
+
+// ReleaseFailed is like Release, but first saves the evidence that KeepEvidence asked for.
+func (l *Lease) ReleaseFailed(ctx context.Context) error {
+	defer l.pools.expire(ctx)
+	return l.pools.releaseFailed(ctx, l.record)
 }
 
 // ReleaseOptions configures Release.
@@ -25,6 +32,8 @@ type ReleaseOptions struct {
 	Holder cluster.Creator
 	// Force releases the named clusters even if another process leased them.
 	Force bool
+	// Failed saves the evidence of each lease that has a directory for it.
+	Failed bool
 }
 
 // Release ends leases and returns the names of their clusters. It skips clusters that are not leased.
@@ -43,7 +52,10 @@ func (p *Pools) Release(ctx context.Context, opt ReleaseOptions) (released []str
 	}
 	defer p.expire(ctx)
 	for _, r := range records {
-		if err := p.release(ctx, r); err != nil {
+		if !opt.Failed {
+			r.Evidence = ""
+		}
+		if err := p.releaseFailed(ctx, r); err != nil {
 			return released, err
 		}
 		released = append(released, r.Name)
@@ -51,10 +63,21 @@ func (p *Pools) Release(ctx context.Context, opt ReleaseOptions) (released []str
 	return released, nil
 }
 
+// releaseFailed leaves the evidence to the background process if it cannot save it.
+func (p *Pools) releaseFailed(ctx context.Context, r record) error {
+	err := p.savePendingEvidence(ctx, &r)
+	if errors.Is(err, errClaimLost) || ctx.Err() != nil {
+		return p.release(ctx, r)
+	}
+	return errors.Join(err, p.release(ctx, r))
+}
+
 func (p *Pools) release(ctx context.Context, r record) error {
 	err := p.store.update(ctx, r, r.freed(Idle))
 	if err == nil {
-		p.startPauser()
+		if err := p.startMaintainer(); err != nil {
+			p.reporter.Note("idle clusters will not be reset or paused: %v", err)
+		}
 	}
 	if errors.Is(err, errClaimLost) {
 		return nil

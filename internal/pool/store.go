@@ -35,6 +35,10 @@ type record struct {
 	// Family is a hash of the cluster configuration only. The Pool field's hash also covers the images
 	// and files that the configuration refers to.
 	Family string `json:"family,omitempty"`
+	// Base is like the Pool field's hash, but omits the content of the prepared images. Images has a
+	// digest of that content for each entry of prepare.images.
+	Base   string            `json:"base,omitempty"`
+	Images map[string]string `json:"images,omitempty"`
 	// Creation is a unique ID that distinguishes the cluster from others of the same name. It is saved
 	// before the cluster is created, so that the pool also recognizes a half-created cluster.
 	Creation string `json:"creation"`
@@ -42,6 +46,14 @@ type record struct {
 	Complete bool      `json:"complete"`
 	State    State     `json:"state"`
 	Since    time.Time `json:"since"`
+	// Clean is true if a reset has succeeded since the last lease. Problem says why it has failed.
+	Clean   bool   `json:"clean,omitempty"`
+	Problem string `json:"problem,omitempty"`
+	// Kubeconfig is read along with that reset, so that the next lease need not.
+	Kubeconfig []byte `json:"kubeconfig,omitempty"`
+	// Evidence is the directory for the diff and logs of the last lease. It stays set if the holder
+	// exits without a release, until they are saved.
+	Evidence string `json:"evidence,omitempty"`
 	// Holder identifies the process that has reserved the cluster (see cluster.Creator). Claim is a
 	// random ID for that reservation. Both are empty if the cluster is free.
 	Holder string `json:"holder,omitempty"`

@@ -55,7 +55,7 @@ func NewJob(ctx context.Context, env *cluster.Env, spec v1alpha1.Prepare) (_ *Jo
 			return nil, err
 		}
 	}
-	for _, source := range imageSources(spec.Images) {
+	for _, source := range ImageSources(spec.Images) {
 		opened, err := load.Open(ctx, env, source)
 		if err != nil {
 			return nil, err
@@ -83,9 +83,9 @@ func allCharts(spec v1alpha1.Prepare) []v1alpha1.Chart {
 	return append(charts, spec.Charts...)
 }
 
-// imageSources groups images for loading. Each archive or OCI layout is loaded separately, and all
+// ImageSources groups images for loading. Each archive or OCI layout is loaded separately, and all
 // images given by name are loaded together.
-func imageSources(images []string) (sources []load.Options) {
+func ImageSources(images []string) (sources []load.Options) {
 	var names []string
 	for _, image := range images {
 		switch {
@@ -137,10 +137,8 @@ func (j *Job) Run(ctx context.Context, to Target, step status.Step) error {
 	if err := r.installAll(ctx, j.spec.Manifests, j.spec.Charts); err != nil {
 		return err
 	}
-	for _, w := range j.spec.Wait {
-		if err := r.waitFor(ctx, w); err != nil {
-			return err
-		}
+	if err := r.waitForAll(ctx, j.spec.Wait); err != nil {
+		return err
 	}
 	// Custom resources come last, because their operator may be installed after them.
 	return r.waitCustomResources(ctx)

@@ -7,10 +7,26 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/provider"
 )
+
+// Await waits for the conditions in prepare.wait, in a cluster with the given nodes.
+func Await(ctx context.Context, env *cluster.Env, nodes []provider.Node, waits []v1alpha1.Wait, step status.Step) error {
+	r := &run{Job: &Job{env: env}, Target: Target{Nodes: nodes}, step: step}
+	return r.waitForAll(ctx, waits)
+}
+
+func (r *run) waitForAll(ctx context.Context, waits []v1alpha1.Wait) error {
+	for _, w := range waits {
+		if err := r.waitFor(ctx, w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // waitFor runs "kubectl wait" until it succeeds. It retries every failure, because the object or
 // even its kind may not exist yet.

@@ -13,7 +13,6 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -21,12 +20,6 @@ import (
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 	"github.com/kluster-project/kluster/klustertest"
 )
-
-// entry is the JSON output of "kluster pool lease", and an item of "kluster pool list".
-type entry struct {
-	Name, State, Kubeconfig string
-	PID                     int
-}
 
 // failedTest is a test that has failed, without failing the spec.
 type failedTest struct {
@@ -67,17 +60,6 @@ var _ = Describe("A pool", Ordered, func() {
 	list := func(ctx context.Context) (all []entry) {
 		k.Must(ctx, "pool", "list", "-o", "json").Decode(&all)
 		return slices.DeleteFunc(all, func(e entry) bool { return e.Name != name })
-	}
-	identityOf := func(ctx context.Context, c *harness.Cluster) types.UID {
-		GinkgoHelper()
-		ns, err := c.Client.CoreV1().Namespaces().Get(ctx, "kube-system", metav1.GetOptions{})
-		Expect(err).NotTo(HaveOccurred())
-		return ns.UID
-	}
-	dirty := func(ctx context.Context, c *harness.Cluster) {
-		GinkgoHelper()
-		_, err := c.Client.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "dirty"}}, metav1.CreateOptions{})
-		Expect(err).NotTo(HaveOccurred())
 	}
 	expectSameAndClean := func(ctx context.Context, c *harness.Cluster) {
 		GinkgoHelper()
@@ -132,6 +114,16 @@ var _ = Describe("A pool", Ordered, func() {
 		Expect(r.Code).To(Equal(7), r.String())
 		Expect(r.Stdout).To(ContainSubstring(name))
 		Expect(list(ctx)).To(ConsistOf(HaveField("PID", 0)))
+	}, SpecTimeout(5*time.Minute))
+
+	It("saves the diff and logs of a command that fails", func(ctx SpecContext) {
+		dir := GinkgoT().TempDir()
+		r := k.Run(ctx, poolArgs("run", "--artifacts", dir, "--", "sh", "-c", `"$0" kubectl --cluster "$1" create namespace dirty; exit 7`, k.Bin, name)...)
+		Expect(r.Code).To(Equal(7), r.String())
+		files := must(filepath.Glob(filepath.Join(dir, "*", "diff.txt")))
+		Expect(files).To(HaveLen(1))
+		Expect(os.ReadFile(files[0])).To(ContainSubstring("added Namespace dirty"))
+		Expect(r.Stderr).To(ContainSubstring(filepath.Dir(files[0])))
 	}, SpecTimeout(5*time.Minute))
 
 	It("shares the cluster with Go tests, and keeps the diff and logs of a failed one", func(ctx SpecContext) {
@@ -205,18 +197,16 @@ var _ = It("A pool restores the data in prepared volumes between leases", func(c
 	Expect(err).NotTo(HaveOccurred())
 	manifest := filepath.Join(dir, "store.yaml")
 	Expect(os.WriteFile(manifest, []byte(store), 0o600)).To(Succeed())
-	options := privatePool(k, fmt.Sprintf("prepare: {images: [%q], manifests: [%q]}", image, manifest))
-	var name string
-	deleteAfterwards(k, &name)
+	p := newCommandPool(k, fmt.Sprintf("prepare: {images: [%q], manifests: [%q]}", image, manifest))
 
-	for range 2 {
-		var e entry
-		r := k.Must(ctx, "pool", "lease", "--config", options.ConfigFile, "-o", "json")
-		r.Decode(&e)
-		name = e.Name
+	// The second lease may do the reset itself, and the third one finds it done.
+	for i := range 3 {
+		c, r := p.lease(ctx)
 		Expect(r.Stderr).NotTo(ContainSubstring("replacing cluster"))
-		c := &harness.Cluster{Kluster: k, Name: name}
 		Expect(c.MustExec(ctx, "control-plane-1", "sh", "-ec", "cd /var/local-path-provisioner/*_data; ls; touch leaked")).To(BeEmpty())
-		k.Must(ctx, "pool", "release", name)
+		p.release(ctx)
+		if i == 1 {
+			p.awaitClean(ctx)
+		}
 	}
 }, SpecTimeout(10*time.Minute))

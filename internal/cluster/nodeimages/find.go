@@ -105,7 +105,9 @@ func (r *request) hosted(ctx context.Context) (string, error) {
 // source or the callback fails, find prints a warning and tries the next source. A checksum
 // mismatch stops the search.
 func (r *request) find(ctx context.Context, sources []imageSource, use func(context.Context, *found, status.Step) error) (*found, error) {
-	if _, err := r.refs(ctx, nil); err != nil {
+	var err error
+	r.plainRefs, err = r.refs(ctx, nil)
+	if err != nil {
 		if bad, ok := errors.AsType[*nodeimage.SpecError](err); ok && bad.Field == nodeimage.FieldKubernetes {
 			err = unavailableError{err}
 		}
@@ -149,24 +151,30 @@ func (unavailableError) Is(target error) bool { return target == download.ErrUna
 // findLocal looks in the container engine for an image built by this kluster release. The image's
 // components may have been downloaded, compiled or both.
 func (r *request) findLocal(ctx context.Context) (*found, error) {
-	mixes := [][]string{nil}
-	if r.spec.Source == nodeimage.SourceAuto {
-		all, err := List(ctx, r.Env)
-		if err != nil {
-			return nil, err
+	if f, err := r.findAmong(ctx, r.plainRefs); f != nil || err != nil || r.spec.Source != nodeimage.SourceAuto {
+		return f, err
+	}
+	all, err := List(ctx, r.Env)
+	if err != nil {
+		return nil, err
+	}
+	for _, img := range all {
+		if len(img.Manifest.Unavailable) == 0 {
+			continue
 		}
-		for _, img := range all {
-			if len(img.Manifest.Unavailable) > 0 {
-				mixes = append(mixes, img.Manifest.Unavailable)
-			}
+		refs, _ := r.refs(ctx, img.Manifest.Unavailable) // ignore errors: the image may be for another Kubernetes version
+		if f, err := r.findAmong(ctx, refs); f != nil || err != nil {
+			return f, err
 		}
 	}
-	for _, unavailable := range mixes {
-		refs, _ := r.refs(ctx, unavailable) // ignore errors: "unavailable" may come from an image for another Kubernetes version
-		for _, ref := range refs {
-			if exists, err := imageExists(ctx, r.Env, ref); exists || err != nil {
-				return &found{ref: ref}, err
-			}
+	return nil, nil
+}
+
+// findAmong returns the first of the images that the container engine has, or nil.
+func (r *request) findAmong(ctx context.Context, refs []string) (*found, error) {
+	for _, ref := range refs {
+		if exists, err := imageExists(ctx, r.Env, ref); exists || err != nil {
+			return &found{ref: ref}, err
 		}
 	}
 	return nil, nil
@@ -181,15 +189,11 @@ func (r *request) findPublished(ctx context.Context) (*found, error) {
 	if registry == nil || err != nil {
 		return nil, err
 	}
-	refs, err := r.refs(ctx, nil)
-	if err != nil {
-		return nil, err
-	}
 	release, err := cache.UseCache(ctx, r.CacheDir)
 	if err != nil {
 		return nil, err
 	}
-	for _, ref := range refs {
+	for _, ref := range r.plainRefs {
 		img, ok, err := registry.Image(ctx, ref)
 		if ok {
 			return &found{ref: ref, content: img, registry: registry, release: release}, nil

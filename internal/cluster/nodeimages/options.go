@@ -91,12 +91,14 @@ type request struct {
 	spec Options
 	opts build.Options
 	step status.Step
+	// plainRefs are the names of the image if no download has failed. The find method sets them.
+	plainRefs []string
 }
 
 func newRequest(ctx context.Context, env *cluster.Env, spec Options, step status.Step) (*request, error) {
 	opts, err := BuildOptions(ctx, env, step)
 	spec.Source, spec.Arch, spec.Pins = cmp.Or(spec.Source, opts.Source), cmp.Or(spec.Arch, opts.Arch), opts.Pins
-	return &request{env, spec, opts, step}, err
+	return &request{Env: env, spec: spec, opts: opts, step: step}, err
 }
 
 // refs returns the possible names of the requested image: one for a build from downloaded binaries,

@@ -1,0 +1,99 @@
+package pool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/checkpoint"
+	"github.com/kluster-project/kluster/internal/logs"
+)
+
+const (
+	// ArtifactsVariable names the default parent of evidence directories.
+	ArtifactsVariable = "KLUSTER_ARTIFACTS"
+	// DiffFile is the file in an evidence directory that lists what the test left changed.
+	DiffFile = "diff.txt"
+
+	// The timeouts are separate, so that logs are still collected if the API server hangs.
+	diffTimeout, logsTimeout = 30 * time.Second, 2 * time.Minute
+)
+
+var unsafeInFileName = regexp.MustCompile(`[^a-zA-Z0-9]+`)
+
+// KeepEvidence sets l.Evidence to a new directory in parent that is named after a test. It is
+// created only by ReleaseFailed, or if the holder exits without a release.
+func (l *Lease) KeepEvidence(ctx context.Context, parent, test string) error {
+	parent, err := filepath.Abs(parent)
+	if err != nil {
+		return fmt.Errorf("locating the artifact directory: %w", err)
+	}
+	test = unsafeInFileName.ReplaceAllString(cmp.Or(test, l.Name), "-")
+	l.Evidence = filepath.Join(parent, fmt.Sprintf("kluster-%.80s-%.10s", test, strings.ToLower(l.record.Claim)))
+	l.record.Evidence = l.Evidence
+	return l.pools.store.update(ctx, l.record, l.record)
+}
+
+// savePendingEvidence saves the evidence of a reserved cluster's last lease, if any is due. Evidence
+// that cannot be saved is only reported, so that it does not block the pool.
+func (p *Pools) savePendingEvidence(ctx context.Context, r *record) error {
+	if r.Evidence == "" {
+		return nil
+	}
+	// A lease that has ended must not describe the next one's cluster.
+	if err := p.store.update(ctx, *r, *r); err != nil {
+		return err
+	}
+	found, err := p.presenceOf(ctx, *r)
+	if err != nil {
+		return err
+	}
+	if found == owned {
+		err = p.clusters.saveEvidence(ctx, r.Name, r.Evidence)
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if err != nil {
+		p.reporter.Note("the diff and logs of cluster %q in %s are incomplete: %v", r.Name, r.Evidence, err)
+	}
+	r.Evidence = ""
+	return p.store.update(ctx, *r, *r)
+}
+
+func (e *engine) saveEvidence(ctx context.Context, name, dir string) error {
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return err
+	}
+	// The directory's name is unique to the lease, so it can hold only an interrupted attempt.
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	diffErr := os.WriteFile(filepath.Join(dir, DiffFile), []byte(e.diff(ctx, name)), 0o600)
+	ctx, cancel := context.WithTimeout(ctx, logsTimeout)
+	defer cancel()
+	_, logsErr := logs.Export(ctx, e.env, logs.ExportOptions{Cluster: name, Dir: filepath.Join(dir, "logs")})
+	return errors.Join(diffErr, logsErr)
+}
+
+func (e *engine) diff(ctx context.Context, name string) string {
+	ctx, cancel := context.WithTimeout(ctx, diffTimeout)
+	defer cancel()
+	changes, err := checkpoint.Diff(ctx, e.env, name, checkpoint.Created)
+	if err != nil {
+		return fmt.Sprintf("could not list the changes in cluster %s: %v\n", name, err)
+	}
+	if len(changes) == 0 {
+		return fmt.Sprintf("the test left no changes in cluster %s\n", name)
+	}
+	return fmt.Sprintf("the test left these changes in cluster %s:\n%s\n", name, strings.Join(checkpoint.Summarize(changes), "\n"))
+}
