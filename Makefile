@@ -11,7 +11,7 @@ export CGO_ENABLED := 0
 GOFLAGS += -vet=off
 # Tests never contact upstream servers. They build from source or download from a local test server.
 test test-all test-affected suite vm bench: export KLUSTER_UPSTREAM ?= off
-VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
+VERSION := $(shell git describe --tags --match 'v*' --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
 CLI := github.com/kluster-project/kluster/internal/cli
 KLUSTER := bin/kluster
@@ -39,7 +39,7 @@ PREFIX ?= $(shell test -w /usr/local/bin && echo /usr/local || echo $(HOME)/.loc
 NODES ?= 3
 # If empty, "make bench" does not measure resets.
 BENCH_RESET ?= 1
-# Benchmarks that "make bench" runs: create, reset, components, limits, check, record.
+# Benchmarks that "make bench" runs: create, reset, pool, components, limits, check, record.
 BENCH ?= create $(if $(BENCH_RESET),reset)
 # For "make bench": cluster shapes, rounds, and optional older kluster and kind binaries to compare.
 SHAPES ?= 1 1+2 3 3+3
@@ -99,6 +99,10 @@ install: build ## install kluster to PREFIX/bin (default: /usr/local if writable
 	@case ":$$PATH:" in *:$(PREFIX)/bin:*) ;; *) note=", which is not on your PATH" ;; esac; \
 		echo "kluster is in $(PREFIX)/bin$${note:-}"
 
+.PHONY: release-tag
+release-tag: ## tag HEAD as a release of kluster and its other Go modules (TAG=v1.2.3)
+	@hack/release/tag.sh '$(TAG)'
+
 .PHONY: release
 release: ## build release archives and packages for HEAD's tag in dist/ (see docs/releasing.md)
 	hack/need.sh jq=jq
@@ -122,7 +126,7 @@ fuzz: ## run each fuzz test for FUZZTIME
 
 .PHONY: lint
 lint: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO) ## run the linters, cross-compile for macOS and Windows, and check backward compatibility
-	for module in . e2e/framework hack/release; do \
+	for module in . klustertest/v2 e2e/framework hack/release; do \
 		(cd $$module && $(CURDIR)/$(QUICKGO) $(CURDIR)/bin/golangci-lint run ./...) || exit; \
 	done
 	bin/actionlint -shellcheck bin/shellcheck

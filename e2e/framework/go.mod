@@ -2,7 +2,11 @@ module github.com/kluster-project/kluster/e2e/framework
 
 go 1.26.0
 
+// Users get the required version. hack/release/tag.sh tags it.
+replace github.com/kluster-project/kluster/klustertest/v2 => ../../klustertest/v2
+
 require (
+	github.com/kluster-project/kluster/klustertest/v2 v2.0.0
 	k8s.io/api v0.35.3
 	k8s.io/client-go v0.35.3
 	sigs.k8s.io/e2e-framework v0.7.0

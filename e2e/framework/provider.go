@@ -2,25 +2,25 @@
 //
 //	env.Setup(envfuncs.CreateCluster(kluster.NewProvider(), "my-test"))
 //
-// It runs the kluster binary found on PATH or set with WithPath. It is a separate module so that
-// importing it does not pull in kluster's dependencies.
+// It runs the kluster binary set with WithPath, or the one that [klustertest.FindBinary] finds. It is
+// a separate module so that importing it does not pull in kluster's dependencies.
 package kluster
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"strings"
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/e2e-framework/klient"
 	"sigs.k8s.io/e2e-framework/support"
+
+	"github.com/kluster-project/kluster/klustertest/v2"
 )
 
 // Cluster is a kluster cluster.
@@ -40,12 +40,7 @@ var (
 func NewProvider() support.E2EClusterProvider { return &Cluster{} }
 
 // SetDefaults implements support.E2EClusterProvider.
-func (c *Cluster) SetDefaults() support.E2EClusterProvider {
-	if c.path == "" {
-		c.path = "kluster"
-	}
-	return c
-}
+func (c *Cluster) SetDefaults() support.E2EClusterProvider { return c }
 
 // WithName implements support.E2EClusterProvider.
 func (c *Cluster) WithName(name string) support.E2EClusterProvider {
@@ -238,13 +233,14 @@ func (c *Cluster) ListNode(ctx context.Context, args ...string) ([]support.Node,
 
 // run runs kluster and returns its standard output.
 func (c *Cluster) run(ctx context.Context, args ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, c.path, args...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // let kluster clean up
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s %s: %w: %s", c.path, strings.Join(args, " "), err, strings.TrimSpace(stderr.String()))
+	binary := klustertest.Binary{Path: c.path}
+	if c.path == "" {
+		var err error
+		binary, err = klustertest.FindBinary(ctx)
+		if err != nil {
+			return "", err
+		}
 	}
-	return string(out), nil
+	out, err := binary.Run(ctx, args...)
+	return string(out), err
 }

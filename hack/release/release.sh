@@ -8,10 +8,10 @@ export LC_ALL=C TZ=UTC
 umask 022
 shopt -s extglob
 
-version=$(git describe --tags --exact-match 2>/dev/null || true)
+version=$(git describe --tags --match 'v*' --exact-match 2>/dev/null || true)
 if ! [[ $version =~ ^v[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$ ]]; then
 	echo "error: HEAD has no tag such as v1.2.3" >&2
-	echo "hint: git tag v1.2.3, or check out the tag to release" >&2
+	echo "hint: make release-tag TAG=v1.2.3, or check out the tag to release" >&2
 	exit 2
 fi
 if [[ -n $(git status --porcelain) ]]; then

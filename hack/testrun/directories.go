@@ -29,6 +29,8 @@ var directories = map[string]string{
 	"cmd/kluster": "cluster kind lifecycle",
 	"klustertest": "pool",
 
+	"klustertest/v2/...": "ecosystem framework klustertest",
+
 	"configs":              "cluster downloads nodeimage smoke versions",
 	"configs/addons/...":   "cluster runtimes services",
 	"configs/examples":     "configs",
@@ -43,6 +45,7 @@ var directories = map[string]string{
 	"docs/components.md":  "components",
 	"docs/examples.md":    "docs",
 	"docs/go-api.md":      "goapi",
+	"docs/operators.md":   "ecosystem",
 	"docs/quick-start.md": "docs",
 
 	"e2e/certify/...":         "e2e-runner",
@@ -129,7 +132,7 @@ var directories = map[string]string{
 	"internal/logs/...":                "cluster kind",
 	"internal/node/...":                "nodes",
 	"internal/node/runtimeswap/...":    "runtimes",
-	"internal/pool/...":                "pool",
+	"internal/pool/...":                "klustertest pool",
 	"internal/prepare/...":             "ecosystem prepare",
 	"internal/registry/...":            "cluster pulls",
 	"internal/setup/...":               "environments hostcluster lifecycle",

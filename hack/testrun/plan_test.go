@@ -43,7 +43,9 @@ func TestEveryIntegrationTestIsInASuite(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, file := range splitNUL(out) {
-		runsIt := func(s suite) bool { return slices.Contains(s.packages, "./"+path.Dir(file)) }
+		runsIt := func(s suite) bool {
+			return s.module == path.Dir(file) || slices.Contains(s.packages, "./"+path.Dir(file))
+		}
 		if !slices.ContainsFunc(allPlan().suites, runsIt) {
 			t.Errorf("no suite in make test-all runs %s", file)
 		}
@@ -141,8 +143,8 @@ func TestRaceDetectorRunsOnConcurrentPackages(t *testing.T) {
 	writeFile(t, "untested/p.go", "package p\n")
 
 	for everywhere, want := range map[bool][]string{
-		false: {"m/e2e/suites/internal/harness m/plain", "-race m/group m/statement", "-race"},
-		true:  {"-race m/group m/statement m/e2e/suites/internal/harness m/plain"},
+		false: {"m/e2e/suites/internal/harness m/plain", "-race m/group m/statement", "-race", klustertestModule},
+		true:  {"-race m/group m/statement m/e2e/suites/internal/harness m/plain", "-race " + klustertestModule},
 	} {
 		steps, err := plan{raceEverywhere: everywhere}.unitSteps(t.Context(), paths{})
 		if err != nil {
@@ -151,7 +153,7 @@ func TestRaceDetectorRunsOnConcurrentPackages(t *testing.T) {
 		var got []string
 		for _, s := range steps {
 			args := slices.DeleteFunc(s.command, func(arg string) bool { return arg != "-race" && !strings.HasPrefix(arg, "m/") })
-			got = append(got, strings.Join(args, " "))
+			got = append(got, strings.TrimSpace(strings.Join(append(args, s.dir), " ")))
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("race everywhere %t (-want +got):\n%s", everywhere, diff)

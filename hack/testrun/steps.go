@@ -81,13 +81,16 @@ func (p plan) unitSteps(ctx context.Context, at paths) ([]step, error) {
 	if err != nil {
 		return nil, err
 	}
+	klustertest := p.unitStep("unit-klustertest", at, p.raceEverywhere, []string{"./..."})
+	klustertest.dir = klustertestModule
 	if p.raceEverywhere {
-		return []step{p.unitStep("unit-race", at, true, append(concurrent, sequential...))}, nil
+		return []step{p.unitStep("unit-race", at, true, append(concurrent, sequential...)), klustertest}, nil
 	}
 	return []step{
 		p.unitStep("unit", at, false, sequential),
 		p.unitStep("unit-race", at, true, concurrent),
 		p.unitStep("unit-race-sample", at, true, raceSample()),
+		klustertest,
 	}, nil
 }
 

@@ -34,6 +34,8 @@ const (
 	unit = "unit"
 )
 
+const klustertestModule = "klustertest/v2"
+
 var podmanTools = []string{"mmdebstrap=mmdebstrap", "patchelf=patchelf", "runc=runc"}
 
 // suites lists all suites in the order in which they run.
@@ -84,6 +86,7 @@ var suites = []suite{
 	{name: "podman-provider", packages: []string{"./provider/docker"}, wrapper: "hack/podman.sh", tools: podmanTools, byNameOnly: true},
 	{name: "e2e-runner", packages: []string{"./e2e/runner", "./internal/e2e"}},
 	{name: "node-binaries", packages: []string{"./node-image"}},
+	{name: "klustertest", module: klustertestModule, packages: []string{"./..."}},
 	{name: "framework", module: "e2e/framework", packages: []string{"./..."}},
 	{
 		name: "release", module: "hack/release", packages: []string{"./..."}, byNameOnly: true,

@@ -122,11 +122,11 @@ func walk(schema, at map[string]any, path string) []string {
 	return lines
 }
 
-// goAPI lists the exported names of every importable package, in both modules.
+// goAPI lists the exported names of every importable package, in all modules.
 func goAPI(t *testing.T) []string {
 	t.Helper()
 	var lines []string
-	for _, dir := range []string{*root, filepath.Join(*root, "e2e/framework")} {
+	for _, dir := range []string{*root, filepath.Join(*root, "e2e/framework"), filepath.Join(*root, "klustertest/v2")} {
 		loaded, err := gopackages.Load(&gopackages.Config{
 			Context: t.Context(), Dir: dir, Env: append(os.Environ(), "CGO_ENABLED=0"),
 			Mode: gopackages.NeedName | gopackages.NeedTypes,

@@ -1,0 +1,123 @@
+package klustertest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"time"
+)
+
+// Options selects a pool of clusters. The zero value selects single-node clusters.
+type Options struct {
+	// ConfigFile is the path of a cluster configuration. Its name is ignored.
+	ConfigFile string
+	// Nodes and KubernetesVersion override the configuration.
+	Nodes             int
+	KubernetesVersion string
+	// Flags are further flags of "kluster pool lease", such as "--load=operator:dev".
+	Flags []string
+
+	// Size is the maximum number of clusters in the pool. It defaults to 2. If all of them are in use,
+	// the test waits.
+	Size int
+	// Timeout limits the time to create or reset a cluster. It defaults to five minutes.
+	Timeout time.Duration
+	// ArtifactDir is where a failed test's diff and logs are saved. It defaults to $KLUSTER_ARTIFACTS
+	// or, if that is unset, the system's temporary directory.
+	ArtifactDir string
+
+	// Binary is the path of the kluster binary. It defaults to the result of [FindBinary].
+	Binary string
+	// Log receives kluster's progress output. [Lease] defaults to the test's log.
+	Log io.Writer
+}
+
+func (o Options) binary(ctx context.Context) (Binary, error) {
+	b := Binary{Path: o.Binary}
+	if b.Path == "" {
+		var err error
+		b, err = FindBinary(ctx)
+		if err != nil {
+			return b, err
+		}
+	}
+	return b, b.checkVersion(ctx)
+}
+
+func (o Options) leaseArgs(test string) []string {
+	args := []string{
+		"pool", "lease", "--pid=" + strconv.Itoa(os.Getpid()), "--test-name=" + test,
+		"--artifacts=" + cmp.Or(o.ArtifactDir, os.Getenv("KLUSTER_ARTIFACTS"), os.TempDir()),
+	}
+	args = withFlag(args, "config", o.ConfigFile)
+	args = withFlag(args, "nodes", o.Nodes)
+	args = withFlag(args, "kubernetes-version", o.KubernetesVersion)
+	args = withFlag(args, "size", o.Size)
+	args = withFlag(args, "wait", o.Timeout)
+	return append(args, o.Flags...)
+}
+
+// withFlag appends a flag, unless its value is the zero value.
+func withFlag[T comparable](args []string, name string, value T) []string {
+	var zero T
+	if value == zero {
+		return args
+	}
+	return append(args, fmt.Sprintf("--%s=%v", name, value))
+}
+
+// Acquire leases a clean cluster, until [Cluster.Release] is called or the process exits. Use it in
+// TestMain, and [Lease] in tests. An exit without a release counts as a failed test.
+func Acquire(ctx context.Context, opt Options) (*Cluster, error) {
+	return acquire(ctx, opt, "")
+}
+
+func acquire(ctx context.Context, opt Options, test string) (*Cluster, error) {
+	disableTestCache()
+	binary, err := opt.binary(ctx)
+	if err != nil {
+		return nil, err
+	}
+	type lease struct{ Name, Kubeconfig, Evidence string }
+	leased, err := runJSON[lease](ctx, Binary{Path: binary.Path, Log: opt.Log}, opt.leaseArgs(test)...)
+	if err != nil {
+		return nil, err
+	}
+	c := &Cluster{Name: leased.Name, KubeconfigPath: leased.Kubeconfig, EvidenceDir: leased.Evidence, Binary: binary}
+	c.Kubeconfig, err = os.ReadFile(c.KubeconfigPath)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("reading the kubeconfig of cluster %s: %w", c.Name, err), c.Release(ctx))
+	}
+	return c, nil
+}
+
+// Release returns the cluster to its pool, even if ctx is canceled. It does nothing if the lease has
+// already ended.
+func (c *Cluster) Release(ctx context.Context) error { return c.release(ctx) }
+
+// ReleaseFailed is like Release, but first saves the cluster's diff and logs in c.EvidenceDir.
+func (c *Cluster) ReleaseFailed(ctx context.Context) error { return c.release(ctx, "--failed") }
+
+func (c *Cluster) release(ctx context.Context, flags ...string) error {
+	disableTestCache()
+	// The kubeconfig ends with the lease. Another test of this process may hold the cluster by now.
+	if _, err := os.Stat(c.KubeconfigPath); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	args := append([]string{"pool", "release", c.Name, "--pid=" + strconv.Itoa(os.Getpid())}, flags...)
+	_, err := c.Binary.Run(context.WithoutCancel(ctx), args...)
+	return err
+}
+
+// disableTestCache keeps "go test" from reusing this run's result, which depends on images that it
+// cannot see. Go has no API for that, but caches nothing without its log of the test's inputs.
+func disableTestCache() {
+	if log := flag.Lookup("test.testlogfile"); log != nil {
+		_ = os.Remove(log.Value.String()) // with -count=1, there is none
+	}
+}

@@ -1,0 +1,67 @@
+package klustertest
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+)
+
+// T is the subset of *testing.T and Ginkgo's GinkgoT() that [Lease] uses.
+type T interface {
+	Cleanup(func())
+	Errorf(format string, args ...any)
+	Failed() bool
+	Fatalf(format string, args ...any)
+	Helper()
+	Logf(format string, args ...any)
+	Name() string
+}
+
+// Lease leases a clean cluster until the test ends, or calls t.Fatalf. If the test fails, panics,
+// times out or is interrupted, the cluster's diff and logs are saved before it is reset.
+//
+// Call t.Parallel before Lease, or a waiting test could hold a cluster that others need.
+func Lease(t T, opt Options) *Cluster {
+	t.Helper()
+	if opt.Log == nil {
+		opt.Log = &lineWriter{logf: t.Logf}
+	}
+	c, err := acquire(contextOf(t), opt, t.Name())
+	if err != nil {
+		t.Fatalf("leasing a cluster: %v", err)
+		return nil
+	}
+	t.Cleanup(func() {
+		t.Helper()
+		c.endTest(t)
+	})
+	return c
+}
+
+// contextOf returns the test's context, which exists from Go 1.24 on.
+func contextOf(t T) context.Context {
+	if t, ok := t.(interface{ Context() context.Context }); ok {
+		return t.Context()
+	}
+	return context.Background()
+}
+
+func (c *Cluster) endTest(t T) {
+	t.Helper()
+	failed := t.Failed() || isPanicking()
+	release := c.Release
+	if failed {
+		release = c.ReleaseFailed
+	}
+	if err := release(context.Background()); err != nil {
+		t.Errorf("releasing cluster %s: %v", c.Name, err)
+	}
+	if diff, err := os.ReadFile(filepath.Join(c.EvidenceDir, "diff.txt")); err == nil {
+		t.Logf("%sthe diff and logs are in %s", diff, c.EvidenceDir)
+	}
+}
+
+// isPanicking is needed because a test that panics is marked as failed only after its cleanup.
+func isPanicking() bool { return bytes.Contains(debug.Stack(), []byte("\npanic(")) }
