@@ -45,8 +45,11 @@ nav:
   - CI: ci.md
   - Compare container runtimes: compare-runtimes.md
   - Run your own components: components.md
-  - Go tests: go-api.md
   - Debugging: debugging.md
+- Go tests:
+  - Test an operator: operators.md
+  - Cluster pools: pool.md
+  - Go API: go-api.md
 - Features:
   - Clusters and nodes: clusters.md
   - Networking: networking.md
@@ -54,7 +57,6 @@ nav:
   - Add-ons: addons.md
   - Prepared clusters: prepare.md
   - Reset a cluster: reset.md
-  - Cluster pools: pool.md
   - Snapshots: snapshots.md
   - Fault injection: faults.md
   - Container runtimes: runtimes.md

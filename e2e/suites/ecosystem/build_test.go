@@ -21,6 +21,9 @@ var (
 	certManagerModule = harness.Module{
 		Path: "github.com/cert-manager/cert-manager", Version: "v1.11.5", Sum: "h1:K2LurvwIE4hIhODQZnkOW6ljYe3lVMAliS/to+gI05o=",
 	}
+	chainsawModule = harness.Module{
+		Path: "github.com/kyverno/chainsaw", Version: "v0.2.12", Sum: "h1:FOPqQ2KqkOm7Ue119ee9zXiI2riR0ipm5ZU+qSAzkPU=",
+	}
 	prometheusModule = harness.Module{
 		Path: "github.com/prometheus/prometheus", Version: "v0.316.0", Sum: "h1:f1GRFerhTMKQma+awCoC9T820ecWeGSdF+xAlMHzZzM=",
 		Flags: []string{"-tags=remove_all_sd,enable_kubernetes_sd"},

@@ -27,6 +27,17 @@ func certManagerChart(ctx context.Context) string {
 	return chart
 }
 
+// certManagerImages builds the images, and returns them with the Helm flags that select them.
+func certManagerImages(ctx context.Context) (images, values []string) {
+	GinkgoHelper()
+	for component, key := range map[string]string{"controller": "image", "webhook": "webhook.image", "cainjector": "cainjector.image"} {
+		ref := binaryImage(certManagerModule.Build(ctx, "cmd/"+component)).build(ctx, "cert-manager-"+component)
+		images = append(images, ref)
+		values = append(values, imageValues(key, ref))
+	}
+	return images, values
+}
+
 const certificate = `apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata: {name: %[1]s}
@@ -61,11 +72,8 @@ var _ = Describe("cert-manager", harness.Long, func() {
 			"install", "cert-manager", certManagerChart(ctx), "--namespace=cert-manager", "--create-namespace", "--wait",
 			"--set=startupapicheck.enabled=false", // cluster.apply waits for the webhook instead
 		}
-		var images []string
-		for component, key := range map[string]string{"controller": "image", "webhook": "webhook.image", "cainjector": "cainjector.image"} {
-			ref := binaryImage(certManagerModule.Build(ctx, "cmd/"+component)).build(ctx, "cert-manager-"+component)
-			images, install = append(images, ref), append(install, imageValues(key, ref))
-		}
+		images, values := certManagerImages(ctx)
+		install = append(install, values...)
 		c := newCluster(ctx)
 		c.load(ctx, images...)
 		c.helm(helm).Must(ctx, install...)
