@@ -15,8 +15,8 @@ import (
 )
 
 const poolLong = `Lease clean clusters to tests. Clusters with the same configuration form a pool. The first lease
-creates a cluster. When a lease ends, the cluster is reset in the background for the next one. If only
-the content of a prepared image has changed, a lease loads it and restarts its pods.
+creates a cluster. When a lease ends, the cluster is reset in the background for the next one.
+If only the content of a prepared image has changed, a lease loads it and restarts its pods.
 
 A cluster is paused after 30 idle seconds. After an idle hour, the next pool command deletes it.
 Go tests share the same pools through module klustertest/v2 (see docs/pool.md).`
