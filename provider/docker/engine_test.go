@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -62,7 +63,7 @@ func TestNewWithoutEngine(t *testing.T) {
 	t.Setenv("DOCKER_CONFIG", t.TempDir())
 	t.Setenv("DOCKER_HOST", "unix://"+t.TempDir()+"/docker.sock")
 	_, err := New(t.Context())
-	if !errors.Is(err, provider.ErrUnavailable) || !slices.Contains(failure.Hints(err), hintStart) {
+	if !errors.Is(err, provider.ErrUnavailable) || !slices.Contains(failure.Hints(err), hintStart(runtime.GOOS)) {
 		t.Errorf("got %v", err)
 	}
 }

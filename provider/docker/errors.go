@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"net"
+	"net/url"
 	"regexp"
+	"runtime"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -63,6 +67,9 @@ func explain(err error) error {
 	case isCanceled(err):
 		return err
 	case client.IsErrConnectionFailed(err):
+		if silent := unanswered(err); silent != nil {
+			return silent
+		}
 		return unreachable(err)
 	}
 	message := strings.TrimPrefix(err.Error(), "Error response from daemon: ")
@@ -98,16 +105,40 @@ func kindOf(err error, message string) error {
 
 // Hints for an unreachable daemon.
 const (
-	hintStart = "install Docker (on Debian: apt-get install docker.io), start it (systemctl start docker), or point DOCKER_HOST at a running daemon"
-	hintGroup = "add your user to the docker group (sudo usermod -aG docker $USER) and log in again"
+	hintGroup  = "add your user to the docker group (sudo usermod -aG docker $USER) and log in again"
+	hintSilent = "the container engine may be overloaded or restarting; check it with docker info, then try again"
 )
+
+// hintStart returns the hint for a daemon that is not running on the given operating system.
+func hintStart(goos string) string {
+	switch goos {
+	case "darwin":
+		return "start Docker Desktop (open -a Docker) or Colima (colima start), or point DOCKER_HOST at a running daemon"
+	case "windows":
+		return "start Docker Desktop, or point DOCKER_HOST at a running daemon"
+	}
+	return "install Docker (on Debian: apt-get install docker.io), start it (systemctl start docker), or point DOCKER_HOST at a running daemon"
+}
+
+// unanswered explains a request that timed out or lost its connection. It returns nil for other
+// errors. Docker's client reports both as failed connections.
+func unanswered(err error) error {
+	request, ok := errors.AsType[*url.Error](err)
+	if !ok || errors.As(err, new(*fs.PathError)) { // a named pipe on Windows
+		return nil
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return nil
+	}
+	return &engineError{kind: provider.ErrUnavailable, message: "no response: " + request.Err.Error(), hint: hintSilent, err: err}
+}
 
 // unreachable wraps a connection error with ErrUnavailable and a hint.
 func unreachable(err error) error {
 	if isCanceled(err) {
 		return err
 	}
-	hint := hintStart
+	hint := hintStart(runtime.GOOS)
 	if strings.Contains(err.Error(), "permission denied") {
 		hint = hintGroup
 	}

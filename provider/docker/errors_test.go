@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -67,7 +70,7 @@ func TestExplainByType(t *testing.T) {
 		hint string
 	}{
 		{"missing", fmt.Errorf("No such image: a: %w", errdefs.ErrNotFound), provider.ErrNotFound, ""},
-		{"no engine", noEngine, provider.ErrUnavailable, hintStart},
+		{"no engine", noEngine, provider.ErrUnavailable, hintStart(runtime.GOOS)},
 		{"no permission", unreachable(errors.New("dial unix /var/run/docker.sock: connect: permission denied")), provider.ErrUnavailable, hintGroup},
 		{"signal", interrupted, failure.ErrInterrupted, ""},
 		{"interrupt", fmt.Errorf("x: %w", context.Canceled), context.Canceled, ""},
@@ -81,5 +84,34 @@ func TestExplainByType(t *testing.T) {
 	}
 	if explain(nil) != nil {
 		t.Error("no error became one")
+	}
+}
+
+func TestATimeoutIsNotAMissingEngine(t *testing.T) {
+	ctx, cancel := context.WithCancelCause(t.Context())
+	timedOut := errors.New("timed out after 2m0s")
+	engine := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		cancel(timedOut)
+		<-r.Context().Done()
+	}))
+	defer engine.Close()
+	api, err := client.NewClientWithOpts(client.WithHost("tcp://" + engine.Listener.Addr().String()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer api.Close()
+	_, err = api.Info(ctx)
+	got := explain(err)
+	if !errors.Is(got, timedOut) || !strings.HasSuffix(got.Error(), "no response: timed out after 2m0s") {
+		t.Errorf("got %q", got)
+	}
+	if hints := strings.Join(failure.Hints(got), ""); hints != hintSilent {
+		t.Errorf("the hint is %q", hints)
+	}
+}
+
+func TestTheHintOnAMacNamesNoLinuxCommand(t *testing.T) {
+	if hint := hintStart("darwin"); strings.Contains(hint, "systemctl") || !strings.Contains(hint, "Docker Desktop") {
+		t.Error(hint)
 	}
 }
