@@ -1,7 +1,6 @@
 # The suites available to "kluster e2e run".
 #
-# program   the test binary: "own" is kluster's TestMain with the unmodified Kubernetes e2e
-#           packages, "stock" is upstream's e2e.test, "cri" is critest from cri-tools, and
+# program   the test binary: "stock" is upstream's e2e.test, "cri" is critest from cri-tools, and
 #           "package" is Go packages with Ginkgo specs, compiled for the run
 # labels    a Ginkgo label filter; {drivers} expands to the storage drivers that the user names
 # specs     exact spec names
@@ -13,20 +12,20 @@
 suites:
 - name: conformance
   description: all specs required for Kubernetes certification, including Serial specs
-  program: own
+  program: stock
   labels: Conformance
   nodes: 2
   complete: true # must cover the whole Kubernetes conformance list
   estimate: 32m
 - name: node-conformance
   description: node conformance specs for the kubelet and the container runtime
-  program: own
+  program: stock
   labels: "NodeConformance && !Flaky && Feature: isEmpty"
   nodes: 1
   estimate: 12m
 - name: smoke
   description: a dozen conformance specs covering pods, networking, DNS, storage and workloads
-  program: own
+  program: stock
   labels: Conformance && !Serial
   specs:
   - "[sig-api-machinery] AdmissionWebhook [Privileged:ClusterAdmin] should mutate configmap [Conformance]"
@@ -48,14 +47,14 @@ suites:
   estimate: 1m
 - name: networkpolicy
   description: NetworkPolicy enforcement specs, except those for SCTP, which many kernels lack
-  program: own
+  program: stock
   labels: "Feature: containsAny NetworkPolicy && !(Feature: containsAny SCTPConnectivity) && !Flaky"
   images: [agnhost]
   nodes: 1
   estimate: 5m
 - name: csi
   description: Kubernetes storage specs, selected by each driver's capabilities
-  program: own
+  program: stock
   labels: "Driver: containsAny {drivers} && !Disruptive && !Flaky"
   images: [agnhost, busybox]
   nodes: 2
@@ -98,7 +97,7 @@ suites:
 sig:
   name: "{sig}"
   description: the {sig} specs that run on any cluster
-  program: own
+  program: stock
   labels: "{sig} && !Flaky && Feature: isEmpty && (Conformance || !Disruptive)"
   nodes: 2
 sigs: [api-machinery, apps, architecture, auth, cli, instrumentation, network, node, scheduling, storage, testing]

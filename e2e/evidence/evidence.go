@@ -1,4 +1,4 @@
-// Package evidence collects diagnostics for a failed spec before the spec cleans up:
+// Package evidence collects diagnostics for a failed spec:
 //   - the objects, events and pod logs in the spec's namespaces
 //   - kube-system logs and node journals for the time the spec ran
 //   - node conditions
@@ -25,8 +25,7 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// The timeouts are short because a failed spec waits at most a minute for its diagnostics to be
-// collected before it cleans up. Other failed specs may also be queued.
+// The timeouts are short, because other failed specs may be queued.
 const (
 	collectTimeout = 25 * time.Second
 	requestTimeout = 10 * time.Second

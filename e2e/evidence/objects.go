@@ -12,17 +12,20 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// runLabel is set on every namespace that the Kubernetes e2e framework creates. Its value
+// RunLabel is set on every namespace that the Kubernetes e2e framework creates. Its value
 // identifies the suite process.
-const runLabel = "e2e-run"
+const RunLabel = "e2e-run"
 
 // namespaces finds the spec's namespaces and collects their contents.
 func (s *collection) namespaces(ctx context.Context) error {
-	list, err := s.api.Client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: s.selector()})
-	if err != nil {
-		return err
+	s.spaces = slices.Clone(s.event.Namespaces)
+	if len(s.spaces) == 0 {
+		list, err := s.api.Client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: s.selector()})
+		if err != nil {
+			return err
+		}
+		s.spaces = s.specNamespaces(list.Items)
 	}
-	s.spaces = s.specNamespaces(list.Items)
 	for _, ns := range s.spaces {
 		s.tryAPI(ctx, "events in "+ns, func(ctx context.Context) error { return s.events(ctx, ns) })
 		s.tryAPI(ctx, "pods in "+ns, func(ctx context.Context) error { return s.pods(ctx, ns, nil) })
@@ -46,7 +49,7 @@ func (s *collection) selector() string {
 	if s.event.RunID == "" {
 		return ""
 	}
-	return runLabel + "=" + s.event.RunID
+	return RunLabel + "=" + s.event.RunID
 }
 
 // specNamespaces returns the namespaces created since the spec started. If it finds none, as with

@@ -25,7 +25,9 @@ func (s *collection) summary() string {
 	}
 	line("failed", s.event.Time.UTC().Format(timeLayout))
 	line("at", s.event.Location)
-	line("process", fmt.Sprint(s.event.Proc))
+	if s.event.Proc > 0 {
+		line("process", fmt.Sprint(s.event.Proc))
+	}
 	slices.Sort(s.spaces)
 	line("namespaces", strings.Join(s.spaces, ", "))
 	if s.event.Message != "" {

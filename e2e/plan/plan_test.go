@@ -26,7 +26,7 @@ func find(t *testing.T, name string) Suite {
 }
 
 func TestFind(t *testing.T) {
-	if s := find(t, "conformance"); !s.Complete || s.Nodes != 2 || s.Program != Own || s.Estimate != 32*time.Minute {
+	if s := find(t, "conformance"); !s.Complete || s.Nodes != 2 || s.Program != Stock || s.Estimate != 32*time.Minute {
 		t.Errorf("conformance is %+v", s)
 	}
 	if s := find(t, "sig-network"); s.Name != "sig-network" || !strings.HasPrefix(s.Labels, "sig-network && ") {

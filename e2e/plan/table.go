@@ -23,7 +23,9 @@ type Program string
 
 // Test binaries.
 const (
-	// Own is the binary that links kluster's TestMain with the unmodified Kubernetes e2e packages.
+	// Own is not used.
+	//
+	// Deprecated: use Stock.
 	Own Program = "own"
 	// Stock is the unmodified Kubernetes e2e.test binary.
 	Stock Program = "stock"

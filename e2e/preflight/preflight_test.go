@@ -64,7 +64,7 @@ func good(t *testing.T) *world {
 			"df":     "      Avail\n10000000000\n10000000000\n",
 		},
 		target: Target{
-			Name: "c", Suite: plan.Suite{Name: "conformance", Program: plan.Own, Nodes: 2},
+			Name: "c", Suite: plan.Suite{Name: "conformance", Program: plan.Stock, Nodes: 2},
 			Images: []string{"registry.k8s.io/pause:3.10.2", "busybox"}, Folders: []string{"/var/lib/containerd", "/var/lib/kubelet"},
 		},
 	}

@@ -3,7 +3,6 @@
 package runner_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -31,45 +30,17 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// These functions build the test binaries once. streaming builds the tiny suite with kluster's
-// TestMain, which streams events, and stock builds the suite without it.
+// These functions build the tiny suite and the Ginkgo CLI once.
 var (
-	streaming = sync.OnceValues(func() (string, error) { return compile("kluster.test", overlay) })
-	stock     = sync.OnceValues(func() (string, error) { return compile("stock.test", nil) })
+	tinySuite = sync.OnceValues(func() (string, error) {
+		path := filepath.Join(built, "tiny.test")
+		return path, command("go", "test", "-c", "-o", path, "./testdata/suite")
+	})
 	ginkgoCLI = sync.OnceValues(func() (string, error) {
 		path := filepath.Join(built, "ginkgo")
 		return path, command("go", "build", "-o", path, "github.com/onsi/ginkgo/v2/ginkgo")
 	})
 )
-
-// overlay lists the source files that are added to the tiny suite so that it streams events.
-var overlay = map[string]string{
-	"events_test.go": "../suite/_kubernetes/events_test.go",
-	"order_test.go":  "../suite/_kubernetes/order_test.go",
-	"main_test.go":   "testdata/main_test.go",
-}
-
-func compile(name string, sources map[string]string) (string, error) {
-	replace := map[string]string{}
-	for file, source := range sources {
-		at, err := filepath.Abs(filepath.Join("testdata/suite", file))
-		if err != nil {
-			return "", err
-		}
-		if replace[at], err = filepath.Abs(source); err != nil {
-			return "", err
-		}
-	}
-	data, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(built, name)
-	if err := os.WriteFile(path+".json", data, 0o644); err != nil {
-		return "", err
-	}
-	return path, command("go", "test", "-c", "-overlay", path+".json", "-o", path, "./testdata/suite")
-}
 
 func command(name string, args ...string) error {
 	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil { //nolint:noctx // it is shared by tests
@@ -79,9 +50,9 @@ func command(name string, args ...string) error {
 }
 
 // program returns the tiny suite as a runner.Program.
-func program(t *testing.T, suite func() (string, error)) runner.Program {
+func program(t *testing.T) runner.Program {
 	t.Helper()
-	path, err := suite()
+	path, err := tinySuite()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package runner
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,9 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/e2e/suite"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
@@ -27,7 +24,7 @@ func (r *run) command(dir string, rnd round) (*exec.Cmd, error) {
 			return nil, err
 		}
 	}
-	flags := append(filterFlags(filter), "--no-color", "--v", "--silence-skips",
+	flags := append(filterFlags(filter), "--no-color", "--v",
 		"--seed="+strconv.FormatInt(r.Seed, 10), "--timeout="+time.Until(r.Deadline).Round(time.Millisecond).String())
 	var cmd *exec.Cmd
 	if rnd.procs > 1 {
@@ -43,16 +40,7 @@ func (r *run) command(dir string, rnd round) (*exec.Cmd, error) {
 		cmd = exec.Command(r.Path, append(append([]string{"--test.timeout=0"}, prefixed(flags)...), r.Args...)...) //nolint:noctx // as above
 	}
 	cmd.Dir = cmp.Or(r.WorkDir, dir)
-	cmd.Env = append(append(os.Environ(), r.Env...), event.SocketEnv+"="+filepath.Join(dir, "socket"))
-	file := filepath.Join(dir, "timings.json")
-	data, err := json.Marshal(rnd.seconds(r.Timings))
-	if err == nil {
-		err = os.WriteFile(file, data, 0o644)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("writing timings: %w", err)
-	}
-	cmd.Env = append(cmd.Env, suite.TimingsEnv+"="+file)
+	cmd.Env = append(os.Environ(), r.Env...)
 	return cmd, nil
 }
 

@@ -60,8 +60,8 @@ func helper() {
 }
 
 // killRunner runs specs in a separate runner process, and kills the runner once a spec
-// hangs and the journal contains the given text.
-func killRunner(t *testing.T, p runner.Program, h helped, reported string) {
+// hangs.
+func killRunner(t *testing.T, p runner.Program, h helped) {
 	t.Helper()
 	h.Path, h.Ginkgo = p.Path, p.Ginkgo
 	data, err := json.Marshal(h)
@@ -78,7 +78,7 @@ func killRunner(t *testing.T, p runner.Program, h helped, reported string) {
 	whenHanging(t, p, func() {
 		for wait.For(t.Context(), 10*time.Millisecond) {
 			data, err := os.ReadFile(journal)
-			if err == nil && strings.Contains(string(data), `"incident"`) && strings.Contains(string(data), reported) {
+			if err == nil && strings.Contains(string(data), `"incident"`) {
 				break
 			}
 		}
@@ -121,27 +121,17 @@ func awaitNone(t *testing.T, p runner.Program) {
 // TestDeadRunner checks that a suite cleans up and exits after the runner is killed, and that its
 // results so far are kept.
 func TestDeadRunner(t *testing.T) {
-	for name, test := range map[string]struct {
-		suite    func() (string, error)
-		procs    int
-		reported string // the runner is killed once the journal contains this text
-		want     string
-	}{
-		"streaming":          {streaming, 1, `"start"`, "passed: none passed"},
-		"streaming, several": {streaming, 2, `"start"`, "passed: none passed"},
-		"stock":              {stock, 1, `"begin"`, "passed: passed"},
-		"stock, several":     {stock, 2, `"begin"`, "passed: passed"},
-	} {
-		t.Run(name, func(t *testing.T) {
+	for _, procs := range []int{1, 2} {
+		t.Run(fmt.Sprint(procs), func(t *testing.T) {
 			t.Parallel()
-			p := program(t, test.suite)
-			killRunner(t, p, helped{Labels: "hang || odd", Procs: test.procs, Grace: time.Minute}, test.reported)
+			p := program(t)
+			killRunner(t, p, helped{Labels: "hang || odd", Procs: procs, Grace: time.Minute})
 			awaitNone(t, p)
 			if _, err := os.Stat(filepath.Join(dirOf(p), "cleaned")); err != nil {
 				t.Errorf("the suite did not clean up: %v", err)
 			}
 			o := options(t, p, "hang || odd")
-			o.Dir, o.Resume, o.Procs = filepath.Join(dirOf(p), "report"), true, test.procs
+			o.Dir, o.Resume, o.Procs = filepath.Join(dirOf(p), "report"), true, procs
 			lost, err := runner.Recorded(o.Dir)
 			if err != nil {
 				t.Fatal(err)
@@ -156,8 +146,11 @@ func TestDeadRunner(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := outcome(r)["hangs"]; got != test.want {
+			if got := outcome(r)["hangs"]; got != "passed: interrupted passed" {
 				t.Errorf("the spec that hung: %s", got)
+			}
+			if got := outcome(r)["passes (too) [odd] a|b"]; got != "passed: passed" {
+				t.Errorf("the spec that finished first: %s", got)
 			}
 			for _, r := range []*report.Report{lost, r} {
 				diff := cmp.Diff([]any{[]report.Incident{incident}, []report.Cluster{facts}, []report.Part{part}}, []any{r.Incidents, r.Clusters, r.Parts})
@@ -171,16 +164,14 @@ func TestDeadRunner(t *testing.T) {
 
 // TestHungSuiteIsKilledWithoutRunner checks that a hung suite is killed.
 func TestHungSuiteIsKilledWithoutRunner(t *testing.T) {
-	for _, suite := range []func() (string, error){streaming, stock} {
-		p := program(t, suite)
-		killRunner(t, p, helped{Labels: "deaf", Procs: 1, Grace: time.Second}, `"begin"`)
-		awaitNone(t, p)
-	}
+	p := program(t)
+	killRunner(t, p, helped{Labels: "deaf", Procs: 1, Grace: time.Second})
+	awaitNone(t, p)
 }
 
 // TestGuardEnds checks that no process is left after a run ends normally.
 func TestGuardEnds(t *testing.T) {
-	p := program(t, stock)
+	p := program(t)
 	t.Setenv("SUITE_DIR", dirOf(p)) // child processes inherit it, so the test can find them
 	if _, err := runner.Run(t.Context(), options(t, p, "odd")); err != nil {
 		t.Fatal(err)
@@ -192,7 +183,7 @@ func TestGuardEnds(t *testing.T) {
 
 // TestResumeStartsShardWithoutJournal checks that resuming starts a shard that has no journal yet.
 func TestResumeStartsShardWithoutJournal(t *testing.T) {
-	o := options(t, program(t, streaming), "timed")
+	o := options(t, program(t), "timed")
 	o.Plan.Specs, o.Exact, o.Resume = o.Plan.Specs[:2], true, true
 	r, err := runner.Run(t.Context(), o)
 	if err != nil {
@@ -207,7 +198,7 @@ func TestResumeStartsShardWithoutJournal(t *testing.T) {
 // finished.
 func TestMonitorRunsDuringCleanup(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	o := options(t, program(t, streaming), "hang")
+	o := options(t, program(t), "hang")
 	o.Procs = 1
 	o.Beside = func(ctx context.Context, tell func(report.Incident), _ func(error)) {
 		<-ctx.Done()

@@ -1,110 +1,184 @@
 package runner
 
 import (
-	"bytes"
-	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"io"
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
-	"strings"
+	"slices"
+	"sync"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/kluster-project/kluster/e2e/event"
+	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
-// follower parses Ginkgo's output and reports progress to Options.Watch, for suites that do not
-// stream events. It is for display only; the results come from Ginkgo's final report.
-type follower struct {
-	planned sets.Set[string]
-	serial  bool // with one process, Ginkgo prints each name when the spec starts
-	tell    func(event.Event)
+const (
+	// followTick is the log polling interval.
+	followTick = 200 * time.Millisecond
+	// evidenceTimeout limits the collection of one spec's diagnostics, and also its cleanup.
+	evidenceTimeout = 55 * time.Second
+)
 
-	rest  []byte       // incomplete last line
-	ended *event.Event // result of a spec whose name has not been parsed yet
-	begun string
+// results records the results of one round, and collects the evidence of its failed specs.
+type results struct {
+	*run
+	recorded map[string]string // the state of each spec that has a result
+
+	slots    chan struct{} // limits concurrent collections
+	examined sync.WaitGroup
+	mu       sync.Mutex
+	errs     []error
 }
 
-// followTick is the log polling interval.
-const followTick = time.Second
+func (r *run) newResults() *results {
+	return &results{run: r, recorded: map[string]string{}, slots: make(chan struct{}, max(1, r.Procs))}
+}
 
-// followLog reports progress by tailing the suite's log from the given offset, until stop is
-// called. If the suite starts sending events over the socket, the log is ignored.
-func (r *run) followLog(rnd round, from int64) (stop func()) {
-	r.followed = map[string]bool{}
-	f := follower{planned: sets.New(rnd.Names()...), serial: rnd.procs == 1, tell: func(e event.Event) {
-		if r.streaming.Load() {
+// follow records the results in the suite's log from the given offset, until stop is called.
+func (s *results) follow(ctx context.Context, rnd round, from int64) (stop func(), err error) {
+	log, err := os.Open(filepath.Join(s.Dir, LogFile))
+	if err != nil {
+		return nil, fmt.Errorf("opening the suite's log: %w", err)
+	}
+	parser := newLogParser(rnd.Specs, rnd.procs, func(e event.Event) {
+		e.Time = time.Now()
+		if e.Kind == event.End {
+			s.record(ctx, e)
 			return
 		}
-		if e.Kind == event.End {
-			r.followed[e.Spec] = true
-		}
-		r.Watch.Event(r.Cluster, e)
-	}}
-	log, err := os.Open(filepath.Join(r.Dir, LogFile))
-	if err != nil {
-		return func() {} // ignore the error: only the progress display needs the log
-	}
+		s.Watch.Event(s.Cluster, e)
+	})
 	unread := io.NewSectionReader(log, from, math.MaxInt64-from)
-	stopPolling := status.Every(followTick, func() { _, _ = io.Copy(&f, unread) })
-	return func() {
+	read := func() { _, _ = io.Copy(parser, unread) } // Ginkgo's report has whatever is missed
+	stopPolling := status.Every(followTick, read)
+	return sync.OnceFunc(func() {
 		stopPolling()
+		read()
 		log.Close()
-	}
+	}), nil
 }
 
-// Write parses complete lines and buffers an incomplete last line.
-func (f *follower) Write(part []byte) (int, error) {
-	f.rest = append(f.rest, part...)
-	for {
-		line, rest, ok := bytes.Cut(f.rest, []byte("\n"))
-		if !ok {
-			return len(part), nil
-		}
-		f.rest = rest
-		f.line(string(line))
+// catchUp records the results that a suite logged after its runner was killed.
+func (r *run) catchUp(ctx context.Context) error {
+	lost := r.journal.history().lostRound()
+	if len(lost) == 0 || lost[0].Begin.LogFrom == nil {
+		return nil
 	}
+	log, err := os.Open(filepath.Join(r.Dir, LogFile))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("opening the suite's log: %w", err)
+	}
+	defer log.Close()
+	s := r.newResults()
+	killed, from := lost[len(lost)-1].Time, *lost[0].Begin.LogFrom
+	parser := newLogParser(r.journal.history().plan().Specs, lost[0].Begin.Procs, func(e event.Event) {
+		e.Time = killed
+		switch {
+		case e.Kind != event.End:
+		case !lost.has(event.End, e.Spec):
+			s.store(e)
+			s.examine(ctx, e)
+		case !lost.has(kindEvidence, e.Spec):
+			s.examine(ctx, e)
+		}
+	})
+	_, err = io.Copy(parser, io.NewSectionReader(log, from, math.MaxInt64-from))
+	return errors.Join(err, s.wait())
 }
 
-// endLine matches the line that Ginkgo prints when a spec finishes: "• [FAILED] [1.234 seconds]".
-var endLine = regexp.MustCompile(`^(?:•|S) (?:\[([A-Z]+)\] )?\[([0-9.]+) seconds\]$`)
-
-func (f *follower) line(line string) {
-	if m := endLine.FindStringSubmatch(line); m != nil {
-		state := cmp.Or(strings.ToLower(m[1]), "passed")
-		seconds, _ := strconv.ParseFloat(m[2], 64)
-		f.ended = &event.Event{Time: time.Now(), Kind: event.End, State: state, Seconds: seconds}
-		if state != "passed" {
-			f.ended.Message = "see " + LogFile
+// lostRound returns the entries of the last round if its runner was killed, or nil.
+func (h history) lostRound() history {
+	for i, e := range slices.Backward(h) {
+		switch e.Kind {
+		case kindOver:
+			return nil
+		case kindBegin:
+			return h[i:]
+		default:
 		}
+	}
+	return nil
+}
+
+func (h history) has(kind event.Kind, spec string) bool {
+	return slices.ContainsFunc(h, func(e entry) bool { return e.Kind == kind && e.Spec == spec })
+}
+
+// record shows and stores an End event, and examines its spec in the background.
+func (s *results) record(ctx context.Context, e event.Event) {
+	s.Watch.Event(s.Cluster, e)
+	s.store(e)
+	s.examine(ctx, e)
+}
+
+// store writes an attempt to the journal.
+func (s *results) store(e event.Event) {
+	s.recorded[e.Spec] = e.State
+	end := entry{Event: e}
+	start := event.Event{Time: end.began(), Kind: event.Start, Proc: e.Proc, Spec: e.Spec, Labels: e.Labels}
+	s.fail(s.write(entry{Event: start}))
+	s.fail(s.write(end))
+}
+
+// examine collects a failed spec's evidence and then removes what the spec left in the cluster.
+// Both continue after an interrupt, like the cleanup of the specs themselves.
+func (s *results) examine(ctx context.Context, e event.Event) {
+	if !Failed(e.State) && len(e.Namespaces) == 0 {
 		return
 	}
-	name := f.name(line)
-	switch {
-	case f.ended != nil:
-		// In a serial run, Ginkgo prints the name of a passing spec only at its start.
-		f.ended.Spec = cmp.Or(name, f.begun)
-		if f.ended.Spec != "" {
-			f.tell(*f.ended)
+	s.examined.Go(func() {
+		s.slots <- struct{}{}
+		defer func() { <-s.slots }()
+		if Failed(e.State) && s.Evidence != nil {
+			s.step(ctx, "collecting evidence for", e, s.collect)
 		}
-		f.ended, f.begun = nil, ""
-	case f.serial && name != "" && name != f.begun:
-		f.begun = name
-		f.tell(event.Event{Time: time.Now(), Kind: event.Start, Proc: 1, Spec: name})
+		if s.CleanUp != nil {
+			s.step(ctx, "cleaning up after", e, s.CleanUp)
+		}
+	})
+}
+
+func (s *results) collect(ctx context.Context, e event.Event) error {
+	dir, err := s.Evidence(ctx, e, entry{Event: e}.began())
+	s.fail(s.write(entry{Event: event.Event{Kind: kindEvidence, Spec: e.Spec}, Evidence: filepath.ToSlash(dir)}))
+	return err
+}
+
+// step runs do until it times out or the run is killed, and records its error as an incident.
+func (s *results) step(ctx context.Context, doing string, e event.Event, do func(context.Context, event.Event) error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), evidenceTimeout)
+	defer cancel()
+	go func() {
+		select {
+		case <-s.Kill:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	if err := do(ctx, e); err != nil {
+		s.fail(s.incident(report.Incident{Time: time.Now(), Text: fmt.Sprintf("%s %q: %v", doing, e.Spec, err)}))
 	}
 }
 
-// name extracts a planned spec's name from a line of the form "container [It] leaf [label, ...]".
-// It returns "" if the line names no planned spec.
-func (f *follower) name(line string) string {
-	line = strings.Replace(line, " [It] ", " ", 1)
-	for line != "" && !f.planned.Has(line) {
-		line = line[:max(0, strings.LastIndex(line, " ["))]
+func (s *results) fail(err error) {
+	if err == nil {
+		return
 	}
-	return line
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.errs = append(s.errs, err)
+}
+
+// wait waits until all specs are examined. It returns the errors from writing the journal.
+func (s *results) wait() error {
+	s.examined.Wait()
+	return errors.Join(s.errs...)
 }

@@ -17,19 +17,13 @@ import (
 )
 
 // guardScript stops the suite if kluster exits, which closes the script's stdin. The suite gets $1
-// seconds to clean up before it is killed. SIGINT goes only to suites that do not detect kluster's
-// exit themselves, because a second interrupt would abort the cleanup.
+// seconds to clean up before it is killed.
 const guardScript = `
 trap '' INT TERM HUP
-watches= pid=
+pid=
 echo ready
-while read -r line; do
-	case $line in
-	watches) watches=yes ;;
-	*) pid=$line ;;
-	esac
-done
-[ "$watches" ] || kill -INT 0
+while read -r line; do pid=$line; done
+kill -INT 0
 left=$1
 while [ "$pid" ] && kill -0 "$pid" 2>/dev/null && [ "$left" -gt 0 ]; do
 	sleep 1
@@ -85,15 +79,9 @@ func (g *guard) start(cmd *exec.Cmd) error {
 		return err
 	}
 	g.group = cmp.Or(g.group, cmd.Process.Pid)
-	g.tell(strconv.Itoa(cmd.Process.Pid))
+	_, _ = fmt.Fprintln(g.in, cmd.Process.Pid) // the watchdog is only a backup
 	return nil
 }
-
-// watches disables the watchdog's SIGINT, for suites that stop on their own when the runner exits.
-func (g *guard) watches() { g.tell("watches") }
-
-// tell sends a line to the watchdog. Errors are ignored, because the watchdog is only a backup.
-func (g *guard) tell(word string) { _, _ = io.WriteString(g.in, word+"\n") }
 
 // signal sends s to the whole process group.
 func (g *guard) signal(s syscall.Signal) {

@@ -18,8 +18,6 @@ func newGuard(time.Duration, *os.File) (*guard, error) { return nil, errNoGuard 
 
 func (*guard) start(*exec.Cmd) error { return errNoGuard }
 
-func (*guard) watches() {}
-
 func (*guard) signal(syscall.Signal) {}
 
 func (*guard) end() {}

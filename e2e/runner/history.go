@@ -43,6 +43,8 @@ func (h history) report() *report.Report {
 			r.Interrupted, over = e.Message, true
 		case kindIncident:
 			r.Incidents = append(r.Incidents, report.Incident{Time: e.Time, Text: e.Message})
+		case kindCorrection, kindEvidence:
+			specs.amend(e)
 		default:
 			specs.add(e)
 		}
@@ -116,6 +118,23 @@ func (s *specs) add(e entry) {
 	if e.Kind == event.End {
 		a.State, a.Seconds, a.Output = e.State, e.Seconds, e.Output
 		delete(s.open, e.Spec)
+	}
+}
+
+// amend applies an entry to the last attempt of its spec.
+func (s *specs) amend(e entry) {
+	spec := s.by[e.Spec]
+	if spec == nil || len(spec.Attempts) == 0 {
+		return
+	}
+	a := &spec.Attempts[len(spec.Attempts)-1]
+	if e.Kind == kindEvidence {
+		a.Evidence = e.Evidence
+		return
+	}
+	*a = report.Attempt{
+		Cluster: a.Cluster, Evidence: a.Evidence, Proc: e.Proc, Started: e.began(),
+		State: e.State, Seconds: e.Seconds, Message: e.Message, Location: e.Location, Output: e.Output,
 	}
 }
 

@@ -25,6 +25,9 @@ const (
 	kindBegin    event.Kind = "begin"    // the test binary starts
 	kindIncident event.Kind = "incident" // a problem such as a node outage; see Message
 	kindOver     event.Kind = "over"     // the test binary exited; Message explains an early exit
+	// These two change the spec's last attempt.
+	kindCorrection event.Kind = "correction" // its result in Ginkgo's report
+	kindEvidence   event.Kind = "evidence"
 )
 
 // entry is one journal line: an event plus the fields that the runner adds.
@@ -47,6 +50,8 @@ type begin struct {
 	// Clusters lists the clusters under test. Parts lists the binaries and images used.
 	Clusters []report.Cluster `json:"clusters,omitempty"`
 	Parts    []report.Part    `json:"parts,omitempty"`
+	// LogFrom is the offset in the suite's log at which this round starts.
+	LogFrom *int64 `json:"logFrom,omitempty"`
 	// Plan is the plan of the whole run. It is set only in the journal's first entry.
 	Plan *Plan `json:"plan,omitempty"`
 }

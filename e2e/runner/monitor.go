@@ -18,7 +18,7 @@ func (r *run) newMonitor(ctx context.Context, lose func(error)) (start func(), s
 	var errs []error
 	start = sync.OnceFunc(func() {
 		if r.Beside != nil {
-			group.Go(func() { r.Beside(ctx, func(i report.Incident) { errs = append(errs, r.incident(0, i)) }, lose) })
+			group.Go(func() { r.Beside(ctx, func(i report.Incident) { errs = append(errs, r.incident(i)) }, lose) })
 		}
 	})
 	return start, func() error {
@@ -28,9 +28,8 @@ func (r *run) newMonitor(ctx context.Context, lose func(error)) (start func(), s
 	}
 }
 
-// incident displays a problem, such as a node outage, and records it in the journal. If the problem
-// is that a Ginkgo process died, proc is that process's number; otherwise it is 0.
-func (r *run) incident(proc int, i report.Incident) error {
+// incident displays a problem, such as a node outage, and records it in the journal.
+func (r *run) incident(i report.Incident) error {
 	r.Watch.Incident(r.Cluster, i.Text)
-	return r.write(entry{Event: event.Event{Time: i.Time, Kind: kindIncident, Proc: proc, Message: i.Text}})
+	return r.write(entry{Event: event.Event{Time: i.Time, Kind: kindIncident, Message: i.Text}})
 }

@@ -38,11 +38,16 @@ type Options struct {
 	Grace time.Duration
 	// RerunFailed is the maximum number of reruns of each failed spec. Reruns are serial.
 	RerunFailed int
-	// Timings maps spec names to expected seconds, so that the longest specs start first.
+	// Timings has no effect.
+	//
+	// Deprecated: Ginkgo decides the order of the specs.
 	Timings map[string]float64
-	// Evidence collects diagnostics before a failed spec cleans up, and returns their directory
-	// relative to Dir. It may be called concurrently.
+	// Evidence collects diagnostics after a spec has failed, and returns their directory relative
+	// to Dir. It may be called concurrently.
 	Evidence func(ctx context.Context, failing event.Event, began time.Time) (string, error)
+	// CleanUp, if not nil, removes what a failed or interrupted spec kept for Evidence. It may be
+	// called concurrently, and again when a killed run is resumed.
+	CleanUp func(ctx context.Context, ended event.Event) error
 	// Clusters lists the clusters under test, for the report. Parts lists the binaries and images.
 	Clusters []report.Cluster
 	Parts    []report.Part
@@ -63,8 +68,7 @@ type Options struct {
 type Watch interface {
 	// Begin is called before each invocation of the test binary.
 	Begin(Begin)
-	// Event is called for each spec event. An End event without a State means that the spec's
-	// process died.
+	// Event is called when a spec ends and, in a serial run, when it starts.
 	Event(cluster string, e event.Event)
 	// Incident is called for each problem other than a spec failure, such as a node outage.
 	Incident(cluster, text string)

@@ -76,7 +76,7 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "plan.json")
-	flags := append(filterFlags(f), "--dry-run", "--no-color", "--succinct", "--silence-skips", "--json-report="+file)
+	flags := append(filterFlags(f), "--dry-run", "--no-color", "--succinct", "--json-report="+file)
 	args := append([]string{"--test.timeout=0"}, prefixed(flags)...)
 	cmd := host.InProcessGroup(exec.CommandContext(ctx, p.Path, append(args, p.Args...)...))
 	cmd.Dir, cmd.Env = cmp.Or(p.WorkDir, dir), append(os.Environ(), p.Env...)

@@ -22,7 +22,6 @@ func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
 	kill := func(cause error) (error, error) {
-		r.killed.Store(true)
 		r.guard.signal(syscall.SIGKILL)
 		return <-done, cause
 	}

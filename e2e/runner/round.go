@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,7 +16,6 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // round is one invocation of the test binary.
@@ -34,9 +34,9 @@ func (r *run) round(ctx context.Context, rnd round) error {
 	if !time.Now().Before(r.Deadline) {
 		return errTimedOut
 	}
-	dir, err := tempDir()
+	dir, err := os.MkdirTemp("", "kluster-e2e-")
 	if err != nil {
-		return err
+		return fmt.Errorf("creating temporary directory: %w", err)
 	}
 	defer os.RemoveAll(dir)
 	cmd, err := r.command(dir, rnd)
@@ -53,10 +53,10 @@ func (r *run) round(ctx context.Context, rnd round) error {
 	if err != nil {
 		return fmt.Errorf("opening the suite's log: %w", err)
 	}
-	if err := r.begin(rnd); err != nil {
+	if err := r.begin(rnd, size); err != nil {
 		return err
 	}
-	err = r.execute(ctx, cmd, dir, rnd, r.followLog(rnd, size))
+	err = r.execute(ctx, cmd, dir, rnd, size)
 	over := entry{Event: event.Event{Kind: kindOver}}
 	if err != nil {
 		over.Message = err.Error()
@@ -65,10 +65,10 @@ func (r *run) round(ctx context.Context, rnd round) error {
 }
 
 // begin tells Options.Watch that the test binary is starting, and records that in the journal.
-func (r *run) begin(rnd round) error {
+func (r *run) begin(rnd round, logFrom int64) error {
 	b := &begin{
 		Suite: r.Suite, Round: rnd.number, Procs: rnd.procs, Seed: r.Seed, Filter: r.Filter,
-		Clusters: r.Clusters, Parts: r.Parts,
+		Clusters: r.Clusters, Parts: r.Parts, LogFrom: &logFrom,
 	}
 	if len(r.journal.history()) == 0 {
 		b.Plan = &r.Plan
@@ -81,59 +81,50 @@ func (r *run) begin(rnd round) error {
 	return nil
 }
 
-// execute runs the test binary and records its events. It calls unfollow to stop tailing the log.
-func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, rnd round, unfollow func()) error {
-	defer unfollow()
+// execute runs the test binary and records its results, which it logs from the given offset.
+func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, rnd round, logFrom int64) error {
 	var err error
 	if r.guard, err = newGuard(r.Grace, r.Lock); err != nil {
 		return err
 	}
 	defer r.guard.end()
-	listener, err := r.listen(ctx, filepath.Join(dir, "socket"))
+	results := r.newResults()
+	unfollow, err := results.follow(ctx, rnd, logFrom)
 	if err != nil {
 		return err
 	}
-	from := len(r.journal.history())
+	defer unfollow()
 	if err := r.guard.start(cmd); err != nil {
-		return errors.Join(fmt.Errorf("starting the suite: %w", err), listener.close())
+		return fmt.Errorf("starting the suite: %w", err)
 	}
 	exit, ended := r.wait(ctx, cmd)
 	r.guard.signal(syscall.SIGKILL)
-	streamErr := listener.close()
 	unfollow()
-	reportErr := r.fill(filepath.Join(dir, "report.json"), from)
+	reportErr := results.fill(ctx, filepath.Join(dir, "report.json"))
 	switch {
 	case ended == nil:
-		ended = r.explain(exit, reportErr, from)
-	case r.allEnded(rnd.Plan, from):
+		ended = results.explain(exit, reportErr)
+	case results.allEnded(rnd.Plan):
 		ended = nil // all specs finished before the interrupt took effect
 	}
-	return errors.Join(ended, streamErr)
+	return errors.Join(ended, results.wait())
 }
 
-// allEnded reports whether all specs in p have finished, according to history()[from:].
-func (r *run) allEnded(p Plan, from int) bool {
-	ended := map[string]bool{}
-	for _, e := range r.journal.history()[from:] {
-		if e.Kind == event.End && e.State != "interrupted" {
-			ended[e.Spec] = true
-		}
-	}
-	return !slices.ContainsFunc(p.Specs, func(s Spec) bool { return !ended[s.Name] })
+// allEnded reports whether all specs in p have finished.
+func (s *results) allEnded(p Plan) bool {
+	return !slices.ContainsFunc(p.Specs, func(spec Spec) bool {
+		return s.recorded[spec.Name] == "" || s.recorded[spec.Name] == "interrupted"
+	})
 }
 
-// explain returns an error that says why the test binary exited abnormally, based on
-// history()[from:]. Failed specs alone are not an error.
-func (r *run) explain(exit, reportErr error, from int) error {
-	entries := r.journal.history()[from:]
-	deaths := len(xslices.Filter(entries, func(e entry) bool { return e.Kind == kindIncident && e.Proc > 0 }))
-	failed := slices.ContainsFunc(entries, func(e entry) bool { return e.Kind == event.End && Failed(e.State) })
+// explain returns an error that says why the test binary exited abnormally. Failed specs alone are
+// not an error.
+func (s *results) explain(exit, reportErr error) error {
+	failed := slices.ContainsFunc(slices.Collect(maps.Values(s.recorded)), Failed)
 	switch {
-	case deaths > 0:
-		return fmt.Errorf("%d of the suite's processes died; see %s", deaths, LogFile)
 	case errors.Is(reportErr, errNoReport):
 		return failure.With(fmt.Errorf("the test binary exited without writing a report (%s); see %s", exitText(exit), LogFile),
-			failure.Output(r.lastOutput()))
+			failure.Output(s.lastOutput()))
 	case reportErr != nil:
 		return reportErr
 	case exit != nil && !failed:

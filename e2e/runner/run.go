@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"sync/atomic"
 
 	"github.com/kluster-project/kluster/e2e/report"
 )
@@ -67,16 +64,14 @@ type run struct {
 	Options
 	journal      *journal
 	startMonitor func()
-	guard        *guard      // watchdog of the current round
-	killed       atomic.Bool // the runner has killed the suite's processes
-	streaming    atomic.Bool // the suite streams events
-	// followed holds the specs whose results were parsed from the log and sent to Options.Watch, so
-	// that they are not sent twice.
-	followed map[string]bool
+	guard        *guard // watchdog of the current round
 }
 
 // all runs the pending specs, then reruns the failed ones.
 func (r *run) all(ctx context.Context) error {
+	if err := r.catchUp(ctx); err != nil {
+		return err
+	}
 	todo, exact := r.Plan, r.Exact
 	if len(r.journal.history()) > 0 {
 		todo, exact = r.inState(report.Missing), true // resume with the unfinished specs
@@ -112,19 +107,4 @@ func (r *run) inState(state report.State) Plan {
 func (r *run) write(e entry) error {
 	e.Cluster = r.Cluster
 	return r.journal.add(e)
-}
-
-// tempDir creates a temporary directory with a short path, because the path of a Unix socket in it
-// must not exceed 107 bytes.
-func tempDir() (string, error) {
-	const most = 107 - len("/socket")
-	dir, err := os.MkdirTemp("", "kluster-e2e-")
-	if err == nil && len(dir) > most {
-		os.RemoveAll(dir)
-		dir, err = os.MkdirTemp("/tmp", "kluster-e2e-")
-	}
-	if err != nil {
-		return "", fmt.Errorf("creating temporary directory: %w", err)
-	}
-	return filepath.Clean(dir), nil
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -77,41 +76,39 @@ var plain = map[string]string{
 }
 
 func TestRun(t *testing.T) {
-	for name, suite := range map[string]func() (string, error){"streaming": streaming, "stock": stock} {
-		for _, procs := range []int{1, 3} {
-			t.Run(fmt.Sprint(name, procs), func(t *testing.T) {
-				t.Parallel()
-				rec := &recorder{}
-				o := options(t, program(t, suite), "plain")
-				o.Procs, o.Watch = procs, rec
-				r, err := runner.Run(t.Context(), o)
-				if err != nil {
-					t.Fatal(err)
+	for _, procs := range []int{1, 3} {
+		t.Run(fmt.Sprint(procs), func(t *testing.T) {
+			t.Parallel()
+			rec := &recorder{}
+			o := options(t, program(t), "plain")
+			o.Procs, o.Watch = procs, rec
+			r, err := runner.Run(t.Context(), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff(plain, outcome(r)); diff != "" {
+				t.Errorf("outcome (-want +got):\n%s", diff)
+			}
+			for _, s := range r.Specs {
+				line := fmt.Sprintf("end %s %s", strings.TrimPrefix(s.Name, "tiny "), s.Attempts[0].State)
+				if reported := slices.DeleteFunc(rec.all(), func(l string) bool { return l != line }); len(reported) != 1 {
+					t.Errorf("%q was told %d times", line, len(reported))
 				}
-				if diff := cmp.Diff(plain, outcome(r)); diff != "" {
-					t.Errorf("outcome (-want +got):\n%s", diff)
-				}
-				for _, s := range r.Specs {
-					line := fmt.Sprintf("end %s %s", strings.TrimPrefix(s.Name, "tiny "), s.Attempts[0].State)
-					if reported := slices.DeleteFunc(rec.all(), func(l string) bool { return l != line }); len(reported) != 1 {
-						t.Errorf("%q was told %d times", line, len(reported))
-					}
-				}
-				a := spec(t, r, "fails").Attempts[0]
-				if a.Message != "one is not two" || !strings.Contains(a.Output, "what it wrote") || !strings.Contains(a.Location, "suite_test.go:") {
-					t.Errorf("the failure is told as %+v", a)
-				}
-				if a := spec(t, r, "panics").Attempts[0]; !strings.Contains(a.Message, "at the disco") {
-					t.Errorf("the panic is told as %+v", a)
-				}
-				if a := spec(t, r, "skips itself").Attempts[0]; a.Message != "not on this host" {
-					t.Errorf("the skip is told as %+v", a)
-				}
-				if len(r.Incidents) > 0 || r.Interrupted != "" || r.Seed != 7 || r.Procs != procs {
-					t.Errorf("report: %+v", r)
-				}
-			})
-		}
+			}
+			a := spec(t, r, "fails").Attempts[0]
+			if a.Message != "one is not two" || !strings.Contains(a.Output, "what it wrote") || !strings.Contains(a.Location, "suite_test.go:") {
+				t.Errorf("the failure is told as %+v", a)
+			}
+			if a := spec(t, r, "panics").Attempts[0]; !strings.Contains(a.Message, "at the disco") {
+				t.Errorf("the panic is told as %+v", a)
+			}
+			if a := spec(t, r, "skips itself").Attempts[0]; a.Message != "not on this host" {
+				t.Errorf("the skip is told as %+v", a)
+			}
+			if len(r.Incidents) > 0 || r.Interrupted != "" || r.Seed != 7 || r.Procs != procs {
+				t.Errorf("report: %+v", r)
+			}
+		})
 	}
 }
 
@@ -149,22 +146,19 @@ func (r *recorder) all() []string {
 
 func TestRerun(t *testing.T) {
 	for name, test := range map[string]struct {
-		suite  func() (string, error)
 		labels string
 		want   map[string]string
 	}{
-		"streaming": {streaming, "flaky || bad", map[string]string{
+		"by the runner": {"flaky || bad", map[string]string{
 			"fails at first": "flaky: failed passed",
 			"fails":          "failed: failed failed failed",
 			"panics":         "failed: panicked panicked panicked",
 		}},
-		"stock":                    {stock, "flaky", map[string]string{"fails at first": "flaky: failed passed"}},
-		"by itself, streaming":     {streaming, "stubborn", map[string]string{"fails at first and tries again itself": "flaky: failed passed"}},
-		"by itself, not streaming": {stock, "stubborn", map[string]string{"fails at first and tries again itself": "flaky: failed passed"}},
+		"by Ginkgo": {"stubborn", map[string]string{"fails at first and tries again itself": "flaky: failed passed"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := options(t, program(t, test.suite), test.labels)
+			o := options(t, program(t), test.labels)
 			o.RerunFailed = 2
 			r, err := runner.Run(t.Context(), o)
 			if err != nil {
@@ -203,7 +197,7 @@ func TestInterrupt(t *testing.T) {
 		t.Run(fmt.Sprint(procs), func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithCancelCause(t.Context())
-			o := options(t, program(t, streaming), "hang || timed")
+			o := options(t, program(t), "hang || timed")
 			o.Procs = procs
 			whenHanging(t, o.Program, func() { cancel(stop) })
 			r, err := runner.Run(ctx, o)
@@ -253,10 +247,9 @@ func resume(t *testing.T, o runner.Options, ran int) {
 	}
 }
 
-// TestFollowed checks that finished specs are reported while others still run, even if the suite
-// does not stream events.
+// TestFollowed checks that finished specs are reported while others still run.
 func TestFollowed(t *testing.T) {
-	o := options(t, program(t, stock), "hang || timed")
+	o := options(t, program(t), "hang || timed")
 	o.Deadline = time.Now().Add(time.Minute)
 	rec := &recorder{}
 	rec.onEach = func(e event.Event) {
@@ -272,7 +265,7 @@ func TestFollowed(t *testing.T) {
 	if got := outcome(r)["hangs"]; got != "passed: passed" {
 		t.Errorf("the spec that waits for others' ends: %s", got)
 	}
-	if reported := slices.DeleteFunc(rec.all(), func(l string) bool { return !strings.HasPrefix(l, "end ") }); len(reported) != 6 {
+	if reported := slices.DeleteFunc(rec.all(), func(l string) bool { return !strings.HasPrefix(l, "end ") }); len(reported) != 8 {
 		t.Errorf("told: %q", reported)
 	}
 }
@@ -296,7 +289,7 @@ func TestKill(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				kill := make(chan struct{})
-				o := options(t, program(t, streaming), "deaf || odd")
+				o := options(t, program(t), "deaf || odd")
 				o.Procs, o.Kill, o.Grace = procs, kill, test.grace
 				whenHanging(t, o.Program, func() { test.do(cancel, kill) })
 				r, err := runner.Run(ctx, o)
@@ -306,7 +299,7 @@ func TestKill(t *testing.T) {
 				if len(r.Incidents) > 0 {
 					t.Errorf("incidents: %+v", r.Incidents)
 				}
-				if got := outcome(r)["ignores everybody"]; got != "missing: none" {
+				if got := outcome(r)["ignores everybody"]; got != "missing" {
 					t.Errorf("the spec that was killed: %s", got)
 				}
 			})
@@ -319,27 +312,21 @@ func TestDeadProcess(t *testing.T) {
 		t.Run(fmt.Sprint(procs), func(t *testing.T) {
 			t.Parallel()
 			rec := &recorder{}
-			o := options(t, program(t, streaming), "die")
+			o := options(t, program(t), "die")
 			o.Procs, o.Watch = procs, rec
 			r, err := runner.Run(t.Context(), o)
 			var incomplete *runner.IncompleteError
 			if !errors.As(err, &incomplete) {
 				t.Fatalf("error: %v", err)
 			}
-			if want := "1 of the suite's processes died"; !strings.Contains(err.Error(), want) {
-				t.Errorf("error %v, want %s", err, want)
-			}
-			if got := outcome(r)["is killed at first"]; got != "missing: none" {
+			if got := outcome(r)["is killed at first"]; got != "missing" {
 				t.Errorf("the spec that was killed: %s", got)
-			}
-			if len(r.Incidents) != 1 || !strings.Contains(r.Incidents[0].Text, `died while running "tiny is killed at first"`) {
-				t.Errorf("incidents: %+v", r.Incidents)
 			}
 			o.Resume = true
 			if r, err = runner.Run(t.Context(), o); err != nil {
 				t.Fatal(err)
 			}
-			if got := outcome(r)["is killed at first"]; got != "passed: none passed" {
+			if got := outcome(r)["is killed at first"]; got != "passed: passed" {
 				t.Errorf("the spec that was killed, resumed: %s", got)
 			}
 		})
@@ -347,7 +334,7 @@ func TestDeadProcess(t *testing.T) {
 }
 
 func TestOrderedTogether(t *testing.T) {
-	o := options(t, program(t, streaming), "ordered")
+	o := options(t, program(t), "ordered")
 	if _, err := runner.Run(t.Context(), o); err == nil {
 		t.Fatal("the dead process was not noticed")
 	}
@@ -356,86 +343,83 @@ func TestOrderedTogether(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := map[string]string{"in order begins": "passed: passed passed", "in order goes on": "passed: none passed"}
+	want := map[string]string{"in order begins": "passed: passed passed", "in order goes on": "passed: passed"}
 	if diff := cmp.Diff(want, outcome(r)); diff != "" {
 		t.Errorf("outcome (-want +got):\n%s", diff)
 	}
 }
 
 func TestEvidence(t *testing.T) {
-	p := program(t, streaming)
-	cleaned := filepath.Join(strings.TrimPrefix(p.Env[0], "SUITE_DIR="), "cleaned")
 	for name, test := range map[string]struct {
+		procs     int
 		err       error
 		incidents int
-	}{"had": {}, "not had": {errors.New("no node answers"), 1}} {
+	}{"serial": {1, nil, 0}, "parallel": {2, nil, 0}, "incomplete": {2, errors.New("no node answers"), 1}} {
 		t.Run(name, func(t *testing.T) {
-			o := options(t, p, "evidence || odd")
+			t.Parallel()
+			o := options(t, program(t), "evidence || odd")
+			o.Procs = test.procs
+			var calls []string
 			o.Evidence = func(ctx context.Context, e event.Event, began time.Time) (string, error) {
-				if _, err := os.Stat(cleaned); err == nil {
-					t.Error("the spec has already cleaned up")
-				}
 				if began.IsZero() || began.After(e.Time) {
 					t.Errorf("it began at %v and failed at %v", began, e.Time)
 				}
-				if _, ok := ctx.Deadline(); !ok || e.RunID != "the-run" || e.Message != "look at me" {
+				if _, ok := ctx.Deadline(); !ok || e.Message != "look at me" {
 					t.Errorf("asked for evidence with %v of %+v", ctx, e)
 				}
+				calls = append(calls, fmt.Sprint("evidence ", e.Namespaces))
 				return "failures/it", test.err
+			}
+			o.CleanUp = func(_ context.Context, e event.Event) error {
+				calls = append(calls, fmt.Sprint("clean up ", e.Namespaces))
+				return nil
 			}
 			r, err := runner.Run(t.Context(), o)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if a := spec(t, r, "waits for an answer").Attempts[0]; a.Evidence != "failures/it" || a.State != "failed" {
+			if diff := cmp.Diff([]string{"evidence [tiny-1]", "clean up [tiny-1]"}, calls); diff != "" {
+				t.Errorf("calls (-want +got):\n%s", diff)
+			}
+			if a := spec(t, r, "keeps its namespace").Attempts[0]; a.Evidence != "failures/it" || a.State != "failed" {
 				t.Errorf("the attempt is %+v", a)
 			}
 			if len(r.Incidents) != test.incidents {
 				t.Errorf("incidents: %+v", r.Incidents)
-			}
-			if err := os.Remove(cleaned); err != nil {
-				t.Error(err)
 			}
 		})
 	}
 }
 
 func TestSuiteThatCannotStart(t *testing.T) {
-	for name, suite := range map[string]func() (string, error){"streaming": streaming, "stock": stock} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			o := options(t, program(t, suite), "plain")
-			o.Env = append(o.Env, "SUITE_BROKEN=1")
-			r, err := runner.Run(t.Context(), o)
-			if err == nil || !strings.Contains(err.Error(), "0 of 6 specs ran") || !strings.Contains(err.Error(), "no cluster here") {
-				t.Fatalf("error: %v", err)
-			}
-			for s, state := range outcome(r) {
-				if state != "missing" {
-					t.Errorf("%s: %s", s, state)
-				}
-			}
-		})
+	o := options(t, program(t), "plain")
+	o.Env = append(o.Env, "SUITE_BROKEN=1")
+	r, err := runner.Run(t.Context(), o)
+	if err == nil || !strings.Contains(err.Error(), "0 of 6 specs ran") || !strings.Contains(err.Error(), "no cluster here") {
+		t.Fatalf("error: %v", err)
+	}
+	for s, state := range outcome(r) {
+		if state != "missing" {
+			t.Errorf("%s: %s", s, state)
+		}
 	}
 }
 
 // TestLargeOutput checks that a spec with huge output cannot fill the runner's memory.
 func TestLargeOutput(t *testing.T) {
-	for _, suite := range []func() (string, error){streaming, stock} {
-		r, err := runner.Run(t.Context(), options(t, program(t, suite), "much"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		a := spec(t, r, "says very much").Attempts[0]
-		if a.State != "failed" || len(a.Output) < 100<<10 || len(a.Output) > 256<<10 || len(a.Message) < 10<<10 || len(a.Message) > 65<<10 {
-			t.Errorf("%s, %d bytes of message, %d of output", a.State, len(a.Message), len(a.Output))
-		}
+	r, err := runner.Run(t.Context(), options(t, program(t), "much"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := spec(t, r, "says very much").Attempts[0]
+	if a.State != "failed" || len(a.Output) < 100<<10 || len(a.Output) > 256<<10 || len(a.Message) < 10<<10 || len(a.Message) > 65<<10 {
+		t.Errorf("%s, %d bytes of message, %d of output", a.State, len(a.Message), len(a.Output))
 	}
 }
 
 func TestWorkDir(t *testing.T) {
 	for _, procs := range []int{1, 2} {
-		o := options(t, program(t, stock), "place || odd")
+		o := options(t, program(t), "place || odd")
 		o.Procs, o.WorkDir = procs, filepath.Join(t.TempDir(), "it's here")
 		if err := os.Mkdir(o.WorkDir, 0o755); err != nil {
 			t.Fatal(err)
@@ -450,7 +434,7 @@ func TestWorkDir(t *testing.T) {
 }
 
 func TestDeadline(t *testing.T) {
-	o := options(t, program(t, streaming), "hang")
+	o := options(t, program(t), "hang")
 	o.Deadline = time.Now().Add(time.Second)
 	r, err := runner.Run(t.Context(), o)
 	if err == nil || !strings.Contains(err.Error(), "Suite Timeout Elapsed") {
@@ -463,7 +447,7 @@ func TestDeadline(t *testing.T) {
 
 // TestDeadlineCoversReruns checks that failed specs are not rerun after the deadline.
 func TestDeadlineCoversReruns(t *testing.T) {
-	o := options(t, program(t, streaming), "hang")
+	o := options(t, program(t), "hang")
 	o.Deadline, o.RerunFailed = time.Now().Add(time.Second), 3
 	r, err := runner.Run(t.Context(), o)
 	if got := outcome(r)["hangs"]; got != "failed: timedout" {
@@ -481,7 +465,7 @@ func TestDeadlineCoversReruns(t *testing.T) {
 
 // TestHungSuiteIsKilledAtDeadline checks that a hung suite is killed.
 func TestHungSuiteIsKilledAtDeadline(t *testing.T) {
-	o := options(t, program(t, stock), "deaf")
+	o := options(t, program(t), "deaf")
 	o.Deadline, o.Grace, o.Procs = time.Now().Add(time.Second), time.Second, 1
 	_, err := runner.Run(t.Context(), o)
 	if err == nil || !strings.Contains(err.Error(), "the run timed out; killed the suite because it did not exit within 1s") {
@@ -489,58 +473,8 @@ func TestHungSuiteIsKilledAtDeadline(t *testing.T) {
 	}
 }
 
-func TestLongestFirst(t *testing.T) {
-	rec := &recorder{}
-	o := options(t, program(t, streaming), "timed")
-	o.Procs, o.Watch, o.Args = 1, rec, []string{"--ginkgo.randomize-all"} // as Kubernetes' suite does
-	o.Timings = map[string]float64{
-		"tiny takes its time: a": 40, "tiny takes its time: b": 1, "tiny takes its time: c [Slow]": 50,
-		"tiny takes its time: d": 0, "tiny takes its time: f": 45, "tiny takes its time: g": 42,
-		// Spec e has no recorded duration.
-	}
-	if _, err := runner.Run(t.Context(), o); err != nil {
-		t.Fatal(err)
-	}
-	var order []string
-	for _, line := range rec.all() {
-		if name, ok := strings.CutPrefix(line, "start takes its time: "); ok {
-			order = append(order, name)
-		}
-	}
-	if diff := cmp.Diff([]string{"c [Slow]", "f", "g", "a", "e", "b", "d"}, order); diff != "" {
-		t.Errorf("order (-want +got):\n%s", diff)
-	}
-}
-
-// TestUnselectedContainersAreSkipped checks that a run omits Ginkgo containers without selected
-// specs. The plan still lists their specs.
-func TestUnselectedContainersAreSkipped(t *testing.T) {
-	o := options(t, program(t, streaming), "timed")
-	plan := o.Plan
-	if _, err := runner.Run(t.Context(), o); err != nil {
-		t.Fatal(err)
-	}
-	log, err := os.ReadFile(filepath.Join(o.Dir, runner.LogFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	others := slices.DeleteFunc(slices.Clone(plan.All), func(name string) bool { return !strings.HasPrefix(name, "tiny others ") })
-	inOrder := 2 // these specs are in another unselected container
-	if want := fmt.Sprintf("Will run %d of %d specs", len(plan.Specs), len(plan.All)-len(others)-inOrder); len(others) != 2 || !strings.Contains(string(log), want) {
-		t.Errorf("%q are others; the log lacks %q:\n%s", others, want, log)
-	}
-}
-
-// TestOrder runs the unit tests of the ordering code, which are compiled into the suite binary.
-func TestOrder(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), program(t, streaming).Path, "-test.v", "-test.run=^Test(Priority|Within)$").CombinedOutput()
-	if err != nil || strings.Count(string(out), "--- PASS") != 2 {
-		t.Errorf("%v\n%s", err, out)
-	}
-}
-
 func TestBadInput(t *testing.T) {
-	p := program(t, stock)
+	p := program(t)
 	if _, err := runner.MakePlan(t.Context(), p, report.Filter{Labels: "(("}); err == nil || !strings.Contains(err.Error(), "planning the suite: ") {
 		t.Errorf("a bad filter: %v", err)
 	}
@@ -562,7 +496,7 @@ func TestBadInput(t *testing.T) {
 }
 
 func TestPlan(t *testing.T) {
-	plan, err := runner.MakePlan(t.Context(), program(t, stock), report.Filter{Labels: "plain || ordered", Skip: []string{"panics"}})
+	plan, err := runner.MakePlan(t.Context(), program(t), report.Filter{Labels: "plain || ordered", Skip: []string{"panics"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 func TestRunAll(t *testing.T) {
-	p := program(t, streaming)
+	p := program(t)
 	filter := report.Filter{Labels: "plain"}
 	plan, err := runner.MakePlan(t.Context(), p, filter)
 	if err != nil {
@@ -52,7 +52,7 @@ func TestRunAll(t *testing.T) {
 // TestUnstartedShardIsMissing checks that the specs of a shard that never started count as missing.
 // Otherwise the remaining shards would look like a successful run.
 func TestUnstartedShardIsMissing(t *testing.T) {
-	p := program(t, streaming)
+	p := program(t)
 	filter := report.Filter{Labels: "timed"}
 	plan, err := runner.MakePlan(t.Context(), p, filter)
 	if err != nil {

@@ -17,22 +17,18 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// SuiteSource returns the source files of a Kubernetes version's e2e test binary, keyed by name.
-type SuiteSource func(kubernetes string) map[string][]byte
-
 // request lists the versions and features that a bundle must support.
 type request struct {
 	kubernetes []string
 	runtimes   []string
 	arch       string
 	e2e        bool
-	source     SuiteSource
 	addons     *addon.Job // nil if no add-ons were requested
 }
 
 // resolveRequest applies defaults and rejects unavailable versions, runtimes and add-ons.
-func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, source SuiteSource, addons []string) (request, error) {
-	req := request{runtimes: runtimes, e2e: e2e, source: source}
+func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, addons []string) (request, error) {
+	req := request{runtimes: runtimes, e2e: e2e}
 	if len(addons) > 0 {
 		var err error
 		if req.addons, err = addon.NewJob(env, addons); err != nil {
@@ -93,5 +89,5 @@ func (req request) images() []nodeimages.Options {
 }
 
 func (req request) suite(kubernetes string) build.SuiteSpec {
-	return build.SuiteSpec{Kubernetes: kubernetes, Arch: req.arch, Main: req.source(kubernetes)}
+	return build.SuiteSpec{Kubernetes: kubernetes, Arch: req.arch}
 }

@@ -24,7 +24,6 @@ type SaveOptions struct {
 	Runtimes   []string // container runtimes; empty for the default
 	Arch       string   // target architecture; empty for the container engine's
 	E2E        bool     // include the Kubernetes e2e test binaries and images
-	Source     SuiteSource
 	Addons     []string // add-on names; dependencies are included
 	// Binary is the path to the kluster binary, and Version is its version.
 	Binary, Version string
@@ -51,7 +50,7 @@ type bundleSave struct {
 // has only a container engine. Missing artifacts are built first.
 func Save(ctx context.Context, env *cluster.Env, w io.Writer, opt SaveOptions) (*Info, error) {
 	began := time.Now()
-	req, err := resolveRequest(env, opt.Kubernetes, opt.Runtimes, opt.E2E, opt.Source, opt.Addons)
+	req, err := resolveRequest(env, opt.Kubernetes, opt.Runtimes, opt.E2E, opt.Addons)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/e2e/suite"
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/bundle"
 	"github.com/kluster-project/kluster/internal/bundle/bundlefmt"
@@ -118,7 +117,7 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 		}
 	}
 	save := bundle.SaveOptions{
-		Kubernetes: opts.versions, Runtimes: opts.runtimes, Arch: opts.arch.Value, E2E: !opts.noE2E, Source: suite.SourceFor, Addons: opts.addons,
+		Kubernetes: opts.versions, Runtimes: opts.runtimes, Arch: opts.arch.Value, E2E: !opts.noE2E, Addons: opts.addons,
 		Binary: self, Version: thisVersion(),
 	}
 	env, err := a.Env(ctx)

@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/e2e/suite"
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -78,10 +77,7 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	if err != nil {
 		return err
 	}
-	if built.Path(build.PartMain) == "" { // a downloaded suite has only upstream's e2e.test
-		r.suite.Program = plan.Stock
-	}
-	r.recordParts(xslices.Map(xslices.Filter(built.Parts, r.used), partOf)...)
+	r.recordParts(xslices.Map(xslices.Filter(built.Parts, used), partOf)...)
 	list, err := os.ReadFile(built.Path(build.PartSpecs))
 	if err != nil {
 		return fmt.Errorf("reading conformance spec list: %w", err)
@@ -94,7 +90,7 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 		return err
 	}
 	r.binaries = []binary{{Program: runner.Program{
-		Path: built.Path(kubernetesBinaries[r.suite.Program]), Ginkgo: built.Path(partGinkgo),
+		Path: built.Path(build.PartTests), Ginkgo: built.Path(partGinkgo),
 		Args: r.kubernetesArgs(built.Path(partKubectl)),
 		Env:  []string{"TMPDIR=" + tmp}, // every test process leaves files in TMPDIR
 	}}}
@@ -105,7 +101,7 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 // is unavailable, it falls back to a release of the same minor version from configs/versions.yaml.
 func (r *run) buildSuite(ctx context.Context, opts build.Options) (build.Suite, error) {
 	suiteOf := func(version string) (build.Suite, error) {
-		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: r.opt.Source, OS: runtime.GOOS, Main: suite.SourceFor(version)}, opts)
+		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: r.opt.Source, OS: runtime.GOOS}, opts)
 	}
 	built, err := suiteOf(r.version)
 	if like := knownPatchRelease(r.version); like != "" && errors.Is(err, download.ErrUnavailable) {
@@ -128,19 +124,13 @@ func knownPatchRelease(version string) string {
 	return ""
 }
 
-// kubernetesBinaries maps each kind of Kubernetes test binary to its file name.
-var kubernetesBinaries = map[plan.Program]string{plan.Own: build.PartMain, plan.Stock: build.PartTests}
-
-// kubernetesArgs returns the flags for the Kubernetes test binaries. They select the "skeleton"
-// provider, which needs no cloud. They also disable the framework's log dump, because kluster
-// collects its own diagnostics when a spec fails.
+// kubernetesArgs returns the flags for e2e.test. They select the "skeleton" provider, which needs
+// no cloud. They also disable the framework's log dump and keep the namespaces of failed specs,
+// because kluster collects its own diagnostics and deletes the namespaces afterwards.
 func (r *run) kubernetesArgs(kubectl string) []string {
-	args := []string{"--provider=skeleton", "--disable-log-dump", "--kubectl-path=" + kubectl}
+	args := []string{"--provider=skeleton", "--disable-log-dump", "--delete-namespace-on-failure=false", "--kubectl-path=" + kubectl}
 	for _, d := range r.drivers {
 		args = append(args, "--storage.testdriver="+d.file)
-	}
-	if r.opt.KeepNamespaces {
-		args = append(args, "--delete-namespace-on-failure=false")
 	}
 	return args
 }

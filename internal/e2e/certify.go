@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/e2e/certify"
-	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -24,8 +23,7 @@ type Certification struct {
 	Product certify.Product
 }
 
-// checkCertification rejects options that are incompatible with certification. It also selects the
-// upstream e2e.test binary, which certification requires.
+// checkCertification rejects options that are incompatible with certification.
 func (r *run) checkCertification() error {
 	if r.opt.Certification == nil {
 		return nil
@@ -40,7 +38,6 @@ func (r *run) checkCertification() error {
 		return usageError(errors.New("a certification run must cover the whole conformance suite in one attempt on one cluster"),
 			"remove --label-filter, --focus, --skip, --rerun-failed, --resume and --clusters")
 	}
-	r.suite.Program = plan.Stock
 	return nil
 }
 
@@ -130,15 +127,8 @@ func (r *run) certify() (certify.Submission, error) {
 	}.Write(r.opt.Certification.Dir)
 }
 
-// used reports whether this run needs the given file. A run needs only one of the test binaries.
-func (r *run) used(part build.SuitePart) bool {
-	for _, file := range kubernetesBinaries {
-		if part.Name == file {
-			return file == kubernetesBinaries[r.suite.Program]
-		}
-	}
-	return true
-}
+// used reports whether a run needs a file. Bundles of earlier releases have a second test binary.
+func used(part build.SuitePart) bool { return part.Name != build.PartMain }
 
 // partOf converts a suite component to its report entry.
 func partOf(p build.SuitePart) report.Part {

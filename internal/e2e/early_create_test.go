@@ -17,7 +17,7 @@ import (
 func newAhead(r *Runner) *run {
 	x := r.newRun(Options{Target: toCreate("c")})
 	x.opt.Create[0].Image = "there"
-	x.starts, x.suite.Program = true, plan.Own
+	x.starts, x.suite.Program = true, plan.Stock
 	return x
 }
 

@@ -20,9 +20,19 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
+// knowsImages reports whether kluster has the list of test images for the run's Kubernetes version.
+func (r *run) knowsImages() bool {
+	_, err := nodeimage.ConformanceImages(r.version)
+	return err == nil
+}
+
 // loadImages loads the test images into every kluster cluster and records them in the report.
 func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 	if r.suite.Program == plan.Package {
+		return nil
+	}
+	if r.suite.Program != plan.CRI && !r.knowsImages() {
+		r.Reporter.Note("kluster has no list of test images for Kubernetes %s, so the nodes pull them while the specs run", r.version)
 		return nil
 	}
 	placed := make([][]testimages.Placed, len(r.clusters))
@@ -69,7 +79,7 @@ const listTimeout = 15 * time.Second
 // recordListedImages adds the test images of external clusters to the report. It reads them from
 // each Node's status.
 func (r *run) recordListedImages(ctx context.Context) error {
-	if r.suite.Program == plan.Package {
+	if r.suite.Program == plan.Package || !r.knowsImages() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("timed out after %s", listTimeout))

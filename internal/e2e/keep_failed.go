@@ -52,8 +52,8 @@ func (r *run) isKnown(spec string) bool {
 	return probe.Specs[0].State == report.ExpectedFailure
 }
 
-// keepOnFailure arranges for a shard's cluster to be saved when a spec fails, before the spec
-// cleans up.
+// keepOnFailure arranges for a shard's cluster to be saved when a spec fails, before its
+// namespace is deleted.
 func (r *run) keepOnFailure(ctx context.Context, part *runner.Options) error {
 	name, collect := part.Cluster, part.Evidence
 	failed := func(spec string) { r.keepFailed(ctx, name, spec, fmt.Sprintf("when %q failed", spec)) }

@@ -71,7 +71,7 @@ func (r *run) warn(cluster string, problems []preflight.Problem) {
 
 // images returns the image references that the suite's specs use, or nil if they are unknown.
 func (r *run) images() ([]string, error) {
-	if len(r.list) == 0 {
+	if len(r.list) == 0 || !r.knowsImages() {
 		return nil, nil
 	}
 	all, err := nodeimage.ConformanceImages(r.version)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/evidence"
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
@@ -115,7 +116,7 @@ func (r *run) optionsOf(p binary) runner.Options {
 	o := runner.Options{
 		Program: p.Program, Suite: r.suite.Name, Dir: filepath.Join(r.opt.Dir, p.name), Resume: r.opt.Resume,
 		Filter: r.filter, Plan: p.plan, Procs: r.procs(), Seed: r.opt.Seed, Deadline: r.deadline,
-		RerunFailed: r.opt.RerunFailed, Timings: r.timings, Parts: r.parts, Lock: r.lock, Kill: r.opt.Kill,
+		RerunFailed: r.opt.RerunFailed, Parts: r.parts, Lock: r.lock, Kill: r.opt.Kill,
 	}
 	if r.opt.Certification != nil {
 		o.Args = append(slices.Clone(o.Args), "--report-dir="+r.opt.Dir) // makes e2e.test write junit_01.xml
@@ -154,6 +155,11 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 	part.Env = append(slices.Clone(part.Env), r.suite.Handover(t.kubeconfig, t.facts)...)
 	if r.suite.Program != plan.Package {
 		part.Args = append(slices.Clone(part.Args), "--kubeconfig="+t.kubeconfig)
+	}
+	if r.suite.Program != plan.Package && !r.opt.KeepNamespaces {
+		part.CleanUp = func(ctx context.Context, e event.Event) error {
+			return deleteSpecNamespaces(ctx, t.client.CoreV1().Namespaces(), e.Namespaces)
+		}
 	}
 	collector, err := evidence.New(evidence.Options{
 		Config: t.config, Dir: part.Dir, Nodes: t.facts.Nodes, Units: logUnits(t.facts),

@@ -219,7 +219,7 @@ func (r *run) imageOf(ctx context.Context, cfg *clusterconfig.Cluster) (string, 
 	if r.suite.Program == plan.Package || cfg.Image != "" {
 		return cfg.Image, nil
 	}
-	conformance := r.suite.Program != plan.CRI // critest pulls its own images, so none are preloaded
+	conformance := r.suite.Program != plan.CRI && r.knowsImages() // critest pulls its own images, so none are preloaded
 	spec := nodeimage.Spec{Kubernetes: r.version, Source: r.opt.Source, Conformance: conformance}
 	for _, c := range append([]*clusterconfig.Cluster{cfg}, r.opt.ImageFor...) {
 		spec.Runtimes = append(spec.Runtimes, c.Runtimes()...)

@@ -28,7 +28,7 @@ func TestNodeImageSupportsAllClusters(t *testing.T) {
 	clusters := &builtFor{}
 	other := &clusterconfig.Cluster{Runtime: "cri-o", Networking: clusterconfig.Networking{APIBalancer: "nginx"}}
 	r := (&Runner{Clusters: clusters, Reporter: status.Discard}).newRun(Options{ImageFor: []*clusterconfig.Cluster{other}})
-	r.suite.Program = plan.Own
+	r.suite.Program = plan.Stock
 	if _, err := r.imageOf(t.Context(), &clusterconfig.Cluster{Runtime: "containerd", OCIRuntime: "runsc"}); err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestNodeImageSupportsAllClusters(t *testing.T) {
 
 func TestSuiteVersion(t *testing.T) {
 	r := (&Runner{}).newRun(Options{})
-	r.suite.Program = plan.Own
+	r.suite.Program = plan.Stock
 	for server, want := range map[string]string{
 		"v1.36.3+k3s1": "v1.36.3", "v1.36.1-gke.100": "v1.36.1", "v1.38.0-rc.1": "v1.38.0-rc.1", "v1.38.0-alpha.0.7+0123abcd": "v1.38.0-alpha.0.7+0123abcd",
 		"v1.20.0": "", "odd": "",

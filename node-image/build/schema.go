@@ -90,3 +90,17 @@ func (b *builder) markedPackages(ctx context.Context, work string) ([]string, er
 	}
 	return marked, nil
 }
+
+// writeOverlay writes the JSON file for go's -overlay flag. The overlay makes the source files
+// appear in the given directory.
+func writeOverlay(file, at string, source map[string][]byte) error {
+	dir := filepath.Join(filepath.Dir(file), "source")
+	if err := nodeimage.WriteFiles(dir, source); err != nil {
+		return err
+	}
+	replace := map[string]string{}
+	for name := range source {
+		replace[filepath.Join(at, name)] = filepath.Join(dir, name)
+	}
+	return writeJSON(file, map[string]any{"Replace": replace})
+}

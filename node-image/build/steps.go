@@ -84,5 +84,3 @@ func estimatesOf(r *nodeimage.Recipe) map[string]time.Duration {
 	}
 	return out
 }
-
-const mainEstimate = 20 * time.Second

@@ -24,8 +24,9 @@ type SuiteSpec struct {
 	Checkout string
 	Arch     string // GOARCH; "" for the host's
 	OS       string // GOOS; "" for linux
-	// Main holds the Go source files of kluster-e2e.test, keyed by file name. That binary wraps the
-	// Kubernetes tests. It is built only if Main is set and the tests are compiled from source.
+	// Main has no effect.
+	//
+	// Deprecated: the suite is upstream's e2e.test.
 	Main map[string][]byte
 }
 
@@ -65,13 +66,11 @@ type SuitePart struct {
 const (
 	// PartTests is upstream's e2e test binary.
 	PartTests = "e2e.test"
-	// PartMain is the test binary of kluster's wrapper around the Kubernetes tests.
+	// PartMain is a test binary that only the suites of earlier releases have.
 	PartMain = "kluster-e2e.test"
 	// PartSpecs lists the conformance specs.
 	PartSpecs = "conformance.yaml"
 )
-
-const mainStandIn = "kluster's main package around the unmodified Kubernetes test packages; it reports the running spec and orders specs by duration"
 
 // MakeSuite builds or downloads the binaries and other files of an e2e suite, using the cache if
 // possible. It returns the same errors as Resolve and Build.
@@ -79,20 +78,20 @@ func MakeSuite(ctx context.Context, spec SuiteSpec, opts Options) (Suite, error)
 	opts.Arch = "" // opts.Arch is for nodes, but the suite runs on the host
 	wanted := nodeimage.Spec{Kubernetes: spec.Kubernetes, Source: spec.Source, Checkout: spec.Checkout, Arch: spec.Arch, OS: spec.OS}
 	return withFallback(wanted, opts, func(wanted nodeimage.Spec, opts Options) (Suite, error) {
-		return makeSuite(ctx, wanted, spec.Main, opts)
+		return makeSuite(ctx, wanted, opts)
 	})
 }
 
-func makeSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte, opts Options) (Suite, error) {
+func makeSuite(ctx context.Context, spec nodeimage.Spec, opts Options) (Suite, error) {
 	outputs, err := cache.Open(opts.CacheDir)
 	if err != nil {
 		return Suite{}, err
 	}
-	x, err := resolveSuite(ctx, spec, main, opts.env)
+	x, err := resolveSuite(ctx, spec, opts.env)
 	if err != nil {
 		return Suite{}, err
 	}
-	output := suiteOutput(x, main)
+	output := suiteOutput(x)
 	dir, err := outputs.Find(output, func(dir string) bool {
 		s, err := openSuite(dir)
 		return err == nil && s.Kubernetes == x.R.Kubernetes && s.OS == x.R.OS && cmp.Or(s.Arch, x.R.Arch) == x.R.Arch
@@ -110,7 +109,7 @@ func makeSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte,
 	if err != nil {
 		return Suite{}, err
 	}
-	s := suiteBuild{builder: b, table: x.C.Suite, graph: x.R.Graph(x.C.Suite.Graph), main: main}
+	s := suiteBuild{builder: b, table: x.C.Suite, graph: x.R.Graph(x.C.Suite.Graph)}
 	if dir, err = outputs.Get(ctx, output, func(dir string) error { return s.build(ctx, dir) }); err != nil {
 		return Suite{}, err
 	}
@@ -118,13 +117,12 @@ func makeSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte,
 }
 
 // suiteOutput returns the name of an e2e suite's cache entry, which includes a hash of its inputs.
-func suiteOutput(x *nodeimage.Resolver, main map[string][]byte) string {
+func suiteOutput(x *nodeimage.Resolver) string {
 	x.R.Seal()
 	return cache.OutputName("suite", struct {
 		Recipe string
 		Table  nodeimage.SuiteTable
-		Main   map[string][]byte
-	}{x.R.Digest(), x.C.Suite, main})
+	}{x.R.Digest(), x.C.Suite})
 }
 
 // suiteFileName is the JSON file that lists the contents of a cached e2e suite.
@@ -140,15 +138,10 @@ func openSuite(dir string) (Suite, error) {
 }
 
 // resolveSuite decides which e2e binaries to download or compile, and at which versions.
-func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]byte, env nodeimage.Env) (*nodeimage.Resolver, error) {
+func resolveSuite(ctx context.Context, spec nodeimage.Spec, env nodeimage.Env) (*nodeimage.Resolver, error) {
 	x, err := nodeimage.Begin(ctx, spec, env)
 	if err != nil {
 		return nil, err
-	}
-	for name := range main {
-		if !filepath.IsLocal(name) {
-			return nil, fmt.Errorf("building %s: source file name %q is not a relative path inside the package directory", PartMain, name)
-		}
 	}
 	x.Components = x.C.Suite.Programs
 	if !slices.ContainsFunc(x.C.Suite.Downloads, func(c nodeimage.Component) bool { return !x.Published(c) }) {
@@ -156,9 +149,6 @@ func resolveSuite(ctx context.Context, spec nodeimage.Spec, main map[string][]by
 	} else {
 		x.Spec.Unavailable = append(slices.Clip(x.Spec.Unavailable), x.URLs(x.C.Suite.Downloads)...) // compile ginkgo too, because it must match the tests
 		x.R.Steps[testStep(PartTests)] = x.C.Suite.Estimate
-		if len(main) > 0 {
-			x.R.Steps[testStep(PartMain)] = mainEstimate
-		}
 	}
 	x.Compiled = x.Components
 	if err := x.Pin(); err != nil {
@@ -195,7 +185,6 @@ type suiteBuild struct {
 	*builder
 	table nodeimage.SuiteTable
 	graph *nodeimage.GraphInput
-	main  map[string][]byte
 }
 
 // suiteFile is a built or downloaded file and its path in the cache.
@@ -231,24 +220,15 @@ func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	return writeJSON(filepath.Join(dir, suiteFileName), out)
 }
 
-// compile builds the e2e test binaries from source and copies the list of conformance specs.
+// compile builds e2e.test from source and copies the list of conformance specs.
 func (s *suiteBuild) compile(ctx context.Context) ([]suiteFile, error) {
-	tests, err := s.testBinary(ctx, PartTests, s.table.Test, nil)
+	tests, err := s.testBinary(ctx, PartTests, s.table.Test)
 	if err != nil {
 		return nil, err
 	}
-	files := []suiteFile{tests}
-	if len(s.main) > 0 {
-		main, err := s.testBinary(ctx, PartMain, "./"+mainDir, s.main)
-		if err != nil {
-			return nil, err
-		}
-		main.StandIn = mainStandIn
-		files = append(files, main)
-	}
 	specs, err := s.imageFile(ctx, nil, nodeimage.ImageFile{Graph: s.graph.Name, File: s.table.Specs})
 	part := SuitePart{Name: PartSpecs, Version: s.graph.Version, Source: s.testSource(), Digest: specs.Digest}
-	return append(files, suiteFile{part, specs.from}), err
+	return []suiteFile{tests, {part, specs.from}}, err
 }
 
 // components builds or downloads every binary in b.r.Programs.
@@ -270,18 +250,13 @@ func (b *builder) components(ctx context.Context) ([]suiteFile, error) {
 
 func testStep(name string) string { return "test-" + name }
 
-// testBinary compiles a package's test binary. If the package is not part of Kubernetes, pass its
-// Go files in the source argument.
-func (s *suiteBuild) testBinary(ctx context.Context, name, pkg string, source map[string][]byte) (suiteFile, error) {
+// testBinary compiles a package's test binary.
+func (s *suiteBuild) testBinary(ctx context.Context, name, pkg string) (suiteFile, error) {
 	graph := *s.graph
 	graph.Packages = []string{pkg}
-	inputs := struct {
-		goBuildInputs
-		Source map[string][]byte `json:",omitempty"`
-	}{s.inputsOf(graph), source}
-	dir, err := s.step(ctx, testStep(name), inputs, func(dir string) error {
+	dir, err := s.step(ctx, testStep(name), s.inputsOf(graph), func(dir string) error {
 		s.announce([]string{name}, s.stepTimer.estimate(testStep(name)))
-		return s.compileTests(ctx, &graph, filepath.Join(dir, name), source)
+		return s.compileTests(ctx, &graph, filepath.Join(dir, name))
 	})
 	if err != nil {
 		return suiteFile{}, err

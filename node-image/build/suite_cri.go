@@ -45,5 +45,5 @@ func criTests(ctx context.Context, x *nodeimage.Resolver, opts Options) (suiteFi
 		return suiteFile{}, err
 	}
 	s := suiteBuild{builder: b, graph: &graph}
-	return s.testBinary(ctx, PartCRI, table.Test, nil)
+	return s.testBinary(ctx, PartCRI, table.Test)
 }

@@ -2,7 +2,6 @@ package build
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,7 +24,7 @@ func (m *machine) suite(spec SuiteSpec, cache string) (Suite, *progressLog) {
 
 func (m *machine) suiteSpec() SuiteSpec {
 	m.write("module/test/conformance/testdata/conformance.yaml", "- codename: a\n")
-	return SuiteSpec{Kubernetes: "v1.36.3", Arch: "amd64", Main: map[string][]byte{"main_test.go": []byte("package main")}}
+	return SuiteSpec{Kubernetes: "v1.36.3", Arch: "amd64"}
 }
 
 func TestBuildSuite(t *testing.T) {
@@ -41,7 +40,7 @@ func TestBuildSuite(t *testing.T) {
 		if p.Digest != nodeimage.DigestOf(text) {
 			t.Errorf("%s: digest is %s", p.Name, p.Digest)
 		}
-		if (p.StandIn != "") != (p.Name == PartMain) {
+		if p.StandIn != "" {
 			t.Errorf("%s: stand-in %q", p.Name, p.StandIn)
 		}
 	}
@@ -49,7 +48,6 @@ func TestBuildSuite(t *testing.T) {
 		"ginkgo":  "github.com/onsi/ginkgo/v2/ginkgo v2.28.1 module github.com/onsi/ginkgo/v2@v2.28.1",
 		"kubectl": "k8s.io/kubernetes/cmd/kubectl v1.36.3 module k8s.io/kubernetes@v1.36.3",
 		PartTests: "k8s.io/kubernetes/test/e2e v1.36.3 module k8s.io/kubernetes@v1.36.3",
-		PartMain:  "./test/kluster-e2e v1.36.3 module k8s.io/kubernetes@v1.36.3",
 		PartSpecs: "- codename: a v1.36.3 module k8s.io/kubernetes@v1.36.3",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -58,8 +56,8 @@ func TestBuildSuite(t *testing.T) {
 	if log.done != log.total || log.total == 0 {
 		t.Errorf("progress ended at %d of %d", log.done, log.total)
 	}
-	if m.calls("go", "test -c -o") != 2 {
-		t.Error("not two test programs were compiled")
+	if m.calls("go", "test -c -o") != 1 {
+		t.Error("not exactly one test binary was compiled")
 	}
 }
 
@@ -74,11 +72,6 @@ func TestBuildSuiteAgain(t *testing.T) {
 	}
 	if now := m.calls("go", "test") + m.calls("go", "build"); now != compiled || len(log.steps) > 0 {
 		t.Errorf("something was made again: %d, %v", now-compiled, log.steps)
-	}
-	spec.Main["main_test.go"] = []byte("package main // changed")
-	m.suite(spec, cache)
-	if now := m.calls("go", "test"); now != 3 {
-		t.Errorf("own main was changed: %d test programs compiled in all", now)
 	}
 }
 
@@ -99,28 +92,14 @@ func TestSuiteStamps(t *testing.T) {
 	}
 }
 
-func TestBuildSuiteWithoutOwnMain(t *testing.T) {
-	m := newMachine(t)
-	spec := m.suiteSpec()
-	spec.Main = nil
-	s, log := m.suite(spec, t.TempDir())
-	if _, err := os.Stat(filepath.Join(s.Dir, PartMain)); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("%s: %v", PartMain, err)
-	}
-	if log.done != log.total {
-		t.Errorf("progress ended at %d of %d", log.done, log.total)
-	}
-}
-
 func TestBuildSuiteRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*SuiteSpec)
 		says   string
 	}{
-		"unknown version":        {func(s *SuiteSpec) { s.Kubernetes = "v1.2.3" }, `unsupported Kubernetes version "v1.2.3"`},
-		"a graph not to be had":  {func(s *SuiteSpec) { s.Kubernetes = "v1.33.13" }, "e2e cannot be built for v1.33.13"},
-		"unknown source":         {func(s *SuiteSpec) { s.Source = "pigeon" }, "pigeon"},
-		"a source file far away": {func(s *SuiteSpec) { s.Main = map[string][]byte{"../x.go": nil} }, `"../x.go" is not a relative path`},
+		"unknown version":       {func(s *SuiteSpec) { s.Kubernetes = "v1.2.3" }, `unsupported Kubernetes version "v1.2.3"`},
+		"a graph not to be had": {func(s *SuiteSpec) { s.Kubernetes = "v1.33.13" }, "e2e cannot be built for v1.33.13"},
+		"unknown source":        {func(s *SuiteSpec) { s.Source = "pigeon" }, "pigeon"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine(t)

@@ -71,7 +71,7 @@ var _ = Describe("A run on a cluster that breaks", func() {
 	It("ends when the API server does not come back", harness.Long, func(ctx SpecContext) {
 		e, controlPlane := engine(ctx), c.Name+"-control-plane-1"
 		r := start(ctx, "--focus", many)
-		r.awaitBegin(ctx)
+		r.awaitSpecs(ctx)
 		DeferCleanup(ready, e)
 		Expect(e.Kill(ctx, controlPlane)).To(Succeed())
 		DeferCleanup(e.Start, controlPlane)

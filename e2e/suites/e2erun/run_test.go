@@ -101,26 +101,22 @@ func (r *run) report() *report.Report {
 	return &got
 }
 
-// journal returns the names of the specs that have started and of those that have passed, according
-// to the run's journal file.
-func (r *run) journal() (begun, passed []string) {
+// passed returns the names of the specs that have passed, according to the run's journal file.
+func (r *run) passed() (passed []string) {
 	data, err := os.ReadFile(filepath.Join(r.dir, "events.jsonl"))
 	if err != nil {
-		return nil, nil // not yet
+		return nil // not yet
 	}
 	for lines := bufio.NewScanner(bytes.NewReader(data)); lines.Scan(); {
 		var e struct{ Kind, Spec, State string }
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
 			continue // the line is still being written
 		}
-		switch {
-		case e.Kind == "start":
-			begun = append(begun, e.Spec)
-		case e.Kind == "end" && e.State == "passed":
+		if e.Kind == "end" && e.State == "passed" {
 			passed = append(passed, e.Spec)
 		}
 	}
-	return begun, passed
+	return passed
 }
 
 // interrupted reports whether a spec has been interrupted.
@@ -133,23 +129,10 @@ func (r *run) interrupted() bool {
 // preflight checks, and each process loading thousands of specs.
 const startTimeout = 4 * time.Minute
 
-// awaitSpecs waits until one spec has passed and others are running.
+// awaitSpecs waits until one spec has passed. Most of the others are then running or waiting.
 func (r *run) awaitSpecs(ctx context.Context) {
 	GinkgoHelper()
-	Eventually(ctx, func(g Gomega) {
-		begun, passed := r.journal()
-		g.Expect(passed).NotTo(BeEmpty())
-		g.Expect(len(begun)).To(BeNumerically(">", len(passed)))
-	}).WithTimeout(startTimeout).WithPolling(50 * time.Millisecond).Should(Succeed())
-}
-
-// awaitBegin waits until specs are running.
-func (r *run) awaitBegin(ctx context.Context) {
-	GinkgoHelper()
-	Eventually(ctx, func() []string {
-		begun, _ := r.journal()
-		return begun
-	}).WithTimeout(startTimeout).WithPolling(50 * time.Millisecond).ShouldNot(BeEmpty())
+	Eventually(ctx, r.passed).WithTimeout(startTimeout).WithPolling(50 * time.Millisecond).ShouldNot(BeEmpty())
 }
 
 // processes returns the command lines of the run's remaining processes.

@@ -8,6 +8,7 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
@@ -20,7 +21,7 @@ const graceTimeout = 4 * time.Minute
 // resume resumes a run and checks that it ran exactly the specs that had not passed.
 func (r *run) resume(ctx SpecContext) {
 	GinkgoHelper()
-	_, passed := r.journal()
+	passed := r.passed()
 	Expect(len(passed)).To(BeNumerically("<", quickSpecs), "some specs should not have run yet")
 	r.begin(ctx, "--resume")
 	result := r.wait()
@@ -64,6 +65,9 @@ var _ = Describe("A run that is stopped", func() {
 			Expect(filepath.Join(r.dir, file)).To(BeARegularFile())
 		}
 		r.expectNothingLeft()
+		namespaces, err := c.Client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{LabelSelector: "e2e-run"})
+		Expect(err).NotTo(HaveOccurred())
+		Expect(namespaces.Items).NotTo(ContainElement(HaveField("DeletionTimestamp", BeNil())))
 		r.resume(ctx)
 		r.expectNothingLeft()
 	}, NodeTimeout(startTimeout+graceTimeout+backTimeout))

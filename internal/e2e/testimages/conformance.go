@@ -149,12 +149,7 @@ func recordsOf(ctx context.Context, env *cluster.Env, c conformance, placed []Pl
 			known = append(known, manifest.Images...)
 		}
 	}
-	var loaded []string
-	for _, img := range placed {
-		if !slices.Contains(loaded, img.Ref) && !slices.ContainsFunc(known, func(r nodespec.ImageRecord) bool { return r.Ref == img.Ref }) {
-			loaded = append(loaded, img.Ref)
-		}
-	}
+	loaded := notPreloaded(placed, known)
 	if len(loaded) == 0 {
 		return known, nil
 	}
@@ -170,11 +165,27 @@ func recordsOf(ctx context.Context, env *cluster.Env, c conformance, placed []Pl
 	return append(known, archive.Images()...), nil
 }
 
+// notPreloaded returns the images that the node image's records do not describe. That includes an
+// image that a spec pulled again: preloading changes the ID of an image whose layers delete files.
+func notPreloaded(placed []Placed, preloaded []nodespec.ImageRecord) []string {
+	var refs []string
+	for _, img := range placed {
+		describes := func(r nodespec.ImageRecord) bool { return r.Ref == img.Ref && (r.Upstream == "" || img.hasID(r.ID)) }
+		if !slices.ContainsFunc(preloaded, describes) {
+			refs = append(refs, img.Ref)
+		}
+	}
+	return xslices.Distinct(refs)
+}
+
+// hasID compares image IDs. CRI-O omits the algorithm.
+func (p Placed) hasID(id string) bool { return id == "sha256:"+strings.TrimPrefix(p.ID, "sha256:") }
+
 // markUpstream fills in the Upstream digest of images that were pulled rather than built locally.
 func markUpstream(placed []Placed, known []nodespec.ImageRecord) {
 	for i, img := range placed {
 		for _, r := range known {
-			if r.Ref == img.Ref && r.Upstream != "" && r.ID == "sha256:"+strings.TrimPrefix(img.ID, "sha256:") { // CRI-O omits the algorithm
+			if r.Ref == img.Ref && r.Upstream != "" && img.hasID(r.ID) {
 				placed[i].StandIn, placed[i].Upstream = "", r.Upstream
 			}
 		}

@@ -118,3 +118,18 @@ func TestOnlyUpstreamsIDIsNotAStandIn(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestAnImageThatWasPulledAgainIsLookedUpUpstream(t *testing.T) {
+	preloaded := []nodespec.ImageRecord{
+		{Ref: "agnhost", Upstream: "sha256:index", ID: "sha256:rewritten"},
+		{Ref: "busybox", Upstream: "sha256:index", ID: "sha256:same"},
+		{Ref: "compiled"},
+	}
+	placed := []Placed{
+		{Ref: "agnhost", ID: "sha256:rewritten"}, {Ref: "agnhost", ID: "sha256:original"},
+		{Ref: "busybox", ID: "same"}, {Ref: "compiled", ID: "sha256:any"}, {Ref: "loaded", ID: "sha256:any"},
+	}
+	if diff := cmp.Diff([]string{"agnhost", "loaded"}, notPreloaded(placed, preloaded)); diff != "" {
+		t.Error(diff)
+	}
+}

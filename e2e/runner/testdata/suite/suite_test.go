@@ -91,8 +91,8 @@ var _ = ginkgo.Describe("tiny", func() {
 		}
 	})
 	ginkgo.It("is seen by the one that is killed", ginkgo.Label("die"), func() {})
-	ginkgo.It("waits for an answer", ginkgo.Label("evidence"), func() {
-		ginkgo.DeferCleanup(func() { note("cleaned") })
+	ginkgo.It("keeps its namespace", ginkgo.Label("evidence"), func() {
+		ginkgo.DeferCleanup(func() { ginkgo.By(`Collecting events from namespace "tiny-1".`) })
 		ginkgo.Fail("look at me")
 	})
 	ginkgo.It("says very much", ginkgo.Label("much"), func() {
@@ -116,7 +116,7 @@ var _ = ginkgo.Describe("tiny", func() {
 		})
 		ginkgo.AfterAll(func() { _ = os.Remove(path("begun")) })
 	})
-	for _, name := range []string{"a", "b", "c", "d", "e"} {
+	for _, name := range []string{"a", "b", "c", "d", "e", "f", "g"} {
 		ginkgo.It("takes its time: "+name, ginkgo.Label("timed"), func() {})
 	}
 })

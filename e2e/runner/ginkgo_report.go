@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -18,41 +19,39 @@ const (
 	maxMessage = 64 << 10
 )
 
-// fill copies spec results from Ginkgo's report to the journal, except those that are already in
-// history()[from:]. It returns an error if a hook such as BeforeSuite failed.
-func (r *run) fill(file string, from int) error {
+// fill completes the results from the log with Ginkgo's report. It returns an error if a hook such
+// as BeforeSuite failed.
+func (s *results) fill(ctx context.Context, file string) error {
 	g, err := readGinkgo(file)
 	if err != nil {
 		return err
 	}
-	streamed := map[string]bool{}
-	for _, e := range r.journal.history()[from:] {
-		if e.Kind == event.End {
-			streamed[e.Spec] = true
-		}
-	}
 	var errs []error
-	for _, s := range g.SpecReports {
-		if s.LeafNodeType != types.NodeTypeIt {
-			if s.Failed() {
-				errs = append(errs, fmt.Errorf("%s: %s", s.LeafNodeType, message(s)))
-			}
-			continue
-		}
-		if !ended(s) || streamed[s.FullText()] {
-			continue
-		}
-		for _, e := range endsOf(s) {
-			if !r.followed[e.Spec] {
-				r.Watch.Event(r.Cluster, e)
-			}
-			begun := event.Event{Time: s.StartTime, Kind: event.Start, Proc: e.Proc, Spec: e.Spec, Labels: e.Labels}
-			if err := errors.Join(r.write(entry{Event: begun}), r.write(entry{Event: e})); err != nil {
-				return err
-			}
+	for _, spec := range g.SpecReports {
+		switch {
+		case spec.LeafNodeType != types.NodeTypeIt && spec.Failed():
+			errs = append(errs, fmt.Errorf("%s: %s", spec.LeafNodeType, message(spec)))
+		case spec.LeafNodeType != types.NodeTypeIt || !ended(spec):
+		case s.recorded[spec.FullText()] != "":
+			exact := endOf(spec)
+			exact.Kind = kindCorrection
+			s.recorded[exact.Spec] = exact.State
+			s.fail(s.write(entry{Event: exact}))
+		default:
+			s.recordAttempts(ctx, spec)
 		}
 	}
 	return errors.Join(append(errs, xslices.Map(g.SpecialSuiteFailureReasons, errors.New)...)...)
+}
+
+// recordAttempts records a spec whose result was not recognized in the log.
+func (s *results) recordAttempts(ctx context.Context, spec types.SpecReport) {
+	ends := endsOf(spec)
+	for _, e := range ends {
+		s.Watch.Event(s.Cluster, e)
+		s.store(e)
+	}
+	s.examine(ctx, ends[len(ends)-1])
 }
 
 // ended reports whether a spec has a result: it either ran or was skipped with a message.
@@ -90,6 +89,9 @@ func endOf(s types.SpecReport) event.Event {
 		Time: s.EndTime, Kind: event.End, Proc: s.ParallelProcess, Spec: s.FullText(), Labels: s.Labels(),
 		State: s.State.String(), Seconds: s.RunTime.Seconds(),
 	}
+	for _, step := range s.SpecEvents {
+		e.Namespaces = appendNamespace(e.Namespaces, step.Message)
+	}
 	if s.State == types.SpecStatePassed {
 		return e
 	}
@@ -97,11 +99,16 @@ func endOf(s types.SpecReport) event.Event {
 	if at := s.FailureLocation(); at.FileName != "" {
 		e.Location = fmt.Sprintf("%s:%d", at.FileName, at.LineNumber)
 	}
-	e.Output = s.CapturedGinkgoWriterOutput + s.CapturedStdOutErr
-	if len(e.Output) > maxOutput {
-		e.Output = strings.ToValidUTF8(e.Output[len(e.Output)-maxOutput:], "")
-	}
+	e.Output = lastBytes(s.CapturedGinkgoWriterOutput + s.CapturedStdOutErr)
 	return e
+}
+
+// lastBytes returns the part of a spec's output that is kept.
+func lastBytes(output string) string {
+	if len(output) <= maxOutput {
+		return output
+	}
+	return strings.ToValidUTF8(output[len(output)-maxOutput:], "")
 }
 
 // message joins all of the spec's failure messages.

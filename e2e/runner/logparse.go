@@ -1,0 +1,135 @@
+package runner
+
+import (
+	"bytes"
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kluster-project/kluster/e2e/event"
+)
+
+// logParser turns Ginkgo's verbose output into events, which have no Time. The output is a series
+// of blocks. A spec's block has its result, its name and its output; in a serial run, the name and
+// the output come first.
+type logParser struct {
+	planned map[string]Spec // keyed by squeezed name
+	serial  bool
+	tell    func(event.Event)
+
+	rest []byte // incomplete last line
+	// The current block:
+	spec       Spec
+	result     []string // submatches of resultLine
+	output     []byte
+	namespaces []string
+}
+
+func newLogParser(specs []Spec, procs int, tell func(event.Event)) *logParser {
+	p := &logParser{planned: map[string]Spec{}, serial: procs == 1, tell: tell}
+	for _, s := range specs {
+		p.planned[squeezed(s.Name)] = s
+	}
+	return p
+}
+
+const blockDelimiter = "------------------------------"
+
+var (
+	// resultLine matches "• [FAILED] [1.234 seconds]".
+	resultLine = regexp.MustCompile(`^(?:•|S) (?:\[([A-Z]+)\] )?\[([0-9.]+) seconds\]$`)
+	// failedNode matches the mark that Ginkgo inserts into the name of a spec that did not pass.
+	failedNode = regexp.MustCompile(`(?:TOP-LEVEL )?\[(?:It|(?:Just|Report)?(?:Before|After)(?:Each|All)|DeferCleanup[^\]]*)\] `)
+	// failureSection matches a failure's message and location.
+	failureSection = regexp.MustCompile(`(?ms)^  \[[A-Z]+\] (.*?)\n  In \[[^\]]+\] at: (\S+) @`)
+	// dumpedNamespace matches the line that the Kubernetes e2e framework logs for each namespace
+	// of a failed spec.
+	dumpedNamespace = regexp.MustCompile(`Collecting events from namespace "([a-z0-9-]+)"`)
+)
+
+// Write parses complete lines and buffers an incomplete last line.
+func (p *logParser) Write(part []byte) (int, error) {
+	p.rest = append(p.rest, part...)
+	for {
+		line, rest, ok := bytes.Cut(p.rest, []byte("\n"))
+		if !ok {
+			return len(part), nil
+		}
+		p.rest = rest
+		p.line(string(line))
+	}
+}
+
+func (p *logParser) line(line string) {
+	if line == blockDelimiter {
+		p.endBlock()
+		return
+	}
+	if result := resultLine.FindStringSubmatch(line); result != nil {
+		p.result = result
+	}
+	if p.spec.Name == "" {
+		p.findName(line)
+	}
+	p.namespaces = appendNamespace(p.namespaces, line)
+	p.output = append(append(p.output, line...), '\n')
+	if len(p.output) > 2*maxOutput {
+		p.output = slices.Clone(p.output[len(p.output)-maxOutput:])
+	}
+}
+
+// findName recognizes a line of the form "container [It] leaf [label, ...]".
+func (p *logParser) findName(line string) {
+	if strings.HasPrefix(line, "  ") && p.result == nil {
+		return // the output of a suite node, or the summary of failures
+	}
+	name := squeezed(failedNode.ReplaceAllString(line, ""))
+	for name != "" && p.planned[name].Name == "" {
+		name = name[:max(0, strings.LastIndex(name, " ["))]
+	}
+	p.spec = p.planned[name]
+	if p.spec.Name != "" && p.serial && p.result == nil {
+		p.tell(event.Event{Kind: event.Start, Proc: 1, Spec: p.spec.Name, Labels: p.spec.Labels})
+	}
+}
+
+func (p *logParser) endBlock() {
+	if p.spec.Name != "" && p.result != nil {
+		p.tell(p.end())
+	}
+	p.spec, p.result, p.output, p.namespaces = Spec{}, nil, nil, nil
+}
+
+func (p *logParser) end() event.Event {
+	e := event.Event{Kind: event.End, Spec: p.spec.Name, Labels: p.spec.Labels, State: cmp.Or(strings.ToLower(p.result[1]), "passed")}
+	e.Seconds, _ = strconv.ParseFloat(p.result[2], 64)
+	if p.serial {
+		e.Proc = 1
+	}
+	if e.State == "passed" {
+		return e
+	}
+	e.Output, e.Namespaces = lastBytes(string(p.output)), p.namespaces
+	e.Message = "see " + LogFile
+	// The timeline has a short form of the failure, which is not the message.
+	from := max(0, strings.LastIndex(e.Output, "\n  << Timeline\n"), strings.LastIndex(e.Output, p.result[0]))
+	if m := failureSection.FindStringSubmatch(e.Output[from:]); m != nil {
+		e.Message, e.Location = clipped(strings.ReplaceAll(m[1], "\n  ", "\n")), m[2]
+	}
+	return e
+}
+
+// appendNamespace adds the namespace that a line of output names, if any.
+func appendNamespace(namespaces []string, line string) []string {
+	m := dumpedNamespace.FindStringSubmatch(line)
+	if m == nil || slices.Contains(namespaces, m[1]) {
+		return namespaces
+	}
+	return append(namespaces, m[1])
+}
+
+// squeezed replaces each run of white space with one space. Ginkgo prints a space for each
+// container without a text, but omits it from the spec's name.
+func squeezed(text string) string { return strings.Join(strings.Fields(text), " ") }

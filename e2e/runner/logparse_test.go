@@ -1,0 +1,95 @@
+package runner
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/kluster-project/kluster/e2e/event"
+)
+
+// Ginkgo's output for a serial and a parallel run.
+const (
+	serialLog = `Will run 2 of 9 specs
+SSS
+------------------------------
+tiny  passes [Slow] [plain]
+/suite_test.go:70
+• [1.500 seconds]
+------------------------------
+tiny fails [plain, bad]
+/suite_test.go:71
+  [FAILED] in [BeforeEach] - /suite_test.go:72 @ 12/30/26 09:00:00.000
+  STEP: Collecting events from namespace "tiny-12". @ 12/30/26 09:00:00.000
+• [FAILED] [0.001 seconds]
+tiny [BeforeEach] fails [plain, bad]
+  [BeforeEach] /suite_test.go:60
+  [It] /suite_test.go:71
+
+  [FAILED] one is
+  not two
+  In [BeforeEach] at: /suite_test.go:72 @ 12/30/26 09:00:00.000
+------------------------------
+
+Summarizing 1 Failure:
+  [FAIL] tiny [BeforeEach] fails [plain, bad]
+`
+	parallelLog = `Running in parallel across 2 processes
+------------------------------
+• [1.500 seconds]
+tiny  passes [Slow] [plain]
+/suite_test.go:70
+
+  Timeline >>
+  • [FAILED] [9.000 seconds]
+  ------------------------------
+  << Timeline
+------------------------------
+• [0.001 seconds]
+tiny that nobody planned
+------------------------------
+• [FAILED] [0.001 seconds]
+TOP-LEVEL [DeferCleanup (Each)] tiny fails [plain, bad]
+/suite_test.go:71
+
+  Timeline >>
+  [FAILED] in [BeforeEach] - /suite_test.go:72 @ 12/30/26 09:00:00.000
+  STEP: Collecting events from namespace "tiny-12". @ 12/30/26 09:00:00.000
+  << Timeline
+
+  [FAILED] one is
+  not two
+  In [BeforeEach] at: /suite_test.go:72 @ 12/30/26 09:00:00.000
+------------------------------
+`
+)
+
+func TestLogParser(t *testing.T) {
+	specs := []Spec{{Name: "tiny passes [Slow]"}, {Name: "tiny fails"}}
+	passed := event.Event{Kind: event.End, Spec: specs[0].Name, State: "passed", Seconds: 1.5}
+	failed := event.Event{
+		Kind: event.End, Spec: specs[1].Name, State: "failed", Seconds: 0.001,
+		Message: "one is\nnot two", Location: "/suite_test.go:72", Namespaces: []string{"tiny-12"},
+	}
+	start := func(e event.Event) event.Event { return event.Event{Kind: event.Start, Spec: e.Spec} }
+	for name, test := range map[string]struct {
+		log   string
+		procs int
+		want  []event.Event
+	}{
+		"serial":   {serialLog, 1, []event.Event{start(passed), passed, start(failed), failed}},
+		"parallel": {parallelLog, 2, []event.Event{passed, failed}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var got []event.Event
+			p := newLogParser(specs, test.procs, func(e event.Event) { got = append(got, e) })
+			for i := range len(test.log) {
+				_, _ = p.Write([]byte(test.log[i : i+1]))
+			}
+			if diff := cmp.Diff(test.want, got, cmpopts.IgnoreFields(event.Event{}, "Output", "Proc")); diff != "" {
+				t.Errorf("events (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
