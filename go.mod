@@ -1,6 +1,6 @@
 module github.com/kluster-project/kluster
 
-go 1.26.0
+go 1.26.3
 
 require (
 	filippo.io/age v1.3.1

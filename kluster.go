@@ -27,6 +27,7 @@ import (
 	"github.com/kluster-project/kluster/internal/setup/doctor"
 	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // ErrNotFound indicates that a cluster, node or snapshot does not exist. Test for it with
@@ -154,7 +155,7 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 		defer from.Close()
 		opt.KubernetesVersion = cmp.Or(opt.KubernetesVersion, from.Content.Kubernetes)
 	}
-	cfg, err := opt.resolve(ctx, from)
+	cfg, err := opt.resolve(ctx, e.env.Provider, from)
 	if err != nil {
 		return nil, err
 	}
@@ -181,12 +182,12 @@ func (e *Engine) raiseInotify(ctx context.Context) error {
 }
 
 // resolve returns the validated cluster configuration, or all validation errors together.
-func (o CreateOptions) resolve(ctx context.Context, from *snapshotfmt.Snapshot) (*clusterconfig.Cluster, error) {
+func (o CreateOptions) resolve(ctx context.Context, engine provider.Provider, from *snapshotfmt.Snapshot) (*clusterconfig.Cluster, error) {
 	options, err := setup.Config()
 	if err != nil {
 		return nil, err
 	}
-	options.LookupVersion = kubeversion.Upstream(ctx)
+	options.LookupVersion = kubeversion.Upstream(ctx, setup.Proxies(func(context.Context) (provider.Provider, error) { return engine, nil }))
 	flags := clusterconfig.Flags{
 		Name: o.Name, Image: o.Image, KubernetesVersion: o.KubernetesVersion, Runtime: o.Runtime, OCIRuntime: o.OCIRuntime,
 		Nodes: ptrIfSet(o.Nodes), ControlPlanes: ptrIfSet(o.ControlPlanes), Workers: ptrIfSet(o.Workers),

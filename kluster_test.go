@@ -100,7 +100,7 @@ func TestConfigurations(t *testing.T) {
 			Patches: v1alpha1.Patches{Kubelet: "maxPods: 50"},
 		}}, "kluster", 1},
 	} {
-		cfg, err := test.opt.resolve(t.Context(), nil)
+		cfg, err := test.opt.resolve(t.Context(), nil, nil)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue
@@ -118,7 +118,7 @@ func TestInvalidConfigurations(t *testing.T) {
 		"name":         {Name: "Not A Name"},
 		"runtime":      {Config: &v1alpha1.Cluster{Runtime: "rkt"}},
 	} {
-		_, err := opt.resolve(t.Context(), nil)
+		_, err := opt.resolve(t.Context(), nil, nil)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

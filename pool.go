@@ -27,7 +27,7 @@ func (e *Engine) Lease(ctx context.Context, opt CreateOptions, size int) (*Lease
 	if opt.Name != "" || opt.From != "" || opt.Kubeconfig != "" || opt.Retain {
 		return nil, errors.New("cannot set Name, From, Kubeconfig or Retain when leasing a cluster from a pool")
 	}
-	cfg, err := opt.resolve(ctx, nil)
+	cfg, err := opt.resolve(ctx, e.env.Provider, nil)
 	if err != nil {
 		return nil, err
 	}

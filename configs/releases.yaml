@@ -16,7 +16,7 @@
 # - Docker, cri-dockerd: minikube, the hash files in deploy/iso/minikube-iso/arch/*/package.
 # - CRI-O: kubespray, as above.
 # - distribution: the Dockerfile of the official registry image.
-# - container images, containerd, and etcd v3.7, which kubespray lacks: any two unrelated
+# - container images, containerd, runc, and etcd v3.7, which kubespray lacks: any two unrelated
 #   projects that pin the same tag or file to the same checksum.
 releases:
 - name: kubernetes
@@ -261,6 +261,9 @@ releases:
   fingerprints:
   - C9C370B246B09F6DBCFC744C34401015D1D2D386 # Aleksa Sarai
   - C2428CD75720FACDCF76B6EA17DE5ECB75A1100E # Kir Kolyshkin
+  sha256:
+    v1.5.2/amd64: 599f6f94ff8c5057241eff0d54c3c74f95c34935b6457b33fe545defc61e9488
+    v1.5.2/arm64: d10ecae898361832a059be2089bab92d158aec54661b18ed7346ed79628b46b0
 - name: cni-plugins
   url: https://github.com/containernetworking/plugins/releases/download/{version}/cni-plugins-linux-{arch}-{version}.tgz
   member: "{name}"

@@ -170,6 +170,9 @@ type Host struct {
 	// ProxyEnv holds the proxy environment variables for containers, keyed by upper-case name
 	// (HTTP_PROXY, HTTPS_PROXY, NO_PROXY).
 	ProxyEnv map[string]string
+	// PullProxyEnv holds the proxy settings with which the engine pulls images, keyed like ProxyEnv.
+	// It omits a proxy whose password the engine hides.
+	PullProxyEnv map[string]string
 	// HubMirrors are the URLs of the Docker Hub mirrors that the engine is configured with.
 	HubMirrors []string
 	// AddressPools are the ranges that the engine allocates subnets from, if any are configured.
@@ -179,6 +182,9 @@ type Host struct {
 	// stopped nodes need.
 	Prune, PruneNetworks string
 }
+
+// Proxies returns the engine's proxy settings for pulls and for containers.
+func (h Host) Proxies() []map[string]string { return []map[string]string{h.PullProxyEnv, h.ProxyEnv} }
 
 // NetworkSpec describes a network to create.
 type NetworkSpec struct {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/setup"
 	"github.com/kluster-project/kluster/internal/setup/doctor"
 )
 
@@ -39,6 +40,8 @@ func runDoctor(ctx context.Context, a *app, format string) error {
 	}
 	host := doctor.ThisHost(a.Connect, a.Deps.FreeSubnets)
 	host.LookupEnv = a.Deps.LookupEnv
+	host.Reach = a.Deps.Reach
+	host.Images = setup.Images()
 	checks, err := examine(ctx, host)
 	if err != nil {
 		return err

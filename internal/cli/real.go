@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -19,6 +20,7 @@ func RealDeps() command.Deps {
 		Env:          realEnv,
 		FreeSubnets:  cluster.FreeSubnets,
 		Config:       setup.Config,
+		Reach:        (*download.Client).Reach,
 		RaiseInotify: doctor.RaiseInotify,
 		CacheDir:     setup.CacheDir,
 	}

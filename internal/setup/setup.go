@@ -10,7 +10,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"time"
+
+	"golang.org/x/mod/module"
 
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -46,6 +49,22 @@ func connect(ctx context.Context, to func(context.Context) (provider.Provider, e
 	return nil, err
 }
 
+// Proxies returns a value for download.Client.Proxies that connects to the container engine only
+// when it is called. An unreachable engine has no proxies.
+func Proxies(connect func(context.Context) (provider.Provider, error)) func(context.Context) []map[string]string {
+	return func(ctx context.Context) []map[string]string {
+		engine, err := connect(ctx)
+		if err != nil {
+			return nil
+		}
+		host, err := engine.Host(ctx)
+		if err != nil {
+			return nil
+		}
+		return host.Proxies()
+	}
+}
+
 // cacheVariable is the environment variable that overrides the cache directory.
 const cacheVariable = "KLUSTER_CACHE"
 
@@ -70,12 +89,32 @@ const imagesVariable = "KLUSTER_IMAGES"
 // images is the default repository of node images. Only release builds set it, with -ldflags -X.
 var images string
 
+const (
+	modulePath = "github.com/kluster-project/kluster"
+	// releaseImages is where the release workflow publishes the node images of a tag.
+	releaseImages = "ghcr.io/kluster-project/node"
+)
+
 // Images returns the repository of published node images, or "" if there is none.
 func Images() string {
 	if repository, set := os.LookupEnv(imagesVariable); set {
 		return repository
 	}
+	if info, ok := debug.ReadBuildInfo(); ok && images == "" && isTagged(info) {
+		return releaseImages
+	}
 	return images
+}
+
+// isTagged reports whether the go command downloaded kluster's source at a release tag, for
+// "go install" or as a dependency.
+func isTagged(info *debug.BuildInfo) bool {
+	for _, m := range append([]*debug.Module{&info.Main}, info.Deps...) {
+		if m.Path == modulePath {
+			return m.Sum != "" && m.Replace == nil && !module.IsPseudoVersion(m.Version)
+		}
+	}
+	return false
 }
 
 // Binary returns the absolute path of the kluster binary in PATH, or "" if it is not found. It

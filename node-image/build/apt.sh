@@ -8,10 +8,11 @@ shift
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
 printf '%s' "$SOURCES" > "$INPUT/sources.list"
 mkdir -p "$INPUT/lists/partial"
+# The clock of a VM falls behind while its host sleeps, so accept package lists from the future.
 apt() {
   apt-get -qq -y --no-install-recommends -o Dir::Etc::SourceList="$INPUT/sources.list" -o Dir::Etc::SourceParts=- \
     -o Dir::State::Lists="$INPUT/lists" -o Dir::Cache::pkgcache="$INPUT/pkgcache.bin" -o APT::Sandbox::User=root \
-    -o APT::Update::Error-Mode=any -o Acquire::By-Hash=no -o Acquire::Languages=none \
+    -o APT::Update::Error-Mode=any -o Acquire::By-Hash=no -o Acquire::Languages=none -o Acquire::Max-FutureTime=31536000 \
     -o Acquire::GzipIndexes=false -o Acquire::ForceHash=SHA256 -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-unsafe-io "$@"
 }
 pack() { tar --create --sort=name --numeric-owner --xattrs --xattrs-include=security.capability "$@" .; }

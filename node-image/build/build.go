@@ -65,7 +65,7 @@ type builder struct {
 }
 
 // Make builds the node image that spec describes. It also returns the versions and sources that it
-// actually used: with SourceAuto, a component that cannot be downloaded is compiled instead.
+// actually used: with SourceAuto, components are compiled if upstream is disabled or unreachable.
 func Make(ctx context.Context, spec nodeimage.Spec, opts Options) (*nodeimage.Recipe, v1.Image, error) {
 	var r *nodeimage.Recipe
 	img, err := withFallback(spec, opts, func(spec nodeimage.Spec, opts Options) (img v1.Image, err error) {

@@ -24,7 +24,7 @@ import (
 
 // inSandbox compiles the C and cgo binaries in a container with the same Debian release as a node.
 func (b *builder) inSandbox(ctx context.Context, p *parts, builder root) error {
-	image, err := plainImage(builder.layer)
+	image, err := b.sandboxImage(builder.layer)
 	if err != nil {
 		return err
 	}

@@ -54,11 +54,11 @@ func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error
 // packagesFile lists the Debian packages in a root file system. It is stored next to layer.tar.
 const packagesFile = "packages.json"
 
-// install writes a root file system as a tar archive by running apt in a container. If the Debian
-// image is not available, it runs mmdebstrap on the host instead.
+// install writes a root file system as a tar archive by running apt in a container. If upstream
+// is disabled or unreachable, it runs mmdebstrap on the host instead.
 func (b *builder) install(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
 	err := b.installInEngine(ctx, r, packages, out)
-	if !errors.Is(err, download.ErrUnavailable) {
+	if !errors.Is(err, download.ErrOffline) {
 		return err
 	}
 	if b.opts.Downloads.Disabled() != "" {

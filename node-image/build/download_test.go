@@ -37,6 +37,14 @@ func (n *internet) fail(kind testbed.Kind, path string) {
 	n.bed.Inject(testbed.Fault{Kind: kind, Count: testbed.Always, Path: regexp.MustCompile(path)})
 }
 
+func (n *internet) withoutUpstream(opts Options) Options {
+	n.t.Helper()
+	var err error
+	opts.Downloads.Upstream, err = download.ParseUpstream("off")
+	n.must(err)
+	return opts
+}
+
 func TestAReleaseAssemblesANodeWithoutCompiling(t *testing.T) {
 	n := newInternet(t)
 	spec := n.publishNode("v1.36.3")
@@ -81,17 +89,40 @@ func TestAReleaseAssemblesANodeWithoutCompiling(t *testing.T) {
 	}
 }
 
-func TestOnlyAMissingDownloadIsCompiled(t *testing.T) {
+func TestNothingIsCompiledWhileUpstreamAnswers(t *testing.T) {
+	for name, path := range map[string]string{"binary": "crictl", "image": "/coredns/coredns/", "Debian": "/library/debian/"} {
+		t.Run(name, func(t *testing.T) {
+			n := newInternet(t)
+			spec := n.publishNode("v1.36.3")
+			n.fail(testbed.NotFound, path)
+			if _, _, err := Make(t.Context(), spec, n.released()); !errors.Is(err, download.ErrNotFound) {
+				t.Errorf("got %v", err)
+			}
+			if n.calls("go", "build")+n.calls("mmdebstrap", "-") > 0 {
+				t.Error("it fell back to a source build")
+			}
+			n.bed.Heal()
+			_, _, err := Make(t.Context(), spec, n.released())
+			n.must(err)
+		})
+	}
+}
+
+func TestWithDownloadsOffOnlyWhatTheCacheLacksIsCompiled(t *testing.T) {
 	n := newInternet(t)
 	spec := n.publishNode("v1.36.3")
 	n.fail(testbed.NotFound, "crictl|/coredns/coredns/")
-	r, img, err := Make(t.Context(), spec, n.released())
+	_, _, err := Make(t.Context(), spec, n.released())
+	if hints := strings.Join(failure.Hints(err), ""); !strings.Contains(hints, "KLUSTER_UPSTREAM=off") {
+		t.Errorf("%v has the hints %q", err, hints)
+	}
+	r, img, err := Make(t.Context(), spec, n.withoutUpstream(n.released()))
 	n.must(err)
 	got := files(t, img)
 	if got["usr/local/bin/crictl"] != "sigs.k8s.io/cri-tools/cmd/crictl\n" || got["opt/kluster/programs/kubelet/kubelet"] != "kubelet" || n.calls("go", "build") != 2 {
 		t.Errorf("crictl is %q after %d builds", got["usr/local/bin/crictl"], n.calls("go", "build"))
 	}
-	if notes := n.report.notes; len(notes) != 1 || !regexp.MustCompile(`^compiling cri-tools, coredns, which takes about 5 minutes .*404 Not Found`).MatchString(notes[0]) {
+	if notes := n.report.notes; len(notes) != 1 || !regexp.MustCompile(`^compiling cri-tools, coredns, which takes about 5 minutes .*KLUSTER_UPSTREAM is off`).MatchString(notes[0]) {
 		t.Errorf("notes: %q", notes)
 	}
 	// Later commands use the manifest to recognize that this kluster version built the image.
@@ -101,18 +132,14 @@ func TestOnlyAMissingDownloadIsCompiled(t *testing.T) {
 	}
 
 	spec = nodeimage.Spec{Kubernetes: spec.Kubernetes, Source: nodeimage.SourceRelease}
-	if _, _, err := Make(t.Context(), spec, n.released()); !errors.Is(err, download.ErrNotFound) {
+	if _, _, err := Make(t.Context(), spec, n.withoutUpstream(n.released())); !errors.Is(err, download.ErrOffline) {
 		t.Errorf("a build from releases fell back: %v", err)
 	}
 }
 
 func TestWithoutUpstreamTheSourceBuildIsUsed(t *testing.T) {
 	n := newInternet(t)
-	opts := n.options()
-	var err error
-	opts.Downloads.Upstream, err = download.ParseUpstream("off")
-	n.must(err)
-	r, _, err := Make(t.Context(), nodeimage.Spec{Kubernetes: "v1.36.3"}, opts)
+	r, _, err := Make(t.Context(), nodeimage.Spec{Kubernetes: "v1.36.3"}, n.withoutUpstream(n.options()))
 	n.must(err)
 	if want := n.resolve(n.spec()).Ref(); r.Ref() != want || n.calls("mmdebstrap", "-") != len(r.Roots) {
 		t.Errorf("got %s after %d runs of mmdebstrap, want %s", r.Ref(), n.calls("mmdebstrap", "-"), want)
@@ -125,10 +152,9 @@ func TestWithoutUpstreamTheSourceBuildIsUsed(t *testing.T) {
 func TestAMissingDownloadWithoutGoNamesBothCauses(t *testing.T) {
 	n := newInternet(t)
 	spec := n.publishNode("v1.36.3")
-	n.fail(testbed.NotFound, "crictl")
 	n.env.Go = n.path("no-go")
-	_, _, err := Make(t.Context(), spec, n.released())
-	if !errors.Is(err, download.ErrNotFound) || !errors.As(err, new(*ToolchainError)) || failure.Code(err) != failure.CodeHost {
+	_, _, err := Make(t.Context(), spec, n.withoutUpstream(n.released()))
+	if !errors.Is(err, download.ErrOffline) || !errors.As(err, new(*ToolchainError)) || failure.Code(err) != failure.CodeHost {
 		t.Errorf("exit status %d: %v", failure.Code(err), err)
 	}
 }
@@ -193,7 +219,7 @@ func TestAVersionOutsideTheTable(t *testing.T) {
 func TestAVersionThatDoesNotExist(t *testing.T) {
 	n := newInternet(t)
 	_, _, err := Make(t.Context(), nodeimage.Spec{Kubernetes: "v1.36.99"}, n.released())
-	if !errors.Is(err, download.ErrNotFound) || failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "v1.36.8") {
+	if !errors.Is(err, download.ErrNotFound) || failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "check that Kubernetes v1.36.99 exists") {
 		t.Errorf("exit status %d: %v", failure.Code(err), err)
 	}
 }
@@ -213,10 +239,10 @@ func TestSuiteAndKubectlAreDownloadedForTheHost(t *testing.T) {
 		n := newInternet(t)
 		n.env.Go = n.path("no-go")
 		spec := nodeimage.Spec{Kubernetes: "v1.36.3", Source: nodeimage.SourceAuto, OS: c.os, Arch: c.arch}
-		x, err := resolveSuite(t.Context(), spec, nil, n.env)
+		x, err := resolveSuite(t.Context(), spec, n.env)
 		n.must(err)
 		n.publish(x.R)
-		s, err := MakeSuite(t.Context(), SuiteSpec{Kubernetes: "v1.36.3", OS: c.os, Arch: c.arch, Main: map[string][]byte{"main_test.go": nil}}, n.options())
+		s, err := MakeSuite(t.Context(), SuiteSpec{Kubernetes: "v1.36.3", OS: c.os, Arch: c.arch}, n.options())
 		n.must(err)
 		for part, file := range map[string]string{PartTests: "e2e.test" + c.exe, "ginkgo": "ginkgo" + c.exe, "kubectl": "kubectl" + c.exe, PartSpecs: PartSpecs} {
 			if text, err := os.ReadFile(s.Path(part)); string(text) != part || filepath.Base(s.Path(part)) != file {
@@ -225,8 +251,8 @@ func TestSuiteAndKubectlAreDownloadedForTheHost(t *testing.T) {
 		}
 		file, err := Kubectl(t.Context(), spec, n.options())
 		n.must(err)
-		if text, _ := os.ReadFile(file); string(text) != "kubectl" || s.Path(PartMain) != "" {
-			t.Errorf("%s: kubectl is %q, kluster's main is %q", c.os, text, s.Path(PartMain))
+		if text, _ := os.ReadFile(file); string(text) != "kubectl" {
+			t.Errorf("%s: kubectl is %q", c.os, text)
 		}
 		for _, want := range []string{"/kubernetes-test-" + c.os + "-" + c.arch + ".tar.gz", "/bin/" + c.os + "/" + c.arch + "/kubectl" + c.exe} {
 			if !slices.Contains(n.bed.Requests(), "/dl.k8s.io/release/v1.36.3"+want) {
@@ -355,5 +381,32 @@ func TestWithoutGoOrCarriedBinaries(t *testing.T) {
 	n.publishNode(spec.Kubernetes)
 	if _, _, err := Make(t.Context(), spec, n.options()); !errors.As(err, new(*ToolchainError)) || errors.Is(err, download.ErrUnavailable) {
 		t.Errorf("with upstream: %v", err)
+	}
+}
+
+func TestTheSandboxImageNamesItsPlatform(t *testing.T) {
+	b := builder{r: &nodeimage.Recipe{Arch: "arm64"}}
+	img, err := b.sandboxImage()
+	if err != nil {
+		t.Fatal(err)
+	}
+	config, err := img.ConfigFile()
+	if err != nil || config.Platform().String() != "linux/arm64" {
+		t.Errorf("got %v, %v", config.Platform(), err)
+	}
+}
+
+// TestTheDefaultImageNeedsOnlyPinnedFiles keeps a first create from depending on a checksum file.
+func TestTheDefaultImageNeedsOnlyPinnedFiles(t *testing.T) {
+	for _, arch := range []string{"amd64", "arm64"} {
+		r, err := nodeimage.Resolve(t.Context(), nodeimage.Spec{Source: nodeimage.SourceRelease, Arch: arch}, nodeimage.Env{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range r.Programs {
+			if p.Kind == nodeimage.KindRelease && p.Digest == "" {
+				t.Errorf("%s has no pinned checksum", p.URL)
+			}
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -21,17 +22,17 @@ import (
 
 // missingError lists the files and images that a build needs but cannot download.
 type missingError struct {
-	refs  []string // URLs and image references
-	cause error    // error of the first ref
-	// unreachable is set when upstream could not be reached at all.
-	unreachable bool
+	refs    []string // URLs and image references
+	cause   error    // error of the first ref
+	offline bool     // set if every error is download.ErrOffline
+	all     bool     // set if refs has every download of the build
 }
 
 func (e *missingError) Error() string { return e.cause.Error() }
 func (e *missingError) Unwrap() error { return e.cause }
 
-// withFallback runs a build. If a download is unavailable and spec.Source is SourceAuto, it
-// retries with a spec that builds the missing files from source.
+// withFallback runs a build. If upstream is disabled or unreachable and spec.Source is SourceAuto,
+// it retries with a spec that builds the missing files from source.
 func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.Spec, Options) (T, error)) (T, error) {
 	spec = opts.complete(spec)
 	for {
@@ -40,16 +41,33 @@ func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.S
 		if !ok {
 			return out, explainFallback(opts.missing, err)
 		}
+		if !missing.offline {
+			return out, explainMissing(spec, err)
+		}
 		known := len(spec.Unavailable)
 		spec.Unavailable = slices.Compact(slices.Sorted(slices.Values(slices.Concat(spec.Unavailable, missing.refs))))
 		if spec.Source != nodeimage.SourceAuto || len(spec.Unavailable) == known {
 			return out, err
 		}
-		if missing.unreachable {
+		if missing.all {
 			spec.Source, spec.Unavailable = nodeimage.SourceModules, nil
 		}
 		opts.missing = cmp.Or(opts.missing, missing.cause)
 	}
+}
+
+// explainMissing adds the next step to the error for a file that upstream does not serve.
+func explainMissing(spec nodeimage.Spec, err error) error {
+	catalog, loadErr := nodeimage.LoadCatalog()
+	if loadErr != nil {
+		return errors.Join(err, loadErr)
+	}
+	k, _ := catalog.Find(spec.Kubernetes) // the build has found it already
+	if k.Like != "" && errors.Is(err, download.ErrNotFound) {
+		err = fmt.Errorf("%w; check that Kubernetes %s exists", err, k.Version)
+		return failure.With(err, failure.Exit(failure.CodeUsage), failure.Hint("kluster get versions lists the tested versions"))
+	}
+	return failure.With(err, failure.Hint("to compile from source instead, set %s=off", download.UpstreamVariable))
 }
 
 // explainFallback combines the error of a source build (err) with the download error that made the
@@ -128,13 +146,20 @@ func (b *builder) fetch(ctx context.Context, p *parts, reached func()) (err erro
 }
 
 func missingOf(all []string, failed map[string]error) *missingError {
-	e := &missingError{unreachable: true}
+	e := &missingError{offline: true, all: true}
 	for _, ref := range all {
 		err := failed[ref]
-		if err != nil {
-			e.refs, e.cause = append(e.refs, ref), cmp.Or(e.cause, err)
+		if err == nil {
+			e.all = false
+			continue
 		}
-		e.unreachable = e.unreachable && err != nil && !errors.Is(err, download.ErrNotFound)
+		e.refs = append(e.refs, ref)
+		if e.cause == nil {
+			e.cause = err
+		}
+		if !errors.Is(err, download.ErrOffline) {
+			e.offline = false
+		}
 	}
 	return e
 }

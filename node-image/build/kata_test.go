@@ -70,6 +70,10 @@ func TestImageWithKata(t *testing.T) {
 	}
 
 	opts := Options{CacheDir: t.TempDir(), Sandbox: &fakeSandbox{}}
+	// The server has no Debian image, so fill the cache with a build that downloads nothing.
+	if _, _, err := Build(t.Context(), recipe(), opts); err != nil {
+		t.Fatal(err)
+	}
 	img, _, err := Build(t.Context(), recipe("kata"), opts)
 	if err != nil {
 		t.Fatal(err)

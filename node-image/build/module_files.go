@@ -136,7 +136,9 @@ func (b *builder) earlierFiles(g nodeimage.GraphInput, module, pattern string) s
 func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, module, pattern, to string) error {
 	var missing error
 	if g.Tree == nil && len(g.Packages) == 0 {
-		if missing = b.copyFromZip(ctx, g, module, pattern, to); !errors.Is(missing, download.ErrUnavailable) {
+		missing = b.copyFromZip(ctx, g, module, pattern, to)
+		// The go command may have a proxy of its own, and it compiles nothing here.
+		if !errors.Is(missing, download.ErrUnavailable) && !errors.As(missing, new(*download.ConnectError)) {
 			return missing
 		}
 	}

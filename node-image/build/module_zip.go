@@ -14,10 +14,11 @@ import (
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/sumdb/dirhash"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-const publicModuleProxy = "https://proxy.golang.org/"
+const publicModuleProxy = "https://" + download.ModuleProxy + "/"
 
 // copyFromZip downloads a module's zip file, checks it against go.sum and extracts matching files.
 func (b *builder) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path, pattern, to string) error {

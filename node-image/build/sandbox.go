@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
 )
 
 // Sandbox runs commands in a disposable container.
@@ -65,10 +66,25 @@ func (b *builder) runOn(ctx context.Context, layers []*fileLayer, run SandboxRun
 	if b.opts.Sandbox == nil {
 		return errNoSandbox
 	}
-	img, err := plainImage(layers...)
+	img, err := b.sandboxImage(layers...)
 	if err != nil {
 		return err
 	}
 	run.Image, run.Env = img, append(run.Env, "PATH="+nodePath)
 	return b.opts.Sandbox.Run(ctx, run)
+}
+
+// sandboxImage returns an image that names its platform, because the containerd image store unpacks
+// only the images for its own.
+func (b *builder) sandboxImage(layers ...*fileLayer) (v1.Image, error) {
+	img, err := plainImage(layers...)
+	if err != nil {
+		return nil, err
+	}
+	config, err := img.ConfigFile()
+	if err != nil {
+		return nil, err
+	}
+	config.OS, config.Architecture = "linux", b.r.Arch
+	return mutate.ConfigFile(img, config)
 }

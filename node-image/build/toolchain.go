@@ -100,7 +100,7 @@ func selectToolchain(ctx context.Context, goCmd, need string) (Toolchain, error)
 		return Toolchain{}, err
 	}
 	if policy == "local" || strings.HasSuffix(policy, "path") {
-		return Toolchain{}, &ToolchainError{Reason: fmt.Sprintf("%s, and GOTOOLCHAIN=%s forbids downloading a newer toolchain", tooOld, policy)}
+		return Toolchain{}, &ToolchainError{Reason: fmt.Sprintf("%s, and GOTOOLCHAIN=%s forbids downloading a newer toolchain (set GOTOOLCHAIN=auto)", tooOld, policy)}
 	}
 	newest, err := newestGo()
 	return Toolchain{installed, newerGo(need, newest)}, err

@@ -188,3 +188,24 @@ func TestGorootMounts(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+// TestTheGoThatBuildsKlusterBuildsItsDefaultImage matters where GOTOOLCHAIN=local, as it is after
+// actions/setup-go.
+func TestTheGoThatBuildsKlusterBuildsItsDefaultImage(t *testing.T) {
+	own, err := os.ReadFile("../../go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	have, err := requiredGo(nodeimage.GraphInput{ModFile: own})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := nodeimage.Resolve(t.Context(), nodeimage.Spec{Source: nodeimage.SourceRelease}, nodeimage.Env{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	need, err := requiredGo(r.Graphs...)
+	if err != nil || newerGo(have, need) != have {
+		t.Errorf("go.mod allows %s, but the image needs %s: %v", have, need, err)
+	}
+}

@@ -68,7 +68,7 @@ func NewFor(ctx context.Context, engine string) (*Provider, error) {
 func (p *Provider) Abilities() provider.Abilities {
 	return provider.Abilities{
 		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Volumes: p, Builder: p,
-		Credentials: p.credentials, Examine: p.examine, Env: p.endpoint.env(),
+		Credentials: p.credentials, Pull: p.pull, Examine: p.examine, Env: p.endpoint.env(),
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -54,6 +55,7 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 		Rootless:       isRootless(info),
 		MissingCaps:    slices.Clone(missing),
 		ProxyEnv:       p.proxies,
+		PullProxyEnv:   pullProxies(info),
 		HubMirrors:     hubMirrors(info),
 		AddressPools:   addressPools(info.DefaultAddressPools),
 		Prune:          p.traits.command + " image prune",
@@ -92,6 +94,12 @@ func (p *Provider) lowestPort(info system.Info, shared sharing) int {
 	}
 	port, _ := strconv.Atoi(strings.TrimSpace(string(readProc("sys/net/ipv4/ip_unprivileged_port_start"))))
 	return port
+}
+
+func pullProxies(info system.Info) map[string]string {
+	env := map[string]string{"HTTP_PROXY": info.HTTPProxy, "HTTPS_PROXY": info.HTTPSProxy, "NO_PROXY": info.NoProxy}
+	maps.DeleteFunc(env, func(_, value string) bool { return value == "" || strings.Contains(value, "xxxxx@") })
+	return env
 }
 
 func hubMirrors(info system.Info) []string {

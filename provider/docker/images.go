@@ -60,6 +60,19 @@ func byManifest(held image.InspectResponse) bool {
 	return held.Descriptor != nil || held.GraphDriver.Name == "overlayfs"
 }
 
+// pull implements provider.Abilities.Pull.
+func (p *Provider) pull(ctx context.Context, ref string) error {
+	answer, err := p.api.ImagePull(ctx, ref, image.PullOptions{})
+	if err != nil {
+		return fmt.Errorf("pulling image %q: %w", ref, explain(err))
+	}
+	defer answer.Close()
+	if err := loadError(answer); err != nil {
+		return fmt.Errorf("pulling image %q: %w", ref, err)
+	}
+	return nil
+}
+
 // TagImage implements provider.ImageStore.
 func (p *Provider) TagImage(ctx context.Context, ref, name string) error {
 	if err := p.api.ImageTag(ctx, ref, name); err != nil {

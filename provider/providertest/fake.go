@@ -38,6 +38,8 @@ type Provider struct {
 	// Boot, if not nil, returns the text that a node logs when it starts.
 	Boot func(node provider.Node) string
 
+	// Pull is returned as Abilities.Pull.
+	Pull func(ctx context.Context, ref string) error
 	// Auth holds the values that Credentials returns, keyed by registry.
 	Auth map[string]provider.Credentials
 
@@ -146,6 +148,7 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 func (p *Provider) Abilities() provider.Abilities {
 	return provider.Abilities{
 		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, HostCluster: p.HostCluster, Credentials: p.Credentials,
+		Pull:    p.Pull,
 		Volumes: provider.Unable("the in-memory provider does not support shared volumes"),
 	}
 }

@@ -49,8 +49,9 @@ var _ = BeforeSuite(func(ctx SpecContext) { buildRelease(ctx, GinkgoT().TempDir(
 // host is a user's machine: a private, empty engine that can reach only the test bed.
 type host struct {
 	*harness.Room
-	bed *upstream.Bed
-	env []string // environment that points kluster at the test bed
+	bed     *upstream.Bed
+	env     []string // environment that points kluster at the test bed
+	kluster *harness.Kluster
 	// run runs the release binary.
 	run func(ctx context.Context, args ...string) harness.Result
 }
@@ -64,11 +65,16 @@ func newHost(ctx context.Context, parts ...string) *host {
 	h.bed, err = upstream.Open(ctx, GinkgoWriter, parts...)
 	Expect(err).NotTo(HaveOccurred())
 	DeferCleanup(h.bed.Close)
-	h.env = h.bed.Env(h.Serve(ctx, h.bed))
-	k := h.Kluster(release, append(h.env, "HOME="+h.Path("home"), "PATH="+h.Path("empty"))...)
-	k.Kubeconfig = h.kubeconfig()
-	h.run = k.Run
+	h.useEnv(h.bed.Env(h.Serve(ctx, h.bed))...)
 	return h
+}
+
+func (h *host) useEnv(env ...string) {
+	GinkgoHelper()
+	h.env = env
+	h.kluster = h.Kluster(release, append(env, "HOME="+h.Path("home"), "PATH="+h.Path("empty"))...)
+	h.kluster.Kubeconfig = h.kubeconfig()
+	h.run = h.kluster.Run
 }
 
 func (h *host) kubeconfig() string { return h.Path("home/.kube/config") }

@@ -37,18 +37,22 @@ type Client struct {
 	// Login returns the credentials for a registry (host[:port], or "docker.io"). If Login is nil
 	// or fails, the pull is anonymous.
 	Login func(ctx context.Context, registry string) (authn.AuthConfig, error)
+	// Proxies returns the container engine's proxy settings, each keyed by HTTP_PROXY, HTTPS_PROXY
+	// and NO_PROXY. They are tried when a connection fails. Proxies may be nil.
+	Proxies func(ctx context.Context) []map[string]string
 	// HTTP provides the transport. The default honors HTTPS_PROXY and NO_PROXY.
 	HTTP *http.Client
 
 	timing      timing
 	once        sync.Once
 	slots       chan struct{}
-	unreachable sync.Map // scheme://host -> error
+	unreachable sync.Map // scheme://host -> *ConnectError
+	routes      sync.Map // scheme://host -> http.RoundTripper, if it needs one of Proxies
 	logins      sync.Map // registry -> func() authn.Authenticator
 	sessions    sync.Map // repository URL -> http.RoundTripper
 }
 
-// FromEnv returns a Client that is configured by KLUSTER_OFFLINE and KLUSTER_UPSTREAM.
+// FromEnv returns a Client that is configured by KLUSTER_OFFLINE, KLUSTER_UPSTREAM and GOPROXY.
 func FromEnv(lookup func(string) (string, bool)) (*Client, error) {
 	c := &Client{}
 	var err error
@@ -61,6 +65,8 @@ func FromEnv(lookup func(string) (string, bool)) (*Client, error) {
 	if c.Upstream, err = ParseUpstream(value); err != nil {
 		return nil, err
 	}
+	goProxy, _ := lookup("GOPROXY")
+	c.Upstream.goProxy = firstGoProxy(goProxy)
 	return c, nil
 }
 
@@ -75,17 +81,21 @@ func (c *Client) Disabled() string {
 	return ""
 }
 
-// begin initializes the Client on first use. If downloads are disabled, it returns an error that
-// names the requested file or image.
-func (c *Client) begin(what string) error {
+func (c *Client) init() {
 	c.once.Do(func() {
 		c.slots = make(chan struct{}, parallel)
 		if c.timing == (timing{}) {
 			c.timing = defaultTiming
 		}
 	})
+}
+
+// begin initializes the Client on first use. If downloads are disabled, it returns an error that
+// names the requested file or image.
+func (c *Client) begin(what string) error {
+	c.init()
 	if reason := c.Disabled(); reason != "" {
-		return unavailable{error: fmt.Errorf("cannot download %s: %s", what, reason)}
+		return unavailable{error: fmt.Errorf("cannot download %s: %s", what, reason), kind: ErrOffline}
 	}
 	return nil
 }

@@ -6,10 +6,12 @@ import (
 )
 
 var (
-	// ErrUnavailable means that an artifact cannot be downloaded, so the caller may compile it
-	// instead. The possible causes are disabled downloads, a failed connection, denied access and a
-	// missing artifact.
+	// ErrUnavailable means that trying again is unlikely to help: the server does not have the
+	// artifact or denies access, or the error is ErrOffline.
 	ErrUnavailable = errors.New("not available from upstream")
+	// ErrOffline means that downloads are disabled or that no upstream host answers. Only then may
+	// the caller compile an artifact that the user expects to be downloaded.
+	ErrOffline = errors.New("upstream is unreachable")
 	// ErrNotFound means that the server returned HTTP 404 or 410. Such errors also match
 	// ErrUnavailable.
 	ErrNotFound = errors.New("not found upstream")
@@ -18,13 +20,13 @@ var (
 // unavailable makes an error match ErrUnavailable without changing its message.
 type unavailable struct {
 	error
-	notFound bool
+	kind error // ErrOffline, ErrNotFound or nil
 }
 
 func (e unavailable) Unwrap() error { return e.error }
 
 func (e unavailable) Is(target error) bool {
-	return target == ErrUnavailable || e.notFound && target == ErrNotFound
+	return target == ErrUnavailable || target == e.kind
 }
 
 // NetworkError is a failed request to a server.

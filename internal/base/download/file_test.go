@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -224,43 +223,6 @@ func TestStatuses(t *testing.T) {
 type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
-
-func closedServer() string {
-	server := httptest.NewServer(nil)
-	server.Close()
-	return server.URL
-}
-
-func TestUnreachableHostIsTriedOnce(t *testing.T) {
-	untrusted := httptest.NewTLSServer(nil)
-	defer untrusted.Close()
-	denying := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
-	for name, tc := range map[string]struct{ upstream, proxy string }{
-		"refused":       {upstream: closedServer()},
-		"TLS":           {upstream: untrusted.URL},
-		"proxy is down": {proxy: closedServer()},
-		"proxy denies":  {proxy: denying},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inner, attempts := &http.Transport{}, 0
-			if tc.proxy != "" {
-				inner.Proxy = http.ProxyURL(must(url.Parse(tc.proxy)))
-			}
-			c := client(tc.upstream)
-			c.HTTP = &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
-				attempts++
-				return inner.RoundTrip(r)
-			})}
-			for range 2 {
-				_, err := c.Text(t.Context(), fileURL)
-				wantError(t, err, "cannot connect to", true)
-			}
-			if attempts != 1 {
-				t.Errorf("%d attempts, want 1", attempts)
-			}
-		})
-	}
-}
 
 func TestRedirectToHTTPIsRefused(t *testing.T) {
 	bed, path := startWithFile(t)

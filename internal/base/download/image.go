@@ -3,7 +3,9 @@ package download
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -48,11 +50,20 @@ func (c *Client) Image(ctx context.Context, ref string, pin digest.Digest, arch 
 		}
 		id = pin.String()
 	}
-	err = c.eachRepository(ctx, parsed.Context(), func(r repository) (err error) {
+	get := func(r repository) (err error) {
 		image, err = r.image(ctx, ref, id, pin, arch)
 		return err
-	})
-	return image, err
+	}
+	err = c.eachRepository(ctx, parsed.Context(), get)
+	if pin == "" || !errors.Is(err, statusError(http.StatusTooManyRequests)) {
+		return image, err
+	}
+	// The pin makes any server safe. Docker Hub counts only manifests, so the layers still come
+	// from there.
+	if cache, ok := c.hubCache(parsed.Context()); ok && get(cache) == nil {
+		return image, nil
+	}
+	return Image{}, err
 }
 
 // Blob is like File, but downloads one layer of an image to path.

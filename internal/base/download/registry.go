@@ -19,7 +19,7 @@ type repository struct {
 	c        *Client
 	server   *url.URL // its path is prepended to the repository name
 	name     string
-	optional bool // one of the container engine's Docker Hub mirrors
+	optional bool // a Docker Hub mirror or cache, which is tried once
 }
 
 // eachRepository tries each server that may have an image, until one succeeds.
@@ -45,6 +45,22 @@ func (c *Client) eachRepository(ctx context.Context, image name.Repository, try 
 		}
 	}
 	return try(repository{c: c, server: origin, name: repo})
+}
+
+// hubCacheHost is Google's public cache of Docker Hub.
+const hubCacheHost = "mirror.gcr.io"
+
+// hubCache returns a Docker Hub repository's copy in a public cache. It returns false for other
+// registries, and if the user chose a mirror for Docker Hub.
+func (c *Client) hubCache(image name.Repository) (repository, bool) {
+	if canonicalHost(image.RegistryStr()) != dockerHub || c.Upstream.mirrors[dockerHub] != nil {
+		return repository{}, false
+	}
+	server := c.Upstream.mirror(hubCacheHost)
+	if server == nil {
+		server = &url.URL{Scheme: "https", Host: hubCacheHost}
+	}
+	return repository{c: c, server: server, name: image.RepositoryStr(), optional: true}, true
 }
 
 // path returns the repository's name on its server.

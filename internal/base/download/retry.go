@@ -67,6 +67,9 @@ func (c *Client) retry(ctx context.Context, from source, attempt func(advanced f
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if failed, ok := errors.AsType[*ConnectError](err); ok {
+			return c.describeConnect(ctx, from, failed)
+		}
 		t, ok := errors.AsType[*transient](err)
 		if !ok || retries == maxRetries || from.noRetries {
 			return from.describe(err)
@@ -82,6 +85,18 @@ func (c *Client) retry(ctx context.Context, from source, attempt func(advanced f
 	}
 }
 
+// describeConnect returns the error for a server that the transport gave up connecting to.
+func (c *Client) describeConnect(ctx context.Context, from source, failed *ConnectError) error {
+	if !from.noRetries && c.isOffline(ctx, failed) {
+		return &NetworkError{What: from.name, Err: unavailable{error: failed, kind: ErrOffline}}
+	}
+	hint := "try again; if the host needs a proxy, set HTTPS_PROXY"
+	if failed.untrusted() {
+		hint = "if a proxy inspects TLS connections, add its CA to the host's trusted certificates"
+	}
+	return failure.With(&NetworkError{What: from.name, Err: failed}, failure.Hint("%s", hint))
+}
+
 // describe turns the error of the last attempt into one line with a hint.
 func (s source) describe(err error) error {
 	var (
@@ -94,7 +109,8 @@ func (s source) describe(err error) error {
 	case errors.As(err, new(*ChecksumError)):
 		return failure.With(err, failure.Hint("try again; if the error persists, check your proxy or mirror"))
 	case errors.As(err, &t):
-		if err = t.error; t.status == http.StatusTooManyRequests && s.dockerHub {
+		err = t.error
+		if t.status == http.StatusTooManyRequests && s.dockerHub {
 			return failure.With(&NetworkError{What: s.name, Err: err}, failure.Hint("run `docker login` to raise Docker Hub's rate limit"))
 		}
 	case errors.As(err, &missing):

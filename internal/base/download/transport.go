@@ -1,76 +1,35 @@
 package download
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptrace"
-	"sync/atomic"
 	"time"
 )
 
-const (
-	connectTimeout = 10 * time.Second
-	maxRedirects   = 10
-)
+const maxRedirects = 10
 
 var errTruncated = errors.New("the server closed the connection early")
 
-// defaultTransport uses HTTP/1.1, so that a retry after a stall gets a new connection.
-var defaultTransport = &http.Transport{
-	Proxy:               http.ProxyFromEnvironment,
-	DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
-	TLSHandshakeTimeout: connectTimeout,
-	MaxIdleConnsPerHost: parallel,
-	IdleConnTimeout:     30 * time.Second,
-}
-
-// guard wraps the transport of every request, including registry token requests. It detects stalls,
-// checks redirects and classifies failures for retry.
+// guard wraps the transport of every request, including registry token requests. It checks
+// redirects and classifies failures for retry.
 type guard struct{ c *Client }
 
 func (g guard) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err := checkRedirect(req); err != nil {
 		return nil, err
 	}
-	server := req.URL.Scheme + "://" + req.URL.Host
-	if err, known := g.c.unreachable.Load(server); known {
-		return nil, err.(error)
-	}
-	var connected atomic.Bool
-	w := watch(req.Context(), g.c.timing.stall)
-	resp, err := g.inner().RoundTrip(req.WithContext(httptrace.WithClientTrace(w.ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { connected.Store(false) },
-		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
-	})))
+	resp, err := g.c.Transport().RoundTrip(req)
 	if err != nil {
-		defer w.stop()
-		if connected.Load() || req.Context().Err() != nil {
-			return nil, &transient{error: w.explain(err)}
-		}
-		// No connection was established: the DNS lookup, dial, proxy or TLS handshake failed.
-		err = unavailable{error: fmt.Errorf("cannot connect to %s: %w", req.URL.Host, w.explain(err))}
-		g.c.unreachable.Store(server, err)
 		return nil, err
 	}
-	w.timer.Reset(w.limit)
-	resp.Body = &watchedBody{resp.Body, w}
 	if code := resp.StatusCode; code == http.StatusRequestTimeout || code == http.StatusTooManyRequests || code >= 500 {
 		resp.Body.Close()
 		return nil, &transient{error: statusError(code), status: code, after: retryAfter(resp.Header.Get("Retry-After"))}
 	}
 	return resp, nil
-}
-
-func (g guard) inner() http.RoundTripper {
-	if g.c.HTTP == nil {
-		return defaultTransport
-	}
-	return cmp.Or(g.c.HTTP.Transport, http.DefaultTransport)
 }
 
 func checkRedirect(req *http.Request) error {
@@ -110,7 +69,7 @@ func statusError(code int) error {
 	err := StatusError(fmt.Sprintf("%d %s", code, http.StatusText(code)))
 	switch code {
 	case http.StatusNotFound, http.StatusGone:
-		return unavailable{error: err, notFound: true}
+		return unavailable{error: err, kind: ErrNotFound}
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:
 		return unavailable{error: err}
 	}

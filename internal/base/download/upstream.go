@@ -12,10 +12,14 @@ import (
 // dockerHub is the host name that identifies Docker Hub in KLUSTER_UPSTREAM and Client.Login.
 const dockerHub = "docker.io"
 
+// ModuleProxy is the public Go module proxy. GOPROXY replaces it.
+const ModuleProxy = "proxy.golang.org"
+
 // Upstream holds the mirrors listed in KLUSTER_UPSTREAM. The zero value uses no mirrors.
 type Upstream struct {
 	off     bool
 	mirrors map[string]*url.URL // by host; "" is the mirror of all other hosts
+	goProxy *url.URL
 }
 
 // ParseUpstream parses a KLUSTER_UPSTREAM value: "", "off", or a comma-separated list of HOST=URL
@@ -69,6 +73,18 @@ func parseServer(address string) (*url.URL, error) {
 	return u, nil
 }
 
+// firstGoProxy returns the first entry of a GOPROXY list, or nil if that is not a server.
+func firstGoProxy(list string) *url.URL {
+	if end := strings.IndexAny(list, ",|"); end >= 0 {
+		list = list[:end]
+	}
+	proxy, err := parseServer(list)
+	if err != nil {
+		return nil
+	}
+	return proxy
+}
+
 func canonicalHost(host string) string {
 	host = strings.ToLower(host)
 	if host == "index.docker.io" || host == "registry-1.docker.io" {
@@ -87,6 +103,9 @@ func (u Upstream) mirror(host string) *url.URL {
 		below := *m
 		below.Path, below.RawPath = m.Path+"/"+host, ""
 		return &below
+	}
+	if host == ModuleProxy {
+		return u.goProxy
 	}
 	return nil
 }

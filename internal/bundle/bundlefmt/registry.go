@@ -25,6 +25,8 @@ type Registry struct {
 	repo name.Repository
 	// Login holds the user's credentials for Host. The zero value is anonymous.
 	Login provider.Credentials
+	// Transport sends the requests for manifests.
+	Transport http.RoundTripper
 	// Fetch downloads a blob from the repository. Set it before calling Image or Output.
 	Fetch func(ctx context.Context, blob v1.Hash) (io.ReadCloser, error)
 
@@ -37,10 +39,13 @@ func NewRegistry(repository string) (*Registry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("repository %q: %w", repository, err)
 	}
-	return &Registry{repo: repo}, nil
+	return &Registry{repo: repo, Transport: remote.DefaultTransport}, nil
 }
 
 func (r *Registry) String() string { return r.repo.Name() }
+
+// Ref returns the reference of a node image in the repository.
+func (r *Registry) Ref(image string) string { return r.String() + ":" + tagOf(image) }
 
 // Host returns the registry's host name, such as "ghcr.io".
 func (r *Registry) Host() string { return r.repo.RegistryStr() }
@@ -54,11 +59,11 @@ func (r *Registry) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.URL.Host == r.Host() && strings.Contains(req.URL.Path, "/manifests/") {
 		r.scheme.Store(&req.URL.Scheme)
 	}
-	return remote.DefaultTransport.RoundTrip(req)
+	return r.Transport.RoundTrip(req)
 }
 
 // manifestTimeout limits a manifest request, in case the registry connects but never responds.
-const manifestTimeout = 30 * time.Second
+const manifestTimeout = 50 * time.Second
 
 // tagOf returns the tag of an image reference. A name without a colon is returned unchanged.
 func tagOf(ref string) string { return ref[strings.LastIndexByte(ref, ':')+1:] }
@@ -99,7 +104,7 @@ func (r *Registry) Output(ctx context.Context, output string) (out Output, ok bo
 func (r *Registry) manifest(ctx context.Context, ref string) (*v1.Manifest, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, manifestTimeout)
 	defer cancel()
-	d, err := remote.Get(r.repo.Tag(tagOf(ref)), append(r.options(ctx), remote.WithTransport(r))...)
+	d, err := r.get(ctx, ref)
 	if provider.NotPublished(err, r.Login == provider.Credentials{}) {
 		return nil, nil, nil
 	}
@@ -108,6 +113,22 @@ func (r *Registry) manifest(ctx context.Context, ref string) (*v1.Manifest, []by
 	}
 	m, err := v1.ParseManifest(bytes.NewReader(d.Manifest))
 	return m, d.Manifest, err
+}
+
+// get requests a manifest. If the registry refuses the login, get tries without it, so that an
+// expired login does not hide a public image.
+func (r *Registry) get(ctx context.Context, ref string) (*remote.Descriptor, error) {
+	tag := r.repo.Tag(tagOf(ref))
+	d, err := remote.Get(tag, append(r.options(ctx), remote.WithTransport(r))...)
+	refused := provider.NotPublished(err, true) && !provider.NotPublished(err, false)
+	if !refused || r.Login == (provider.Credentials{}) {
+		return d, err
+	}
+	d, anonymousErr := remote.Get(tag, remote.WithContext(ctx), remote.WithTransport(r))
+	if anonymousErr == nil || provider.NotPublished(anonymousErr, false) {
+		return d, anonymousErr
+	}
+	return nil, err
 }
 
 func (r *Registry) blobs(ctx context.Context) blobOpener {

@@ -58,7 +58,7 @@ func (a *App) Begin(ctx context.Context) {
 	a.display = status.New(a.Screen())
 	slog.SetDefault(a.display.Logger(level))
 	a.ctx = ctx
-	a.labels = kubeversion.Upstream(ctx)
+	a.labels = kubeversion.Upstream(ctx, setup.Proxies(a.Connect))
 	a.restoreOutput = a.RedirectMessages(func(text string) { a.display.Note("%s", text) })
 }
 

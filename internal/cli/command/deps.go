@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/netip"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -25,6 +26,8 @@ type Deps struct {
 	// RaiseInotify raises the host's inotify limits if they are too low, and reports the change to
 	// w. If nil, the limits are left unchanged.
 	RaiseInotify func(w io.Writer) error
+	// Reach tests the connections to upstream's hosts. If nil, doctor contacts none.
+	Reach func(c *download.Client, ctx context.Context, hosts []string) []error
 	// CacheDir returns kluster's cache directory.
 	CacheDir func() (string, error)
 	// LookupEnv defaults to os.LookupEnv.

@@ -129,9 +129,7 @@ func (r *request) find(ctx context.Context, sources []imageSource, use func(cont
 			break
 		}
 		if f != nil && last == nil {
-			if f.otherRelease {
-				r.Reporter.Note("using node image %s, built by another kluster release; to update it, run: kluster build node-image", f.ref)
-			}
+			r.noteSubstitute(f)
 			return f, nil
 		}
 	}
@@ -139,6 +137,18 @@ func (r *request) find(ctx context.Context, sources []imageSource, use func(cont
 		last = unavailableError{failure.New("no matching node image found", failure.Hint("omit --image-from, or choose another source: %s", strings.Join(Sources(), ", ")))}
 	}
 	return nil, last
+}
+
+// noteSubstitute tells the user if the image is not the one that a download would give.
+func (r *request) noteSubstitute(f *found) {
+	compiled := f.ref != r.plainRefs[0]
+	if f.otherRelease {
+		compiled = f.otherCompiled
+		r.Reporter.Note("using node image %s, built by another kluster release; to update it, run: kluster build node-image", f.ref)
+	}
+	if compiled && r.spec.Source == nodeimage.SourceAuto && r.opts.Downloads.Disabled() == "" {
+		r.Reporter.Note("node image %s has components that were compiled from source; to download upstream's, use --image-from release", f.ref)
+	}
 }
 
 // unavailableError reports that none of the allowed sources has the requested version. Callers may
@@ -185,7 +195,7 @@ func (r *request) findPublished(ctx context.Context) (*found, error) {
 	if r.opts.Offline || r.spec.Source != nodeimage.SourceAuto {
 		return nil, nil
 	}
-	registry, err := openRepository(ctx, r.Env, r.step)
+	registry, err := openRepository(ctx, r.Env, r.opts.Downloads, r.step)
 	if registry == nil || err != nil {
 		return nil, err
 	}
@@ -198,10 +208,14 @@ func (r *request) findPublished(ctx context.Context) (*found, error) {
 		if ok {
 			return &found{ref: ref, content: img, registry: registry, release: release}, nil
 		}
-		if err != nil {
-			release()
-			return nil, err
+		if err == nil {
+			continue
 		}
+		release()
+		if errors.As(err, new(*download.ConnectError)) && r.pullByEngine(ctx, registry, ref) == nil {
+			return &found{ref: ref}, nil
+		}
+		return nil, err
 	}
 	release()
 	return nil, nil
@@ -242,7 +256,16 @@ func (r *request) findCompatible(ctx context.Context) (*found, error) {
 	ref := slices.MaxFunc(slices.Sorted(maps.Keys(matches)), func(a, b string) int {
 		return cmp.Or(matches[a].Created.Compare(matches[b].Created), cmp.Compare(a, b))
 	})
-	return &found{ref: ref, otherRelease: true}, nil
+	manifest, err := ManifestOf(matches[ref])
+	return &found{ref: ref, otherRelease: true, otherCompiled: hasCompiled(manifest)}, err
+}
+
+// hasCompiled reports whether an image has compiled components in place of upstream's.
+func hasCompiled(m nodespec.Manifest) bool {
+	compiledKubelet := func(c nodespec.ComponentRecord) bool {
+		return c.Name == "kubelet" && strings.HasPrefix(c.Source, "module ")
+	}
+	return len(m.Unavailable) > 0 || slices.ContainsFunc(m.Components, compiledKubelet)
 }
 
 // hasCustom reports whether an image contains user-supplied binaries.

@@ -103,6 +103,32 @@ func TestEveryKindOfOwnImageIsFoundAndKept(t *testing.T) {
 	}
 }
 
+func TestACompiledImageDoesNotSilentlyReplaceADownload(t *testing.T) {
+	for name, tc := range map[string]struct {
+		held     Options
+		upstream string
+		noted    bool
+	}{
+		"downloaded":    {held: Options{Source: nodeimage.SourceRelease}},
+		"compiled":      {held: Options{Source: nodeimage.SourceModules}, noted: true},
+		"mixed":         {held: Options{Source: nodeimage.SourceAuto, Unavailable: []string{"quay.io/metallb/speaker:v0.16.2"}}, noted: true},
+		"downloads off": {held: Options{Source: nodeimage.SourceModules}, upstream: "off"},
+	} {
+		f := newFinder(t)
+		f.env[download.UpstreamVariable] = tc.upstream
+		var notes strings.Builder
+		f.Reporter = status.New(status.Options{Out: &notes})
+		ref, img, _ := f.image(tc.held)
+		f.hold(ref, img)
+		if _, err := Find(t.Context(), f.Env, Options{}, "engine", status.Discard); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(notes.String(), "--image-from release") != tc.noted {
+			t.Errorf("%s: the notes are %q", name, notes.String())
+		}
+	}
+}
+
 func TestImageFromIsStrict(t *testing.T) {
 	f := newFinder(t)
 	ref, img, _ := f.image(Options{Source: nodeimage.SourceModules})

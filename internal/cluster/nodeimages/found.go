@@ -13,9 +13,10 @@ import (
 // found is the result of a search for a node image. The image may still need to be loaded into the
 // container engine. The caller must close the result, either directly or through loadImage.
 type found struct {
-	ref          string
-	otherRelease bool     // built by another kluster release
-	content      v1.Image // nil if the image is already in the container engine
+	ref           string
+	otherRelease  bool     // built by another kluster release
+	otherCompiled bool     // built by another kluster release, with compiled components
+	content       v1.Image // nil if the image is already in the container engine
 	// registry is the repository that the image content is read from, or nil if it is read from the
 	// cache.
 	registry *repository

@@ -27,7 +27,7 @@ type Options = nodeimage.Spec
 
 // BuildOptions returns the options that all builds share. With these options, a build looks for
 // each artifact in the cache, then in the repository of published images, and then upstream. It
-// compiles the artifact only as a last resort.
+// compiles the artifact only if upstream is disabled or unreachable.
 func BuildOptions(ctx context.Context, env *cluster.Env, step status.Step) (build.Options, error) {
 	opts := build.Options{CacheDir: env.CacheDir, Sandbox: Sandbox{env.Provider}, Progress: &buildLine{step: step}, Reporter: step, Source: nodeimage.SourceAuto}
 	host, err := env.Provider.Host(ctx)
@@ -38,10 +38,11 @@ func BuildOptions(ctx context.Context, env *cluster.Env, step status.Step) (buil
 		return opts, err
 	}
 	opts.Downloads.HubMirrors, opts.Downloads.Login = host.HubMirrors, registryLogin(env)
+	opts.Downloads.Proxies = func(context.Context) []map[string]string { return host.Proxies() }
 	opts.Arch, opts.Offline = host.Arch, opts.Downloads.Offline
 	if !opts.Offline {
 		opts.Published = func(ctx context.Context, name, dir string) (bool, error) {
-			return publishedOutput(ctx, env, name, dir, step)
+			return publishedOutput(ctx, env, opts.Downloads, name, dir, step)
 		}
 	}
 	opts.Pins, err = loadPins(env)

@@ -2,7 +2,9 @@ package nodeimages
 
 import (
 	"context"
+	"errors"
 	"io"
+	"log/slog"
 	"os"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -18,21 +20,28 @@ import (
 // repository holds published node images and build outputs.
 type repository struct {
 	*bundlefmt.Registry
-	env *cluster.Env
-	to  status.Reporter
+	env      *cluster.Env
+	upstream *download.Client
+	to       status.Reporter
 }
 
 // openRepository opens the repository of published images, or returns nil if none is configured.
 // The caller must keep the cache locked with cache.UseCache while reading from the repository.
-func openRepository(ctx context.Context, env *cluster.Env, to status.Reporter) (*repository, error) {
+func openRepository(ctx context.Context, env *cluster.Env, upstream *download.Client, to status.Reporter) (*repository, error) {
 	if env.Repository == "" {
 		return nil, nil
 	}
-	registry, err := RegistryAt(ctx, env, env.Repository)
+	registry, err := bundlefmt.NewRegistry(env.Repository)
 	if err != nil {
 		return nil, err
 	}
-	r := &repository{registry, env, to}
+	// A missing credential helper must not block a public image.
+	registry.Login, err = env.Provider.Abilities().Credentials(ctx, registry.Host())
+	if err != nil {
+		slog.Debug("pulling without credentials", "error", err)
+	}
+	registry.Transport = upstream.Transport()
+	r := &repository{registry, env, upstream, to}
 	r.Fetch = func(ctx context.Context, blob v1.Hash) (io.ReadCloser, error) {
 		files, err := r.download(ctx, []v1.Descriptor{{Digest: blob}})
 		if err != nil {
@@ -46,7 +55,7 @@ func openRepository(ctx context.Context, env *cluster.Env, to status.Reporter) (
 // download fetches blobs into the cache. It ignores KLUSTER_UPSTREAM, because the user chose this
 // registry explicitly.
 func (r *repository) download(ctx context.Context, blobs []v1.Descriptor) ([]string, error) {
-	client := &download.Client{Login: registryLogin(r.env)}
+	client := &download.Client{Login: r.upstream.Login, Proxies: r.upstream.Proxies}
 	if r.Host() != name.DefaultRegistry {
 		var err error
 		if client.Upstream, err = download.ParseUpstream(r.Host() + "=" + r.URL()); err != nil {
@@ -65,6 +74,25 @@ func (r *repository) prefetch(ctx context.Context, img v1.Image) error {
 	return err
 }
 
+// pullByEngine has the container engine pull a published image. The engine may have a route that
+// kluster lacks, such as the system proxy of macOS.
+func (r *request) pullByEngine(ctx context.Context, from *repository, ref string) (err error) {
+	pull := r.Provider.Abilities().Pull
+	if pull == nil {
+		return errors.ErrUnsupported
+	}
+	published := from.Ref(ref)
+	step := r.step.Step("pulling with the container engine", 0)
+	defer func() { step.End(err) }()
+	if err := pull(ctx, published); err != nil {
+		return err
+	}
+	if err := r.ImageStore().TagImage(ctx, published, ref); err != nil {
+		return err
+	}
+	return r.ImageStore().RemoveImage(ctx, published)
+}
+
 // RegistryAt opens a repository with the user's credentials for its registry.
 func RegistryAt(ctx context.Context, env *cluster.Env, repository string) (*bundlefmt.Registry, error) {
 	registry, err := bundlefmt.NewRegistry(repository)
@@ -78,8 +106,8 @@ func RegistryAt(ctx context.Context, env *cluster.Env, repository string) (*bund
 }
 
 // publishedOutput unpacks a published build output into dir, if the registry has it.
-func publishedOutput(ctx context.Context, env *cluster.Env, name, dir string, to status.Reporter) (found bool, err error) {
-	registry, err := openRepository(ctx, env, to)
+func publishedOutput(ctx context.Context, env *cluster.Env, upstream *download.Client, name, dir string, to status.Reporter) (found bool, err error) {
+	registry, err := openRepository(ctx, env, upstream, to)
 	if registry == nil || err != nil {
 		return false, err
 	}

@@ -65,22 +65,23 @@ func Resolve(request string, rows []string, lookup Lookup) (string, error) {
 
 // Upstream returns a Lookup that reads the version markers on dl.k8s.io, as kubeadm does. The
 // Lookup caches its results, so a label resolves to the same version throughout a command. It is
-// not safe for concurrent use.
-func Upstream(ctx context.Context) Lookup {
+// not safe for concurrent use. For proxies, see download.Client.Proxies.
+func Upstream(ctx context.Context, proxies func(context.Context) []map[string]string) Lookup {
 	seen := map[string]string{}
 	return func(label string) (version string, err error) {
 		if seen[label] == "" {
-			seen[label], err = readMarker(ctx, label)
+			seen[label], err = readMarker(ctx, label, proxies)
 		}
 		return seen[label], err
 	}
 }
 
-func readMarker(ctx context.Context, label string) (string, error) {
+func readMarker(ctx context.Context, label string, proxies func(context.Context) []map[string]string) (string, error) {
 	client, err := download.FromEnv(os.LookupEnv)
 	if err != nil {
 		return "", err
 	}
+	client.Proxies = proxies
 	url := "https://dl.k8s.io/release/" + label + ".txt"
 	if strings.HasPrefix(label, "ci/") {
 		url = "https://dl.k8s.io/" + label + ".txt"

@@ -63,7 +63,7 @@ func TestResolve(t *testing.T) {
 		{"ci/latest-1.36", "v1.36.9-12+0123456789abcd", 1},
 	} {
 		requests.Store(0)
-		lookup := Upstream(t.Context())
+		lookup := Upstream(t.Context(), nil)
 		for range 2 {
 			if got, err := Resolve(tc.request, rows, lookup); got != tc.want || err != nil {
 				t.Errorf("%s: got %q, %v; want %s", tc.request, got, err, tc.want)
@@ -92,7 +92,7 @@ func TestResolveErrors(t *testing.T) {
 		{"stable/../x", "is not a Kubernetes version", failure.CodeUsage},
 		{"stable-1.29", `contains "<html>"`, failure.CodeFailed},
 	} {
-		_, err := Resolve(tc.request, rows, Upstream(t.Context()))
+		_, err := Resolve(tc.request, rows, Upstream(t.Context(), nil))
 		if err == nil || !strings.Contains(err.Error(), tc.want) || failure.Code(err) != tc.code {
 			t.Errorf("%s: got %v with status %d, want %q with %d", tc.request, err, failure.Code(err), tc.want, tc.code)
 		}
@@ -101,7 +101,7 @@ func TestResolveErrors(t *testing.T) {
 
 func TestResolveOffline(t *testing.T) {
 	requests := serveMarkers(t)
-	lookup := Upstream(t.Context())
+	lookup := Upstream(t.Context(), nil)
 	t.Setenv(download.OfflineVariable, "1")
 	if _, err := Resolve("stable", rows, lookup); !errors.Is(err, download.ErrUnavailable) || requests.Load() != 0 {
 		t.Errorf("got %v after %d requests", err, requests.Load())

@@ -48,6 +48,10 @@ type Host struct {
 	LookPath func(name string) (string, error)
 	// LookupEnv looks up the environment variables that configure downloads.
 	LookupEnv func(name string) (string, bool)
+	// Reach connects to hosts as (*download.Client).Reach does. If it is nil, no host is contacted.
+	Reach func(c *download.Client, ctx context.Context, hosts []string) []error
+	// Images is the repository of published node images, or "".
+	Images string
 	// Toolchain returns the Go toolchain that a node image build would use.
 	Toolchain func(ctx context.Context, offline bool) (build.Toolchain, error)
 	// Carries reports whether kluster embeds prebuilt binaries, such as kluster-node, for arch.
@@ -96,6 +100,7 @@ var checks = []struct {
 	{"subnets", true, (*examination).subnets},
 	{"downloads", false, (*examination).downloadSettings},
 	{"proxy", false, (*examination).proxy},
+	{"upstream hosts", false, (*examination).upstreamHosts},
 	{"go toolchain", false, (*examination).goToolchain},
 	{"mmdebstrap", false, (*examination).mmdebstrap},
 }
@@ -166,5 +171,6 @@ func examine(ctx context.Context, host Host) *examination {
 	if e.engine, e.err = host.Connect(ctx); e.err == nil {
 		e.info, e.err = e.engine.Host(ctx)
 	}
+	e.downloads.Proxies = func(context.Context) []map[string]string { return e.info.Proxies() }
 	return e
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/setup/doctor"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -104,6 +105,28 @@ func bad(checks []doctor.Check) []string {
 }
 
 func (m *machine) noTools() { m.programs, m.goErr = nil, &build.ToolchainError{Reason: "not found"} }
+
+func TestUpstreamHosts(t *testing.T) {
+	for offline, want := range map[string][]string{"": {"warn upstream hosts: no answer from github.com, registry.example"}, "1": nil} {
+		m := goodMachine()
+		m.env = map[string]string{download.OfflineVariable: offline}
+		host := m.host()
+		host.Images = "registry.example/node"
+		host.Reach = func(_ *download.Client, _ context.Context, hosts []string) []error {
+			results := make([]error, len(hosts))
+			for i, name := range hosts {
+				if name == "github.com" || name == "registry.example" {
+					results[i] = errors.New("connection refused")
+				}
+			}
+			return results
+		}
+		checks, err := doctor.Examine(t.Context(), host)
+		if err != nil || !slices.Equal(bad(checks), want) {
+			t.Errorf("offline %q: got %q, %v", offline, bad(checks), err)
+		}
+	}
+}
 
 func TestReportedSettings(t *testing.T) {
 	for _, test := range []struct{ name, value, check, want string }{

@@ -3,7 +3,9 @@ package doctor
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/download"
@@ -37,6 +39,30 @@ func (e *examination) proxy(context.Context) finding {
 		}
 	}
 	return ok("%s", cmp.Or(strings.Join(set, " "), "none"))
+}
+
+// upstreamHosts connects to the hosts that the first create downloads from.
+func (e *examination) upstreamHosts(ctx context.Context) finding {
+	if e.host.Reach == nil || e.downloadsErr != nil || e.downloads.Disabled() != "" {
+		return ok("not contacted")
+	}
+	hosts := slices.Concat(download.Hosts, []string{"deb.debian.org", download.ModuleProxy})
+	if registry, _, found := strings.Cut(e.host.Images, "/"); found && e.getenv(download.UpstreamVariable) == "" {
+		hosts = append(hosts, registry)
+	}
+	var unreachable []string
+	var cause error
+	for i, err := range e.host.Reach(e.downloads, ctx, hosts) {
+		if err != nil {
+			unreachable = append(unreachable, hosts[i])
+			cause = err
+		}
+	}
+	if cause == nil {
+		return ok("all %d answer", len(hosts))
+	}
+	advice := fmt.Sprintf("%v; allow these hosts, or set HTTPS_PROXY or %s", cause, download.UpstreamVariable)
+	return finding{Warn, "no answer from " + strings.Join(unreachable, ", "), advice}
 }
 
 // buildsFromSource reports whether node images must be built from source. That is the case if

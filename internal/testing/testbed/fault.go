@@ -24,10 +24,20 @@ const (
 	NotFound    Kind = "404"
 )
 
-// Kinds lists every Kind.
+// Kinds of fault that only a Proxy applies.
+const (
+	Refuse    Kind = "refuse"    // refuses the connection
+	Handshake Kind = "handshake" // closes the connection before the TLS handshake
+)
+
+// Kinds lists every Kind that affects a request.
 var Kinds = []Kind{Stall, Truncate, Corrupt, Redirect, RateLimit, Unavailable, NotFound}
 
 func (k Kind) inBody() bool { return k == Stall || k == Truncate || k == Corrupt }
+
+func (k Kind) inConnection() bool { return k == Refuse || k == Handshake }
+
+func (k Kind) inStatus() bool { return !k.inBody() && !k.inConnection() }
 
 // Always is the value of Fault.Count for a fault that never expires.
 const Always = -1
@@ -78,13 +88,13 @@ func (s *Server) Heal() (left []Fault) {
 	return left
 }
 
-// take finds a fault that matches the request, decrements its count and returns its kind. It
-// returns "" if no fault matches.
-func (s *Server) take(r *http.Request, inBody bool) Kind {
+// take finds a fault that matches the path and has a wanted kind, decrements its count and returns
+// its kind. It returns "" if no fault matches.
+func (s *Server) take(path string, wanted func(Kind) bool) Kind {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range s.faults {
-		if f.Count != 0 && f.Kind.inBody() == inBody && f.Path.MatchString(r.URL.Path) {
+		if f.Count != 0 && wanted(f.Kind) && f.Path.MatchString(path) {
 			f.Count = max(f.Count-1, Always)
 			return f.Kind
 		}
@@ -95,7 +105,7 @@ func (s *Server) take(r *http.Request, inBody bool) Kind {
 // refuse answers the request with an error or a redirect if an injected fault matches the request.
 // It reports whether a fault matched.
 func (s *Server) refuse(w http.ResponseWriter, r *http.Request) bool {
-	switch s.take(r, false) {
+	switch s.take(r.URL.Path, Kind.inStatus) {
 	case Redirect:
 		http.Redirect(w, r, r.URL.RequestURI(), http.StatusFound)
 	case RateLimit:
@@ -129,7 +139,7 @@ func (r *response) WriteHeader(status int) {
 		size, err = strconv.ParseInt(r.Header().Get("Content-Length"), 10, 64)
 	}
 	if err == nil && status < http.StatusMultipleChoices {
-		r.fault, r.intact = r.server.take(r.request, true), max(size/2-start, 0)
+		r.fault, r.intact = r.server.take(r.request.URL.Path, Kind.inBody), max(size/2-start, 0)
 	}
 	r.ResponseWriter.WriteHeader(status)
 }

@@ -27,6 +27,11 @@ func (s *Server) serveRegistry(w http.ResponseWriter, r *http.Request) {
 		challenge(w, r, fmt.Sprintf(",scope=%q", scope))
 		return
 	}
+	if kind == "manifests" && strings.HasPrefix(repo, "docker.io/") && !s.takePull() {
+		registryError(w, http.StatusTooManyRequests, "TOOMANYREQUESTS")
+		return
+	}
+	repo = strings.Replace(repo, "mirror.gcr.io/", "docker.io/", 1) // a cache of Docker Hub
 	if _, err := os.Stat(s.path("tags", repo)); err != nil {
 		registryError(w, http.StatusNotFound, "NAME_UNKNOWN")
 		return
@@ -40,6 +45,23 @@ func (s *Server) serveRegistry(w http.ResponseWriter, r *http.Request) {
 		id = string(tagged)
 	}
 	s.serveManifest(w, r, id)
+}
+
+// LimitPulls makes Docker Hub answer 429 after it has served n more manifests.
+func (s *Server) LimitPulls(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pulls = &n
+}
+
+func (s *Server) takePull() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.pulls == nil {
+		return true
+	}
+	*s.pulls--
+	return *s.pulls >= 0
 }
 
 func (s *Server) serveManifest(w http.ResponseWriter, r *http.Request, id string) {

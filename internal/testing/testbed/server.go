@@ -28,6 +28,7 @@ type Server struct {
 	mu       sync.Mutex
 	faults   []*Fault
 	requests []string
+	pulls    *int // the manifests that Docker Hub still serves; nil if unlimited
 }
 
 // New returns the handler for a store.

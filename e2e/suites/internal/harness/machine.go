@@ -29,8 +29,9 @@ type Room struct {
 	Dir string
 	// API is a client for the simulated host's Docker daemon.
 	API *client.Client
-	// Flags holds extra dockerd flags. They take effect the next time the engine starts.
-	Flags []string
+	// Flags and Env hold extra flags and variables ("K=V") for dockerd. They take effect the next
+	// time the engine starts.
+	Flags, Env []string
 
 	first  *exec.Cmd // PID 1 of the simulated host; all other processes die with it
 	daemon *daemon   // the most recently started daemon
@@ -145,6 +146,7 @@ func (r *Room) StartEngine(ctx context.Context) {
 		"--pidfile", r.Path("pid"), "--host", "unix://" + r.Path("sock"),
 	}
 	cmd := r.Command(context.WithoutCancel(ctx), append(args, r.Flags...)...)
+	cmd.Env = append(os.Environ(), r.Env...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	gomega.Expect(cmd.Start()).To(gomega.Succeed())
