@@ -74,8 +74,10 @@ create_cluster() {
 }
 
 # Default to the action's own version. The runner checks the action out to
-# OWNER/REPOSITORY/REF/action.
-VERSION=${VERSION:-$(basename "$(dirname "$ACTION_PATH")")}
+# OWNER/REPOSITORY/REF/action. If REF is a commit or a branch, use the last release before it.
+ref=$(basename "$(dirname "$ACTION_PATH")")
+[[ $ref =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]] || ref=$(<"$ACTION_PATH/VERSION")
+VERSION=${VERSION:-$ref}
 if ! [[ $VERSION =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
 	fail "\"$VERSION\" is not a kluster release: set the version input to a tag such as v1.2.3"
 fi

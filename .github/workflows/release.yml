@@ -50,8 +50,6 @@ jobs:
         with: {go-version: "1.26", check-latest: true, cache: false}
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist}
-      - name: Install what a source build needs
-        run: sudo hack/source-tools.sh
       - name: Log in to ghcr.io
         run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:

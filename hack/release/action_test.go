@@ -1,10 +1,14 @@
 package release
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"gopkg.in/yaml.v3"
@@ -70,5 +74,28 @@ func action(ts *testscript.TestScript, neg bool, args []string) {
 		if neg != (err != nil) {
 			ts.Fatalf("action %v: %v", args, err)
 		}
+	}
+}
+
+func TestAnActionPinnedByCommitInstallsItsRelease(t *testing.T) {
+	stored, err := os.ReadFile("../../action/VERSION")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, err := filepath.Abs("../../action")
+	if err != nil {
+		t.Fatal(err)
+	}
+	pinned := filepath.Join(t.TempDir(), "action") // its parent's name is not a version
+	if err := os.Symlink(dir, pinned); err != nil {
+		t.Fatal(err)
+	}
+	page := httptest.NewServer(http.NotFoundHandler())
+	defer page.Close()
+	cmd := exec.CommandContext(t.Context(), filepath.Join(pinned, "action.sh"))
+	cmd.Env = append(os.Environ(), "VERSION=", "ACTION_PATH="+pinned, "RUNNER_TEMP="+t.TempDir(), "KLUSTER_RELEASES="+page.URL)
+	out, _ := cmd.CombinedOutput()
+	if want := "cannot download " + page.URL + "/" + strings.TrimSpace(string(stored)) + "/"; !strings.Contains(string(out), want) {
+		t.Errorf("got %q, want %q", out, want)
 	}
 }

@@ -19,6 +19,7 @@ tags=("$version" "e2e/framework/$version")
 for tag in "${tags[@]}"; do
 	! exists "$tag" || fail "tag $tag already exists" "choose another version"
 done
+[[ $(<action/VERSION) == "$version" ]] || fail "action/VERSION is not $version" "write $version to action/VERSION and commit it"
 
 klustertest=klustertest/$(grep -m 1 -oE '/klustertest/v2 v2\S+' e2e/framework/go.mod | cut -d ' ' -f 2)
 if ! exists "$klustertest"; then
