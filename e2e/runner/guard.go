@@ -20,6 +20,7 @@ import (
 // seconds to clean up before it is killed.
 const guardScript = `
 trap '' INT TERM HUP
+PATH=$PATH:/usr/bin:/bin
 pid=
 echo ready
 while read -r line; do pid=$line; done

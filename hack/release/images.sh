@@ -29,7 +29,7 @@ fail() {
 }
 crane() { CGO_ENABLED=0 go -C hack/release tool crane "$@"; }
 
-# Users look for images of upstream's binaries, so only KLUSTER_UPSTREAM=off allows a source build.
+# Users look for images with downloaded binaries, so only KLUSTER_UPSTREAM=off allows a source build.
 source_build=false
 [[ ${KLUSTER_UPSTREAM:-} != off ]] || source_build=true
 mkdir "$work/bin"

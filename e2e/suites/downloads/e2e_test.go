@@ -85,8 +85,8 @@ var _ = Describe("the downloaded e2e suite", Ordered, ContinueOnFailure, Serial,
 	}, commandTimeout)
 
 	It("has the evidence of a failed spec, and saves its namespace", func(ctx SpecContext) {
-		Expect(os.WriteFile(h.Path("planted.yaml"), []byte(noPods), 0o600)).To(Succeed())
-		h.must(ctx, "kubectl", "--cluster", c.Name, "--", "apply", "-f", h.Path("planted.yaml"))
+		applied := h.kluster.RunIn(ctx, strings.NewReader(noPods), "kubectl", "--cluster", c.Name, "--", "apply", "-f", "-")
+		Expect(applied.Code).To(BeZero(), "%s", applied)
 		dir := h.Path("failed")
 		result := h.run(ctx, "e2e", "run", "--suite", "smoke", "--focus", projectedSpec, "--cluster", c.Name, "--keep-failed", "--report-dir", dir)
 		Expect(result.Code).To(Equal(3), "%s", result)

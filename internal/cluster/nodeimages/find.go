@@ -260,7 +260,7 @@ func (r *request) findCompatible(ctx context.Context) (*found, error) {
 	return &found{ref: ref, otherRelease: true, otherCompiled: hasCompiled(manifest)}, err
 }
 
-// hasCompiled reports whether an image has compiled components in place of upstream's.
+// hasCompiled reports whether an image has compiled components in place of downloaded ones.
 func hasCompiled(m nodespec.Manifest) bool {
 	compiledKubelet := func(c nodespec.ComponentRecord) bool {
 		return c.Name == "kubelet" && strings.HasPrefix(c.Source, "module ")
