@@ -44,7 +44,7 @@ var _ = Describe("the release job for node images", Ordered, Serial, harness.Lon
 		out, err := exec.CommandContext(ctx, "go", "-C", "../../../hack/release", "tool", "crane", "version").CombinedOutput()
 		Expect(err).NotTo(HaveOccurred(), "%s", out)
 		h = newHost(ctx, "registry")
-		store := registry.New(registry.WithBlobHandler(registry.NewDiskBlobHandler(h.Path("registry"))),
+		store := registry.New(registry.WithBlobHandler(registry.NewDiskBlobHandler(GinkgoT().TempDir())),
 			registry.Logger(slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo)))
 		address := h.Serve(ctx, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPut {
@@ -62,16 +62,16 @@ var _ = Describe("the release job for node images", Ordered, Serial, harness.Lon
 		h.inject("404:always:/crictl-")
 		defer h.bed.Heal()
 		out, err := releaseImages(ctx)
-		Expect(err).To(HaveOccurred(), out)
+		Expect(err).To(HaveOccurred(), "%s", out)
 		Expect(out).To(And(MatchRegexp("error: .*crictl.*404"), Not(ContainSubstring("compiling"))))
 		Expect(pushes.Load()).To(BeZero())
 	}, commandTimeout)
 
 	It("creates a cluster from each image, pushes it and pulls it again", func(ctx SpecContext) {
 		out, err := releaseImages(ctx)
-		Expect(err).NotTo(HaveOccurred(), out)
+		Expect(err).NotTo(HaveOccurred(), "%s", out)
 		GinkgoWriter.Println(out)
-		Expect(strings.Count(out, "Waiting for DNS")).To(BeNumerically(">=", 2), "one cluster for the image with the registry, and one for the image without")
+		Expect(strings.Count(out, "✓ Waiting for nodes and DNS")).To(BeNumerically(">=", 2), "one cluster for the image with the registry, and one for the image without")
 		Expect(pushes.Load()).To(BeNumerically(">", 0))
 		Expect(pulls.Load()).To(BeNumerically(">", 0))
 		Expect(h.API.ContainerList(ctx, container.ListOptions{All: true})).To(BeEmpty())
