@@ -76,7 +76,12 @@ var _ = Describe("the downloaded e2e suite", Ordered, ContinueOnFailure, Serial,
 		Eventually(ctx, log).WithTimeout(4 * time.Minute).Should(ContainSubstring("Ginkgo ran 1 suite"))
 		before := passes()
 
-		h.must(ctx, append(args, "--resume")...)
+		var resumed harness.Result
+		Eventually(ctx, func() string {
+			resumed = h.run(ctx, append(args, "--resume")...)
+			return resumed.Stderr
+		}).WithTimeout(10*time.Minute).ShouldNot(ContainSubstring("still in progress"), "the suite's watchdog releases the lock")
+		Expect(resumed.Code).To(BeZero(), "%s", resumed)
 		r := readReport(dir)
 		Expect(before).To(BeNumerically("<", len(r.Specs)), "the run was killed before its end")
 		Expect(r.Specs).To(HaveEach(HaveField("State", report.Passed)))
