@@ -147,7 +147,7 @@ func (r *request) noteSubstitute(f *found) {
 		r.Reporter.Note("using node image %s, built by another kluster release; to update it, run: kluster build node-image", f.ref)
 	}
 	if compiled && r.spec.Source == nodeimage.SourceAuto && r.opts.Downloads.Disabled() == "" {
-		r.Reporter.Note("node image %s has components that were compiled from source; to download upstream's, use --image-from release", f.ref)
+		r.Reporter.Note("node image %s has components that were compiled from source; to download them instead, run: kluster create --image-from release", f.ref)
 	}
 }
 
