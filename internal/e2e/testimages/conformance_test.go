@@ -126,8 +126,11 @@ func TestAnImageThatWasPulledAgainIsLookedUpUpstream(t *testing.T) {
 		{Ref: "compiled"},
 	}
 	placed := []Placed{
-		{Ref: "agnhost", ID: "sha256:rewritten"}, {Ref: "agnhost", ID: "sha256:original"},
-		{Ref: "busybox", ID: "same"}, {Ref: "compiled", ID: "sha256:any"}, {Ref: "loaded", ID: "sha256:any"},
+		{Ref: "agnhost", ID: "sha256:rewritten"},
+		{Ref: "agnhost", ID: "sha256:original"},
+		{Ref: "busybox", ID: "same"},
+		{Ref: "compiled", ID: "sha256:any"},
+		{Ref: "loaded", ID: "sha256:any"},
 	}
 	if diff := cmp.Diff([]string{"agnhost", "loaded"}, notPreloaded(placed, preloaded)); diff != "" {
 		t.Error(diff)
