@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Installs Debian packages in a container without a network. kluster downloads the files, and
 # apt verifies them against the archive's signature. Usage: MODE PACKAGE...
 #   plan-install, plan-extract   print the URI and sha256 of each file that is needed
@@ -39,6 +40,7 @@ extract)
   mkdir -p "$INPUT/root/var/lib/dpkg"
   for deb in "$INPUT"/*.deb; do
     dpkg-deb --extract "$deb" "$INPUT/root"
+    # shellcheck disable=SC2016 # dpkg-deb expands the fields
     dpkg-deb --show --showformat='Package: ${Package}\nVersion: ${Version}\nStatus: install ok installed\n\n' "$deb" >> "$INPUT/root/var/lib/dpkg/status"
   done
   pack -C "$INPUT/root"
