@@ -35,6 +35,7 @@ import (
 	"k8s.io/client-go/util/cert"
 	"sigs.k8s.io/yaml"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
@@ -82,6 +83,7 @@ func (s *simulation) deps() command.Deps {
 	deps.FreeSubnets = func(_, _ []netip.Prefix) ([]netip.Prefix, error) {
 		return []netip.Prefix{netip.MustParsePrefix("172.28.0.0/24")}, nil
 	}
+	deps.Reach = func(_ *download.Client, _ context.Context, hosts []string) []error { return make([]error, len(hosts)) }
 	deps.RaiseInotify = func(w io.Writer) error {
 		_, err := fmt.Fprintln(w, "raised a limit")
 		return err
