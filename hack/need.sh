@@ -51,4 +51,4 @@ for choice in "${choices[@]}"; do
 	packages+=("$(available "$choice")")
 done
 echo "installing ${packages[*]}" >&2
-apt-get install -y -qq --no-install-recommends "${packages[@]}" >/dev/null
+apt-get install -y -qq -o DPkg::Lock::Timeout=300 --no-install-recommends "${packages[@]}" >/dev/null
