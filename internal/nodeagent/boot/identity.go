@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
@@ -76,6 +78,23 @@ func hideProduct(_ context.Context, m *Machine) error {
 		}
 	}
 	return nil
+}
+
+// uncoveredSysfs is a second mount of sysfs, with no mounts on top of its files.
+const uncoveredSysfs = "/mnt/sysfs"
+
+// mountUncoveredSysfs lets pods with a user namespace mount sysfs. The kernel allows that only if
+// the node has a sysfs mount that hides no file, and hideProduct hides some in /sys.
+func mountUncoveredSysfs(_ context.Context, m *Machine) error {
+	mounts, err := m.mounts()
+	if err != nil || mounted(mounts, uncoveredSysfs) {
+		return err
+	}
+	if err := os.MkdirAll(m.path(uncoveredSysfs), 0o755); err != nil {
+		return err
+	}
+	const flags = unix.MS_RDONLY | unix.MS_NOSUID | unix.MS_NODEV | unix.MS_NOEXEC
+	return m.Kernel.Mount("sysfs", m.path(uncoveredSysfs), "sysfs", flags, "")
 }
 
 // resolve follows symlinks, because the mount table lists resolved paths.

@@ -63,6 +63,34 @@ func TestProductFiles(t *testing.T) {
 	}
 }
 
+func TestUncoveredSysfs(t *testing.T) {
+	m, kernel := newMachine(t, nil)
+	mustStep(t, m, "uncovered-sysfs")
+	wantCalls(t, kernel) // without DMI files, /sys is uncovered
+	dmi(t, m.Root)
+	for range 2 {
+		mustStep(t, m, "uncovered-sysfs")
+	}
+	wantCalls(t, kernel, "mount -o ro,nosuid,nodev,noexec sysfs sysfs /mnt/sysfs")
+}
+
+func TestInOwnUserNamespace(t *testing.T) {
+	m, _ := newMachine(t, map[string]string{productUUIDFile: "u\n"})
+	if own, err := InOwnUserNamespace(m); own || err != nil {
+		t.Errorf("as the node's root user: %t, %v", own, err)
+	}
+	if os.Getuid() != 0 {
+		t.Skip("only root may give a directory away")
+	}
+	const unmapped = 65534
+	if err := os.Chown(m.path(stateDir), unmapped, unmapped); err != nil {
+		t.Fatal(err)
+	}
+	if own, err := InOwnUserNamespace(m); !own || err != nil {
+		t.Errorf("as another root user: %t, %v", own, err)
+	}
+}
+
 func TestHideProductInContainer(t *testing.T) {
 	m, kernel := newMachine(t, map[string]string{productUUIDFile: "u\n", productNameFile: "kluster\n"})
 	dmi(t, m.path("/bundle/rootfs"))

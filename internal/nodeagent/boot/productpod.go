@@ -4,7 +4,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 )
+
+// InOwnUserNamespace reports whether the hook runs for a container whose root user is not the
+// node's. Such a container cannot read the host's product UUID, and the hook cannot mount in it.
+func InOwnUserNamespace(m *Machine) (bool, error) {
+	var stat syscall.Stat_t
+	if err := syscall.Stat(m.path(stateDir), &stat); err != nil {
+		return false, fmt.Errorf("checking the owner of %s: %w", stateDir, err)
+	}
+	return int(stat.Uid) != os.Geteuid(), nil
+}
 
 // HideProductIn mounts the node's fake DMI files, such as product_uuid, into the container whose
 // rootfs is at root. The container's /sys must already be mounted. Each container gets its own copy

@@ -58,6 +58,11 @@ var Steps = []Step{
 		Run:  hideProduct,
 	},
 	{
+		Name: "uncovered-sysfs", When: (*Machine).hasProductFiles,
+		Why: "pods with hostUsers: false do not start, because they cannot mount sysfs",
+		Run: mountUncoveredSysfs,
+	},
+	{
 		Name: "kernel-log",
 		Why:  "the kubelet does not start without /dev/kmsg",
 		Run:  provideKmsg,

@@ -93,6 +93,11 @@ func cniError(w io.Writer, err error) error {
 
 // runHideProduct is an OCI hook that hides the host's DMI product name and UUID from a container.
 func runHideProduct(_ context.Context, log *slog.Logger) error {
+	machine := &boot.Machine{Kernel: boot.Linux{}, Log: log}
+	skip, err := boot.InOwnUserNamespace(machine)
+	if err != nil || skip {
+		return err
+	}
 	var state struct {
 		Bundle string `json:"bundle"`
 	}
@@ -103,7 +108,7 @@ func runHideProduct(_ context.Context, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	return boot.HideProductIn(&boot.Machine{Kernel: boot.Linux{}, Log: log}, root)
+	return boot.HideProductIn(machine, root)
 }
 
 // rootOf returns the path of an OCI bundle's root file system.
