@@ -230,6 +230,7 @@ func TestRefusals(t *testing.T) {
 		why     string
 	}{
 		"kernel":             {order(faultspec.Partition, nil), func(f *fakeNode) { f.broken = "--check" }, "the kernel rejected the nftables rules"},
+		"no random numbers":  {order(faultspec.Loss, map[string]string{"percent": "10", "direction": "in"}), func(f *fakeNode) { f.broken = "--check" }, "CONFIG_NFT_NUMGEN"},
 		"nothing to kill":    {order(faultspec.KillProcess, map[string]string{"process": "etcd"}), nil, "etcd is not running"},
 		"more than there is": {order(faultspec.Memory, map[string]string{"size": "4Gi"}), nil, "3072 MiB available, 4096 MiB requested"},
 		"no limit, no size":  {order(faultspec.Memory, nil), nil, "has no memory limit"},

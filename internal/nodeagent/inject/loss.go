@@ -78,6 +78,9 @@ func lossRules(o faultspec.Order, sinkLink string) (string, error) {
 	return b.String(), nil
 }
 
+// randomRule is the smallest rule set that needs the kernel's random number expression.
+const randomRule = "table inet kluster-check {\n\tchain check {\n\t\tnumgen random mod 2 == 0 counter\n\t}\n}\n"
+
 // checkLoss validates the packet loss rules with the kernel. The interface that they forward
 // dropped packets to does not exist yet, so the check substitutes "lo".
 func checkLoss(ctx context.Context, m *Machine, o faultspec.Order) error {
@@ -85,10 +88,14 @@ func checkLoss(ctx context.Context, m *Machine, o faultspec.Order) error {
 	if err != nil {
 		return err
 	}
-	if err := m.checkRules(ctx, text); err != nil {
-		return refuse("%v; dropping outgoing packets requires Linux 5.16 with CONFIG_NETFILTER_EGRESS (on older kernels, use --%s %s)", err, faultspec.ParamDirection, faultspec.In)
+	err = m.checkRules(ctx, text)
+	if err == nil {
+		return nil
 	}
-	return nil
+	if m.checkRules(ctx, randomRule) != nil {
+		return refuse("%v; dropping packets at random requires a kernel with CONFIG_NFT_NUMGEN", err)
+	}
+	return refuse("%v; dropping outgoing packets requires Linux 5.16 with CONFIG_NETFILTER_EGRESS (on older kernels, use --%s %s)", err, faultspec.ParamDirection, faultspec.In)
 }
 
 func applyLoss(ctx context.Context, m *Machine, o faultspec.Order) error {
