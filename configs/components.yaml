@@ -250,6 +250,14 @@ components:
 - {name: libglib, root: conmon, extract: "usr/lib/{triplet}/libglib-2.0.so.0", target: "/usr/lib/{triplet}/libglib-2.0.so.0", layer: conmon, shared: true, runtimes: [cri-o]}
 - {name: crun, root: crun, extract: usr/bin/crun, target: /usr/bin/crun, layer: crun}
 - {name: libyajl, root: crun, extract: "usr/lib/{triplet}/libyajl.so.2", target: "/usr/lib/{triplet}/libyajl.so.2", layer: crun}
+# Debian 13's nft, and the libraries that the node lacks or has in older versions. /usr/sbin/nft runs it.
+- &nft {name: nft, root: nftables, extract: usr/sbin/nft, target: /usr/local/lib/nft/nft, layer: nftables}
+- {<<: *nft, name: nft-loader, extract: usr/bin/ld.so, target: /usr/local/lib/nft/ld.so}
+- {<<: *nft, name: nft-libc, extract: "usr/lib/{triplet}/libc.so.6", target: /usr/local/lib/nft/libc.so.6}
+- {<<: *nft, name: nft-libedit, extract: "usr/lib/{triplet}/libedit.so.2", target: /usr/local/lib/nft/libedit.so.2}
+- {<<: *nft, name: nft-libjansson, extract: "usr/lib/{triplet}/libjansson.so.4", target: /usr/local/lib/nft/libjansson.so.4}
+- {<<: *nft, name: nft-libnftables, extract: "usr/lib/{triplet}/libnftables.so.1", target: /usr/local/lib/nft/libnftables.so.1}
+- {<<: *nft, name: nft-libnftnl, extract: "usr/lib/{triplet}/libnftnl.so.11", target: /usr/local/lib/nft/libnftnl.so.11}
 - {name: runsc, graph: gvisor, package: gvisor.dev/gvisor/runsc, release: gvisor, target: /usr/local/sbin/runsc, layer: runsc, shared: true, onDemand: true}
 - {name: containerd-shim-runsc-v1, graph: gvisor, own: containerd-shim-runsc-v1, release: gvisor, target: /usr/local/bin/containerd-shim-runsc-v1, layer: runsc, shared: true, onDemand: true}
 - &kata {name: kata, release: kata, member: opt/kata/bin/containerd-shim-kata-v2, target: /usr/local/bin/containerd-shim-kata-v2, layer: kata, shared: true, onDemand: true}
@@ -324,12 +332,17 @@ roots:
 - name: node
   suite: bookworm
   variant: minbase
-  packages: [systemd, systemd-sysv, dbus, libseccomp2, iptables, nftables, conntrack, ebtables, ipset, iproute2, ethtool, jq, socat,
+  packages: [systemd, systemd-sysv, dbus, libseccomp2, iptables, conntrack, ebtables, ipset, iproute2, ethtool, jq, socat,
     kmod, mount, util-linux, ca-certificates, haproxy, curl, bash, procps, hostname, iputils-ping, tzdata,
     e2fsprogs, fuse-overlayfs, nfs-common, open-iscsi, pigz] # as in kind's nodes
   # Their services are installed but not enabled, as in kind's nodes.
   without: etc/systemd/system/[^/]+\.wants/(rpcbind|nfs-client|iscsid|open-iscsi)\..+|etc/rc.\.d/S..(rpcbind|nfs-common|iscsid|open-iscsi)
   estimate: 60s
+- name: nftables # Debian 12's nft crashes if nft 1.1.2 or later has created a set in the node
+  suite: trixie
+  variant: extract
+  packages: [nftables, libnftables1, libnftnl11, libedit2, libjansson4, libc6, libc-bin]
+  estimate: 5s
 - name: crun
   suite: bookworm
   variant: extract

@@ -73,7 +73,7 @@ var RuntimeLayers = []string{"runc", "containerd", "docker", "cri-o"}
 
 // HelperLayers lists the node image layers that hold additional OCI runtimes and their helpers.
 // Unlike RuntimeLayers, they are not needed to preload images.
-var HelperLayers = []string{"conmon", "crun", "runsc", "kata"}
+var HelperLayers = []string{"nftables", "conmon", "crun", "runsc", "kata"}
 
 // ProgramLayers lists the node image layers that come after the preloaded images. The layers that
 // change most often come last.

@@ -23,7 +23,7 @@ var masked = []string{
 	"apt-daily.service", "apt-daily.timer", "apt-daily-upgrade.service", "apt-daily-upgrade.timer", "console-getty.service",
 	"conntrackd.service", "dev-hugepages.mount", "dev-mqueue.mount", "dpkg-db-backup.timer", "dpkg-db-backup.service",
 	"e2scrub_all.timer", "e2scrub_reap.service", "fstrim.timer", "getty.target", "getty@.service", "haproxy.service",
-	"kmod-static-nodes.service", "ldconfig.service", "modprobe@.service", "nftables.service", "proc-sys-fs-binfmt_misc.automount",
+	"kmod-static-nodes.service", "ldconfig.service", "modprobe@.service", "proc-sys-fs-binfmt_misc.automount",
 	"proc-sys-fs-binfmt_misc.mount", "sys-fs-fuse-connections.mount", "sys-kernel-config.mount", "sys-kernel-debug.mount",
 	"sys-kernel-tracing.mount", "systemd-binfmt.service", "systemd-firstboot.service", "systemd-hwdb-update.service",
 	"systemd-journal-catalog-update.service", "systemd-journal-flush.service", "systemd-logind.service", "systemd-machine-id-commit.service",

@@ -46,16 +46,24 @@ func newInternet(t *testing.T) *internet {
 		machine: newMachine(t), bed: testbed.Start(t), images: map[string]v1.Image{}, pins: map[string]string{}, cache: t.TempDir(),
 		report: &reportLog{},
 	}
-	var root bytes.Buffer
-	n.must(writeTar(&root, map[string]string{
+	files := map[string]string{
 		"./" + dpkgStatus: "Package: systemd\nStatus: install ok installed\nVersion: 252\n", "./usr/bin/crun": "crun from apt",
 		"./usr/lib/x86_64-linux-gnu/libyajl.so.2": "yajl", "./usr/share/doc/systemd/copyright": "LGPL", "./usr/share/doc/systemd/NEWS": "news",
-	}))
+		"./usr/sbin/nft": "nft", "./usr/bin/ld.so": "loader",
+	}
+	for _, library := range []string{"libc.so.6", "libedit.so.2", "libjansson.so.4", "libnftables.so.1", "libnftnl.so.11"} {
+		files["./usr/lib/x86_64-linux-gnu/"+library] = library
+	}
+	var root bytes.Buffer
+	n.must(writeTar(&root, files))
 	plan := fmt.Sprintf("'copy:%s/%s' systemd_252+deb12u1_amd64.deb 3 SHA256:%s\n", inputDir, debPath, sumOf("deb"))
 	n.sandbox = &fakeSandbox{answers: map[string]string{"plan-install": plan, "plan-extract": plan, "install": root.String(), "extract": root.String()}}
 	n.add(debianHost+debPath, "deb")
-	n.add(debianHost+"debian/dists/bookworm/InRelease", fmt.Sprintf("Suite: x\nAcquire-By-Hash: yes\nSHA256:\n %s 14 main/binary-amd64/Packages.xz\n", sumOf(packageList)))
-	n.add(debianHost+"debian/dists/bookworm/main/binary-amd64/by-hash/SHA256/"+sumOf(packageList), packageList)
+	for _, suite := range []string{"bookworm", "trixie"} {
+		dist := debianHost + "debian/dists/" + suite
+		n.add(dist+"/InRelease", fmt.Sprintf("Suite: x\nAcquire-By-Hash: yes\nSHA256:\n %s 14 main/binary-amd64/Packages.xz\n", sumOf(packageList)))
+		n.add(dist+"/main/binary-amd64/by-hash/SHA256/"+sumOf(packageList), packageList)
+	}
 	return n
 }
 

@@ -95,6 +95,21 @@ var _ = Describe("A NetworkPolicy", Ordered, func() {
 		}).WithTimeout(5*time.Second).WithPolling(time.Second).Should(BeTrue(), "probes keep succeeding")
 	})
 
+	It("creates sets that the older nft of kube-proxy can read", func(ctx SpecContext) {
+		proxies, err := c.Client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=kube-proxy"})
+		Expect(err).NotTo(HaveOccurred())
+		Expect(proxies.Items).NotTo(BeEmpty())
+		listed := c.PodExec(ctx, metav1.NamespaceSystem, proxies.Items[0].Name, "nft", "list", "table", "inet", "kluster-policy")
+		Expect(listed.Stdout).To(ContainSubstring("map ingress4"), "%s", listed)
+	})
+
+	It("is enforced with an nft that can read the sets of newer versions", func(ctx SpecContext) {
+		Expect(c.MustExec(ctx, controlPlane(1), "nft", "--version")).NotTo(MatchRegexp(`v1\.(0\.|1\.[01]\b)`))
+		// A network namespace of its own keeps the set from kube-proxy.
+		const script = "nft 'add table ip other; add set ip other s { type ipv4_addr; }' && nft list ruleset"
+		Expect(c.MustExec(ctx, controlPlane(1), "unshare", "--net", "sh", "-c", script)).To(ContainSubstring("set s"))
+	})
+
 	It("stays in effect while the pod network's service restarts", func(ctx SpecContext) {
 		for _, n := range c.Nodes(ctx) {
 			c.MustExec(ctx, n.Name, "systemctl", "restart", "kluster-network")

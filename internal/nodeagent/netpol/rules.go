@@ -24,9 +24,10 @@ type Rules struct {
 	chains map[string][]string
 }
 
-// set is an nftables set or verdict map.
+// set is an nftables set or verdict map. It is declared with "typeof", because older versions of
+// nft, such as kube-proxy's, crash on a set that the node's nft has declared with "type".
 type set struct {
-	kind, typ string // "set" and "ipv4_addr", "map" and "ipv4_addr : verdict"
+	kind, typ string // "set" and "ip saddr", "map" and "ip saddr : verdict"
 	elements  map[string]string
 }
 
@@ -44,7 +45,7 @@ type family struct {
 	name, typ, proto, suffix string
 }
 
-var families = []family{{true, "ip", "ipv4_addr", "ipv4", "4"}, {false, "ip6", "ipv6_addr", "ipv6", "6"}}
+var families = []family{{true, "ip", "ip saddr", "ipv4", "4"}, {false, "ip6", "ip6 saddr", "ipv6", "6"}}
 
 // Render converts a plan to nftables objects.
 func Render(p Plan) Rules {
@@ -191,7 +192,7 @@ func (r Rules) peers(f family, name string, p Plan) string {
 }
 
 func (r Rules) ports(f family, name string, p Plan) string {
-	elements := r.set("port-"+name+"-"+f.suffix, "set", f.typ+" . inet_service")
+	elements := r.set("port-"+name+"-"+f.suffix, "set", f.typ+" . th dport")
 	for _, place := range p.Ports[name] {
 		if place.Addr().Is4() == f.v4 {
 			elements[fmt.Sprintf("%s . %d", place.Addr(), place.Port())] = ""
@@ -220,7 +221,7 @@ func (r Rules) Update(before Rules) string {
 	var b strings.Builder
 	say := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	for _, name := range onlyIn(r.sets, before.sets) {
-		say("add %s inet %s %s { type %s; }", r.sets[name].kind, Table, name, r.sets[name].typ)
+		say("add %s inet %s %s { typeof %s; }", r.sets[name].kind, Table, name, r.sets[name].typ)
 	}
 	for _, name := range onlyIn(r.chains, before.chains) {
 		hook := ""

@@ -27,6 +27,9 @@ for name in crun conmon; do
   echo $name > "$root/usr/bin/$name"
   mkdir -p "$root/usr/share/doc/$name"
 done
+for name in usr/sbin/nft usr/bin/ld.so $lib/libc.so.6 $lib/libedit.so.2 $lib/libjansson.so.4 $lib/libnftables.so.1 $lib/libnftnl.so.11; do
+  echo "$name" > "$root/$name"
+done
 echo yajl > "$root/$lib/libyajl.so.2.1.0"
 ln -s libyajl.so.2.1.0 "$root/$lib/libyajl.so.2"
 echo glib > "$root/$lib/libglib-2.0.so.0"
