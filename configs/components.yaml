@@ -400,7 +400,8 @@ roots:
 # Container images preloaded into the node image. Each is pulled from upstream by its "ref",
 # unless it is kluster's "own". Most other fields describe the stand-in that a source build creates.
 #   conformance  marks images that the Kubernetes conformance tests use: "also" is in every node image,
-#                "only" just in conformance node images. It is skipped for versions that define no tag for it
+#                "only" just in conformance node images, and "built" in those and in source builds.
+#                It is skipped for versions that define no tag for it
 #   standIn      describes how the stand-in differs from upstream's image; required with "conformance"
 #   pulled       a test pulls the image even if the node has it, so a registry must serve it
 #   mounted      a test mounts the image as a volume
@@ -570,7 +571,7 @@ images:
   standIn: Debian 13's busybox-static with a link for every applet; sh runs bash if the environment has variable names that Debian's ash would drop
 - ref: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
   root: tools
-  conformance: also
+  conformance: built
   pulledSince: v1.37 # by the pod certificate specs
   standIn: agnhost on Debian 12 instead of Alpine, so glibc resolves names instead of musl
   files:

@@ -185,7 +185,7 @@ type ContainerImage struct {
 	// OnDemand marks an image that is never preloaded. Instead, it is loaded into a cluster along
 	// with the add-on that needs it. Such an image is the same for every Kubernetes version.
 	OnDemand bool `yaml:"onDemand" json:"-"`
-	// Conformance is UsedAlso or UsedOnly if the Kubernetes conformance tests use the image, and ""
+	// Conformance is one of the Used constants if the Kubernetes conformance tests use the image, and ""
 	// otherwise.
 	Conformance string `yaml:"conformance" json:"-"`
 	// StandIn describes how a test image built from source differs from upstream's image.
@@ -221,6 +221,9 @@ type ContainerImage struct {
 const (
 	// UsedAlso marks a conformance test image that is preloaded into every node image.
 	UsedAlso = "also"
+	// UsedBuilt marks a conformance test image that is also preloaded if it is built from source,
+	// because nodes could not pull it then.
+	UsedBuilt = "built"
 	// UsedOnly marks an image that is preloaded only into node images built for conformance tests.
 	UsedOnly = "only"
 )

@@ -19,11 +19,19 @@ func (x *Resolver) PickPreloaded() {
 		if img.OnDemand {
 			continue
 		}
-		img.Pinned = img.Conformance != UsedOnly
+		img.Pinned = x.inEveryNode(img)
 		if img.Pinned || (x.Spec.Conformance && x.C.Uses(x.K, img)) {
 			x.Pick(img)
 		}
 	}
+}
+
+// inEveryNode reports whether img is preloaded even if the node image is not for conformance tests.
+func (x *Resolver) inEveryNode(img ContainerImage) bool {
+	if img.Conformance == UsedBuilt {
+		return x.pulledOrBuilt(img).Upstream == ""
+	}
+	return img.Conformance != UsedOnly
 }
 
 // Pick selects container images to include in the build.

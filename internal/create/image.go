@@ -20,7 +20,7 @@ import (
 )
 
 // ownImages holds the references of the preloaded images that this package uses.
-type ownImages struct{ agnhost, busybox, provisioner string }
+type ownImages struct{ busybox, provisioner string }
 
 // ensureImage resolves each node's image. It builds the image for the cluster's Kubernetes version
 // if none exists.
@@ -125,10 +125,9 @@ func (c *creation) checkImages(ctx context.Context) error {
 }
 
 func (c *creation) findPreloaded(m nodespec.Manifest) error {
-	var errs [4]error
+	var errs [3]error
 	c.pauseImage, errs[0] = nodeimages.Preloaded(m, "pause")
-	c.images.agnhost, errs[1] = nodeimages.Preloaded(m, "agnhost")
-	c.images.busybox, errs[2] = nodeimages.Preloaded(m, "busybox")
-	c.images.provisioner, errs[3] = nodeimages.Preloaded(m, "local-path-provisioner")
+	c.images.busybox, errs[1] = nodeimages.Preloaded(m, "busybox")
+	c.images.provisioner, errs[2] = nodeimages.Preloaded(m, "local-path-provisioner")
 	return errors.Join(errs[:]...)
 }

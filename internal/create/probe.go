@@ -23,10 +23,9 @@ const (
 	probeNamespace = metav1.NamespaceSystem
 )
 
-// probeScript loops until kubernetes.default resolves, using only bash builtins: opening a UDP
-// socket triggers the lookup, and reading an empty pipe sleeps. The lookup stops at the first A or
-// AAAA answer, which avoids queries for the host's search domains. Those queries may hang.
-const probeScript = `exec 3<> <(:); until : 2>/dev/null >/dev/udp/kubernetes.default/443; do read -t 0.1 -u 3; done; echo resolved`
+// probeScript loops until it has resolved kubernetes.default and connected to it. It needs only
+// busybox, whose nc differs from build to build: all of them have -w.
+const probeScript = `until nc -w 1 kubernetes.default 443 </dev/null >/dev/null 2>&1; do sleep 0.1; done; echo resolved`
 
 // verifyDNS runs a probe pod until it resolves kubernetes.default, and then deletes it.
 func (c *creation) verifyDNS(ctx context.Context, step status.Step) error {
@@ -66,8 +65,8 @@ func (c *creation) probe() *corev1.Pod {
 			// Use a short timeout, so that a lost DNS query is retried quickly.
 			DNSConfig: &corev1.PodDNSConfig{Options: []corev1.PodDNSConfigOption{{Name: "timeout", Value: new("1")}, {Name: "attempts", Value: new("1")}}},
 			Containers: []corev1.Container{{
-				Name: "resolve", Image: c.images.agnhost, ImagePullPolicy: corev1.PullNever, // the only preloaded upstream image with bash
-				Command: []string{"bash", "-c", probeScript},
+				Name: "resolve", Image: c.images.busybox, ImagePullPolicy: corev1.PullNever,
+				Command: []string{"sh", "-c", probeScript},
 			}},
 		},
 	}

@@ -41,6 +41,25 @@ var conformance = []string{
 	"registry.k8s.io/e2e-test-images/sample-apiserver:1.29.2",
 }
 
+func TestAgnhostIsPreloadedOnlyWhereNodesCouldNotPullIt(t *testing.T) {
+	m := newMachine(t)
+	for name, c := range map[string]struct {
+		spec nodeimage.Spec
+		want bool
+	}{
+		"downloads":   {nodeimage.Spec{Source: nodeimage.SourceRelease}, false},
+		"conformance": {nodeimage.Spec{Source: nodeimage.SourceRelease, Conformance: true}, true},
+		"source":      {nodeimage.Spec{Source: nodeimage.SourceModules}, true},
+	} {
+		has := slices.ContainsFunc(m.resolve(c.spec).Images, func(img nodeimage.ContainerImage) bool {
+			return nodeimage.ShortName(img.Ref) == "agnhost"
+		})
+		if has != c.want {
+			t.Errorf("%s: preloaded is %t", name, has)
+		}
+	}
+}
+
 func TestConformanceImages(t *testing.T) {
 	list, err := nodeimage.ConformanceImages("v1.36.3")
 	if err != nil {

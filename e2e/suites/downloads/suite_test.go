@@ -106,7 +106,7 @@ func (h *host) create(ctx context.Context, args ...string) *harness.Cluster {
 func expectWorking(ctx context.Context, c *harness.Cluster) {
 	GinkgoHelper()
 	Expect(c.NotReady(ctx)).To(BeEmpty())
-	pod := harness.Pod(harness.Name("client"), "", harness.Command(c.Image(ctx, "agnhost"), "/agnhost", "connect", "--timeout=30s", "kubernetes.default:443"))
+	pod := harness.Pod(harness.Name("client"), "", harness.Command(c.Image(ctx, "busybox"), "nc", "-w", "30", "kubernetes.default", "443"))
 	c.FinishPod(ctx, "default", pod)
 }
 
