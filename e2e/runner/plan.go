@@ -29,6 +29,9 @@ type Program struct {
 	// WorkDir is the binary's working directory, like the package directory under "go test". Empty
 	// means a temporary directory.
 	WorkDir string
+	// Tagged means that the specs have tags in their names, such as "[Serial]", in place of labels
+	// and of Ginkgo's Serial decorator. The runner then evaluates label filters itself.
+	Tagged bool
 }
 
 // Plan lists the specs that a suite would run.
@@ -76,6 +79,10 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "plan.json")
+	labels := f.Labels
+	if p.Tagged {
+		f.Labels = ""
+	}
 	flags := append(filterFlags(f), "--dry-run", "--no-color", "--succinct", "--json-report="+file)
 	args := append([]string{"--test.timeout=0"}, prefixed(flags)...)
 	cmd := host.InProcessGroup(exec.CommandContext(ctx, p.Path, append(args, p.Args...)...))
@@ -92,6 +99,11 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 	r, err := readGinkgo(file)
 	if err != nil {
 		return Plan{}, fmt.Errorf("planning the suite: %w", err)
+	}
+	if p.Tagged {
+		if err := selectByTags(r.SpecReports, labels); err != nil {
+			return Plan{}, fmt.Errorf("planning the suite: %w", err)
+		}
 	}
 	return planOf(r)
 }

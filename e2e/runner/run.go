@@ -76,8 +76,15 @@ func (r *run) all(ctx context.Context) error {
 	if len(r.journal.history()) > 0 {
 		todo, exact = r.inState(report.Missing), true // resume with the unfinished specs
 	}
-	if len(todo.Specs) > 0 {
-		if err := r.round(ctx, round{Plan: todo, exact: exact, procs: todo.usefulProcs(r.Procs)}); err != nil {
+	parts := []Plan{todo}
+	if r.Tagged {
+		parts, exact = todo.splitSerial(), true // Ginkgo knows neither the labels nor which specs are serial
+	}
+	for _, part := range parts {
+		if len(part.Specs) == 0 {
+			continue
+		}
+		if err := r.round(ctx, round{Plan: part, exact: exact, procs: part.usefulProcs(r.Procs)}); err != nil {
 			return err
 		}
 	}

@@ -512,3 +512,20 @@ func TestPlan(t *testing.T) {
 		t.Errorf("plan: %+v", plan)
 	}
 }
+
+func TestTagsSelectSpecsThatHaveNoLabels(t *testing.T) {
+	p := program(t)
+	p.Tagged = true
+	rep, err := runner.Run(t.Context(), options(t, p, "Conformance && Feature: isEmpty"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]string{
+		"[sig-old] runs first [Conformance]":          "passed: passed",
+		"[sig-old] runs second [Conformance]":         "passed: passed",
+		"[sig-old] runs alone [Serial] [Conformance]": "passed: passed",
+	}
+	if diff := cmp.Diff(want, outcome(rep)); diff != "" {
+		t.Error(diff)
+	}
+}

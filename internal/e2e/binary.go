@@ -72,6 +72,10 @@ func (r *run) prepareUpstream(ctx context.Context, display status.Step) error {
 	return r.prepareKubernetes(ctx, opts)
 }
 
+// firstLabeled is the first Kubernetes version whose specs have all labels that the suites filter
+// by, and whose Ginkgo understands those filters.
+const firstLabeled = "v1.31"
+
 func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	built, err := r.buildSuite(ctx, opts)
 	if err != nil {
@@ -91,8 +95,9 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	}
 	r.binaries = []binary{{Program: runner.Program{
 		Path: built.Path(build.PartTests), Ginkgo: built.Path(partGinkgo),
-		Args: r.kubernetesArgs(built.Path(partKubectl)),
-		Env:  []string{"TMPDIR=" + tmp}, // every test process leaves files in TMPDIR
+		Args:   r.kubernetesArgs(built.Path(partKubectl)),
+		Env:    []string{"TMPDIR=" + tmp}, // every test process leaves files in TMPDIR
+		Tagged: semver.Compare(semver.MajorMinor(r.version), firstLabeled) < 0,
 	}}}
 	return nil
 }

@@ -120,3 +120,15 @@ var _ = ginkgo.Describe("tiny", func() {
 		ginkgo.It("takes its time: "+name, ginkgo.Label("timed"), func() {})
 	}
 })
+
+// These specs have tags in place of labels, as in Kubernetes before v1.29.
+var _ = ginkgo.Describe("[sig-old]", func() {
+	ginkgo.It("runs first [Conformance]", func() {})
+	ginkgo.It("runs second [Conformance]", func() {})
+	ginkgo.It("needs more [Feature:More] [Conformance]", func() {})
+	ginkgo.It("runs alone [Serial] [Conformance]", func() {
+		if suite, _ := ginkgo.GinkgoConfiguration(); suite.ParallelTotal > 1 {
+			ginkgo.Fail("other processes are running")
+		}
+	})
+})
