@@ -145,7 +145,7 @@ upstream: ## run the smoke suite on upstream downloads; fails if anything is com
 	KLUSTER=$(KLUSTER) hack/upstream.sh
 
 .PHONY: vm
-vm: build ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user ha rootless userns pods podman podman-rootless podman-features')
+vm: build ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user ha newest rootless userns pods podman podman-rootless podman-features')
 	$(ENGINE)
 	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs
 	KLUSTER=$(KLUSTER) hack/vm/vm.sh $(VM)

@@ -1,31 +1,60 @@
 #!/usr/bin/env bash
-# vm.sh KIND... boots a Debian 13 VM and creates, uses and deletes a cluster there, once for each
-# kind: "root", "user" (in the docker group), "rootless" (rootless Docker), "userns" (userns-remap),
-# "pods" (a node that is a pod of another cluster), "ha" (three control planes), "podman",
-# "podman-rootless" and "podman-features". The VM's disk stays in bin/vm, so that node images are
-# loaded once. NODES is the number of nodes for use.sh. KLUSTER is the kluster binary. ICOUNT=1
-# prevents timeouts on a busy host (see run.sh).
+# vm.sh KIND... boots a Debian VM and creates, uses and deletes a cluster there, once for each kind.
+# docs/testing.md describes the kinds. The VM's disk stays in bin/vm, so that node images are loaded
+# once. NODES is the number of nodes for use.sh, and STEPS selects steps of newest.sh. KLUSTER is the
+# kluster binary. ICOUNT=1 prevents timeouts on a busy host (see run.sh).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-vm=$PWD/bin/vm
 kluster=${KLUSTER:-bin/kluster}
+kinds=(root user rootless userns pods ha newest podman podman-rootless podman-features)
+bed_address=127.0.0.1:2280 # of the test bed, on the host and in the VM
 
 for kind in "$@"; do
-	if [[ ! $kind =~ ^(root|user|rootless|userns|pods|ha|podman|podman-rootless|podman-features)$ ]]; then
-		echo "error: unknown kind $kind: must be root, user, rootless, userns, pods, ha, podman, podman-rootless or podman-features" >&2
+	if [[ " ${kinds[*]} " != *" $kind "* ]]; then
+		echo "error: unknown kind $kind: must be one of ${kinds[*]}" >&2
 		exit 2
 	fi
 done
 
-hack/vm/disk.sh "$vm"
 image=$("$kluster" build node-image)
+machine='' bed=''
 
-# pack KIND writes the VM's second disk: the node image, or a bundle with more images.
+# stop ends the VM and the test bed. The VM's disk stays intact, so that a failed step can be repeated.
+stop() {
+	if [[ -n $machine ]]; then
+		in_vm root sync || true
+		in_vm root systemctl poweroff || kill "$machine" 2>/dev/null || true
+		wait "$machine" || true
+	fi
+	if [[ -n $bed ]]; then
+		kill "$bed"
+		wait "$bed"
+	fi
+	machine='' bed=''
+}
+trap stop EXIT
+
+# serve_bed starts the test bed, and builds kluster as for a release, because the VM has no Go.
+serve_bed() {
+	local pins
+	go build -o "$vm/" ./hack/testbed
+	go run ./hack/carry -o "$vm/carry" -arch amd64 kluster-node kluster-oci kluster-containerd
+	go build -overlay "$vm/carry/overlay.json" -o "$vm/tools/" ./cmd/kluster
+	coproc BED { exec "$vm/testbed" -listen "$bed_address" cri-dockerd; }
+	bed=$BED_PID
+	read -r _ _ pins <&"${BED[0]}"
+	cp "${pins#*=}" "$vm/tools/pins"
+}
+
+# pack KIND writes the VM's second disk: the node image, a bundle with more images, or what
+# downloading from the test bed takes.
 pack() {
 	rm -rf "$vm/tools" "$vm/tools.raw"
 	mkdir "$vm/tools"
 	if [[ $1 == ha ]]; then
 		"$kluster" bundle save "$vm/tools/bundle.tar"
+	elif [[ $1 == newest ]]; then
+		serve_bed
 	elif [[ $1 == podman-features ]]; then
 		"$kluster" bundle save "$vm/tools/bundle.tar" --no-e2e
 	else
@@ -42,7 +71,9 @@ pack() {
 
 # in_vm USER COMMAND... runs a command in the VM.
 in_vm() {
-	ssh -q -i "$vm/key" -p 2222 -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o ConnectTimeout=60 "$1@127.0.0.1" "${@:2}"
+	local options=(-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o ConnectTimeout=60)
+	[[ -z $bed ]] || options+=(-R "$bed_address:$bed_address")
+	ssh -q -i "$vm/key" -p 2222 "${options[@]}" "$1@127.0.0.1" "${@:2}"
 }
 
 # boot KIND starts the VM and installs kluster.
@@ -51,12 +82,15 @@ boot() {
 	[[ $1 != ha && $1 != podman-features ]] || icount=1
 	ICOUNT=$icount hack/vm/run.sh "$vm" "$vm/tools.raw" &
 	machine=$!
-	trap 'kill "$machine" 2>/dev/null || true' EXIT
 	until in_vm root true; do
 		kill -0 "$machine" 2>/dev/null || { echo "error: the VM exited; see $vm/console.log" >&2; exit 1; }
 		sleep 2
 	done
 	echo "vm: boot: $((SECONDS - began)) s"
+	if [[ $1 == newest ]]; then
+		in_vm root install /mnt/kluster /usr/local/bin/
+		return
+	fi
 	in_vm root 'cat >/usr/local/bin/kluster && chmod 755 /usr/local/bin/kluster' <"$kluster"
 	[[ $1 == pods ]] || in_vm root kluster delete --all # a failed run's cluster would slow down rootless Docker too
 }
@@ -65,6 +99,7 @@ boot() {
 engine() {
 	case $1 in
 	userns) in_vm root 'mkdir -p /etc/docker && echo "{\"userns-remap\": \"default\"}" >/etc/docker/daemon.json && systemctl restart docker' ;;
+	newest) in_vm root 'mkdir -p /etc/docker && echo "{\"features\": {\"containerd-snapshotter\": true}}" >/etc/docker/daemon.json && systemctl restart docker' ;;
 	rootless) in_vm root bash -s <hack/vm/rootless.sh ;;
 	podman*) in_vm root bash -s <hack/vm/podman.sh ;;
 	*) in_vm root '! rm /etc/docker/daemon.json 2>/dev/null || systemctl restart docker' ;;
@@ -73,19 +108,21 @@ engine() {
 
 for kind in "$@"; do
 	user=dev host=unix:///var/run/docker.sock scripts=(use.sh) provider=docker began=$SECONDS
-	[[ $kind != pods && $kind != ha ]] || scripts=("$kind.sh")
+	vm=$PWD/bin/vm suite=trixie
+	[[ $kind != newest ]] || vm=$PWD/bin/vm/newest suite=forky
+	[[ $kind != pods && $kind != ha && $kind != newest ]] || scripts=("$kind.sh")
 	[[ $kind != podman* ]] || scripts=(contract.sh use.sh) provider=podman
 	[[ $kind != podman-features ]] || scripts=(features.sh)
 	[[ $kind != root && $kind != podman ]] || user=root
 	[[ $kind != rootless ]] || host=unix:///run/user/1000/docker.sock
 	echo "vm: as $kind"
+	hack/vm/disk.sh "$vm" "$suite"
 	pack "$kind"
 	boot "$kind"
 	engine "$kind"
 	# Read the whole script first, so that none of its commands can consume the rest from stdin.
 	# shellcheck disable=SC2016 # the VM's shell expands it
-	in_vm "$user" "KLUSTER_PROVIDER=$provider DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1}" 'bash -c "$(cat)"' < <(cd hack/vm && cat lib.sh "${scripts[@]}")
-	in_vm root systemctl poweroff || true
-	wait "$machine"
+	in_vm "$user" "KLUSTER_PROVIDER=$provider DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1} STEPS='${STEPS:-}' BED=$bed_address" 'bash -c "$(cat)"' < <(cd hack/vm && cat lib.sh "${scripts[@]}")
+	stop
 	echo "vm: $kind passed in $((SECONDS - began)) s"
 done
