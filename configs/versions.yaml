@@ -1,4 +1,5 @@
-# The Kubernetes versions that can be built from source, newest first. The first is the default.
+# The Kubernetes versions that can be built from source: releases, newest first, and then
+# pre-releases. The first is the default.
 # "go run ./node-image/modgen -propose VERSION" prints a new row.
 #   versions     kubeadm's default etcd, CoreDNS and pause, and the e2e test images (test/utils/image/manifest.go)
 #   conformance  the catalog has all images that the version's conformance tests use
@@ -70,3 +71,7 @@ kubernetes:
   without: [e2e]
   schema: k8s.io/kube-openapi/cmd/openapi-gen # generates the OpenAPI schema, which this version's module lacks
   versions: {etcd: v3.5.6, etcd-tools: v3.5.6, coredns: v1.8.6, pause: "3.6", agnhost: "2.39", busybox: 1.29-2}
+- version: v1.38.0-rc.0 # needs Go 1.27; becomes the default when a final release and its checksums are pinned
+  versions: {etcd: v3.7.3, etcd-tools: v3.7.3, coredns: v1.15.0, pause: "3.10.2", agnhost: "2.67.0", busybox: 1.37.0-2,
+    agnhost-previous: "2.55", nginx: 1.27.0-2, dns-testing: "glibc-dns-testing:2.1.1", nautilus: "1.9.0", kitten: "1.9", nonewprivs: "1.4"}
+  conformance: true

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"golang.org/x/mod/semver"
@@ -62,7 +63,8 @@ func (c *Catalog) entryFor(tree *checkout) (KubernetesVersion, error) {
 			return k, nil
 		}
 	}
-	if newest := c.Kubernetes[0]; semver.Compare(want, newest.Version) > 0 {
+	newest := slices.MaxFunc(c.Kubernetes, func(a, b KubernetesVersion) int { return semver.Compare(a.Version, b.Version) })
+	if semver.Compare(want, newest.Version) > 0 {
 		return newest, nil
 	}
 	return KubernetesVersion{}, &SpecError{"source", fmt.Sprintf("the checkout is Kubernetes %s, whose etcd and CoreDNS versions are unknown; known Kubernetes versions: %s",

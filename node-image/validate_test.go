@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-var versionForm = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
+var versionForm = regexp.MustCompile(`^v\d+\.\d+\.\d+(-rc\.\d+)?$`)
 
 // problems collects the validation errors of a catalog.
 type problems struct{ errs []error }

@@ -62,6 +62,8 @@ type builder struct {
 	// noToolchain is set if Go is needed but missing or too old. It is not reported until a download
 	// succeeds, so that a user whose network is down sees the network error instead.
 	noToolchain error
+	// installedGo is the version of the go command, if the build compiles anything.
+	installedGo string
 }
 
 // Make builds the node image that spec describes. It also returns the versions and sources that it
@@ -106,7 +108,8 @@ func newBuilder(ctx context.Context, r *nodeimage.Recipe, opts Options) (*builde
 	b := &builder{opts: opts, cache: c, jobs: semaphore.NewWeighted(int64(runtime.NumCPU())), transfers: &transfers{to: opts.Reporter}}
 	b.r, b.carried = withoutEmbedded(r, opts.embeddedFiles())
 	b.stepTimer = newStepTimer(c, opts.Progress, estimatesOf(b.r))
-	if b.noToolchain = findToolchain(ctx, b.r); len(r.Downloads()) == 0 {
+	b.noToolchain = b.findToolchain(ctx)
+	if len(r.Downloads()) == 0 {
 		return b, b.noToolchain
 	}
 	return b, nil
@@ -173,7 +176,7 @@ func (b *builder) parts(ctx context.Context) (*parts, error) {
 func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image) error {
 	for i := range b.r.Graphs {
 		if graph := &b.r.Graphs[i]; graph.CGO == (builder != nil) && len(graph.Packages) > 0 {
-			dir, err := b.goBuild(ctx, graph, builder)
+			dir, err := b.forGraph(*graph).goBuild(ctx, graph, builder)
 			if err != nil {
 				return err
 			}

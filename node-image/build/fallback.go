@@ -169,7 +169,7 @@ func (b *builder) announceGraphs() {
 	var names []string
 	var estimate time.Duration
 	for _, g := range b.r.Graphs {
-		if len(g.Packages) > 0 && !cache.IsMade(b.cache.Path(cache.OutputName("build-"+g.Name, b.inputsOf(g)))) {
+		if len(g.Packages) > 0 && !cache.IsMade(b.cache.Path(cache.OutputName("build-"+g.Name, b.forGraph(g).inputsOf(g)))) {
 			names, estimate = append(names, g.Name), estimate+b.stepTimer.estimate("build-"+g.Name)
 		}
 	}

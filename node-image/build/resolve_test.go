@@ -16,7 +16,7 @@ func TestCatalogIsSound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff([]string{"v1.37.3", "v1.36.8", "v1.36.3", "v1.35.12", "v1.35.4", "v1.34.4", "v1.33.13", "v1.32.13", "v1.31.14", "v1.30.14", "v1.29.15", "v1.28.15", "v1.27.16", "v1.26.15", "v1.25.0", "v1.23.17"}, c.Versions()); diff != "" {
+	if diff := cmp.Diff([]string{"v1.37.3", "v1.36.8", "v1.36.3", "v1.35.12", "v1.35.4", "v1.34.4", "v1.33.13", "v1.32.13", "v1.31.14", "v1.30.14", "v1.29.15", "v1.28.15", "v1.27.16", "v1.26.15", "v1.25.0", "v1.23.17", "v1.38.0-rc.0"}, c.Versions()); diff != "" {
 		t.Error(diff)
 	}
 	m := newMachine(t)

@@ -11,7 +11,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 
 	"golang.org/x/mod/modfile"
 
@@ -55,9 +54,10 @@ type Toolchain struct {
 	Selected string
 }
 
-// CheckToolchain returns the toolchain that can compile every component. It downloads nothing.
+// CheckToolchain returns the toolchain that can compile every component of the default Kubernetes
+// version. It downloads nothing.
 func CheckToolchain(ctx context.Context, env nodeimage.Env, offline bool) (Toolchain, error) {
-	need, err := newestGo()
+	need, err := defaultGo()
 	if err != nil {
 		return Toolchain{}, err
 	}
@@ -69,23 +69,42 @@ func CheckToolchain(ctx context.Context, env nodeimage.Env, offline bool) (Toolc
 	return t, err
 }
 
-// findToolchain sets r.Toolchain to the Go version to compile with. It downloads nothing.
-func findToolchain(ctx context.Context, r *nodeimage.Recipe) error {
-	if !slices.ContainsFunc(r.Graphs, func(g nodeimage.GraphInput) bool { return len(g.Packages) > 0 }) {
+// findToolchain sets the recipe's Toolchain to a Go version that can compile all of it. It
+// downloads nothing.
+func (b *builder) findToolchain(ctx context.Context) error {
+	if !slices.ContainsFunc(b.r.Graphs, func(g nodeimage.GraphInput) bool { return len(g.Packages) > 0 }) {
 		return nil
 	}
-	need, err := requiredGo(r.Graphs...)
+	need, err := requiredGo(b.r.Graphs...)
 	if err != nil {
 		return err
 	}
-	t, err := selectToolchain(ctx, r.Env.Go, need)
-	r.Toolchain = t.Selected
+	t, err := selectToolchain(ctx, b.r.Env.Go, need)
+	b.installedGo = t.Installed
+	b.r.Toolchain = t.Selected
 	return err
 }
 
-// selectToolchain returns the installed Go toolchain if it is new enough. Otherwise it selects a
-// version that can compile every component, so that all builds share one toolchain download and one
-// build cache.
+// forGraph returns a builder that compiles g with the installed Go if that is new enough. A
+// Kubernetes version that needs a newer Go then reuses the other components of earlier builds.
+func (b *builder) forGraph(g nodeimage.GraphInput) *builder {
+	need, err := requiredGo(g)
+	if err != nil || version.Compare(b.installedGo, need) < 0 {
+		return b
+	}
+	recipe := *b.r
+	recipe.Toolchain = b.installedGo
+	out := *b
+	out.r = &recipe
+	return &out
+}
+
+// toolchains are the Go releases that compile when the installed Go is too old, oldest first. There
+// is one for each minor version, so that builds share one download and one build cache.
+var toolchains = []string{"go1.26.8", "go1.27.3"}
+
+// selectToolchain returns the installed Go toolchain if it is new enough, and otherwise the one to
+// download.
 func selectToolchain(ctx context.Context, goCmd, need string) (Toolchain, error) {
 	installed, err := goVersion(ctx, goCmd)
 	if err != nil || version.Compare(installed, need) >= 0 {
@@ -102,8 +121,12 @@ func selectToolchain(ctx context.Context, goCmd, need string) (Toolchain, error)
 	if policy == "local" || strings.HasSuffix(policy, "path") {
 		return Toolchain{}, &ToolchainError{Reason: fmt.Sprintf("%s, and GOTOOLCHAIN=%s forbids downloading a newer toolchain (set GOTOOLCHAIN=auto)", tooOld, policy)}
 	}
-	newest, err := newestGo()
-	return Toolchain{installed, newerGo(need, newest)}, err
+	for _, release := range toolchains {
+		if version.Compare(release, need) >= 0 {
+			return Toolchain{installed, release}, nil
+		}
+	}
+	return Toolchain{installed, need}, nil
 }
 
 // environ returns the environment variables that make goCmd use the selected toolchain. It
@@ -185,20 +208,22 @@ func requiredGo(graphs ...nodeimage.GraphInput) (string, error) {
 	return need, nil
 }
 
-// newestGo returns the highest Go version required by the go.mod files in configs/modules.
-var newestGo = sync.OnceValues(func() (string, error) {
-	names, err := fs.Glob(configs.Modules, "modules/*/mod")
+// defaultGo returns the highest Go version that the components of the default Kubernetes version require.
+func defaultGo() (string, error) {
+	c, err := nodeimage.LoadCatalog()
 	if err != nil {
 		return "", err
 	}
-	graphs := make([]nodeimage.GraphInput, len(names))
-	for i, name := range names {
-		graphs[i].Name = name
-		if graphs[i].ModFile, err = fs.ReadFile(configs.Modules, name); err != nil {
+	var graphs []nodeimage.GraphInput
+	for _, g := range c.Graphs {
+		name := "modules/" + g.Name + "-" + c.VersionOf(g.Name, c.Kubernetes[0]) + "/mod"
+		mod, err := fs.ReadFile(configs.Modules, name)
+		if err != nil {
 			return "", err
 		}
+		graphs = append(graphs, nodeimage.GraphInput{Name: name, ModFile: mod})
 	}
 	return requiredGo(graphs...)
-})
+}
 
 func newerGo(a, b string) string { return slices.MaxFunc([]string{a, b}, version.Compare) }

@@ -29,9 +29,6 @@ func (m *machine) builder(opts Options) *builder {
 	m.t.Helper()
 	opts.CacheDir = m.t.TempDir()
 	b, err := newBuilder(m.t.Context(), m.resolve(m.spec()), opts)
-	if err == nil {
-		err = findToolchain(m.t.Context(), b.r)
-	}
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -46,14 +43,11 @@ func wantError[E error](t *testing.T, err error, says string) {
 }
 
 func TestSelectToolchain(t *testing.T) {
-	newest, err := newestGo()
-	if err != nil {
-		t.Fatal(err)
-	}
 	for name, c := range map[string]struct{ installed, goLine, policy, want, says string }{
 		"new enough":       {installed: "go1.26.3", goLine: "1.26.3", policy: "local", want: "go1.26.3"},
 		"vendor suffix":    {installed: "go1.26.3 (Red Hat)", goLine: "1.26", want: "go1.26.3"},
-		"older patch":      {installed: "go1.26.0", goLine: "1.26.3", want: newest},
+		"older patch":      {installed: "go1.26.0", goLine: "1.26.3", want: "go1.26.8"},
+		"older minor":      {installed: "go1.26.8", goLine: "1.27.0", want: "go1.27.3"},
 		"newer checkout":   {installed: "go1.26.0", goLine: "1.99", want: "go1.99.0"},
 		"cannot switch":    {installed: "go1.19.8", goLine: "1.26.3", says: "go1.19.8 is too old (need go1.26.3)"},
 		"forbidden, local": {installed: "go1.26.0", goLine: "1.26.3", policy: "local", says: "GOTOOLCHAIN=local forbids"},
@@ -64,12 +58,33 @@ func TestSelectToolchain(t *testing.T) {
 			m.write("go.version", c.installed)
 			t.Setenv("GOTOOLCHAIN", c.policy)
 			r := &nodeimage.Recipe{Env: m.env, Graphs: []nodeimage.GraphInput{{ModFile: []byte("go " + c.goLine), Packages: []string{"p"}}}}
-			if err := findToolchain(t.Context(), r); c.says != "" {
+			b := &builder{r: r}
+			if err := b.findToolchain(t.Context()); c.says != "" {
 				wantError[*ToolchainError](t, err, c.says)
 			} else if err != nil || r.Toolchain != c.want {
 				t.Errorf("got %q, %v; want %q", r.Toolchain, err, c.want)
 			}
 		})
+	}
+}
+
+func TestANewerKubernetesLeavesOtherComponentsToTheInstalledGo(t *testing.T) {
+	t.Setenv("GOTOOLCHAIN", "auto")
+	m := newMachine(t)
+	m.write("go.version", "go1.26.8\n")
+	spec := m.spec()
+	spec.Kubernetes = "v1.38.0-rc.0"
+	b, err := newBuilder(t.Context(), m.resolve(spec), Options{CacheDir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for graph, want := range map[string]string{"kubernetes": "go1.27.3", "containerd": "go1.26.8"} {
+		if got := b.forGraph(*b.r.Graph(graph)).r.Toolchain; got != want {
+			t.Errorf("%s is compiled with %s, not %s", graph, got, want)
+		}
+	}
+	if got, err := CheckToolchain(t.Context(), m.env, true); err != nil || got.Selected != "go1.26.8" {
+		t.Errorf("the default version needs %s: %v", got.Selected, err)
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 
 const ciBuild = "v1.38.0-alpha.0.123+0123456789abcd"
 
-var rows = []string{"v1.37.3", "v1.36.3", "v1.36.8", "v1.23.17"}
+var rows = []string{"v1.37.3", "v1.38.0-rc.0", "v1.36.3", "v1.36.8", "v1.23.17"}
 
 // serveMarkers starts a fake dl.k8s.io and returns its request counter.
 func serveMarkers(t *testing.T) *atomic.Int32 {

@@ -13,6 +13,9 @@ import (
 func NewestOfMinor(version string, rows []string) string {
 	newest := ""
 	for _, row := range rows {
+		if semver.Prerelease(row) != "" {
+			continue // it must not stand in for a final release
+		}
 		if semver.MajorMinor(row) == semver.MajorMinor(version) && semver.Compare(row, newest) > 0 {
 			newest = row
 		}
