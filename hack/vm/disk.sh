@@ -1,17 +1,16 @@
 #!/usr/bin/env bash
-# disk.sh DIR SUITE builds the VM image that run.sh boots: that Debian suite with cgroup v2, systemd,
-# AppArmor, Docker Engine and Podman. The SSH key DIR/key logs in as root or "dev".
+# disk.sh DIR builds the VM image that run.sh boots: Debian 13 with cgroup v2, systemd, AppArmor,
+# Docker Engine and Podman. The SSH key DIR/key logs in as root or "dev".
 set -euo pipefail
 mkdir -p "$1"
 cd "$1"
 dir=$PWD
-suite=$2
 trap 'rm -rf root root.tar disk.new' EXIT
 
 packages=systemd-sysv,linux-image-cloud-amd64,docker.io,docker-cli,openssh-server,iproute2,iptables,nftables,ca-certificates
 packages+=,kmod,udev,dbus,dbus-user-session,curl,procps,netbase,apparmor,systemd-resolved,busybox-static,uidmap,rootlesskit,slirp4netns
 packages+=,podman,crun,netavark,aardvark-dns,passt
-if [[ -e disk.raw && $(cat packages 2>/dev/null) == "$suite $packages" ]]; then
+if [[ -e disk.raw && $(cat packages 2>/dev/null) == "$packages" ]]; then
 	exit
 fi
 
@@ -32,7 +31,7 @@ set_up() {
 }
 
 [[ -e key ]] || ssh-keygen -q -t ed25519 -N '' -f key
-mmdebstrap --variant=minbase --mode=root --include="$packages" "$suite" root.tar
+mmdebstrap --variant=minbase --mode=root --include="$packages" trixie root.tar
 mkdir root
 tar -xf root.tar -C root
 set_up root
@@ -41,4 +40,4 @@ cp root/boot/initrd.img-* initrd
 truncate -s 24G disk.new
 mke2fs -q -t ext4 -d root disk.new
 mv disk.new disk.raw
-echo "$suite $packages" >packages
+echo "$packages" >packages

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# newest.sh runs in the VM, on a host like the users': cgroup v2, DMI files, a new Docker with the
+# newest.sh runs in the VM, on a host like the users': cgroup v2, DMI files, Docker 29 with the
 # containerd image store, and no Go. It downloads from the test bed at BED. To repeat steps on the
 # cluster that a failed run left, list them in STEPS.
 set -euo pipefail
@@ -8,7 +8,7 @@ export KLUSTER_UPSTREAM=http://$BED KLUSTER_PINS=/mnt/pins
 node=kluster-control-plane-1
 
 step_host() {
-	docker version --format 'Docker {{.Server.Version}}'
+	docker version --format 'Docker {{.Server.Version}}' | grep ' 29\.'
 	docker info | grep io.containerd.snapshotter
 	[[ $(stat -fc %T /sys/fs/cgroup) == cgroup2fs ]]
 	[[ -e /sys/class/dmi/id/product_uuid ]]

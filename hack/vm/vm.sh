@@ -54,6 +54,7 @@ pack() {
 	if [[ $1 == ha ]]; then
 		"$kluster" bundle save "$vm/tools/bundle.tar"
 	elif [[ $1 == newest ]]; then
+		go build -C hack/tools/docker -ldflags '-X github.com/moby/moby/v2/dockerversion.Version=29.8.0' -o "$vm/tools/" tool
 		serve_bed
 	elif [[ $1 == podman-features ]]; then
 		"$kluster" bundle save "$vm/tools/bundle.tar" --no-e2e
@@ -99,7 +100,7 @@ boot() {
 engine() {
 	case $1 in
 	userns) in_vm root 'mkdir -p /etc/docker && echo "{\"userns-remap\": \"default\"}" >/etc/docker/daemon.json && systemctl restart docker' ;;
-	newest) in_vm root 'mkdir -p /etc/docker && echo "{\"features\": {\"containerd-snapshotter\": true}}" >/etc/docker/daemon.json && systemctl restart docker' ;;
+	newest) in_vm root bash -s <hack/vm/docker29.sh ;;
 	rootless) in_vm root bash -s <hack/vm/rootless.sh ;;
 	podman*) in_vm root bash -s <hack/vm/podman.sh ;;
 	*) in_vm root '! rm /etc/docker/daemon.json 2>/dev/null || systemctl restart docker' ;;
@@ -108,15 +109,15 @@ engine() {
 
 for kind in "$@"; do
 	user=dev host=unix:///var/run/docker.sock scripts=(use.sh) provider=docker began=$SECONDS
-	vm=$PWD/bin/vm suite=trixie
-	[[ $kind != newest ]] || vm=$PWD/bin/vm/newest suite=forky
+	vm=$PWD/bin/vm
+	[[ $kind != newest ]] || vm+=/newest # an older Docker could not use its disk
 	[[ $kind != pods && $kind != ha && $kind != newest ]] || scripts=("$kind.sh")
 	[[ $kind != podman* ]] || scripts=(contract.sh use.sh) provider=podman
 	[[ $kind != podman-features ]] || scripts=(features.sh)
 	[[ $kind != root && $kind != podman ]] || user=root
 	[[ $kind != rootless ]] || host=unix:///run/user/1000/docker.sock
 	echo "vm: as $kind"
-	hack/vm/disk.sh "$vm" "$suite"
+	hack/vm/disk.sh "$vm"
 	pack "$kind"
 	boot "$kind"
 	engine "$kind"
