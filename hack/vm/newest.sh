@@ -9,6 +9,7 @@ node=kluster-control-plane-1
 
 step_host() {
 	docker version --format 'Docker {{.Server.Version}}' | grep ' 29\.'
+	docker version | grep -A1 -E '^ (containerd|runc):'
 	docker info | grep io.containerd.snapshotter
 	[[ $(stat -fc %T /sys/fs/cgroup) == cgroup2fs ]]
 	[[ -e /sys/class/dmi/id/product_uuid ]]

@@ -34,6 +34,15 @@ stop() {
 }
 trap stop EXIT
 
+# pack_docker compiles Docker 29. It needs a newer containerd and runc than Debian's, so it gets the node image's.
+pack_docker() {
+	local binary
+	go build -C hack/tools/docker -ldflags '-X github.com/moby/moby/v2/dockerversion.Version=29.8.0' -o "$vm/tools/" tool
+	for binary in bin/containerd bin/containerd-shim-runc-v2 sbin/runc; do
+		docker run --rm --entrypoint cat "$image" "/usr/local/$binary" >"$vm/tools/${binary#*/}"
+	done
+}
+
 # serve_bed starts the test bed, and builds kluster as for a release, because the VM has no Go.
 serve_bed() {
 	local pins
@@ -54,7 +63,7 @@ pack() {
 	if [[ $1 == ha ]]; then
 		"$kluster" bundle save "$vm/tools/bundle.tar"
 	elif [[ $1 == newest ]]; then
-		go build -C hack/tools/docker -ldflags '-X github.com/moby/moby/v2/dockerversion.Version=29.8.0' -o "$vm/tools/" tool
+		pack_docker
 		serve_bed
 	elif [[ $1 == podman-features ]]; then
 		"$kluster" bundle save "$vm/tools/bundle.tar" --no-e2e
