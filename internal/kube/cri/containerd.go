@@ -32,6 +32,9 @@ var containerd = Runtime{
 		Parts: []string{
 			"io.containerd.metadata.v1.bolt", "io.containerd.content.v1.content", "io.containerd.snapshotter.v1.overlayfs",
 		},
+		// Every pod needs pause, and Kubernetes' own tests of user namespaces run busybox.
+		Unlinked: []string{"fs/pause", "fs/bin/busybox"},
+
 		Layers: "io.containerd.snapshotter.v1.overlayfs/snapshots",
 		Blobs:  "io.containerd.content.v1.content/blobs/sha256",
 		Copied: []string{"io.containerd.snapshotter.v1.overlayfs/metadata.db", "io.containerd.metadata.v1.bolt/meta.db"},

@@ -142,6 +142,10 @@ type Store struct {
 	// Inner is the subdirectory that holds a layer's files, if any. Nodes symlink only this
 	// subdirectory, because the layer's own directory must be writable.
 	Inner string
+	// Unlinked lists files, relative to a layer. A layer that has one of them is copied, because a pod
+	// with a user namespace needs an ID-mapped mount of its layers, and the node image is on an
+	// overlay, which cannot be ID-mapped.
+	Unlinked []string
 	// InPlace is true if the runtime can read preloaded images directly from the node image.
 	InPlace bool
 }

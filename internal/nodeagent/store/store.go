@@ -134,7 +134,17 @@ func (s *filler) addLayers(ctx context.Context) error {
 	case s.form.Inner != "":
 		return s.linkEntries(s.form.Layers, s.linkInner)
 	}
-	return s.linkEntries(s.form.Layers, linkEntry)
+	return s.linkEntries(s.form.Layers, func(from, to string) error { return s.addLayer(ctx, from, to) })
+}
+
+// addLayer symlinks a layer, or copies it if it has one of the Unlinked files.
+func (s *filler) addLayer(ctx context.Context, from, to string) error {
+	for _, name := range s.form.Unlinked {
+		if _, err := os.Lstat(filepath.Join(from, name)); err == nil {
+			return copyTree(ctx, from, to)
+		}
+	}
+	return linkEntry(from, to)
 }
 
 // linkEntries calls link() for each entry of dir, except those that must be copied.

@@ -64,6 +64,25 @@ func link(t *testing.T, src, dst string) {
 	}
 }
 
+func TestUnlinkedLayersAreCopied(t *testing.T) {
+	src, dst := preload(t), t.TempDir()
+	put(t, src, "layers/8/fs/pause", "pause")
+	withPause := form
+	withPause.Unlinked = []string{"fs/pause"}
+	if err := Link(t.Context(), withPause, src, dst, slog.New(slog.DiscardHandler)); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]os.FileMode{"layers/8": os.ModeDir, layer: os.ModeSymlink} {
+		info, err := os.Lstat(filepath.Join(dst, name))
+		if err != nil || info.Mode().Type() != want {
+			t.Errorf("%s is not of type %v: %v, %v", name, want, info, err)
+		}
+	}
+	if got := read(t, dst, "layers/8/fs/pause"); got != "pause" {
+		t.Errorf("the copy has %q", got)
+	}
+}
+
 func TestLink(t *testing.T) {
 	src, dst := preload(t), t.TempDir()
 	link(t, src, dst)
