@@ -17,7 +17,11 @@ var _ = Describe("a release binary without a toolchain", Serial, func() {
 	It("creates a cluster from downloads despite transient faults, and the next one from its cache", func(ctx SpecContext) {
 		h := newHost(ctx)
 		h.inject("503:1:^/token", "429:1:/manifests/", "truncate:1:/kubelet$", "truncate:1:^/storage/", "redirect:1:/kubeadm$", `503:1:\.deb$`)
-		h.delete(ctx, h.create(ctx))
+		c := h.create(ctx)
+		mapped := harness.Pod("mapped", "", harness.Command(c.Image(ctx, "busybox"), "grep", "-qv", "4294967295", "/proc/self/uid_map"))
+		mapped.Spec.HostUsers = new(false)
+		c.FinishPod(ctx, "default", mapped)
+		h.delete(ctx, c)
 		Expect(h.bed.Heal()).To(BeEmpty(), "every fault was injected")
 
 		requests := len(h.bed.Requests())
