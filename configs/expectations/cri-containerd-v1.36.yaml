@@ -7,5 +7,5 @@ failures:
 - spec: "[k8s.io] Security Context UserNamespaces when Host idmap mount support is needed runtime should support NamespaceMode_POD"
   reason: >-
     layers of preloaded images are symlinks, and containerd ID-maps the whole layer directory, which does not cover the symlink
-    targets; single-layer images and images that the node pulled itself are mapped correctly
+    targets; images that the node pulled itself are mapped correctly
   issue: https://github.com/containerd/containerd/pull/12092

@@ -19,6 +19,7 @@ step_host() {
 
 step_create() {
 	kluster delete --all
+	kluster build node-image # the disk may have an image of older code, which a create would use
 	kluster create --wait 40m
 	app
 	kluster load vm/app:1
