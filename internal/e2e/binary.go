@@ -123,10 +123,11 @@ func knownPatchRelease(version string) string {
 	if err != nil {
 		return ""
 	}
-	if k, err := catalog.Find(version); err == nil && semver.MajorMinor(k.Like) == semver.MajorMinor(version) {
-		return k.Like
+	k, err := catalog.Find(version)
+	if err != nil || semver.MajorMinor(k.Like) != semver.MajorMinor(version) || semver.Prerelease(k.Like) != "" {
+		return ""
 	}
-	return ""
+	return k.Like
 }
 
 // kubernetesArgs returns the flags for e2e.test. They select the "skeleton" provider, which needs
