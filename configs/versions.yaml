@@ -72,6 +72,7 @@ kubernetes:
   schema: k8s.io/kube-openapi/cmd/openapi-gen # generates the OpenAPI schema, which this version's module lacks
   versions: {etcd: v3.5.6, etcd-tools: v3.5.6, coredns: v1.8.6, pause: "3.6", agnhost: "2.39", busybox: 1.29-2}
 - version: v1.38.0-rc.0 # needs Go 1.27; becomes the default when a final release and its checksums are pinned
+  tested: [smoke]
   versions: {etcd: v3.7.3, etcd-tools: v3.7.3, coredns: v1.15.0, pause: "3.10.2", agnhost: "2.67.0", busybox: 1.37.0-2,
     agnhost-previous: "2.55", nginx: 1.27.0-2, dns-testing: "glibc-dns-testing:2.1.1", nautilus: "1.9.0", kitten: "1.9", nonewprivs: "1.4"}
   conformance: true
