@@ -80,8 +80,9 @@ func hideProduct(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// uncoveredSysfs is a second mount of sysfs, with no mounts on top of its files.
-const uncoveredSysfs = "/mnt/sysfs"
+// uncoveredSysfs is a second mount of sysfs, with no mounts on top of its files. It is not under
+// /mnt, where users mount directories of their own.
+const uncoveredSysfs = "/kluster-sysfs"
 
 // mountUncoveredSysfs lets pods with a user namespace mount sysfs. The kernel allows that only if
 // the node has a sysfs mount that hides no file, and hideProduct hides some in /sys.

@@ -71,7 +71,7 @@ func TestUncoveredSysfs(t *testing.T) {
 	for range 2 {
 		mustStep(t, m, "uncovered-sysfs")
 	}
-	wantCalls(t, kernel, "mount -o ro,nosuid,nodev,noexec sysfs sysfs /mnt/sysfs")
+	wantCalls(t, kernel, "mount -o ro,nosuid,nodev,noexec sysfs sysfs /kluster-sysfs")
 }
 
 func TestInOwnUserNamespace(t *testing.T) {
