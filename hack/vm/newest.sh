@@ -45,12 +45,14 @@ step_users() {
 }
 
 step_reset() {
+	local objects sandboxes
 	kluster checkpoint save served --force
 	kubectl create deployment leaked --image=vm/app:1 --replicas=2
 	kubectl rollout status deployment leaked --timeout=20m
 	kluster reset served --timeout 20m
-	[[ -z $(kubectl get deployment,pod --selector=app=leaked --output=name) ]]
-	[[ -z $(kluster exec "$node" -- crictl pods --quiet --state ready --label app=leaked) ]]
+	objects=$(kubectl get deployment,pod --selector=app=leaked --output=name)
+	sandboxes=$(kluster exec "$node" -- crictl pods --quiet --state ready --label app=leaked)
+	[[ -z $objects && -z $sandboxes ]]
 	reach
 }
 
