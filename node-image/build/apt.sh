@@ -31,6 +31,9 @@ install)
   apt install "$INPUT"/*.deb >&2
   # Empty directories stand in for the mount points: tar fails if /sys changes while it runs.
   mkdir "$INPUT/dev" "$INPUT/proc" "$INPUT/sys"
+  # On fuse-overlayfs, a directory reports its old ctime after a copy-up until it is listed. tar
+  # would take the new ctime for a change, and fail.
+  find / -xdev -type d >/dev/null
   # On Fedora and RHEL, Podman mounts the host's subscription keys at /run/secrets.
   pack --anchored --exclude=./dev --exclude=./proc --exclude=./sys --exclude=".$INPUT" \
     --exclude=./.dockerenv --exclude=./run/.containerenv --exclude=./run/secrets \
