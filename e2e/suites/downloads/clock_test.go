@@ -21,8 +21,12 @@ var _ = It("plans a node's packages on a clock that is a day behind", func(ctx S
 	Expect(os.WriteFile(filepath.Join(archive, "Packages"), []byte(packages), 0o644)).To(Succeed())
 	Expect(os.WriteFile(filepath.Join(archive, "Release"), []byte(release), 0o644)).To(Succeed())
 
+	// Ignore the host's apt settings, which may turn the date check off.
+	config := filepath.Join(GinkgoT().TempDir(), "apt.conf")
+	Expect(os.WriteFile(config, fmt.Appendf(nil, "Dir::Etc::Parts %q;\n", GinkgoT().TempDir()), 0o644)).To(Succeed())
+
 	cmd := exec.CommandContext(ctx, "sh", "-eu", "../../../node-image/build/apt.sh", "plan-extract", "planted")
-	cmd.Env = append(os.Environ(), "INPUT="+GinkgoT().TempDir(), "SOURCES=deb [trusted=yes] copy:"+archive+" ./")
+	cmd.Env = append(os.Environ(), "APT_CONFIG="+config, "INPUT="+GinkgoT().TempDir(), "SOURCES=deb [trusted=yes] copy:"+archive+" ./")
 	out, err := cmd.CombinedOutput()
 	Expect(err).NotTo(HaveOccurred(), "%s", out)
 	Expect(string(out)).To(ContainSubstring("planted.deb"))
