@@ -112,7 +112,9 @@ func (c *creation) createSharedNetwork(ctx context.Context) (provider.Network, e
 		return provider.Network{}, err
 	}
 	for p := range cluster.SharedCandidates(c.host.AddressPools, taken) {
-		net, err := c.trySharedNetwork(ctx, p, cluster.Subnet6(c.Cfg.SharedNetwork))
+		// Vary the IPv6 subnet too: another engine on this host may have a network of the same name.
+		v6 := cluster.Subnet6(c.Cfg.SharedNetwork + p.String())
+		net, err := c.trySharedNetwork(ctx, p, v6)
 		if err != nil && !errors.Is(err, provider.ErrSubnetTaken) && !errors.Is(err, provider.ErrNameTaken) {
 			net, err = c.trySharedNetwork(ctx, p) // the host may not support IPv6
 		}

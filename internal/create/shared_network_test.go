@@ -87,6 +87,23 @@ func TestSharedNetworkIsCreatedAndKept(t *testing.T) {
 	}
 }
 
+// TestSharedNetworkAvoidsThatOfAnotherEngine covers Podman on a host where Docker has a network
+// "kind" too.
+func TestSharedNetworkAvoidsThatOfAnotherEngine(t *testing.T) {
+	docker, err := onShared(t, clustertest.Engine(t), "c", 1).sharedNetwork(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := clustertest.Engine(t)
+	if _, err := p.CreateNetwork(t.Context(), provider.NetworkSpec{Name: "docker's", Subnets: docker.Subnets}); err != nil {
+		t.Fatal(err)
+	}
+	podman, err := onShared(t, p, "c", 1).sharedNetwork(t.Context())
+	if err != nil || len(podman.Subnets) != 2 {
+		t.Errorf("got %v, %v; want an IPv4 and an IPv6 subnet", podman.Subnets, err)
+	}
+}
+
 // TestWhoPublishesTheAPI checks which container publishes the API when kind's naming is used. A
 // single control plane node publishes it on kind's port. With several, the load balancer does.
 func TestWhoPublishesTheAPI(t *testing.T) {
