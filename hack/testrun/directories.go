@@ -33,7 +33,7 @@ var directories = map[string]string{
 
 	"configs":              "cluster downloads nodeimage smoke versions",
 	"configs/addons/...":   "cluster runtimes services",
-	"configs/examples":     "configs",
+	"configs/examples":     "configs ecosystem",
 	"configs/expectations": "smoke",
 	"configs/keys":         "downloads",
 	"configs/modules/...":  "cluster node-binaries nodeimage",

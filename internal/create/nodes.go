@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
@@ -122,6 +123,7 @@ func (c *creation) nodeConf(n clusterconfig.Node) nodespec.Node {
 		RuntimeJSONPatches: slices.Concat(c.Cfg.Patches.ContainerdJSON6902, n.Patches.ContainerdJSON6902),
 	}
 	conf.KubeadmDefaults, conf.SelfSignedKubelet = c.Cfg.KubeadmDefaults, c.selfSignedKubelets()
+	conf.BalancerYields = c.Cfg.Naming == naming.Kind
 	if net.DNSSearch != nil {
 		conf.DNSSearch = *net.DNSSearch
 	}

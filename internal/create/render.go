@@ -20,7 +20,9 @@ import (
 
 func (c *creation) renderNodes(context.Context) (err error) {
 	runtimes := map[string]kubeadm.Runtime{}
+	providerIDs := map[string]string{}
 	for _, n := range c.Cfg.Nodes {
+		providerIDs[n.Name] = c.ProviderID(c.host, n.Name)
 		if runtimes[n.Name], err = c.KubeadmRuntime(n); err != nil {
 			return err
 		}
@@ -36,7 +38,7 @@ func (c *creation) renderNodes(context.Context) (err error) {
 	}
 	c.Kubeadm, err = kubeadm.Render(kubeadm.Input{
 		Cluster: c.Cfg, Addrs: c.Addrs, APIHost: cluster.APIHost(c.Cfg.Name),
-		SANs:     c.apiNames(),
+		SANs: c.apiNames(), ProviderIDs: providerIDs,
 		Runtimes: runtimes, CgroupVersion: c.host.CgroupVersion, Rootless: c.host.Rootless,
 		RestrictOOM: c.host.Rootless || slices.Contains(c.host.MissingCaps, "CAP_SYS_RESOURCE"),
 		HostCPUs:    seen.CPUs, HostMemory: seen.Memory,
@@ -83,8 +85,7 @@ func (c *creation) nodeFiles(n clusterconfig.Node) ([]nodespec.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.withoutMounted(n, slices.Concat(own, registry.Files(c.Cfg.Registries.Local), c.Cfg.Naming.Files(c.Facts.Kubernetes, c.Addrs[n.Name]),
-		mirrors, c.secrets, c.trustedCAFiles(), caFiles))
+	return c.withoutMounted(n, slices.Concat(own, registry.Files(c.Cfg.Registries.Local), mirrors, c.secrets, c.trustedCAFiles(), caFiles))
 }
 
 // trustedCAFiles returns the extra CA certificates that the user wants nodes to trust.

@@ -25,6 +25,10 @@ func (a *addition) collect(ctx context.Context) (err error) {
 	if a.shared, err = a.ReadShared(ctx, a.source.Node, a.cluster.facts.Mounted); err != nil {
 		return err
 	}
+	host, err := a.Provider.Host(ctx)
+	if err != nil {
+		return err
+	}
 	a.CA, a.Kubeadm, a.joins = a.shared.CA, map[string]kubeadm.Node{}, map[string]nodespec.File{}
 	for _, n := range a.Cfg.Nodes {
 		runtime, err := a.KubeadmRuntime(n)
@@ -34,7 +38,7 @@ func (a *addition) collect(ctx context.Context) (err error) {
 		part, err := kubeadm.RenderJoin(kubeadm.JoinInput{
 			Cluster: a.cluster.config, Kubelet: a.cluster.kubelet, Kubernetes: a.Cfg.KubernetesVersion,
 			Node: n, Addrs: a.Addrs[n.Name], DualStack: len(a.Cfg.Networking.PodSubnets) > 1, Runtime: runtime, CA: a.CA.CACertificate(),
-			KubeadmDefaults: a.Cfg.KubeadmDefaults,
+			KubeadmDefaults: a.Cfg.KubeadmDefaults, ProviderID: a.ProviderID(host, n.Name),
 		})
 		if err != nil {
 			return fmt.Errorf("node %s: %w", n.Name, err)

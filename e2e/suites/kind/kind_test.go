@@ -114,6 +114,10 @@ var _ = Describe("A script that was written for kind", func() {
 		Expect(err).NotTo(HaveOccurred())
 		Expect(k.kubectl(ctx, "get", "nodes")).To(MatchRegexp(`%s +Ready .*%s`, node, version.Stdout))
 
+		Expect(k.kubectl(ctx, "get", "node", node, "-o", "jsonpath={.spec.providerID}")).To(Equal("kind://docker/" + k.cluster + "/" + node))
+		Expect(k.kubectl(ctx, "config", "view")).To(ContainSubstring("server: https://" + node + ":6443\n"))
+		Expect(k.e.Exec(ctx, node, "containerd", "config", "dump")).To(HaveField("Stdout", HavePrefix("version = 3\n")))
+
 		dir := GinkgoT().TempDir()
 		Expect(os.WriteFile(filepath.Join(dir, "mine"), nil, 0o600)).To(Succeed())
 		k.Must(ctx, "export", "logs", dir)
@@ -129,6 +133,7 @@ var _ = Describe("A script that was written for kind", func() {
 		r := k.RunIn(ctx, strings.NewReader(file), "create", "cluster", "--config", "-")
 		Expect(r.Code).To(BeZero(), r.String())
 		Expect(k.Must(ctx, "get", "kubeconfig", "--internal").Stdout).To(ContainSubstring(k.cluster + "-external-load-balancer:6443"))
+		Expect(k.kubectl(ctx, "config", "view")).To(ContainSubstring(k.cluster + "-external-load-balancer:6443"))
 		k.survivesRestarts(ctx)
 	})
 })

@@ -56,6 +56,7 @@ server responds. If --wait expires, the cluster is kept.`,
 
 func (a *app) create(ctx context.Context, opts *createOptions) error {
 	flags := clusterconfig.Flags{Name: cmp.Or(opts.name, a.env("KIND_CLUSTER_NAME", "")), Image: opts.image}
+	flags.Fields.Networking.LoadBalancer = a.env("KLUSTER_KIND_LOAD_BALANCER", "") // kind's files have no such field
 	if _, err := a.provider(ctx); err != nil {
 		return err
 	}

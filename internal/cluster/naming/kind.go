@@ -33,10 +33,23 @@ func kindLabels(cluster string, role nodespec.Role) map[string]string {
 	return map[string]string{KindClusterLabel: cluster, kindRoleLabel: name}
 }
 
+// containerdWrapper precedes containerd on the PATH. Before v0.32, kind's Go library loads images
+// only if "containerd config dump" prints version 2 or 3. The one setting that it reads is the same
+// in version 4.
+const containerdWrapper = `#!/bin/sh
+# Reports configuration version 3 to kind's Go library. The service runs containerd directly.
+if [ "$*" != "config dump" ]; then
+  exec /usr/local/bin/containerd "$@"
+fi
+dump=$(/usr/local/bin/containerd config dump) || exit
+printf '%s\n' "$dump" | sed 's/^version = 4$/version = 3/'
+`
+
 func kindFiles(kubernetes string, addrs []netip.Addr) []nodespec.File {
 	files := []nodespec.File{
 		{Path: "/kind/version", Mode: 0o644, Data: []byte(kubernetes)},
 		{Path: "/kind/kubeadm.conf", Link: nodespec.KubeadmFile},
+		{Path: "/usr/local/sbin/containerd", Mode: 0o755, Data: []byte(containerdWrapper)},
 	}
 	for _, a := range addrs {
 		name := "/kind/old-ipv4"

@@ -101,5 +101,13 @@ func (s Scheme) Files(kubernetes string, addrs []netip.Addr) []nodespec.File {
 	return schemes[s].files(kubernetes, addrs)
 }
 
+// ProviderID returns a Node's spec.providerID, or "" if it has none. engine is "docker" or "podman".
+func (s Scheme) ProviderID(engine, cluster, node string) string {
+	if s != Kind {
+		return ""
+	}
+	return fmt.Sprintf("kind://%s/%s/%s", engine, cluster, node)
+}
+
 // CNIFile returns the name of the CNI configuration file in a node, or "" for the default.
 func (s Scheme) CNIFile() string { return schemes[s].cniFile }

@@ -219,6 +219,9 @@ type Node struct {
 	// BalancerAddrs are the address pools for Services of type LoadBalancer. The list is empty if
 	// kluster does not implement such Services for this cluster.
 	BalancerAddrs []AddrRange `json:"balancerAddrs,omitempty"`
+	// BalancerYields is true if MetalLB must give way to cloud-provider-kind, which finds the cluster
+	// by kind's labels.
+	BalancerYields bool `json:"balancerYields,omitempty"`
 	// DNSSearch, if not nil, replaces the search list of resolv.conf.
 	DNSSearch []string `json:"dnsSearch,omitempty"`
 	// KeepDNSSearch keeps resolv.conf's search list. It is true if the user did not set DNSSearch.

@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -142,9 +143,13 @@ func (b *Batch) OwnFiles(n clusterconfig.Node, conf nodespec.Node) ([]nodespec.F
 	}
 	conf.Mounts = xslices.Map(n.Mounts, func(m clusterconfig.Mount) string { return m.ContainerPath })
 	files := slices.Concat([]nodespec.File{{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(conf)}}, kubelet, serving, serviceEnv(n.Env), b.Devices[n.Name].Files, b.Kubeadm[n.Name].Files)
+	files = append(files, b.Cfg.Naming.Files(b.Cfg.KubernetesVersion, b.Addrs[n.Name])...)
 	commands := b.Kubeadm[n.Name].Commands
 	if len(commands) == 0 {
 		return files, nil
+	}
+	if b.Cfg.Naming == naming.Kind {
+		commands = append(slices.Clone(commands), b.useKindEndpoint(conf))
 	}
 	return append(files, nodespec.File{Path: nodespec.BootstrapFile, Mode: 0o644, Data: encode.JSON(commands)}), nil
 }

@@ -169,6 +169,9 @@ func (r *renderer) proxyConfiguration() object {
 // other node.
 func (r *renderer) registration(n clusterconfig.Node, first bool, own patches) (object, error) {
 	args := []arg{{"node-ip", r.nodeIP(n.Name)}}
+	if id := r.in.ProviderIDs[n.Name]; id != "" {
+		args = append(args, arg{"provider-id", id})
+	}
 	if len(r.dropIns) > 0 {
 		args = append(args, arg{"config-dir", DropInDir})
 	}

@@ -20,6 +20,8 @@ type JoinInput struct {
 	// Kubernetes is the version of the node's binaries.
 	Kubernetes string
 	Node       clusterconfig.Node
+	// ProviderID is the node's spec.providerID. It is optional.
+	ProviderID string
 	// Addrs are the node's static IPs, with the primary IP family first. DualStack is true if pods
 	// get both IPv4 and IPv6 addresses.
 	Addrs     []netip.Addr
@@ -85,6 +87,7 @@ func joinRenderer(in JoinInput) (*renderer, error) {
 	r := &renderer{in: Input{
 		Cluster: &clusterconfig.Cluster{Nodes: []clusterconfig.Node{in.Node}, Networking: clusterconfig.Networking{IPFamily: "ipv4"}, KubeadmDefaults: in.KubeadmDefaults},
 		Addrs:   map[string][]netip.Addr{in.Node.Name: in.Addrs}, Runtimes: map[string]Runtime{in.Node.Name: in.Runtime}, CA: in.CA,
+		ProviderIDs: map[string]string{in.Node.Name: in.ProviderID},
 	}}
 	if in.DualStack {
 		r.in.Cluster.Networking.IPFamily = "dual"

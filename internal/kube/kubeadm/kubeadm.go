@@ -26,6 +26,8 @@ type Input struct {
 	// SANs are additional names and IPs for the API server certificate, such as the addresses of
 	// the load balancer and the host.
 	SANs []string
+	// ProviderIDs maps node names to their spec.providerID. It is optional.
+	ProviderIDs map[string]string
 	// Runtimes maps each node name to its container runtime.
 	Runtimes map[string]Runtime
 	// CgroupVersion is the host's cgroup version, 1 or 2, or 0 if each node detects it at boot.

@@ -208,7 +208,7 @@ func runPodNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node, ga
 func serviceBalancer(log *slog.Logger, node nodespec.Node) *servicelb.Service {
 	return &servicelb.Service{
 		Made:       func(ctx context.Context) error { return bootstrap.Wait(ctx, "") },
-		Kubeconfig: nodespec.AdminConf, Addrs: node.BalancerAddrs, Log: log,
+		Kubeconfig: nodespec.AdminConf, Addrs: node.BalancerAddrs, Yields: node.BalancerYields, Log: log,
 		Turn:    max(0, slices.Index(node.APIServers, ownServer(node))),
 		Cluster: servicelb.Kubectl{Kubeconfig: nodespec.AdminConf, Manifests: nodespec.BalancerManifests},
 	}

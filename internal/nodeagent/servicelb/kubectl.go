@@ -90,6 +90,18 @@ func (k Kubectl) Apply(ctx context.Context, addrs []nodespec.AddrRange) error {
 	}
 }
 
+// Stop deletes MetalLB's workloads. It keeps the CRDs, because the user may have added objects.
+func (k Kubectl) Stop(ctx context.Context) error {
+	_, err := k.run(ctx, nil, "delete", "-n", namespace, "--ignore-not-found", "--cascade=foreground", "deployment/controller", "daemonset/speaker")
+	if err != nil {
+		return err
+	}
+	// MetalLB may have written a Service's address last. A changed annotation makes the cloud
+	// provider write its own again.
+	_, err = k.run(ctx, nil, "annotate", "services", "--all", "--all-namespaces", "metallb.io/ip-allocated-from-pool-")
+	return err
+}
+
 // createSecret creates the speakers' memberlist Secret. MetalLB's controller would also create it,
 // but too late: kubelets wait seconds before they retry a missing Secret.
 func (k Kubectl) createSecret(ctx context.Context) error {

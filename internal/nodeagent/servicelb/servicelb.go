@@ -40,6 +40,8 @@ type Service struct {
 	Kubeconfig string
 	// Addrs is the address pool for LoadBalancer Services.
 	Addrs []nodespec.AddrRange
+	// Yields is true if MetalLB stops once a cloud provider claims a Service.
+	Yields bool
 	// Turn is the node's zero-based index among the control planes.
 	Turn int
 	// Cluster is where MetalLB is installed.
@@ -53,6 +55,8 @@ type Cluster interface {
 	State(ctx context.Context) (State, error)
 	// Apply installs MetalLB or completes a partial installation.
 	Apply(ctx context.Context, addrs []nodespec.AddrRange) error
+	// Stop removes MetalLB's pods and leaves its Services to another implementation.
+	Stop(ctx context.Context) error
 }
 
 // State is the state of a cluster's MetalLB installation.
@@ -67,26 +71,41 @@ const (
 	Foreign
 )
 
-// Run blocks until MetalLB is installed or ctx is done. Cancellation is not an error.
+// Run blocks until it has nothing left to do, or ctx is done. Cancellation is not an error.
 func (s *Service) Run(ctx context.Context) error {
 	if len(s.Addrs) == 0 {
 		return nil
 	}
-	err := s.Made(ctx)
-	if err == nil {
-		err = s.firstService(ctx)
-	}
-	if err == nil && wait.For(ctx, time.Duration(s.Turn)*turn) {
-		s.serve(ctx)
-	}
+	err := s.run(ctx)
 	if ctx.Err() != nil {
 		return nil
 	}
 	return err
 }
 
-// firstService blocks until a Service needs the default load balancer.
-func (s *Service) firstService(ctx context.Context) error {
+func (s *Service) run(ctx context.Context) error {
+	if err := s.Made(ctx); err != nil {
+		return err
+	}
+	if s.Yields {
+		return s.installUntilClaimed(ctx)
+	}
+	return s.install(ctx, 0)
+}
+
+// install installs MetalLB after the first Service that needs it, and the given delay.
+func (s *Service) install(ctx context.Context, delay time.Duration) error {
+	if err := s.awaitService(ctx, needsMetalLB); err != nil {
+		return err
+	}
+	if wait.For(ctx, delay+time.Duration(s.Turn)*turn) {
+		s.persist(ctx, "cannot set up MetalLB for LoadBalancer Services", s.ensure)
+	}
+	return nil
+}
+
+// awaitService blocks until a Service matches.
+func (s *Service) awaitService(ctx context.Context, matches func(*corev1.Service) bool) error {
 	client, err := kube.Client(ctx, s.Kubeconfig, corev1.SchemeGroupVersion, s.Log)
 	if err != nil {
 		return err
@@ -94,30 +113,30 @@ func (s *Service) firstService(ctx context.Context) error {
 	// API servers before v1.31 reject a field selector on spec.type, so filter on the client.
 	list := cache.NewListWatchFromClient(client, "services", corev1.NamespaceAll, fields.Everything())
 	_, err = watchtools.UntilWithSync(ctx, list, &corev1.Service{}, nil, func(e watch.Event) (bool, error) {
-		return e.Type != watch.Deleted && needsMetalLB(e.Object), nil
+		service, ok := e.Object.(*corev1.Service)
+		return ok && e.Type != watch.Deleted && matches(service), nil
 	})
 	return err
 }
 
-// needsMetalLB reports whether o is a LoadBalancer Service without a loadBalancerClass.
-func needsMetalLB(o any) bool {
-	service, ok := o.(*corev1.Service)
-	return ok && service.Spec.Type == corev1.ServiceTypeLoadBalancer && service.Spec.LoadBalancerClass == nil
+// needsMetalLB reports whether a Service has the type LoadBalancer and no loadBalancerClass.
+func needsMetalLB(service *corev1.Service) bool {
+	return service.Spec.Type == corev1.ServiceTypeLoadBalancer && service.Spec.LoadBalancerClass == nil
 }
 
 // errForeign stops the retries, since someone else manages MetalLB.
 var errForeign = errors.New("MetalLB was not installed by kluster; leaving it unchanged")
 
-// serve retries until MetalLB is installed or ctx is done.
-func (s *Service) serve(ctx context.Context) {
+// persist retries an action until it succeeds or ctx is done. It logs each new error.
+func (s *Service) persist(ctx context.Context, warning string, action func(context.Context) error) {
 	lastWarning := ""
 	for {
-		err := s.ensure(ctx)
+		err := action(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
 		}
 		if err.Error() != lastWarning {
-			s.Log.Warn("cannot set up MetalLB for LoadBalancer Services", "error", err)
+			s.Log.Warn(warning, "error", err)
 			lastWarning = err.Error()
 		}
 		if errors.Is(err, errForeign) || !wait.For(ctx, retry) {

@@ -66,6 +66,12 @@ type fakeCluster struct {
 	state   State
 	fails   int // how many times Apply fails
 	applied int
+	stopped int
+}
+
+func (c *fakeCluster) Stop(context.Context) error {
+	c.stopped++
+	return nil
 }
 
 func (c *fakeCluster) State(context.Context) (State, error) { return c.state, nil }
@@ -104,6 +110,33 @@ func TestMetalLBIsAppliedForTheFirstServiceOnly(t *testing.T) {
 			}
 			if test.cluster.applied != test.want {
 				t.Errorf("applied %d times, want %d", test.cluster.applied, test.want)
+			}
+		})
+	}
+}
+
+func TestMetalLBYieldsToACloudProvider(t *testing.T) {
+	claimed := strings.Replace(service("a", ""), `"metadata":{`, `"metadata":{"finalizers":["`+cloudFinalizer+`"],`, 1)
+	for name, test := range map[string]struct {
+		list, later string
+		yields      bool
+		before      State
+		want        fakeCluster
+	}{
+		"claimed first":     {list: claimed, yields: true, want: fakeCluster{stopped: 1}},
+		"claimed later":     {list: service("b", ""), later: claimed, yields: true, before: Complete, want: fakeCluster{state: Complete, stopped: 1}},
+		"somebody else's":   {list: claimed, yields: true, before: Foreign, want: fakeCluster{state: Foreign}},
+		"not kind's labels": {list: claimed, want: fakeCluster{state: Complete, applied: 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			got := fakeCluster{state: test.before}
+			s := Service{
+				Made: made, Kubeconfig: served(t, test.list, test.later), Addrs: addrs, Yields: test.yields,
+				Cluster: &got, Log: slog.New(slog.DiscardHandler),
+			}
+			if err := s.Run(t.Context()); err != nil || got != test.want {
+				t.Errorf("got %+v, %v; want %+v", got, err, test.want)
 			}
 		})
 	}

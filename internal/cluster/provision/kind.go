@@ -1,0 +1,27 @@
+package provision
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// ProviderID returns the spec.providerID of a node on the given host, or "" if it has none.
+func (b *Batch) ProviderID(host provider.Host, node string) string {
+	engine, _, _ := strings.Cut(host.Engine, " ")
+	return b.Cfg.Naming.ProviderID(strings.ToLower(engine), b.Cfg.Name, node)
+}
+
+// useKindEndpoint returns the command that gives a control plane's admin.conf the server that it has
+// in kind. kind's Go library hands that file to other containers, where kluster's node-local
+// endpoint does not resolve.
+func (b *Batch) useKindEndpoint(conf nodespec.Node) []string {
+	host := b.Balancer()
+	if len(conf.APIServers) == 1 {
+		host = conf.Name
+	}
+	script := fmt.Sprintf("s|//%s:%d$|//%s:%d|", conf.APIHost, nodespec.APIPort, host, nodespec.APIServerPort)
+	return []string{"sed", "-i", script, nodespec.AdminConf}
+}
