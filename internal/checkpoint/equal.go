@@ -68,8 +68,8 @@ func (b *baseline) isOwner(o *object) bool {
 	return b.owners.Has(o.fields().GetUID())
 }
 
-// isDerived reports whether Kubernetes keeps an object up to date by itself, as it does for mirror
-// pods and most EndpointSlices. A reset ignores such objects.
+// isDerived reports whether Kubernetes or the pod network keeps an object up to date by itself, as
+// with mirror pods and most EndpointSlices. A reset ignores such objects.
 func (b *baseline) isDerived(o *object) bool {
 	switch meta := o.fields; {
 	case o.is(heartbeats...), o.is("secrets/kube-system/bootstrap-token-") && b.state[o.key] != nil: // tokens expire
@@ -83,7 +83,7 @@ func (b *baseline) isDerived(o *object) bool {
 		service := b.state[services+meta().GetNamespace()+"/"+labels[discoveryv1.LabelServiceName]]
 		return o.key == endpointSlices+"default/kubernetes" || service != nil && strings.HasSuffix(labels[discoveryv1.LabelManagedBy], "-controller.k8s.io")
 	}
-	return false
+	return b.isNetworkState(o)
 }
 
 func (b *baseline) hasManagedEndpoints(namespace, name string) bool {
@@ -181,6 +181,8 @@ func essence(o *object) map[string]any {
 			}
 		}
 		_ = unstructured.SetNestedSlice(u.Object, append([]any{}, taints...), "spec", "taints") // spec is a map
+	case o.is(pods):
+		setNetworkAnnotations(u, nil)
 	case o.is(leases):
 		unstructured.RemoveNestedField(u.Object, "spec", "renewTime")
 	case o.key == clusterInfo: // ignore cluster-info's signatures, which expire with their tokens

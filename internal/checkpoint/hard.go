@@ -46,17 +46,21 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 	})
 }
 
-// database returns an etcd snapshot with the given values. Its revision is ahead of any that a
-// client has seen, so every watch ends with 410 Gone and the client lists again.
+// database returns an etcd snapshot with the given values, which it consumes. Its revision is ahead
+// of any that a client has seen, so every watch ends with 410 Gone and the client lists again.
 func (r *reset) database(values map[string][]byte) ([]byte, error) {
 	db := r.from.db
 	db.Entries = slices.DeleteFunc(db.Entries, func(e *etcddb.Entry) bool {
 		key, isObject := strings.CutPrefix(e.Key, root)
 		if isObject {
 			e.Value = values[key]
+			delete(values, key)
 		}
 		return isObject && e.Value == nil
 	})
+	for key, value := range values { // newer than the checkpoint
+		db.Add(root+key, value)
+	}
 	db.Bump(time.Now())
 	db.Renumber()
 	return db.Encode()

@@ -113,6 +113,7 @@ func notStarted(saved *object) *unstructured.Unstructured {
 	status, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(&pod.Status) // it was decoded the same way
 	value := saved.fields().DeepCopy()
 	value.Object["status"] = withWrittenStatus(status, saved)
+	setNetworkAnnotations(value, nil)
 	return value
 }
 
@@ -147,6 +148,9 @@ func restored(d difference) []byte {
 	computed, _ := d.live.splitStatus()
 	merged := d.saved.fields().DeepCopy()
 	merged.Object["status"] = withWrittenStatus(computed, d.saved)
+	if d.saved.is(pods) {
+		setNetworkAnnotations(merged, d.live.fields().GetAnnotations())
+	}
 	return d.saved.edited(merged)
 }
 
@@ -160,6 +164,7 @@ func (b *baseline) image(live state, edits []edit) map[string][]byte {
 			values[key] = live[key].stored
 		}
 	}
+	b.keepNetworkState(values, live)
 	for _, e := range edits {
 		values[e.key] = e.value
 	}

@@ -25,7 +25,9 @@ const (
 	keyBucket, metaBucket = "key", "meta"
 	revisionSize          = 17
 	keyField, valueField  = 1, 5
+	createRevisionField   = 2
 	modRevisionField      = 3
+	versionField          = 4
 )
 
 // compactedKeys are the keys in the "meta" bucket that hold the compaction revision.
@@ -113,6 +115,22 @@ func (d *DB) takeEntries() error {
 	return nil
 }
 
+// Add writes a key that the database does not have.
+func (d *DB) Add(key string, value []byte) {
+	d.Revision++
+	e := &Entry{Key: key, Value: value, revision: revisionKey(d.Revision)}
+	e.setNumber(createRevisionField, d.Revision)
+	e.setNumber(modRevisionField, d.Revision)
+	e.setNumber(versionField, 1)
+	d.Entries = append(d.Entries, e)
+}
+
+// setNumber sets a field by appending it: protobuf uses a field's last occurrence.
+func (e *Entry) setNumber(field protowire.Number, value int64) {
+	e.rest = protowire.AppendTag(e.rest, field, protowire.VarintType)
+	e.rest = protowire.AppendVarint(e.rest, uint64(value))
+}
+
 // Bump raises Revision so that old watches fail with 410 Gone instead of missing changes. It uses
 // the current time, so that two restores of one snapshot get different revisions. The unit is
 // microseconds, because nanoseconds would lose precision in JSON.
@@ -131,8 +149,7 @@ func (d *DB) Renumber() {
 	for _, e := range d.Entries {
 		d.Revision++
 		e.revision = revisionKey(d.Revision)
-		// Appending overrides the old mod_revision: protobuf uses a field's last occurrence.
-		e.rest = protowire.AppendVarint(protowire.AppendTag(e.rest, modRevisionField, protowire.VarintType), uint64(d.Revision))
+		e.setNumber(modRevisionField, d.Revision)
 	}
 }
 

@@ -59,6 +59,17 @@ func TestRenumber(t *testing.T) {
 	}
 }
 
+func TestAdd(t *testing.T) {
+	data, err := os.ReadFile("testdata/etcd.db")
+	db := open(t, data, err)
+	db.Renumber()
+	db.Add("c", []byte("5"))
+	added, err := db.Encode()
+	if got, want := show(open(t, added, err)), "9 b=2@7 a=4@8 c=5@9"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestEachRestoreGetsNewRevisions(t *testing.T) {
 	data, err := os.ReadFile("testdata/etcd.db")
 	restore := func(data []byte, at time.Time) (*DB, []byte) {

@@ -93,7 +93,8 @@ func TestObjectsNamedLikeANode(t *testing.T) {
 		{"persistentvolumeclaims/old-1/c", `{"namespace":"old-1","volumeName":"old-2","x/selected-node":"old-2"}`, `{"namespace":"old-1","volumeName":"old-2","x/selected-node":"new-2"}`},
 		{"namespaces/old-1", `{"name":"old-1"}`, `{"name":"old-1"}`},
 		{"example.test/things/old-2", `{"name":"old-2"}`, `{"name":"old-2"}`},
-		{"cilium.io/ciliumnodes/old-2", `{"metadata":{"ownerReferences":[{"kind":"Node","name":"old-2"}]}}`, ""},
+		{"example.test/nodes/old-2", `{"metadata":{"ownerReferences":[{"kind":"Node","name":"old-2"}]}}`, ""},
+		{"crd.projectcalico.org/ipamblocks/10-244-0-0-26", `{"spec":{"affinity":"host:old-1"}}`, ""},
 		{"csinodes/old-2", `{}`, ""},
 	} {
 		entries = append(entries, &etcddb.Entry{Key: root + o.key, Value: []byte(o.value)})

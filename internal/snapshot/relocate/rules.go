@@ -65,6 +65,11 @@ var rules = []rule{
 
 func ruleOf(key string) rule {
 	key = strings.TrimPrefix(key, root)
+	for prefix := range PodNetworkState {
+		if strings.HasPrefix(key, prefix) {
+			return rule{drop: true}
+		}
+	}
 	for _, r := range rules {
 		if key == r.key || strings.HasSuffix(r.key, "/") && strings.HasPrefix(key, r.key) {
 			return r
@@ -100,6 +105,9 @@ func (m *Move) node(n *corev1.Node) bool {
 		class, ok := strings.CutPrefix(key, addonspec.OCILabel)
 		return ok && !slices.Contains(replacement.Classes, class)
 	})
+	if strings.HasPrefix(n.Spec.ProviderID, "kind://") { // it names the old cluster and node
+		n.Spec.ProviderID = ""
+	}
 	n.Status.Conditions = []corev1.NodeCondition{{
 		Type: corev1.NodeReady, Status: corev1.ConditionFalse, Reason: "Restored", Message: "the kubelet has not reported yet",
 		LastHeartbeatTime: metav1.Now(), LastTransitionTime: metav1.Now(),
@@ -127,6 +135,9 @@ func (m *Move) pod(p *corev1.Pod) bool {
 		m.Ready.Insert(p.UID)
 	}
 	ClearStatus(p)
+	for _, name := range PodNetworkAnnotations {
+		delete(p.Annotations, name)
+	}
 	return true
 }
 
