@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/configs"
+	"github.com/kluster-project/kluster/configs/v1alpha1"
 )
 
 // TestFileRoundTrip converts each cluster to a configuration file and parses the file again.
@@ -91,6 +92,7 @@ func recordsTheSame(t *testing.T, want Cluster) {
 		t.Fatal(err)
 	}
 	want.Addons, want.SimulatedNodes, want.ImageFrom = nil, 0, ""
+	want.Prepare = v1alpha1.Prepare{}
 	if diff := cmp.Diff(resolved(t, &want), resolved(t, got)); diff != "" {
 		t.Errorf("its record: %s", diff)
 	}

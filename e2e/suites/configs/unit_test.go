@@ -22,6 +22,8 @@ func TestRows(t *testing.T) {
 		for _, f := range found {
 			files = append(files, filepath.Base(f))
 		}
+		// The ecosystem suite tests this example, because it needs Cilium's images.
+		files = slices.DeleteFunc(files, func(name string) bool { return name == "cilium.yaml" })
 		if d := cmp.Diff(files, slices.Sorted(maps.Keys(rows))); d != "" {
 			t.Errorf("%s (-files +rows):\n%s", dir, d)
 		}

@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/yaml"
 
+	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
@@ -44,11 +46,54 @@ func ciliumAgent(ctx context.Context) image {
 	}}
 }
 
-// protectHost is a script that keeps Cilium from changing two sysctls in the host's kernel. One of
-// the changes would be irreversible. Cilium tolerates the resulting errors.
-const protectHost = `for name in unprivileged_bpf_disabled timer_migration; do
-	mount --bind -o ro /proc/sys/kernel/$name /proc/sys/kernel/$name
-done`
+// protectingHelm is a wrapper for Helm that keeps Cilium from changing two sysctls in the host's
+// kernel. One of the changes would be irreversible. Cilium tolerates the resulting errors.
+const protectingHelm = `#!/bin/sh -e
+for node in $(docker ps --quiet --filter "name=^%s-(control-plane|worker)"); do
+	for name in unprivileged_bpf_disabled timer_migration; do
+		docker exec "$node" mount --bind -o ro /proc/sys/kernel/$name /proc/sys/kernel/$name
+	done
+done
+exec '%s' "$@"
+`
+
+// ciliumExample returns a copy of configs/examples/cilium.yaml that uses the module's chart, and
+// images that are built from the module.
+func ciliumExample(ctx context.Context) string {
+	GinkgoHelper()
+	agent := ciliumAgent(ctx).build(ctx, "cilium")
+	operator := image{files: map[string]string{"/usr/bin/cilium-operator-generic": ciliumModule.Build(ctx, "operator")}}.build(ctx, "cilium-operator")
+
+	var config v1alpha1.Cluster
+	Expect(yaml.UnmarshalStrict([]byte(read("../../../configs/examples/cilium.yaml")), &config)).To(Succeed())
+	config.Prepare.Images = []string{agent, operator}
+	chart := &config.Prepare.Charts[0]
+	Expect("v" + chart.Version).To(Equal(ciliumModule.Version))
+	chart.Chart = ciliumModule.File(ctx, "install/kubernetes/cilium")
+	chart.Repo, chart.Version = "", ""
+	chart.Args = []string{
+		"--set=image.override=" + agent, "--set=operator.image.override=" + operator,
+		"--set=envoy.enabled=false,l7Proxy=false", // Envoy is not written in Go
+	}
+
+	text, err := yaml.Marshal(config)
+	Expect(err).NotTo(HaveOccurred())
+	file := filepath.Join(GinkgoT().TempDir(), "cilium.yaml")
+	Expect(os.WriteFile(file, text, 0o600)).To(Succeed())
+	return file
+}
+
+// createCilium creates a cluster from the example.
+func createCilium(ctx context.Context) cluster {
+	GinkgoHelper()
+	k, name := harness.SuiteKluster(), harness.Name("ecosystem")
+	dir := GinkgoT().TempDir()
+	Expect(os.WriteFile(filepath.Join(dir, "helm"), fmt.Appendf(nil, protectingHelm, name, harness.Helm(ctx)), 0o700)).To(Succeed())
+	GinkgoT().Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
+	config := ciliumExample(ctx)
+	DeferCleanup(k.Delete, name)
+	return cluster{k.Create(ctx, name, "--config", config)}
+}
 
 const ciliumPolicy = `apiVersion: cilium.io/v2
 kind: CiliumNetworkPolicy
@@ -59,24 +104,17 @@ spec:
 `
 
 var _ = Describe("Cilium", harness.Long, func() {
-	It("connects pods and enforces a policy in a cluster with --cni none", limit, func(ctx SpecContext) {
-		helm := harness.Helm(ctx)
-		agent := ciliumAgent(ctx).build(ctx, "cilium")
-		operator := image{files: map[string]string{"/usr/bin/cilium-operator-generic": ciliumModule.Build(ctx, "operator")}}.build(ctx, "cilium-operator")
-		c := newCluster(ctx, "--cni", "none")
-		c.load(ctx, agent, operator)
+	It("passes smoke, is reset, and enforces a policy in the example's cluster", limit, func(ctx SpecContext) {
+		c := createCilium(ctx)
+		Expect(c.NotReady(ctx)).To(BeEmpty())
 		nodes := c.Nodes(ctx)
-		for _, n := range nodes {
-			Expect(harness.NodeReady(n).Status).To(Equal(corev1.ConditionFalse), "%s has no pod network yet", n.Name)
-			c.MustExec(ctx, n.Name, "sh", "-ec", protectHost)
-		}
+		c.Must(ctx, "e2e", "run", "--cluster", c.Name, "--suite", "smoke", "--report-dir", GinkgoT().TempDir())
 
-		c.helm(helm).Must(ctx, "install", "cilium", ciliumModule.File(ctx, "install/kubernetes/cilium"),
-			"--namespace=kube-system", "--wait", "--timeout=10m", "--set=ipam.mode=kubernetes",
-			"--set=image.override="+agent, "--set=operator.image.override="+operator,
-			"--set=envoy.enabled=false,l7Proxy=false") // Envoy is not written in Go
-		c.kubectl(ctx, "wait", "--for=condition=Ready", "--timeout=5m", "nodes", "--all")
-		c.AwaitDeployment(ctx, "kube-system", "coredns")
+		By("returning to the checkpoint that the create saved")
+		c.kubectl(ctx, "create", "configmap", "leaked")
+		c.kubectl(ctx, "delete", "pod", "--namespace=kube-system", "--selector=k8s-app=kube-dns")
+		c.Must(ctx, "reset", "created", "--cluster", c.Name)
+		c.Must(ctx, "diff", "created", "--cluster", c.Name, "--exit-code")
 
 		By("reaching a pod on every node, and their Service by name")
 		ns := c.Namespace(ctx)
