@@ -138,7 +138,7 @@ vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet acc
 	bin/govulncheck -db $(VULNDB) ./...
 
 .PHONY: upstream
-upstream: ## run the smoke suite on upstream downloads; fails if anything is compiled (needs internet access)
+upstream: ## test upstream's downloads, Calico and Kata; fails if anything is compiled (needs internet access)
 	go run ./hack/carry -o bin/carry -arch $$(go env GOARCH)
 	$(MAKE) build OVERLAY=bin/carry/overlay.json
 	$(ENGINE)

@@ -2,14 +2,16 @@
 #
 # An add-on's objects come from its templates in addons/NAME/*.yaml and from "files". Each file is
 # taken from a Go module in a module graph of components.yaml, which pins and verifies it. "module"
-# defaults to the graph's first module, and the last element of "path" may be a glob. "patches"
-# apply RFC 6902 operations to objects by kind and name; a patch that matches no object is an error.
+# defaults to the graph's first module, and the last element of "path" may be a glob. If the
+# module is not served, a file has a "url" and a "sha256" instead. "patches" apply RFC 6902
+# operations to objects by kind and name; a patch that matches no object is an error.
 # Patches are templates too. docs/addons.md lists the template values.
 #
 # "images" lists the add-on's container images by the last element of their repository. An image
 # marked "onDemand" in components.yaml is loaded onto the nodes when needed. "requires" lists
 # add-ons to install first. "podNetwork" marks a pod network, which is selected with networking.cni
-# and cannot be changed later. "ociRuntime" names an OCI runtime that the nodes must have.
+# and cannot be changed later. "ipv4Only" refuses clusters whose pods have IPv6 addresses.
+# "ociRuntime" names an OCI runtime that the nodes must have.
 #
 # "csiDriver" marks a storage driver and lists its capabilities in the format of Kubernetes'
 # test/e2e/storage/external. Run those tests with "kluster e2e run --suite csi --csi-driver NAME".
@@ -122,6 +124,27 @@ addons:
       - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: KUBERNETES_SERVICE_PORT, value: "16443"}}
       - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/initialDelaySeconds, value: 0}
       - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/periodSeconds, value: 1}
+- name: calico
+  description: Calico, a pod network with network policies
+  podNetwork: true
+  ipv4Only: true
+  images: [cni, node, kube-controllers]
+  files:
+  - url: https://raw.githubusercontent.com/projectcalico/calico/v3.32.1/manifests/calico-vxlan.yaml
+    sha256: c2ab4f9a4ecde01d66e6f040d6745cd7f174d5ded573164c809ffb9f40a9d566 # of the file in that Git tag
+  patches:
+  - kind: DaemonSet
+    name: calico-node
+    patch: |
+      - {op: test, path: /spec/template/spec/initContainers/0/image, value: '{{image "cni"}}'}
+      - {op: test, path: /spec/template/spec/containers/0/image, value: '{{image "node"}}'}
+      - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: CALICO_IPV4POOL_CIDR, value: '{{index .PodSubnets 0}}'}}
+      # A node may have a second address, such as keepalived's virtual IP.
+      - {op: add, path: /spec/template/spec/containers/0/env/-, value: {name: IP_AUTODETECTION_METHOD, value: kubernetes-internal-ip}}
+  - kind: Deployment
+    name: calico-kube-controllers
+    patch: |
+      - {op: test, path: /spec/template/spec/containers/0/image, value: '{{image "kube-controllers"}}'}
 - name: metrics-server
   description: node and pod metrics for "kubectl top" and HorizontalPodAutoscalers
   images: [metrics-server]

@@ -490,6 +490,9 @@ images:
   root: tools # flanneld calls nft; nodes have these layers for kube-proxy
   files: [{component: flanneld, path: /opt/bin/flanneld}]
   entrypoint: [/opt/bin/flanneld]
+- {ref: "quay.io/calico/cni:v3.32.1", onDemand: true, pullOnly: true} # Calico's modules are not served
+- {ref: "quay.io/calico/node:v3.32.1", onDemand: true, pullOnly: true}
+- {ref: "quay.io/calico/kube-controllers:v3.32.1", onDemand: true, pullOnly: true}
 - ref: ghcr.io/kluster-project/kluster-csi:v{kluster-csi}
   own: true
   onDemand: true

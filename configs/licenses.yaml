@@ -32,6 +32,7 @@
 - {license: Apache-2.0, source: "https://github.com/kubernetes-sigs/metrics-server", names: [metrics-server], images: [registry.k8s.io/metrics-server/*]}
 - {license: Apache-2.0, source: "https://github.com/kubernetes-sigs/kwok", names: [kwok], images: [registry.k8s.io/kwok/*]}
 - {license: Apache-2.0, source: "https://github.com/flannel-io/flannel", names: [flannel], images: [ghcr.io/flannel-io/flannel]}
+- {license: Apache-2.0, source: "https://github.com/projectcalico/calico", images: [quay.io/calico/*]}
 - {license: MIT, source: "https://github.com/traefik/traefik", names: [traefik], images: [docker.io/library/traefik]}
 - {license: Apache-2.0, source: "https://github.com/kubernetes-csi/external-provisioner", names: [csi-provisioner],
   images: [registry.k8s.io/sig-storage/csi-provisioner]}

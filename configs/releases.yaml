@@ -396,6 +396,9 @@ imageDigests:
   registry.k8s.io/pause:3.9: 7031c1b283388d2c2e09b57badb803c05ebed362dc88d84b480cc47f72a21097
   # Images that are newer than that list or not on registry.k8s.io. Each is pinned by at least two unrelated projects.
   docker.io/rancher/local-path-provisioner:v0.0.37: e757967a5ec338f6a9b371c5a9688bedaa8c3578ea3dd4db329ea0084be0a86f
+  quay.io/calico/cni:v3.32.1: bb1567e3ed81e2e8414e9a68f186e1f7ffd4067a4871a9ae90896793af0190dd
+  quay.io/calico/kube-controllers:v3.32.1: 18008f781c869376dbbc4dfb1ffe3afb46f7897887d4f20e080c420ac44a6612
+  quay.io/calico/node:v3.32.1: 7f874b3f0b540c2b523aea9961ef5e2f43b0af9056a47874c916d6cf348168d3
   quay.io/metallb/controller:v0.16.2: 34a6f107f29c4fc6e9d084a7f3bdb781aae7b5ee2b534195a2775ab68c09c503
   quay.io/metallb/speaker:v0.16.2: 01666518b091a6651d68891c802db84b2219495d7e0e41c2e61c46f9976be231
   registry.k8s.io/coredns/coredns:v1.14.2: e7e6440cfd1e919280958f5b5a6ab2b184d385bba774c12ad2a9e1e4183f90d9

@@ -178,6 +178,8 @@ type ContainerImage struct {
 	Ref string `yaml:"ref"`
 	// Own marks kluster's own images, which have no upstream.
 	Own bool `yaml:"own" json:"-"`
+	// PullOnly marks an image that cannot be built from source.
+	PullOnly bool `yaml:"pullOnly" json:"-"`
 	// Upstream is the reference to pull, and is empty for an image that is built from source.
 	// Digest is the pinned digest of the pulled image, if any. The Resolver sets both.
 	Upstream string `yaml:"-" json:",omitempty"`

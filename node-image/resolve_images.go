@@ -74,6 +74,9 @@ func (x *Resolver) pulledOrBuilt(img ContainerImage) ContainerImage {
 	if channel(x.K.Version) == ciChannel && strings.Contains(img.Ref, "{kubernetes}") {
 		ref = path.Join(ciRegistry, path.Base(ref))
 	}
+	if img.PullOnly {
+		return x.R.pulled(img, ref)
+	}
 	if !x.downloads() || img.Own || slices.Contains(x.Spec.Unavailable, ref) || slices.ContainsFunc(img.Files, x.isLocal) {
 		return img
 	}
@@ -88,7 +91,7 @@ func (x *Resolver) isLocal(f ImageFile) bool {
 
 // pulled returns img configured to be pulled from upstream instead of built from source.
 func (r *Recipe) pulled(img ContainerImage, upstream string) ContainerImage {
-	out := ContainerImage{Ref: img.Ref, Upstream: upstream, Pinned: img.Pinned, Mounted: img.Mounted}
+	out := ContainerImage{Ref: img.Ref, Upstream: upstream, Pinned: img.Pinned, Mounted: img.Mounted, PullOnly: img.PullOnly}
 	if sum := r.pins[upstream]; sum != "" {
 		out.Digest = "sha256:" + sum
 	}

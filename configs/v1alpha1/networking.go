@@ -18,7 +18,7 @@ type Networking struct {
 	KubeProxyMode string `json:"kubeProxyMode,omitempty" jsonschema:"enum=iptables,enum=nftables,enum=ipvs,enum=none"`
 	// Pod network: default for kluster's built-in network, none to install your own CNI plugin, or
 	// the name of a network add-on. Default: default.
-	CNI string `json:"cni,omitempty" jsonschema:"enum=default,enum=none,enum=flannel" flag:"pod network: default, none, flannel (default: from --config, or the built-in network)"`
+	CNI string `json:"cni,omitempty" jsonschema:"enum=default,enum=none,enum=flannel,enum=calico" flag:"pod network: default, none, flannel, calico (default: from --config, or the built-in network)"`
 	// Load balancer that forwards API requests from the host to the control plane nodes. Default:
 	// haproxy.
 	APIBalancer string `json:"apiBalancer,omitempty" jsonschema:"enum=haproxy,enum=nginx,enum=keepalived" flag:"API load balancer: haproxy, nginx, keepalived (default: from --config, or haproxy)"`

@@ -141,6 +141,9 @@ func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, node
 	if err != nil {
 		return nodespec.Node{}, err
 	}
+	if err := j.CheckFamilies(nodeConf.PodSubnets); err != nil {
+		return nodespec.Node{}, err
+	}
 	j.Client = dynamic
 	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
 	defer cancel()

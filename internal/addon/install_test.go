@@ -150,7 +150,7 @@ func TestAddonsAreCompatible(t *testing.T) {
 		}
 	}
 	for _, f := range artifacts.Files {
-		if !graphs[f.Graph] {
+		if f.URL == "" && !graphs[f.Graph] {
 			t.Errorf("file %s is of no module graph", f.Path)
 		}
 	}

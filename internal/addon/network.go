@@ -3,6 +3,7 @@ package addon
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -145,6 +147,18 @@ func (j *Job) checkNetwork(ctx context.Context, cni string, client kubernetes.In
 	}
 	return cluster.PreconditionError(fmt.Errorf("cannot install pod network %s: the cluster already uses %s; nothing was changed", j.All[i].Name, has),
 		"create a new cluster with it: kluster create --cni %s", j.All[i].Name)
+}
+
+// CheckFamilies refuses add-ons that do not support the cluster's IP families.
+func (j *Job) CheckFamilies(podSubnets []netip.Prefix) error {
+	hasIPv6 := slices.ContainsFunc(podSubnets, func(p netip.Prefix) bool { return p.Addr().Is6() })
+	for _, a := range j.All {
+		if a.IPv4Only && hasIPv6 {
+			return failure.New(fmt.Sprintf("add-on %s supports only IPv4 clusters", a.Name),
+				failure.Hint("use networking.ipFamily: ipv4, or install %s yourself in a cluster with --cni none", a.Name), failure.Exit(failure.CodeUsage))
+		}
+	}
+	return nil
 }
 
 // nonAddonNetwork describes a pod network that was not installed as an add-on. It returns "" if the

@@ -19,6 +19,9 @@ func (c *creation) prepareNetwork(ctx context.Context, step status.Step) (err er
 	if c.network, err = addon.NewJob(c.Env, []string{c.Cfg.Networking.CNI}); err != nil {
 		return err
 	}
+	if err := c.network.CheckFamilies(c.Cfg.Networking.PodSubnets); err != nil {
+		return err
+	}
 	return c.network.Prepare(ctx, c.network.Refs, step)
 }
 

@@ -70,6 +70,14 @@ func explainMissing(spec nodeimage.Spec, err error) error {
 	return failure.With(err, failure.Hint("to compile from source instead, set %s=off", download.UpstreamVariable))
 }
 
+// explainDownloadOnly adds the next step to the error for something that kluster cannot compile.
+func explainDownloadOnly(err error) error {
+	if !errors.Is(err, download.ErrUnavailable) {
+		return err
+	}
+	return failure.With(err, failure.Hint("kluster cannot compile this add-on: allow downloads, or load a bundle that was saved with --addon"))
+}
+
 // explainFallback combines the error of a source build (err) with the download error that made the
 // source build necessary (missing).
 func explainFallback(missing, err error) error {
@@ -131,12 +139,16 @@ func (b *builder) fetch(ctx context.Context, p *parts, reached func()) (err erro
 		}
 	}
 	for _, spec := range b.r.Images {
-		if spec.Upstream != "" {
-			get(spec.Upstream, func() error {
-				img, err := b.pull(ctx, spec)
-				setPart(p, p.pulled, spec.Ref, img)
-				return err
-			})
+		pull := func() error {
+			img, err := b.pull(ctx, spec)
+			setPart(p, p.pulled, spec.Ref, img)
+			return err
+		}
+		switch {
+		case spec.PullOnly:
+			g.Go(func() error { return explainDownloadOnly(pull()) })
+		case spec.Upstream != "":
+			get(spec.Upstream, pull)
 		}
 	}
 	if err := g.Wait(); err != nil || len(failed) == 0 {

@@ -11,12 +11,15 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/opencontainers/go-digest"
+
 	"github.com/kluster-project/kluster/internal/base/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// ModuleFile selects a file in a Go module, or several files in one directory.
+// ModuleFile selects a file in a Go module, or several files in one directory. For a project whose
+// module is not served, it selects a file at a URL instead.
 type ModuleFile struct {
 	// Graph names the go.mod and go.sum in configs/modules that pin the module's version.
 	Graph string
@@ -25,9 +28,16 @@ type ModuleFile struct {
 	Module string
 	// Path is the slash-separated path in the module. Its last element may be a path.Match pattern.
 	Path string
+	// URL and SHA256 replace the other fields. Options.Pins overrides SHA256.
+	URL, SHA256 string
 }
 
-func (f ModuleFile) String() string { return f.Graph + " " + path.Join(f.Module, f.Path) }
+func (f ModuleFile) String() string {
+	if f.URL != "" {
+		return f.URL
+	}
+	return f.Graph + " " + path.Join(f.Module, f.Path)
+}
 
 // ModuleFiles reads files from Go modules, using the cache if possible. For each ModuleFile it
 // returns the contents of the matching files, sorted by name. It returns the same errors as Resolve
@@ -80,21 +90,45 @@ func moduleFileDirs(ctx context.Context, wanted []ModuleFile, opts Options) ([]s
 	}
 	var dirs []string
 	for _, f := range wanted {
-		g := x.C.Graph(f.Graph)
-		if g == nil {
-			return nil, &nodeimage.SpecError{Field: "graph", Reason: fmt.Sprintf("unknown module graph %q", f.Graph)}
-		}
-		in, err := x.Graph(*g)
+		dir, err := b.fileDir(ctx, x, f)
 		if err != nil {
 			return nil, err
-		}
-		dir, err := b.moduleFiles(ctx, &in, f.Module, f.Path)
-		if err != nil {
-			return nil, fmt.Errorf("reading %s: %w", f, err)
 		}
 		dirs = append(dirs, dir)
 	}
 	return dirs, nil
+}
+
+func (b *builder) fileDir(ctx context.Context, x *nodeimage.Resolver, f ModuleFile) (string, error) {
+	if f.URL != "" {
+		return b.urlFile(ctx, f.URL, cmp.Or(b.opts.Pins[f.URL], f.SHA256))
+	}
+	g := x.C.Graph(f.Graph)
+	if g == nil {
+		return "", &nodeimage.SpecError{Field: "graph", Reason: fmt.Sprintf("unknown module graph %q", f.Graph)}
+	}
+	in, err := x.Graph(*g)
+	if err != nil {
+		return "", err
+	}
+	dir, err := b.moduleFiles(ctx, &in, f.Module, f.Path)
+	if err != nil {
+		return "", fmt.Errorf("reading %s: %w", f, err)
+	}
+	return dir, nil
+}
+
+// urlFile downloads a pinned file and returns the cache directory that holds it.
+func (b *builder) urlFile(ctx context.Context, url, sum string) (string, error) {
+	want, err := digest.Parse("sha256:" + sum)
+	if err != nil {
+		return "", &nodeimage.SpecError{Field: "sha256", Reason: fmt.Sprintf("%s has no valid checksum: %v", url, err)}
+	}
+	file, err := b.downloadDigest(ctx, url, want)
+	if err != nil {
+		return "", explainDownloadOnly(err)
+	}
+	return filepath.Dir(file), nil
 }
 
 // moduleFiles copies the files that match pattern from a Go module to a cache directory, and

@@ -35,7 +35,16 @@ func parts() (map[string]part, error) {
 	for _, runtime := range cri.Known() {
 		table[runtime] = nodePart(nodeimage.Spec{Runtimes: []string{cri.Default, runtime}})
 	}
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return nil, err
+	}
 	addons, err := build.OnDemandImages()
+	for _, image := range catalog.Images {
+		if image.PullOnly { // the test bed serves only what kluster can build
+			delete(addons, nodeimage.ShortName(image.Ref))
+		}
+	}
 	for name, ref := range addons {
 		table[name] = func(b *Bed, ctx context.Context) error {
 			archive, err := build.OnDemand(ctx, []string{ref}, b.options)

@@ -2,6 +2,7 @@ package addonspec
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -107,7 +108,7 @@ func (a *Addon) Render(v Values, files [][][]byte) ([]*unstructured.Unstructured
 	}
 	for i, texts := range files {
 		for _, text := range texts {
-			if err := add(a.Files[i].Path, text); err != nil {
+			if err := add(cmp.Or(a.Files[i].URL, a.Files[i].Path), text); err != nil {
 				return nil, err
 			}
 		}

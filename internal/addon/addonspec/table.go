@@ -34,13 +34,15 @@ type Addon struct {
 	// PodNetwork is true if the add-on replaces the built-in pod network. A cluster can have only
 	// one such add-on.
 	PodNetwork bool `yaml:"podNetwork"`
+	// IPv4Only is true if the add-on does not support pods with IPv6 addresses.
+	IPv4Only bool `yaml:"ipv4Only"`
 	// OCIRuntime is the OCI runtime that the add-on requires on nodes, if any.
 	OCIRuntime string `yaml:"ociRuntime"`
 	// Requires lists add-ons that are installed before this one.
 	Requires []string `yaml:"requires"`
 	// Images lists container images by short name (the last path element of the repository).
 	Images []string `yaml:"images"`
-	// Files lists manifests taken from Go modules.
+	// Files lists upstream's manifests.
 	Files   []File  `yaml:"files"`
 	Patches []Patch `yaml:"patches"`
 	// CSIDriver is set if the add-on is a storage driver. It holds the driver's capabilities in the
@@ -50,11 +52,14 @@ type Addon struct {
 	own []manifest
 }
 
-// File identifies manifests in a Go module, by path or single-directory glob. See build.ModuleFile.
+// File identifies manifests in a Go module, by path or single-directory glob, or a manifest at a
+// URL. See build.ModuleFile.
 type File struct {
 	Graph  string `yaml:"graph" json:"graph"`
 	Module string `yaml:"module" json:"module,omitempty"`
 	Path   string `yaml:"path" json:"path"`
+	URL    string `yaml:"url" json:"url,omitempty"`
+	SHA256 string `yaml:"sha256" json:"sha256,omitempty"`
 }
 
 // Patch modifies objects of an add-on.

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"text/template"
 
+	"github.com/opencontainers/go-digest"
+
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
@@ -69,6 +71,12 @@ func (a *Addon) check() error {
 		add("%w", err)
 	}
 	for _, f := range a.Files {
+		if f.URL != "" {
+			if f != (File{URL: f.URL, SHA256: f.SHA256}) || digest.SHA256.Validate(f.SHA256) != nil {
+				add("file %q: needs a sha256, and no other field", f.URL)
+			}
+			continue
+		}
 		if _, err := path.Match(f.Path, ""); err != nil || f.Graph == "" || !fs.ValidPath(f.Path) {
 			add("file %q: needs a graph, and a path", f.Path)
 		}
