@@ -18,6 +18,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
@@ -222,7 +224,7 @@ func ptrIfSet[T comparable](v T) *T {
 
 // Open returns a handle to an existing cluster, or [ErrNotFound] if the cluster does not exist.
 func (e *Engine) Open(ctx context.Context, name string) (*Cluster, error) {
-	infos, err := e.env.Nodes(ctx, name)
+	infos, err := cluster.Nodes(ctx, e.env.Provider, name)
 	if err != nil {
 		return nil, markNotFound(err)
 	}
@@ -234,7 +236,7 @@ func (e *Engine) Open(ctx context.Context, name string) (*Cluster, error) {
 
 // Clusters returns the names of all clusters.
 func (e *Engine) Clusters(ctx context.Context) ([]string, error) {
-	infos, err := e.env.List(ctx)
+	infos, err := clusterstate.List(ctx, e.env)
 	names := make([]string, 0, len(infos))
 	for _, i := range infos {
 		names = append(names, i.Name)
@@ -276,7 +278,7 @@ func (c *Cluster) Delete(ctx context.Context) error { return c.engine.Delete(ctx
 
 // Kubeconfig returns an admin kubeconfig for reaching the cluster from the host.
 func (c *Cluster) Kubeconfig(ctx context.Context) ([]byte, error) {
-	conf, err := c.engine.env.Kubeconfig(ctx, c.name, false)
+	conf, err := apiaccess.Kubeconfig(ctx, c.engine.env, c.name, false)
 	return conf, markNotFound(err)
 }
 

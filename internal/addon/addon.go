@@ -13,6 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/e2e/testimages"
 	"github.com/kluster-project/kluster/provider"
@@ -46,7 +48,7 @@ func List(ctx context.Context, env *cluster.Env, cluster string) ([]Info, error)
 	}
 	var have []record
 	if cluster != "" {
-		_, client, err := env.ClientsOf(ctx, cluster)
+		_, client, err := apiaccess.Clients(ctx, env, cluster)
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +90,7 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 	if err != nil {
 		return nil, err
 	}
-	nodes, f, err := env.MachinesOf(ctx, opt.Cluster)
+	nodes, f, err := cluster.MachinesOf(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -129,15 +131,15 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 // connectJob sets j.Client and checks that the cluster supports the add-ons to install. It returns
 // the configuration of a control plane node.
 func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, nodes []provider.Node) (nodespec.Node, error) {
-	client, dynamic, err := env.ClientsOf(ctx, opt.Cluster)
+	client, dynamic, err := apiaccess.Clients(ctx, env, opt.Cluster)
 	if err != nil {
 		return nodespec.Node{}, err
 	}
 	i := slices.IndexFunc(nodes, cluster.IsControlPlane)
 	if i < 0 {
-		return nodespec.Node{}, cluster.ErrNoAPI
+		return nodespec.Node{}, apiservers.ErrNoAPI
 	}
-	nodeConf, err := env.NodeConf(ctx, nodes[i])
+	nodeConf, err := cluster.NodeConf(ctx, env.Provider, nodes[i])
 	if err != nil {
 		return nodespec.Node{}, err
 	}
@@ -159,7 +161,7 @@ func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, node
 // an add-on is not installed, is required by another add-on or by a VolumeSnapshot, or is the pod
 // network.
 func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
-	_, client, err := env.ClientsOf(ctx, opt.Cluster)
+	_, client, err := apiaccess.Clients(ctx, env, opt.Cluster)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
@@ -83,9 +83,9 @@ func (j *Job) installOne(ctx context.Context, i int, v addonspec.Values, step st
 func checkConflicts(ctx context.Context, client dynamic.Interface, addon string, objects []*unstructured.Unstructured) error {
 	for _, o := range objects {
 		var have *unstructured.Unstructured
-		err := cluster.Persist(ctx, "getting "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) (err error) {
+		err := apicall.Persist(ctx, "getting "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) (err error) {
 			have, err = resource(client, reference(o)).Get(ctx, o.GetName(), metav1.GetOptions{})
-			return cluster.Ignore(err, apierrors.IsNotFound) // the error is also NotFound if the kind's CRD is not installed yet
+			return apicall.Ignore(err, apierrors.IsNotFound) // the error is also NotFound if the kind's CRD is not installed yet
 		})
 		if err != nil {
 			return err
@@ -114,8 +114,8 @@ func (j *Job) rollBack(ctx context.Context, r record, step status.Step) error {
 func (j *Job) applyStages(ctx context.Context, stages [][]*unstructured.Unstructured, step status.Step) error {
 	for _, stage := range stages {
 		for _, o := range stage {
-			err := cluster.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error {
-				err := cluster.ApplyObject(ctx, j.Client, o)
+			err := apicall.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error {
+				err := apicall.ApplyObject(ctx, j.Client, o)
 				if err != nil && apierrors.IsNotFound(err) {
 					return apierrors.NewServiceUnavailable(err.Error()) // retry: this API server may not serve the new CRD yet
 				}
@@ -191,7 +191,7 @@ func waitForOne(ctx context.Context, client dynamic.Interface, o *unstructured.U
 
 // get reads an object once, with the timeout for a single request.
 func get(ctx context.Context, client dynamic.Interface, r objectReference) (*unstructured.Unstructured, error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
 	return resource(client, r).Get(ctx, r.Name, metav1.GetOptions{})
 }
@@ -199,9 +199,9 @@ func get(ctx context.Context, client dynamic.Interface, r objectReference) (*uns
 // unreadyPods describes the unready pods of the add-on that owns o, ignoring errors. Call it before
 // rolling back the install, which deletes the pods.
 func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured) []string {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), apicall.RequestTimeout)
 	defer cancel()
-	list, err := client.Resource(cluster.Pods).List(ctx, metav1.ListOptions{LabelSelector: Label + "=" + o.GetLabels()[Label]})
+	list, err := client.Resource(apicall.Pods).List(ctx, metav1.ListOptions{LabelSelector: Label + "=" + o.GetLabels()[Label]})
 	if err != nil {
 		return nil
 	}
@@ -209,7 +209,7 @@ func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.
 	for _, item := range list.Items {
 		var pod corev1.Pod
 		if runtime.DefaultUnstructuredConverter.FromUnstructured(item.Object, &pod) == nil && !readyOrSucceeded(&pod) {
-			reasons = append(reasons, "pod "+pod.Name+": "+cluster.PodState(&pod))
+			reasons = append(reasons, "pod "+pod.Name+": "+apicall.PodState(&pod))
 		}
 	}
 	return reasons
@@ -284,5 +284,5 @@ func checkCounts(o *unstructured.Unstructured, want int64, fields ...string) str
 
 // resource returns the dynamic client for r's kind and namespace.
 func resource(client dynamic.Interface, r objectReference) dynamic.ResourceInterface {
-	return client.Resource(cluster.ResourceOf(r.groupVersionKind())).Namespace(r.Namespace)
+	return client.Resource(apicall.ResourceOf(r.groupVersionKind())).Namespace(r.Namespace)
 }

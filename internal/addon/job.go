@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/load"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -160,7 +161,7 @@ func ApplyRuntimeClasses(ctx context.Context, client dynamic.Interface, names []
 		return err
 	}
 	for _, o := range classes {
-		err := cluster.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error { return cluster.ApplyObject(ctx, client, o) })
+		err := apicall.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error { return apicall.ApplyObject(ctx, client, o) })
 		if err != nil {
 			return err
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
@@ -114,7 +115,7 @@ func TestPodsHaveTheAddonLabel(t *testing.T) {
 func TestFailedInstallIsRolledBack(t *testing.T) {
 	client := clustertest.Applying(t, "api")
 	for name, of := range map[string]string{"stuck": "x", "another": "y"} {
-		if err := client.Tracker().Create(cluster.Pods, pendingPod(name, of), "ns"); err != nil {
+		if err := client.Tracker().Create(apicall.Pods, pendingPod(name, of), "ns"); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -49,7 +50,7 @@ func LoadNetwork(ctx context.Context, env *cluster.Env, cni string, client dynam
 // daemonImages lists the images of an add-on's DaemonSets.
 func daemonImages(ctx context.Context, client dynamic.Interface, addon string) ([]string, error) {
 	var list *unstructured.UnstructuredList
-	err := cluster.Persist(ctx, "listing the DaemonSets of "+addon, func(ctx context.Context) (err error) {
+	err := apicall.Persist(ctx, "listing the DaemonSets of "+addon, func(ctx context.Context) (err error) {
 		list, err = client.Resource(appsv1.SchemeGroupVersion.WithResource("daemonsets")).List(ctx, metav1.ListOptions{LabelSelector: Label + "=" + addon})
 		return err
 	})
@@ -168,14 +169,14 @@ func nonAddonNetwork(ctx context.Context, cni string, client kubernetes.Interfac
 		return "kluster's built-in pod network", nil
 	}
 	var nodes *corev1.NodeList
-	err := cluster.Persist(ctx, "listing nodes", func(ctx context.Context) (err error) {
+	err := apicall.Persist(ctx, "listing nodes", func(ctx context.Context) (err error) {
 		nodes, err = client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 		return err
 	})
 	if err != nil {
 		return "", err
 	}
-	if slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return cluster.NotReady(&n) == "" }) {
+	if slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return apicall.NotReady(&n) == "" }) {
 		return "a manually installed pod network", nil // nodes become Ready only with a pod network
 	}
 	return "", nil

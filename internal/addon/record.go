@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 const (
@@ -89,8 +89,8 @@ func (r *record) without(other record) [][]objectReference {
 // readRecord reads the ConfigMap that tracks an installed add-on. It returns nil if there is none.
 func readRecord(ctx context.Context, client dynamic.Interface, name string) (*record, error) {
 	var found *record
-	err := cluster.Persist(ctx, "reading installed add-ons", func(ctx context.Context) error {
-		o, err := client.Resource(cluster.ConfigMaps).Namespace(recordNamespace).Get(ctx, recordPrefix+name, metav1.GetOptions{})
+	err := apicall.Persist(ctx, "reading installed add-ons", func(ctx context.Context) error {
+		o, err := client.Resource(apicall.ConfigMaps).Namespace(recordNamespace).Get(ctx, recordPrefix+name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
 			return nil
 		}
@@ -105,8 +105,8 @@ func readRecord(ctx context.Context, client dynamic.Interface, name string) (*re
 // readRecords reads the ConfigMaps that track the installed add-ons. The result is sorted by name.
 func readRecords(ctx context.Context, client dynamic.Interface) ([]record, error) {
 	var all []record
-	err := cluster.Persist(ctx, "reading installed add-ons", func(ctx context.Context) error {
-		list, err := client.Resource(cluster.ConfigMaps).Namespace(recordNamespace).List(ctx, metav1.ListOptions{LabelSelector: Label})
+	err := apicall.Persist(ctx, "reading installed add-ons", func(ctx context.Context) error {
+		list, err := client.Resource(apicall.ConfigMaps).Namespace(recordNamespace).List(ctx, metav1.ListOptions{LabelSelector: Label})
 		if err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (r record) write(ctx context.Context, client dynamic.Interface) error {
 		},
 		"data": map[string]any{recordKey: string(encode.JSON(r))},
 	}}
-	return cluster.Persist(ctx, "saving the add-on record", func(ctx context.Context) error { return cluster.ApplyObject(ctx, client, o) })
+	return apicall.Persist(ctx, "saving the add-on record", func(ctx context.Context) error { return apicall.ApplyObject(ctx, client, o) })
 }
 
 // uninstall deletes the add-on's objects, and then the ConfigMap that tracks them.
@@ -165,9 +165,9 @@ func remove(ctx context.Context, client dynamic.Interface, stages [][]objectRefe
 	foreground := metav1.DeletePropagationForeground
 	for _, stage := range slices.Backward(stages) {
 		for _, o := range slices.Backward(stage) {
-			err := cluster.Persist(ctx, "deleting "+o.Kind+" "+o.Name, func(ctx context.Context) error {
+			err := apicall.Persist(ctx, "deleting "+o.Kind+" "+o.Name, func(ctx context.Context) error {
 				err := resource(client, o).Delete(ctx, o.Name, metav1.DeleteOptions{PropagationPolicy: &foreground})
-				return cluster.Ignore(err, apierrors.IsNotFound)
+				return apicall.Ignore(err, apierrors.IsNotFound)
 			})
 			if err != nil {
 				return err

@@ -9,6 +9,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
@@ -23,10 +24,10 @@ func (j *Job) checkRuntime(ctx context.Context, client kubernetes.Interface) err
 			return err
 		}
 		found := false
-		err = cluster.Persist(ctx, "getting RuntimeClass "+oci.Class(), func(ctx context.Context) error {
+		err = apicall.Persist(ctx, "getting RuntimeClass "+oci.Class(), func(ctx context.Context) error {
 			_, err := client.NodeV1().RuntimeClasses().Get(ctx, oci.Class(), metav1.GetOptions{})
 			found = err == nil
-			return cluster.Ignore(err, apierrors.IsNotFound)
+			return apicall.Ignore(err, apierrors.IsNotFound)
 		})
 		if err != nil {
 			return err

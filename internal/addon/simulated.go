@@ -16,8 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // Simulate adds simulated nodes to a cluster and waits until all of them are schedulable. The
@@ -49,7 +49,7 @@ const parallelCreates = 4
 // ownerOfSimulated returns the owner reference for simulated nodes. The owner is an object of the
 // kwok add-on, so uninstalling the add-on garbage-collects the nodes.
 func ownerOfSimulated(ctx context.Context, client kubernetes.Interface) (owner metav1.OwnerReference, err error) {
-	err = cluster.Persist(ctx, "getting the kwok-controller ClusterRole", func(ctx context.Context) error {
+	err = apicall.Persist(ctx, "getting the kwok-controller ClusterRole", func(ctx context.Context) error {
 		role, err := client.RbacV1().ClusterRoles().Get(ctx, "kwok-controller", metav1.GetOptions{})
 		if err == nil {
 			owner = *metav1.NewControllerRef(role, rbacv1.SchemeGroupVersion.WithKind("ClusterRole"))
@@ -60,18 +60,18 @@ func ownerOfSimulated(ctx context.Context, client kubernetes.Interface) (owner m
 }
 
 func register(ctx context.Context, client kubernetes.Interface, node *corev1.Node) error {
-	return cluster.Persist(ctx, "creating node "+node.Name, func(ctx context.Context) error {
+	return apicall.Persist(ctx, "creating node "+node.Name, func(ctx context.Context) error {
 		err := client.CoreV1().RESTClient().Post().Resource("nodes").Throttle(nil).Body(node).Do(ctx).Error()
-		return cluster.Ignore(err, apierrors.IsAlreadyExists) // created by an earlier attempt whose response was lost
+		return apicall.Ignore(err, apierrors.IsAlreadyExists) // created by an earlier attempt whose response was lost
 	})
 }
 
 func waitSimulated(ctx context.Context, client kubernetes.Interface, count int, step status.Step) error {
 	for ready := 0; ; {
-		err := cluster.Persist(ctx, "listing simulated nodes", func(ctx context.Context) error {
+		err := apicall.Persist(ctx, "listing simulated nodes", func(ctx context.Context) error {
 			list, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.SimulatedNodes, ResourceVersion: "0"})
 			if err == nil {
-				ready = len(slices.DeleteFunc(list.Items, func(n corev1.Node) bool { return cluster.NotReady(&n) != "" }))
+				ready = len(slices.DeleteFunc(list.Items, func(n corev1.Node) bool { return apicall.NotReady(&n) != "" }))
 			}
 			return err
 		})

@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 const snapshotController = "snapshot-controller"
@@ -24,12 +25,12 @@ func checkNoSnapshots(ctx context.Context, client dynamic.Interface, selected []
 		return nil
 	}
 	var first string
-	err := cluster.Persist(ctx, "listing VolumeSnapshots", func(ctx context.Context) error {
+	err := apicall.Persist(ctx, "listing VolumeSnapshots", func(ctx context.Context) error {
 		list, err := client.Resource(volumeSnapshots).List(ctx, metav1.ListOptions{Limit: 1})
 		if err == nil && len(list.Items) > 0 {
 			first = list.Items[0].GetNamespace() + "/" + list.Items[0].GetName()
 		}
-		return cluster.Ignore(err, apierrors.IsNotFound) // an incomplete install may have no CRDs
+		return apicall.Ignore(err, apierrors.IsNotFound) // an incomplete install may have no CRDs
 	})
 	if err != nil || first == "" {
 		return err

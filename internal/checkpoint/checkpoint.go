@@ -17,6 +17,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/component"
@@ -74,7 +77,7 @@ type hostMounts []string
 
 // overlap reports whether a directory is inside a host mount, or contains one.
 func (m hostMounts) overlap(dir string) bool {
-	return slices.ContainsFunc(m, func(at string) bool { return cluster.Within(dir, at) || cluster.Within(at, dir) })
+	return slices.ContainsFunc(m, func(at string) bool { return innode.Within(dir, at) || innode.Within(at, dir) })
 }
 
 func mountsOf(config clusterconfig.Record) (paths []string) {
@@ -105,7 +108,7 @@ type target struct {
 	kubernetes string
 	machines   []provider.Node
 	// nodes is sorted by name, with the control planes first.
-	nodes    []cluster.Member
+	nodes    []apiservers.Member
 	replaced []component.Replaced
 }
 
@@ -120,18 +123,18 @@ func open(ctx context.Context, env *cluster.Env, name string) (*target, error) {
 // find is like open, but leaves out what readConfigs adds. That is enough to run scripts in the nodes.
 func find(ctx context.Context, env *cluster.Env, name string) (*target, error) {
 	if name == "" { // an empty name would select every cluster
-		return nil, env.NoSuchCluster(ctx, name)
+		return nil, cluster.NoSuchCluster(ctx, env.Provider, name)
 	}
-	machines, facts, err := env.MachinesOf(ctx, name)
+	machines, facts, err := cluster.MachinesOf(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}
 	controlPlanes := xslices.Filter(machines, cluster.IsControlPlane)
 	if len(controlPlanes) == 0 {
-		return nil, cluster.ErrNoAPI
+		return nil, apiservers.ErrNoAPI
 	}
 	workers := xslices.Filter(machines, func(n provider.Node) bool { return !cluster.IsControlPlane(n) && !cluster.IsLoadBalancer(n) })
-	nodes := xslices.Map(slices.Concat(controlPlanes, workers), func(n provider.Node) cluster.Member { return cluster.Member{Node: n} })
+	nodes := xslices.Map(slices.Concat(controlPlanes, workers), func(n provider.Node) apiservers.Member { return apiservers.Member{Node: n} })
 	return &target{Env: env, name: name, kubernetes: facts.Kubernetes, machines: machines, nodes: nodes}, nil
 }
 
@@ -143,7 +146,7 @@ func (t *target) readConfigs(ctx context.Context, seen *observation) (err error)
 		return err
 	}
 	if seen == nil {
-		t.nodes, err = t.Members(ctx, cluster.MachinesIn(t.nodes))
+		t.nodes, err = apiservers.Members(ctx, t.Provider, apiservers.MachinesIn(t.nodes))
 		return err
 	}
 	for i := range t.nodes {
@@ -156,26 +159,26 @@ func (t *target) readConfigs(ctx context.Context, seen *observation) (err error)
 	return nil
 }
 
-func (t *target) controlPlanes() []cluster.Member {
-	return xslices.Filter(t.nodes, func(n cluster.Member) bool { return cluster.IsControlPlane(n.Node) })
+func (t *target) controlPlanes() []apiservers.Member {
+	return xslices.Filter(t.nodes, func(n apiservers.Member) bool { return cluster.IsControlPlane(n.Node) })
 }
 
-func (t *target) lock(ctx context.Context, w cluster.Work) (context.Context, func(), error) {
-	return t.Lock(ctx, w, t.name, t.machines)
+func (t *target) lock(ctx context.Context, w clusterlock.Work) (context.Context, func(), error) {
+	return clusterlock.Acquire(ctx, t.Env, w, t.name, t.machines)
 }
 
-func nodeOf(n cluster.Member) Node {
+func nodeOf(n apiservers.Member) Node {
 	return Node{Name: n.Name, Addrs: n.Addrs, Runtime: n.NodeConf.Runtime, Machine: path.Join(n.ID, n.NodeConf.OCIRuntime)}
 }
 
 // fits returns an error if the cluster has changed in a way that a reset cannot undo.
 func (t *target) fits(s *source) error {
-	now := xslices.Map(t.nodes, func(n cluster.Member) string { return nodeOf(n).String() })
+	now := xslices.Map(t.nodes, func(n apiservers.Member) string { return nodeOf(n).String() })
 	then := xslices.Map(s.Nodes, Node.String)
 	slices.Sort(now)
 	slices.Sort(then)
 	replaced := slices.IndexFunc(s.Nodes, func(saved Node) bool {
-		return saved.Machine != "" && !slices.ContainsFunc(t.nodes, func(n cluster.Member) bool { return nodeOf(n).Machine == saved.Machine })
+		return saved.Machine != "" && !slices.ContainsFunc(t.nodes, func(n apiservers.Member) bool { return nodeOf(n).Machine == saved.Machine })
 	})
 	added := slices.IndexFunc(t.replaced, func(r component.Replaced) bool {
 		return r.InAPI() && !slices.ContainsFunc(s.Nodes, func(saved Node) bool { return saved.Name == r.Node && slices.Contains(saved.Replaced, r.Name) })

@@ -9,9 +9,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // This file runs the reset loop. decide.go makes its decisions.
@@ -107,7 +107,7 @@ func (r *reset) converge(ctx context.Context, step status.Step) (whyHard string,
 		case waiting:
 			waitingFor = next.reason
 			step.Detail(waitingFor)
-			wait.For(ctx, cluster.PollEvery)
+			wait.For(ctx, apicall.PollEvery)
 		default:
 			waitingFor = "the changes to be undone"
 			wait.For(ctx, reactionTime-time.Since(written))

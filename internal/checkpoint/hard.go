@@ -13,12 +13,14 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/provider"
 )
 
-func peerOf(n cluster.Member) string {
+func peerOf(n apiservers.Member) string {
 	return netip.AddrPortFrom(n.Addrs[0], kubeadm.EtcdPeerPort).String()
 }
 
@@ -38,10 +40,10 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	members := xslices.Map(r.controlPlanes(), func(n cluster.Member) string { return n.Name + "=https://" + peerOf(n) })
+	members := xslices.Map(r.controlPlanes(), func(n apiservers.Member) string { return n.Name + "=https://" + peerOf(n) })
 	// A random etcd cluster token keeps the restored members from talking to the old ones.
 	args := []string{"stage_etcd", strings.Join(members, ","), rand.Text()}
-	return xslices.Parallel(ctx, r.controlPlanes(), func(ctx context.Context, n cluster.Member) error {
+	return xslices.Parallel(ctx, r.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
 		return r.onNode(ctx, n, provider.Command{Args: args, Stdin: bytes.NewReader(data)})
 	})
 }
@@ -73,9 +75,9 @@ func (r *reset) swapEtcd(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	all := r.controlPlanes()
-	return xslices.Parallel(ctx, all, func(_ context.Context, n cluster.Member) error {
+	return xslices.Parallel(ctx, all, func(_ context.Context, n apiservers.Member) error {
 		args := []string{"swap_etcd"}
-		if i := slices.IndexFunc(all, func(m cluster.Member) bool { return m.ID == n.ID }); i > 0 {
+		if i := slices.IndexFunc(all, func(m apiservers.Member) bool { return m.ID == n.ID }); i > 0 {
 			args = append(args, peerOf(all[i-1]))
 		}
 		return r.onNode(ctx, n, provider.Command{Args: args})
@@ -83,13 +85,13 @@ func (r *reset) swapEtcd(ctx context.Context) error {
 }
 
 func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
-	return xslices.Parallel(ctx, r.controlPlanes(), func(ctx context.Context, n cluster.Member) error {
+	return xslices.Parallel(ctx, r.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
 		var last error
 		isUp := func(ctx context.Context) bool {
 			last = r.onNode(ctx, n, provider.Command{Args: []string{"control_plane_up"}})
 			return last == nil
 		}
-		if err := cluster.Until(ctx, isUp, nil); err != nil {
+		if err := apicall.Until(ctx, isUp, nil); err != nil {
 			return fmt.Errorf("%w: %w", err, last)
 		}
 		return nil

@@ -12,6 +12,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
@@ -22,9 +24,9 @@ import (
 var nodesScript string
 
 // onNode calls a function of nodes.sh.
-func (t *target) onNode(ctx context.Context, n cluster.Member, cmd provider.Command) error {
+func (t *target) onNode(ctx context.Context, n apiservers.Member, cmd provider.Command) error {
 	functions := localvolume.ListFunction() + "etcdutl_restore() (" + kubeadm.RestoreScript + ")\n"
-	if err := t.RunScript(ctx, n.ID, functions+nodesScript, cmd); err != nil {
+	if err := innode.Script(ctx, t.Provider, n.ID, functions+nodesScript, cmd); err != nil {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}
 	return nil
@@ -54,7 +56,7 @@ type nodeState struct {
 func (t *target) inspectNodes(ctx context.Context, function []string) (map[string]nodeState, error) {
 	var mu sync.Mutex
 	all := map[string]nodeState{}
-	err := xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n cluster.Member) error {
+	err := xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
 		args := function
 		if n.ID == t.nodes[0].ID {
 			args = slices.Concat(function, readCommand())
@@ -105,7 +107,7 @@ func (r *reset) editTodo(ctx context.Context, function string, items []string) e
 
 // clean stops pods, and then removes and restores volumes.
 func (r *reset) clean(ctx context.Context, work map[string]cleanup) error {
-	return xslices.Parallel(ctx, r.nodes, func(ctx context.Context, n cluster.Member) error {
+	return xslices.Parallel(ctx, r.nodes, func(ctx context.Context, n apiservers.Member) error {
 		c, ok := work[n.Name]
 		if !ok {
 			return nil

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
@@ -60,14 +60,14 @@ func (b *baseline) podUIDs() sets.Set[types.UID] {
 // returns "" if there is none.
 func (b *baseline) unready(live state) string {
 	for _, o := range b.under(nodes) {
-		if why := cluster.NotReady(as[corev1.Node](live[o.key])); why != "" && cluster.NotReady(as[corev1.Node](o)) == "" {
+		if why := apicall.NotReady(as[corev1.Node](live[o.key])); why != "" && apicall.NotReady(as[corev1.Node](o)) == "" {
 			return describe(o).name() + ": " + why
 		}
 	}
 	notReady := b.podsWhere(live, func(saved, now *corev1.Pod) bool { return condition.PodReady(saved) && !condition.PodReady(now) })
 	if len(notReady) > 0 {
 		o := live[sets.List(notReady)[0]]
-		return describe(o).name() + ": " + cluster.PodState(as[corev1.Pod](o))
+		return describe(o).name() + ": " + apicall.PodState(as[corev1.Pod](o))
 	}
 	missing := servingIn(b.state).Difference(servingIn(live))
 	for _, o := range b.under(pods) {

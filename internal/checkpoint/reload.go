@@ -10,6 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/provider"
@@ -77,7 +78,7 @@ func (r *reset) restartPods(ctx context.Context, step status.Step) error {
 		return status.Skip("no running pod uses the images")
 	}
 	// Kill the pods first, or an old leader could take its released Lease again.
-	err = xslices.Parallel(ctx, r.nodes, func(ctx context.Context, n cluster.Member) error {
+	err = xslices.Parallel(ctx, r.nodes, func(ctx context.Context, n apiservers.Member) error {
 		return r.onNode(ctx, n, provider.Command{Args: append([]string{"kill_now"}, uidsOn(n.Name, plan.running)...)})
 	})
 	if err != nil {

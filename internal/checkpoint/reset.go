@@ -15,7 +15,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/load"
@@ -171,7 +173,7 @@ func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, 
 	if err != nil {
 		return nil, err
 	}
-	held, err := env.SweepLocks(ctx, t.name)
+	held, err := clusterlock.Sweep(ctx, env, t.name)
 	if err != nil {
 		return nil, err
 	}
@@ -204,7 +206,7 @@ func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 		}
 		return err
 	})
-	guarded, guardedErr := r.Guarded(ctx, r.name)
+	guarded, guardedErr := faultrecord.Guarded(ctx, r.Provider, r.name)
 	if err := group.Wait(); err != nil {
 		return err
 	}
@@ -241,9 +243,9 @@ func (r *reset) hasWork() bool {
 }
 
 func (r *reset) apply(ctx context.Context) error {
-	work := cluster.ResetWork
+	work := clusterlock.ResetWork
 	if r.opt.pooled {
-		work = cluster.RecycleWork
+		work = clusterlock.RecycleWork
 	}
 	ctx, unlock, err := r.lock(ctx, work)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
@@ -114,7 +114,7 @@ func (p restartPlan) unready(live state) string {
 		if condition.PodReady(pod) || pod.Status.Phase == corev1.PodSucceeded {
 			missing[groupOf(pod)]--
 		} else {
-			states[groupOf(pod)] = ": " + cluster.PodState(pod)
+			states[groupOf(pod)] = ": " + apicall.PodState(pod)
 		}
 	}
 	for _, pod := range p.running {

@@ -16,9 +16,13 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/provider"
@@ -42,10 +46,10 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	if err != nil {
 		return nil, err
 	}
-	if n, ok := xslices.Find(t.nodes, func(n cluster.Member) bool { return n.State != provider.StateRunning }); ok {
+	if n, ok := xslices.Find(t.nodes, func(n apiservers.Member) bool { return n.State != provider.StateRunning }); ok {
 		return nil, cluster.PreconditionError(fmt.Errorf("%s is %s; all nodes must be running to save a checkpoint", n.Name, n.State), "start it: kluster start %s", t.name)
 	}
-	ctx, unlock, err := t.lock(ctx, cluster.CheckpointWork)
+	ctx, unlock, err := t.lock(ctx, clusterlock.CheckpointWork)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +124,7 @@ func (t *target) saveWithMounts(ctx context.Context, info Info) (_ *Info, err er
 			t.Reporter.Note("warning: %s; a reset to checkpoint %q may fail", busy, info.Name)
 			break
 		}
-		if !wait.For(ctx, 2*cluster.PollEvery) {
+		if !wait.For(ctx, 2*apicall.PollEvery) {
 			return nil, context.Cause(ctx)
 		}
 	}
@@ -133,7 +137,7 @@ func (t *target) saveWithMounts(ctx context.Context, info Info) (_ *Info, err er
 }
 
 func (t *target) mounts(ctx context.Context) ([]string, error) {
-	text, err := t.ReadFile(ctx, t.nodes[0].ID, nodespec.RecordFile)
+	text, err := innode.ReadFile(ctx, t.Provider, t.nodes[0].ID, nodespec.RecordFile)
 	if errors.Is(err, provider.ErrNotFound) {
 		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", t.name), "recreate the cluster with this version of kluster")
 	}
@@ -148,7 +152,7 @@ func (t *target) mounts(ctx context.Context) ([]string, error) {
 func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 	var db *etcddb.DB
 	copied, err := localvolume.Capture{
-		Nodes:       cluster.MachinesIn(t.nodes),
+		Nodes:       apiservers.MachinesIn(t.nodes),
 		Freeze:      true,
 		IsHostMount: func(v localvolume.Volume) bool { return hostMounts(info.Mounts).overlap(v.Dir) },
 		CopyEtcd: func(ctx context.Context) (err error) {
@@ -159,11 +163,11 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 			return v.ArchiveInNode(ctx, t.Env, archiveOf(info.ID, v))
 		},
 	}.Run(ctx, t.Env)
-	info.Nodes = xslices.Map(t.nodes, func(n cluster.Member) Node { return t.record(n, copied) })
+	info.Nodes = xslices.Map(t.nodes, func(n apiservers.Member) Node { return t.record(n, copied) })
 	return db, err
 }
 
-func (t *target) record(n cluster.Member, copied []localvolume.Volume) Node {
+func (t *target) record(n apiservers.Member, copied []localvolume.Volume) Node {
 	node := nodeOf(n)
 	for _, r := range t.replaced {
 		if r.Node == n.Name {

@@ -10,6 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -29,7 +30,7 @@ func Restore(ctx context.Context, env *cluster.Env, from *snapshotfmt.Snapshot, 
 }
 
 func (t *target) loadSnapshot(ctx context.Context, from *snapshotfmt.Snapshot) (*source, error) {
-	keys, err := t.ReadKeys(ctx, t.nodes[0].Node)
+	keys, err := provision.ReadKeys(ctx, t.Provider, t.nodes[0].Node)
 	if err != nil {
 		return nil, err
 	}

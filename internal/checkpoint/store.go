@@ -13,6 +13,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -31,10 +34,10 @@ func archiveOf(checkpointID string, v localvolume.Volume) string {
 }
 
 // store calls a function of store.sh in a node.
-func (t *target) store(ctx context.Context, n cluster.Member, stdin io.Reader, args ...string) ([]byte, error) {
+func (t *target) store(ctx context.Context, n apiservers.Member, stdin io.Reader, args ...string) ([]byte, error) {
 	args = append([]string{storeDir}, args...)
 	var out bytes.Buffer
-	if err := t.RunScript(ctx, n.ID, storeScript, provider.Command{Args: args, Stdin: stdin, Stdout: &out}); err != nil {
+	if err := innode.Script(ctx, t.Provider, n.ID, storeScript, provider.Command{Args: args, Stdin: stdin, Stdout: &out}); err != nil {
 		return nil, fmt.Errorf("%s: %w", n.Name, err)
 	}
 	return out.Bytes(), nil
@@ -145,7 +148,7 @@ func Delete(ctx context.Context, env *cluster.Env, clusterName, name string) err
 	if err != nil {
 		return err
 	}
-	ctx, unlock, err := t.lock(ctx, cluster.CheckpointWork)
+	ctx, unlock, err := t.lock(ctx, clusterlock.CheckpointWork)
 	if err != nil {
 		return err
 	}
@@ -175,7 +178,7 @@ func (t *target) collectGarbage(ctx context.Context) error {
 		return err
 	}
 	ids := strings.Join(xslices.Map(all, func(i Info) string { return i.ID }), " ")
-	return xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n cluster.Member) error {
+	return xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
 		_, err := t.store(ctx, n, nil, "keep_volumes", ids)
 		return err
 	})

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 )
 
 // savedVolumes is what a checkpoint or snapshot knows about the nodes' volumes.
@@ -55,7 +55,7 @@ func (b *baseline) refersTo(dir string) bool {
 			}
 		}
 		for _, at := range []string{o.text("spec", "hostPath", "path"), o.text("spec", "local", "path")} {
-			if at != "" && (cluster.Within(at, dir) || cluster.Within(dir, at)) {
+			if at != "" && (innode.Within(at, dir) || innode.Within(dir, at)) {
 				return true
 			}
 		}

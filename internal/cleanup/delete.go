@@ -10,8 +10,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/snapshot/imagevolume"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -28,7 +31,7 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 	// Read the kubeconfig entries before listing the nodes. Otherwise, Delete could remove the entry
 	// of a new cluster with the same name that was created between the two steps.
 	paths := cluster.CandidateKubeconfigs(kubeconfigPath)
-	ids := env.EntryCreations(paths, name)
+	ids := apiaccess.EntryCreations(env, paths, name)
 	sel := provider.Selector{nodespec.LabelCluster: name}
 	left, err := env.Provider.Leftovers(ctx, sel)
 	if err != nil {
@@ -41,16 +44,16 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 	if err := checkUnlocked(ctx, env, nodes); err != nil {
 		return len(left) > 0, err
 	}
-	created, err := env.ValuesOf(ctx, sel, nodespec.LabelCreation)
+	created, err := cluster.ValuesOf(ctx, env.Provider, sel, nodespec.LabelCreation)
 	if err != nil {
 		return len(left) > 0, err
 	}
 	ids = append(ids, created...)
 	// Remove the kubeconfig entry even if some resources cannot be removed. Only the nodes store
 	// the kubeconfig's path, and they may be gone when the user retries.
-	err = errors.Join(removeCreated(ctx, env, sel, created), env.RemoveEntry(ctx, cluster.WithRecordedKubeconfig(paths, nodes), name, ids))
+	err = errors.Join(removeCreated(ctx, env, sel, created), apiaccess.RemoveEntry(ctx, env, apiaccess.WithRecordedKubeconfig(paths, nodes), name, ids))
 	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // an interrupted restore may have left a container using the snapshot's volumes
-		err = errors.Join(err, nodeimages.SweepBuilds(ctx, env), env.ReleaseUnpacked(ctx, facts))
+		err = errors.Join(err, nodeimages.SweepBuilds(ctx, env), imagevolume.Release(ctx, env.Provider, facts))
 	}
 	return len(left) > 0, err
 }
@@ -58,11 +61,11 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 // checkUnlocked fails if a live process is changing the cluster. To tell a live process from a
 // killed one, it waits to see whether the cluster's lock is renewed or expires.
 func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node) error {
-	first, err := env.Underway(ctx, nodes)
+	first, err := clusterlock.Underway(ctx, env.Provider, nodes)
 	if first == nil || first.Work.Yields {
 		return err
 	}
-	if time.Until(first.By.Until) > 2*cluster.LeaseTime { // older kluster versions take a long lock and never renew it
+	if time.Until(first.By.Until) > 2*clusterlock.LeaseTime { // older kluster versions take a long lock and never renew it
 		return nil
 	}
 	if !first.By.Until.IsZero() {
@@ -75,7 +78,7 @@ func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 		if !wait.For(ctx, time.Second) {
 			return context.Cause(ctx)
 		}
-		if now, err = env.SweepLocks(ctx, first.Cluster); err != nil {
+		if now, err = clusterlock.Sweep(ctx, env, first.Cluster); err != nil {
 			return err
 		}
 	}
@@ -93,7 +96,7 @@ func removeCreated(ctx context.Context, env *cluster.Env, sel provider.Selector,
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	if begun, err := env.ValuesOf(ctx, sel, nodespec.LabelCreation); err != nil || len(begun) > 0 {
+	if begun, err := cluster.ValuesOf(ctx, env.Provider, sel, nodespec.LabelCreation); err != nil || len(begun) > 0 {
 		return err
 	}
 	return env.Provider.Remove(ctx, sel)
@@ -108,7 +111,7 @@ func withCreation(sel provider.Selector, id string) provider.Selector {
 // DeleteAll removes every cluster and returns the names of those it removed. It continues after an
 // error.
 func DeleteAll(ctx context.Context, env *cluster.Env, kubeconfigPath string) ([]string, error) {
-	names, err := env.Names(ctx)
+	names, err := cluster.Names(ctx, env.Provider)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +126,7 @@ func DeleteAll(ctx context.Context, env *cluster.Env, kubeconfigPath string) ([]
 	}
 	errs = append(errs, nodeimages.SweepBuilds(ctx, env))
 	err = errors.Join(errs...)
-	if now := (*cluster.LockedError)(nil); errors.As(err, &now) {
+	if now := (*clusterlock.LockedError)(nil); errors.As(err, &now) {
 		return gone, err
 	}
 	// Remove orphaned volumes of clusters that no longer exist.

@@ -12,9 +12,12 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/registry/registryserver"
+	"github.com/kluster-project/kluster/internal/snapshot/imagevolume"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
 	"github.com/kluster-project/kluster/provider"
@@ -105,7 +108,7 @@ func (p *pruner) cache(ctx context.Context) error {
 }
 
 func (p *pruner) failures(context.Context) error {
-	dirs, err := cluster.FailuresIn(filepath.Join(p.env.CacheDir, "logs"))
+	dirs, err := logs.FailuresIn(filepath.Join(p.env.CacheDir, "logs"))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -183,7 +186,7 @@ func (p *pruner) fromBundle(img provider.Image) (bool, error) {
 // containers.
 func (p *pruner) usedImages(ctx context.Context) (map[string]bool, error) {
 	used := map[string]bool{}
-	for _, label := range []string{nodespec.LabelCluster, registryserver.Label, cluster.BuildLabel} {
+	for _, label := range []string{nodespec.LabelCluster, registryserver.Label, clusterlock.BuildLabel} {
 		nodes, err := p.env.Provider.Nodes(ctx, provider.Selector{label: ""})
 		if err != nil {
 			return nil, err
@@ -228,11 +231,11 @@ func (p *pruner) unpacked(ctx context.Context) error {
 	if provider.Lacks(engine) != nil {
 		return nil
 	}
-	all, err := engine.Volumes(ctx, provider.Selector{cluster.UnpackedLabel: ""})
+	all, err := engine.Volumes(ctx, provider.Selector{imagevolume.UnpackedLabel: ""})
 	if err != nil {
 		return err
 	}
-	machines, err := p.env.Machines(ctx, "")
+	machines, err := cluster.Machines(ctx, p.env.Provider, "")
 	for _, v := range all {
 		has := func(n provider.Node) bool { return strings.Contains(n.Labels[nodespec.LabelSpec], v.Name) }
 		if err == nil && !slices.ContainsFunc(machines, has) {

@@ -19,8 +19,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/registry/registryserver"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -159,14 +161,14 @@ func TestPruneKeepsBundleContents(t *testing.T) {
 func TestPruneReportsItems(t *testing.T) {
 	i, _ := pruneable(t)
 	_, dead := clustertest.Creators(t)
-	labels := map[string]string{cluster.BuildLabel: "b", nodespec.LabelCreator: dead.String()}
+	labels := map[string]string{clusterlock.BuildLabel: "b", nodespec.LabelCreator: dead.String()}
 	i.holdNodeImage(t, "kluster/sandbox:b")
 	if _, err := i.engine.CreateNode(t.Context(), provider.NodeSpec{Name: "kluster-build-b", Image: "kluster/sandbox:b", Labels: labels}); err != nil {
 		t.Fatal(err)
 	}
-	logs := filepath.Join(i.cache, "logs")
-	for _, name := range []string{"c-20200101T000000", "c-" + time.Now().UTC().Format(cluster.LogDirTimeLayout)} {
-		if err := errors.Join(os.MkdirAll(filepath.Join(logs, name), 0o755), os.WriteFile(filepath.Join(logs, name, "x"), []byte("12345"), 0o600)); err != nil {
+	logDir := filepath.Join(i.cache, "logs")
+	for _, name := range []string{"c-20200101T000000", "c-" + time.Now().UTC().Format(logs.LogDirTimeLayout)} {
+		if err := errors.Join(os.MkdirAll(filepath.Join(logDir, name), 0o755), os.WriteFile(filepath.Join(logDir, name, "x"), []byte("12345"), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -187,7 +189,7 @@ func TestPruneReportsItems(t *testing.T) {
 	if slices.Contains(i.heldRefs(t), "kluster/sandbox:b") {
 		t.Error("the image of the build is left")
 	}
-	if left, err := os.ReadDir(logs); len(left) != 1 || err != nil {
+	if left, err := os.ReadDir(logDir); len(left) != 1 || err != nil {
 		t.Errorf("logs: %v %v", left, err)
 	}
 	got, err := Prune(t.Context(), i.Env, PruneOptions{Unused: time.Hour})

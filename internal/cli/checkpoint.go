@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/checkpoint"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 )
 
 const checkpointLong = `Record a cluster's API objects and the data in its local volumes, so that "kluster reset" can return
@@ -126,7 +127,7 @@ func (a *app) refuseLikelySlip(cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	clusters, err := env.List(cmd.Context())
+	clusters, err := clusterstate.List(cmd.Context(), env)
 	if err != nil {
 		return err
 	}
@@ -190,7 +191,7 @@ func (a *app) addCheckpointArg(cmd *cobra.Command, clusterName, name *string) {
 	})
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
-			only, err := env.Only(ctx, *clusterName)
+			only, err := cluster.Only(ctx, env, *clusterName)
 			if err != nil {
 				return nil, err
 			}

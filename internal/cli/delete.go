@@ -61,7 +61,7 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 		done(err)
 		return a.PrintNames(names, err)
 	}
-	names, err := env.Names(ctx)
+	names, err := cluster.Names(ctx, env.Provider)
 	if err != nil {
 		return err
 	}

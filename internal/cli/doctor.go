@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster/certexpiry"
 	"github.com/kluster-project/kluster/internal/setup"
 	"github.com/kluster-project/kluster/internal/setup/doctor"
 )
@@ -69,7 +70,7 @@ func certChecks(ctx context.Context, a *app) (checks []doctor.Check) {
 	if err != nil {
 		return nil
 	}
-	expiries, _ := env.CertExpiries(ctx)
+	expiries, _ := certexpiry.All(ctx, env.Provider)
 	for _, e := range expiries {
 		if e.Soon() {
 			checks = append(checks, doctor.Check{Name: "certificates", Level: doctor.Warn, Value: e.String(), Advice: e.Advice()})

@@ -48,7 +48,7 @@ func newExecCmd(a *app) *cobra.Command {
 
 // execIn runs a command in a node, attached to the user's terminal if tty is set. A non-zero exit
 // status is returned as a command.ExitStatus.
-func (a *app) execIn(ctx context.Context, env *cluster.Env, cluster, node string, process provider.Command, tty bool) error {
+func (a *app) execIn(ctx context.Context, env *cluster.Env, clusterName, node string, process provider.Command, tty bool) error {
 	if tty {
 		restore, err := a.AttachTerminal(ctx, &process)
 		if err != nil {
@@ -56,7 +56,7 @@ func (a *app) execIn(ctx context.Context, env *cluster.Env, cluster, node string
 		}
 		defer restore()
 	}
-	err := env.Exec(ctx, cluster, node, process)
+	err := cluster.Exec(ctx, env.Provider, clusterName, node, process)
 	if exit, ok := errors.AsType[*provider.ExecError](err); ok && exit.Code != 0 && ctx.Err() == nil {
 		return command.ExitStatus(exit.Code)
 	}

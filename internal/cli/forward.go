@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 )
 
 const forwardLong = `Forward the local port in a cluster's kubeconfig to its API server in the host cluster, until the
@@ -15,7 +15,7 @@ keep it in a terminal or a service, or with -v to debug it.`
 func newForwardCmd(a *app) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
-		Use:   cluster.ForwardVerb + " [NAME]",
+		Use:   apiaccess.ForwardVerb + " [NAME]",
 		Short: "Forward a local port to the API server of a cluster that runs as pods",
 		Long:  forwardLong,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -23,7 +23,7 @@ func newForwardCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return env.Forward(cmd.Context(), name)
+			return apiaccess.Forward(cmd.Context(), env, name)
 		},
 	}
 	a.addClusterArg(cmd, &name)

@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 )
 
@@ -30,7 +31,9 @@ func newGetCmd(a *app) *cobra.Command {
 
 func newClusterListCmd(a *app, use string) *cobra.Command {
 	return command.NewListCmd(a.App, &cobra.Command{Use: use, Short: "List clusters"},
-		func(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) { return env.List(ctx) }, clusterTable)
+		func(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
+			return clusterstate.List(ctx, env)
+		}, clusterTable)
 }
 
 func newNodeListCmd(a *app, use string) *cobra.Command {
@@ -42,11 +45,11 @@ func newStatusCmd(a *app) *cobra.Command {
 	cmd := command.NewListCmd(a.App, &cobra.Command{Use: "status [NAME]", Short: "Show the status of one cluster, or of all clusters"},
 		func(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
 			if name != "" {
-				if _, err := env.Only(ctx, name); err != nil {
+				if _, err := cluster.Only(ctx, env, name); err != nil {
 					return nil, err
 				}
 			}
-			infos, err := env.List(ctx)
+			infos, err := clusterstate.List(ctx, env)
 			return slices.DeleteFunc(infos, func(c cluster.Info) bool { return name != "" && c.Name != name }), err
 		}, clusterTable)
 	a.addClusterArg(cmd, &name)
@@ -82,7 +85,7 @@ type nodeStatus struct {
 }
 
 func listNodes(ctx context.Context, env *cluster.Env, name string) ([]nodeStatus, error) {
-	infos, err := env.LiveNodes(ctx, name)
+	infos, err := cluster.LiveNodes(ctx, env.Provider, name)
 	faults := command.FaultsByNode(ctx, env, name)
 	var nodes []nodeStatus
 	for _, n := range infos {

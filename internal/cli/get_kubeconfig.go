@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/lifecycle/certs"
 )
@@ -84,7 +85,7 @@ func runGetKubeconfig(ctx context.Context, a *app, opts *kubeconfigOptions, asUs
 	if asUser {
 		conf, err = certs.UserKubeconfig(ctx, env, opts.user)
 	} else {
-		conf, err = env.Kubeconfig(ctx, opts.user.Cluster, opts.user.Internal)
+		conf, err = apiaccess.Kubeconfig(ctx, env, opts.user.Cluster, opts.user.Internal)
 	}
 	if err != nil {
 		return err

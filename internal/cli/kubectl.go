@@ -82,7 +82,7 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if err := a.CheckState(ctx, name); err != nil {
 		return err
 	}
-	version, err := env.KubernetesVersion(ctx, name)
+	version, err := cluster.KubernetesVersion(ctx, env.Provider, name)
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 			return a.runHostKubectl(ctx, env, name, host.path, opts.args)
 		}
 	}
-	node, err := env.ControlPlane(ctx, name)
+	node, err := cluster.ControlPlane(ctx, env.Provider, name)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluste
 	}
 	name := opts.cluster
 	if wanted := clusterFlag(opts.args); name == "" && wanted != "" {
-		names, err := env.Names(ctx)
+		names, err := cluster.Names(ctx, env.Provider)
 		if err != nil {
 			return nil, "", err
 		}
@@ -123,7 +123,7 @@ func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluste
 			name = wanted
 		}
 	}
-	name, err = env.Only(ctx, name)
+	name, err = cluster.Only(ctx, env, name)
 	return env, name, err
 }
 
@@ -170,16 +170,16 @@ func isKubectl(f *os.File) bool {
 
 // copyKubectl copies kubectl out of a node.
 func copyKubectl(ctx context.Context, env *cluster.Env, name string, w io.Writer) error {
-	node, err := env.ControlPlane(ctx, name)
+	node, err := cluster.ControlPlane(ctx, env.Provider, name)
 	if err != nil {
 		return err
 	}
-	return env.Exec(ctx, name, node, provider.Command{Args: []string{"sh", "-c", `exec cat "$(command -v kubectl)"`}, Stdout: w})
+	return cluster.Exec(ctx, env.Provider, name, node, provider.Command{Args: []string{"sh", "-c", `exec cat "$(command -v kubectl)"`}, Stdout: w})
 }
 
 // downloadKubectl downloads kubectl, for hosts that cannot run the nodes' binaries.
 func downloadKubectl(ctx context.Context, env *cluster.Env, name string, w io.Writer) error {
-	version, err := env.KubernetesVersion(ctx, name)
+	version, err := cluster.KubernetesVersion(ctx, env.Provider, name)
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 )
 
@@ -58,7 +59,7 @@ func sameMinor(a, b string) bool {
 // runHostKubectl runs the host's kubectl with a temporary kubeconfig, so that it uses this cluster
 // regardless of the current context.
 func (a *app) runHostKubectl(ctx context.Context, env *cluster.Env, name, path string, args []string) error {
-	conf, err := env.Kubeconfig(ctx, name, false)
+	conf, err := apiaccess.Kubeconfig(ctx, env, name, false)
 	if err != nil {
 		return err
 	}

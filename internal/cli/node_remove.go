@@ -10,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/node"
 )
 
@@ -67,7 +68,7 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 	if err != nil {
 		return err
 	}
-	machines, err := env.Nodes(ctx, opts.Cluster)
+	machines, err := cluster.Nodes(ctx, env.Provider, opts.Cluster)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/pool"
 )
@@ -49,7 +49,7 @@ func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
 }
 
 // lease takes a cluster from the pool on behalf of the holder process (by default, this process).
-func (a *app) lease(cmd *cobra.Command, o *leaseOptions, holder cluster.Creator) (*pool.Lease, error) {
+func (a *app) lease(cmd *cobra.Command, o *leaseOptions, holder clusterlock.Creator) (*pool.Lease, error) {
 	if o.size < 1 {
 		return nil, command.UsageError(cmd, "invalid --size %d: must be at least 1", o.size)
 	}
@@ -94,11 +94,11 @@ func addHolder(cmd *cobra.Command, pid *int) {
 }
 
 // holderOf returns the process that will hold the lease: --pid, or else the parent process.
-func holderOf(cmd *cobra.Command, pid int) (cluster.Creator, error) {
+func holderOf(cmd *cobra.Command, pid int) (clusterlock.Creator, error) {
 	if !cmd.Flags().Changed("pid") {
 		pid = os.Getppid()
 	}
-	holder, err := cluster.Process(pid)
+	holder, err := clusterlock.Process(pid)
 	if err != nil {
 		return holder, command.UsageError(cmd, "process %d cannot hold a lease: %w", pid, err)
 	}
@@ -169,7 +169,7 @@ kluster exits with the command's status. If it fails, --artifacts saves the clus
 			if _, err := exec.LookPath(args[0]); err != nil {
 				return command.BadInput("cannot run %q: %w", args[0], errors.Unwrap(err))
 			}
-			l, err := a.lease(cmd, &opts, cluster.Creator{})
+			l, err := a.lease(cmd, &opts, clusterlock.Creator{})
 			if err != nil {
 				return err
 			}

@@ -147,7 +147,7 @@ func hostPorts(cmd *cobra.Command, args []string) ([]netip.AddrPort, error) {
 // removablePorts provides shell completion for the host ports that can be removed.
 func (a *app) removablePorts(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
-		name, err := env.Only(ctx, cmd.Flag("cluster").Value.String())
+		name, err := cluster.Only(ctx, env, cmd.Flag("cluster").Value.String())
 		if err != nil {
 			return nil, err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/setup"
 	"github.com/kluster-project/kluster/internal/setup/doctor"
 	"github.com/kluster-project/kluster/provider"
@@ -18,7 +19,7 @@ func RealDeps() command.Deps {
 	return command.Deps{
 		Connect:      setup.Connect,
 		Env:          realEnv,
-		FreeSubnets:  cluster.FreeSubnets,
+		FreeSubnets:  addrplan.FreeSubnets,
 		Config:       setup.Config,
 		Reach:        (*download.Client).Reach,
 		RaiseInotify: doctor.RaiseInotify,

@@ -32,8 +32,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/provider"
@@ -241,7 +241,7 @@ func (api simAPI) list(group, namespace, resource string, query url.Values) obje
 	}
 	version, kind := strings.TrimPrefix(strings.TrimPrefix(group, "/api/"), "/apis/"), ""
 	for known := range scheme.Scheme.AllKnownTypes() {
-		if known.GroupVersion().String() == version && cluster.ResourceOf(known).Resource == resource {
+		if known.GroupVersion().String() == version && apicall.ResourceOf(known).Resource == resource {
 			kind = known.Kind
 		}
 	}

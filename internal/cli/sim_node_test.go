@@ -23,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
@@ -114,7 +115,7 @@ func (n *simNode) importImages(archive []byte) error {
 	for r := tar.NewReader(bytes.NewReader(archive)); ; {
 		header, err := r.Next()
 		if err != nil {
-			return cluster.Ignore(err, func(err error) bool { return errors.Is(err, io.EOF) })
+			return apicall.Ignore(err, func(err error) bool { return errors.Is(err, io.EOF) })
 		}
 		if hex, ok := strings.CutPrefix(header.Name, "blobs/sha256/"); ok {
 			n.blobs += "blob sha256:" + hex + "\n"

@@ -6,44 +6,44 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 )
 
-func allBut(refused ...cluster.State) []cluster.State {
-	return slices.DeleteFunc(slices.Clone(cluster.States), func(s cluster.State) bool { return slices.Contains(refused, s) })
+func allBut(refused ...clusterstate.State) []clusterstate.State {
+	return slices.DeleteFunc(slices.Clone(clusterstate.States), func(s clusterstate.State) bool { return slices.Contains(refused, s) })
 }
 
 // Sets of cluster states in which a command may run.
 var (
 	// States for commands that always work or do not act on an existing cluster.
-	anyState = cluster.States
+	anyState = clusterstate.States
 	// States for commands that only read or write files in nodes. The nodes may be stopped.
-	filesOnly = allBut(cluster.Creating)
+	filesOnly = allBut(clusterstate.Creating)
 	// States for commands that run a process in a node. Creating is included to allow debugging.
-	someNode = allBut(cluster.Stopped, cluster.Paused)
+	someNode = allBut(clusterstate.Stopped, clusterstate.Paused)
 	// States for commands that need running nodes, but not the API server.
-	liveNodes = allBut(cluster.Stopping, cluster.Stopped, cluster.Paused)
+	liveNodes = allBut(clusterstate.Stopping, clusterstate.Stopped, clusterstate.Paused)
 	// States for commands that need the API server.
-	usesAPI = []cluster.State{cluster.Running, cluster.Degraded, cluster.Incomplete, cluster.Locked}
+	usesAPI = []clusterstate.State{clusterstate.Running, clusterstate.Degraded, clusterstate.Incomplete, clusterstate.Locked}
 	// States for commands that take the cluster lock and need the API server.
-	changes = []cluster.State{cluster.Running, cluster.Degraded}
+	changes = []clusterstate.State{clusterstate.Running, clusterstate.Degraded}
 	// States for commands that work without etcd quorum, or tell the user how to restore quorum.
-	repairs = []cluster.State{cluster.Running, cluster.Degraded, cluster.Unreachable}
+	repairs = []clusterstate.State{clusterstate.Running, clusterstate.Degraded, clusterstate.Unreachable}
 	// States for commands that stop or start nodes.
-	power = allBut(cluster.Creating, cluster.Locked)
+	power = allBut(clusterstate.Creating, clusterstate.Locked)
 	// States for "resume" and "node reboot", which cannot act on a stopped cluster.
-	powerUnlessStopped = allBut(cluster.Creating, cluster.Locked, cluster.Stopping, cluster.Stopped)
+	powerUnlessStopped = allBut(clusterstate.Creating, clusterstate.Locked, clusterstate.Stopping, clusterstate.Stopped)
 )
 
 // accepted maps each command to the cluster states in which it may run. command.App rejects any
 // other state before the command changes anything. docs/states.md shows the same table to users.
-var accepted = map[string][]cluster.State{
+var accepted = map[string][]clusterstate.State{
 	"addon install": usesAPI, "addon uninstall": usesAPI, "addon list": usesAPI,
 	"build node-image": anyState,
 	"bundle load":      anyState, "bundle push": anyState, "bundle save": anyState,
 	"certs renew":  repairs,
-	"checkpoint":   {cluster.Running, cluster.Degraded, cluster.Locked}, // --list needs no lock
-	"checkpoint *": changes, "checkpoint list": {cluster.Running, cluster.Degraded, cluster.Locked},
+	"checkpoint":   {clusterstate.Running, clusterstate.Degraded, clusterstate.Locked}, // --list needs no lock
+	"checkpoint *": changes, "checkpoint list": {clusterstate.Running, clusterstate.Degraded, clusterstate.Locked},
 	"diff": usesAPI, "reset": repairs,
 	"component list": filesOnly, "component *": repairs,
 	"debug":       repairs,
@@ -51,7 +51,7 @@ var accepted = map[string][]cluster.State{
 	"delete":      anyState, // delete checks the lock itself, because it may preempt some operations
 	"doctor":      anyState,
 	"e2e compare": anyState, "e2e matrix": anyState,
-	"e2e run":     allBut(cluster.Creating, cluster.Stopping, cluster.Stopped, cluster.Paused), // its preflight check diagnoses API server problems
+	"e2e run":     allBut(clusterstate.Creating, clusterstate.Stopping, clusterstate.Stopped, clusterstate.Paused), // its preflight check diagnoses API server problems
 	"exec":        someNode,
 	"export logs": anyState, "export kubeconfig": filesOnly,
 	"fault clear": anyState, "fault guard": anyState, "fault list": anyState,
@@ -84,7 +84,7 @@ var accepted = map[string][]cluster.State{
 
 // acceptedBy returns the cluster states in which cmd may run. It looks up cmd in the accepted map,
 // and then the wildcard entry of its group ("GROUP *"). It returns nil if neither entry exists.
-func acceptedBy(cmd *cobra.Command) []cluster.State {
+func acceptedBy(cmd *cobra.Command) []clusterstate.State {
 	path := pathOf(cmd)
 	if states, ok := accepted[path]; ok {
 		return states

@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -52,11 +53,11 @@ func TestEveryCommandDeclaresItsStates(t *testing.T) {
 }
 
 // inState returns a fake container engine that has a cluster named "c" in the given state.
-func inState(t *testing.T, state cluster.State) *providertest.Provider {
+func inState(t *testing.T, state clusterstate.State) *providertest.Provider {
 	t.Helper()
 	p, ctx := clustertest.Engine(t), t.Context()
 	by, dead := clustertest.Creators(t)
-	if state == cluster.Incomplete {
+	if state == clusterstate.Incomplete {
 		by = dead
 	}
 	const cp, worker, lb = "c-control-plane-1", "c-worker-1", "c-lb"
@@ -68,19 +69,19 @@ func inState(t *testing.T, state cluster.State) *providertest.Provider {
 		if role == nodespec.RoleLoadBalancer {
 			spec.Ports = []provider.Port{{NodePort: nodespec.APIPort, HostPort: 40000, HostAddr: netip.MustParseAddr("127.0.0.1")}}
 		}
-		if role != nodespec.RoleLock || state == cluster.Locked {
+		if role != nodespec.RoleLock || state == clusterstate.Locked {
 			_, err := p.CreateNode(ctx, spec)
 			errs = append(errs, err, p.StartNode(ctx, name))
 		}
 	}
-	if state != cluster.Creating && state != cluster.Incomplete {
+	if state != clusterstate.Creating && state != clusterstate.Incomplete {
 		errs = append(errs, p.WriteFile(cp, nodespec.ReadyFile, nil))
 	}
-	down := map[cluster.State][]string{cluster.Degraded: {worker}, cluster.Unreachable: {cp}, cluster.Stopping: {lb}, cluster.Stopped: {cp, worker, lb}}
+	down := map[clusterstate.State][]string{clusterstate.Degraded: {worker}, clusterstate.Unreachable: {cp}, clusterstate.Stopping: {lb}, clusterstate.Stopped: {cp, worker, lb}}
 	for _, name := range down[state] {
 		errs = append(errs, p.StopNode(ctx, name, 0))
 	}
-	if state == cluster.Paused {
+	if state == clusterstate.Paused {
 		errs = append(errs, p.PauseNode(ctx, cp), p.PauseNode(ctx, worker), p.PauseNode(ctx, lb))
 	}
 	p.Handle = func(_ context.Context, _ provider.Node, cmd provider.Command) int {
@@ -143,13 +144,13 @@ func TestEveryCommandInEveryState(t *testing.T) {
 	t.Setenv(download.OfflineVariable, "1")
 	for path, cmd := range leaves() {
 		states := acceptedBy(cmd)
-		if len(states) == len(cluster.States) {
+		if len(states) == len(clusterstate.States) {
 			continue // the command accepts every state
 		}
-		for _, state := range cluster.States {
+		for _, state := range clusterstate.States {
 			t.Run(path+"/"+string(state), func(t *testing.T) {
 				p := inState(t, state)
-				refusal := clustertest.Env(t, p).CheckState(t.Context(), "c", nil)
+				refusal := clusterstate.Check(t.Context(), clustertest.Env(t, p).Provider, "c", nil)
 				args := strings.Fields(path + " --cluster c " + arguments[path])
 				code, stderr, canceled := runUntilChange(t, p, args)
 				refused := refusal != nil && strings.Contains(stderr, "error: "+refusal.Error()+"\n")
@@ -164,10 +165,10 @@ func TestEveryCommandInEveryState(t *testing.T) {
 	}
 }
 
-var nextStep = map[cluster.State]string{
-	cluster.Creating: fmt.Sprint("being created by process ", os.Getpid()), cluster.Locked: fmt.Sprint("by process ", os.Getpid()),
-	cluster.Incomplete: "kluster delete c", cluster.Paused: "kluster resume c",
-	cluster.Unreachable: "kluster start c", cluster.Stopping: "kluster start c", cluster.Stopped: "kluster start c",
+var nextStep = map[clusterstate.State]string{
+	clusterstate.Creating: fmt.Sprint("being created by process ", os.Getpid()), clusterstate.Locked: fmt.Sprint("by process ", os.Getpid()),
+	clusterstate.Incomplete: "kluster delete c", clusterstate.Paused: "kluster resume c",
+	clusterstate.Unreachable: "kluster start c", clusterstate.Stopping: "kluster start c", clusterstate.Stopped: "kluster start c",
 }
 
 // TestDocsOfStates checks that the table at the end of docs/states.md is up to date.

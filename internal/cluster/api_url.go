@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -14,10 +13,10 @@ import (
 
 var errNoAPIPort = errors.New("the container that publishes the API server port no longer exists")
 
-// apiOf returns the machine that publishes the API server port on the host, and that port. This is
+// APIPort returns the machine that publishes the API server port on the host, and that port. This is
 // usually the load balancer. A cluster with kind's naming scheme and a single control plane
 // publishes the port on the control plane instead.
-func apiOf(nodes []provider.Node) (provider.Node, provider.Port, error) {
+func APIPort(nodes []provider.Node) (provider.Node, provider.Port, error) {
 	for _, role := range []nodespec.Role{nodespec.RoleLoadBalancer, nodespec.RoleControlPlane} {
 		for _, n := range nodes {
 			for _, p := range n.Ports {
@@ -32,7 +31,7 @@ func apiOf(nodes []provider.Node) (provider.Node, provider.Port, error) {
 
 // PublishesAPI reports whether n is the machine that publishes the cluster's API port on the host.
 func PublishesAPI(n provider.Node, machines []provider.Node) bool {
-	at, _, err := apiOf(machines)
+	at, _, err := APIPort(machines)
 	return err == nil && at.Name == n.Name
 }
 
@@ -42,11 +41,11 @@ func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 	if from.Machine != "" || from.Inside {
 		return InternalServer(nodes)
 	}
-	_, port, err := apiOf(nodes)
+	_, port, err := APIPort(nodes)
 	if err != nil {
 		return "", err
 	}
-	return urlOf(cmp.Or(from.Host, reachable(port.HostAddr).String()), port.HostPort), nil
+	return urlOf(cmp.Or(from.Host, Reachable(port.HostAddr).String()), port.HostPort), nil
 }
 
 // InternalServer returns the API server URL for containers on the cluster's network. It prefers the
@@ -58,7 +57,7 @@ func InternalServer(nodes []provider.Node) (string, error) {
 			return urlOf(addr.String(), nodespec.APIServerPort), nil
 		}
 	}
-	n, port, err := apiOf(nodes)
+	n, port, err := APIPort(nodes)
 	return urlOf(cmp.Or(n.Service, n.Name), port.NodePort), err
 }
 
@@ -66,9 +65,9 @@ func urlOf(host string, port int) string {
 	return "https://" + net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// reachable converts a listen address to an address that clients can dial. A wildcard address
+// Reachable converts a listen address to an address that clients can dial. A wildcard address
 // becomes the loopback address, which the API server's certificate covers.
-func reachable(addr netip.Addr) netip.Addr {
+func Reachable(addr netip.Addr) netip.Addr {
 	switch addr {
 	case netip.IPv4Unspecified():
 		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
@@ -76,13 +75,4 @@ func reachable(addr netip.Addr) netip.Addr {
 		return netip.IPv6Loopback()
 	}
 	return addr
-}
-
-// JoinNetwork connects kluster's own container to the cluster's network, so that kluster can reach
-// the API server. It does nothing if kluster is not running in a container.
-func (env *Env) JoinNetwork(ctx context.Context, network string, from provider.Access) error {
-	if from.Machine == "" {
-		return nil
-	}
-	return env.Provider.Abilities().Connector.Connect(ctx, from.Machine, network, nil)
 }

@@ -10,12 +10,15 @@ package cluster
 import (
 	"context"
 	"net/http"
+	"os"
+	"os/exec"
 	"slices"
 	"time"
 
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/provider"
@@ -70,8 +73,8 @@ func (env *Env) ContextOf(names naming.Scheme, cluster string) string {
 	return names.Context(cluster)
 }
 
-// contextsOf returns the cluster's context name under each naming scheme, kluster's first.
-func (env *Env) contextsOf(cluster string) []string {
+// ContextsOf returns the cluster's context name under each naming scheme, kluster's first.
+func (env *Env) ContextsOf(cluster string) []string {
 	return slices.Compact([]string{env.ContextOf(naming.Kluster, cluster), env.ContextOf(naming.Kind, cluster)})
 }
 
@@ -130,3 +133,20 @@ const RollbackTimeout = 2 * time.Minute
 // InspectTimeout is the timeout for inspecting one node, so that a stuck node does not block a
 // command that inspects several.
 const InspectTimeout = 10 * time.Second
+
+// Background returns a command that runs kluster with the same provider as env. The command runs in
+// a new session, so that signals from the terminal do not reach it.
+func (env *Env) Background(args ...string) *exec.Cmd {
+	cmd := exec.Command(env.Binary, args...) //nolint:noctx // it outlives this process
+	cmd.Dir, cmd.Env = "/", append(os.Environ(), env.ProviderEnv()...)
+	host.Detach(cmd)
+	return cmd
+}
+
+// ProviderEnv returns the variables that make another kluster process use the same provider.
+func (env *Env) ProviderEnv() []string {
+	if h := env.HostCluster(); h != nil {
+		return h.Env()
+	}
+	return env.Provider.Abilities().Env
+}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -50,3 +51,30 @@ func ChangeTimeoutError(after time.Duration) error {
 func PreconditionError(err error, hint string, args ...any) error {
 	return failure.With(err, failure.Exit(failure.CodeHost), failure.Hint(hint, args...))
 }
+
+// NotFoundError reports that a cluster, node or other named object does not exist.
+type NotFoundError struct {
+	Kind, Name string
+	Known      []string // names of the existing objects of that kind
+}
+
+func (e *NotFoundError) Error() string {
+	if e.Name == "" {
+		return "no " + e.Kind + "s found"
+	}
+	return fmt.Sprintf("%s %q not found", e.Kind, e.Name)
+}
+
+// Hint lists the existing names, or suggests creating a cluster.
+func (e *NotFoundError) Hint() string {
+	switch {
+	case len(e.Known) > 0:
+		return "choose one of: " + strings.Join(e.Known, ", ")
+	case e.Kind == "fault":
+		return "the cluster has no active faults; this one may have expired"
+	}
+	return "create a cluster: kluster create"
+}
+
+// ExitCode returns the exit status of a usage error.
+func (e *NotFoundError) ExitCode() int { return failure.CodeUsage }

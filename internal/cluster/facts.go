@@ -7,6 +7,7 @@ import (
 	"net/netip"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
@@ -51,7 +52,7 @@ func (f Facts) VirtualAddr() netip.Addr {
 	if !loadbalancer.Get(f.APIBalancer).Virtual || len(f.Subnets) == 0 {
 		return netip.Addr{}
 	}
-	return virtualAddr(f.Subnets[0])
+	return addrplan.VirtualAddr(f.Subnets[0])
 }
 
 // NetworkOf returns the name of the cluster's node network.
@@ -77,4 +78,12 @@ func FactsOf(nodes []provider.Node) (Facts, error) {
 		}
 	}
 	return Facts{}, fmt.Errorf("no node has the label %s", nodespec.LabelSpec)
+}
+
+// Unpacked is a volume that holds a snapshot's container images. There is one such volume for each
+// combination of node image and container runtime.
+type Unpacked struct {
+	Image   string          `json:"image"`
+	Runtime string          `json:"runtime"`
+	Volume  provider.Volume `json:"volume"`
 }

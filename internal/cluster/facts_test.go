@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"fmt"
 	"net/netip"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -44,5 +46,22 @@ func TestFactsSurviveTheLabel(t *testing.T) {
 	}
 	if _, err := FactsOf([]provider.Node{{Name: "foreign"}}); err == nil {
 		t.Error("facts of nodes without a label")
+	}
+}
+
+func TestVirtualAddrDoesNotOverlap(t *testing.T) {
+	for in, want := range map[string][2]string{
+		"172.28.3.0/24": {"172.28.3.191", "[172.28.3.128-172.28.3.190]"},
+		"10.1.3.0/29":   {"10.1.3.5", "[]"},
+		"fd00:1::/64":   {"fd00:1::ffff:ffff", "[fd00:1::ffff:ff00-fd00:1::ffff:fffe]"},
+	} {
+		f := Facts{APIBalancer: "keepalived", Subnets: []netip.Prefix{netip.MustParsePrefix(in)}}
+		got := f.VirtualAddr()
+		if services := fmt.Sprint(addrplan.BalancerAddrs(f.Subnets, 3, got)); got.String() != want[0] || services != want[1] {
+			t.Errorf("%s: %s beside %s, want %s", in, got, services, want)
+		}
+	}
+	if got := (Facts{Subnets: []netip.Prefix{netip.MustParsePrefix("10.1.3.0/24")}}).VirtualAddr(); got.IsValid() {
+		t.Errorf("a cluster with haproxy has %s", got)
 	}
 }

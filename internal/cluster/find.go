@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -17,8 +18,8 @@ import (
 // Only returns the name of the cluster to act on. If a name is given, that cluster must exist.
 // Otherwise, the result is the single existing cluster. If several clusters exist, the current
 // kubeconfig context selects one.
-func (env *Env) Only(ctx context.Context, name string) (string, error) {
-	names, err := env.Names(ctx)
+func Only(ctx context.Context, env *Env, name string) (string, error) {
+	names, err := Names(ctx, env.Provider)
 	if err != nil {
 		return "", err
 	}
@@ -34,10 +35,10 @@ func (env *Env) Only(ctx context.Context, name string) (string, error) {
 	}
 	current := kubeconfig.Current(CandidateKubeconfigs(""))
 	for _, n := range names {
-		if !slices.Contains(env.contextsOf(n), current) {
+		if !slices.Contains(env.ContextsOf(n), current) {
 			continue
 		}
-		if _, f, err := env.MachinesOf(ctx, n); err == nil && env.ContextOf(f.Naming, n) == current {
+		if _, f, err := MachinesOf(ctx, env.Provider, n); err == nil && env.ContextOf(f.Naming, n) == current {
 			return n, nil
 		}
 	}
@@ -46,37 +47,37 @@ func (env *Env) Only(ctx context.Context, name string) (string, error) {
 }
 
 // Exec runs a command in a node of a cluster.
-func (env *Env) Exec(ctx context.Context, cluster, node string, cmd provider.Command) error {
-	n, err := env.Machine(ctx, cluster, node)
+func Exec(ctx context.Context, p provider.Provider, cluster, node string, cmd provider.Command) error {
+	n, err := Machine(ctx, p, cluster, node)
 	if err != nil {
 		return err
 	}
-	return env.Provider.Exec(ctx, n.ID, cmd)
+	return p.Exec(ctx, n.ID, cmd)
 }
 
 // KubernetesVersion returns a cluster's current Kubernetes version without calling its API server.
-func (env *Env) KubernetesVersion(ctx context.Context, cluster string) (string, error) {
-	_, f, err := env.MachinesOf(ctx, cluster)
+func KubernetesVersion(ctx context.Context, p provider.Provider, cluster string) (string, error) {
+	_, f, err := MachinesOf(ctx, p, cluster)
 	return f.Kubernetes, err
 }
 
 // ControlPlane returns the name of a running control plane of the cluster.
-func (env *Env) ControlPlane(ctx context.Context, cluster string) (string, error) {
-	nodes, err := env.Provider.Nodes(ctx, provider.Selector{
+func ControlPlane(ctx context.Context, p provider.Provider, cluster string) (string, error) {
+	nodes, err := p.Nodes(ctx, provider.Selector{
 		nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleControlPlane),
 	})
 	if err != nil {
 		return "", err
 	}
-	if n, ok := xslices.Find(nodes, isRunning); ok {
+	if n, ok := xslices.Find(nodes, IsRunning); ok {
 		return n.Name, nil
 	}
 	return "", PreconditionError(fmt.Errorf("no control plane of cluster %q is running", cluster), "start one: kluster start %s", cluster)
 }
 
 // Machine returns the cluster's machine with the given name.
-func (env *Env) Machine(ctx context.Context, cluster, name string) (provider.Node, error) {
-	nodes, err := env.Machines(ctx, cluster)
+func Machine(ctx context.Context, p provider.Provider, cluster, name string) (provider.Node, error) {
+	nodes, err := Machines(ctx, p, cluster)
 	if err != nil {
 		return provider.Node{}, err
 	}
@@ -84,4 +85,15 @@ func (env *Env) Machine(ctx context.Context, cluster, name string) (provider.Nod
 		return n, nil
 	}
 	return provider.Node{}, &NotFoundError{Kind: "node", Name: name, Known: NodeNames(nodes)}
+}
+
+// CandidateKubeconfigs returns the files that may hold a cluster's entry: the given path or, by
+// default, all files that kubectl reads. Finding no files is not an error, because deleting a
+// cluster must work without a kubeconfig.
+func CandidateKubeconfigs(explicit string) []string {
+	if explicit != "" {
+		return []string{explicit}
+	}
+	paths, _ := kubeconfig.Paths(os.Getenv) // no home directory means no kubeconfig
+	return paths
 }

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
 func TestOnly(t *testing.T) {
 	p := clustertest.Engine(t)
 	env := clustertest.Env(t, p)
-	only := func(name string) (string, error) { return env.Only(t.Context(), name) }
+	only := func(name string) (string, error) { return cluster.Only(t.Context(), env, name) }
 	if _, err := only(""); failure.Code(err) != failure.CodeUsage {
 		t.Errorf("without clusters: %v", err)
 	}
@@ -53,13 +54,13 @@ func TestControlPlaneThatRuns(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "a")
 	env := clustertest.Env(t, p)
-	if name, err := env.ControlPlane(t.Context(), "a"); err != nil || name != "a-control-plane-1" {
+	if name, err := cluster.ControlPlane(t.Context(), env.Provider, "a"); err != nil || name != "a-control-plane-1" {
 		t.Errorf("got %q, %v", name, err)
 	}
 	if err := p.StopNode(t.Context(), "a-control-plane-1", 0); err != nil {
 		t.Fatal(err)
 	}
-	if name, err := env.ControlPlane(t.Context(), "a"); err == nil {
+	if name, err := cluster.ControlPlane(t.Context(), env.Provider, "a"); err == nil {
 		t.Errorf("got %q, which is stopped", name)
 	}
 }

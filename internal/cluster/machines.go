@@ -12,18 +12,18 @@ import (
 )
 
 // Names returns the sorted names of all clusters that have a container or a network.
-func (env *Env) Names(ctx context.Context) ([]string, error) {
-	return env.ValuesOf(ctx, provider.Selector{nodespec.LabelCluster: ""}, nodespec.LabelCluster)
+func Names(ctx context.Context, p provider.Provider) ([]string, error) {
+	return ValuesOf(ctx, p, provider.Selector{nodespec.LabelCluster: ""}, nodespec.LabelCluster)
 }
 
 // ValuesOf returns the distinct values of a label, sorted. It looks at the containers and networks
 // that match sel.
-func (env *Env) ValuesOf(ctx context.Context, sel provider.Selector, label string) ([]string, error) {
-	nodes, err := env.Provider.Nodes(ctx, sel)
+func ValuesOf(ctx context.Context, p provider.Provider, sel provider.Selector, label string) ([]string, error) {
+	nodes, err := p.Nodes(ctx, sel)
 	if err != nil {
 		return nil, err
 	}
-	nets, err := env.Provider.Networks(ctx, sel)
+	nets, err := p.Networks(ctx, sel)
 	if err != nil {
 		return nil, err
 	}
@@ -43,8 +43,8 @@ func hasRole(n provider.Node, role nodespec.Role) bool {
 }
 
 func isFault(n provider.Node) bool   { return hasRole(n, nodespec.RoleFault) }
-func isLock(n provider.Node) bool    { return hasRole(n, nodespec.RoleLock) }
-func isRunning(n provider.Node) bool { return n.State == provider.StateRunning }
+func IsLock(n provider.Node) bool    { return hasRole(n, nodespec.RoleLock) }
+func IsRunning(n provider.Node) bool { return n.State == provider.StateRunning }
 
 // IsLoadBalancer reports whether a machine is a load balancer.
 func IsLoadBalancer(n provider.Node) bool { return hasRole(n, nodespec.RoleLoadBalancer) }
@@ -63,8 +63,8 @@ const PortLabel = "io.kluster.port"
 
 // PortMachines returns the containers that forward additional host ports to a cluster. It omits
 // containers that never ran, because those were left behind by a killed command.
-func (env *Env) PortMachines(ctx context.Context, cluster string) ([]provider.Node, error) {
-	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, PortLabel: ""})
+func PortMachines(ctx context.Context, p provider.Provider, cluster string) ([]provider.Node, error) {
+	nodes, err := p.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, PortLabel: ""})
 	return slices.DeleteFunc(nodes, func(n provider.Node) bool { return n.State == provider.StateCreated }), err
 }
 
@@ -78,30 +78,30 @@ func RunsContainers(n provider.Node) bool {
 
 // Machines returns a cluster's nodes and load balancer. It omits the auxiliary containers for the
 // registry, the cluster lock, injected faults and host port forwarding.
-func (env *Env) Machines(ctx context.Context, cluster string) ([]provider.Node, error) {
-	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster})
-	return xslices.Filter(nodes, isMachine), err
+func Machines(ctx context.Context, p provider.Provider, cluster string) ([]provider.Node, error) {
+	nodes, err := p.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster})
+	return xslices.Filter(nodes, IsMachine), err
 }
 
-func isMachine(n provider.Node) bool {
-	return !IsRegistry(n) && !isLock(n) && !isFault(n) && !IsPort(n)
+func IsMachine(n provider.Node) bool {
+	return !IsRegistry(n) && !IsLock(n) && !isFault(n) && !IsPort(n)
 }
 
 // MachinesOf returns a cluster's nodes, load balancer and current settings. It returns a
 // *NotFoundError if the cluster does not exist.
-func (env *Env) MachinesOf(ctx context.Context, cluster string) ([]provider.Node, Facts, error) {
-	nodes, err := env.Machines(ctx, cluster)
+func MachinesOf(ctx context.Context, p provider.Provider, cluster string) ([]provider.Node, Facts, error) {
+	nodes, err := Machines(ctx, p, cluster)
 	if err != nil {
 		return nil, Facts{}, err
 	}
 	if len(nodes) == 0 {
-		return nil, Facts{}, env.NoSuchCluster(ctx, cluster)
+		return nil, Facts{}, NoSuchCluster(ctx, p, cluster)
 	}
 	f, err := FactsOf(nodes)
 	// Labels are immutable, so the version in the label is stale after an upgrade. Read the version
 	// from the first control plane instead, because that node is upgraded first.
 	if i := slices.IndexFunc(nodes, IsControlPlane); i >= 0 {
-		f.Kubernetes = cmp.Or(env.versionOf(ctx, nodes[i]), f.Kubernetes)
+		f.Kubernetes = cmp.Or(versionOf(ctx, p, nodes[i]), f.Kubernetes)
 	}
 	return nodes, f, err
 }
@@ -123,4 +123,14 @@ func Unpausable(p provider.Provider, _ provider.Node) error {
 // That load balancer is a Service in the host cluster, so it has no process to stop.
 func ServiceError(n provider.Node) error {
 	return provider.Unable(n.Name + " is a Service in the host cluster and has no process to stop")
+}
+
+// LabelsOfCreate returns n's cluster name, creation ID and creator labels. Machines added later get
+// the same labels, so that deleting the cluster removes them too.
+func LabelsOfCreate(n provider.Node) map[string]string {
+	labels := map[string]string{}
+	for _, name := range []string{nodespec.LabelCluster, nodespec.LabelCreation, nodespec.LabelCreator} {
+		labels[name] = n.Labels[name]
+	}
+	return labels
 }

@@ -2,9 +2,7 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/provider"
@@ -19,32 +18,20 @@ import (
 
 // NodeConf reads a node's boot configuration. The node need not be running. The configuration stays
 // current after "kluster runtime swap", but the node's labels do not.
-func (env *Env) NodeConf(ctx context.Context, n provider.Node) (nodespec.Node, error) {
-	return readJSON[nodespec.Node](ctx, env, n, nodespec.NodeFile, "the configuration of "+n.Name)
-}
-
-// readJSON decodes a JSON file in a node. The what parameter describes the file in errors.
-func readJSON[T any](ctx context.Context, env *Env, n provider.Node, file, what string) (value T, err error) {
-	data, err := env.ReadFile(ctx, n.ID, file)
-	if err != nil {
-		return value, fmt.Errorf("reading %s: %w", what, err)
-	}
-	if err := json.Unmarshal(data, &value); err != nil {
-		return *new(T), fmt.Errorf("parsing %s on node %s: %w", file, n.Name, err)
-	}
-	return value, nil
+func NodeConf(ctx context.Context, p provider.Provider, n provider.Node) (nodespec.Node, error) {
+	return innode.ReadJSON[nodespec.Node](ctx, p, n, nodespec.NodeFile, "the configuration of "+n.Name)
 }
 
 // InstalledManifest lists the components installed on a node, which need not be running. It returns
 // provider.ErrNotFound if nothing was installed after the node was created.
-func (env *Env) InstalledManifest(ctx context.Context, n provider.Node) (nodespec.Manifest, error) {
-	return readJSON[nodespec.Manifest](ctx, env, n, nodespec.ManifestFile, "the component manifest of node "+n.Name)
+func InstalledManifest(ctx context.Context, p provider.Provider, n provider.Node) (nodespec.Manifest, error) {
+	return innode.ReadJSON[nodespec.Manifest](ctx, p, n, nodespec.ManifestFile, "the component manifest of node "+n.Name)
 }
 
 // versionOf returns a node's current kubelet version. On a control plane, this is also the
 // cluster's version. The fallback is the version in the node's label, which may be empty.
-func (env *Env) versionOf(ctx context.Context, n provider.Node) string {
-	if now, err := env.InstalledManifest(ctx, n); err == nil {
+func versionOf(ctx context.Context, p provider.Provider, n provider.Node) string {
+	if now, err := InstalledManifest(ctx, p, n); err == nil {
 		return KubeletOf(now)
 	}
 	return n.Labels[nodespec.LabelKubernetes]
@@ -67,8 +54,8 @@ func KubeletOf(manifest nodespec.Manifest) string {
 }
 
 // RuntimeOf returns a node's current container runtime.
-func (env *Env) RuntimeOf(ctx context.Context, n provider.Node) (cri.Runtime, error) {
-	nodeConf, err := env.NodeConf(ctx, n)
+func RuntimeOf(ctx context.Context, p provider.Provider, n provider.Node) (cri.Runtime, error) {
+	nodeConf, err := NodeConf(ctx, p, n)
 	if errors.Is(err, provider.ErrNotFound) {
 		return FirstRuntimeOf(n)
 	}
@@ -89,17 +76,17 @@ func FirstRuntimeOf(n provider.Node) (cri.Runtime, error) {
 
 // LiveNodes is like Nodes but reads the current Kubernetes version and container runtime from each
 // node. For an unresponsive node, it reports the values that the node was created with.
-func (env *Env) LiveNodes(ctx context.Context, name string) ([]NodeInfo, error) {
-	nodes, err := env.Existing(ctx, name)
+func LiveNodes(ctx context.Context, p provider.Provider, name string) ([]NodeInfo, error) {
+	nodes, err := Existing(ctx, p, name)
 	if err != nil {
 		return nil, err
 	}
-	return env.DescribeLive(ctx, nodes), nil
+	return DescribeLive(ctx, p, nodes), nil
 }
 
 // DescribeLive is like Describe but reads the current Kubernetes version and container runtime from
 // each node.
-func (env *Env) DescribeLive(ctx context.Context, nodes []provider.Node) []NodeInfo {
+func DescribeLive(ctx context.Context, p provider.Provider, nodes []provider.Node) []NodeInfo {
 	ctx, cancel := context.WithTimeout(ctx, InspectTimeout)
 	defer cancel()
 	return xslices.ParallelMap(nodes, func(n provider.Node) NodeInfo {
@@ -107,11 +94,11 @@ func (env *Env) DescribeLive(ctx context.Context, nodes []provider.Node) []NodeI
 		if IsLoadBalancer(n) {
 			return info
 		}
-		if runtime, err := env.RuntimeOf(ctx, n); err == nil {
+		if runtime, err := RuntimeOf(ctx, p, n); err == nil {
 			info.Runtime = runtime.Name
 		}
-		info.Kubernetes = env.versionOf(ctx, n)
-		replaced, _ := env.Replacements(ctx, n) // the node may not respond
+		info.Kubernetes = versionOf(ctx, p, n)
+		replaced, _ := Replacements(ctx, p, n) // the node may not respond
 		info.Replaced = ReplacedNames(replaced)
 		return info
 	})
@@ -127,3 +114,6 @@ func RuntimesOf(machines []NodeInfo) string {
 // The kubelet rereads the file every five minutes and passes the credentials to the runtime. The
 // file is on a volume, so "docker commit" does not copy the credentials into an image.
 const PullSecrets = "/var/lib/kubelet/config.json"
+
+// AdminConf is the path of kubeadm's admin kubeconfig on every control plane.
+const AdminConf = nodespec.AdminConf

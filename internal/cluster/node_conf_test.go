@@ -22,10 +22,10 @@ func TestEachNodeHasItsRuntime(t *testing.T) {
 		machine("a", "cri-o", nodespec.RoleControlPlane), machine("b", "cri-dockerd", nodespec.RoleWorker), machine("c", "cri-o", nodespec.RoleWorker),
 	}
 	env := clustertest.Env(t, clustertest.Engine(t))
-	if got := cluster.RuntimesOf(env.DescribeLive(t.Context(), machines)); got != "cri-dockerd,cri-o" {
+	if got := cluster.RuntimesOf(cluster.DescribeLive(t.Context(), env.Provider, machines)); got != "cri-dockerd,cri-o" {
 		t.Errorf("runtimes %q", got)
 	}
-	runtime, err := env.RuntimeOf(t.Context(), machines[2])
+	runtime, err := cluster.RuntimeOf(t.Context(), env.Provider, machines[2])
 	if err != nil || runtime.Name != "cri-dockerd" {
 		t.Errorf("%s, %v", runtime.Name, err)
 	}

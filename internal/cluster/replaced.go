@@ -7,14 +7,15 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // Replacements returns the components that "kluster component set" has replaced in a node. The node
 // need not be running.
-func (env *Env) Replacements(ctx context.Context, n provider.Node) ([]nodespec.Replacement, error) {
-	all, err := readJSON[nodespec.Replaced](ctx, env, n, nodespec.ReplacedFile, "the replaced components of node "+n.Name)
+func Replacements(ctx context.Context, p provider.Provider, n provider.Node) ([]nodespec.Replacement, error) {
+	all, err := innode.ReadJSON[nodespec.Replaced](ctx, p, n, nodespec.ReplacedFile, "the replaced components of node "+n.Name)
 	switch {
 	case errors.Is(err, provider.ErrNotFound):
 		return nil, nil
@@ -31,8 +32,8 @@ func ReplacedNames(all []nodespec.Replacement) []string {
 
 // RefuseReplaced returns an error if an operation, such as an upgrade, would break a binary
 // installed with "kluster component set". The breaks function selects the affected binaries.
-func (env *Env) RefuseReplaced(ctx context.Context, n provider.Node, operation string, breaks func(nodespec.Replacement) bool) error {
-	all, err := env.Replacements(ctx, n)
+func RefuseReplaced(ctx context.Context, p provider.Provider, n provider.Node, operation string, breaks func(nodespec.Replacement) bool) error {
+	all, err := Replacements(ctx, p, n)
 	names := ReplacedNames(xslices.Filter(all, breaks))
 	if len(names) == 0 {
 		return err

@@ -15,6 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // addedLabel marks the RuntimeClasses that "kluster component add" creates.
@@ -22,13 +24,13 @@ const addedLabel = "kluster.dev/component"
 
 // checkClass returns an error if the named RuntimeClass exists and was not created by Add.
 func checkClass(ctx context.Context, client kubernetes.Interface, name string) error {
-	class, err := cluster.Fetch(ctx, "getting RuntimeClass "+name, func(ctx context.Context) (*nodev1.RuntimeClass, error) {
+	class, err := apicall.Fetch(ctx, "getting RuntimeClass "+name, func(ctx context.Context) (*nodev1.RuntimeClass, error) {
 		return client.NodeV1().RuntimeClasses().Get(ctx, name, metav1.GetOptions{})
 	})
 	if err == nil && class.Labels[addedLabel] == "" {
 		return cluster.PreconditionError(fmt.Errorf("RuntimeClass %s already exists", name), "choose another name")
 	}
-	return cluster.Ignore(err, apierrors.IsNotFound)
+	return apicall.Ignore(err, apierrors.IsNotFound)
 }
 
 // syncAPI updates the kube-proxy DaemonSet and the RuntimeClasses to match the user-supplied
@@ -40,16 +42,16 @@ func syncAPI(ctx context.Context, env *cluster.Env, name string) error {
 	if err != nil {
 		return err
 	}
-	client, _, err := env.ClientsOf(ctx, name)
+	client, _, err := apiaccess.Clients(ctx, env, name)
 	if err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(all, func(r Replaced) bool { return r.Name == kubeProxy }) {
-		if err := patchProxy(ctx, client, false); cluster.Ignore(err, apierrors.IsNotFound) != nil {
+		if err := patchProxy(ctx, client, false); apicall.Ignore(err, apierrors.IsNotFound) != nil {
 			return err
 		}
 	}
-	return cluster.Persist(ctx, "updating RuntimeClasses", func(ctx context.Context) error { return syncClasses(ctx, client, all) })
+	return apicall.Persist(ctx, "updating RuntimeClasses", func(ctx context.Context) error { return syncClasses(ctx, client, all) })
 }
 
 func syncClasses(ctx context.Context, client kubernetes.Interface, all []Replaced) error {
@@ -100,5 +102,5 @@ func syncClass(ctx context.Context, client kubernetes.Interface, name string, on
 		Handler:    name,
 		Scheduling: &nodev1.Scheduling{NodeSelector: map[string]string{label: "true"}},
 	}, metav1.CreateOptions{})
-	return cluster.Ignore(err, apierrors.IsAlreadyExists)
+	return apicall.Ignore(err, apierrors.IsAlreadyExists)
 }

@@ -16,8 +16,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -76,11 +78,11 @@ func Debug(ctx context.Context, env *cluster.Env, opt DebugOptions) error {
 		return cluster.PreconditionError(err, "choose another port with --port")
 	}
 	defer listener.Close()
-	machines, err := env.Existing(ctx, opt.Cluster)
+	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return err
 	}
-	ctx, unlock, err := env.Lock(ctx, cluster.DebugWork, opt.Cluster, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.DebugWork, opt.Cluster, machines)
 	if err != nil {
 		return err
 	}
@@ -222,7 +224,7 @@ func (d *debugger) hold(ctx context.Context, n *node, edits []edit, undo [][]str
 
 // restore detaches Delve and reverts the changes that were made to the nodes for debugging.
 func (d *debugger) restore(ctx context.Context) (err error) {
-	deleted := errors.Is(context.Cause(ctx), cluster.ErrLockLost)
+	deleted := errors.Is(context.Cause(ctx), clusterlock.ErrLockLost)
 	step := d.env.Reporter.Step("Detaching from "+d.component.name, 0)
 	defer func() { step.End(err) }()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
@@ -270,7 +272,7 @@ func (d *debugger) serve(parent, delve context.Context, listener net.Listener) e
 	for {
 		conn, err := listener.Accept()
 		if err != nil {
-			return cluster.Ignore(cmp.Or(context.Cause(ctx), err), func(err error) bool { return errors.Is(err, errClientQuit) })
+			return apicall.Ignore(cmp.Or(context.Cause(ctx), err), func(err error) bool { return errors.Is(err, errClientQuit) })
 		}
 		group.Go(func() {
 			defer conn.Close()

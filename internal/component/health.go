@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 const (
@@ -97,7 +98,7 @@ func (n *node) poll(ctx context.Context, c component, binary string) error {
 			return n.unhealthy(ctx, c, err)
 		default:
 			healthy, last = "", err
-			wait.For(ctx, cluster.PollEvery)
+			wait.For(ctx, apicall.PollEvery)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 )
 
@@ -56,7 +57,7 @@ func (j *job) prepare(ctx context.Context) (err error) {
 	slices.SortStableFunc(j.items, func(a, b item) int { return a.rank() - b.rank() })
 	for _, it := range j.items {
 		if j.client == nil && j.result(it).InAPI() {
-			if j.client, _, err = j.env.ClientsOf(ctx, j.opt.Cluster); err != nil {
+			if j.client, _, err = apiaccess.Clients(ctx, j.env, j.opt.Cluster); err != nil {
 				return err
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -30,7 +31,7 @@ var (
 
 // node is a running node and the user-supplied binaries that are installed in it.
 type node struct {
-	cluster.Member
+	apiservers.Member
 	env      *cluster.Env
 	runtime  cri.Runtime
 	replaced []nodespec.Replacement
@@ -50,7 +51,7 @@ func openNodes(ctx context.Context, env *cluster.Env, machines []provider.Node, 
 			return nil, cluster.PreconditionError(fmt.Errorf("node %s is %s", m.Name, m.State),
 				"select other nodes with --node, or start it: kluster node start %s", m.Name)
 		}
-		n := &node{Member: cluster.Member{Node: m}, env: env}
+		n := &node{Member: apiservers.Member{Node: m}, env: env}
 		if err := n.open(ctx); err != nil {
 			return nil, fmt.Errorf("node %s: %w", m.Name, err)
 		}
@@ -63,7 +64,7 @@ func (n *node) open(ctx context.Context) (err error) {
 	if _, err = n.call(ctx, "settle"); err != nil {
 		return err
 	}
-	if n.NodeConf, err = n.env.NodeConf(ctx, n.Node); err != nil {
+	if n.NodeConf, err = cluster.NodeConf(ctx, n.env.Provider, n.Node); err != nil {
 		return err
 	}
 	if n.runtime, err = cri.Get(n.NodeConf.Runtime); err != nil {
@@ -72,7 +73,7 @@ func (n *node) open(ctx context.Context) (err error) {
 	if n.runtime.InKubelet() {
 		return cluster.PreconditionError(fmt.Errorf("cannot replace components on a node whose container runtime is %s", n.runtime.Name), "use another container runtime")
 	}
-	n.replaced, err = n.env.Replacements(ctx, n.Node)
+	n.replaced, err = cluster.Replacements(ctx, n.env.Provider, n.Node)
 	return err
 }
 

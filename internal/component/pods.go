@@ -15,8 +15,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // A pod finds user-supplied binaries through a hostPath volume that comes first in its PATH. If the
@@ -44,7 +45,7 @@ func (c component) manifest() string { return path.Join("/etc/kubernetes/manifes
 // patchManifest returns file edits that patch a static pod and append flags to its command. The new
 // manifest is hidden from the kubelet until restart_pod in health.sh moves it into place.
 func (n *node) patchManifest(ctx context.Context, c component, patch string, flags ...string) ([]edit, error) {
-	old, err := n.env.ReadFile(ctx, n.ID, c.manifest())
+	old, err := innode.ReadFile(ctx, n.env.Provider, n.ID, c.manifest())
 	var text []byte
 	if err == nil {
 		text, err = patched(old, c.name, patch, flags)
@@ -96,7 +97,7 @@ func mountsBin(spec corev1.PodSpec) bool {
 // patchProxy adds or removes the kube-proxy DaemonSet's mount of user-supplied binaries.
 func patchProxy(ctx context.Context, client kubernetes.Interface, mount bool) error {
 	sets := client.AppsV1().DaemonSets(metav1.NamespaceSystem)
-	return cluster.Persist(ctx, "patching the kube-proxy DaemonSet", func(ctx context.Context) error {
+	return apicall.Persist(ctx, "patching the kube-proxy DaemonSet", func(ctx context.Context) error {
 		set, err := sets.Get(ctx, kubeProxy, metav1.GetOptions{})
 		if err != nil || mountsBin(set.Spec.Template.Spec) == mount {
 			return err
@@ -119,7 +120,7 @@ func patchProxy(ctx context.Context, client kubernetes.Interface, mount bool) er
 // relying on the DaemonSet's rolling update, which stalls if any node is stopped.
 func awaitProxy(ctx context.Context, client kubernetes.Interface, node string) error {
 	pods := client.CoreV1().Pods(metav1.NamespaceSystem)
-	err := cluster.Until(ctx, func(ctx context.Context) bool {
+	err := apicall.Until(ctx, func(ctx context.Context) bool {
 		list, err := pods.List(ctx, metav1.ListOptions{LabelSelector: "k8s-app=" + kubeProxy, FieldSelector: "spec.nodeName=" + node})
 		if err != nil || len(list.Items) != 1 {
 			return false

@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -43,7 +44,7 @@ func (r Replaced) InAPI() bool { return r.Name == kubeProxy || r.Handler != "" }
 
 // List returns the user-supplied binaries installed in a cluster's nodes, including stopped nodes.
 func List(ctx context.Context, env *cluster.Env, name string) ([]Replaced, error) {
-	machines, err := env.Existing(ctx, name)
+	machines, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +55,7 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]Replaced, error
 func ListIn(ctx context.Context, env *cluster.Env, machines []provider.Node) ([]Replaced, error) {
 	all := []Replaced{}
 	for _, n := range slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer) {
-		replaced, err := env.Replacements(ctx, n)
+		replaced, err := cluster.Replacements(ctx, env.Provider, n)
 		if err != nil {
 			return nil, err
 		}
@@ -156,11 +157,11 @@ func Reset(ctx context.Context, env *cluster.Env, opt Options, names []string) (
 // run locks the cluster and updates one node at a time. The plan callback chooses the components to
 // change on each node.
 func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) error) (done []Replaced, err error) {
-	machines, err := env.Existing(ctx, opt.Cluster)
+	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := env.Lock(ctx, cluster.ComponentWork, opt.Cluster, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.ComponentWork, opt.Cluster, machines)
 	if err != nil {
 		return nil, err
 	}

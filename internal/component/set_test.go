@@ -11,7 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -37,7 +37,7 @@ func jobOn(t *testing.T, role nodespec.Role, runtime string) *job {
 		t.Fatal(err)
 	}
 	machine := provider.Node{Name: runtime, Labels: map[string]string{nodespec.LabelRole: string(role)}}
-	return &job{node: &node{Member: cluster.Member{Node: machine}, runtime: r}}
+	return &job{node: &node{Member: apiservers.Member{Node: machine}, runtime: r}}
 }
 
 func TestComponentsGoToTheNodesThatRunThem(t *testing.T) {

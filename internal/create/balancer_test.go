@@ -6,6 +6,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -34,15 +36,15 @@ func TestCreateWithNginx(t *testing.T) {
 	if err != nil || len(nodes) != 1 {
 		t.Fatal(nodes, err)
 	}
-	kind := cluster.BalancerKind(nodes[0])
-	config, err := env.ReadFile(t.Context(), nodes[0].ID, kind.File)
+	kind := apiservers.BalancerKind(nodes[0])
+	config, err := innode.ReadFile(t.Context(), env.Provider, nodes[0].ID, kind.File)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got, err := kind.Backends(config); err != nil || len(got) != 1 || got[0].Name != "a-control-plane-1" {
 		t.Errorf("%v, %v", got, err)
 	}
-	if node, err := env.NodeConf(t.Context(), nodes[0]); err != nil || node.APIBalancer != "nginx" {
+	if node, err := cluster.NodeConf(t.Context(), env.Provider, nodes[0]); err != nil || node.APIBalancer != "nginx" {
 		t.Errorf("it is told to run %q, %v", node.APIBalancer, err)
 	}
 }
@@ -55,7 +57,7 @@ func TestCreateWithKeepalived(t *testing.T) {
 	if _, err := Run(t.Context(), env, opt); err != nil {
 		t.Fatal(err)
 	}
-	machines, err := env.Machines(t.Context(), "a")
+	machines, err := cluster.Machines(t.Context(), env.Provider, "a")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,13 +66,13 @@ func TestCreateWithKeepalived(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range machines {
-		node, err := env.NodeConf(t.Context(), n)
+		node, err := cluster.NodeConf(t.Context(), env.Provider, n)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if cluster.IsLoadBalancer(n) {
-			kind := cluster.BalancerKind(n)
-			config, err := env.ReadFile(t.Context(), n.ID, kind.File)
+			kind := apiservers.BalancerKind(n)
+			config, err := innode.ReadFile(t.Context(), env.Provider, n.ID, kind.File)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -81,7 +83,7 @@ func TestCreateWithKeepalived(t *testing.T) {
 		if !cluster.IsControlPlane(n) {
 			continue
 		}
-		kubeadm, err := env.ReadFile(t.Context(), n.ID, nodespec.KubeadmFile)
+		kubeadm, err := innode.ReadFile(t.Context(), env.Provider, n.ID, nodespec.KubeadmFile)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/trace"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/provider"
@@ -19,13 +21,13 @@ import (
 // use "kubeadm join". Each starts with the full etcd member list, so they can start in any order.
 func (c *creation) waitControlPlanes(ctx context.Context) error {
 	err := c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
-		if err := c.WaitBooted(ctx, n); err != nil {
+		if err := innode.WaitBooted(ctx, c.Provider, n); err != nil {
 			return err
 		}
-		return c.RunIn(ctx, n, "kluster-node", "await", "bootstrap")
+		return innode.Run(ctx, c.Provider, n, "kluster-node", "await", "bootstrap")
 	})
 	if err == nil && (!c.opt.NoKubeconfig || c.prepares()) { // read the kubeconfig while pods start, to save time at the end
-		c.entry, err = c.Kubeconfig(ctx, c.Cfg.Name, false)
+		c.entry, err = apiaccess.Kubeconfig(ctx, c.Env, c.Cfg.Name, false)
 	}
 	return err
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -27,7 +29,7 @@ func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 	if err := c.checkRequirements(ctx); err != nil {
 		return err
 	}
-	dead, err := env.DeadCreations(ctx, cfg.Name)
+	dead, err := clusterstate.DeadCreations(ctx, env.Provider, cfg.Name)
 	if err == nil && len(dead) == 0 { // skip if a killed create left containers; Run would remove them
 		err = c.checkFree(ctx)
 	}
@@ -49,7 +51,7 @@ func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 // checkHost runs the preflight checks. It also removes anything left behind by a killed attempt to
 // create a cluster with the same name.
 func (c *creation) checkHost(ctx context.Context) error {
-	return steps.InOrder(ctx, c.checkRequirements, func(ctx context.Context) error { return c.ClearName(ctx, c.Cfg.Name) }, c.checkFree)
+	return steps.InOrder(ctx, c.checkRequirements, func(ctx context.Context) error { return clusterstate.ClearName(ctx, c.Env, c.Cfg.Name) }, c.checkFree)
 }
 
 // checkFree checks that the requested host ports and node subnets are free.
@@ -92,7 +94,7 @@ func (c *creation) checkIPVS(context.Context) error {
 	if c.Cfg.Networking.KubeProxyMode != "ipvs" {
 		return nil
 	}
-	return c.CheckIPVS(c.host)
+	return hostcheck.IPVS(c.Reporter, c.host)
 }
 
 // checkKubeconfig chooses the kubeconfig file to add the cluster to, and validates that file.
@@ -117,10 +119,10 @@ func (c *creation) checkPorts(ctx context.Context) error {
 	if c.access.Host != "" {
 		return nil // the ports are on a remote host, whose engine reports conflicts
 	}
-	if err := cluster.CheckPort(ctx, "API server address", want.APIServerAddress, want.APIServerPort); err != nil {
+	if err := hostcheck.Port(ctx, "API server address", want.APIServerAddress, want.APIServerPort); err != nil {
 		return err
 	}
-	return cluster.CheckBalancerPorts(ctx, want.LoadBalancerPorts)
+	return hostcheck.BalancerPorts(ctx, want.LoadBalancerPorts)
 }
 
 // checkLowPorts checks that the engine is allowed to publish the requested host ports.
@@ -129,7 +131,7 @@ func (c *creation) checkLowPorts(ctx context.Context) error {
 	for _, n := range c.Cfg.Nodes {
 		ports = append(ports, n.Ports...)
 	}
-	return c.CheckLowPorts(ctx, ports)
+	return hostcheck.LowPorts(ctx, c.Provider, ports)
 }
 
 // checkSubnets checks that the node subnets that the user requested are free. Overlap with the

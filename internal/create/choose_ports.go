@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
@@ -45,7 +46,7 @@ func (c *creation) choosePort(ctx context.Context, at int) (provider.Port, error
 	}
 	var err error
 	if p.HostPort == 0 {
-		p.HostPort, err = c.FreePort(ctx, p.HostAddr)
+		p.HostPort, err = hostcheck.FreePort(ctx, c.Provider, p.HostAddr)
 	}
 	return p, err
 }
@@ -53,7 +54,7 @@ func (c *creation) choosePort(ctx context.Context, at int) (provider.Port, error
 // balancerPorts returns the ports that the load balancer publishes for LoadBalancer Services and
 // for the API.
 func (c *creation) balancerPorts(ctx context.Context) ([]provider.Port, error) {
-	ports, err := c.HostPorts(ctx, c.Cfg.Networking.LoadBalancerPorts)
+	ports, err := hostcheck.HostPorts(ctx, c.Provider, c.Cfg.Networking.LoadBalancerPorts)
 	for i := range ports {
 		ports[i].NodePort = nodespec.FirstServicePort + i
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -58,7 +60,7 @@ func TestChosenPortsAreChosenAgain(t *testing.T) {
 	for _, name := range []string{"c-lb", "c-control-plane-1"} {
 		t.Run(name, func(t *testing.T) {
 			p := clustertest.Engine(t)
-			starts := takenAtStart(p, name, cluster.PortTries-1)
+			starts := takenAtStart(p, name, hostcheck.PortTries-1)
 			opt := wanted(t, "c", 3)
 			opt.Config.Nodes[0].Ports = []clusterconfig.PortMapping{{ContainerPort: 80, ListenAddress: "127.0.0.1", Protocol: "TCP"}}
 			reserved := ""
@@ -68,7 +70,7 @@ func TestChosenPortsAreChosenAgain(t *testing.T) {
 				}
 			}
 			nodes, err := retained(steps.OnStep(t.Context(), onStep), t, p, opt)
-			if errors.Is(err, provider.ErrPortTaken) || *starts != cluster.PortTries {
+			if errors.Is(err, provider.ErrPortTaken) || *starts != hostcheck.PortTries {
 				t.Errorf("%d starts, err = %v", *starts, err)
 			}
 			if len(nodes) != 4 || nodes[name].State != provider.StateRunning {
@@ -80,7 +82,7 @@ func TestChosenPortsAreChosenAgain(t *testing.T) {
 			if left := clustertest.Leftovers(t, p, "c"); strings.Count(strings.Join(left, " "), "volume volume") != 3*(len(nodespec.Volumes)+len(cri.Volumes(cri.Default))) {
 				t.Errorf("volumes of replaced nodes are left: %v", left)
 			}
-			info, err := clustertest.Env(t, p).Inspect(t.Context(), "c")
+			info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p).Provider, "c")
 			if want, _ := cluster.ServerOf([]provider.Node{nodes["c-lb"]}, provider.Access{}); err != nil || info.Server == "" || info.Server != want {
 				t.Errorf("server %q, %v; want %q", info.Server, err, want)
 			}
@@ -91,13 +93,13 @@ func TestChosenPortsAreChosenAgain(t *testing.T) {
 func TestChosenPortsAreNotChosenForever(t *testing.T) {
 	p := clustertest.Engine(t)
 	starts := takenAtStart(p, "c-lb", 100)
-	if _, err := retained(t.Context(), t, p, wanted(t, "c", 1)); !errors.Is(err, provider.ErrPortTaken) || *starts != cluster.PortTries {
+	if _, err := retained(t.Context(), t, p, wanted(t, "c", 1)); !errors.Is(err, provider.ErrPortTaken) || *starts != hostcheck.PortTries {
 		t.Errorf("%d starts, err = %v", *starts, err)
 	}
 }
 
 func TestRequestedPortsAreNotReplaced(t *testing.T) {
-	free, err := cluster.ListenablePort(t.Context(), netip.MustParseAddr("127.0.0.1"))
+	free, err := hostcheck.ListenablePort(t.Context(), netip.MustParseAddr("127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +137,7 @@ func TestRequestedPortIsCheckedFirst(t *testing.T) {
 			t.Errorf("%s: err = %v", at, err)
 		}
 	}
-	if err := cluster.PortError("127.0.0.1:443", &net.OpError{Op: "listen", Err: os.NewSyscallError("bind", syscall.EACCES)}); err != nil {
+	if err := hostcheck.PortError("127.0.0.1:443", &net.OpError{Op: "listen", Err: os.NewSyscallError("bind", syscall.EACCES)}); err != nil {
 		t.Errorf("a port that only root may use: %v", err)
 	}
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/trace"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -92,7 +94,7 @@ type creation struct {
 // Run creates a cluster and waits until it is ready and its add-ons are installed. On failure it
 // removes everything it created, unless Options.Retain or Options.KeepReady applies.
 func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, error) {
-	self, err := cluster.ThisProcess()
+	self, err := clusterlock.ThisProcess()
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +112,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 		nodespec.LabelCreation: c.ID,
 		nodespec.LabelCreator:  self.String(),
 	}
-	defer env.Hold(ctx, provider.Selector{nodespec.LabelCluster: cfg.Name, nodespec.LabelCreation: c.ID, nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}, nil)()
+	defer clusterlock.Hold(ctx, env.Provider, provider.Selector{nodespec.LabelCluster: cfg.Name, nodespec.LabelCreation: c.ID, nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}, nil)()
 	bounded, release := context.WithCancel(ctx)
 	defer func() {
 		release()
@@ -164,7 +166,7 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 	if addr := c.Facts.VirtualAddr(); addr.IsValid() {
 		c.Note(fmt.Sprintf("API server virtual IP (fails over between control plane nodes): https://%s", netip.AddrPortFrom(addr, nodespec.APIServerPort)))
 	}
-	for _, note := range cluster.Exposed(c.Cfg.Networking) {
+	for _, note := range hostcheck.Exposed(c.Cfg.Networking) {
 		c.Note(note)
 	}
 	if c.access.Unrouted {
@@ -178,7 +180,7 @@ func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
 		c.Note("the snapshot does not contain the volumes and images of " + strings.Join(from.Content.NodesWithoutData(), ", ") + ", which did not run when it was saved")
 	}
 	c.noteRuntimes()
-	nodes, err := c.Env.Nodes(ctx, c.Cfg.Name)
+	nodes, err := cluster.Nodes(ctx, c.Env.Provider, c.Cfg.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -45,7 +48,7 @@ func TestCheckCreatesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := Check(t.Context(), env, opt)
-	if _, ok := errors.AsType[*cluster.ExistsError](err); !ok || failure.Code(err) != failure.CodeHost {
+	if _, ok := errors.AsType[*clusterstate.ExistsError](err); !ok || failure.Code(err) != failure.CodeHost {
 		t.Errorf("checking a name in use: exit status %d, %v", failure.Code(err), err)
 	}
 }
@@ -193,7 +196,7 @@ func TestCreateOfANameInUseTouchesNothing(t *testing.T) {
 	}
 	before := clustertest.Leftovers(t, p, "c")
 	_, err := Run(t.Context(), env, wanted(t, "c", 1))
-	var exists *cluster.ExistsError
+	var exists *clusterstate.ExistsError
 	if !errors.As(err, &exists) {
 		t.Errorf("err = %v", err)
 	}
@@ -206,7 +209,7 @@ func TestCreateClearsLeftoversOfKilledCreate(t *testing.T) {
 	p := clustertest.Engine(t)
 	self, dead := clustertest.Creators(t)
 	for _, tc := range []struct {
-		by   cluster.Creator
+		by   clusterlock.Creator
 		want bool // whether the cluster name is available
 	}{{dead, true}, {self, false}} {
 		if _, err := p.CreateNode(t.Context(), provider.NodeSpec{Name: "c-lb", Image: clustertest.Image, Labels: map[string]string{
@@ -215,7 +218,7 @@ func TestCreateClearsLeftoversOfKilledCreate(t *testing.T) {
 		}}); err != nil {
 			t.Fatal(err)
 		}
-		err := clustertest.Env(t, p).ClearName(t.Context(), "c")
+		err := clusterstate.ClearName(t.Context(), clustertest.Env(t, p), "c")
 		if (err == nil) != tc.want {
 			t.Errorf("made by %v: err = %v", tc.by, err)
 		}
@@ -241,11 +244,11 @@ func TestTwoCreatesOfOneName(t *testing.T) {
 		group.Go(func() { _, errs[i] = Run(steps.OnStep(t.Context(), onStep), clustertest.Env(t, p), opt) })
 	}
 	group.Wait()
-	lost := slices.IndexFunc(errs, func(err error) bool { var e *cluster.ExistsError; return errors.As(err, &e) })
+	lost := slices.IndexFunc(errs, func(err error) bool { var e *clusterstate.ExistsError; return errors.As(err, &e) })
 	if lost < 0 {
 		t.Fatalf("neither lost: %v", errs)
 	}
-	if failure.Code(errs[lost]) != failure.CodeHost || !strings.Contains(errs[lost].Error(), "is being created by process") || errors.As(errs[1-lost], new(*cluster.ExistsError)) {
+	if failure.Code(errs[lost]) != failure.CodeHost || !strings.Contains(errs[lost].Error(), "is being created by process") || errors.As(errs[1-lost], new(*clusterstate.ExistsError)) {
 		t.Errorf("errs = %v", errs)
 	}
 	if len(clustertest.Leftovers(t, p, "c")) == 0 {
@@ -255,7 +258,7 @@ func TestTwoCreatesOfOneName(t *testing.T) {
 
 func TestNetworkTriesTheNextSubnet(t *testing.T) {
 	p := clustertest.Engine(t)
-	free, err := cluster.FreeSubnets(nil, nil)
+	free, err := addrplan.FreeSubnets(nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -388,9 +391,9 @@ func TestDeleteAll(t *testing.T) {
 func TestSweepOfDeadBuilds(t *testing.T) {
 	p := clustertest.Engine(t)
 	self, dead := clustertest.Creators(t)
-	for name, by := range map[string]cluster.Creator{"dead": dead, "alive": self} {
+	for name, by := range map[string]clusterlock.Creator{"dead": dead, "alive": self} {
 		if _, err := p.CreateNode(t.Context(), provider.NodeSpec{Name: name, Image: clustertest.Image, Labels: map[string]string{
-			cluster.BuildLabel: name, nodespec.LabelCreator: by.String(),
+			clusterlock.BuildLabel: name, nodespec.LabelCreator: by.String(),
 		}}); err != nil {
 			t.Fatal(err)
 		}
@@ -430,7 +433,7 @@ func TestNodeEnvironment(t *testing.T) {
 func TestClearingADeadCreateSparesOneThatBegins(t *testing.T) {
 	p := clustertest.Engine(t)
 	self, dead := clustertest.Creators(t)
-	add := func(name string, by cluster.Creator) {
+	add := func(name string, by clusterlock.Creator) {
 		if _, err := p.CreateNode(t.Context(), provider.NodeSpec{Name: name, Image: clustertest.Image, Labels: map[string]string{
 			nodespec.LabelCluster: "c", nodespec.LabelCreation: by.String(), nodespec.LabelCreator: by.String(),
 		}}); err != nil {
@@ -445,7 +448,7 @@ func TestClearingADeadCreateSparesOneThatBegins(t *testing.T) {
 		}
 		return nil
 	}
-	if err := clustertest.Env(t, p).ClearName(t.Context(), "c"); err != nil {
+	if err := clusterstate.ClearName(t.Context(), clustertest.Env(t, p), "c"); err != nil {
 		t.Fatal(err)
 	}
 	nodes, err := p.Nodes(t.Context(), nil)

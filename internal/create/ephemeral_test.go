@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
@@ -16,7 +17,7 @@ func TestEphemeralIsMarkedFromTheStart(t *testing.T) {
 		if _, err := Run(t.Context(), env, opt); err == nil {
 			t.Fatal("created")
 		}
-		if info, err := env.Inspect(t.Context(), "c"); err != nil || info.Ephemeral != ephemeral {
+		if info, err := clusterstate.Inspect(t.Context(), env.Provider, "c"); err != nil || info.Ephemeral != ephemeral {
 			t.Errorf("ephemeral %v: got %+v, %v", ephemeral, info, err)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 	"github.com/kluster-project/kluster/internal/logs/logdump"
 	"github.com/kluster-project/kluster/provider"
@@ -32,9 +32,9 @@ func (c *creation) withLogs(ctx context.Context, err error) error {
 		return err
 	}
 	all := filepath.Join(c.CacheDir, "logs")
-	dir := filepath.Join(all, c.Cfg.Name+"-"+c.Began.UTC().Format(cluster.LogDirTimeLayout))
+	dir := filepath.Join(all, c.Cfg.Name+"-"+c.Began.UTC().Format(logs.LogDirTimeLayout))
 	done := c.Reporter.Start("Collecting logs", 0)
-	opt := logdump.Options{Cluster: c.Cfg.Name, Provider: c.Provider, Machines: c.LogMachines(ctx, nodes), Dir: dir}
+	opt := logdump.Options{Cluster: c.Cfg.Name, Provider: c.Provider, Machines: logs.Machines(ctx, c.Provider, nodes), Dir: dir}
 	if c.Client != nil {
 		opt.API = &inventory.API{Client: c.Client, Dynamic: c.Dynamic}
 	}
@@ -70,7 +70,7 @@ func findings(causes []logdump.Cause) string {
 
 // pruneLogs removes old log directories and keeps the newest logDirsKept.
 func pruneLogs(dir string) error {
-	oldest, err := cluster.FailuresIn(dir)
+	oldest, err := logs.FailuresIn(dir)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/internal/registry"
@@ -64,15 +65,15 @@ func (c *creation) fitHostCluster(ctx context.Context) (err error) {
 // avoidHostRanges replaces a default subnet that overlaps the host cluster's ranges. If the user
 // chose the subnet, it returns an error instead.
 func (c *creation) avoidHostRanges(field string, subnets *[]netip.Prefix, asked string) error {
-	if len(*subnets) == 0 || !cluster.OverlapsAny((*subnets)[0], c.hostRanges) {
+	if len(*subnets) == 0 || !addrplan.OverlapsAny((*subnets)[0], c.hostRanges) {
 		return nil
 	}
 	clash, have := (*subnets)[0], c.Cfg.Networking
-	free := cluster.SpareSubnet(clash.Bits(), slices.Concat(c.hostRanges, have.PodSubnets, have.ServiceSubnets, have.NodeSubnets))
+	free := addrplan.SpareSubnet(clash.Bits(), slices.Concat(c.hostRanges, have.PodSubnets, have.ServiceSubnets, have.NodeSubnets))
 	if asked == "" && free.IsValid() {
 		*subnets = []netip.Prefix{free}
 		return nil
 	}
-	return cluster.PreconditionError(fmt.Errorf("networking.%s %s overlaps the host cluster's subnets (%s)", field, clash, cluster.Joined(c.hostRanges)),
+	return cluster.PreconditionError(fmt.Errorf("networking.%s %s overlaps the host cluster's subnets (%s)", field, clash, addrplan.Joined(c.hostRanges)),
 		"choose another subnet, or omit the field")
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cleanup"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -131,7 +131,7 @@ func TestCreateKilledAtEveryCallOfTheEngine(t *testing.T) {
 			t.Helper()
 			killCreate(t, l, call)
 			_, err := Run(t.Context(), l.Env(t, l), labCreate(t, l, "c"))
-			if exists := (*cluster.ExistsError)(nil); errors.As(err, &exists) {
+			if exists := (*clusterstate.ExistsError)(nil); errors.As(err, &exists) {
 				return // the cluster was already marked as created, so it works and the user is told that it exists
 			}
 			if err != nil {

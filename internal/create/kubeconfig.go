@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -14,7 +15,7 @@ func (c *creation) writeKubeconfig(ctx context.Context, step status.Step) error 
 	if err := c.markCreated(ctx); err != nil {
 		return err
 	}
-	if err := c.ShareKubeconfig(ctx, c.Cfg.Name, []provider.Node{c.Nodes[c.Balancer()]}); err != nil || c.opt.NoKubeconfig {
+	if err := apiaccess.ShareKubeconfig(ctx, c.Env, c.Cfg.Name, []provider.Node{c.Nodes[c.Balancer()]}); err != nil || c.opt.NoKubeconfig {
 		return err
 	}
 	conf, err := kubeconfig.Mark(c.entry, c.ID)
@@ -35,7 +36,7 @@ func (c *creation) removeKubeconfig(ctx context.Context) error {
 	if !c.merged {
 		return nil
 	}
-	return c.RemoveEntry(ctx, []string{c.kubeconfig}, c.Cfg.Name, []string{c.ID})
+	return apiaccess.RemoveEntry(ctx, c.Env, []string{c.kubeconfig}, c.Cfg.Name, []string{c.ID})
 }
 
 func (c *creation) kubeContext() string { return c.ContextOf(c.Cfg.Naming, c.Cfg.Name) }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -92,7 +93,7 @@ func (c *creation) startKubeletsOf(ctx context.Context, version string) error {
 	var nodes []provider.Node
 	for _, n := range c.Cfg.Nodes {
 		if n.KubernetesVersion == version {
-			if err := c.WaitBooted(ctx, c.Nodes[n.Name]); err != nil {
+			if err := innode.WaitBooted(ctx, c.Provider, c.Nodes[n.Name]); err != nil {
 				return err
 			}
 			nodes = append(nodes, c.Nodes[n.Name])

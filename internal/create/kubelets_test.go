@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -69,7 +70,7 @@ func TestOlderKubelets(t *testing.T) {
 	if diff := cmp.Diff([]string{"c-worker-1: replaced", "c-worker-1: started"}, did); diff != "" {
 		t.Error(diff)
 	}
-	nodes, err := env.LiveNodes(t.Context(), "c")
+	nodes, err := cluster.LiveNodes(t.Context(), env.Provider, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,11 +81,11 @@ func TestOlderKubelets(t *testing.T) {
 	if versions["c-worker-1"] != older {
 		t.Errorf("versions %v", versions)
 	}
-	worker, err := env.Machine(t.Context(), "c", "c-worker-1")
+	worker, err := cluster.Machine(t.Context(), env.Provider, "c", "c-worker-1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds, err := env.InstalledManifest(t.Context(), worker)
+	holds, err := cluster.InstalledManifest(t.Context(), env.Provider, worker)
 	if err != nil || holds.Kubernetes != "v1.36.3" || holds.Components[1].Version != "v1.36.3" {
 		t.Errorf("%+v, %v", holds, err)
 	}

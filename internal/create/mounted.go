@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
@@ -76,7 +77,7 @@ func (c *creation) readMounted(n clusterconfig.Node, at string) ([]byte, error) 
 // corresponding host path. The host path is "" if there is no such mount.
 func mountOf(n clusterconfig.Node, at string) (m clusterconfig.Mount, host string) {
 	for _, other := range n.Mounts {
-		if cluster.Within(at, other.ContainerPath) && len(other.ContainerPath) > len(m.ContainerPath) {
+		if innode.Within(at, other.ContainerPath) && len(other.ContainerPath) > len(m.ContainerPath) {
 			m = other
 			host = filepath.Join(m.HostPath, strings.TrimPrefix(at, m.ContainerPath))
 		}

@@ -10,6 +10,11 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -31,7 +36,7 @@ func (c *creation) reserveName(ctx context.Context) error {
 	err = c.reserveSubnets(ctx, c.createLoadBalancer)
 	if errors.Is(err, provider.ErrNameTaken) {
 		c.created = false
-		return c.LostName(ctx, c.Cfg.Name, err)
+		return clusterstate.LostName(ctx, c.Provider, c.Cfg.Name, err)
 	}
 	return err
 }
@@ -43,7 +48,7 @@ func (c *creation) createLoadBalancer(ctx context.Context) error {
 		return err
 	}
 	labels := c.LabelsFor(c.Balancer(), nodespec.RoleLoadBalancer, c.Facts)
-	holder, err := cluster.HolderLabels()
+	holder, err := clusterlock.HolderLabels()
 	if err != nil {
 		return err
 	}
@@ -53,7 +58,7 @@ func (c *creation) createLoadBalancer(ctx context.Context) error {
 	}
 	// Set the flag first, because the container may be created even if the call is interrupted.
 	c.created = true
-	lb, err := c.Provider.CreateNode(ctx, cluster.BalancerSpec(labels, c.Facts.NetworkOf(c.Cfg.Name), c.Image[c.Cfg.Nodes[0].Name], ports))
+	lb, err := c.Provider.CreateNode(ctx, apiservers.BalancerSpec(labels, c.Facts.NetworkOf(c.Cfg.Name), c.Image[c.Cfg.Nodes[0].Name], ports))
 	if err != nil {
 		return err
 	}
@@ -71,13 +76,13 @@ func (c *creation) createNetwork(ctx context.Context) error {
 		c.Facts.Subnets = net.Subnets
 	}
 	c.assignAddrs()
-	return c.JoinNetwork(ctx, c.Facts.NetworkOf(c.Cfg.Name), c.access)
+	return apiaccess.JoinNetwork(ctx, c.Provider, c.Facts.NetworkOf(c.Cfg.Name), c.access)
 }
 
 func (c *creation) assignAddrs() {
 	for i, n := range c.Cfg.Nodes {
 		for _, p := range c.Facts.Subnets {
-			c.Addrs[n.Name] = append(c.Addrs[n.Name], cluster.NodeAddr(p, i))
+			c.Addrs[n.Name] = append(c.Addrs[n.Name], addrplan.NodeAddr(p, i))
 		}
 	}
 }
@@ -90,14 +95,14 @@ func (c *creation) allocateNetwork(ctx context.Context) (provider.Network, error
 	if err != nil {
 		return provider.Network{}, err
 	}
-	for p := range cluster.Candidates(c.host.AddressPools, taken) {
-		net, err := c.tryNetwork(ctx, c.withFamilies(p, cluster.Subnet6(c.ID)))
+	for p := range addrplan.Candidates(c.host.AddressPools, taken) {
+		net, err := c.tryNetwork(ctx, c.withFamilies(p, addrplan.Subnet6(c.ID)))
 		// If another process has just taken the subnet, try the next one.
 		if !errors.Is(err, provider.ErrSubnetTaken) {
 			return net, err
 		}
 	}
-	return provider.Network{}, fmt.Errorf("no free subnet in %s: %w", cluster.Joined(append(slices.Clone(c.host.AddressPools), cluster.SubnetPool)), provider.ErrSubnetTaken)
+	return provider.Network{}, fmt.Errorf("no free subnet in %s: %w", addrplan.Joined(append(slices.Clone(c.host.AddressPools), addrplan.SubnetPool)), provider.ErrSubnetTaken)
 }
 
 // withFamilies returns the subnets for the cluster's IP families, primary family first. An IPv6
@@ -117,7 +122,7 @@ func (c *creation) withFamilies(v4, v6 netip.Prefix) []netip.Prefix {
 }
 
 func (c *creation) tryNetwork(ctx context.Context, subnets []netip.Prefix) (provider.Network, error) {
-	net, err := c.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: c.Cfg.Name, Labels: c.Labels, Subnets: subnets, Dynamic: xslices.Map(subnets, cluster.DynamicRange)})
+	net, err := c.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: c.Cfg.Name, Labels: c.Labels, Subnets: subnets, Dynamic: xslices.Map(subnets, addrplan.DynamicRange)})
 	net.Subnets = subnets
 	return net, err
 }
@@ -125,7 +130,7 @@ func (c *creation) tryNetwork(ctx context.Context, subnets []netip.Prefix) (prov
 // takenPrefixes returns the prefixes that an automatically chosen subnet must not overlap: the
 // host's and the engine's networks, and the cluster's pod and Service subnets.
 func (c *creation) takenPrefixes(ctx context.Context) ([]netip.Prefix, error) {
-	host, err := cluster.HostPrefixes()
+	host, err := addrplan.HostPrefixes()
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -29,7 +33,7 @@ func (c *creation) createNodes(ctx context.Context) error {
 		return err
 	}
 	machines := slices.Collect(maps.Values(c.Nodes))
-	err := c.KeepForward(ctx, machines, c.access)
+	err := apiaccess.KeepForward(ctx, c.Env, machines, c.access)
 	if err == nil {
 		c.server, err = cluster.ServerOf(machines, c.access)
 	}
@@ -42,7 +46,7 @@ func (c *creation) createNode(ctx context.Context, n clusterconfig.Node) (node p
 		return provider.Node{}, err
 	}
 	chosen := hasChosenPort(n.Ports) || c.publishesAPI(n) && c.Cfg.Networking.APIServerPort == 0
-	err = cluster.OnFreePorts(ctx, chosen, c.removeNode(n.Name), func(ctx context.Context) error {
+	err = hostcheck.OnFreePorts(ctx, chosen, c.removeNode(n.Name), func(ctx context.Context) error {
 		spec, err := c.nodeSpec(ctx, n)
 		if err != nil {
 			return err
@@ -82,15 +86,15 @@ func (c *creation) startLoadBalancer(ctx context.Context) error {
 	cfg := loadbalancer.Config{Port: c.Cfg.Naming.APIPort(), IPv6: c.Cfg.Networking.IPFamily != "ipv4", Backends: c.balancerBackends()}
 	for i, m := range c.Cfg.Networking.LoadBalancerPorts {
 		cfg.Services = append(cfg.Services, loadbalancer.Service{
-			Listen: nodespec.FirstServicePort + i, Port: m.ContainerPort, Addrs: cluster.FirstAddrs(c.balancerAddrs()),
+			Listen: nodespec.FirstServicePort + i, Port: m.ContainerPort, Addrs: hostcheck.FirstAddrs(c.balancerAddrs()),
 		})
 	}
-	files, err := cluster.BalancerFiles(lb, cfg)
+	files, err := apiservers.BalancerFiles(lb, cfg)
 	if err != nil {
 		return err
 	}
 	files = append(files, nodespec.File{Path: loadbalancer.CAFile, Mode: 0o644, Data: c.CA.CACertificate()})
-	return cluster.OnFreePorts(ctx, c.choosesBalancerPort(), c.moveLoadBalancer, func(ctx context.Context) error {
+	return hostcheck.OnFreePorts(ctx, c.choosesBalancerPort(), c.moveLoadBalancer, func(ctx context.Context) error {
 		return c.FillAndStart(ctx, c.Nodes[lb.Name], files)
 	})
 }
@@ -116,7 +120,7 @@ func (c *creation) nodeConf(n clusterconfig.Node) nodespec.Node {
 	net := c.Cfg.Networking
 	conf := nodespec.Node{
 		Protocol: nodespec.Protocol, Cluster: c.Cfg.Name, Name: n.Name, Role: n.Role, Runtime: n.Runtime, OCIRuntime: n.OCIRuntime,
-		Addrs: c.Addrs[n.Name], APIHost: cluster.APIHost(c.Cfg.Name), APIServers: cluster.AddrsOf(c.apiServers()),
+		Addrs: c.Addrs[n.Name], APIHost: cluster.APIHost(c.Cfg.Name), APIServers: apiservers.AddrsOf(c.apiServers()),
 		PodSubnets: net.PodSubnets, ServiceSubnets: net.ServiceSubnets, CNI: net.CNI, CNIFile: c.Cfg.Naming.CNIFile(), BalancerAddrs: c.balancerAddrs(), VirtualAddr: c.Facts.VirtualAddr(),
 		KeepDNSSearch: net.DNSSearch == nil, MissingCaps: c.host.MissingCaps, PauseImage: c.pauseImage,
 		RuntimePatches:     slices.Concat(c.Cfg.Patches.Containerd, n.Patches.Containerd),
@@ -139,7 +143,7 @@ func (c *creation) balancerAddrs() []nodespec.AddrRange {
 	if c.Cfg.Networking.LoadBalancer == "none" {
 		return nil
 	}
-	return cluster.BalancerAddrs(c.Facts.Subnets, len(c.Cfg.Nodes), c.Facts.VirtualAddr())
+	return addrplan.BalancerAddrs(c.Facts.Subnets, len(c.Cfg.Nodes), c.Facts.VirtualAddr())
 }
 
 // nodeEnv returns a node's environment variables: the proxy settings and the user's variables. It

@@ -5,7 +5,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // addsNetwork reports whether the pod network must be installed as an add-on. A snapshot already
@@ -29,7 +31,7 @@ func (c *creation) prepareNetwork(ctx context.Context, step status.Step) (err er
 // be able to pull them.
 func (c *creation) installNetwork(ctx context.Context, step status.Step) error {
 	for _, role := range []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker} {
-		if err := c.eachNode(ctx, role, c.WaitBooted); err != nil {
+		if err := c.eachNode(ctx, role, func(ctx context.Context, n provider.Node) error { return innode.WaitBooted(ctx, c.Provider, n) }); err != nil {
 			return err
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/trace"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // Name and namespace of the DNS probe pod and its service account.
@@ -39,14 +39,14 @@ func (c *creation) startProbe(ctx context.Context) error {
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: probeName}}
 	err := c.Persist(ctx, "creating service account "+probeName, func(ctx context.Context) error {
 		_, err := c.Client.CoreV1().ServiceAccounts(probeNamespace).Create(ctx, account, metav1.CreateOptions{})
-		return cluster.Ignore(err, apierrors.IsAlreadyExists)
+		return apicall.Ignore(err, apierrors.IsAlreadyExists)
 	})
 	if err != nil {
 		return err
 	}
 	return c.Persist(ctx, "creating pod "+probeName, func(ctx context.Context) error {
 		_, err := c.Client.CoreV1().Pods(probeNamespace).Create(ctx, c.probe(), metav1.CreateOptions{})
-		return cluster.Ignore(err, apierrors.IsAlreadyExists)
+		return apicall.Ignore(err, apierrors.IsAlreadyExists)
 	})
 }
 
@@ -92,7 +92,7 @@ func (c *creation) waitProbe(ctx context.Context, step status.Step) error {
 		if pod == nil {
 			return false, nil
 		}
-		last = cluster.PodState(pod)
+		last = apicall.PodState(pod)
 		step.Detail("DNS probe pod: " + last)
 		switch pod.Status.Phase {
 		case corev1.PodSucceeded:
@@ -123,13 +123,13 @@ func (c *creation) probeResolved(ctx context.Context) bool {
 func (c *creation) removeProbe(ctx context.Context) error {
 	err := c.Persist(ctx, "removing pod "+probeName, func(ctx context.Context) error {
 		err := c.Client.CoreV1().Pods(probeNamespace).Delete(ctx, probeName, *metav1.NewDeleteOptions(0))
-		return cluster.Ignore(err, apierrors.IsNotFound)
+		return apicall.Ignore(err, apierrors.IsNotFound)
 	})
 	if err != nil {
 		return err
 	}
 	return c.Persist(ctx, "removing service account "+probeName, func(ctx context.Context) error {
 		err := c.Client.CoreV1().ServiceAccounts(probeNamespace).Delete(ctx, probeName, metav1.DeleteOptions{})
-		return cluster.Ignore(err, apierrors.IsNotFound)
+		return apicall.Ignore(err, apierrors.IsNotFound)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -22,7 +23,7 @@ func (c *creation) waitReady(ctx context.Context, step status.Step) error {
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.Go(func() error { return c.WaitNodes(groupCtx, step, c.reachesServices()) })
 	group.Go(func() error { // fail fast if a worker does not boot
-		return c.eachNode(groupCtx, nodespec.RoleWorker, c.WaitBooted)
+		return c.eachNode(groupCtx, nodespec.RoleWorker, func(ctx context.Context, n provider.Node) error { return innode.WaitBooted(ctx, c.Provider, n) })
 	})
 	switch {
 	case c.restores(): // no probe pod is needed, because waitWorkloads checks the restored pods
@@ -63,6 +64,6 @@ func (c *creation) reachesServices() bool {
 // control plane node gets a copy, so the marker survives the removal of a node.
 func (c *creation) markCreated(ctx context.Context) error {
 	return c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
-		return c.PutFiles(ctx, n, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(c.ID + "\n")})
+		return innode.PutFiles(ctx, c.Provider, n, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(c.ID + "\n")})
 	})
 }

@@ -16,10 +16,12 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/internal/snapshot/imagevolume"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -39,7 +41,7 @@ func (c *creation) nameUnpacked(ctx context.Context) ([]cluster.Unpacked, error)
 	if !c.restoresImages() {
 		return nil, nil
 	}
-	id, keptFor := c.opt.From.Content.ImagesID(), cluster.NotStored
+	id, keptFor := c.opt.From.Content.ImagesID(), imagevolume.NotStored
 	if c.opt.From.Stored {
 		keptFor = id
 	}
@@ -54,7 +56,7 @@ func (c *creation) nameUnpacked(ctx context.Context) ([]cluster.Unpacked, error)
 			return nil, err
 		}
 		name := "kluster-images-" + digest.FromString(id + keptFor + img.ID + n.Runtime).Encoded()[:24]
-		all = append(all, cluster.Unpacked{Image: ref, Runtime: n.Runtime, Volume: provider.Volume{Name: name, Labels: map[string]string{cluster.UnpackedLabel: keptFor}}})
+		all = append(all, cluster.Unpacked{Image: ref, Runtime: n.Runtime, Volume: provider.Volume{Name: name, Labels: map[string]string{imagevolume.UnpackedLabel: keptFor}}})
 	}
 	return all, nil
 }
@@ -94,7 +96,7 @@ func (c *creation) unpack(ctx context.Context, u cluster.Unpacked, step status.S
 	}
 	return snapshotfmt.Pipe(func(w io.Writer) error { return writeLayout(ctx, w, c.opt.From, all, step) }, func(r io.Reader) error {
 		args := []string{runtime.Name, runtime.Store.Fill, nodespec.SnapshotStoreMark}
-		return c.RunScript(ctx, helper.ID, unpackScript, provider.Command{Args: args, Dir: runtime.StateDir, Stdin: r, Bulk: true})
+		return innode.Script(ctx, c.Provider, helper.ID, unpackScript, provider.Command{Args: args, Dir: runtime.StateDir, Stdin: r, Bulk: true})
 	})
 }
 
@@ -146,7 +148,7 @@ func writeLayout(ctx context.Context, w io.Writer, from *snapshotfmt.Snapshot, a
 // releaseImages removes the volumes that hold the snapshot's container images, unless they are in
 // use. Call it during rollback, after removing the nodes.
 func (c *creation) releaseImages(ctx context.Context) error {
-	err := c.ReleaseUnpacked(ctx, c.Facts)
+	err := imagevolume.Release(ctx, c.Provider, c.Facts)
 	if name := c.restored.partial; name != "" {
 		err = errors.Join(err, c.Provider.Abilities().Volumes.RemoveUnused(ctx, name))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -45,7 +46,7 @@ func (c *creation) restoreVolumes(ctx context.Context) error {
 		return err
 	}
 	return c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
-		return c.PutFiles(ctx, n, nodespec.File{Path: kubeadm.VolumesRestoredFile, Mode: 0o644})
+		return innode.PutFiles(ctx, c.Provider, n, nodespec.File{Path: kubeadm.VolumesRestoredFile, Mode: 0o644})
 	})
 }
 
@@ -54,7 +55,7 @@ func (c *creation) fillVolumes(ctx context.Context, config clusterconfig.Node) e
 	if len(volumes) == 0 {
 		return nil
 	}
-	if err := c.WaitBooted(ctx, n); err != nil {
+	if err := innode.WaitBooted(ctx, c.Provider, n); err != nil {
 		return err
 	}
 	for _, v := range volumes {

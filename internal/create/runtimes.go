@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // checkRuntimes checks that the host can run the nodes' OCI runtimes.
 func (c *creation) checkRuntimes(ctx context.Context) error {
-	return c.CheckKVM(ctx, xslices.Map(c.Cfg.Nodes, func(n clusterconfig.Node) string { return n.OCIRuntime })...)
+	return hostcheck.KVM(ctx, c.Env, xslices.Map(c.Cfg.Nodes, func(n clusterconfig.Node) string { return n.OCIRuntime })...)
 }
 
 // noteRuntimes adds usage notes and known limitations of the nodes' runtimes to the summary.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -36,7 +37,7 @@ func (c *creation) reserveSubnets(ctx context.Context, reserve func(context.Cont
 			return err
 		}
 		taken, err = c.subnetsOfOthers(ctx)
-		clash := func(p netip.Prefix) bool { return cluster.OverlapsAny(p, taken) }
+		clash := func(p netip.Prefix) bool { return addrplan.OverlapsAny(p, taken) }
 		if err != nil || !slices.ContainsFunc(c.Facts.Subnets, clash) {
 			return err
 		}
@@ -68,8 +69,8 @@ func (c *creation) subnetsOfOthers(ctx context.Context) ([]netip.Prefix, error) 
 func (c *creation) chooseSubnets(net provider.Network, taken []netip.Prefix, seed string) ([]netip.Prefix, error) {
 	var v4, v6 netip.Prefix
 	for _, p := range net.Subnets {
-		for part := range cluster.Parts(p, seed) {
-			if cluster.OverlapsAny(part, taken) {
+		for part := range addrplan.Parts(p, seed) {
+			if addrplan.OverlapsAny(part, taken) {
 				continue
 			}
 			if part.Addr().Is6() {
@@ -82,7 +83,7 @@ func (c *creation) chooseSubnets(net provider.Network, taken []netip.Prefix, see
 	}
 	parts := c.withFamilies(v4, v6)
 	if slices.Contains(parts, netip.Prefix{}) {
-		return nil, cluster.PreconditionError(fmt.Errorf("network %s (%s) has no free subnet for IP family %s", net.Name, cluster.Joined(net.Subnets), c.Cfg.Networking.IPFamily),
+		return nil, cluster.PreconditionError(fmt.Errorf("network %s (%s) has no free subnet for IP family %s", net.Name, addrplan.Joined(net.Subnets), c.Cfg.Networking.IPFamily),
 			"delete clusters on the network, or remove the network once it is unused so that kluster recreates it")
 	}
 	return parts, nil
@@ -111,9 +112,9 @@ func (c *creation) createSharedNetwork(ctx context.Context) (provider.Network, e
 	if err != nil {
 		return provider.Network{}, err
 	}
-	for p := range cluster.SharedCandidates(c.host.AddressPools, taken) {
+	for p := range addrplan.SharedCandidates(c.host.AddressPools, taken) {
 		// Vary the IPv6 subnet too: another engine on this host may have a network of the same name.
-		v6 := cluster.Subnet6(c.Cfg.SharedNetwork + p.String())
+		v6 := addrplan.Subnet6(c.Cfg.SharedNetwork + p.String())
 		net, err := c.trySharedNetwork(ctx, p, v6)
 		if err != nil && !errors.Is(err, provider.ErrSubnetTaken) && !errors.Is(err, provider.ErrNameTaken) {
 			net, err = c.trySharedNetwork(ctx, p) // the host may not support IPv6
@@ -126,5 +127,5 @@ func (c *creation) createSharedNetwork(ctx context.Context) (provider.Network, e
 }
 
 func (c *creation) trySharedNetwork(ctx context.Context, subnets ...netip.Prefix) (provider.Network, error) {
-	return c.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: c.Cfg.SharedNetwork, Subnets: subnets, Dynamic: xslices.Map(subnets, cluster.SharedDynamic)})
+	return c.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: c.Cfg.SharedNetwork, Subnets: subnets, Dynamic: xslices.Map(subnets, addrplan.SharedDynamic)})
 }

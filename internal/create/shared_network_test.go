@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -59,7 +60,7 @@ func TestClustersShareANetwork(t *testing.T) {
 	var taken []netip.Prefix
 	for _, c := range all {
 		part := c.Facts.Subnets[0]
-		if cluster.OverlapsAny(part, taken) || !subnet.Overlaps(part) || !part.Contains(c.Addrs[c.Cfg.Nodes[0].Name][0]) {
+		if addrplan.OverlapsAny(part, taken) || !subnet.Overlaps(part) || !part.Contains(c.Addrs[c.Cfg.Nodes[0].Name][0]) {
 			t.Errorf("%s has %v, and others %v", c.Cfg.Name, c.Facts.Subnets, taken)
 		}
 		taken = append(taken, part)

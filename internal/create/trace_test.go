@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/base/trace"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -58,7 +58,7 @@ func TestTracedTransport(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	r := trace.New()
-	client := &http.Client{Transport: cluster.TracedTransport(http.DefaultTransport)}
+	client := &http.Client{Transport: apicall.TracedTransport(http.DefaultTransport)}
 	for _, ctx := range []context.Context{t.Context(), trace.NewContext(t.Context(), r)} {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL+"/api", nil)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/create"
@@ -107,4 +108,12 @@ func (c envClusters) Replaced(ctx context.Context, name string) ([]component.Rep
 
 func (c envClusters) BuildOptions(ctx context.Context, step status.Step) (build.Options, error) {
 	return nodeimages.BuildOptions(ctx, c.Env, step)
+}
+
+func (c envClusters) Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error) {
+	return apiaccess.Kubeconfig(ctx, c.Env, name, internal)
+}
+
+func (c envClusters) Exec(ctx context.Context, name, node string, cmd provider.Command) error {
+	return cluster.Exec(ctx, c.Provider, name, node, cmd)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -58,7 +59,7 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := env.Existing(ctx, name)
+	nodes, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +138,7 @@ func checkTargets(info faultspec.Info, targets []provider.Node) error {
 
 // checkProvider fails if the provider cannot apply the fault to one of the targets.
 func checkProvider(env *cluster.Env, kind faultspec.Kind, targets []provider.Node) (err error) {
-	if remedy, ok := cluster.Remedies[kind]; ok {
+	if remedy, ok := faultrecord.Remedies[kind]; ok {
 		for _, n := range targets {
 			err = cmp.Or(err, remedy.Forbids(env.Provider, n))
 		}
@@ -179,7 +180,7 @@ func List(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Ac
 
 // listGuarded returns the cluster's faults that a background process on the host will undo.
 func listGuarded(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
-	records, err := env.Guarded(ctx, cluster)
+	records, err := faultrecord.Guarded(ctx, env.Provider, cluster)
 	var all []faultspec.Active
 	for _, g := range records {
 		all = append(all, g.Active)
@@ -259,7 +260,7 @@ func clearAll(ctx context.Context, env *cluster.Env, all []faultspec.Active, ids
 
 func clearOne(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
 	if a.Undo == faultspec.ByGuard {
-		return env.UndoGuarded(ctx, a.Cluster, a.ID)
+		return faultrecord.UndoGuarded(ctx, env.Provider, a.Cluster, a.ID)
 	}
 	return undoInNodes(ctx, env, a)
 }
@@ -298,10 +299,10 @@ func pollInterval(a faultspec.Active) time.Duration {
 // exists reports whether a fault is still active. It returns false if the cluster is gone.
 func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, error) {
 	if a.Undo == faultspec.ByGuard {
-		guarded, err := env.Guarded(ctx, a.Cluster)
-		return slices.ContainsFunc(guarded, func(g cluster.GuardedFault) bool { return g.ID == a.ID }), err
+		guarded, err := faultrecord.Guarded(ctx, env.Provider, a.Cluster)
+		return slices.ContainsFunc(guarded, func(g faultrecord.GuardedFault) bool { return g.ID == a.ID }), err
 	}
-	nodes, err := env.Machines(ctx, a.Cluster)
+	nodes, err := cluster.Machines(ctx, env.Provider, a.Cluster)
 	if err != nil {
 		return false, err
 	}
@@ -320,6 +321,6 @@ func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, er
 // isPaused reports whether any node that the fault may affect is paused. A paused node cannot
 // answer queries or undo the fault.
 func isPaused(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, error) {
-	nodes, err := env.Machines(ctx, a.Cluster)
+	nodes, err := cluster.Machines(ctx, env.Provider, a.Cluster)
 	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.State == provider.StatePaused && mayHaveFault(n, a) }), err
 }

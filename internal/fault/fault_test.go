@@ -21,7 +21,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -223,28 +225,28 @@ func (h *testCluster) killedGuard(t *testing.T, kind faultspec.Kind, until time.
 	if err := h.record(id, kind, until); err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.Remedies[kind].Hit(t.Context(), h.Provider, h.id("c-worker-1")); err != nil {
+	if err := faultrecord.Remedies[kind].Hit(t.Context(), h.Provider, h.id("c-worker-1")); err != nil {
 		t.Fatal(err)
 	}
 	return id
 }
 
 func TestOverdueFaultsAreUndone(t *testing.T) {
-	for kind := range cluster.Remedies {
+	for kind := range faultrecord.Remedies {
 		t.Run(string(kind), func(t *testing.T) {
 			h := newTestCluster(t)
 			id := h.killedGuard(t, kind, time.Now().Add(time.Minute))
-			if err := h.env.UndoOverdue(t.Context()); err != nil {
+			if err := faultrecord.UndoOverdue(t.Context(), h.env); err != nil {
 				t.Fatal(err)
 			}
 			if got := h.state(t, "c-worker-1"); got != provider.StateRunning {
 				t.Errorf("the node is %s", got)
 			}
-			if got := h.state(t, cluster.RecordName("c", id)); got != "gone" {
+			if got := h.state(t, faultrecord.Name("c", id)); got != "gone" {
 				t.Errorf("the record is %s", got)
 			}
 			before := len(h.Calls())
-			if err := h.env.UndoOverdue(t.Context()); err != nil {
+			if err := faultrecord.UndoOverdue(t.Context(), h.env); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff([]string{"Nodes"}, h.Calls()[before:]); diff != "" {
@@ -273,7 +275,7 @@ func TestBrokenFaultDoesNotBlockOthers(t *testing.T) {
 				t.Fatal(err)
 			}
 			h.killedGuard(t, faultspec.Pause, time.Now().Add(time.Minute))
-			err := h.env.UndoOverdue(t.Context())
+			err := faultrecord.UndoOverdue(t.Context(), h.env)
 			if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 				t.Errorf("err = %v, want %q", err, test.want)
 			}
@@ -297,7 +299,7 @@ func TestUndoKeepsExternalChanges(t *testing.T) {
 	if err := errors.Join(h.UnpauseNode(t.Context(), nodes[0].ID), h.StopNode(t.Context(), nodes[0].ID, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if err := h.env.UndoOverdue(t.Context()); err != nil {
+	if err := faultrecord.UndoOverdue(t.Context(), h.env); err != nil {
 		t.Fatal(err)
 	}
 	if got := h.state(t, "c-worker-1"); got != provider.StateStopped {
@@ -415,7 +417,7 @@ func (h *testCluster) id(name string) string {
 
 // record stores a fault record for worker-1, as if its guard process had died.
 func (h *testCluster) record(id string, kind faultspec.Kind, until time.Time) error {
-	text, err := json.Marshal(cluster.GuardedFault{Image: clustertest.Image, Creation: "made", Targets: []string{h.id("c-worker-1")}, Active: faultspec.Active{
+	text, err := json.Marshal(faultrecord.GuardedFault{Image: clustertest.Image, Creation: "made", Targets: []string{h.id("c-worker-1")}, Active: faultspec.Active{
 		ID: id, Cluster: "c", Kind: kind, Nodes: []string{"c-worker-1"}, Since: time.Now(), Until: until, Undo: faultspec.ByGuard,
 	}})
 	if err != nil {
@@ -425,14 +427,14 @@ func (h *testCluster) record(id string, kind faultspec.Kind, until time.Time) er
 }
 
 func (h *testCluster) recordText(id, text string) error {
-	dead, err := cluster.ThisProcess()
+	dead, err := clusterlock.ThisProcess()
 	if err != nil {
 		return err
 	}
 	dead.Started = "0"
-	_, err = h.CreateNode(context.Background(), provider.NodeSpec{Name: cluster.RecordName("c", id), Image: clustertest.Image, NoNetwork: true, Labels: map[string]string{
+	_, err = h.CreateNode(context.Background(), provider.NodeSpec{Name: faultrecord.Name("c", id), Image: clustertest.Image, NoNetwork: true, Labels: map[string]string{
 		nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleFault), nodespec.LabelCreator: dead.String(),
-		nodespec.LabelNode: cluster.RecordName("c", id), cluster.FaultLabel: id, cluster.FaultSpecLabel: text,
+		nodespec.LabelNode: faultrecord.Name("c", id), faultrecord.Label: id, faultrecord.SpecLabel: text,
 	}})
 	return err
 }
@@ -826,11 +828,11 @@ func TestLifecycleCommandsEndFaults(t *testing.T) {
 		if _, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Kill, Nodes: []string{"worker-1", "lb"}}); err != nil {
 			t.Fatal(err)
 		}
-		guarded, err := h.env.Guarded(t.Context(), "c") // "kluster stop" does the same
+		guarded, err := faultrecord.Guarded(t.Context(), h.env.Provider, "c") // "kluster stop" does the same
 		if err != nil || len(guarded) != 1 {
 			t.Fatal(guarded, err)
 		}
-		if err := h.env.UndoFault(t.Context(), guarded[0]); err != nil {
+		if err := faultrecord.Undo(t.Context(), h.env.Provider, guarded[0]); err != nil {
 			t.Fatal(err)
 		}
 		if err := h.StopNode(t.Context(), "c-worker-1", time.Second); err != nil {
@@ -838,7 +840,7 @@ func TestLifecycleCommandsEndFaults(t *testing.T) {
 		}
 		h.guards.Wait()
 		time.Sleep(2 * faultspec.DefaultFor)
-		if err := h.env.UndoOverdue(t.Context()); err != nil {
+		if err := faultrecord.UndoOverdue(t.Context(), h.env); err != nil {
 			t.Fatal(err)
 		}
 		for name, want := range map[string]provider.State{"c-worker-1": provider.StateStopped, "c-lb": provider.StateRunning} {

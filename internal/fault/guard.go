@@ -13,7 +13,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -43,7 +45,7 @@ func (h *injection) underGuard(ctx context.Context) error {
 	if err := checkDuplicate(ctx, h.env, h.Active); err != nil {
 		return err
 	}
-	g := cluster.GuardedFault{Active: h.Active, Image: h.targets[0].Image, Creation: h.targets[0].Labels[nodespec.LabelCreation]}
+	g := faultrecord.GuardedFault{Active: h.Active, Image: h.targets[0].Image, Creation: h.targets[0].Labels[nodespec.LabelCreation]}
 	for _, n := range h.targets {
 		g.Targets = append(g.Targets, n.ID)
 	}
@@ -86,11 +88,11 @@ func awaitGuard(answers io.ReadCloser) error {
 // checkDuplicate fails if a target already has a fault of the same kind. If two injections race,
 // the one that was recorded later fails.
 func checkDuplicate(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
-	all, err := env.Guarded(ctx, a.Cluster)
+	all, err := faultrecord.Guarded(ctx, env.Provider, a.Cluster)
 	if err != nil {
 		return err
 	}
-	own := slices.IndexFunc(all, func(g cluster.GuardedFault) bool { return g.ID == a.ID })
+	own := slices.IndexFunc(all, func(g faultrecord.GuardedFault) bool { return g.ID == a.ID })
 	for _, g := range all {
 		sharesNode := slices.ContainsFunc(g.Nodes, func(name string) bool { return slices.Contains(a.Nodes, name) })
 		if g.ID == a.ID || g.Kind != a.Kind || !sharesNode || own >= 0 && g.Later(all[own]) {
@@ -106,10 +108,10 @@ func checkDuplicate(ctx context.Context, env *cluster.Env, a faultspec.Active) e
 // it, reports the status to the writer, and closes the writer. When the fault expires or ctx is
 // canceled, Guard undoes the fault. It returns early if another process has already done so.
 func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.WriteCloser) error {
-	var g cluster.GuardedFault
+	var g faultrecord.GuardedFault
 	err := json.NewDecoder(order).Decode(&g)
 	if err == nil {
-		defer env.Hold(ctx, provider.Selector{nodespec.LabelCluster: g.Cluster, cluster.FaultLabel: g.ID}, nil)()
+		defer clusterlock.Hold(ctx, env.Provider, provider.Selector{nodespec.LabelCluster: g.Cluster, faultrecord.Label: g.ID}, nil)()
 		err = beginGuarded(ctx, env, g, answers)
 	}
 	if err != nil {
@@ -127,8 +129,8 @@ func reply(answers io.Writer, a guardAnswer) { _ = json.NewEncoder(answers).Enco
 
 // beginGuarded records a fault and then applies it. On failure, it rolls back only the nodes that
 // it changed, because rolling back the others could undo a different fault.
-func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault, answers io.Writer) error {
-	remedy, ok := cluster.Remedies[g.Kind]
+func beginGuarded(ctx context.Context, env *cluster.Env, g faultrecord.GuardedFault, answers io.Writer) error {
+	remedy, ok := faultrecord.Remedies[g.Kind]
 	if !ok {
 		return fmt.Errorf("fault kind %q cannot be applied by a background process on the host", g.Kind)
 	}
@@ -145,7 +147,7 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault,
 		return err
 	}
 	begin := func() error {
-		if err := env.RecordFault(ctx, g); err != nil {
+		if err := faultrecord.Save(ctx, env.Provider, g); err != nil {
 			return err
 		}
 		if err := checkDuplicate(ctx, env, g.Active); err != nil {
@@ -161,17 +163,17 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault,
 		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 		defer cancel()
 		if len(hit) == 0 {
-			return errors.Join(err, env.ForgetFault(undo, g.Cluster, g.ID))
+			return errors.Join(err, faultrecord.Forget(undo, env.Provider, g.Cluster, g.ID))
 		}
 		g.Targets = hit
-		return errors.Join(err, env.UndoFault(undo, g))
+		return errors.Join(err, faultrecord.Undo(undo, env.Provider, g))
 	}
 	reply(answers, guardAnswer{State: guardHolds})
 	return nil
 }
 
 // endGuarded waits until the fault expires and then undoes it.
-func endGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault) error {
+func endGuarded(ctx context.Context, env *cluster.Env, g faultrecord.GuardedFault) error {
 	for time.Now().Before(g.Until) {
 		if active, err := exists(ctx, env, g.Active); err == nil && !active {
 			return nil
@@ -183,7 +185,7 @@ func endGuarded(ctx context.Context, env *cluster.Env, g cluster.GuardedFault) e
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), g.Until.Add(guardRetryLimit))
 	defer cancel()
 	for {
-		err := env.UndoGuarded(ctx, g.Cluster, g.ID)
+		err := faultrecord.UndoGuarded(ctx, env.Provider, g.Cluster, g.ID)
 		if err == nil || !wait.For(ctx, guardRetry) {
 			return err
 		}

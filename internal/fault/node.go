@@ -217,8 +217,8 @@ func (h *injection) addrsOf(ctx context.Context, n provider.Node) ([]netip.Addr,
 
 // nodeFaults asks the running nodes for the faults that are active inside them. If some nodes do
 // not respond, it returns partial results and an error that names those nodes.
-func nodeFaults(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
-	nodes, err := env.Machines(ctx, cluster)
+func nodeFaults(ctx context.Context, env *cluster.Env, clusterName string) ([]faultspec.Active, error) {
+	nodes, err := cluster.Machines(ctx, env.Provider, clusterName)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -26,15 +28,15 @@ func (t podTraffic) nodes() []string { return slices.Sorted(maps.Keys(t)) }
 
 // findPodTraffic looks up the current addresses of a fault's target pods and their peers.
 func findPodTraffic(ctx context.Context, env *cluster.Env, name string, machines []provider.Node, params map[string]string) (podTraffic, error) {
-	client, _, err := env.ClientsOf(ctx, name)
+	client, _, err := apiaccess.Clients(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
-	members, err := env.Members(ctx, xslices.Filter(machines, cluster.IsControlPlane))
+	members, err := apiservers.Members(ctx, env.Provider, xslices.Filter(machines, cluster.IsControlPlane))
 	if err != nil {
 		return nil, err
 	}
-	apiServers := xslices.FlatMap(members, func(m cluster.Member) []netip.Addr { return m.Addrs })
+	apiServers := xslices.FlatMap(members, func(m apiservers.Member) []netip.Addr { return m.Addrs })
 	return trafficOf(ctx, client, apiServers, params)
 }
 

@@ -32,7 +32,7 @@ func UndoTimeout(kind faultspec.Kind) time.Duration {
 
 // undoInNodes asks every running node to undo the fault.
 func undoInNodes(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
-	nodes, err := env.Machines(ctx, a.Cluster)
+	nodes, err := cluster.Machines(ctx, env.Provider, a.Cluster)
 	if err != nil {
 		return err
 	}

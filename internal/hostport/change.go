@@ -15,6 +15,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
@@ -34,7 +39,7 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	if env.HostCluster() != nil {
 		return nil, cluster.PreconditionError(errors.New("host ports are not supported when nodes run as pods"), "use kubectl port-forward to reach Services")
 	}
-	machines, err := env.Existing(ctx, name)
+	machines, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}
@@ -43,13 +48,13 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 		return nil, err
 	}
 	mappings := a.withAddresses(ports)
-	if err := cmp.Or(env.CheckLowPorts(ctx, mappings), cluster.CheckBalancerPorts(ctx, mappings)); err != nil {
+	if err := cmp.Or(hostcheck.LowPorts(ctx, env.Provider, mappings), hostcheck.BalancerPorts(ctx, mappings)); err != nil {
 		return nil, err
 	}
 	timeout := portTimeout * time.Duration(len(ports))
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
-	ctx, unlock, err := env.Lock(ctx, cluster.PortWork, name, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.PortWork, name, machines)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +74,7 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 		}
 		added = append(added, one...)
 	}
-	for _, note := range cluster.Exposed(clusterconfig.Networking{LoadBalancerPorts: mappings}) {
+	for _, note := range hostcheck.Exposed(clusterconfig.Networking{LoadBalancerPorts: mappings}) {
 		env.Reporter.Note("%s", note)
 	}
 	findServices(ctx, env, name, added)
@@ -102,7 +107,7 @@ type portAddition struct {
 // newPortAddition checks that ports can be added to the cluster.
 func newPortAddition(ctx context.Context, env *cluster.Env, machines []provider.Node) (*portAddition, error) {
 	clusterName := machines[0].Labels[nodespec.LabelCluster]
-	created, err := env.IsMade(ctx, machines)
+	created, err := clusterstate.IsMade(ctx, env.Provider, machines)
 	if err != nil {
 		return nil, err
 	}
@@ -111,11 +116,11 @@ func newPortAddition(ctx context.Context, env *cluster.Env, machines []provider.
 	}
 	i := slices.IndexFunc(machines, servesAPI)
 	if i < 0 {
-		return nil, cluster.PreconditionError(cluster.ErrNoAPI, "start the cluster first: kluster start %s", clusterName)
+		return nil, cluster.PreconditionError(apiservers.ErrNoAPI, "start the cluster first: kluster start %s", clusterName)
 	}
 	a := &portAddition{env: env, template: machines[i], network: cluster.NetworkOf(machines), labels: cluster.LabelsOfCreate(machines[i])}
 	a.labels[nodespec.LabelRole] = string(nodespec.RolePort)
-	if a.nodeConf, err = env.NodeConf(ctx, a.template); err != nil {
+	if a.nodeConf, err = cluster.NodeConf(ctx, env.Provider, a.template); err != nil {
 		return nil, err
 	}
 	if len(a.nodeConf.BalancerAddrs) == 0 {
@@ -152,7 +157,7 @@ func (a *portAddition) add(ctx context.Context, p clusterconfig.ServicePort) (ad
 	}
 	step := a.env.Reporter.Step(fmt.Sprintf("Forwarding to Service port %d", p.ContainerPort), 0)
 	defer func() { step.End(err) }()
-	addrs := cluster.FirstAddrs(a.nodeConf.BalancerAddrs)
+	addrs := hostcheck.FirstAddrs(a.nodeConf.BalancerAddrs)
 	if p.Service.Name != "" {
 		labels[serviceLabel] = p.Service.String()
 		if addrs, err = serviceAddrs(ctx, a.env, name, p); err != nil {
@@ -164,20 +169,20 @@ func (a *portAddition) add(ctx context.Context, p clusterconfig.ServicePort) (ad
 	}}}
 	var node provider.Node
 	undo := func(ctx context.Context) error { return removePort(ctx, a.env, name, labels[nodespec.LabelNode]) }
-	err = cluster.OnFreePorts(ctx, p.HostPort == 0, undo, func(ctx context.Context) error {
-		ports, err := a.env.HostPorts(ctx, []clusterconfig.PortMapping{p.PortMapping})
+	err = hostcheck.OnFreePorts(ctx, p.HostPort == 0, undo, func(ctx context.Context) error {
+		ports, err := hostcheck.HostPorts(ctx, a.env.Provider, []clusterconfig.PortMapping{p.PortMapping})
 		if err != nil {
 			return err
 		}
 		ports[0].NodePort = nodespec.FirstServicePort
-		if node, err = a.env.Provider.CreateNode(ctx, cluster.BalancerSpec(labels, a.network, a.template.Image, ports)); err != nil {
+		if node, err = a.env.Provider.CreateNode(ctx, apiservers.BalancerSpec(labels, a.network, a.template.Image, ports)); err != nil {
 			return err
 		}
-		files, err := cluster.BalancerFiles(node, cfg)
+		files, err := apiservers.BalancerFiles(node, cfg)
 		if err != nil {
 			return err
 		}
-		if err := a.env.PutFiles(ctx, node, files...); err != nil {
+		if err := innode.PutFiles(ctx, a.env.Provider, node, files...); err != nil {
 			return err
 		}
 		return a.env.Provider.StartNode(ctx, node.ID)
@@ -193,7 +198,7 @@ func (a *portAddition) add(ctx context.Context, p clusterconfig.ServicePort) (ad
 
 // portName returns an unused name for a port container. The caller must hold the cluster lock.
 func portName(ctx context.Context, env *cluster.Env, clusterName string) (string, error) {
-	nodes, err := env.PortMachines(ctx, clusterName)
+	nodes, err := cluster.PortMachines(ctx, env.Provider, clusterName)
 	names := cluster.NodeNames(nodes)
 	for i := 1; ; i++ {
 		if name := fmt.Sprintf("%s-port-%d", clusterName, i); !slices.Contains(names, name) {
@@ -220,7 +225,7 @@ func awaitPort(ctx context.Context, env *cluster.Env, n provider.Node) error {
 // matches every address. Ports published at cluster creation cannot be removed. If any such port is
 // requested, Remove fails without removing anything.
 func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.AddrPort) ([]string, error) {
-	machines, err := env.Existing(ctx, name)
+	machines, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}
@@ -232,7 +237,7 @@ func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.Ad
 	if err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := env.Lock(ctx, cluster.PortWork, name, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.PortWork, name, machines)
 	if err != nil {
 		return nil, err
 	}

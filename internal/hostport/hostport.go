@@ -13,6 +13,8 @@ import (
 	"strconv"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -37,7 +39,7 @@ func (p Info) Name() string { return net.JoinHostPort(p.Address, strconv.Itoa(p.
 
 // List returns the host ports that forward to a cluster's Services.
 func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
-	machines, err := env.Existing(ctx, name)
+	machines, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}
@@ -54,12 +56,12 @@ func servesAPI(n provider.Node) bool {
 
 // configured returns a cluster's forwarded host ports without contacting the API server.
 func configured(ctx context.Context, env *cluster.Env, name string, machines []provider.Node) ([]Info, error) {
-	added, err := env.PortMachines(ctx, name)
+	added, err := cluster.PortMachines(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}
 	var all []Info
-	for _, n := range slices.Concat(cluster.Balancers(machines), added) {
+	for _, n := range slices.Concat(apiservers.Balancers(machines), added) {
 		found, err := portsOf(ctx, env, n)
 		if err != nil {
 			return nil, err
@@ -72,7 +74,7 @@ func configured(ctx context.Context, env *cluster.Env, name string, machines []p
 
 // portsOf returns the ports that one container forwards.
 func portsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]Info, error) {
-	text, err := env.ReadFile(ctx, n.ID, cluster.BalancerKind(n).File)
+	text, err := innode.ReadFile(ctx, env.Provider, n.ID, apiservers.BalancerKind(n).File)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
@@ -79,7 +81,7 @@ func (l *lab) add(t *testing.T, name string, role nodespec.Role, files map[strin
 // free returns an unused host port.
 func free(t *testing.T) int {
 	t.Helper()
-	port, err := cluster.ListenablePort(t.Context(), netip.MustParseAddr("127.0.0.1"))
+	port, err := hostcheck.ListenablePort(t.Context(), netip.MustParseAddr("127.0.0.1"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +114,7 @@ func TestAddAndRemovePorts(t *testing.T) {
 	want := Info{Address: "127.0.0.1", HostPort: port, Port: 443, Removable: true}
 	l.wantPorts(t, published, want, added[1])
 
-	info, err := l.env.Inspect(t.Context(), "c")
+	info, err := clusterstate.Inspect(t.Context(), l.env.Provider, "c")
 	if err != nil || len(info.Nodes) != 2 || info.Status != "running" {
 		t.Errorf("%v, %v: what leads ports to a cluster is none of its machines", info, err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
@@ -38,7 +39,7 @@ type service struct {
 
 // listServices returns a cluster's LoadBalancer Services.
 func listServices(ctx context.Context, env *cluster.Env, name string) ([]service, error) {
-	client, _, err := env.ClientsOf(ctx, name)
+	client, _, err := apiaccess.Clients(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -63,11 +65,11 @@ func TestCrashesOfSwap(t *testing.T) {
 
 func TestNodeThatTheUserRepairedAfterAKilledSwapKeepsItsPods(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
-	if err := l.WriteFile("c-2", cluster.ChangingFile, []byte("swap")); err != nil {
+	if err := l.WriteFile("c-2", clusterlock.ChangingFile, []byte("swap")); err != nil {
 		t.Fatal(err)
 	}
 	err := life(l.Env, Start)(t.Context())
-	mark, _ := l.ReadFile("c-2", cluster.ChangingFile)
+	mark, _ := l.ReadFile("c-2", clusterlock.ChangingFile)
 	if err != nil || len(mark) > 0 || slices.Contains(l.Seen(), "c-2: kluster-node runtime restore") {
 		t.Errorf("mark %q, commands %q: %v", mark, l.Seen(), err)
 	}
@@ -106,7 +108,7 @@ func TestCrashesOfStopAndStart(t *testing.T) {
 					Engine: l.Provider, Env: l.Env, Run: life(l.Env, verb, tt.nodes...), Delete: deletion(t, l.Env),
 					Others: map[string]clustertest.Command{"stop": life(l.Env, Stop), "start": life(l.Env, Start)},
 					Done: func() {
-						if info, err := l.Env.Inspect(t.Context(), "c"); err != nil || info.Status != tt.want {
+						if info, err := clusterstate.Inspect(t.Context(), l.Env.Provider, "c"); err != nil || info.Status != tt.want {
 							t.Errorf("the cluster is %s: %v", info.Status, err)
 						}
 					},
@@ -158,8 +160,8 @@ func TestStartOfANodeThatFinishesStoppingLater(t *testing.T) {
 func TestStartRunsNothingInANodeThatIsBooting(t *testing.T) {
 	p := clustertest.EngineWith(t, "not-booted")
 	clustertest.Running(t, p, "c")
-	n, err := clustertest.Env(t, p).Machine(t.Context(), "c", "c-worker-1")
-	if err != nil || clustertest.Env(t, p).IsShuttingDown(t.Context(), n) || slices.Contains(p.Calls(), "Exec c-worker-1") {
+	n, err := cluster.Machine(t.Context(), clustertest.Env(t, p).Provider, "c", "c-worker-1")
+	if err != nil || clusterstate.IsShuttingDown(t.Context(), clustertest.Env(t, p).Provider, n) || slices.Contains(p.Calls(), "Exec c-worker-1") {
 		t.Errorf("calls %q: %v", p.Calls(), err)
 	}
 }

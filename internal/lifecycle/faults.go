@@ -6,13 +6,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // endFaults reverts the injected faults on the selected machines early. Otherwise their scheduled
 // revert might restart a machine that the user has just stopped.
 func (l *operation) endFaults(ctx context.Context) error {
-	all, err := l.env.Guarded(ctx, l.opt.Cluster)
+	all, err := faultrecord.Guarded(ctx, l.env.Provider, l.opt.Cluster)
 	if err != nil {
 		return err
 	}
@@ -23,7 +25,7 @@ func (l *operation) endFaults(ctx context.Context) error {
 			continue
 		}
 		l.env.Reporter.Note("undoing fault %s first", g)
-		if err := l.env.UndoFault(ctx, g); err != nil {
+		if err := faultrecord.Undo(ctx, l.env.Provider, g); err != nil {
 			return fmt.Errorf("undoing fault %s: %w", g, err)
 		}
 		ended = true
@@ -37,7 +39,7 @@ func (l *operation) endFaults(ctx context.Context) error {
 // refresh rereads the state of all machines. A machine whose state has changed is treated as having
 // started or resumed at the given time.
 func (l *operation) refresh(ctx context.Context, since time.Time) error {
-	now, err := l.env.Existing(ctx, l.opt.Cluster)
+	now, err := cluster.Existing(ctx, l.env.Provider, l.opt.Cluster)
 	if err != nil {
 		return err
 	}

@@ -134,7 +134,7 @@ func newOperation(ctx context.Context, env *cluster.Env, opt Options) (*operatio
 	if !ok {
 		return nil, &cluster.InputError{Err: fmt.Errorf("unknown verb %q", opt.Verb)}
 	}
-	nodes, err := env.Existing(ctx, opt.Cluster)
+	nodes, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -147,7 +147,7 @@ func newOperation(ctx context.Context, env *cluster.Env, opt Options) (*operatio
 	if l.chosen, err = l.choose(); err != nil || len(opt.Nodes) > 0 {
 		return l, err
 	}
-	ports, err := env.PortMachines(ctx, opt.Cluster)
+	ports, err := cluster.PortMachines(ctx, env.Provider, opt.Cluster)
 	for _, n := range ports {
 		l.ports = append(l.ports, &machine{Node: n})
 	}

@@ -22,7 +22,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/registry/registryserver"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -132,7 +134,7 @@ func (l *living) do(t *testing.T, opt Options) ([]string, error) {
 // states returns the name and state of every machine as one string.
 func (l *living) states(t *testing.T) string {
 	t.Helper()
-	infos, err := l.Env.Nodes(t.Context(), "c")
+	infos, err := cluster.Nodes(t.Context(), l.Env.Provider, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -360,11 +362,11 @@ func TestLifecycleRefusals(t *testing.T) {
 
 func TestLifecycleOfLockedCluster(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
-	nodes, err := l.Env.Existing(t.Context(), "c")
+	nodes, err := cluster.Existing(t.Context(), l.Env.Provider, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, unlock, err := l.Env.Lock(t.Context(), cluster.SwapWork, "c", nodes)
+	_, unlock, err := clusterlock.Acquire(t.Context(), l.Env, clusterlock.SwapWork, "c", nodes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -492,15 +494,15 @@ func TestStartBringsRegistriesBack(t *testing.T) {
 // machine.
 func TestLifecycleUndoesFaults(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
-	n, err := l.Env.Machine(t.Context(), "c", "c-2")
+	n, err := cluster.Machine(t.Context(), l.Env.Provider, "c", "c-2")
 	if err != nil {
 		t.Fatal(err)
 	}
 	now := time.Now()
-	g := cluster.GuardedFault{Active: faultspec.Active{
+	g := faultrecord.GuardedFault{Active: faultspec.Active{
 		ID: "abcdefgh", Cluster: "c", Kind: faultspec.Kill, Nodes: []string{"c-2"}, Since: now, Until: now.Add(time.Hour), Undo: faultspec.ByGuard,
 	}, Targets: []string{n.ID}, Image: clustertest.Image}
-	if err := l.Env.RecordFault(t.Context(), g); err != nil {
+	if err := faultrecord.Save(t.Context(), l.Env.Provider, g); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.KillNode(t.Context(), n.ID, "KILL"); err != nil {
@@ -509,13 +511,13 @@ func TestLifecycleUndoesFaults(t *testing.T) {
 	if got, err := l.do(t, Options{Verb: Stop, Nodes: []string{"c-1"}, Force: true}); err != nil || got[0] != "c-1 stopped!" {
 		t.Fatalf("%q, %v", got, err)
 	}
-	if left, err := l.Env.Guarded(t.Context(), "c"); err != nil || len(left) != 1 {
+	if left, err := faultrecord.Guarded(t.Context(), l.Env.Provider, "c"); err != nil || len(left) != 1 {
 		t.Errorf("a fault of another node: %+v, %v", left, err)
 	}
 	if _, err := l.do(t, Options{Verb: Stop}); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := l.Env.Guarded(t.Context(), "c"); err != nil || len(left) != 0 {
+	if left, err := faultrecord.Guarded(t.Context(), l.Env.Provider, "c"); err != nil || len(left) != 0 {
 		t.Errorf("faults that are left: %+v, %v", left, err)
 	}
 	if now := l.states(t); now != "c-1 stopped, c-2 stopped, c-3 stopped, c-lb stopped" {
@@ -545,7 +547,7 @@ func TestHostPortsLiveWithTheirCluster(t *testing.T) {
 			t.Fatalf("%s: %+v, %v", step.verb, result, err)
 		}
 		for _, after := range []string{"the verb", "the engine's restart"} {
-			nodes, err := l.Env.PortMachines(t.Context(), "c")
+			nodes, err := cluster.PortMachines(t.Context(), l.Env.Provider, "c")
 			if err != nil || len(nodes) != 1 || nodes[0].State != step.want {
 				t.Errorf("%s, after %s: %v, %v", step.verb, after, nodes, err)
 			}

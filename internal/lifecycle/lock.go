@@ -5,20 +5,21 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // allowedStates are the cluster states in which machines can be stopped and started.
-var allowedStates = slices.DeleteFunc(slices.Clone(cluster.States), func(s cluster.State) bool { return s == cluster.Creating || s == cluster.Locked })
+var allowedStates = slices.DeleteFunc(slices.Clone(clusterstate.States), func(s clusterstate.State) bool { return s == clusterstate.Creating || s == clusterstate.Locked })
 
 // lock takes the cluster lock and rereads the machines, because another command may have just
 // changed them. The returned context is canceled if the lock is lost.
 func (l *operation) lock(ctx context.Context) (locked context.Context, unlock func(), err error) {
-	if err := l.env.CheckState(ctx, l.opt.Cluster, allowedStates); err != nil {
+	if err := clusterstate.Check(ctx, l.env.Provider, l.opt.Cluster, allowedStates); err != nil {
 		return ctx, func() {}, err
 	}
-	locked, unlock, err = l.env.Lock(ctx, cluster.LifecycleWorks[string(l.opt.Verb)], l.opt.Cluster, nodesOf(l.machines))
+	locked, unlock, err = clusterlock.Acquire(ctx, l.env, clusterlock.LifecycleWorks[string(l.opt.Verb)], l.opt.Cluster, nodesOf(l.machines))
 	switch {
 	case errors.Is(err, provider.ErrNotFound), errors.Is(err, provider.ErrNoSpace):
 		// Locking creates a container, which needs the node image and disk space. Continue without

@@ -14,7 +14,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -29,7 +34,7 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		return err
 	}
 	var why []string
-	err := cluster.Until(ctx, func(ctx context.Context) bool {
+	err := apicall.Until(ctx, func(ctx context.Context) bool {
 		why = l.unready(ctx)
 		step.Detail(strings.Join(why, "; "))
 		return len(why) == 0
@@ -39,7 +44,7 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 	}
 	step.Detail("API servers")
 	for _, n := range xslices.Filter(l.batch, isControlPlaneMachine) {
-		if err := l.env.WaitOwnAPI(ctx, n.Node, l.checkMachines); err != nil {
+		if err := apiservers.WaitOwnAPI(ctx, l.env.Provider, n.Node, l.checkMachines); err != nil {
 			return err
 		}
 		n.result.Seconds = time.Since(n.began).Seconds()
@@ -53,8 +58,8 @@ func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.No
 // half-added and half-removed nodes to be skipped, and recovers from interrupted runtime swaps.
 func (l *operation) findUnfinished(ctx context.Context) error {
 	_ = l.each(isNode, func(n *machine) error {
-		work, _ := l.env.Unfinished(ctx, n.Node) // on error, wait for the node as usual
-		if n.leaving = work == cluster.AddWork.Name || work == cluster.RemoveWork.Name; n.leaving {
+		work, _ := clusterlock.Unfinished(ctx, l.env.Provider, n.Node) // on error, wait for the node as usual
+		if n.leaving = work == clusterlock.AddWork.Name || work == clusterlock.RemoveWork.Name; n.leaving {
 			l.env.Reporter.Note("not waiting for %s because an earlier %q did not finish; remove the node with: kluster node remove %[1]s", n.Name, "node "+work)
 		}
 		return nil
@@ -74,7 +79,7 @@ func (l *operation) connect(ctx context.Context) (err error) {
 		return cluster.PreconditionError(fmt.Errorf("cannot wait for nodes: the load balancer %s is %s", lb.Name, lb.State), "start it: kluster node start %s", lb.Name)
 	}
 	if l.client == nil {
-		l.client, _, err = l.env.ClientsOf(ctx, l.opt.Cluster)
+		l.client, _, err = apiaccess.Clients(ctx, l.env, l.opt.Cluster)
 	}
 	return err
 }
@@ -114,7 +119,7 @@ func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) e
 	if n.downs++; n.downs < downPolls {
 		return nil
 	}
-	return l.env.ExitedError(ctx, now)
+	return innode.ExitedError(ctx, l.env.Provider, now)
 }
 
 // unready returns a reason for each node in the batch that is not ready yet.
@@ -165,7 +170,7 @@ func (l *operation) whyNot(ctx context.Context, m *machine, n *corev1.Node, leas
 	case m.resumed && !renewedSince(lease, m.since), !m.resumed && !reportedSince(n, m.since):
 		return "the kubelet has not reported yet"
 	}
-	why := cluster.NotReady(n)
+	why := apicall.NotReady(n)
 	if strings.Contains(why, "NetworkPluginNotReady") && l.hasNoPodNetwork(ctx, m) {
 		return "" // installing a pod network is up to the user
 	}
@@ -193,6 +198,6 @@ func renewedSince(lease *coordinationv1.Lease, since time.Time) bool {
 // hasNoPodNetwork reports whether the node was created without a pod network. Such a node is Ready
 // only if the user has installed one.
 func (l *operation) hasNoPodNetwork(ctx context.Context, n *machine) bool {
-	nodeConf, err := l.env.NodeConf(ctx, n.Node)
+	nodeConf, err := cluster.NodeConf(ctx, l.env.Provider, n.Node)
 	return err == nil && nodeConf.CNI == nodespec.NoNetwork
 }

@@ -15,6 +15,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/certexpiry"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -114,7 +119,7 @@ func (l *operation) stop(ctx context.Context) error {
 // includes them.
 func (l *operation) finishStopping(ctx context.Context) error {
 	return l.each(func(n *machine) bool { return isUp(n) && isNode(n) }, func(n *machine) error {
-		if !l.env.IsShuttingDown(ctx, n.Node) {
+		if !clusterstate.IsShuttingDown(ctx, l.env.Provider, n.Node) {
 			return nil
 		}
 		return n.become(provider.StateStopped, l.env.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace))
@@ -126,7 +131,7 @@ func isNode(n *machine) bool { return !cluster.IsLoadBalancer(n.Node) && !cluste
 // checkCerts warns about certificates that expire soon. It fails if the nodes cannot run with their
 // current certificates.
 func (l *operation) checkCerts(ctx context.Context) error {
-	switch first := l.env.FirstExpiry(ctx, nodesOf(xslices.Filter(l.batch, isNode))); {
+	switch first := certexpiry.First(ctx, l.env.Provider, nodesOf(xslices.Filter(l.batch, isNode))); {
 	case first.Fatal():
 		return cluster.PreconditionError(fmt.Errorf("the nodes are running, but %s", first), "%s", first.Advice())
 	case first.Soon():
@@ -155,7 +160,9 @@ func (l *operation) start(ctx context.Context) error {
 	}
 	// Skip containers that "kluster node add" created but never started: the command may have been
 	// killed before it copied in the node's files.
-	complete := func(n *machine) bool { return n.State != provider.StateCreated || n.Labels[cluster.AddedLabel] == "" }
+	complete := func(n *machine) bool {
+		return n.State != provider.StateCreated || n.Labels[clusterlock.AddedLabel] == ""
+	}
 	return l.each(func(n *machine) bool { return isDown(n) && complete(n) }, func(n *machine) error {
 		n.since = time.Now()
 		err := l.env.Provider.StartNode(ctx, n.ID)
@@ -188,7 +195,7 @@ func (l *operation) reboot(ctx context.Context, step status.Step) error {
 			return err
 		}
 		n.since = time.Now()
-		err = l.env.RunIn(ctx, n.Node, "systemctl", "--no-block", "reboot")
+		err = innode.Run(ctx, l.env.Provider, n.Node, "systemctl", "--no-block", "reboot")
 		if ended := (*provider.ExecError)(nil); err != nil && (!errors.As(err, &ended) || ended.Code < 128) {
 			return err // exit codes of 128 and up are ignored: the reboot may kill the command
 		}
@@ -203,7 +210,7 @@ func (l *operation) reboot(ctx context.Context, step status.Step) error {
 func (l *operation) finishBooting(ctx context.Context, n *machine) {
 	ctx, cancel := context.WithTimeout(ctx, bootTime)
 	defer cancel()
-	_ = l.env.WaitBooted(ctx, n.Node) // if the node is gone, the next command reports it
+	_ = innode.WaitBooted(ctx, l.env.Provider, n.Node) // if the node is gone, the next command reports it
 }
 
 // awaitReboot waits until a node has a new PID 1.
@@ -233,7 +240,7 @@ func (l *operation) awaitReboot(ctx context.Context, n *machine, before string) 
 func (l *operation) initStartTime(ctx context.Context, n *machine) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
-	stat, err := l.env.OutputOf(ctx, n.Node, "cat", "/proc/1/stat")
+	stat, err := innode.Output(ctx, l.env.Provider, n.Node, "cat", "/proc/1/stat")
 	if err != nil {
 		return "", err
 	}
@@ -284,7 +291,7 @@ func (l *operation) quorumHint(members []*machine, healthy []string) string {
 // serving returns the names of the control plane nodes whose API server is ready. The API server's
 // readiness check also covers etcd.
 func (l *operation) serving(ctx context.Context, members []*machine) []string {
-	serves := xslices.ParallelMap(members, func(n *machine) bool { return isUp(n) && l.env.OwnAPIServes(ctx, n.Node) == nil })
+	serves := xslices.ParallelMap(members, func(n *machine) bool { return isUp(n) && apiservers.OwnAPIServes(ctx, l.env.Provider, n.Node) == nil })
 	var names []string
 	for i, n := range members {
 		if serves[i] {

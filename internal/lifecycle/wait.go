@@ -9,7 +9,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -24,7 +26,7 @@ func WaitReady(ctx context.Context, env *cluster.Env, name string, nodes ...stri
 		if err = l.checkReady(ctx); err == nil {
 			return nil
 		}
-		if !wait.For(ctx, 5*cluster.PollEvery) {
+		if !wait.For(ctx, 5*apicall.PollEvery) {
 			return fmt.Errorf("waiting for cluster %q: %w: %w", name, err, context.Cause(ctx))
 		}
 	}
@@ -40,12 +42,12 @@ func (l *operation) checkReady(ctx context.Context) error {
 		return err
 	}
 	l.batch = l.chosen
-	ctx, cancel := context.WithTimeout(ctx, 2*cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*apicall.RequestTimeout)
 	defer cancel()
 	if why := l.unready(ctx); len(why) > 0 {
 		return errors.New(strings.Join(why, "; "))
 	}
-	return l.each(isControlPlaneMachine, func(n *machine) error { return l.env.OwnAPIServes(ctx, n.Node) })
+	return l.each(isControlPlaneMachine, func(n *machine) error { return apiservers.OwnAPIServes(ctx, l.env.Provider, n.Node) })
 }
 
 // WaitNotReady waits until a node is not Ready or has no Node object.
@@ -60,9 +62,9 @@ func WaitNotReady(ctx context.Context, env *cluster.Env, name, node string) erro
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
-	err = cluster.Until(ctx, func(ctx context.Context) bool {
+	err = apicall.Until(ctx, func(ctx context.Context) bool {
 		nodes, _, err := l.listNodes(ctx)
-		return err == nil && (nodes[node] == nil || cluster.NotReady(nodes[node]) != "")
+		return err == nil && (nodes[node] == nil || apicall.NotReady(nodes[node]) != "")
 	}, l.checkMachines)
 	if err != nil {
 		return fmt.Errorf("waiting until node %s is not Ready: %w", node, err)
@@ -77,7 +79,7 @@ func WaitGone(ctx context.Context, env *cluster.Env, name string) error {
 		if err == nil && len(left) == 0 {
 			return nil
 		}
-		if !wait.For(ctx, 5*cluster.PollEvery) {
+		if !wait.For(ctx, 5*apicall.PollEvery) {
 			return fmt.Errorf("waiting for cluster %q to be deleted (remaining: %s): %w", name, strings.Join(left, ", "), context.Cause(ctx))
 		}
 		if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/provider"
@@ -73,19 +74,22 @@ const latestWarning = "WARNING: pods will try to pull %s from a registry, becaus
 
 // Send loads the images from src into the target nodes.
 func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src imagestream.Source, check bool, reporter status.Reporter) error {
-	l := &loader{env: env, runtimeOf: env.RuntimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
+	runtimeOf := func(ctx context.Context, n provider.Node) (cri.Runtime, error) {
+		return cluster.RuntimeOf(ctx, env.Provider, n)
+	}
+	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
 	return l.load(ctx, targets, check)
 }
 
 // SendToMembers is like Send, for nodes whose configurations have been read.
-func SendToMembers(ctx context.Context, env *cluster.Env, members []cluster.Member, src imagestream.Source, reporter status.Reporter) error {
+func SendToMembers(ctx context.Context, env *cluster.Env, members []apiservers.Member, src imagestream.Source, reporter status.Reporter) error {
 	runtimes := map[string]string{}
 	for _, m := range members {
 		runtimes[m.Name] = m.NodeConf.Runtime
 	}
 	runtimeOf := func(_ context.Context, n provider.Node) (cri.Runtime, error) { return cri.Get(runtimes[n.Name]) }
 	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
-	return l.load(ctx, cluster.MachinesIn(members), false)
+	return l.load(ctx, apiservers.MachinesIn(members), false)
 }
 
 // SendToRuntime is like Send, but loads the images into the given container runtime instead of the
@@ -142,7 +146,7 @@ func Targets(ctx context.Context, env *cluster.Env, clusterName string, names []
 	if len(names) > 0 {
 		var out []provider.Node
 		for _, name := range names {
-			n, err := env.Machine(ctx, clusterName, name)
+			n, err := cluster.Machine(ctx, env.Provider, clusterName, name)
 			if err != nil {
 				return nil, err
 			}
@@ -155,7 +159,7 @@ func Targets(ctx context.Context, env *cluster.Env, clusterName string, names []
 		}
 		return out, nil
 	}
-	nodes, err := env.Machines(ctx, clusterName)
+	nodes, err := cluster.Machines(ctx, env.Provider, clusterName)
 	if err != nil {
 		return nil, err
 	}

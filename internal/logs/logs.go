@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 	"github.com/kluster-project/kluster/internal/logs/logdump"
 	"github.com/kluster-project/kluster/internal/registry"
@@ -23,13 +24,13 @@ type ExportOptions struct {
 // Export writes the logs of all nodes and the cluster's API objects to a directory; see
 // logdump.Export.
 func Export(ctx context.Context, env *cluster.Env, opt ExportOptions) (*logdump.Summary, error) {
-	nodes, err := env.Existing(ctx, opt.Cluster)
+	nodes, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
 	registry.HideSecrets(ctx, env, nodes)
 	o := logdump.Options{
-		Cluster: opt.Cluster, Provider: env.Provider, Machines: env.LogMachines(ctx, nodes),
+		Cluster: opt.Cluster, Provider: env.Provider, Machines: Machines(ctx, env.Provider, nodes),
 		Since: opt.Since, Dir: opt.Dir, Reporter: env.Reporter,
 	}
 	o.API, o.APIError = connectAPI(ctx, env, opt.Cluster)
@@ -40,7 +41,7 @@ func Export(ctx context.Context, env *cluster.Env, opt ExportOptions) (*logdump.
 func connectAPI(ctx context.Context, env *cluster.Env, name string) (*inventory.API, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
-	client, dynamic, err := env.ClientsOf(ctx, name)
+	client, dynamic, err := apiaccess.Clients(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}

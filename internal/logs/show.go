@@ -31,7 +31,7 @@ type LogOptions struct {
 
 // Show writes a node's journal, or the load balancer's output, to stdout.
 func Show(ctx context.Context, env *cluster.Env, name, node string, opt LogOptions, stdout, stderr io.Writer) error {
-	n, err := env.Machine(ctx, name, node)
+	n, err := cluster.Machine(ctx, env.Provider, name, node)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func Show(ctx context.Context, env *cluster.Env, name, node string, opt LogOptio
 	}
 	query := journal.Query{Units: opt.Units, Since: opt.Since}
 	if len(opt.Units) == 0 {
-		query.Units = cri.LogUnits(env.DescribeLive(ctx, []provider.Node{n})[0].LogRuntime())
+		query.Units = cri.LogUnits(cluster.DescribeLive(ctx, env.Provider, []provider.Node{n})[0].LogRuntime())
 	} else if err := checkUnits(ctx, env, n, opt.Units); err != nil {
 		return err
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -47,10 +49,10 @@ type addition struct {
 	add      AddOptions
 	change   string // unique ID of this Add call
 	machines []provider.Node
-	existing []cluster.Member // the nodes that existed before Add
-	source   cluster.Member   // the control plane that new nodes copy their files from
+	existing []apiservers.Member // the nodes that existed before Add
+	source   apiservers.Member   // the control plane that new nodes copy their files from
 	cluster  clusterDocs
-	shared   *cluster.Shared
+	shared   *provision.Shared
 	joins    map[string]nodespec.File // nodespec.JoinFile of each new control plane
 	// expectReady is true if the new nodes should become Ready. Without a pod network, nodes never
 	// become Ready.
@@ -86,7 +88,7 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	if err := opt.validate(); err != nil {
 		return nil, err
 	}
-	machines, err := env.Existing(ctx, opt.Cluster)
+	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +96,7 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	if err := ensureImage(ctx, env, &opt, machines); err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := env.Lock(ctx, cluster.AddWork, opt.Cluster, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.AddWork, opt.Cluster, machines)
 	if err != nil {
 		return nil, err
 	}
@@ -157,7 +159,7 @@ func (a *addition) controlPlanesAdded() bool { return a.add.Role == nodespec.Rol
 
 // removeNodes removes the nodes that this Add call created.
 func (a *addition) removeNodes(ctx context.Context) error {
-	nodes, err := a.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: a.Cfg.Name, cluster.AddedLabel: a.change})
+	nodes, err := a.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: a.Cfg.Name, clusterlock.AddedLabel: a.change})
 	if err != nil {
 		return err
 	}

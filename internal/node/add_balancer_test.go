@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
@@ -23,7 +24,7 @@ func TestVirtualAddressIsSharedByControlPlanesThatAreAdded(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range g.controlPlanes(t) {
-		node, err := g.env.NodeConf(t.Context(), n)
+		node, err := cluster.NodeConf(t.Context(), g.env.Provider, n)
 		if err != nil || !strings.HasSuffix(before, " "+node.VirtualAddr.String()+":6443") {
 			t.Errorf("%s shares %s, %v, and the load balancer has\n%s", n.Name, node.VirtualAddr, err, before)
 		}

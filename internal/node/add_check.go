@@ -16,10 +16,16 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -39,10 +45,10 @@ func (a *addition) check(ctx context.Context) error {
 
 // inspectMachines finds a running control plane to use as the template for the new nodes.
 func (a *addition) inspectMachines(ctx context.Context) (err error) {
-	if a.machines, err = a.Existing(ctx, a.Cfg.Name); err != nil {
+	if a.machines, err = cluster.Existing(ctx, a.Provider, a.Cfg.Name); err != nil {
 		return err
 	}
-	made, err := a.IsMade(ctx, a.machines)
+	made, err := clusterstate.IsMade(ctx, a.Provider, a.machines)
 	if err != nil {
 		return err
 	}
@@ -50,16 +56,18 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 		return cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", a.Cfg.Name), "wait for kluster create to finish, or delete the cluster")
 	}
 	if a.controlPlanesAdded() {
-		if err := cluster.Unpaused(a.Cfg.Name, a.machines); err != nil {
+		if err := apiservers.Unpaused(a.Cfg.Name, a.machines); err != nil {
 			return err
 		}
 	}
-	if a.existing, err = a.Members(ctx, a.machines); err != nil {
+	if a.existing, err = apiservers.Members(ctx, a.Provider, a.machines); err != nil {
 		return err
 	}
-	i := slices.IndexFunc(a.existing, func(n cluster.Member) bool { return cluster.IsControlPlane(n.Node) && n.State == provider.StateRunning })
+	i := slices.IndexFunc(a.existing, func(n apiservers.Member) bool {
+		return cluster.IsControlPlane(n.Node) && n.State == provider.StateRunning
+	})
 	if i < 0 {
-		return cluster.PreconditionError(cluster.ErrNoAPI, "start the cluster first: kluster start %s", a.Cfg.Name)
+		return cluster.PreconditionError(apiservers.ErrNoAPI, "start the cluster first: kluster start %s", a.Cfg.Name)
 	}
 	a.source = a.existing[i]
 	if a.Facts, err = cluster.FactsOf([]provider.Node{a.source.Node}); err != nil {
@@ -68,11 +76,11 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 	a.Cfg.Naming, a.Cfg.SharedNetwork = a.Facts.Naming, a.Facts.Network
 	a.ID = a.source.Labels[nodespec.LabelCreation]
 	a.Labels = cluster.LabelsOfCreate(a.source.Node)
-	a.Labels[cluster.AddedLabel] = a.change
+	a.Labels[clusterlock.AddedLabel] = a.change
 	nodeConf := a.source.NodeConf
 	a.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
 	a.Cfg.Networking = clusterconfig.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
-	a.Client, a.Dynamic, err = a.ClientsOf(ctx, a.Cfg.Name)
+	a.Client, a.Dynamic, err = apiaccess.Clients(ctx, a.Env, a.Cfg.Name)
 	return err
 }
 
@@ -89,20 +97,20 @@ func (a *addition) inspectCluster(ctx context.Context) (err error) {
 	if a.cluster.facts, err = kubeadm.ReadCluster(a.cluster.config); err != nil {
 		return err
 	}
-	return cluster.Persist(ctx, "listing nodes", func(ctx context.Context) error {
+	return apicall.Persist(ctx, "listing nodes", func(ctx context.Context) error {
 		list, err := a.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 		if err != nil {
 			return err
 		}
 		a.cluster.nodes = list.Items
-		a.expectReady = slices.ContainsFunc(list.Items, func(n corev1.Node) bool { return cluster.NotReady(&n) == "" })
+		a.expectReady = slices.ContainsFunc(list.Items, func(n corev1.Node) bool { return apicall.NotReady(&n) == "" })
 		return nil
 	})
 }
 
 // configOf reads one key of a kubeadm ConfigMap in kube-system.
 func configOf(ctx context.Context, client kubernetes.Interface, name, key string) (text []byte, err error) {
-	err = cluster.Persist(ctx, "reading "+name, func(ctx context.Context) error {
+	err = apicall.Persist(ctx, "reading "+name, func(ctx context.Context) error {
 		cm, err := client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, name, metav1.GetOptions{})
 		if err == nil {
 			text = []byte(cm.Data[key])
@@ -147,7 +155,7 @@ func (a *addition) chooseImage(ctx context.Context) error {
 // imageWith returns the image of an existing node that has the requested runtimes. It prefers the
 // image of the first running control plane, which is also the fallback.
 func (a *addition) imageWith(want clusterconfig.Node) string {
-	for _, n := range append([]cluster.Member{a.source}, a.existing...) {
+	for _, n := range append([]apiservers.Member{a.source}, a.existing...) {
 		if nodeimages.NodeHas(n.Node, want, a.cluster.facts.Kubernetes) {
 			return n.Image
 		}
@@ -177,7 +185,7 @@ func (a *addition) chooseNodes(context.Context) error {
 	names, addrs := a.freeNames(), a.freeAddrs()
 	if len(addrs) < a.add.Count {
 		return cluster.PreconditionError(
-			fmt.Errorf("not enough static addresses in the cluster's network %s: %d free, %d needed", cluster.Joined(a.Facts.Subnets), len(addrs), a.add.Count),
+			fmt.Errorf("not enough static addresses in the cluster's network %s: %d free, %d needed", addrplan.Joined(a.Facts.Subnets), len(addrs), a.add.Count),
 			"create the cluster with a larger networking.nodeSubnet; the remaining addresses are reserved for LoadBalancer Services")
 	}
 	for i := range a.add.Count {
@@ -188,7 +196,7 @@ func (a *addition) chooseNodes(context.Context) error {
 		a.Addrs[n.Name], a.Image[n.Name], a.Runs[n.Name] = addrs[i], a.add.Image, a.Runs[""]
 		a.Cfg.Nodes = append(a.Cfg.Nodes, n)
 	}
-	if note := evenNote(a.Cfg.Name, len(cluster.APIServersOf(a.existing))+a.add.Count); a.controlPlanesAdded() && note != "" {
+	if note := evenNote(a.Cfg.Name, len(apiservers.APIServersOf(a.existing))+a.add.Count); a.controlPlanesAdded() && note != "" {
 		a.Note(note)
 	}
 	return nil
@@ -236,7 +244,7 @@ const controlPlaneLabel = "node-role.kubernetes.io/control-plane"
 
 // freeNames returns the lowest-numbered names that no container or Node object uses.
 func (a *addition) freeNames() []string {
-	taken := sets.New(cluster.NodeNames(cluster.MachinesIn(a.existing))...).Insert(xslices.Map(a.cluster.nodes, func(n corev1.Node) string { return n.Name })...)
+	taken := sets.New(cluster.NodeNames(apiservers.MachinesIn(a.existing))...).Insert(xslices.Map(a.cluster.nodes, func(n corev1.Node) string { return n.Name })...)
 	var names []string
 	for i := 1; len(names) < a.add.Count; i++ {
 		if name := a.Facts.Naming.Node(a.Cfg.Name, a.add.Role, i); !taken.Has(name) {
@@ -257,7 +265,7 @@ func (a *addition) freeAddrs() [][]netip.Addr {
 	for i := range clusterconfig.MaxNodes + len(a.existing) {
 		var addrs []netip.Addr
 		for _, p := range a.Facts.Subnets {
-			if addr := cluster.NodeAddr(p, i); !taken.Has(addr) && addr.Less(a.endOfNodes(p)) {
+			if addr := addrplan.NodeAddr(p, i); !taken.Has(addr) && addr.Less(a.endOfNodes(p)) {
 				addrs = append(addrs, addr)
 			}
 		}
@@ -273,13 +281,13 @@ func (a *addition) freeAddrs() [][]netip.Addr {
 func (a *addition) endOfNodes(p netip.Prefix) netip.Addr {
 	for _, r := range a.source.NodeConf.BalancerAddrs {
 		if p.Contains(r.First) {
-			if registry := cluster.BalancerRange(p).Addr().Prev(); registry.Less(r.First) {
+			if registry := addrplan.BalancerRange(p).Addr().Prev(); registry.Less(r.First) {
 				return registry
 			}
 			return r.First
 		}
 	}
-	return cluster.DynamicRange(p).Addr()
+	return addrplan.DynamicRange(p).Addr()
 }
 
 // checkEtcd checks that all etcd members are healthy before more are added.
@@ -287,7 +295,7 @@ func (a *addition) checkEtcd(ctx context.Context) error {
 	if !a.controlPlanesAdded() || a.cluster.facts.ExternalEtcd {
 		return nil
 	}
-	machines := cluster.MachinesIn(a.existing)
+	machines := apiservers.MachinesIn(a.existing)
 	e, err := findEtcd(ctx, a.Env, machines)
 	if err != nil {
 		return cluster.PreconditionError(err, "run kluster get nodes to see which nodes are running")

@@ -8,6 +8,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -17,7 +20,7 @@ import (
 // names. It keeps a node if removing it would lose pods or volumes. The caller must hold the
 // cluster lock, so that no Add call is running.
 func clearAdded(ctx context.Context, env *cluster.Env, name string) ([]string, error) {
-	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.AddedLabel: ""})
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name, clusterlock.AddedLabel: ""})
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +51,7 @@ func clearAdded(ctx context.Context, env *cluster.Env, name string) ([]string, e
 
 // checkUnused returns drain.ErrWouldBeLost if removing a node would lose volumes or pods.
 func checkUnused(ctx context.Context, env *cluster.Env, name string, n provider.Node) error {
-	client, _, err := env.ClientsOf(ctx, name)
+	client, _, err := apiaccess.Clients(ctx, env, name)
 	if err != nil {
 		return err
 	}
@@ -64,7 +67,7 @@ func removeAdded(ctx context.Context, env *cluster.Env, name string, nodes []pro
 	if len(nodes) == 0 {
 		return nil
 	}
-	machines, err := env.Existing(ctx, name)
+	machines, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {
 		return err
 	}
@@ -91,11 +94,11 @@ func forgetMember(ctx context.Context, env *cluster.Env, left []provider.Node, n
 		// Ignore errors: systemd may not be running in the node.
 		_ = env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "stop", "kluster-bootstrap.service"}})
 	}
-	members, err := env.Members(ctx, left)
+	members, err := apiservers.Members(ctx, env.Provider, left)
 	if err != nil {
 		return err
 	}
-	e, err := findEtcd(ctx, env, cluster.MachinesIn(members))
+	e, err := findEtcd(ctx, env, apiservers.MachinesIn(members))
 	if err != nil {
 		return err
 	}
@@ -112,7 +115,7 @@ func forgetMember(ctx context.Context, env *cluster.Env, left []provider.Node, n
 // deleteNodeObjects deletes the Node objects and pods of removed nodes. It deletes the pods
 // explicitly because Kubernetes would take minutes to garbage-collect them.
 func deleteNodeObjects(ctx context.Context, env *cluster.Env, cluster string, names []string) error {
-	client, _, err := env.ClientsOf(ctx, cluster)
+	client, _, err := apiaccess.Clients(ctx, env, cluster)
 	if err != nil {
 		return err
 	}

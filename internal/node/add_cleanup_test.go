@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -23,7 +24,7 @@ func (g *growing) killAdd(t *testing.T) {
 	t.Helper()
 	n, err := g.CreateNode(t.Context(), provider.NodeSpec{
 		Name: halfAdded, Image: clustertest.Image, Addrs: []netip.Addr{g.controlPlanes(t)[0].Addrs[0].Next()}, Labels: map[string]string{
-			nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleWorker), nodespec.LabelNode: halfAdded, cluster.AddedLabel: "x",
+			nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleWorker), nodespec.LabelNode: halfAdded, clusterlock.AddedLabel: "x",
 		},
 	})
 	if err == nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -15,7 +16,7 @@ import (
 // ensureImage finds or builds a node image if none of the cluster's images has the requested
 // runtimes. It ignores other problems, because the check step reports them later.
 func ensureImage(ctx context.Context, env *cluster.Env, opt *AddOptions, machines []provider.Node) error {
-	if err := env.CheckKVM(ctx, opt.OCIRuntime); err != nil {
+	if err := hostcheck.KVM(ctx, env, opt.OCIRuntime); err != nil {
 		return err
 	}
 	controlPlane := slices.IndexFunc(machines, func(n provider.Node) bool { return cluster.IsControlPlane(n) && n.State == provider.StateRunning })
@@ -25,7 +26,7 @@ func ensureImage(ctx context.Context, env *cluster.Env, opt *AddOptions, machine
 	want := clusterconfig.Node{Runtime: opt.Runtime, OCIRuntime: opt.OCIRuntime}
 	if want.Runtime == "" {
 		// Query the node, because a runtime swap may have installed a runtime that its image lacks.
-		now, err := env.RuntimeOf(ctx, machines[controlPlane])
+		now, err := cluster.RuntimeOf(ctx, env.Provider, machines[controlPlane])
 		if err != nil {
 			return nil
 		}

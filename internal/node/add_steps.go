@@ -12,6 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -22,7 +24,7 @@ import (
 // collect reads the CAs and other cluster-wide files from an existing control plane, and renders
 // each new node's kubeadm configuration.
 func (a *addition) collect(ctx context.Context) (err error) {
-	if a.shared, err = a.ReadShared(ctx, a.source.Node, a.cluster.facts.Mounted); err != nil {
+	if a.shared, err = provision.ReadShared(ctx, a.Provider, a.source.Node, a.cluster.facts.Mounted); err != nil {
 		return err
 	}
 	host, err := a.Provider.Host(ctx)
@@ -75,7 +77,7 @@ var proxyNames = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "ALL_PROXY"}
 
 // proxies returns an existing node's proxy variables, with the new nodes added to NO_PROXY.
 func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
-	out, err := a.OutputOf(ctx, a.source.Node, "env", "--null")
+	out, err := innode.Output(ctx, a.Provider, a.source.Node, "env", "--null")
 	if err != nil {
 		return nil, fmt.Errorf("reading the proxy settings of %s: %w", a.source.Name, err)
 	}
@@ -115,7 +117,7 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	conf := a.source.NodeConf
 	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.Addrs[n.Name]
-	conf.APIServers = cluster.AddrsOf(cluster.APIServersOf(a.existing))
+	conf.APIServers = apiservers.AddrsOf(apiservers.APIServersOf(a.existing))
 	if n.Role == nodespec.RoleControlPlane {
 		conf.APIServers = append(conf.APIServers, netip.AddrPortFrom(conf.Addrs[0], nodespec.APIServerPort).String())
 	}
@@ -126,7 +128,7 @@ func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 
 // common returns the runtime config patches that all nodes share. They are assumed to be
 // cluster-wide, so new nodes get them too.
-func common(nodes []cluster.Member, of func(nodespec.Node) []string) []string {
+func common(nodes []apiservers.Member, of func(nodespec.Node) []string) []string {
 	all := slices.Clone(of(nodes[0].NodeConf))
 	for _, n := range nodes[1:] {
 		all = slices.DeleteFunc(all, func(text string) bool { return !slices.Contains(of(n.NodeConf), text) })
@@ -148,15 +150,15 @@ func (a *addition) joinControlPlanes(ctx context.Context, step status.Step) erro
 	for _, n := range a.Cfg.Nodes {
 		step.Detail(n.Name)
 		node := a.Nodes[n.Name]
-		if err := a.WaitBooted(ctx, node); err != nil {
+		if err := innode.WaitBooted(ctx, a.Provider, node); err != nil {
 			return err
 		}
-		err := a.PutFiles(ctx, node,
+		err := innode.PutFiles(ctx, a.Provider, node,
 			a.joins[n.Name], nodespec.File{Path: nodespec.JoinConf, Mode: 0o600, Data: a.shared.Admin}, nodespec.File{Path: nodespec.JoinTurn, Mode: 0o600})
 		if err != nil {
 			return err
 		}
-		if err := a.RunIn(ctx, node, "kluster-node", "await", "bootstrap"); err != nil {
+		if err := innode.Run(ctx, a.Provider, node, "kluster-node", "await", "bootstrap"); err != nil {
 			return fmt.Errorf("joining %s: %w", n.Name, err)
 		}
 	}
@@ -168,9 +170,9 @@ func (a *addition) waitReady(ctx context.Context, step status.Step) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return a.WaitNodes(ctx, step, a.expectReady) })
 	for _, n := range a.Cfg.Nodes {
-		group.Go(func() error { return a.WaitBooted(ctx, a.Nodes[n.Name]) })
+		group.Go(func() error { return innode.WaitBooted(ctx, a.Provider, a.Nodes[n.Name]) })
 		if a.controlPlanesAdded() {
-			group.Go(func() error { return a.WaitOwnAPI(ctx, a.Nodes[n.Name], nil) })
+			group.Go(func() error { return apiservers.WaitOwnAPI(ctx, a.Provider, a.Nodes[n.Name], nil) })
 		}
 	}
 	return group.Wait()
@@ -190,21 +192,21 @@ func (a *addition) announce(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return status.Skip("unchanged")
 	}
-	servers := cluster.APIServersOf(a.existing)
+	servers := apiservers.APIServersOf(a.existing)
 	for _, n := range a.Cfg.Nodes {
 		node := a.Nodes[n.Name]
 		node.Addrs = a.Addrs[n.Name]
-		servers = append(servers, cluster.APIServersOf([]cluster.Member{{Node: node}})...)
+		servers = append(servers, apiservers.APIServersOf([]apiservers.Member{{Node: node}})...)
 	}
-	machines, err := a.Existing(ctx, a.Cfg.Name) // includes the new nodes
+	machines, err := cluster.Existing(ctx, a.Provider, a.Cfg.Name) // includes the new nodes
 	if err != nil {
 		return err
 	}
-	all, err := a.Members(ctx, machines)
+	all, err := apiservers.Members(ctx, a.Provider, machines)
 	if err != nil {
 		return err
 	}
-	return a.SetAPIServers(ctx, all, cluster.Balancers(a.machines), servers)
+	return apiservers.Set(ctx, a.Provider, all, apiservers.Balancers(a.machines), servers)
 }
 
 // restoreAPIServers removes the new API servers from the nodes' proxies and the load balancer.
@@ -222,7 +224,7 @@ func (a *addition) record(ctx context.Context) error {
 		if n.Role == nodespec.RoleControlPlane {
 			marks = append(marks, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(a.ID + "\n")})
 		}
-		if err := a.PutFiles(ctx, a.Nodes[n.Name], marks...); err != nil {
+		if err := innode.PutFiles(ctx, a.Provider, a.Nodes[n.Name], marks...); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/pki"
@@ -67,12 +70,12 @@ func TestWorkersAreAdded(t *testing.T) {
 		if machine.Labels[nodespec.LabelCreation] != first.Labels[nodespec.LabelCreation] {
 			t.Error("what removes the cluster does not remove it")
 		}
-		nodeConf, err := g.env.NodeConf(t.Context(), machine)
+		nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, machine)
 		if err != nil || nodeConf.Name != want || nodeConf.Role != nodespec.RoleWorker || len(nodeConf.APIServers) != 1 {
 			t.Errorf("%+v, %v", nodeConf, err)
 		}
 	}
-	if infos, err := g.env.LiveNodes(t.Context(), "c"); err != nil || len(infos) != 4 || len(g.members) != 1 {
+	if infos, err := cluster.LiveNodes(t.Context(), g.env.Provider, "c"); err != nil || len(infos) != 4 || len(g.members) != 1 {
 		t.Errorf("%d machines, %v, members %v", len(infos), err, g.members)
 	}
 	if len(g.machinesNow(t)) != 4 {
@@ -114,7 +117,7 @@ func TestAWorkerLikeAControlPlaneThatWasSwapped(t *testing.T) {
 	with := nodespec.ImageRepository + ":other"
 	clustertest.Hold(t, g.Provider, with, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH})
 	const first = "c-control-plane-1"
-	nodeConf, err := g.env.NodeConf(t.Context(), g.machineOf(t, first))
+	nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, g.machineOf(t, first))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +166,7 @@ func TestControlPlanesAreAdded(t *testing.T) {
 		servers = append(servers, netip.AddrPortFrom(n.Addrs[0], 6443).String())
 	}
 	for _, n := range g.controlPlanes(t) {
-		nodeConf, err := g.env.NodeConf(t.Context(), n)
+		nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, n)
 		if diff := cmp.Diff(servers, nodeConf.APIServers); err != nil || diff != "" {
 			t.Errorf("%s: %v %s", n.Name, err, diff)
 		}
@@ -308,7 +311,7 @@ func TestAddThatWasKilled(t *testing.T) {
 	first := g.controlPlanes(t)[0]
 	n, err := g.CreateNode(t.Context(), provider.NodeSpec{
 		Name: "c-control-plane-2", Image: clustertest.Image, Addrs: []netip.Addr{first.Addrs[0].Next()}, Labels: map[string]string{
-			nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleControlPlane), nodespec.LabelNode: "c-control-plane-2", cluster.AddedLabel: "x",
+			nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleControlPlane), nodespec.LabelNode: "c-control-plane-2", clusterlock.AddedLabel: "x",
 		},
 	})
 	if err == nil {
@@ -397,10 +400,10 @@ func TestAddressesAreBelowThoseOfServices(t *testing.T) {
 		p := netip.MustParsePrefix(tt.subnet)
 		a := &addition{Batch: &provision.Batch{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
 		for i := range tt.nodes {
-			n := provider.Node{Name: fmt.Sprint(i), Addrs: []netip.Addr{cluster.NodeAddr(p, i)}}
-			a.machines, a.existing = append(a.machines, n), append(a.existing, cluster.Member{Node: n})
+			n := provider.Node{Name: fmt.Sprint(i), Addrs: []netip.Addr{addrplan.NodeAddr(p, i)}}
+			a.machines, a.existing = append(a.machines, n), append(a.existing, apiservers.Member{Node: n})
 		}
-		a.source.NodeConf.BalancerAddrs = cluster.BalancerAddrs([]netip.Prefix{p}, tt.nodes, netip.Addr{})
+		a.source.NodeConf.BalancerAddrs = addrplan.BalancerAddrs([]netip.Prefix{p}, tt.nodes, netip.Addr{})
 		got := a.freeAddrs()
 		if len(got) != tt.want {
 			t.Errorf("%s with %d nodes: %v", tt.subnet, tt.nodes, got)

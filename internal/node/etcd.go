@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -89,7 +90,7 @@ func (e etcd) request(ctx context.Context, at netip.Addr, path string, body, int
 	if body != nil {
 		limit = etcdPostTimeout
 	}
-	out, err := e.env.OutputOf(ctx, e.via, cluster.EtcdRequest(at, path, body, limit)...)
+	out, err := innode.Output(ctx, e.env.Provider, e.via, cluster.EtcdRequest(at, path, body, limit)...)
 	if err != nil {
 		return etcdError([]byte(out), err)
 	}

@@ -197,7 +197,7 @@ func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 	case line == "kluster-node await bootstrap":
 		return g.bootstrap(n)
 	case len(cmd.Args) > 2 && cmd.Args[1] == "api-servers":
-		nodeConf, err := g.env.NodeConf(ctx, n)
+		nodeConf, err := cluster.NodeConf(ctx, g.env.Provider, n)
 		if err != nil {
 			return 1
 		}
@@ -309,7 +309,7 @@ func (g *growing) state(t *testing.T) string {
 			backends, err := loadbalancer.Get("").Backends(config)
 			line += fmt.Sprint(backends, err)
 		} else {
-			nodeConf, err := g.env.NodeConf(t.Context(), n)
+			nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, n)
 			line += fmt.Sprint(" ", nodeConf.APIServers, err)
 		}
 		lines = append(lines, line)

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -26,7 +26,7 @@ func TestStopAgainstNodeAdd(t *testing.T) {
 				}
 				tried = true
 				before := lives(g.machinesNow(t))
-				for verb := range cluster.LifecycleWorks {
+				for verb := range clusterlock.LifecycleWorks {
 					_, err := lifecycle.Run(ctx, g.env, lifecycle.Options{Verb: lifecycle.Verb(verb), Cluster: "c", Nodes: []string{"c-control-plane-1"}, Force: true})
 					clustertest.RefusedBy(t, err, `nodes are being added to cluster "c" by process`)
 				}

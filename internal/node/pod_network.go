@@ -7,6 +7,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 )
 
 // mayNeedNetwork reports whether the pod network may be an add-on. If so, its images must be loaded
@@ -17,7 +18,7 @@ func (a *addition) mayNeedNetwork() bool { return addon.MayBeNetwork(a.source.No
 // images must come first, because the network's pods are the first to run on a new node.
 func (a *addition) loadNetwork(ctx context.Context, step status.Step) error {
 	for _, n := range a.Nodes {
-		if err := a.WaitBooted(ctx, n); err != nil {
+		if err := innode.WaitBooted(ctx, a.Provider, n); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
@@ -13,7 +14,7 @@ import (
 func (g *growing) madeFor(t *testing.T, cni string) {
 	t.Helper()
 	first := g.controlPlanes(t)[0]
-	nodeConf, err := g.env.NodeConf(t.Context(), first)
+	nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, first)
 	if err != nil {
 		t.Fatal(err)
 	}

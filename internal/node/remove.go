@@ -11,6 +11,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
@@ -44,8 +46,8 @@ type removal struct {
 	opt      RemoveOptions
 	name     string
 	machines []provider.Node
-	existing []cluster.Member
-	node     *cluster.Member // nil if its container is gone
+	existing []apiservers.Member
+	node     *apiservers.Member // nil if its container is gone
 	client   kubernetes.Interface
 
 	drainer   *drain.Node
@@ -79,14 +81,14 @@ func removePlan() []steps.Step[*removal] {
 // back, except for pod evictions. After that point, the removal runs to completion. If the process
 // is killed, calling Remove again finishes the removal.
 func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Removed, err error) {
-	machines, err := env.Existing(ctx, opt.Cluster)
+	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
 	if err := checkRemovable(machines, opt.Nodes); err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := env.Lock(ctx, cluster.RemoveWork, opt.Cluster, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.RemoveWork, opt.Cluster, machines)
 	if err != nil {
 		return nil, err
 	}
@@ -182,6 +184,6 @@ func (r *removal) role() string {
 func (r *removal) isRunning() bool { return r.node != nil && r.node.State == provider.StateRunning }
 
 // others returns the remaining nodes.
-func (r *removal) others() []cluster.Member {
-	return slices.DeleteFunc(slices.Clone(r.existing), func(n cluster.Member) bool { return n.Name == r.name })
+func (r *removal) others() []apiservers.Member {
+	return slices.DeleteFunc(slices.Clone(r.existing), func(n apiservers.Member) bool { return n.Name == r.name })
 }

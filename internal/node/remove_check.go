@@ -15,7 +15,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -27,7 +31,7 @@ func (r *removal) check(ctx context.Context, step status.Step) error {
 	}
 	if r.isControl || r.node == nil { // if the container is gone, the role is unknown: assume control plane
 		others := slices.DeleteFunc(slices.Clone(r.machines), func(n provider.Node) bool { return n.Name == r.name })
-		if err := cluster.Unpaused(r.opt.Cluster, others); err != nil {
+		if err := apiservers.Unpaused(r.opt.Cluster, others); err != nil {
 			return err
 		}
 	}
@@ -45,21 +49,21 @@ func (r *removal) check(ctx context.Context, step status.Step) error {
 
 // inspect looks up the node and the rest of the cluster.
 func (r *removal) inspect(ctx context.Context) (err error) {
-	if r.machines, err = r.env.Existing(ctx, r.opt.Cluster); err != nil {
+	if r.machines, err = cluster.Existing(ctx, r.env.Provider, r.opt.Cluster); err != nil {
 		return err
 	}
-	if r.existing, err = r.env.Members(ctx, r.machines); err != nil {
+	if r.existing, err = apiservers.Members(ctx, r.env.Provider, r.machines); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(r.existing, func(n cluster.Member) bool { return n.Name == r.name }); i >= 0 {
+	if i := slices.IndexFunc(r.existing, func(n apiservers.Member) bool { return n.Name == r.name }); i >= 0 {
 		r.node, r.isControl = &r.existing[i], cluster.IsControlPlane(r.existing[i].Node)
 	}
-	if r.client, _, err = r.env.ClientsOf(ctx, r.opt.Cluster); err != nil {
+	if r.client, _, err = apiaccess.Clients(ctx, r.env, r.opt.Cluster); err != nil {
 		return err
 	}
 	r.drainer = &drain.Node{
-		Env: r.env, Machine: provider.Node{Name: r.name}, Cluster: cluster.MachinesIn(r.existing), Client: r.client,
-		Force: r.opt.Force, Work: cluster.RemoveWork.Name,
+		Env: r.env, Machine: provider.Node{Name: r.name}, Cluster: apiservers.MachinesIn(r.existing), Client: r.client,
+		Force: r.opt.Force, Work: clusterlock.RemoveWork.Name,
 	}
 	if r.node != nil {
 		r.drainer.Machine = r.node.Node
@@ -73,7 +77,7 @@ func (r *removal) checkEtcd(ctx context.Context) error {
 	if r.node != nil && !r.isControl {
 		return nil
 	}
-	machines := cluster.MachinesIn(r.existing)
+	machines := apiservers.MachinesIn(r.existing)
 	e, err := findEtcd(ctx, r.env, machines, r.name)
 	if err != nil {
 		if external, e := r.externalEtcd(ctx); e != nil || external {
@@ -141,7 +145,7 @@ func (r *removal) checkQuorum(voters []etcdMember, healthy map[string]bool, own 
 func (r *removal) checkNodeExists(ctx context.Context) error {
 	_, err := r.drainer.Object(ctx)
 	if apierrors.IsNotFound(err) {
-		return &cluster.NotFoundError{Kind: "node", Name: r.name, Known: cluster.NodeNames(cluster.MachinesIn(r.existing))}
+		return &cluster.NotFoundError{Kind: "node", Name: r.name, Known: cluster.NodeNames(apiservers.MachinesIn(r.existing))}
 	}
 	return err
 }
@@ -156,7 +160,7 @@ func (r *removal) checkData(ctx context.Context) error {
 
 // checkVolumes returns drain.ErrWouldBeLost if any PersistentVolumes are stored on a node.
 func checkVolumes(ctx context.Context, client kubernetes.Interface, node string) error {
-	list, err := cluster.Fetch(ctx, "listing volumes", func(ctx context.Context) (*corev1.PersistentVolumeList, error) {
+	list, err := apicall.Fetch(ctx, "listing volumes", func(ctx context.Context) (*corev1.PersistentVolumeList, error) {
 		return client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	})
 	if err != nil {

@@ -13,18 +13,22 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // cordon cordons the node, unless it has no Node object.
 func (r *removal) cordon(ctx context.Context) error {
-	return cluster.Ignore(r.drainer.Cordon(ctx), apierrors.IsNotFound)
+	return apicall.Ignore(r.drainer.Cordon(ctx), apierrors.IsNotFound)
 }
 
 func (r *removal) uncordon(ctx context.Context) error {
-	return cluster.Ignore(r.drainer.Uncordon(ctx), apierrors.IsNotFound)
+	return apicall.Ignore(r.drainer.Uncordon(ctx), apierrors.IsNotFound)
 }
 
 func (r *removal) drain(ctx context.Context, step status.Step) error {
@@ -43,7 +47,7 @@ func (r *removal) leaveAPI(ctx context.Context) error {
 	if !r.isControl {
 		return status.Skip("not needed for workers")
 	}
-	return r.env.SetAPIServers(ctx, r.others(), cluster.Balancers(r.machines), cluster.APIServersOf(r.others()))
+	return apiservers.Set(ctx, r.env.Provider, r.others(), apiservers.Balancers(r.machines), apiservers.APIServersOf(r.others()))
 }
 
 func (r *removal) returnToAPI(ctx context.Context) error {
@@ -66,8 +70,8 @@ func (r *removal) stopServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return status.Skip("the node is not running")
 	}
-	_ = r.env.MarkChanging(ctx, r.node.Node, cluster.RemoveWork.Name) // ignore errors: a full disk must not block the removal
-	err := r.env.RunIn(ctx, r.node.Node, "systemctl", "stop", "kubelet")
+	_ = clusterlock.MarkChanging(ctx, r.env.Provider, r.node.Node, clusterlock.RemoveWork.Name) // ignore errors: a full disk must not block the removal
+	err := innode.Run(ctx, r.env.Provider, r.node.Node, "systemctl", "stop", "kubelet")
 	if err == nil && r.isControl {
 		err = r.stopAPIServer(ctx)
 	}
@@ -79,17 +83,17 @@ func (r *removal) stopServices(ctx context.Context) error {
 }
 
 func (r *removal) stopAPIServer(ctx context.Context) error {
-	runtime, err := r.env.RuntimeOf(ctx, r.node.Node)
+	runtime, err := cluster.RuntimeOf(ctx, r.env.Provider, r.node.Node)
 	if err != nil || runtime.InKubelet() { // a runtime built into the kubelet has stopped with it
 		return err
 	}
 	crictl := func(args ...string) []string { return slices.Concat(runtime.Debug, args) }
-	ids, err := r.env.OutputOf(ctx, r.node.Node, crictl("ps", "--quiet", "--name", "^kube-apiserver$")...)
+	ids, err := innode.Output(ctx, r.env.Provider, r.node.Node, crictl("ps", "--quiet", "--name", "^kube-apiserver$")...)
 	if err != nil {
 		return err
 	}
 	for id := range strings.FieldsSeq(ids) {
-		if err := r.env.RunIn(ctx, r.node.Node, crictl("stop", "--timeout", apiServerGrace, id)...); err != nil {
+		if err := innode.Run(ctx, r.env.Provider, r.node.Node, crictl("stop", "--timeout", apiServerGrace, id)...); err != nil {
 			return err
 		}
 	}
@@ -100,7 +104,7 @@ func (r *removal) startServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return nil
 	}
-	return errors.Join(r.env.RunIn(ctx, r.node.Node, "systemctl", "start", "kubelet"), r.env.MarkChanging(ctx, r.node.Node, ""))
+	return errors.Join(innode.Run(ctx, r.env.Provider, r.node.Node, "systemctl", "start", "kubelet"), clusterlock.MarkChanging(ctx, r.env.Provider, r.node.Node, ""))
 }
 
 // leaveEtcd removes the node's etcd member. Once started, it ignores cancellation, because the
@@ -159,8 +163,8 @@ func (r *removal) removeMachine(ctx context.Context) error {
 func (r *removal) sweep(ctx context.Context) error {
 	var errs []error
 	if r.isControl {
-		for _, lb := range cluster.Balancers(r.machines) {
-			errs = append(errs, r.env.SettleBalancer(ctx, lb, "cut"))
+		for _, lb := range apiservers.Balancers(r.machines) {
+			errs = append(errs, apiservers.SettleBalancer(ctx, r.env.Provider, lb, "cut"))
 		}
 	}
 	bounded, cancel := context.WithTimeout(ctx, sweepTime)
@@ -175,8 +179,8 @@ func (r *removal) sweep(ctx context.Context) error {
 
 // deleteNodeObject deletes a Node object if it exists.
 func deleteNodeObject(ctx context.Context, client kubernetes.Interface, name string) error {
-	return cluster.Persist(ctx, "deleting Node object "+name, func(ctx context.Context) error {
-		return cluster.Ignore(client.CoreV1().Nodes().Delete(ctx, name, metav1.DeleteOptions{}), apierrors.IsNotFound)
+	return apicall.Persist(ctx, "deleting Node object "+name, func(ctx context.Context) error {
+		return apicall.Ignore(client.CoreV1().Nodes().Delete(ctx, name, metav1.DeleteOptions{}), apierrors.IsNotFound)
 	})
 }
 
@@ -188,11 +192,11 @@ func deletePodsOf(ctx context.Context, client kubernetes.Interface, name string)
 		return err
 	}
 	for _, p := range pods {
-		err := cluster.Persist(ctx, "deleting pod "+drain.PodName(p), func(ctx context.Context) error {
+		err := apicall.Persist(ctx, "deleting pod "+drain.PodName(p), func(ctx context.Context) error {
 			err := client.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, metav1.DeleteOptions{
 				GracePeriodSeconds: new(int64(0)), Preconditions: metav1.NewUIDPreconditions(string(p.UID)),
 			})
-			return cluster.Ignore(err, drain.IsGone)
+			return apicall.Ignore(err, drain.IsGone)
 		})
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -28,9 +29,9 @@ func evenNote(name string, controlPlanes int) string {
 // syncAPIServers points the nodes' API proxies and the load balancer at the control planes in the
 // given list.
 func syncAPIServers(ctx context.Context, env *cluster.Env, machines []provider.Node) error {
-	members, err := env.Members(ctx, machines)
+	members, err := apiservers.Members(ctx, env.Provider, machines)
 	if err != nil {
 		return err
 	}
-	return env.SetAPIServers(ctx, members, cluster.Balancers(machines), cluster.APIServersOf(members))
+	return apiservers.Set(ctx, env.Provider, members, apiservers.Balancers(machines), apiservers.APIServersOf(members))
 }

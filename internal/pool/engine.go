@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/checkpoint"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
@@ -53,7 +54,7 @@ type engine struct {
 }
 
 func (e *engine) creations(ctx context.Context, name string) ([]string, error) {
-	return e.env.ValuesOf(ctx, provider.Selector{nodespec.LabelCluster: name}, nodespec.LabelCreation)
+	return cluster.ValuesOf(ctx, e.env.Provider, provider.Selector{nodespec.LabelCluster: name}, nodespec.LabelCreation)
 }
 
 func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creation string, timeout time.Duration) error {
@@ -68,7 +69,7 @@ func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error
 		Volumes: !opt.clean || len(opt.images) > 0,
 		Load:    prepare.ImageSources(opt.images),
 		AwaitLoad: func(ctx context.Context, step status.Step) error {
-			machines, err := e.env.Machines(ctx, name)
+			machines, err := cluster.Machines(ctx, e.env.Provider, name)
 			if err != nil {
 				return err
 			}
@@ -96,7 +97,7 @@ func (e *engine) kubeconfig(ctx context.Context, name string, known []byte) ([]b
 	if known != nil && access.Machine == "" && e.env.HostCluster() == nil {
 		return known, nil
 	}
-	return e.env.Kubeconfig(ctx, name, false)
+	return apiaccess.Kubeconfig(ctx, e.env, name, false)
 }
 
 func (e *engine) canPause() bool { return provider.Lacks(e.env.Provider.Abilities().Pauser) == nil }

@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
@@ -24,7 +25,7 @@ type LeaseOptions struct {
 	// Size is the maximum number of clusters in the pool, or 0 for DefaultSize.
 	Size int
 	// Holder is the process whose exit ends the lease. It defaults to this process.
-	Holder cluster.Creator
+	Holder clusterlock.Creator
 	// Wait is the timeout for creating or resetting a cluster, not for waiting until one is free.
 	Wait time.Duration
 }

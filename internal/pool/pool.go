@@ -15,6 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 )
 
 const (
@@ -37,7 +38,7 @@ type Pools struct {
 
 // Open returns the pools of env. It does not create any files.
 func Open(ctx context.Context, env *cluster.Env) (*Pools, error) {
-	self, err := cluster.ThisProcess()
+	self, err := clusterlock.ThisProcess()
 	if err != nil {
 		return nil, err
 	}

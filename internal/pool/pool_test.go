@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
@@ -174,7 +174,7 @@ func TestHolders(t *testing.T) {
 	rebooted, elsewhere := self, dead
 	rebooted.Boot, elsewhere.PIDNamespace = "earlier", "other"
 	for name, test := range map[string]struct {
-		holder cluster.Creator
+		holder clusterlock.Creator
 		want   string
 	}{
 		"alive":                 {self, "create " + second},

@@ -9,6 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 )
 
 // Release returns the cluster to its pool, even if ctx is canceled. It does nothing if the lease has
@@ -29,7 +30,7 @@ func (l *Lease) ReleaseFailed(ctx context.Context) error {
 type ReleaseOptions struct {
 	// Names are the clusters to release. If empty, all of Holder's leases are released.
 	Names  []string
-	Holder cluster.Creator
+	Holder clusterlock.Creator
 	// Force releases the named clusters even if another process leased them.
 	Force bool
 	// Failed saves the evidence of each lease that has a directory for it.

@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 )
 
 const (
@@ -62,13 +63,13 @@ type record struct {
 
 func (r record) free() bool { return r.Holder == "" }
 
-func (r record) holder() cluster.Creator {
-	c, _ := cluster.ParseCreator(r.Holder) // an unparsable holder is treated as a dead process
+func (r record) holder() clusterlock.Creator {
+	c, _ := clusterlock.ParseCreator(r.Holder) // an unparsable holder is treated as a dead process
 	return c
 }
 
 // heldBy returns a copy of r that is reserved for the given process, with a new reservation ID.
-func (r record) heldBy(holder cluster.Creator, state State) record {
+func (r record) heldBy(holder clusterlock.Creator, state State) record {
 	r.Holder, r.Claim, r.State = holder.String(), rand.Text(), state
 	return r
 }
@@ -85,7 +86,7 @@ func (r record) freed(state State) record {
 // store is the directory with each pooled cluster's lease record and kubeconfig.
 type store struct {
 	dir  string
-	self cluster.Creator
+	self clusterlock.Creator
 }
 
 func (s store) file(name string) string { return filepath.Join(s.dir, name+recordSuffix) }
@@ -189,7 +190,7 @@ func (s store) read(name string) (r record, err error) {
 
 // alive reports whether a process is running. A process in another PID namespace cannot be checked,
 // so it is assumed to be running.
-func (s store) alive(holder cluster.Creator) bool {
+func (s store) alive(holder clusterlock.Creator) bool {
 	if holder.Boot != s.self.Boot {
 		return false
 	}

@@ -16,7 +16,7 @@ import (
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 const (
@@ -88,7 +88,7 @@ func (r *run) customState(ctx context.Context, o object, kind customKind, status
 	if kind.namespaced {
 		namespace = cmp.Or(o.GetNamespace(), metav1.NamespaceDefault)
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
 	live, err := r.Dynamic.Resource(kind.resource).Namespace(namespace).Get(ctx, o.GetName(), metav1.GetOptions{})
 	if apierrors.IsNotFound(err) { // its operator has consumed it

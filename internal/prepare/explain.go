@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 const (
@@ -72,7 +72,7 @@ func (r *run) podsOf(ctx context.Context, o *unstructured.Unstructured) (lines [
 	if list, err := r.Client.CoreV1().Pods(o.GetNamespace()).List(ctx, selected); err == nil {
 		for _, pod := range list.Items {
 			related.Insert(pod.UID)
-			lines = append(lines, "pod "+pod.Name+": "+cluster.PodState(&pod))
+			lines = append(lines, "pod "+pod.Name+": "+apicall.PodState(&pod))
 		}
 	}
 	return lines, related

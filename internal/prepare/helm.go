@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // helmExitTime is how long an interrupted Helm may take to record the release as failed.
@@ -96,7 +97,7 @@ func isPlainLoopbackRegistry(ctx context.Context, chart string) bool {
 	if ref.Hostname() != "localhost" && !addr.IsLoopback() {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
 	conn, err := new(tls.Dialer).DialContext(ctx, "tcp", ref.Host)
 	if err == nil {

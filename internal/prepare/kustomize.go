@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -190,7 +191,7 @@ func (r *run) kustomizeInNode(ctx context.Context, m manifest) ([]object, error)
 		}
 		files = append(files, nodespec.File{Path: nodePath(file), Mode: 0o600, Data: data})
 	}
-	archive, err := cluster.TarOf(files, time.Unix(0, 0))
+	archive, err := innode.TarOf(files, time.Unix(0, 0))
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +201,7 @@ func (r *run) kustomizeInNode(ctx context.Context, m manifest) ([]object, error)
 	}
 	var out bytes.Buffer
 	cmd := provider.Command{Args: args, Stdin: archive, Stdout: &out}
-	if err := r.env.RunScript(ctx, r.controlPlane().ID, kustomizeScript, cmd); err != nil {
+	if err := innode.Script(ctx, r.env.Provider, r.controlPlane().ID, kustomizeScript, cmd); err != nil {
 		return nil, err
 	}
 	return parseObjects(out.Bytes(), m.kustomization)

@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 const (
@@ -121,9 +121,9 @@ func (r *run) stateOf(ctx context.Context, o object) state {
 	if kind.namespaced {
 		namespace = cmp.Or(o.GetNamespace(), metav1.NamespaceDefault)
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
-	live, err := r.Dynamic.Resource(cluster.ResourceOf(o.GroupVersionKind())).Namespace(namespace).Get(ctx, o.GetName(), metav1.GetOptions{})
+	live, err := r.Dynamic.Resource(apicall.ResourceOf(o.GroupVersionKind())).Namespace(namespace).Get(ctx, o.GetName(), metav1.GetOptions{})
 	if o.groupKind() == jobKind && apierrors.IsNotFound(err) {
 		return r.stateOfDeletedJob(o, namespace)
 	}

@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/addrplan"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -44,10 +46,10 @@ const (
 // EnsureRegistry starts or reuses a registry for conformance test images, and configures it as a
 // mirror on the nodes. Some tests pull their image even if it is preloaded. If the cluster's
 // Kubernetes version has no such tests, EnsureRegistry does nothing.
-func EnsureRegistry(ctx context.Context, env *cluster.Env, cluster string) (err error) {
+func EnsureRegistry(ctx context.Context, env *cluster.Env, clusterName string) (err error) {
 	step := env.Reporter.Step("Starting the test image registry", 0)
 	defer func() { step.End(err) }()
-	nodes, f, err := env.MachinesOf(ctx, cluster)
+	nodes, f, err := cluster.MachinesOf(ctx, env.Provider, clusterName)
 	if err != nil {
 		return err
 	}
@@ -64,9 +66,9 @@ func EnsureRegistry(ctx context.Context, env *cluster.Env, cluster string) (err 
 	if err != nil {
 		return err
 	}
-	r := registry{env: env, cluster: cluster, nodes: nodes, facts: f, images: images}
+	r := registry{env: env, cluster: clusterName, nodes: nodes, facts: f, images: images}
 	if err := r.ensure(ctx); err != nil {
-		return fmt.Errorf("starting the registry for cluster %q: %w", cluster, err)
+		return fmt.Errorf("starting the registry for cluster %q: %w", clusterName, err)
 	}
 	return r.mirror(ctx)
 }
@@ -154,7 +156,7 @@ func (r *registry) fill(ctx context.Context, n provider.Node) error {
 	if err := r.env.Provider.CopyTo(ctx, n.ID, ImagesDir, stream); err != nil {
 		return err
 	}
-	if err := r.env.PutFiles(ctx, n, nodespec.File{Path: filledFile, Mode: 0o644}); err != nil {
+	if err := innode.PutFiles(ctx, r.env.Provider, n, nodespec.File{Path: filledFile, Mode: 0o644}); err != nil {
 		return err
 	}
 	return r.awaitReady(ctx, n)
@@ -214,8 +216,8 @@ func (r *registry) checkRunning(ctx context.Context, n provider.Node) error {
 func (r *registry) addrs() []netip.Addr {
 	var addrs []netip.Addr
 	for _, p := range r.facts.Subnets {
-		addr := cluster.BalancerRange(p).Addr().Prev()
-		if slices.ContainsFunc(r.nodes, func(n provider.Node) bool { return slices.Contains(n.Addrs, addr) }) || addr == cluster.NodeAddr(p, -1) {
+		addr := addrplan.BalancerRange(p).Addr().Prev()
+		if slices.ContainsFunc(r.nodes, func(n provider.Node) bool { return slices.Contains(n.Addrs, addr) }) || addr == addrplan.NodeAddr(p, -1) {
 			return nil
 		}
 		addrs = append(addrs, addr)

@@ -30,7 +30,7 @@ func withRegistry(t *testing.T, digest string) (*providertest.Provider, *registr
 func registryOn(t *testing.T, p *providertest.Provider, digest string) *registry {
 	t.Helper()
 	env := clustertest.Env(t, p)
-	nodes, f, err := env.MachinesOf(t.Context(), "c")
+	nodes, f, err := cluster.MachinesOf(t.Context(), env.Provider, "c")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,9 +12,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/logs/redact"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -71,7 +72,7 @@ func SecretFiles(auths map[string]Auth) ([]nodespec.File, error) {
 // cluster. If registries is empty, it refreshes the credentials that the nodes already have. It
 // returns the updated registries. Kubelets pick up the change within five minutes.
 func SetCredentials(ctx context.Context, env *cluster.Env, name string, registries []string) ([]string, error) {
-	nodes, err := env.Existing(ctx, name)
+	nodes, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +102,7 @@ func SetCredentials(ctx context.Context, env *cluster.Env, name string, registri
 		auths[key] = encode.JSON(auth)
 	}
 	return registries, eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		return env.PutFiles(ctx, n, had[n.Name].with(auths))
+		return innode.PutFiles(ctx, env.Provider, n, had[n.Name].with(auths))
 	})
 }
 
@@ -114,7 +115,7 @@ type secretsFile struct {
 func nodeSecrets(ctx context.Context, env *cluster.Env, nodes []provider.Node) (map[string]secretsFile, error) {
 	all := map[string]secretsFile{}
 	for _, n := range nodes {
-		text, err := env.ReadFile(ctx, n.ID, cluster.PullSecrets)
+		text, err := innode.ReadFile(ctx, env.Provider, n.ID, cluster.PullSecrets)
 		if errors.Is(err, provider.ErrNotFound) {
 			continue
 		}
@@ -162,7 +163,7 @@ func HideSecrets(ctx context.Context, env *cluster.Env, nodes []provider.Node) {
 	defer cancel()
 	_ = eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
 		var found DockerConfig
-		text, err := env.ReadFile(ctx, n.ID, cluster.PullSecrets)
+		text, err := innode.ReadFile(ctx, env.Provider, n.ID, cluster.PullSecrets)
 		if err != nil || json.Unmarshal(text, &found) != nil {
 			return nil //nolint:nilerr // a user-written file may have any format
 		}

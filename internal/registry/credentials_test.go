@@ -9,9 +9,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/logs/redact"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -68,7 +69,7 @@ func TestUsersOwnSecretsStay(t *testing.T) {
 	p.Auth = map[string]provider.Credentials{"r.example": {Username: "me", Password: "new"}}
 	lay := func(text string) {
 		t.Helper()
-		archive, err := cluster.TarOf([]nodespec.File{{Path: cluster.PullSecrets, Mode: 0o600, Data: []byte(text)}}, time.Now())
+		archive, err := innode.TarOf([]nodespec.File{{Path: cluster.PullSecrets, Mode: 0o600, Data: []byte(text)}}, time.Now())
 		if err == nil {
 			err = p.CopyTo(t.Context(), "c-worker-1", "/", archive)
 		}
@@ -97,14 +98,14 @@ func TestSecretsOfNodesAreHidden(t *testing.T) {
 	p := clustertest.EngineWith(t, "var/lib/kubelet/none")
 	clustertest.Running(t, p, "c")
 	env := clustertest.Env(t, p)
-	nodes, err := env.Machines(t.Context(), "c")
+	nodes, err := cluster.Machines(t.Context(), env.Provider, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
 	file := nodespec.File{Path: cluster.PullSecrets, Mode: 0o600, Data: []byte(`{"auths":{"r.example":{"auth":"bWU6b25seS1pbi10aGUtbm9kZQ=="},"o.example":{"password":"other-form"}}}`)}
 	for i, text := range [][]byte{file.Data, []byte("{")} {
 		file.Data = text
-		archive, err := cluster.TarOf([]nodespec.File{file}, time.Now())
+		archive, err := innode.TarOf([]nodespec.File{file}, time.Now())
 		if err == nil {
 			err = p.CopyTo(t.Context(), nodes[i].ID, "/", archive)
 		}

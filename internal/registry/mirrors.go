@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -20,7 +21,7 @@ func SetMirrors(ctx context.Context, env *cluster.Env, nodes []provider.Node, so
 		return err
 	}
 	return eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		if err := env.PutFiles(ctx, n, file); err != nil || n.State != provider.StateRunning {
+		if err := innode.PutFiles(ctx, env.Provider, n, file); err != nil || n.State != provider.StateRunning {
 			return err // a stopped node applies the file when it boots
 		}
 		err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{nodespec.NodeBinary, "mirrors"}})

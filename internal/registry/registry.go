@@ -19,9 +19,13 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/registry/registryserver"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -69,11 +73,11 @@ func Delete(ctx context.Context, env *cluster.Env, names []string, force bool) (
 
 // Connect connects an existing cluster to the named registries and returns their names. An empty
 // list selects all registries. The change applies to later pulls.
-func Connect(ctx context.Context, env *cluster.Env, cluster string, names []string) ([]string, error) {
+func Connect(ctx context.Context, env *cluster.Env, clusterName string, names []string) ([]string, error) {
 	if err := provider.Lacks(env.Provider.Abilities().Connector); err != nil {
 		return nil, err
 	}
-	nodes, err := env.Existing(ctx, cluster)
+	nodes, err := cluster.Existing(ctx, env.Provider, clusterName)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +88,7 @@ func Connect(ctx context.Context, env *cluster.Env, cluster string, names []stri
 	if len(infos) == 0 {
 		return nil, failure.New("no registries found", failure.Hint("create one: kluster registry create"), failure.Exit(failure.CodeUsage))
 	}
-	return forEach(ctx, env, cluster, nodes, infos, "connecting %s to cluster %q: %w", connectRegistry)
+	return forEach(ctx, env, clusterName, nodes, infos, "connecting %s to cluster %q: %w", connectRegistry)
 }
 
 // forEach runs the callback for each registry and then updates the nodes' mirrors. It returns the
@@ -94,7 +98,7 @@ func forEach(
 	failed string, do func(context.Context, *cluster.Env, string, registryserver.Spec, []provider.Node) error,
 ) (done []string, err error) {
 	if slices.ContainsFunc(infos, func(i registryserver.Info) bool { return !i.Spec.IsCache() }) { // the local registry needs the API server for its ConfigMap
-		if err := env.CheckState(ctx, name, []cluster.State{cluster.Degraded, cluster.Creating, cluster.Incomplete, cluster.Locked}); err != nil {
+		if err := clusterstate.Check(ctx, env.Provider, name, []clusterstate.State{clusterstate.Degraded, clusterstate.Creating, clusterstate.Incomplete, clusterstate.Locked}); err != nil {
 			return nil, err
 		}
 	}
@@ -122,7 +126,7 @@ func connectRegistry(ctx context.Context, env *cluster.Env, name string, s regis
 	if err := openRegistrySockets(ctx, env, s, nodes); err != nil {
 		return err
 	}
-	_, client, err := env.ClientsOf(ctx, name)
+	_, client, err := apiaccess.Clients(ctx, env, name)
 	if err != nil {
 		return err
 	}
@@ -130,13 +134,13 @@ func connectRegistry(ctx context.Context, env *cluster.Env, name string, s regis
 	if err != nil {
 		return err
 	}
-	return cluster.ApplyObject(ctx, client, hosting)
+	return apicall.ApplyObject(ctx, client, hosting)
 }
 
 // Disconnect disconnects a cluster from the named registries and returns their names. An empty list
 // selects all registries. The registries keep running.
-func Disconnect(ctx context.Context, env *cluster.Env, cluster string, names []string) ([]string, error) {
-	nodes, err := env.Existing(ctx, cluster)
+func Disconnect(ctx context.Context, env *cluster.Env, clusterName string, names []string) ([]string, error) {
+	nodes, err := cluster.Existing(ctx, env.Provider, clusterName)
 	if err != nil {
 		return nil, err
 	}
@@ -144,11 +148,11 @@ func Disconnect(ctx context.Context, env *cluster.Env, cluster string, names []s
 	if err != nil {
 		return nil, err
 	}
-	infos = slices.DeleteFunc(infos, func(i registryserver.Info) bool { return !slices.Contains(i.Clusters, cluster) })
+	infos = slices.DeleteFunc(infos, func(i registryserver.Info) bool { return !slices.Contains(i.Clusters, clusterName) })
 	if len(infos) == 0 {
-		return nil, failure.New(fmt.Sprintf("cluster %q is not connected to any of these registries", cluster), failure.Hint("list the registries and their clusters: kluster registry list"), failure.Exit(failure.CodeUsage))
+		return nil, failure.New(fmt.Sprintf("cluster %q is not connected to any of these registries", clusterName), failure.Hint("list the registries and their clusters: kluster registry list"), failure.Exit(failure.CodeUsage))
 	}
-	return forEach(ctx, env, cluster, nodes, infos, "disconnecting %s from cluster %q: %w", disconnectRegistry)
+	return forEach(ctx, env, clusterName, nodes, infos, "disconnecting %s from cluster %q: %w", disconnectRegistry)
 }
 
 // disconnectRegistry undoes connectRegistry. It detaches the registry from the cluster's network
@@ -169,12 +173,12 @@ func disconnectRegistry(ctx context.Context, env *cluster.Env, name string, s re
 }
 
 func deleteHostingConfigMap(ctx context.Context, env *cluster.Env, name string) error {
-	_, client, err := env.ClientsOf(ctx, name)
+	_, client, err := apiaccess.Clients(ctx, env, name)
 	if err != nil {
 		return err
 	}
-	err = client.Resource(cluster.ConfigMaps).Namespace(hostingNamespace).Delete(ctx, hostingName, metav1.DeleteOptions{})
-	return cluster.Ignore(err, apierrors.IsNotFound)
+	err = client.Resource(apicall.ConfigMaps).Namespace(hostingNamespace).Delete(ctx, hostingName, metav1.DeleteOptions{})
+	return apicall.Ignore(err, apierrors.IsNotFound)
 }
 
 // closeRegistrySockets removes the local registry's localhost port from each node. It fails if a
@@ -206,7 +210,7 @@ func inNode(ctx context.Context, env *cluster.Env, n provider.Node, commands ...
 func openRegistrySockets(ctx context.Context, env *cluster.Env, s registryserver.Spec, nodes []provider.Node) error {
 	files := Files(&clusterconfig.LocalRegistry{HostPort: s.HostPort})
 	return eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		if err := env.PutFiles(ctx, n, files...); err != nil || n.State != provider.StateRunning {
+		if err := innode.PutFiles(ctx, env.Provider, n, files...); err != nil || n.State != provider.StateRunning {
 			return err
 		}
 		return inNode(ctx, env, n, []string{"systemctl", "daemon-reload"}, []string{"systemctl", "start", registrySocket(s)})

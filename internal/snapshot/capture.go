@@ -10,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
@@ -25,7 +26,7 @@ func (s *saver) capture(ctx context.Context, step status.Step) (err error) {
 	}
 	s.content.Created = time.Now().UTC().Truncate(time.Second)
 	s.volumes, err = localvolume.Capture{
-		Nodes:       cluster.MachinesIn(s.running),
+		Nodes:       apiservers.MachinesIn(s.running),
 		Freeze:      s.opt.Volumes,
 		IsHostMount: s.isHostMount,
 		CopyEtcd:    func(ctx context.Context) error { return s.copyEtcd(ctx, member) },
@@ -38,7 +39,7 @@ func (s *saver) capture(ctx context.Context, step status.Step) (err error) {
 }
 
 // findEtcdMember returns a control plane whose etcd member has quorum.
-func (s *saver) findEtcdMember(ctx context.Context) (n cluster.Member, err error) {
+func (s *saver) findEtcdMember(ctx context.Context) (n apiservers.Member, err error) {
 	for _, n := range s.running {
 		if !cluster.IsControlPlane(n.Node) {
 			break
@@ -54,12 +55,12 @@ func (s *saver) findEtcdMember(ctx context.Context) (n cluster.Member, err error
 }
 
 // syncMember uses a linearizable read to wait until the member has applied every acknowledged write.
-func (s *saver) syncMember(ctx context.Context, n cluster.Member) error {
+func (s *saver) syncMember(ctx context.Context, n apiservers.Member) error {
 	read := cluster.EtcdRequest(n.Addrs[0], "/v3/kv/range", map[string][]byte{"key": []byte("health")}, time.Minute)
 	return s.Provider.Exec(ctx, n.ID, provider.Command{Args: read})
 }
 
-func (s *saver) copyEtcd(ctx context.Context, n cluster.Member) (err error) {
+func (s *saver) copyEtcd(ctx context.Context, n apiservers.Member) (err error) {
 	if err := s.syncMember(ctx, n); err != nil && !s.opt.Broken { // include the writes that pods made before they were frozen
 		return err
 	}
@@ -68,7 +69,7 @@ func (s *saver) copyEtcd(ctx context.Context, n cluster.Member) (err error) {
 }
 
 // ReadEtcd returns a snapshot of the etcd member on a control plane.
-func ReadEtcd(ctx context.Context, env *cluster.Env, n cluster.Member) (db []byte, err error) {
+func ReadEtcd(ctx context.Context, env *cluster.Env, n apiservers.Member) (db []byte, err error) {
 	request := cluster.EtcdRequest(n.Addrs[0], "/v3/maintenance/snapshot", struct{}{}, etcdCopyTimeout)
 	err = snapshotfmt.Pipe(func(w io.Writer) error {
 		return env.Provider.Exec(ctx, n.ID, provider.Command{Args: request, Stdout: w})

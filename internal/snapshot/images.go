@@ -14,6 +14,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -25,7 +27,7 @@ import (
 // imageOnNode is a container image together with a node that has it.
 type imageOnNode struct {
 	imagestream.Listed
-	node    cluster.Member
+	node    apiservers.Member
 	runtime cri.Runtime
 }
 
@@ -54,7 +56,7 @@ func (s *saver) saveImages(ctx context.Context, step status.Step) error {
 }
 
 // addedImages lists a node's container images, omitting the tags that came with the node image.
-func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]imageOnNode, error) {
+func (s *saver) addedImages(ctx context.Context, n apiservers.Member) ([]imageOnNode, error) {
 	runtime, err := cri.Get(n.NodeConf.Runtime)
 	if err != nil {
 		return nil, err
@@ -85,17 +87,17 @@ func (s *saver) addedImages(ctx context.Context, n cluster.Member) ([]imageOnNod
 // preloadedOn returns a function that reports whether an image was preloaded on n, and so need not
 // be saved. It compares image IDs where possible, because the user may have reused a preloaded tag
 // for a different image.
-func (s *saver) preloadedOn(ctx context.Context, n cluster.Member, runtime cri.Runtime) (func(tag, id string) bool, error) {
+func (s *saver) preloadedOn(ctx context.Context, n apiservers.Member, runtime cri.Runtime) (func(tag, id string) bool, error) {
 	manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
 	if err != nil {
 		return nil, err
 	}
-	loaded, err := s.InstalledManifest(ctx, n.Node)
+	loaded, err := cluster.InstalledManifest(ctx, s.Provider, n.Node)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return nil, err
 	}
 	var ids strings.Builder
-	err = s.RunScript(ctx, n.ID, runtime.ReadScript()+`[ ! -d "$image_store" ] || preloaded`, provider.Command{Stdout: &ids})
+	err = innode.Script(ctx, s.Provider, n.ID, runtime.ReadScript()+`[ ! -d "$image_store" ] || preloaded`, provider.Command{Stdout: &ids})
 	return func(tag, id string) bool {
 		named := func(r nodespec.ImageRecord) bool { return r.Ref == tag }
 		if slices.ContainsFunc(manifest.Images, named) && ids.Len() > 0 {

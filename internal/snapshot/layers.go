@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -31,7 +32,7 @@ import (
 func (s *saver) saveImage(ctx context.Context, img imageOnNode, known map[string]snapshotfmt.Layer) (saved snapshotfmt.Image, err error) {
 	var text bytes.Buffer
 	request := provider.Command{Args: []string{digest.Digest(img.ID).Encoded()}, Stdout: &text}
-	if err := s.RunScript(ctx, img.node.ID, img.runtime.ReadScript()+`config "$1"`, request); err != nil {
+	if err := innode.Script(ctx, s.Provider, img.node.ID, img.runtime.ReadScript()+`config "$1"`, request); err != nil {
 		return saved, err
 	}
 	var fields map[string]json.RawMessage
@@ -61,7 +62,7 @@ func (s *saver) saveImage(ctx context.Context, img imageOnNode, known map[string
 func (s *saver) saveLayer(ctx context.Context, img imageOnNode, chain string, diffIDs []string) (snapshotfmt.Layer, error) {
 	script := img.runtime.ReadScript() + `dir=$(layer "$@"); ` + localvolume.TarCommand + ` -C "${dir:?}" .`
 	pack := func(w io.Writer) error {
-		return s.RunScript(ctx, img.node.ID, script, provider.Command{Args: append([]string{digest.Digest(chain).Encoded()}, diffIDs...), Stdout: w})
+		return innode.Script(ctx, s.Provider, img.node.ID, script, provider.Command{Args: append([]string{digest.Digest(chain).Encoded()}, diffIDs...), Stdout: w})
 	}
 	sum := digest.Canonical.Digester()
 	blob, err := s.draft.Add(func(w io.Writer) error {

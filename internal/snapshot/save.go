@@ -15,6 +15,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -44,7 +47,7 @@ type saver struct {
 	setup   snapshotfmt.Setup
 	facts   cluster.Facts
 	// members lists all nodes, control planes first. running is the subset that is running.
-	members, running []cluster.Member
+	members, running []apiservers.Member
 
 	store *store // nil unless saving to the container engine
 	put   func(context.Context, *snapshotfmt.Snapshot) (added int64, err error)
@@ -85,14 +88,14 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 		quiet.Reporter = status.Discard
 		env = &quiet
 	}
-	machines, err := env.Existing(ctx, opt.Cluster)
+	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	if made, err := env.IsMade(ctx, machines); !made {
+	if made, err := clusterstate.IsMade(ctx, env.Provider, machines); !made {
 		return nil, cmp.Or(err, cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", opt.Cluster), "wait for kluster create to finish"))
 	}
-	ctx, unlock, err := env.Lock(ctx, cluster.SnapshotWork, opt.Cluster, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.SnapshotWork, opt.Cluster, machines)
 	if err != nil {
 		return nil, err
 	}
@@ -127,13 +130,13 @@ func (s *saver) close(ctx context.Context, failed bool) error {
 
 func (s *saver) findCluster(ctx context.Context) (err error) {
 	var machines []provider.Node
-	if machines, s.facts, err = s.MachinesOf(ctx, s.opt.Cluster); err != nil {
+	if machines, s.facts, err = cluster.MachinesOf(ctx, s.Provider, s.opt.Cluster); err != nil {
 		return err
 	}
-	if s.members, err = s.Members(ctx, machines); err != nil {
+	if s.members, err = apiservers.Members(ctx, s.Provider, machines); err != nil {
 		return err
 	}
-	slices.SortFunc(s.members, func(a, b cluster.Member) int { // worker-10 sorts after worker-9
+	slices.SortFunc(s.members, func(a, b apiservers.Member) int { // worker-10 sorts after worker-9
 		return cmp.Or(cmp.Compare(a.NodeConf.Role, b.NodeConf.Role), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name))
 	})
 	return s.findRunning()
@@ -151,7 +154,7 @@ func (s *saver) findRunning() error {
 		}
 	}
 	if len(s.running) == 0 || !cluster.IsControlPlane(s.running[0].Node) {
-		return cluster.ErrNoAPI
+		return apiservers.ErrNoAPI
 	}
 	return nil
 }

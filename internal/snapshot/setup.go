@@ -12,8 +12,11 @@ import (
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -23,7 +26,7 @@ import (
 // readSetup reads the configuration and keys needed to recreate the nodes.
 func (s *saver) readSetup(ctx context.Context) error {
 	first := s.running[0]
-	text, err := s.ReadFile(ctx, first.ID, nodespec.RecordFile)
+	text, err := innode.ReadFile(ctx, s.Provider, first.ID, nodespec.RecordFile)
 	if errors.Is(err, provider.ErrNotFound) {
 		return cluster.PreconditionError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", s.opt.Cluster), "recreate the cluster with this version of kluster")
 	}
@@ -44,13 +47,13 @@ func (s *saver) readSetup(ctx context.Context) error {
 }
 
 func (s *saver) readKeys(ctx context.Context, from provider.Node) error {
-	files, err := s.ReadKeys(ctx, from)
+	files, err := provision.ReadKeys(ctx, s.Provider, from)
 	s.setup.Keys = map[string][]byte{}
 	for name, f := range files {
 		s.setup.Keys[name] = f.Data
 	}
 	if err == nil && s.facts.Hardened {
-		s.setup.Encryption, err = s.ReadFile(ctx, from.ID, kubeadm.EncryptionFile)
+		s.setup.Encryption, err = innode.ReadFile(ctx, s.Provider, from.ID, kubeadm.EncryptionFile)
 	}
 	return err
 }
@@ -62,7 +65,7 @@ func (s *saver) recordNodes(ctx context.Context) {
 	upgraded := was.Cluster.KubernetesVersion != s.facts.Kubernetes
 	is.Nodes, is.Cluster.KubernetesVersion = nil, s.facts.Kubernetes
 	is.Cluster.Runtime, is.Cluster.OCIRuntime = s.members[0].NodeConf.Runtime, s.members[0].NodeConf.OCIRuntime
-	for i, now := range s.DescribeLive(ctx, cluster.MachinesIn(s.members)) {
+	for i, now := range cluster.DescribeLive(ctx, s.Provider, apiservers.MachinesIn(s.members)) {
 		conf := s.members[i].NodeConf
 		n := was.Another(conf.Role)
 		if at := slices.IndexFunc(was.Nodes, func(n clusterconfig.RecordedNode) bool { return n.Name == now.Name }); at >= 0 {

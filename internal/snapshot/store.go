@@ -18,8 +18,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/snapshot/imagevolume"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -29,7 +32,7 @@ var storeScript string
 
 const storeDir = "/snapshots"
 
-var storeVolume = provider.Volume{Name: "kluster-snapshots", Labels: map[string]string{cluster.SnapshotsLabel: "1"}}
+var storeVolume = provider.Volume{Name: "kluster-snapshots", Labels: map[string]string{imagevolume.SnapshotsLabel: "1"}}
 
 // store is the container engine volume that holds snapshots. It is accessed through a helper
 // container.
@@ -41,7 +44,7 @@ type store struct {
 
 // findStore opens the store without creating its volume.
 func findStore(ctx context.Context, env *cluster.Env) (*store, error) {
-	if exists, err := env.StoresSnapshots(ctx); !exists {
+	if exists, err := imagevolume.StoresSnapshots(ctx, env.Provider); !exists {
 		return &store{env: env}, err
 	}
 	images, err := env.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
@@ -87,7 +90,7 @@ func openStore(ctx context.Context, env *cluster.Env, image string) (*store, err
 }
 
 func (s *store) run(ctx context.Context, in io.Reader, out io.Writer, args ...string) error {
-	return s.env.RunScript(ctx, s.helper.ID, storeScript, provider.Command{Args: args, Dir: storeDir, Stdin: in, Bulk: in != nil, Stdout: out})
+	return innode.Script(ctx, s.env.Provider, s.helper.ID, storeScript, provider.Command{Args: args, Dir: storeDir, Stdin: in, Bulk: in != nil, Stdout: out})
 }
 
 // update runs a store.sh command that prints the stored snapshots, and refreshes s.snapshots.
@@ -135,14 +138,14 @@ func (s *store) put(ctx context.Context, saved *snapshotfmt.Snapshot) (added int
 // remove deletes the named snapshots and any unreferenced layers, then closes the store. If no
 // snapshots remain, it also removes the volume, unless another command has the store open.
 func (s *store) remove(ctx context.Context, names ...string) error {
-	users, err := s.env.Provider.Nodes(ctx, provider.Selector{cluster.BuildLabel: ""})
+	users, err := s.env.Provider.Nodes(ctx, provider.Selector{clusterlock.BuildLabel: ""})
 	if err := errors.Join(err, s.update(ctx, append([]string{"remove"}, names...)...), s.Close()); err != nil {
 		return err
 	}
 	if len(s.snapshots) == 0 && len(users) == 1 {
 		err = s.env.Provider.Abilities().Volumes.RemoveUnused(ctx, storeVolume.Name)
 	}
-	return errors.Join(err, s.env.RemoveUnpacked(ctx, func(id string) bool {
+	return errors.Join(err, imagevolume.RemoveUnused(ctx, s.env.Provider, func(id string) bool {
 		return slices.ContainsFunc(s.snapshots, func(c snapshotfmt.Content) bool { return c.ImagesID() == id })
 	}))
 }
@@ -168,7 +171,7 @@ func SweepHelpers(ctx context.Context, env *cluster.Env) error {
 		return err
 	}
 	i := slices.IndexFunc(dead, func(n provider.Node) bool { return strings.HasPrefix(n.Name, nodeimages.HelperPrefix) })
-	if stored, err := env.StoresSnapshots(ctx); i < 0 || !stored {
+	if stored, err := imagevolume.StoresSnapshots(ctx, env.Provider); i < 0 || !stored {
 		return errors.Join(err, nodeimages.SweepBuilds(ctx, env))
 	}
 	s, err := openStore(ctx, env, dead[i].Image) // also removes the dead helpers

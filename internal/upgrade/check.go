@@ -13,6 +13,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -45,7 +48,7 @@ func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, er
 			err = n.checkMounts(ctx)
 		}
 		if err == nil && n.due() {
-			err = n.RefuseReplaced(ctx, n.Machine, "an upgrade", isUpgraded)
+			err = cluster.RefuseReplaced(ctx, n.Provider, n.Machine, "an upgrade", isUpgraded)
 		}
 	}
 	if err == nil {
@@ -64,7 +67,7 @@ func isUpgraded(r nodespec.Replacement) bool {
 
 // inspect returns the cluster's nodes with their current versions, control planes first.
 func inspect(ctx context.Context, env *cluster.Env, opt Options) ([]*node, error) {
-	machines, err := env.Existing(ctx, opt.Cluster)
+	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -72,17 +75,17 @@ func inspect(ctx context.Context, env *cluster.Env, opt Options) ([]*node, error
 		return nil, cluster.PreconditionError(fmt.Errorf("%s is %s, but all nodes must be running for an upgrade", machines[i].Name, machines[i].State),
 			"start it first: kluster node start %s --cluster %s", machines[i].Name, opt.Cluster)
 	}
-	client, _, err := env.ClientsOf(ctx, opt.Cluster)
+	client, _, err := apiaccess.Clients(ctx, env, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	balancers := cluster.Balancers(machines)
+	balancers := apiservers.Balancers(machines)
 	machines = slices.DeleteFunc(machines, cluster.IsLoadBalancer)
 	machines = slices.Concat(xslices.Filter(machines, cluster.IsControlPlane), slices.DeleteFunc(slices.Clone(machines), cluster.IsControlPlane))
 	var nodes []*node
 	for i, machine := range machines {
 		n := &node{opt: opt, balancers: balancers, first: i == 0, Node: &drain.Node{
-			Env: env, Machine: machine, Cluster: machines, Client: client, Force: opt.Force, Work: cluster.UpgradeWork.Name,
+			Env: env, Machine: machine, Cluster: machines, Client: client, Force: opt.Force, Work: clusterlock.UpgradeWork.Name,
 			NotReadyHint: fmt.Sprintf("check the kubelet's log: kluster logs %s --cluster %s", machine.Name, opt.Cluster),
 		}}
 		if n.holds, err = nodeparts.Manifest(ctx, env, machine); err != nil {

@@ -11,6 +11,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
@@ -23,7 +25,7 @@ func (n *node) awaitControlPlane(ctx context.Context, step status.Step) error {
 	}
 	step.Detail("control plane pods")
 	var last error
-	if err := cluster.Until(ctx, func(ctx context.Context) bool { last = n.checkControlPlane(ctx); return last == nil }, nil); err != nil {
+	if err := apicall.Until(ctx, func(ctx context.Context) bool { last = n.checkControlPlane(ctx); return last == nil }, nil); err != nil {
 		return fmt.Errorf("waiting for the control plane pods (%w): %w", last, err)
 	}
 	return nil
@@ -31,7 +33,7 @@ func (n *node) awaitControlPlane(ctx context.Context, step status.Step) error {
 
 // checkControlPlane asks the kubelet, because the mirror pods may still describe the old pods.
 func (n *node) checkControlPlane(ctx context.Context) error {
-	out, err := n.OutputOf(ctx, n.Machine, "kubectl", "--kubeconfig", cluster.AdminConf, "get", "--raw", "/api/v1/nodes/"+n.Machine.Name+"/proxy/pods")
+	out, err := innode.Output(ctx, n.Provider, n.Machine, "kubectl", "--kubeconfig", cluster.AdminConf, "get", "--raw", "/api/v1/nodes/"+n.Machine.Name+"/proxy/pods")
 	if err != nil {
 		return err
 	}

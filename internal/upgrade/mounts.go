@@ -6,17 +6,18 @@ import (
 	"regexp"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 )
 
 // rewritten matches the files that "kubeadm upgrade" writes.
 var rewritten = regexp.MustCompile(`^(` +
 	`/var/lib/kubelet/(config\.yaml|instance-config\.yaml|kubeadm-flags\.env)|` +
 	`/etc/kubernetes/manifests/(etcd|kube-apiserver|kube-controller-manager|kube-scheduler)\.yaml|` +
-	cluster.KubeadmCerts + `)$`)
+	innode.KubeadmCerts + `)$`)
 
 // checkMounts rejects an upgrade that would overwrite a file mounted by the user.
 func (n *node) checkMounts(ctx context.Context) error {
-	at, err := n.MountedAt(ctx, n.Machine, rewritten)
+	at, err := innode.MountedAt(ctx, n.Provider, n.Machine, rewritten)
 	if at == "" {
 		return err
 	}

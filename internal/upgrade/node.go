@@ -14,7 +14,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
@@ -118,18 +120,18 @@ func (n *node) rejoinBalancer(ctx context.Context) error {
 
 // balance points the load balancers at all API servers except those for which leftOut returns true.
 func (n *node) balance(ctx context.Context, leftOut func(loadbalancer.Backend) bool) error {
-	members, err := n.Members(ctx, n.Cluster)
+	members, err := apiservers.Members(ctx, n.Provider, n.Cluster)
 	if err != nil {
 		return err
 	}
-	return n.SendClientsTo(ctx, n.balancers, slices.DeleteFunc(cluster.APIServersOf(members), leftOut))
+	return apiservers.SendClientsTo(ctx, n.Provider, n.balancers, slices.DeleteFunc(apiservers.APIServersOf(members), leftOut))
 }
 
 // useAnyAPIServer switches the kubelet from the local API server to the load-balanced endpoint.
 // Otherwise, the kubelet would not start static pods while the local server restarts. kubeadm later
 // switches the kubelet back.
 func (n *node) useAnyAPIServer(ctx context.Context) error {
-	nodeConf, err := n.NodeConf(ctx, n.Machine)
+	nodeConf, err := cluster.NodeConf(ctx, n.Provider, n.Machine)
 	if err != nil {
 		return err
 	}
@@ -151,7 +153,7 @@ func (n *node) upgrade(ctx context.Context) error {
 // kubeadm runs "kubeadm upgrade" in the node. It uses flock to wait for any kubeadm process that a
 // killed upgrade left running.
 func (n *node) kubeadm(ctx context.Context, to string, back bool) error {
-	config, err := n.ReadFile(ctx, n.Machine.ID, nodespec.KubeadmFile)
+	config, err := innode.ReadFile(ctx, n.Provider, n.Machine.ID, nodespec.KubeadmFile)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return err
 	}
@@ -176,7 +178,7 @@ func (n *node) restartKubelet(ctx context.Context, version string) error {
 // setFeatureGates sets the kubelet feature gates that the container runtime needs with the given
 // Kubernetes version.
 func (n *node) setFeatureGates(ctx context.Context, version string) error {
-	runtime, err := n.RuntimeOf(ctx, n.Machine)
+	runtime, err := cluster.RuntimeOf(ctx, n.Provider, n.Machine)
 	if err != nil || len(runtime.Gates) == 0 {
 		return err
 	}
@@ -187,7 +189,7 @@ func (n *node) setFeatureGates(ctx context.Context, version string) error {
 	if text == nil {
 		return n.Do(ctx, "rm", "-f", nodespec.RuntimeDropIn)
 	}
-	if err := n.PutFiles(ctx, n.Machine, nodespec.File{Path: nodespec.RuntimeDropIn, Mode: 0o644, Data: text}); err != nil {
+	if err := innode.PutFiles(ctx, n.Provider, n.Machine, nodespec.File{Path: nodespec.RuntimeDropIn, Mode: 0o644, Data: text}); err != nil {
 		return err
 	}
 	// Add the --config-dir flag, which is missing on nodes that had no drop-in files.
@@ -246,7 +248,7 @@ func (n *node) undoCordon(ctx context.Context) error {
 
 // pinImages pins the new version's images, so that "crictl rmi --prune" does not remove them.
 func (n *node) pinImages(ctx context.Context) error {
-	runtime, err := n.RuntimeOf(ctx, n.Machine)
+	runtime, err := cluster.RuntimeOf(ctx, n.Provider, n.Machine)
 	if err != nil || runtime.Pin == nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func collectParts(ctx context.Context, env *cluster.Env, opt Options, like *node
 	if err != nil {
 		return nil, err
 	}
-	runtime, err := env.RuntimeOf(ctx, like.Machine)
+	runtime, err := cluster.RuntimeOf(ctx, env.Provider, like.Machine)
 	if err != nil {
 		return nil, err
 	}

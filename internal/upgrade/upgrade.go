@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 )
 
 // Options configures Run.
@@ -35,7 +36,7 @@ type Upgraded struct {
 // cluster fails, it is rolled back. After any other failure, or if the process is killed, calling
 // Run again resumes the upgrade. Run returns the results of the finished nodes even on error.
 func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error) {
-	machines, err := env.Existing(ctx, opt.Cluster)
+	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +52,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error)
 		}
 		defer parts.close()
 		var unlock func()
-		if ctx, unlock, err = env.Lock(ctx, cluster.UpgradeWork, opt.Cluster, machines); err != nil {
+		if ctx, unlock, err = clusterlock.Acquire(ctx, env, clusterlock.UpgradeWork, opt.Cluster, machines); err != nil {
 			return nil, err
 		}
 		defer unlock()

@@ -25,6 +25,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
@@ -248,7 +250,7 @@ func (a *aging) upgrade(t *testing.T, version string) ([]Upgraded, error) {
 // state describes the cluster's version, and each node's versions, cordon and annotations.
 func (a *aging) state(t *testing.T) string {
 	t.Helper()
-	info, err := a.env.Inspect(t.Context(), "c")
+	info, err := clusterstate.Inspect(t.Context(), a.env.Provider, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,15 +300,15 @@ func TestUpgrade(t *testing.T) {
 	if diff := cmp.Diff(want, done) + cmp.Diff(commands, a.commands) + cmp.Diff(serving, a.serving) + cmp.Diff(upgraded, a.state(t)); diff != "" {
 		t.Error(diff)
 	}
-	_, facts, err := a.env.MachinesOf(t.Context(), "c")
+	_, facts, err := cluster.MachinesOf(t.Context(), a.env.Provider, "c")
 	if err != nil || facts.Kubernetes != to {
 		t.Errorf("%+v, %v", facts, err)
 	}
-	worker, err := a.env.Machine(t.Context(), "c", "c-a-worker")
+	worker, err := cluster.Machine(t.Context(), a.env.Provider, "c", "c-a-worker")
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds, err := a.env.InstalledManifest(t.Context(), worker)
+	holds, err := cluster.InstalledManifest(t.Context(), a.env.Provider, worker)
 	if err != nil || holds.Components[0].Version != to || holds.Components[1].Version != "older" || len(holds.Images) != 1 {
 		t.Errorf("%+v, %v", holds, err)
 	}
@@ -417,7 +419,7 @@ func TestUpgradeThatWasKilledAtItsEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Spec.Unschedulable, n.Annotations = true, map[string]string{"kluster.dev/cordoned-for": cluster.UpgradeWork.Name}
+	n.Spec.Unschedulable, n.Annotations = true, map[string]string{"kluster.dev/cordoned-for": clusterlock.UpgradeWork.Name}
 	if _, err = a.client.CoreV1().Nodes().Update(t.Context(), n, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
@@ -436,7 +438,7 @@ func TestOlderKubelets(t *testing.T) {
 	for _, version := range []string{from, to} {
 		a := newAging(t)
 		a.hold(t, version)
-		worker, err := a.env.Machine(t.Context(), "c", "c-a-worker")
+		worker, err := cluster.Machine(t.Context(), a.env.Provider, "c", "c-a-worker")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 )
 
 // onAnotherHost returns a kluster that appears to run on another host, because it sees a different
@@ -44,7 +44,7 @@ func hold(ctx context.Context, k *harness.Kluster, step string, args ...string) 
 }
 
 // renewed is long enough for a lease to expire unless it is renewed.
-const renewed = cluster.LeaseTime + 10*time.Second
+const renewed = clusterlock.LeaseTime + 10*time.Second
 
 var _ = Describe("Two hosts that share a container engine", Ordered, harness.Long, func() {
 	var k *harness.Kluster

@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
@@ -26,7 +27,7 @@ type App struct {
 	Verbose, Quiet bool
 	Target         setup.Target
 	// Accepts lists the cluster states in which the command may run. Nil allows all states.
-	Accepts []cluster.State
+	Accepts []clusterstate.State
 
 	ctx           context.Context    //nolint:containedctx // the command's context, used to report interrupts
 	labels        kubeversion.Lookup // resolves labels such as "stable"; nil during shell completion

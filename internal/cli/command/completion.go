@@ -21,7 +21,7 @@ func (a *App) ClusterNames(cmd *cobra.Command, args []string, _ string) ([]strin
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
-		return env.Names(ctx)
+		return cluster.Names(ctx, env.Provider)
 	})
 }
 
@@ -35,7 +35,7 @@ func (a *App) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, 
 		name = f.Value.String()
 	}
 	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
-		nodes, err := env.Nodes(ctx, name)
+		nodes, err := cluster.Nodes(ctx, env.Provider, name)
 		names := make([]string, 0, len(nodes))
 		for _, n := range nodes {
 			names = append(names, n.Name)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
@@ -17,13 +18,13 @@ func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (*clu
 		return nil, err
 	}
 	if *name == "" && len(nodes) > 0 {
-		machines, err := env.Nodes(ctx, "")
+		machines, err := cluster.Nodes(ctx, env.Provider, "")
 		if err != nil {
 			return nil, err
 		}
 		*name = ownerOf(machines, nodes)
 	}
-	if *name, err = env.Only(ctx, *name); err != nil {
+	if *name, err = cluster.Only(ctx, env, *name); err != nil {
 		return nil, err
 	}
 	return env, a.CheckState(ctx, *name)
@@ -35,7 +36,7 @@ func (a *App) CheckState(ctx context.Context, name string) error {
 	if a.Accepts == nil {
 		return nil
 	}
-	return a.env.CheckState(ctx, name, a.Accepts)
+	return clusterstate.Check(ctx, a.env.Provider, name, a.Accepts)
 }
 
 // ExistingNodes is like Existing, but also checks that the nodes exist. It expands short names such
@@ -45,7 +46,7 @@ func (a *App) ExistingNodes(ctx context.Context, name *string, nodes []string) (
 	if err != nil || len(nodes) == 0 {
 		return env, err
 	}
-	machines, err := env.Nodes(ctx, *name)
+	machines, err := cluster.Nodes(ctx, env.Provider, *name)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +83,7 @@ func (a *App) Node(ctx context.Context, name, wanted string) (*cluster.Env, clus
 	if err != nil {
 		return nil, cluster.NodeInfo{}, err
 	}
-	machines, err := env.Nodes(ctx, name)
+	machines, err := cluster.Nodes(ctx, env.Provider, name)
 	if err != nil {
 		return nil, cluster.NodeInfo{}, err
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 )
@@ -22,11 +24,11 @@ func (a *App) ExportKubeconfig(ctx context.Context, name, file string, internal 
 	if err != nil {
 		return "", err
 	}
-	machines, facts, err := env.MachinesOf(ctx, name)
+	machines, facts, err := cluster.MachinesOf(ctx, env.Provider, name)
 	if err != nil {
 		return "", err
 	}
-	conf, err := env.Kubeconfig(ctx, name, internal)
+	conf, err := apiaccess.Kubeconfig(ctx, env, name, internal)
 	if err != nil {
 		return "", err
 	}

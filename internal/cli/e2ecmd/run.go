@@ -400,7 +400,7 @@ func (a *app) resolveTarget(ctx context.Context, env *cluster.Env, opts *e2eRunO
 		return nil
 	}
 	var err error
-	if opts.Cluster, err = env.Only(ctx, opts.Cluster); err != nil {
+	if opts.Cluster, err = cluster.Only(ctx, env, opts.Cluster); err != nil {
 		return err
 	}
 	return a.CheckState(ctx, opts.Cluster)

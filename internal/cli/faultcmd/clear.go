@@ -47,7 +47,7 @@ func newFaultClearCmd(a *app) *cobra.Command {
 // faultIDs returns shell completions for fault IDs.
 func (a *app) faultIDs(cmd *cobra.Command, name string) ([]string, cobra.ShellCompDirective) {
 	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
-		name, err := env.Only(ctx, name)
+		name, err := cluster.Only(ctx, env, name)
 		if err != nil {
 			return nil, err
 		}

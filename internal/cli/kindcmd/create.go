@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
@@ -75,7 +75,7 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 	summary, err := create.Run(ctx, env, create.Options{
 		Config: cfg, Wait: opts.timeout(), ReadyLimit: opts.wait, Retain: opts.retain, Kubeconfig: opts.kubeconfig,
 	})
-	if exists, ok := errors.AsType[*cluster.ExistsError](err); ok {
+	if exists, ok := errors.AsType[*clusterstate.ExistsError](err); ok {
 		return fmt.Errorf("node(s) already exist for a cluster with the name %q", exists.Name)
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 )
 
 func newGetClustersCmd(a *app) *cobra.Command {
@@ -79,7 +80,7 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			conf, err := env.Kubeconfig(cmd.Context(), name, internal)
+			conf, err := apiaccess.Kubeconfig(cmd.Context(), env, name, internal)
 			if err != nil {
 				return err
 			}

@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -36,7 +37,7 @@ func (d *Node) checkReady(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if why := cluster.NotReady(n); why != "" {
+	if why := apicall.NotReady(n); why != "" {
 		return cluster.PreconditionError(fmt.Errorf("the node is not Ready: %s", why), "%s", d.NotReadyHint)
 	}
 	return nil
@@ -63,7 +64,7 @@ func (d *Node) checkQuorum(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if why := cluster.NotReady(n); why != "" {
+		if why := apicall.NotReady(n); why != "" {
 			return cluster.PreconditionError(fmt.Errorf("control plane %s is not Ready (%s), so taking this node down would leave two etcd members unavailable", other.Name, why), "repair that control plane first")
 		}
 	}
@@ -119,7 +120,7 @@ func (d *Node) checkBudgets(ctx context.Context) error {
 // strictBudget returns the name of a PodDisruptionBudget that blocks the eviction of p even when
 // all of the budget's pods are healthy. It returns "" if there is no such budget.
 func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
-	list, err := cluster.Fetch(ctx, "listing PodDisruptionBudgets", func(ctx context.Context) (*policyv1.PodDisruptionBudgetList, error) {
+	list, err := apicall.Fetch(ctx, "listing PodDisruptionBudgets", func(ctx context.Context) (*policyv1.PodDisruptionBudgetList, error) {
 		return d.Client.PolicyV1().PodDisruptionBudgets(p.Namespace).List(ctx, metav1.ListOptions{})
 	})
 	if err != nil {

@@ -14,6 +14,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -88,7 +91,7 @@ func (d *Node) Object(ctx context.Context) (*corev1.Node, error) {
 }
 
 func (d *Node) objectOf(ctx context.Context, name string) (*corev1.Node, error) {
-	return cluster.Fetch(ctx, "getting node "+name, func(ctx context.Context) (*corev1.Node, error) {
+	return apicall.Fetch(ctx, "getting node "+name, func(ctx context.Context) (*corev1.Node, error) {
 		return d.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 	})
 }
@@ -97,7 +100,7 @@ func (d *Node) objectOf(ctx context.Context, name string) (*corev1.Node, error) 
 // may go to the API server on the node that is being changed.
 func (d *Node) Patch(ctx context.Context, change map[string]any) error {
 	text := encode.JSON(change)
-	return cluster.Persist(ctx, "patching the Node object", func(ctx context.Context) error {
+	return apicall.Persist(ctx, "patching the Node object", func(ctx context.Context) error {
 		_, err := d.Client.CoreV1().Nodes().Patch(ctx, d.Machine.Name, types.MergePatchType, text, metav1.PatchOptions{})
 		return err
 	})
@@ -105,7 +108,7 @@ func (d *Node) Patch(ctx context.Context, change map[string]any) error {
 
 // Do runs a command in the node.
 func (d *Node) Do(ctx context.Context, args ...string) error {
-	return d.RunIn(ctx, d.Machine, args...)
+	return innode.Run(ctx, d.Provider, d.Machine, args...)
 }
 
 // Await waits until the kubelet has reported Ready after the given start time, with the expected
@@ -113,7 +116,7 @@ func (d *Node) Do(ctx context.Context, args ...string) error {
 // control plane node, Await also waits for the API server.
 func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, differs func(corev1.NodeSystemInfo) string) error {
 	why := "no response from the API server yet"
-	err := cluster.Until(ctx, func(ctx context.Context) bool {
+	err := apicall.Until(ctx, func(ctx context.Context) bool {
 		n, err := d.Client.CoreV1().Nodes().Get(ctx, d.Machine.Name, metav1.GetOptions{})
 		if err != nil {
 			return false // the API server may be restarting
@@ -131,7 +134,7 @@ func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, d
 		return nil
 	}
 	step.Detail("API server")
-	return d.WaitOwnAPI(ctx, d.Machine, nil)
+	return apiservers.WaitOwnAPI(ctx, d.Provider, d.Machine, nil)
 }
 
 // notReadySince returns the reason why a node is not Ready, or "" if it is Ready. It ignores
@@ -142,5 +145,5 @@ func notReadySince(n *corev1.Node, since time.Time) string {
 			return "no heartbeat from the kubelet yet"
 		}
 	}
-	return cluster.NotReady(n)
+	return apicall.NotReady(n)
 }

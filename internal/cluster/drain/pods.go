@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // pollEvery is the poll interval during a drain. It can be long because pods take seconds to
@@ -39,7 +40,7 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 		pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool {
 			return !slices.ContainsFunc(first, func(f corev1.Pod) bool { return f.UID == p.UID })
 		})
-		if err != nil && cluster.Permanent(err) != nil && ctx.Err() == nil {
+		if err != nil && apicall.Permanent(err) != nil && ctx.Err() == nil {
 			return err
 		}
 		if err == nil && len(pods) == 0 {
@@ -55,7 +56,7 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 				switch {
 				case apierrors.IsTooManyRequests(err):
 					refused = append(refused, PodName(p)+": "+err.Error())
-				case err != nil && cluster.Permanent(err) != nil && ctx.Err() == nil:
+				case err != nil && apicall.Permanent(err) != nil && ctx.Err() == nil:
 					return fmt.Errorf("evicting %s: %w", PodName(p), err)
 				}
 			}
@@ -72,13 +73,13 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 
 // evict requests the eviction of a pod. A pod that is already gone is not an error.
 func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
 	err := d.Client.PolicyV1().Evictions(p.Namespace).Evict(ctx, &policyv1.Eviction{
 		ObjectMeta:    metav1.ObjectMeta{Name: p.Name, Namespace: p.Namespace},
 		DeleteOptions: &metav1.DeleteOptions{DryRun: options, Preconditions: metav1.NewUIDPreconditions(string(p.UID))},
 	})
-	return cluster.Ignore(err, IsGone)
+	return apicall.Ignore(err, IsGone)
 }
 
 // IsGone reports whether err means that a pod was deleted or replaced. Use it only for requests
@@ -87,9 +88,9 @@ func IsGone(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsCo
 
 // forbidden reports whether a PodDisruptionBudget currently blocks the eviction of p.
 func (d *Node) forbidden(ctx context.Context, p corev1.Pod) (bool, error) {
-	return cluster.Fetch(ctx, "checking whether "+PodName(p)+" can be evicted", func(ctx context.Context) (bool, error) {
+	return apicall.Fetch(ctx, "checking whether "+PodName(p)+" can be evicted", func(ctx context.Context) (bool, error) {
 		err := d.evict(ctx, p, metav1.DryRunAll)
-		return apierrors.IsTooManyRequests(err), cluster.Ignore(err, apierrors.IsTooManyRequests)
+		return apierrors.IsTooManyRequests(err), apicall.Ignore(err, apierrors.IsTooManyRequests)
 	})
 }
 
@@ -124,7 +125,7 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 			return nil
 		case err == nil:
 			step.Detail("waiting for the PodDisruptionBudget of " + blocked[0])
-		case cluster.Permanent(err) != nil:
+		case apicall.Permanent(err) != nil:
 			return err
 		}
 		if !wait.For(ctx, pollEvery) {
@@ -141,7 +142,7 @@ func (d *Node) pods(ctx context.Context) ([]corev1.Pod, error) {
 
 // PodsOn returns the pods that are bound to a node.
 func PodsOn(ctx context.Context, client kubernetes.Interface, node string) (pods []corev1.Pod, err error) {
-	err = cluster.Persist(ctx, "listing pods on node "+node, func(ctx context.Context) error {
+	err = apicall.Persist(ctx, "listing pods on node "+node, func(ctx context.Context) error {
 		list, err := client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{
 			FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String(),
 		})

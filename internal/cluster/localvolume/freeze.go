@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -32,7 +33,7 @@ func whileFrozen(ctx context.Context, env *cluster.Env, volumes []Volume, do fun
 	scripts, early := errgroup.WithContext(ctx)
 	for id, names := range dirs {
 		scripts.Go(func() error {
-			return env.RunScript(scriptCtx, id, freezeScript, provider.Command{Args: names, Stdin: hold, Stdout: frozen})
+			return innode.Script(scriptCtx, env.Provider, id, freezeScript, provider.Command{Args: names, Stdin: hold, Stdout: frozen})
 		})
 	}
 	for range dirs {

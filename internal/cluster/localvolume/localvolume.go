@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -57,7 +58,7 @@ func ParseList(out string) []string {
 // List returns the volume directories of a running node.
 func List(ctx context.Context, env *cluster.Env, n provider.Node) ([]string, error) {
 	var out strings.Builder
-	if err := env.RunScript(ctx, n.ID, ListFunction()+"list_volumes", provider.Command{Stdout: &out}); err != nil {
+	if err := innode.Script(ctx, env.Provider, n.ID, ListFunction()+"list_volumes", provider.Command{Stdout: &out}); err != nil {
 		return nil, fmt.Errorf("listing volumes on %s: %w", n.Name, err)
 	}
 	return ParseList(out.String()), nil
@@ -94,7 +95,7 @@ func (v Volume) RestoreInNode(ctx context.Context, env *cluster.Env, file string
 func script() string { return "create_tar() { " + TarCommand + ` "$@"; }` + "\n" + volumeScript }
 
 func (v Volume) call(ctx context.Context, env *cluster.Env, doing string, cmd provider.Command) error {
-	if err := env.RunScript(ctx, v.Node.ID, script(), cmd); err != nil {
+	if err := innode.Script(ctx, env.Provider, v.Node.ID, script(), cmd); err != nil {
 		return fmt.Errorf("%s volume %s on %s: %w", doing, v.Dir, v.Node.Name, err)
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -27,7 +28,7 @@ func NewHelper(ctx context.Context, env *cluster.Env, spec provider.NodeSpec) (*
 	if err := SweepBuilds(ctx, env); err != nil {
 		return nil, err
 	}
-	labels, release, err := env.HoldBuild(ctx)
+	labels, release, err := clusterlock.HoldBuild(ctx, env.Provider)
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +38,7 @@ func NewHelper(ctx context.Context, env *cluster.Env, spec provider.NodeSpec) (*
 		release()
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 		defer cancel()
-		return env.Provider.Remove(ctx, provider.Selector{cluster.BuildLabel: spec.Labels[cluster.BuildLabel]})
+		return env.Provider.Remove(ctx, provider.Selector{clusterlock.BuildLabel: spec.Labels[clusterlock.BuildLabel]})
 	})
 	node, err := env.Provider.CreateNode(ctx, spec)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -46,7 +47,7 @@ func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
 	if err := can.Images.LoadImage(ctx, ref, r.Image, nil); err != nil {
 		return fmt.Errorf("preparing a container for %s: %w", r.Name, err)
 	}
-	labels, release, err := cluster.New(s.Provider, cluster.Options{}).HoldBuild(ctx)
+	labels, release, err := clusterlock.HoldBuild(ctx, cluster.New(s.Provider, cluster.Options{}).Provider)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -24,13 +25,13 @@ func SweepBuilds(ctx context.Context, env *cluster.Env) error {
 
 // DeadBuilds returns the temporary build containers left by kluster processes that have exited.
 func DeadBuilds(ctx context.Context, env *cluster.Env) ([]provider.Node, error) {
-	nodes, err := env.Provider.Nodes(ctx, provider.Selector{cluster.BuildLabel: ""})
+	nodes, err := env.Provider.Nodes(ctx, provider.Selector{clusterlock.BuildLabel: ""})
 	if err != nil {
 		return nil, err
 	}
 	var dead []provider.Node
 	for _, n := range nodes {
-		by, err := env.HolderOf(ctx, n)
+		by, err := clusterlock.HolderOf(ctx, env.Provider, n)
 		if err != nil {
 			return nil, err
 		}
@@ -43,7 +44,7 @@ func DeadBuilds(ctx context.Context, env *cluster.Env) ([]provider.Node, error) 
 
 // RemoveBuild removes a temporary build container, its volumes and its image tag.
 func RemoveBuild(ctx context.Context, env *cluster.Env, n provider.Node) error {
-	if err := env.Provider.Remove(ctx, provider.Selector{cluster.BuildLabel: n.Labels[cluster.BuildLabel]}); err != nil {
+	if err := env.Provider.Remove(ctx, provider.Selector{clusterlock.BuildLabel: n.Labels[clusterlock.BuildLabel]}); err != nil {
 		return err
 	}
 	if !strings.HasPrefix(n.Image, sandboxRepository+":") {

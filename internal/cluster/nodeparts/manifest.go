@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -19,7 +20,7 @@ func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.
 	if err != nil {
 		return own, fmt.Errorf("image %q: %w", n.Image, err)
 	}
-	now, err := env.InstalledManifest(ctx, n)
+	now, err := cluster.InstalledManifest(ctx, env.Provider, n)
 	if errors.Is(err, provider.ErrNotFound) {
 		return own, nil
 	}
@@ -40,5 +41,5 @@ func With(holds, from nodespec.Manifest, match func(component string) bool) node
 }
 
 func writeManifest(ctx context.Context, env *cluster.Env, n provider.Node, holds nodespec.Manifest) error {
-	return env.PutFiles(ctx, n, nodespec.File{Path: nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(holds)})
+	return innode.PutFiles(ctx, env.Provider, n, nodespec.File{Path: nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(holds)})
 }

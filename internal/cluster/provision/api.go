@@ -17,17 +17,18 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/trace"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // Poll calls a function repeatedly until it returns true or an error. Poll also stops if ctx is
 // done or the cluster is deleted.
 func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, error)) error {
 	checked := time.Now()
-	return cluster.PollUntil(ctx, cluster.PollEvery, func(ctx context.Context) (bool, error) {
-		if ok, err := done(ctx); ok || err != nil || time.Since(checked) < cluster.DeletedPollInterval {
+	return wait.Poll(ctx, apicall.PollEvery, func(ctx context.Context) (bool, error) {
+		if ok, err := done(ctx); ok || err != nil || time.Since(checked) < apicall.DeletedPollInterval {
 			return ok, err
 		}
 		checked = time.Now()
@@ -47,7 +48,7 @@ func (b *Batch) WaitNodes(ctx context.Context, step status.Step, ready bool) err
 		for _, n := range b.Cfg.Nodes {
 			if node := nodes[n.Name]; node == nil {
 				missing = append(missing, n.Name+" is not registered")
-			} else if why := cluster.NotReady(node); ready && why != "" {
+			} else if why := apicall.NotReady(node); ready && why != "" {
 				missing = append(missing, n.Name+": "+why)
 			}
 		}
@@ -64,7 +65,7 @@ func (b *Batch) WaitNodes(ctx context.Context, step status.Step, ready bool) err
 func (b *Batch) Persist(ctx context.Context, what string, do func(context.Context) error) error {
 	return b.Poll(ctx, func(ctx context.Context) (bool, error) {
 		err := do(ctx)
-		if err != nil && cluster.Permanent(err) != nil {
+		if err != nil && apicall.Permanent(err) != nil {
 			return false, fmt.Errorf("%s: %w", what, err)
 		}
 		return err == nil, nil
@@ -75,7 +76,7 @@ func (b *Batch) Persist(ctx context.Context, what string, do func(context.Contex
 // behind the load balancer may still be starting.
 func (b *Batch) Apply(ctx context.Context, o *unstructured.Unstructured) error {
 	return b.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error {
-		return cluster.ApplyObject(ctx, b.Dynamic, o)
+		return apicall.ApplyObject(ctx, b.Dynamic, o)
 	})
 }
 

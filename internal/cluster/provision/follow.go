@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // FollowNodes calls done(nodes) whenever a Node changes. The map holds all Nodes, keyed by name.
@@ -49,7 +49,7 @@ func follow[O metav1.Object, L objectList](api watchable[L], which metav1.ListOp
 			return false, err
 		}
 		if ok, err := done(all); ok || err != nil {
-			return ok, cluster.Permanent(err)
+			return ok, apicall.Permanent(err)
 		}
 		since := which
 		since.ResourceVersion = list.GetResourceVersion()
@@ -61,7 +61,7 @@ func follow[O metav1.Object, L objectList](api watchable[L], which metav1.ListOp
 		defer context.AfterFunc(ctx, w.Stop)()
 		for all.apply(<-w.ResultChan()) {
 			if ok, err := done(all); ok || err != nil {
-				return ok, cluster.Permanent(err)
+				return ok, apicall.Permanent(err)
 			}
 		}
 		return false, nil

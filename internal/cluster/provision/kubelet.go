@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -23,11 +24,11 @@ func WithoutKubelet(files []nodespec.File) []nodespec.File {
 // StartKubelet starts the kubelet on a node that was booted without one; see WithoutKubelet.
 func (b *Batch) StartKubelet(ctx context.Context, n provider.Node) error {
 	if config, ok := xslices.Find(b.Kubeadm[n.Name].Files, startsKubelet); ok {
-		if err := b.PutFiles(ctx, n, config); err != nil {
+		if err := innode.PutFiles(ctx, b.Provider, n, config); err != nil {
 			return err
 		}
 	}
-	if err := b.RunIn(ctx, n, "systemctl", "start", "kubelet"); err != nil {
+	if err := innode.Run(ctx, b.Provider, n, "systemctl", "start", "kubelet"); err != nil {
 		return fmt.Errorf("starting the kubelet on node %s: %w", n.Name, err)
 	}
 	return nil

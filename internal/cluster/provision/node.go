@@ -15,6 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -42,7 +44,7 @@ func (b *Batch) CreateNodes(ctx context.Context, node func(context.Context, clus
 
 // FillAndStart copies files into a newly created node and starts it.
 func (b *Batch) FillAndStart(ctx context.Context, n provider.Node, files []nodespec.File) error {
-	if err := b.PutFiles(ctx, n, files...); err != nil {
+	if err := innode.PutFiles(ctx, b.Provider, n, files...); err != nil {
 		return err
 	}
 	return b.Provider.StartNode(ctx, n.ID)
@@ -100,7 +102,7 @@ func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[stri
 			SELinuxRelabel: m.SELinuxRelabel, Propagation: propagations[m.Propagation],
 		})
 	}
-	spec.Ports, err = b.HostPorts(ctx, n.Ports)
+	spec.Ports, err = hostcheck.HostPorts(ctx, b.Provider, n.Ports)
 	return spec, err
 }
 
@@ -110,7 +112,7 @@ func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[stri
 func (b *Batch) layerMounts(image string) map[string]string {
 	mounts := maps.Clone(b.Layers[image])
 	if b.HostCluster() == nil {
-		maps.DeleteFunc(mounts, func(dir, _ string) bool { return !cluster.Within(dir, nodespec.StoreDir) })
+		maps.DeleteFunc(mounts, func(dir, _ string) bool { return !innode.Within(dir, nodespec.StoreDir) })
 	}
 	return mounts
 }

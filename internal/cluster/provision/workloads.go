@@ -20,6 +20,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 	"github.com/kluster-project/kluster/provider"
@@ -97,11 +99,11 @@ func (w Workloads) pending(pods map[string]*corev1.Pod) pendingPods {
 		switch p := pods[name]; {
 		case !w.Expected(p) || p.DeletionTimestamp != nil:
 		case slices.ContainsFunc(p.Status.Conditions, func(is corev1.PodCondition) bool { return is.Reason == corev1.PodReasonUnschedulable }):
-			now.unschedulable = append(now.unschedulable, name+": "+cluster.PodState(p))
+			now.unschedulable = append(now.unschedulable, name+": "+apicall.PodState(p))
 		case w.isStale(p):
 			now.notReady = append(now.notReady, name+": not restarted yet")
 		case !condition.PodReady(p):
-			now.notReady = append(now.notReady, name+": "+cluster.PodState(p))
+			now.notReady = append(now.notReady, name+": "+apicall.PodState(p))
 		case w.Serving.Has(p.UID):
 			now.notServing[p.UID] = p
 		}
@@ -146,6 +148,6 @@ var proxyScript string
 func (b *Batch) WaitProxies(ctx context.Context) error {
 	nodes := slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
 	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		return b.RunScript(ctx, n.ID, proxyScript, provider.Command{})
+		return innode.Script(ctx, b.Provider, n.ID, proxyScript, provider.Command{})
 	})
 }

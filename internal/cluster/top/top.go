@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -75,23 +76,23 @@ type Sampler struct {
 }
 
 // NewSampler returns a Sampler for an existing cluster.
-func NewSampler(ctx context.Context, env *cluster.Env, cluster string) (*Sampler, error) {
-	if _, err := env.Existing(ctx, cluster); err != nil {
+func NewSampler(ctx context.Context, env *cluster.Env, clusterName string) (*Sampler, error) {
+	if _, err := cluster.Existing(ctx, env.Provider, clusterName); err != nil {
 		return nil, err
 	}
 	host, err := env.Provider.Host(ctx)
-	return &Sampler{env: env, cluster: cluster, host: host, before: map[string]provider.Use{}}, err
+	return &Sampler{env: env, cluster: clusterName, host: host, before: map[string]provider.Use{}}, err
 }
 
 // Sample measures the cluster's current usage and health. It fails only if the provider fails or
 // the cluster is not found. Stopped nodes and API server errors are reported in the result.
 func (s *Sampler) Sample(ctx context.Context) (*Use, error) {
-	machines, err := s.env.Machines(ctx, s.cluster)
+	machines, err := cluster.Machines(ctx, s.env.Provider, s.cluster)
 	if err != nil {
 		return nil, err
 	}
 	if len(machines) == 0 {
-		return nil, s.env.NoSuchCluster(ctx, s.cluster)
+		return nil, cluster.NoSuchCluster(ctx, s.env.Provider, s.cluster)
 	}
 	u := &Use{Cluster: s.cluster, Time: time.Now(), CPUs: s.host.CPUs, HostMemory: s.host.Memory}
 	var view apiView
@@ -119,7 +120,7 @@ func (s *Sampler) Sample(ctx context.Context) (*Use, error) {
 // uses reads the CPU and memory usage of all nodes in parallel.
 func (s *Sampler) uses(ctx context.Context, machines []provider.Node) []NodeUse {
 	uses, now := make([]NodeUse, len(machines)), make([]provider.Use, len(machines))
-	infos := s.env.DescribeLive(ctx, machines)
+	infos := cluster.DescribeLive(ctx, s.env.Provider, machines)
 	var group sync.WaitGroup
 	for i, n := range machines {
 		group.Go(func() {
@@ -170,7 +171,7 @@ func (s *Sampler) queryAPI(ctx context.Context) (v apiView, err error) {
 		}
 	}()
 	if s.client == nil {
-		if s.client, _, err = s.env.ClientsOf(bounded, s.cluster); err != nil {
+		if s.client, _, err = apiaccess.Clients(bounded, s.env, s.cluster); err != nil {
 			return v, err
 		}
 	}

@@ -48,8 +48,8 @@ type conformance struct {
 	held   map[string][]NodeImage // keyed by node name; running nodes only
 }
 
-func conformanceOf(ctx context.Context, env *cluster.Env, cluster string) (c conformance, err error) {
-	if c.nodes, c.facts, err = env.MachinesOf(ctx, cluster); err != nil {
+func conformanceOf(ctx context.Context, env *cluster.Env, clusterName string) (c conformance, err error) {
+	if c.nodes, c.facts, err = cluster.MachinesOf(ctx, env.Provider, clusterName); err != nil {
 		return c, err
 	}
 	if c.wanted, err = nodeimage.ConformanceImages(c.facts.Kubernetes); err != nil {
@@ -66,7 +66,7 @@ func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 	g, ctx := errgroup.WithContext(ctx)
 	for _, n := range xslices.Filter(nodes, cluster.RunsContainers) {
 		g.Go(func() error {
-			runtime, err := env.RuntimeOf(ctx, n)
+			runtime, err := cluster.RuntimeOf(ctx, env.Provider, n)
 			if err != nil {
 				return err
 			}

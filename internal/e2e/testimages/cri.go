@@ -28,7 +28,7 @@ const (
 func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Placed, err error) {
 	step := env.Reporter.Step("Loading cri-tools images", 0)
 	defer func() { step.End(err) }()
-	nodes, _, err := env.MachinesOf(ctx, name)
+	nodes, _, err := cluster.MachinesOf(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}

@@ -19,7 +19,7 @@ func servedIn(t *testing.T, runtime string, handle func(command string) int) (re
 	t.Helper()
 	p := clustertest.Connected(t, strings.TrimPrefix(registry.ImagesDir, "/")+"/none")
 	env := clustertest.Env(t, p)
-	nodes, _, err := env.MachinesOf(t.Context(), "c")
+	nodes, _, err := cluster.MachinesOf(t.Context(), env.Provider, "c")
 	if err != nil {
 		t.Fatal(err)
 	}

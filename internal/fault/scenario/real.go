@@ -21,6 +21,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
@@ -43,7 +44,7 @@ var _ Cluster = (*Real)(nil)
 // Open connects to a cluster. Call it before injecting faults, which can make the kubeconfig
 // unreadable. A copy of the kubeconfig is written to dir for the scenario's commands.
 func Open(ctx context.Context, env *cluster.Env, name, dir string) (*Real, error) {
-	conf, err := env.Kubeconfig(ctx, name, false)
+	conf, err := apiaccess.Kubeconfig(ctx, env, name, false)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +70,7 @@ func (r *Real) Name() string { return r.name }
 
 // Machines implements Cluster.
 func (r *Real) Machines(ctx context.Context) ([]Machine, error) {
-	nodes, err := r.env.Nodes(ctx, r.name)
+	nodes, err := cluster.Nodes(ctx, r.env.Provider, r.name)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +109,7 @@ func (r *Real) Leader(ctx context.Context) (string, error) {
 
 func (r *Real) inNode(ctx context.Context, node string, args []string) (string, error) {
 	var out bytes.Buffer
-	err := r.env.Exec(ctx, r.name, node, provider.Command{Args: args, Stdout: &out})
+	err := cluster.Exec(ctx, r.env.Provider, r.name, node, provider.Command{Args: args, Stdout: &out})
 	return out.String(), err
 }
 

@@ -11,7 +11,13 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/certexpiry"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
@@ -39,8 +45,8 @@ type renewal struct {
 	*cluster.Env
 	opt           Options
 	machines      []provider.Node
-	nodes         []cluster.Member
-	controlPlanes []cluster.Member
+	nodes         []apiservers.Member
+	controlPlanes []apiservers.Member
 	ca            *pki.CAs
 	result        Renewed
 }
@@ -58,11 +64,11 @@ var plan = []steps.Step[*renewal]{
 // Renew issues new certificates from the cluster's CAs and restarts the components that use them.
 // Workloads keep running.
 func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error) {
-	machines, err := env.Existing(ctx, opt.Cluster)
+	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := env.Lock(ctx, cluster.CertsWork, opt.Cluster, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.CertsWork, opt.Cluster, machines)
 	if err != nil {
 		return nil, err
 	}
@@ -73,24 +79,24 @@ func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error)
 	if err := steps.Run(ctx, r, env.Reporter, steps.Back{}, plan); err != nil {
 		return nil, err
 	}
-	r.result.Expires = env.FirstExpiry(ctx, cluster.MachinesIn(r.nodes)).At
+	r.result.Expires = certexpiry.First(ctx, env.Provider, apiservers.MachinesIn(r.nodes)).At
 	return &r.result, nil
 }
 
-var rewritten = regexp.MustCompile(`^(` + cluster.KubeadmCerts + `|/var/lib/kubelet/pki/kubelet.*)$`)
+var rewritten = regexp.MustCompile(`^(` + innode.KubeadmCerts + `|/var/lib/kubelet/pki/kubelet.*)$`)
 
 func (r *renewal) check(ctx context.Context) (err error) {
-	if r.machines, err = r.Existing(ctx, r.opt.Cluster); err != nil {
+	if r.machines, err = cluster.Existing(ctx, r.Provider, r.opt.Cluster); err != nil {
 		return err
 	}
-	if r.nodes, err = r.Members(ctx, r.machines); err != nil {
+	if r.nodes, err = apiservers.Members(ctx, r.Provider, r.machines); err != nil {
 		return err
 	}
 	for _, n := range r.nodes {
 		if n.State != provider.StateRunning {
 			return cluster.PreconditionError(fmt.Errorf("node %s is %s", n.Name, n.State), "start it: kluster node start %s", n.Name)
 		}
-		switch at, err := r.MountedAt(ctx, n.Node, rewritten); {
+		switch at, err := innode.MountedAt(ctx, r.Provider, n.Node, rewritten); {
 		case err != nil:
 			return err
 		case at != "":
@@ -102,13 +108,13 @@ func (r *renewal) check(ctx context.Context) (err error) {
 		}
 	}
 	if len(r.controlPlanes) == 0 {
-		return cluster.ErrNoAPI
+		return apiservers.ErrNoAPI
 	}
 	return r.readCA(ctx)
 }
 
 func (r *renewal) readCA(ctx context.Context) error {
-	keys, err := r.ReadKeys(ctx, r.controlPlanes[0].Node)
+	keys, err := provision.ReadKeys(ctx, r.Provider, r.controlPlanes[0].Node)
 	if err != nil {
 		return err
 	}
@@ -123,7 +129,7 @@ func (r *renewal) readCA(ctx context.Context) error {
 
 func (r *renewal) renewControlPlanes(ctx context.Context) error {
 	for _, n := range r.controlPlanes {
-		if err := r.RunIn(ctx, n.Node, "kubeadm", "certs", "renew", "all"); err != nil {
+		if err := innode.Run(ctx, r.Provider, n.Node, "kubeadm", "certs", "renew", "all"); err != nil {
 			return err
 		}
 	}
@@ -133,7 +139,7 @@ func (r *renewal) renewControlPlanes(ctx context.Context) error {
 // updateKubeconfigs puts the new admin certificate into the kubeconfig entries that "kluster
 // create" wrote.
 func (r *renewal) updateKubeconfigs(ctx context.Context) error {
-	conf, err := r.Kubeconfig(ctx, r.opt.Cluster, false)
+	conf, err := apiaccess.Kubeconfig(ctx, r.Env, r.opt.Cluster, false)
 	if err != nil {
 		return err
 	}
@@ -141,7 +147,7 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range cluster.WithRecordedKubeconfig(cluster.CandidateKubeconfigs(r.opt.Kubeconfig), r.machines) {
+	for _, path := range apiaccess.WithRecordedKubeconfig(cluster.CandidateKubeconfigs(r.opt.Kubeconfig), r.machines) {
 		if old, _ := os.ReadFile(path); !kubeconfig.HasAdminOf(old, entry) { // a missing file has no entry
 			continue
 		}
@@ -154,7 +160,7 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 		}
 		r.result.Kubeconfigs = append(r.result.Kubeconfigs, path)
 	}
-	return r.ShareKubeconfig(ctx, r.opt.Cluster, r.machines)
+	return apiaccess.ShareKubeconfig(ctx, r.Env, r.opt.Cluster, r.machines)
 }
 
 // renewKubelets issues new kubelet certificates. Rotation is not enough: a kubelet cannot rotate an
@@ -167,15 +173,15 @@ func (r *renewal) renewKubelets(ctx context.Context) error {
 		}
 		var serving []nodespec.File
 		if n.NodeConf.SelfSignedKubelet {
-			err = r.RunIn(ctx, n.Node, "rm", "-f", pki.KubeletServingCert, pki.KubeletServingKey)
+			err = innode.Run(ctx, r.Provider, n.Node, "rm", "-f", pki.KubeletServingCert, pki.KubeletServingKey)
 		} else {
 			serving, err = r.ca.KubeletServingFiles(n.Name, n.Addrs)
 		}
 		if err == nil {
-			err = r.PutFiles(ctx, n.Node, slices.Concat(files, serving)...)
+			err = innode.PutFiles(ctx, r.Provider, n.Node, slices.Concat(files, serving)...)
 		}
 		if err == nil {
-			err = r.RunIn(ctx, n.Node, "systemctl", "try-restart", "kubelet", "kluster-network")
+			err = innode.Run(ctx, r.Provider, n.Node, "systemctl", "try-restart", "kubelet", "kluster-network")
 		}
 		if err != nil {
 			return err
@@ -196,10 +202,10 @@ func (r *renewal) restartControlPlanes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := r.RunScript(ctx, n.ID, stopStaticPods, provider.Command{Args: runtime.Debug}); err != nil {
+		if err := innode.Script(ctx, r.Provider, n.ID, stopStaticPods, provider.Command{Args: runtime.Debug}); err != nil {
 			return fmt.Errorf("restarting the control plane of %s: %w", n.Name, err)
 		}
-		if err := r.WaitOwnAPI(ctx, n.Node, nil); err != nil {
+		if err := apiservers.WaitOwnAPI(ctx, r.Provider, n.Node, nil); err != nil {
 			return err
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
 )
@@ -73,7 +74,7 @@ func UserKubeconfig(ctx context.Context, env *cluster.Env, opt UserOptions) ([]b
 	if err := opt.check(); err != nil {
 		return nil, err
 	}
-	admin, err := env.Kubeconfig(ctx, opt.Cluster, false)
+	admin, err := apiaccess.Kubeconfig(ctx, env, opt.Cluster, false)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +95,7 @@ func UserKubeconfig(ctx context.Context, env *cluster.Env, opt UserOptions) ([]b
 		return nil, err
 	}
 	if opt.Internal {
-		nodes, err := env.Machines(ctx, opt.Cluster)
+		nodes, err := cluster.Machines(ctx, env.Provider, opt.Cluster)
 		if err != nil {
 			return nil, err
 		}

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/kluster-project/kluster/internal/logs/redact"
+	"github.com/kluster-project/kluster/internal/base/redact"
 )
 
 // Dir is an open output directory. Dir and Share are both safe for concurrent use.

@@ -18,7 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/yaml"
 
-	"github.com/kluster-project/kluster/internal/logs/redact"
+	"github.com/kluster-project/kluster/internal/base/redact"
 )
 
 // API holds the clients for a cluster's API server.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/kluster-project/kluster/internal/logs/redact"
+	"github.com/kluster-project/kluster/internal/base/redact"
 )
 
 // oneLine collapses each run of whitespace, including line breaks, to one space.

@@ -55,7 +55,7 @@ func (s *swap) checkNotBuiltIn(context.Context) error {
 // checkAdded rejects the swap if the new runtime cannot use an OCI runtime or shim that the user
 // added to the node.
 func (s *swap) checkAdded(ctx context.Context) error {
-	return s.RefuseReplaced(ctx, s.Machine, "a swap to "+s.to.runtime.Name, func(r nodespec.Replacement) bool {
+	return cluster.RefuseReplaced(ctx, s.Provider, s.Machine, "a swap to "+s.to.runtime.Name, func(r nodespec.Replacement) bool {
 		return r.Handler != "" && !s.to.runtime.Selects(cri.AddedOCI(r.Name, r.Handler))
 	})
 }

@@ -23,7 +23,7 @@ type NodeRuntime struct {
 
 // List returns the runtimes of each node in a cluster, including stopped nodes.
 func List(ctx context.Context, env *cluster.Env, name string) ([]NodeRuntime, error) {
-	nodes, err := env.Existing(ctx, name)
+	nodes, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]NodeRuntime, er
 		if cluster.IsLoadBalancer(n) {
 			continue
 		}
-		nodeConf, err := env.NodeConf(ctx, n)
+		nodeConf, err := cluster.NodeConf(ctx, env.Provider, n)
 		if err != nil {
 			return nil, err
 		}

@@ -18,17 +18,18 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // leaveLock simulates a swap that did not release the cluster lock.
-func (s *swapping) leaveLock(t *testing.T, by cluster.Creator, until time.Duration) {
+func (s *swapping) leaveLock(t *testing.T, by clusterlock.Creator, until time.Duration) {
 	t.Helper()
-	_, err := s.CreateNode(t.Context(), provider.NodeSpec{Name: cluster.LockName("c"), Image: clustertest.Image, Labels: map[string]string{
+	_, err := s.CreateNode(t.Context(), provider.NodeSpec{Name: clusterlock.Name("c"), Image: clustertest.Image, Labels: map[string]string{
 		nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleLock), nodespec.LabelCreator: by.String(),
-		cluster.LockLabel: "left", cluster.LockWorkLabel: cluster.SwapWork.Name, cluster.LockUntilLabel: time.Now().Add(until).Format(time.RFC3339),
+		clusterlock.LockLabel: "left", clusterlock.LockWorkLabel: clusterlock.SwapWork.Name, clusterlock.LockUntilLabel: time.Now().Add(until).Format(time.RFC3339),
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -74,7 +75,7 @@ func TestOneSwapOfAClusterAtATime(t *testing.T) {
 				if diff := cmp.Diff(before, s.state(t)) + cmp.Diff(commands, s.Seen()); diff != "" || len(s.Evicted) != evicted {
 					t.Errorf("changed: %s%q", diff, s.Evicted[evicted:])
 				}
-				if infos, err := s.Env.LiveNodes(ctx, "c"); err != nil || len(infos) != 4 {
+				if infos, err := cluster.LiveNodes(ctx, s.Env.Provider, "c"); err != nil || len(infos) != 4 {
 					t.Errorf("the lock must not be listed as a machine: %+v, %v", infos, err)
 				}
 			}), Options{Nodes: []string{"c-1"}, Runtime: "cri-o"})
@@ -100,7 +101,7 @@ func TestLockThatASwapLeft(t *testing.T) {
 	remote, elsewhere := self, self
 	remote.Boot, elsewhere.PIDNamespace = "another", "pid:[1]"
 	for name, tt := range map[string]struct {
-		by           cluster.Creator
+		by           clusterlock.Creator
 		until        time.Duration
 		swap, delete bool // may proceed
 	}{
@@ -110,7 +111,7 @@ func TestLockThatASwapLeft(t *testing.T) {
 		"by an older kluster on another host":                 {remote, time.Hour, false, true},
 		"by a process that cannot be seen":                    {elsewhere, time.Hour, false, true},
 		"by a process that cannot be seen, and is to be over": {elsewhere, -time.Second, true, true},
-		"by nobody knows whom":                                {cluster.Creator{}, time.Hour, true, true},
+		"by nobody knows whom":                                {clusterlock.Creator{}, time.Hour, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSwapping(t, clustertest.ThreeControlPlanes)
@@ -123,7 +124,7 @@ func TestLockThatASwapLeft(t *testing.T) {
 				}
 				s.leaveLock(t, tt.by, tt.until)
 			} else {
-				var now *cluster.LockedError
+				var now *clusterlock.LockedError
 				if !errors.As(err, &now) || now.Hint() == "" {
 					t.Errorf("err = %v", err)
 				}
@@ -147,7 +148,7 @@ func TestLockUnavailable(t *testing.T) {
 	}{
 		"its name is somebody else's": {func(t *testing.T, s *swapping) {
 			t.Helper()
-			if _, err := s.CreateNode(t.Context(), provider.NodeSpec{Name: cluster.LockName("c"), Image: clustertest.Image}); err != nil {
+			if _, err := s.CreateNode(t.Context(), provider.NodeSpec{Name: clusterlock.Name("c"), Image: clustertest.Image}); err != nil {
 				t.Fatal(err)
 			}
 		}, provider.ErrNameTaken},
@@ -201,7 +202,7 @@ func TestUnlockOfALockThatAnotherHas(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
 	self, _ := clustertest.Creators(t)
 	s.leaveLock(t, self, time.Hour)
-	s.Env.RemoveLock(t.Context(), "c", "another")
+	clusterlock.Remove(t.Context(), s.Env, "c", "another")
 	if !s.Locked(t.Context(), t) {
 		t.Error("it is gone")
 	}
@@ -230,12 +231,12 @@ func TestSwapOfUnresponsiveCluster(t *testing.T) {
 
 // A LockedError names the running operation and the effect of interrupting it.
 func TestWorks(t *testing.T) {
-	for _, w := range append(slices.Clone(cluster.Works), cluster.WorkNamed("of tomorrow")) {
-		e := &cluster.LockedError{Cluster: "c", Work: w, By: cluster.Holder{PID: 7}}
+	for _, w := range append(slices.Clone(clusterlock.Works), clusterlock.WorkNamed("of tomorrow")) {
+		e := &clusterlock.LockedError{Cluster: "c", Work: w, By: clusterlock.Holder{PID: 7}}
 		if text := e.Error(); !strings.Contains(text, `cluster "c"`) || !strings.Contains(text, "by process 7") || !strings.Contains(e.Hint(), w.End) || w.End == "" {
 			t.Errorf("%s: %s; %s", w.Name, text, e.Hint())
 		}
-		if slices.Contains(cluster.Works, w) && cluster.WorkNamed(w.Name) != w {
+		if slices.Contains(clusterlock.Works, w) && clusterlock.WorkNamed(w.Name) != w {
 			t.Errorf("%s is not found by its name", w.Name)
 		}
 	}

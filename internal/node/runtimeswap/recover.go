@@ -9,6 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -20,7 +22,7 @@ func Recover(ctx context.Context, env *cluster.Env, name string, machines []prov
 		if n.State != provider.StateRunning {
 			continue
 		}
-		if work, err := env.Unfinished(ctx, n); work != cluster.SwapWork.Name || err != nil {
+		if work, err := clusterlock.Unfinished(ctx, env.Provider, n); work != clusterlock.SwapWork.Name || err != nil {
 			continue // the calling command reports unreadable nodes
 		}
 		step := env.Reporter.Step("Recovering "+n.Name+" from a killed runtime swap", 0)
@@ -55,7 +57,7 @@ func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.N
 // isRepaired reports whether the user has already repaired the node after an interrupted swap,
 // judging by whether it is uncordoned. If so, its pods must not be restarted.
 func (s *swap) isRepaired(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout) // the API may be down along with this node
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout) // the API may be down along with this node
 	defer cancel()
 	n, err := s.Object(ctx)
 	return err == nil && !n.Spec.Unschedulable

@@ -10,7 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load"
@@ -24,7 +25,7 @@ func (s *swap) act(ctx context.Context, name string, c choice) error {
 }
 
 func (s *swap) stopKubelet(ctx context.Context) error {
-	if err := s.MarkChanging(ctx, s.Machine, cluster.SwapWork.Name); err != nil {
+	if err := clusterlock.MarkChanging(ctx, s.Provider, s.Machine, clusterlock.SwapWork.Name); err != nil {
 		return err
 	}
 	return s.Do(ctx, "systemctl", "stop", "kubelet")
@@ -36,7 +37,7 @@ func (s *swap) release(ctx context.Context) error {
 	if err := s.Release(ctx); err != nil {
 		return err
 	}
-	return s.MarkChanging(ctx, s.Machine, "")
+	return clusterlock.MarkChanging(ctx, s.Provider, s.Machine, "")
 }
 
 func (s *swap) stopRuntime(ctx context.Context) error { return s.act(ctx, "stop", s.from) }
@@ -45,11 +46,11 @@ func (s *swap) configure(ctx context.Context) error {
 	if err := s.act(ctx, "use", s.to); err != nil || s.to.runtime.StateAt == nil {
 		return err
 	}
-	out, err := s.OutputOf(ctx, s.Machine, "readlink", "-f", s.to.runtime.StateDir)
+	out, err := innode.Output(ctx, s.Provider, s.Machine, "readlink", "-f", s.to.runtime.StateDir)
 	if err != nil {
 		return err
 	}
-	return s.PutFiles(ctx, s.Machine, s.to.runtime.StateAt(strings.TrimSpace(out)))
+	return innode.PutFiles(ctx, s.Provider, s.Machine, s.to.runtime.StateAt(strings.TrimSpace(out)))
 }
 
 func (s *swap) startRuntime(ctx context.Context) error { return s.act(ctx, "start", s.to) }
@@ -90,7 +91,7 @@ func (s *swap) restore(ctx context.Context) error {
 	if err := s.waitFor(ctx, s.from.runtime, status.Discard); err != nil {
 		return err
 	}
-	return s.MarkChanging(ctx, s.Machine, "")
+	return clusterlock.MarkChanging(ctx, s.Provider, s.Machine, "")
 }
 
 func (s *swap) waitNew(ctx context.Context, step status.Step) error {

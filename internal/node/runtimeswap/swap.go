@@ -15,6 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
@@ -117,11 +119,11 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, error) 
 	if err != nil {
 		return nil, err
 	}
-	machines, err := env.Existing(ctx, opt.Cluster)
+	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	locked, unlock, err := env.Lock(ctx, cluster.SwapWork, opt.Cluster, machines)
+	locked, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.SwapWork, opt.Cluster, machines)
 	defer func() { unlock() }()
 	if err != nil {
 		return nil, err
@@ -141,7 +143,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, error) 
 			return nil, err
 		}
 		defer from.close()
-		if locked, unlock, err = env.Lock(ctx, cluster.SwapWork, opt.Cluster, machines); err != nil {
+		if locked, unlock, err = clusterlock.Acquire(ctx, env, clusterlock.SwapWork, opt.Cluster, machines); err != nil {
 			return nil, err
 		}
 		if swaps, err = checkedSwaps(locked, env, opt, runtime, targets, machines); err != nil {
@@ -195,7 +197,7 @@ func (o Options) validate() (cri.Runtime, error) {
 }
 
 func planSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cri.Runtime, targets, machines []provider.Node) ([]*swap, error) {
-	client, other, err := env.ClientsOf(ctx, opt.Cluster)
+	client, other, err := apiaccess.Clients(ctx, env, opt.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -205,7 +207,7 @@ func planSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cri.R
 			continue // listed twice
 		}
 		nodes := slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer)
-		s := &swap{Node: &drain.Node{Env: env, Machine: n, Cluster: nodes, Client: client, Force: opt.Force, Work: cluster.SwapWork.Name}, opt: opt, dynamic: other}
+		s := &swap{Node: &drain.Node{Env: env, Machine: n, Cluster: nodes, Client: client, Force: opt.Force, Work: clusterlock.SwapWork.Name}, opt: opt, dynamic: other}
 		if err := s.choose(ctx, runtime); err != nil {
 			return nil, err
 		}
@@ -216,7 +218,7 @@ func planSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cri.R
 
 // choose determines the node's current and target runtimes.
 func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
-	nodeConf, err := s.NodeConf(ctx, s.Machine)
+	nodeConf, err := cluster.NodeConf(ctx, s.Provider, s.Machine)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,9 @@ import (
 	ktesting "k8s.io/client-go/testing"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
@@ -68,7 +70,7 @@ func NewCluster(t *testing.T, nodes map[string]nodespec.Role, objects ...runtime
 	}
 	s.Handle = s.handle
 	s.Client.PrependReactor("create", "pods", s.eviction)
-	scheme := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{cluster.ConfigMaps: "ConfigMapList"})
+	scheme := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{apicall.ConfigMaps: "ConfigMapList"})
 	scheme.PrependReactor("patch", "*", func(a ktesting.Action) (bool, runtime.Object, error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -163,7 +165,7 @@ func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 	case strings.HasPrefix(line, "kluster-node runtime record "):
 		return s.nodeConf(n, cmd.Args[3], cmd.Args[4])
 	case line == "kluster-node runtime restore":
-		nodeConf, err := s.Env.NodeConf(ctx, n)
+		nodeConf, err := cluster.NodeConf(ctx, s.Env.Provider, n)
 		if err != nil {
 			return 1
 		}
@@ -254,7 +256,7 @@ func (s *Cluster) Locked(ctx context.Context, t *testing.T) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.Name == cluster.LockName("c") })
+	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.Name == clusterlock.Name("c") })
 }
 
 // Unhang clears s.Hung, so that later commands no longer block.

@@ -20,6 +20,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
@@ -90,7 +92,7 @@ var errKilled = errors.New("killed")
 // doomed is a provider that labels its containers as owned by a dead process.
 type doomed struct {
 	provider.Provider
-	by cluster.Creator
+	by clusterlock.Creator
 }
 
 func (d doomed) CreateNode(ctx context.Context, spec provider.NodeSpec) (provider.Node, error) {
@@ -155,7 +157,7 @@ func (w World) doom(t *testing.T, dead *atomic.Bool) (undo func()) {
 
 func (w World) follow(t *testing.T, next string) {
 	t.Helper()
-	if _, err := w.Env.SweepLocks(t.Context(), ""); err != nil { // every kluster command does this too
+	if _, err := clusterlock.Sweep(t.Context(), w.Env, ""); err != nil { // every kluster command does this too
 		t.Fatal(err)
 	}
 	command := map[string]Command{"same": w.Run, "delete": w.Delete}[next]
@@ -163,7 +165,7 @@ func (w World) follow(t *testing.T, next string) {
 		command = w.Others[next]
 	}
 	err := command(t.Context())
-	_, exists := errors.AsType[*cluster.ExistsError](err)
+	_, exists := errors.AsType[*clusterstate.ExistsError](err)
 	refused := exists || failure.Code(err) == failure.CodeUsage || failure.Code(err) == failure.CodeHost
 	if err != nil && (next == "delete" || !refused || len(failure.Hints(err)) == 0) {
 		t.Fatalf("unexpected error from the command run after the crash: exit status %d, hints %q: %v", failure.Code(err), failure.Hints(err), err)
@@ -187,7 +189,7 @@ func (w World) checkTidy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range nodes {
-		if _, helper := n.Labels[cluster.BuildLabel]; helper || strings.HasSuffix(n.Name, cluster.LockName("")) {
+		if _, helper := n.Labels[clusterlock.BuildLabel]; helper || strings.HasSuffix(n.Name, clusterlock.Name("")) {
 			t.Errorf("%s was left behind", n.Name)
 		}
 	}

@@ -25,9 +25,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
 )
@@ -53,7 +56,7 @@ func Config(t *testing.T, name string, nodes int) *clusterconfig.Cluster {
 // Available immediately, except for the one with the given name.
 func Applying(t *testing.T, broken string) *dynamicfake.FakeDynamicClient {
 	t.Helper()
-	kinds := map[schema.GroupVersionResource]string{cluster.ConfigMaps: "ConfigMapList", cluster.Pods: "PodList"}
+	kinds := map[schema.GroupVersionResource]string{apicall.ConfigMaps: "ConfigMapList", apicall.Pods: "PodList"}
 	client := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), kinds)
 	client.PrependReactor("patch", "*", func(a ktesting.Action) (bool, runtime.Object, error) {
 		patch := a.(ktesting.PatchAction)
@@ -159,9 +162,9 @@ func Leftovers(t *testing.T, p provider.Provider, cluster string) []string {
 }
 
 // Creators returns two process identities: this process, and one that has exited.
-func Creators(t *testing.T) (self, dead cluster.Creator) {
+func Creators(t *testing.T) (self, dead clusterlock.Creator) {
 	t.Helper()
-	self, err := cluster.ThisProcess()
+	self, err := clusterlock.ThisProcess()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +205,7 @@ func (a Archive) Digest() string { return string(a) }
 
 // WriteTo implements nodeimages.Archive.
 func (a Archive) WriteTo(w io.Writer) (int64, error) {
-	stream, err := cluster.TarOf([]nodespec.File{{Path: "/index.json", Mode: 0o644, Data: []byte(a)}}, time.Unix(0, 0))
+	stream, err := innode.TarOf([]nodespec.File{{Path: "/index.json", Mode: 0o644, Data: []byte(a)}}, time.Unix(0, 0))
 	if err != nil {
 		return 0, err
 	}

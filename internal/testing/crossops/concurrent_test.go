@@ -20,6 +20,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/create"
@@ -138,7 +140,7 @@ func checkPair(t *testing.T, l *clustertest.Lab, one, other act, oneErr, otherEr
 		l.CheckGone(t, "c")
 	}
 	if one.name == "create" && other.name == "create" {
-		lost := (*cluster.ExistsError)(nil)
+		lost := (*clusterstate.ExistsError)(nil)
 		if (oneErr == nil) == (otherErr == nil) || !errors.As(errors.Join(oneErr, otherErr), &lost) || len(nodes) == 0 {
 			t.Errorf("two creates: %v and %v, %d machines", oneErr, otherErr, len(nodes))
 		}
@@ -286,16 +288,16 @@ func TestManyClustersShareOneKubeconfig(t *testing.T) {
 
 // TestDeleteDuringLifecycleCommand checks that delete does not wait for lifecycle operations.
 func TestDeleteDuringLifecycleCommand(t *testing.T) {
-	for verb, w := range cluster.LifecycleWorks {
+	for verb, w := range clusterlock.LifecycleWorks {
 		t.Run(verb, func(t *testing.T) {
 			l := clustertest.NewLab(t)
 			aCluster(t, l)
 			env := l.Env(t, l)
-			nodes, err := env.Existing(t.Context(), "c")
+			nodes, err := cluster.Existing(t.Context(), env.Provider, "c")
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, unlock, err := env.Lock(t.Context(), w, "c", nodes)
+			_, unlock, err := clusterlock.Acquire(t.Context(), env, w, "c", nodes)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -336,11 +338,11 @@ func TestVerbsDoNotSeeTheRegistry(t *testing.T) {
 	p := clustertest.Connected(t, "etc/none")
 	env := clustertest.Env(t, p)
 	clustertest.AddRegistry(t, p)
-	nodes, err := env.Nodes(t.Context(), "c")
+	nodes, err := cluster.Nodes(t.Context(), env.Provider, "c")
 	if err != nil || slices.ContainsFunc(nodes, func(n cluster.NodeInfo) bool { return n.Name == "c-registry" }) {
 		t.Errorf("nodes %+v, %v", nodes, err)
 	}
-	infos, err := env.List(t.Context())
+	infos, err := clusterstate.List(t.Context(), env)
 	if err != nil || len(infos) != 1 || len(infos[0].Nodes) != 3 {
 		t.Errorf("clusters %+v, %v", infos, err)
 	}

@@ -16,10 +16,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -34,7 +36,7 @@ type remote struct {
 }
 
 func (r remote) CreateNode(ctx context.Context, spec provider.NodeSpec) (provider.Node, error) {
-	spec.Labels[nodespec.LabelCreator], spec.Labels[cluster.HolderLabel] = "another-boot/pid:[1]/7/1", "alice@laptop"
+	spec.Labels[nodespec.LabelCreator], spec.Labels[clusterlock.HolderLabel] = "another-boot/pid:[1]/7/1", "alice@laptop"
 	return r.Provider.CreateNode(ctx, spec)
 }
 
@@ -67,10 +69,10 @@ func TestLockOfAnotherHostLastsAsLongAsItsLease(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			must(t, w.creation(t.Context()))
-			machines, err := w.Existing(t.Context(), "c")
+			machines, err := cluster.Existing(t.Context(), w.Env.Provider, "c")
 			must(t, err)
 			alice, cutOff := w.alice(t)
-			_, unlock, err := alice.Lock(t.Context(), cluster.UpgradeWork, "c", machines)
+			_, unlock, err := clusterlock.Acquire(t.Context(), alice, clusterlock.UpgradeWork, "c", machines)
 			must(t, err)
 			defer unlock()
 			time.Sleep(time.Hour)
@@ -84,7 +86,7 @@ func TestLockOfAnotherHostLastsAsLongAsItsLease(t *testing.T) {
 				return
 			}
 			checkNamesAlice(t, w.life(lifecycle.Stop)(t.Context()))
-			time.Sleep(cluster.LeaseTime + time.Second)
+			time.Sleep(clusterlock.LeaseTime + time.Second)
 			must(t, w.life(lifecycle.Stop)(t.Context()))
 		})
 	}
@@ -94,14 +96,14 @@ func TestLostLockCancelsTheChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		must(t, w.creation(t.Context()))
-		machines, err := w.Existing(t.Context(), "c")
+		machines, err := cluster.Existing(t.Context(), w.Env.Provider, "c")
 		must(t, err)
-		locked, unlock, err := w.Lock(t.Context(), cluster.UpgradeWork, "c", machines)
+		locked, unlock, err := clusterlock.Acquire(t.Context(), w.Env, clusterlock.UpgradeWork, "c", machines)
 		must(t, err)
 		defer unlock()
-		must(t, w.Remove(t.Context(), provider.Selector{cluster.LockLabel: ""}))
-		time.Sleep(cluster.LeaseTime)
-		if !errors.Is(context.Cause(locked), cluster.ErrLockLost) {
+		must(t, w.Remove(t.Context(), provider.Selector{clusterlock.LockLabel: ""}))
+		time.Sleep(clusterlock.LeaseTime)
+		if !errors.Is(context.Cause(locked), clusterlock.ErrLockLost) {
 			t.Errorf("the change continues: %v", context.Cause(locked))
 		}
 	})
@@ -118,7 +120,7 @@ func TestCreateOfAnotherHostLastsAsLongAsItsLease(t *testing.T) {
 			time.Sleep(time.Hour)
 			checkNamesAlice(t, w.creation(ctx))
 			cutOff()
-			time.Sleep(cluster.LeaseTime + time.Second)
+			time.Sleep(clusterlock.LeaseTime + time.Second)
 			if err := w.creation(ctx); err != nil {
 				t.Error(err)
 			}
@@ -138,9 +140,9 @@ func TestHelperAndFaultOfAnotherHostLastAsLongAsTheirLeases(t *testing.T) {
 		helper, err := nodeimages.NewHelper(t.Context(), alice, provider.NodeSpec{Image: clustertest.Image})
 		must(t, err)
 		defer func() { must(t, helper.Remove()) }()
-		worker, err := w.Machine(t.Context(), "c", "c-worker-1")
+		worker, err := cluster.Machine(t.Context(), w.Env.Provider, "c", "c-worker-1")
 		must(t, err)
-		pause := cluster.GuardedFault{Targets: []string{worker.ID}, Image: worker.Image, Active: faultspec.Active{ID: "f", Cluster: "c", Kind: faultspec.Pause, Undo: faultspec.ByGuard, Until: time.Now().Add(time.Hour)}}
+		pause := faultrecord.GuardedFault{Targets: []string{worker.ID}, Image: worker.Image, Active: faultspec.Active{ID: "f", Cluster: "c", Kind: faultspec.Pause, Undo: faultspec.ByGuard, Until: time.Now().Add(time.Hour)}}
 		guarding, stop := context.WithCancel(t.Context())
 		var guard sync.WaitGroup
 		guard.Go(func() { _ = fault.Guard(guarding, alice, bytes.NewReader(encode.JSON(pause)), nopCloser{io.Discard}) }) // fails once alice is disconnected
@@ -149,17 +151,17 @@ func TestHelperAndFaultOfAnotherHostLastAsLongAsTheirLeases(t *testing.T) {
 
 		check := func(want bool) {
 			must(t, cleanup.Sweep(t.Context(), w.Env))
-			helpers, err := w.Lab.Nodes(t.Context(), provider.Selector{cluster.BuildLabel: ""})
+			helpers, err := w.Lab.Nodes(t.Context(), provider.Selector{clusterlock.BuildLabel: ""})
 			must(t, err)
-			worker, err = w.Machine(t.Context(), "c", "c-worker-1")
+			worker, err = cluster.Machine(t.Context(), w.Env.Provider, "c", "c-worker-1")
 			if err != nil || (len(helpers) == 1) != want || (worker.State == provider.StatePaused) != want {
 				t.Errorf("alice is alive: %v; %d helpers, the worker is %s, %v", want, len(helpers), worker.State, err)
 			}
 		}
-		time.Sleep(10 * cluster.LeaseTime)
+		time.Sleep(10 * clusterlock.LeaseTime)
 		check(true)
 		cutOff()
-		time.Sleep(cluster.LeaseTime + time.Second)
+		time.Sleep(clusterlock.LeaseTime + time.Second)
 		check(false)
 	})
 }
@@ -173,7 +175,7 @@ func TestLoserOfARaceNamesTheWinner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		must(t, w.creation(t.Context()))
-		machines, err := w.Existing(t.Context(), "c")
+		machines, err := cluster.Existing(t.Context(), w.Env.Provider, "c")
 		must(t, err)
 		alice, _ := w.alice(t)
 		tries, unlock := 0, func() {}
@@ -184,7 +186,7 @@ func TestLoserOfARaceNamesTheWinner(t *testing.T) {
 			}
 			if tries++; tries == 10 {
 				w.Fail = nil
-				_, unlock, err = alice.Lock(t.Context(), cluster.AddWork, "c", machines)
+				_, unlock, err = clusterlock.Acquire(t.Context(), alice, clusterlock.AddWork, "c", machines)
 				must(t, err)
 			}
 			return provider.ErrNameTaken

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cleanup"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -24,14 +26,14 @@ func TestReleasedClusters(t *testing.T) {
 			p := clustertest.Engine(t)
 			makeReleased(t, p, file)
 			env := clustertest.Env(t, p)
-			all, err := env.List(t.Context())
+			all, err := clusterstate.List(t.Context(), env)
 			if err != nil || len(all) != 1 {
 				t.Fatal(all, err)
 			}
 			if c := all[0]; c.Name != "old" || c.Kubernetes != "v1.36.3" || c.Runtime != "containerd" {
 				t.Errorf("%+v", c)
 			}
-			nodes, err := env.LiveNodes(t.Context(), "old")
+			nodes, err := cluster.LiveNodes(t.Context(), env.Provider, "old")
 			if err != nil || len(nodes) != 4 || nodes[0].Name != "old-control-plane-1" || nodes[0].Runtime != "containerd" {
 				t.Errorf("%+v, %v", nodes, err)
 			}

@@ -1,0 +1,83 @@
+package apiaccess
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// ForwardVerb is the kluster subcommand that runs Env.Forward.
+const ForwardVerb = "forward"
+
+// Forward runs a port forward to the API server of a cluster whose nodes are pods. It listens on
+// the local port named in the cluster's kubeconfig, until the cluster is deleted or ctx is done.
+func Forward(ctx context.Context, env *cluster.Env, name string) error {
+	if env.HostCluster() == nil {
+		return &cluster.InputError{Err: errors.New("forward requires --provider kubernetes; the container engine already publishes the API server port")}
+	}
+	machines, err := cluster.Existing(ctx, env.Provider, name)
+	if err != nil {
+		return err
+	}
+	balancer, port, err := cluster.APIPort(machines)
+	if err != nil {
+		return err
+	}
+	at := netip.AddrPortFrom(port.HostAddr, uint16(port.HostPort)).String()
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", at)
+	if err != nil {
+		return cmp.Or(hostcheck.PortError("API server address "+at, err), err)
+	}
+	env.Reporter.Note("forwarding %s to the API server of cluster %q", at, name)
+	return env.HostCluster().Forward(ctx, balancer.ID, listener)
+}
+
+// KeepForward starts the API server port forward for a cluster whose nodes are pods, unless it is
+// already running. It may be missing after a reboot, or if the cluster was created on another host.
+func KeepForward(ctx context.Context, env *cluster.Env, machines []provider.Node, from provider.Access) error {
+	balancer, port, err := cluster.APIPort(machines)
+	if err != nil || balancer.Service == "" || from.Inside {
+		return err
+	}
+	at := netip.AddrPortFrom(cluster.Reachable(port.HostAddr), uint16(port.HostPort))
+	if listens(ctx, at) {
+		return nil
+	}
+	name := balancer.Labels[nodespec.LabelCluster]
+	ended := make(chan error, 1)
+	go func() { ended <- runForward(context.WithoutCancel(ctx), env, name) }()
+	return wait.Poll(ctx, apicall.PollEvery/2, func(ctx context.Context) (bool, error) {
+		// Our forwarder exits if another command's forwarder bound the port first. The port works
+		// in that case, so check it even if our forwarder has exited.
+		if over, up := len(ended) > 0, listens(ctx, at); up || !over {
+			return up, nil
+		}
+		return false, failure.With(fmt.Errorf("forwarding %s to the API server: %w", at, cmp.Or(<-ended, net.ErrClosed)),
+			failure.Hint("to see the cause, run: kluster %s %s --provider kubernetes", ForwardVerb, name))
+	})
+}
+
+// runForward runs Forward in a detached process, or in this process if the kluster binary is not
+// available.
+func runForward(ctx context.Context, env *cluster.Env, name string) error {
+	if env.Binary == "" {
+		return Forward(ctx, env, name)
+	}
+	return env.Background(ForwardVerb, name).Run()
+}
+
+func listens(ctx context.Context, at netip.AddrPort) bool {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", at.String())
+	return err == nil && conn.Close() == nil
+}

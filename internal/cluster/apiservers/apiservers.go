@@ -1,0 +1,178 @@
+// Package apiservers tells a cluster's load balancer and nodes which API servers to use.
+package apiservers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Member is a node together with its configuration.
+type Member struct {
+	provider.Node
+	NodeConf nodespec.Node
+}
+
+// Members returns a cluster's nodes with their configurations, omitting the load balancer. Each
+// node's addresses are in the order of the cluster's IP families.
+func Members(ctx context.Context, p provider.Provider, machines []provider.Node) ([]Member, error) {
+	nodes := slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer)
+	all := make([]Member, len(nodes))
+	group, ctx := errgroup.WithContext(ctx)
+	for i, n := range nodes {
+		group.Go(func() error {
+			nodeConf, err := cluster.NodeConf(ctx, p, n)
+			if err != nil {
+				return err
+			}
+			n.Addrs = nodeConf.Addrs
+			all[i] = Member{n, nodeConf}
+			return nil
+		})
+	}
+	return all, group.Wait()
+}
+
+// MachinesIn returns the provider.Node of each member.
+func MachinesIn(members []Member) []provider.Node {
+	return xslices.Map(members, func(n Member) provider.Node { return n.Node })
+}
+
+// APIServersOf returns the API server endpoints of the control planes among members.
+func APIServersOf(members []Member) []loadbalancer.Backend {
+	return xslices.Map(xslices.Filter(MachinesIn(members), cluster.IsControlPlane), func(n provider.Node) loadbalancer.Backend {
+		return loadbalancer.Backend{Name: n.Name, Addr: netip.AddrPortFrom(n.Addrs[0], nodespec.APIServerPort)}
+	})
+}
+
+// AddrsOf returns the addresses of API servers in the format of the node configuration.
+func AddrsOf(servers []loadbalancer.Backend) []string {
+	return xslices.Map(servers, func(s loadbalancer.Backend) string { return s.Addr.String() })
+}
+
+// Set tells the load balancer and each node's local proxy which API servers to use. The
+// list persists across restarts. A removed server keeps its open connections but gets no new ones.
+func Set(ctx context.Context, p provider.Provider, members []Member, balancer []provider.Node, servers []loadbalancer.Backend) error {
+	addrs := AddrsOf(servers)
+	var group sync.WaitGroup // not an errgroup: one failure must not cancel the other updates
+	errs := make([]error, len(members)+len(balancer))
+	for i, n := range members {
+		if !slices.Equal(n.NodeConf.APIServers, addrs) {
+			group.Go(func() { errs[i] = setNodeServers(ctx, p, n, addrs) })
+		}
+	}
+	for i, lb := range balancer {
+		group.Go(func() { errs[len(members)+i] = setBalancerServers(ctx, p, lb, servers) })
+	}
+	group.Wait()
+	return errors.Join(errs...)
+}
+
+// Unpaused returns an error if any machine is paused. The proxy on a paused machine cannot receive
+// a new API server list, so it would keep using the old list after resuming.
+func Unpaused(clusterName string, machines []provider.Node) error {
+	paused := xslices.Filter(machines, func(n provider.Node) bool { return n.State == provider.StatePaused })
+	if len(paused) == 0 {
+		return nil
+	}
+	return cluster.PreconditionError(fmt.Errorf("cannot update the API server list on paused nodes: %s", strings.Join(cluster.NodeNames(paused), ", ")),
+		"resume them first: kluster resume %s", clusterName)
+}
+
+// setNodeServers updates one node's API server list. A stopped node reads the list when it starts.
+// The node must not be paused (see Unpaused).
+func setNodeServers(ctx context.Context, p provider.Provider, n Member, servers []string) error {
+	if n.State == provider.StateRunning {
+		return updateServers(ctx, p, n.Node, "api-servers", servers)
+	}
+	nodeConf := n.NodeConf
+	nodeConf.APIServers = servers
+	return innode.PutFiles(ctx, p, n.Node, nodespec.File{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(nodeConf)})
+}
+
+// SendClientsTo makes the load balancers route only to the given API servers, and closes
+// connections to all others. The change persists across restarts.
+func SendClientsTo(ctx context.Context, p provider.Provider, balancers []provider.Node, servers []loadbalancer.Backend) error {
+	for _, lb := range balancers {
+		if err := setBalancerServers(ctx, p, lb, servers, "cut"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setBalancerServers writes the API server list to the load balancer's configuration and applies
+// it. With the argument "cut", it also closes connections to servers that are no longer listed.
+func setBalancerServers(ctx context.Context, p provider.Provider, lb provider.Node, servers []loadbalancer.Backend, how ...string) error {
+	kind := BalancerKind(lb)
+	config, err := innode.ReadFile(ctx, p, lb.ID, kind.File)
+	if err != nil {
+		return err
+	}
+	if config, err = kind.SetBackends(config, servers); err != nil {
+		return err
+	}
+	if err := innode.PutFiles(ctx, p, lb, nodespec.File{Path: kind.File, Mode: 0o644, Data: config}); err != nil {
+		return err
+	}
+	return SettleBalancer(ctx, p, lb, how...)
+}
+
+// SettleBalancer makes a running load balancer apply its configuration file. With the argument
+// "cut", it also closes connections to servers that are no longer listed.
+func SettleBalancer(ctx context.Context, p provider.Provider, lb provider.Node, how ...string) error {
+	if lb.State != provider.StateRunning {
+		return nil
+	}
+	return updateServers(ctx, p, lb, "balancer", how)
+}
+
+// updateServers runs a kluster-node command that applies a new API server list.
+func updateServers(ctx context.Context, p provider.Provider, n provider.Node, command string, args []string) error {
+	if err := innode.Run(ctx, p, n, append([]string{nodespec.NodeBinary, command}, args...)...); err != nil {
+		return fmt.Errorf("updating the API server list on %s: %w", n.Name, err)
+	}
+	return nil
+}
+
+// Balancers returns the load balancer machines that kluster configures. It omits any load balancer
+// that is implemented as a Service in a host cluster.
+func Balancers(machines []provider.Node) []provider.Node {
+	return xslices.Filter(machines, func(n provider.Node) bool { return cluster.IsLoadBalancer(n) && n.Service == "" })
+}
+
+// ErrNoAPI is returned when a cluster has no running control plane.
+var ErrNoAPI = errors.New("the cluster has no running control plane")
+
+// OwnAPIServes checks that the API server on control plane n is ready. Each API server uses only
+// its local etcd member, so success also means that this etcd member has quorum.
+func OwnAPIServes(ctx context.Context, p provider.Provider, n provider.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
+	defer cancel()
+	return innode.Run(ctx, p, n, "kubectl", "--kubeconfig", cluster.AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz")
+}
+
+// WaitOwnAPI waits until the API server on control plane n is ready. It calls the optional check
+// function periodically, and stops if that returns an error.
+func WaitOwnAPI(ctx context.Context, p provider.Provider, n provider.Node, check func(context.Context) error) error {
+	var last error
+	if err := apicall.Until(ctx, func(ctx context.Context) bool { last = OwnAPIServes(ctx, p, n); return last == nil }, check); err != nil {
+		return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
+	}
+	return nil
+}

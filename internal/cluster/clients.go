@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+)
+
+func readyz(ctx context.Context, client *http.Client, server string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, server+"/readyz", nil)
+	if err != nil {
+		return fmt.Errorf("requesting /readyz: %w", err)
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if _, err := io.Copy(io.Discard, resp.Body); err != nil {
+		return fmt.Errorf("reading the /readyz response: %w", err)
+	}
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("/readyz returned %s", resp.Status)
+	}
+	return nil
+}
+
+// clientsOf returns clients for a kubeconfig. Like a user's clients, they connect through the load
+// balancer.
+func clientsOf(conf []byte) (kubernetes.Interface, dynamic.Interface, error) {
+	rc, err := clientcmd.RESTConfigFromKubeConfig(conf)
+	if err != nil {
+		return nil, nil, fmt.Errorf("reading the admin kubeconfig: %w", err)
+	}
+	// Callers poll frequently, and the default of 5 QPS would slow them down.
+	rc.QPS, rc.Burst = 50, 100
+	// Bypass the host's HTTP proxy, which is meant for external traffic.
+	rc.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
+	rc.WarningHandler = rest.NoWarnings{} // deprecation warnings are of no use to the user here
+	rc.Wrap(apicall.TracedTransport)
+	client, typedErr := kubernetes.NewForConfig(rc)
+	other, dynamicErr := dynamic.NewForConfig(rc)
+	if err := cmp.Or(typedErr, dynamicErr); err != nil {
+		return nil, nil, fmt.Errorf("creating a Kubernetes client: %w", err)
+	}
+	return client, other, nil
+}

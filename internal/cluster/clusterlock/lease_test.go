@@ -1,0 +1,31 @@
+package clusterlock_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// TestHolderOnAnotherHost checks that a process on another host is considered alive only until its
+// lease expires, both when it creates a cluster and when it holds the lock.
+func TestHolderOnAnotherHost(t *testing.T) {
+	other, _ := clustertest.Creators(t)
+	other.Boot = "another"
+	env := clustertest.Env(t, clustertest.Engine(t))
+	for left, want := range map[time.Duration]bool{time.Hour: true, -time.Hour: false} {
+		held := func(role nodespec.Role) []provider.Node {
+			return []provider.Node{{HeldUntil: time.Now().Add(left), Labels: map[string]string{nodespec.LabelRole: string(role), nodespec.LabelCreator: other.String()}}}
+		}
+		if state, _, err := clusterstate.StateOf(t.Context(), env.Provider, held(nodespec.RoleLoadBalancer)); err != nil || (state == clusterstate.CreateRuns) != want {
+			t.Errorf("held for %v: the create is in state %v, %v", left, state, err)
+		}
+		if now, err := clusterlock.Underway(t.Context(), env.Provider, held(nodespec.RoleLock)); err != nil || (now != nil) != want || want && now.By.Until.IsZero() {
+			t.Errorf("held for %v: under way is %+v, %v", left, now, err)
+		}
+	}
+}

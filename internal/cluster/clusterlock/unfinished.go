@@ -1,0 +1,43 @@
+package clusterlock
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// AddedLabel identifies the "kluster node add" run that created a node, so that a failed run
+// removes only its own nodes.
+const AddedLabel = "io.kluster.added"
+
+// ChangingFile names the operation, such as a runtime swap, that has stopped the node's kubelet, if
+// any. A file is used because the API server may be down during the operation.
+const ChangingFile = "/etc/kluster/changing"
+
+// MarkChanging writes the name of the operation that stopped a node's kubelet, such as "swap", to a
+// file on the node. An empty name clears the file.
+func MarkChanging(ctx context.Context, p provider.Provider, n provider.Node, work string) error {
+	return innode.PutFiles(ctx, p, n, nodespec.File{Path: ChangingFile, Mode: 0o644, Data: []byte(work)})
+}
+
+// Unfinished returns the name of the operation that left a node partly changed. It returns "" if
+// there is no such operation. The caller must hold the cluster's lock.
+func Unfinished(ctx context.Context, p provider.Provider, n provider.Node) (string, error) {
+	if cluster.IsLoadBalancer(n) {
+		return "", nil
+	}
+	if n.Labels[AddedLabel] != "" {
+		if err := p.Stat(ctx, n.ID, nodespec.JoinedFile); errors.Is(err, provider.ErrNotFound) {
+			return AddWork.Name, nil
+		}
+	}
+	work, err := innode.ReadFile(ctx, p, n.ID, ChangingFile)
+	if errors.Is(err, provider.ErrNotFound) {
+		return "", nil
+	}
+	return string(work), err
+}

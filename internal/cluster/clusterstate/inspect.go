@@ -1,0 +1,64 @@
+package clusterstate
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// List describes all clusters, sorted by name. If a cluster cannot be inspected, List prints a note
+// and continues.
+func List(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
+	names, err := cluster.Names(ctx, env.Provider)
+	if err != nil {
+		return nil, err
+	}
+	infos := make([]cluster.Info, 0, len(names))
+	for _, name := range names {
+		info, err := Inspect(ctx, env.Provider, name)
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		if err != nil {
+			env.Reporter.Note("cluster %s: %v", name, err)
+		}
+		infos = append(infos, info)
+	}
+	return infos, nil
+}
+
+// Inspect describes one cluster. On error, it also returns the information gathered so far.
+func Inspect(ctx context.Context, p provider.Provider, name string) (cluster.Info, error) {
+	info := cluster.Info{Name: name, Status: "unknown", Nodes: []cluster.NodeInfo{}}
+	nodes, err := cluster.Machines(ctx, p, name)
+	if err != nil {
+		return info, err
+	}
+	if len(nodes) == 0 {
+		info.Status = string(Incomplete)
+		return info, nil
+	}
+	if f, err := cluster.FactsOf(nodes); err == nil {
+		info.Kubernetes, info.Ephemeral, info.CNI = f.Kubernetes, f.Ephemeral, f.CNI
+	}
+	access, err := p.Access(ctx)
+	if err != nil {
+		return info, err
+	}
+	info.Server, _ = cluster.ServerOf(nodes, access) // "" without a load balancer
+	info.Created = slices.MinFunc(nodes, func(a, b provider.Node) int { return a.Created.Compare(b.Created) }).Created
+	info.Nodes = cluster.DescribeLive(ctx, p, nodes)
+	info.Runtime = cluster.RuntimesOf(info.Nodes)
+	if i := slices.IndexFunc(nodes, cluster.IsControlPlane); i >= 0 {
+		info.Kubernetes = cmp.Or(info.Nodes[i].Kubernetes, info.Kubernetes)
+	}
+	state, _, err := StateOf(ctx, p, nodes)
+	if err != nil {
+		return info, err
+	}
+	info.Status = string(statusOf(state, nodes))
+	return info, nil
+}

@@ -1,0 +1,83 @@
+package innode
+
+import (
+	"archive/tar"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// ReadFile reads a file from a machine, which need not be running.
+func ReadFile(ctx context.Context, p provider.Provider, id, path string) ([]byte, error) {
+	files, err := ReadTree(ctx, p, id, path)
+	if err != nil {
+		return nil, err
+	}
+	if len(files) == 0 {
+		return nil, fmt.Errorf("%s is not a file", path)
+	}
+	return files[0].Data, nil
+}
+
+// maxFileSize limits the size of a file read from a node.
+const maxFileSize = 8 << 20
+
+// ReadTree reads a file, or all files under a directory, from a node. It preserves modes and
+// symlinks.
+func ReadTree(ctx context.Context, p provider.Provider, id, at string) ([]nodespec.File, error) {
+	stream, err := p.CopyFrom(ctx, id, at)
+	if err != nil {
+		return nil, err
+	}
+	defer stream.Close()
+	var files []nodespec.File
+	for r := tar.NewReader(stream); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return files, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reading %s: %w", at, err)
+		}
+		f := nodespec.File{Path: path.Join(path.Dir(at), h.Name), Mode: uint32(h.Mode & 0o7777)}
+		switch h.Typeflag {
+		case tar.TypeSymlink:
+			f.Link = h.Linkname
+		case tar.TypeReg:
+			if f.Data, err = io.ReadAll(io.LimitReader(r, maxFileSize)); err != nil {
+				return nil, fmt.Errorf("reading %s: %w", f.Path, err)
+			}
+		default:
+			continue
+		}
+		files = append(files, f)
+	}
+}
+
+// ReadJSON decodes a JSON file in a node. The what parameter describes the file in errors.
+func ReadJSON[T any](ctx context.Context, p provider.Provider, n provider.Node, file, what string) (value T, err error) {
+	data, err := ReadFile(ctx, p, n.ID, file)
+	if err != nil {
+		return value, fmt.Errorf("reading %s: %w", what, err)
+	}
+	if err := json.Unmarshal(data, &value); err != nil {
+		return *new(T), fmt.Errorf("parsing %s on node %s: %w", file, n.Name, err)
+	}
+	return value, nil
+}
+
+// PutFiles copies files into a node, which need not be running.
+func PutFiles(ctx context.Context, p provider.Provider, n provider.Node, files ...nodespec.File) error {
+	archive, err := TarOf(files, time.Now())
+	if err != nil {
+		return fmt.Errorf("archiving files for %s: %w", n.Name, err)
+	}
+	return p.CopyTo(ctx, n.ID, "/", archive)
+}

@@ -1,0 +1,46 @@
+// Package innode runs commands in a cluster's machines, and reads and writes their files.
+package innode
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Run runs a command in a machine.
+func Run(ctx context.Context, p provider.Provider, n provider.Node, args ...string) error {
+	return p.Exec(ctx, n.ID, provider.Command{Args: args})
+}
+
+// Output runs a command in a machine and returns its stdout, even if the command fails.
+func Output(ctx context.Context, p provider.Provider, n provider.Node, args ...string) (string, error) {
+	var out strings.Builder
+	err := p.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: &out})
+	return out.String(), err
+}
+
+// Script runs a bash script in a machine, with cmd.Args as its arguments. If the script fails,
+// the error contains the script's output but not the script itself.
+func Script(ctx context.Context, p provider.Provider, id, script string, cmd provider.Command) error {
+	cmd.Args, cmd.Env = append([]string{"bash", "-c", `eval "$SCRIPT"`, "kluster"}, cmd.Args...), append(cmd.Env, "SCRIPT="+script)
+	err := p.Exec(ctx, id, cmd)
+	failed, ok := errors.AsType[*provider.ExecError](err)
+	if !ok {
+		return err
+	}
+	output := cmp.Or(strings.TrimSpace(failed.Output), fmt.Sprintf("exit status %d", failed.Code))
+	if noSpace.MatchString(output) {
+		return failure.With(provider.ErrNoSpace, failure.Exit(failure.CodeHost),
+			failure.Hint("free up disk space with kluster prune or kluster snapshot delete"))
+	}
+	return errors.New(output)
+}
+
+// noSpace matches error messages about a full disk. tar reports a full disk as "wrote only N of".
+var noSpace = regexp.MustCompile(`(?i)no space left on device|wrote only \d+ of`)
