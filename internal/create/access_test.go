@@ -7,6 +7,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -47,12 +48,12 @@ func TestAPIWhereItCanBeReached(t *testing.T) {
 	} {
 		p := clustertest.Engine(t)
 		p.From = tt.from
-		c := creating(clustertest.Env(t, p), &clusterconfig.Cluster{Networking: clusterconfig.Networking{APIServerAddress: tt.at}})
-		err := c.checkAccess(t.Context())
+		cfg := &clusterconfig.Cluster{Networking: clusterconfig.Networking{APIServerAddress: tt.at}}
+		_, err := checkAccess(t.Context(), clustertest.Env(t, p), cfg)
 		if tt.refusedAs == "" && err != nil || tt.refusedAs != "" && (err == nil || !strings.Contains(err.Error(), tt.refusedAs)) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if got := c.Cfg.Networking.APIServerAddress; got != tt.want {
+		if got := cfg.Networking.APIServerAddress; got != tt.want {
 			t.Errorf("%s: at %s, want %s", name, got, tt.want)
 		}
 	}
@@ -61,16 +62,16 @@ func TestAPIWhereItCanBeReached(t *testing.T) {
 // TestLoopbackProxies checks the warning about a proxy on a loopback address. Inside a node, that
 // address would refer to the node itself.
 func TestLoopbackProxies(t *testing.T) {
-	c := creating(nil, &clusterconfig.Cluster{})
-	c.host.ProxyEnv = map[string]string{
+	b := provision.New(nil, &clusterconfig.Cluster{})
+	warnOfProxies(b, provider.Host{ProxyEnv: map[string]string{
 		"HTTP_PROXY": "http://127.0.0.1:3128", "HTTPS_PROXY": "http://me:secret@localhost:3128", "NO_PROXY": "127.0.0.1",
+	}})
+	if len(b.Notes) != 2 || strings.Contains(b.Notes[0]+b.Notes[1], "secret") {
+		t.Errorf("%q", b.Notes)
 	}
-	c.warnOfProxies()
-	if len(c.Notes) != 2 || strings.Contains(c.Notes[0]+c.Notes[1], "secret") {
-		t.Errorf("%q", c.Notes)
-	}
-	c.Notes, c.host.ProxyEnv = nil, map[string]string{"HTTP_PROXY": "http://10.0.0.1:3128"}
-	if c.warnOfProxies(); c.Notes != nil {
-		t.Errorf("%q", c.Notes)
+	b.Notes = nil
+	warnOfProxies(b, provider.Host{ProxyEnv: map[string]string{"HTTP_PROXY": "http://10.0.0.1:3128"}})
+	if b.Notes != nil {
+		t.Errorf("%q", b.Notes)
 	}
 }

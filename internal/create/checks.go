@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -18,31 +19,50 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/prepare"
+	"github.com/kluster-project/kluster/internal/registry"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
+
+// site is what the preflight checks learn about the host and the user's files.
+type site struct {
+	host        provider.Host
+	access      provider.Access
+	hostRanges  []netip.Prefix               // address ranges of the cluster in which the nodes run as pods
+	kubeconfig  string                       // absolute path of the file to add the cluster to
+	mirrors     map[string][]nodespec.Mirror // by source, such as nodespec.MirrorsOfUser
+	secrets     []nodespec.File              // registry credentials for every node
+	preparation *prepare.Job                 // the prepare section, or nil
+}
 
 // Check returns the error that Run would return before starting any node. It does not create, build
 // or download anything.
 func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 	cfg := *opt.Config
-	c := &creation{Batch: provision.New(env, &cfg), opt: opt, mirrors: map[string][]nodespec.Mirror{}}
-	if err := c.checkRequirements(ctx); err != nil {
-		return err
-	}
-	dead, err := clusterstate.DeadCreations(ctx, env.Provider, cfg.Name)
-	if err == nil && len(dead) == 0 { // skip if a killed create left containers; Run would remove them
-		err = c.checkFree(ctx)
-	}
-	if err == nil {
-		err = c.rehearseFiles(ctx)
-	}
-	if err == nil && c.prepares() {
-		err = c.preparation.Rehearse(ctx, cfg.KubernetesVersion)
-	}
+	b := provision.New(env, &cfg)
+	site, err := preflight(ctx, b, opt)
 	if err != nil {
 		return err
 	}
-	for _, note := range c.Notes {
+	dead, err := clusterstate.DeadCreations(ctx, env.Provider, cfg.Name)
+	if err != nil {
+		return err
+	}
+	if len(dead) == 0 { // Run would remove the containers of a killed create, and free their ports
+		if err := checkFree(ctx, b, site); err != nil {
+			return err
+		}
+	}
+	if err := rehearseFiles(ctx, b, site, opt.From); err != nil {
+		return err
+	}
+	if site.preparation != nil {
+		if err := site.preparation.Rehearse(ctx, cfg.KubernetesVersion); err != nil {
+			return err
+		}
+	}
+	for _, note := range b.Notes {
 		env.Reporter.Note("%s", note)
 	}
 	return nil
@@ -50,73 +70,105 @@ func Check(ctx context.Context, env *cluster.Env, opt Options) error {
 
 // checkHost runs the preflight checks. It also removes anything left behind by a killed attempt to
 // create a cluster with the same name.
-func (c *creation) checkHost(ctx context.Context) error {
-	return steps.InOrder(ctx, c.checkRequirements, func(ctx context.Context) error { return clusterstate.ClearName(ctx, c.Env, c.Cfg.Name) }, c.checkFree)
+func (c *creation) checkHost(ctx context.Context) (*site, error) {
+	b := c.batch
+	return steps.Get(ctx, b.Reporter, "host", "Running preflight checks", func(ctx context.Context, _ status.Step) (*site, error) {
+		site, err := preflight(ctx, b, c.opt)
+		if err != nil {
+			return nil, err
+		}
+		if err := clusterstate.ClearName(ctx, b.Env, b.Cfg.Name); err != nil {
+			return nil, err
+		}
+		return site, checkFree(ctx, b, site)
+	})
 }
 
 // checkFree checks that the requested host ports and node subnets are free.
-func (c *creation) checkFree(ctx context.Context) error {
-	return steps.InOrder(ctx, c.checkPorts, c.checkSubnets)
-}
-
-// checkRequirements checks that the engine is reachable and supports the configuration, and that
-// the kubeconfig is writable.
-func (c *creation) checkRequirements(ctx context.Context) error {
-	err := steps.InOrder(ctx, c.checkKubeconfig, c.fitHostCluster, c.checkAccess, c.createCAs, c.checkEngine,
-		c.checkSnapshot, c.checkRuntimes, c.findDevices, c.checkLowPorts, c.checkIPVS, c.checkDisk,
-		c.checkRegistries, c.readCredentials, c.checkPrepare)
-	if err != nil {
+func checkFree(ctx context.Context, b *provision.Batch, site *site) error {
+	if err := checkPorts(ctx, b.Cfg, site.access); err != nil {
 		return err
 	}
-	if len(c.Cfg.Registries.Mirrors) > 0 {
-		c.mirrors[nodespec.MirrorsOfUser] = c.Cfg.Registries.Mirrors
-	}
-	c.warnOfProxies()
-	_, err = c.rehearse(ctx)
-	return err
+	return checkSubnets(ctx, b.Env, b.Cfg, site)
 }
 
-// checkEngine checks that the container engine can run nodes.
-func (c *creation) checkEngine(ctx context.Context) (err error) {
-	if c.host, err = c.Provider.Host(ctx); err != nil {
+// preflight checks that the engine is reachable and supports the configuration, and that the user's
+// files are valid. It gives the batch its CAs and devices.
+func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, err error) {
+	s := &site{mirrors: mirrorsOf(b.Cfg)}
+	if s.kubeconfig, err = checkKubeconfig(b, opt); err != nil {
+		return nil, err
+	}
+	if s.hostRanges, err = fitHostCluster(ctx, b.Env, b.Cfg); err != nil {
+		return nil, err
+	}
+	if s.access, err = checkAccess(ctx, b.Env, b.Cfg); err != nil {
+		return nil, err
+	}
+	if b.CA, err = createCAs(b.Cfg, s.access, savedKeys(opt)); err != nil {
+		return nil, err
+	}
+	if s.host, err = checkEngine(ctx, b.Env, b.Cfg); err != nil {
+		return nil, err
+	}
+	if err := checkSupport(ctx, b, s.host, opt.From); err != nil {
+		return nil, err
+	}
+	if s.secrets, err = readCredentials(ctx, b.Env, b.Cfg); err != nil {
+		return nil, err
+	}
+	if s.preparation, err = prepare.NewJob(ctx, b.Env, b.Cfg.Prepare); err != nil {
+		return nil, err
+	}
+	warnOfProxies(b, s.host)
+	_, err = rehearse(ctx, b, s, opt.From)
+	return s, err
+}
+
+// checkSupport checks that the host has what the configuration asks for.
+func checkSupport(ctx context.Context, b *provision.Batch, host provider.Host, from *snapshotfmt.Snapshot) error {
+	if err := checkSnapshot(b.Env, b.Cfg, host, from); err != nil {
 		return err
 	}
-	if missing := c.host.MissingCgroups; len(missing) > 0 {
-		return cluster.PreconditionError(fmt.Errorf("the container engine does not provide the cgroup controllers that the kubelet requires: %s", strings.Join(missing, ", ")), "run kluster doctor to see how to enable them")
+	if err := checkRuntimes(ctx, b.Env, b.Cfg); err != nil {
+		return err
 	}
-	if missing := c.host.MissingCaps; c.Cfg.Privileged && len(missing) > 0 {
-		return cluster.PreconditionError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
+	if err := findDevices(b, host); err != nil {
+		return err
 	}
-	return nil
+	if err := checkLowPorts(ctx, b.Env, b.Cfg); err != nil {
+		return err
+	}
+	if b.Cfg.Networking.KubeProxyMode == "ipvs" {
+		if err := hostcheck.IPVS(b.Reporter, host); err != nil {
+			return err
+		}
+	}
+	if err := checkDisk(b.Cfg, host); err != nil {
+		return err
+	}
+	return registry.Servers(b.Env).CheckConflicts(ctx, registry.Specs(b.Cfg.Registries))
 }
 
-func (c *creation) checkIPVS(context.Context) error {
-	if c.Cfg.Networking.KubeProxyMode != "ipvs" {
-		return nil
+// checkKubeconfig returns the kubeconfig file to add the cluster to, after validating it.
+func checkKubeconfig(b *provision.Batch, opt Options) (string, error) {
+	if opt.NoKubeconfig {
+		return "", nil
 	}
-	return hostcheck.IPVS(c.Reporter, c.host)
-}
-
-// checkKubeconfig chooses the kubeconfig file to add the cluster to, and validates that file.
-func (c *creation) checkKubeconfig(context.Context) error {
-	if c.opt.NoKubeconfig {
-		return nil
-	}
-	path, err := kubeconfig.Path(c.opt.Kubeconfig, os.Getenv)
+	path, err := kubeconfig.Path(opt.Kubeconfig, os.Getenv)
 	if err != nil {
-		return &cluster.InputError{Err: err}
+		return "", &cluster.InputError{Err: err}
 	}
-	if err := kubeconfig.Check(path, c.kubeContext()); err != nil {
-		return &cluster.InputError{Err: failure.With(err, failure.Hint("fix the file, or choose another with --kubeconfig"))}
+	if err := kubeconfig.Check(path, kubeContext(b)); err != nil {
+		return "", &cluster.InputError{Err: failure.With(err, failure.Hint("fix the file, or choose another with --kubeconfig"))}
 	}
-	c.kubeconfig = path
-	return nil
+	return path, nil
 }
 
 // checkPorts checks that the host ports requested for the API and for Services are free.
-func (c *creation) checkPorts(ctx context.Context) error {
-	want := c.Cfg.Networking
-	if c.access.Host != "" {
+func checkPorts(ctx context.Context, cfg *clusterconfig.Cluster, access provider.Access) error {
+	want := cfg.Networking
+	if access.Host != "" {
 		return nil // the ports are on a remote host, whose engine reports conflicts
 	}
 	if err := hostcheck.Port(ctx, "API server address", want.APIServerAddress, want.APIServerPort); err != nil {
@@ -126,22 +178,22 @@ func (c *creation) checkPorts(ctx context.Context) error {
 }
 
 // checkLowPorts checks that the engine is allowed to publish the requested host ports.
-func (c *creation) checkLowPorts(ctx context.Context) error {
-	ports := append(slices.Clone(c.Cfg.Networking.LoadBalancerPorts), clusterconfig.PortMapping{HostPort: c.Cfg.Networking.APIServerPort})
-	for _, n := range c.Cfg.Nodes {
+func checkLowPorts(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster) error {
+	ports := append(slices.Clone(cfg.Networking.LoadBalancerPorts), clusterconfig.PortMapping{HostPort: cfg.Networking.APIServerPort})
+	for _, n := range cfg.Nodes {
 		ports = append(ports, n.Ports...)
 	}
-	return hostcheck.LowPorts(ctx, c.Provider, ports)
+	return hostcheck.LowPorts(ctx, env.Provider, ports)
 }
 
 // checkSubnets checks that the node subnets that the user requested are free. Overlap with the
 // host's networks is allowed, and assumed to be intentional.
-func (c *creation) checkSubnets(ctx context.Context) error {
-	want := c.Cfg.Networking.NodeSubnets
+func checkSubnets(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, site *site) error {
+	want := cfg.Networking.NodeSubnets
 	if len(want) == 0 {
 		return nil
 	}
-	taken, err := c.ownPrefixes(ctx)
+	taken, err := ownPrefixes(ctx, env, cfg, site)
 	if err != nil {
 		return err
 	}
@@ -153,18 +205,34 @@ func (c *creation) checkSubnets(ctx context.Context) error {
 	return nil
 }
 
-// checkAccess checks that this process will be able to reach the API.
-func (c *creation) checkAccess(ctx context.Context) (err error) {
-	if c.access, err = c.Provider.Access(ctx); err != nil {
-		return err
+// checkEngine checks that the container engine can run nodes.
+func checkEngine(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster) (provider.Host, error) {
+	host, err := env.Provider.Host(ctx)
+	if err != nil {
+		return host, err
 	}
-	at := &c.Cfg.Networking.APIServerAddress
+	if missing := host.MissingCgroups; len(missing) > 0 {
+		return host, cluster.PreconditionError(fmt.Errorf("the container engine does not provide the cgroup controllers that the kubelet requires: %s", strings.Join(missing, ", ")), "run kluster doctor to see how to enable them")
+	}
+	if missing := host.MissingCaps; cfg.Privileged && len(missing) > 0 {
+		return host, cluster.PreconditionError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
+	}
+	return host, nil
+}
+
+// checkAccess checks that this process will be able to reach the API.
+func checkAccess(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster) (provider.Access, error) {
+	access, err := env.Provider.Access(ctx)
+	if err != nil {
+		return access, err
+	}
+	at := &cfg.Networking.APIServerAddress
 	switch {
-	case c.access.Host != "" && at.IsLoopback(): // a remote host's loopback address is unreachable
+	case access.Host != "" && at.IsLoopback(): // a remote host's loopback address is unreachable
 		*at = netip.IPv4Unspecified()
-	case c.access.Apart && at.IsLoopback():
-		return cluster.PreconditionError(fmt.Errorf("cannot reach an API server at %s: kluster and the container engine run in different network namespaces", at),
+	case access.Apart && at.IsLoopback():
+		return access, cluster.PreconditionError(fmt.Errorf("cannot reach an API server at %s: kluster and the container engine run in different network namespaces", at),
 			"run kluster in the engine's network namespace, or set networking.apiServerAddress to an address that both can reach")
 	}
-	return nil
+	return access, nil
 }

@@ -1,4 +1,4 @@
-// Package create creates clusters by running a plan of named steps. If the plan fails or is
+// Package create creates clusters in named steps. If a create fails or is
 // interrupted, everything it created is removed.
 package create
 
@@ -6,25 +6,16 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"fmt"
-	"net/netip"
-	"strings"
-	"sync"
+	"errors"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/trace"
-	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
-	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/prepare"
-	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/node-image/cache"
 	"github.com/kluster-project/kluster/provider"
@@ -56,39 +47,11 @@ type Options struct {
 	NewCA bool
 }
 
-// creation holds the state of one Run call.
+// creation is one attempt to create a cluster. Only the goroutine that calls Run changes it.
 type creation struct {
-	*provision.Batch
-	opt Options
-	// waitCtx returns the context that enforces the Options.Wait timeout.
-	waitCtx     func() context.Context
-	diskWatcher sync.WaitGroup // the goroutine that polls free disk space
-	releaseTurn func()         // releases the concurrency slot (see turn.go); nil if none is held
-	created     bool           // there may be containers or networks to roll back
-	kept        bool           // keep the cluster even if its add-ons fail
-
-	host            provider.Host
-	hostRanges      []netip.Prefix // address ranges of the cluster in which the nodes run as pods
-	access          provider.Access
-	pauseImage      string
-	mirrors         map[string][]nodespec.Mirror // by source, such as nodespec.MirrorsOfUser
-	images          ownImages
-	secrets         []nodespec.File // registry credentials for every node
-	kubeconfig      string          // absolute path of the kubeconfig file to add the cluster to
-	entry           []byte          // the cluster's own kubeconfig
-	merged          bool            // the cluster may have been added to the kubeconfig file
-	publishesOnNode bool            // the host's API port maps directly to the single control plane node
-	server          string          // URL of the API as seen from the host
-	dnsRuns         chan struct{}   // closed once the cluster DNS pods are running
-
-	addons  *addon.Job // the requested add-ons, or nil
-	network *addon.Job // the pod network add-on, or nil
-
-	preparation    *prepare.Job // the prepare section, or nil
-	keptUnprepared bool         // keep the cluster although applying Cfg.Prepare failed
-
-	kubelets map[string]*nodeimages.Parts // kubelets that are older than the cluster's version, keyed by version
-	restored restoration
+	batch *provision.Batch
+	opt   Options
+	undo  undo
 }
 
 // Run creates a cluster and waits until it is ready and its add-ons are installed. On failure it
@@ -104,97 +67,109 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 		defer release()
 	}
 	cfg := *opt.Config
-	c := &creation{Batch: provision.New(traced(ctx, env), &cfg), opt: opt, dnsRuns: make(chan struct{})}
-	c.ID = cmp.Or(opt.ID, rand.Text())
-	c.mirrors = map[string][]nodespec.Mirror{nodespec.MirrorsOfCaches: registry.MirrorsOf(registry.Specs(cfg.Registries))}
-	c.Labels = map[string]string{
-		nodespec.LabelCluster:  opt.Config.Name,
-		nodespec.LabelCreation: c.ID,
-		nodespec.LabelCreator:  self.String(),
-	}
-	defer clusterlock.Hold(ctx, env.Provider, provider.Selector{nodespec.LabelCluster: cfg.Name, nodespec.LabelCreation: c.ID, nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}, nil)()
-	bounded, release := context.WithCancel(ctx)
-	defer func() {
-		release()
-		c.diskWatcher.Wait()
-	}()
-	c.waitCtx = c.limit(bounded)
-	var s *cluster.Summary
-	// There is no per-step rollback. On failure, c.fail collects the logs and removes everything.
-	if err = steps.Run(ctx, c, c.Reporter, steps.Back{}, c.plan()); err == nil {
-		s, err = c.summary(ctx)
-		err = steps.WithCause(ctx, err)
-	}
-	c.endTurn()
-	c.addons.Close()
-	c.network.Close()
-	c.closeKubelets()
-	err = cmp.Or(err, c.restored.close())
+	b := provision.New(traced(ctx, env), &cfg)
+	b.ID = cmp.Or(opt.ID, rand.Text())
+	b.Labels = map[string]string{nodespec.LabelCluster: cfg.Name, nodespec.LabelCreation: b.ID, nodespec.LabelCreator: self.String()}
+
+	// The lease on the load balancer tells other processes that this create is alive.
+	balancer := provider.Selector{nodespec.LabelCluster: cfg.Name, nodespec.LabelCreation: b.ID, nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}
+	release := clusterlock.Hold(ctx, env.Provider, balancer, nil)
+	defer release()
+
+	c := &creation{batch: b, opt: opt}
+	var summary *cluster.Summary
+	err = steps.Together(ctx, func(ctx context.Context, background *steps.Group) (err error) {
+		summary, err = c.create(ctx, background)
+		return err
+	})
+	err = errors.Join(err, c.undo.closeAll())
 	trace.FromContext(ctx).Finish() // keep log collection and rollback out of the trace
 	if err != nil {
 		return nil, c.fail(ctx, err)
 	}
-	return s, nil
+	return summary, nil
 }
 
-const (
-	// engineRestartTimeout is how long a rollback waits for an unreachable container engine.
-	// Without the wait, the half-created cluster would reappear when the engine restarts.
-	engineRestartTimeout = time.Minute
-	enginePollInterval   = 500 * time.Millisecond
-)
-
-// nodesWith returns the configured nodes of a role.
-func (c *creation) nodesWith(role nodespec.Role) []clusterconfig.Node {
-	return xslices.Filter(c.Cfg.Nodes, func(n clusterconfig.Node) bool { return n.Role == role })
-}
-
-// eachNode runs f concurrently for all nodes of a role.
-func (c *creation) eachNode(ctx context.Context, role nodespec.Role, f func(context.Context, provider.Node) error) error {
-	return xslices.Parallel(ctx, c.nodesWith(role), func(ctx context.Context, n clusterconfig.Node) error { return f(ctx, c.Nodes[n.Name]) })
-}
-
-const ephemeralNote = "this cluster is ephemeral: etcd does not sync to disk, so it does not survive a host crash or power loss"
-
-// summary describes the new cluster, based on the engine's current state.
-func (c *creation) summary(ctx context.Context) (*cluster.Summary, error) {
-	if c.Nodes[c.Cfg.Nodes[0].Name].Ephemeral {
-		c.Note("the nodes have no PVCs: a node loses its disk if its pod is deleted or evicted")
-	} else if c.Cfg.Ephemeral {
-		c.Note(ephemeralNote)
-	}
-	if addr := c.Facts.VirtualAddr(); addr.IsValid() {
-		c.Note(fmt.Sprintf("API server virtual IP (fails over between control plane nodes): https://%s", netip.AddrPortFrom(addr, nodespec.APIServerPort)))
-	}
-	for _, note := range hostcheck.Exposed(c.Cfg.Networking) {
-		c.Note(note)
-	}
-	if c.access.Unrouted {
-		c.Note("LoadBalancer and node addresses are not reachable from the host; " +
-			"forward a host port to a LoadBalancer Service with: kluster port add 8080:80 --cluster " + c.Cfg.Name)
-	}
-	if from := c.opt.From; from != nil && len(from.Content.Replaced()) > 0 {
-		c.Note("the snapshot does not contain the local builds of " + strings.Join(from.Content.Replaced(), ", ") + "; install them again with kluster component")
-	}
-	if from := c.opt.From; from != nil && len(from.Content.NodesWithoutData()) > 0 {
-		c.Note("the snapshot does not contain the volumes and images of " + strings.Join(from.Content.NodesWithoutData(), ", ") + ", which did not run when it was saved")
-	}
-	c.noteRuntimes()
-	nodes, err := cluster.Nodes(ctx, c.Env.Provider, c.Cfg.Name)
+// create is the whole of a create, in order. Downloads and other slow work start in the background
+// as early as possible, and are awaited where they are needed.
+func (c *creation) create(ctx context.Context, background *steps.Group) (*cluster.Summary, error) {
+	site, err := c.checkHost(ctx)
 	if err != nil {
 		return nil, err
 	}
-	// If containers are missing, a concurrent "kluster delete" removed them, but may have missed the
-	// new kubeconfig entry. Fail, so that the rollback removes the entry.
-	if len(nodes) <= len(c.Cfg.Nodes) {
-		return nil, fmt.Errorf("only %d of the cluster's %d containers still exist", len(nodes), len(c.Cfg.Nodes)+1)
+	addons := c.fetchAddons(background)
+	podNetwork := c.fetchPodNetwork(background)
+	savedEtcd := c.readSnapshot(background)
+
+	plan, err := c.prepareImages(ctx, site)
+	if err != nil {
+		return nil, err
 	}
-	s := &cluster.Summary{
-		Name: c.Cfg.Name, Kubernetes: c.Facts.Kubernetes, Runtime: cluster.RuntimesOf(nodes), CNI: c.Cfg.Networking.CNI,
-		Image: c.Image[c.Cfg.Nodes[0].Name], Server: c.server,
-		Context: c.kubeContext(), Kubeconfig: c.kubeconfig, Notes: c.Notes,
-		Took: time.Since(c.Began), Nodes: nodes, Addons: c.Cfg.Addons,
+	if err := c.reserveName(ctx, site); err != nil {
+		return nil, err
 	}
-	s.Seconds = s.Took.Seconds()
-	return s, nil
+	savedImages := c.unpackImages(background)
+	if err := c.createNetwork(ctx, site); err != nil {
+		return nil, err
+	}
+	registries := c.startRegistries(background)
+	if err := c.renderNodes(ctx, plan, savedEtcd); err != nil {
+		return nil, err
+	}
+
+	network, err := podNetwork.Wait()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := savedImages.Wait(); err != nil {
+		return nil, err
+	}
+	endTurn, err := c.awaitTurn(ctx, site)
+	if err != nil {
+		return nil, err
+	}
+	defer endTurn()
+
+	// The timeout starts here, because the steps above can take minutes.
+	limited, stop := c.withTimeout(ctx)
+	defer stop()
+	api, err := c.startCluster(limited, plan, network)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := registries.Wait(); err != nil {
+		return nil, err
+	}
+	endTurn()
+
+	if err := c.publish(ctx, site, api); err != nil {
+		return nil, err
+	}
+	if err := c.awaitWorkloads(limited, plan); err != nil {
+		return nil, err
+	}
+	if err := c.installChosen(ctx, plan, addons); err != nil {
+		return nil, err
+	}
+	if err := c.prepareCluster(ctx, site, api); err != nil {
+		return nil, err
+	}
+	if err := c.saveCheckpoint(ctx, site); err != nil {
+		return nil, err
+	}
+	summary, err := summarize(ctx, c.batch, site, c.opt.From, api.server)
+	return summary, steps.WithCause(ctx, err)
+}
+
+// Steps returns, in order, the names of the steps that run for every cluster.
+func Steps() []string {
+	return []string{
+		"host", "node image", "name", "network", "certificates", "nodes", "control plane", "API", "add-ons", "readiness", "storage", "labels",
+		"kubeconfig", "checkpoint",
+	}
+}
+
+// do runs a named step. It is hidden if it has no title.
+func (c *creation) do(ctx context.Context, name, title string, work steps.Func) error {
+	return steps.Do(ctx, c.batch.Reporter, name, title, work)
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -335,7 +336,7 @@ func TestCreateThatIsNotReadyInTime(t *testing.T) {
 func TestRollbackContinuesWithUnreadableKubeconfig(t *testing.T) {
 	p := clustertest.Engine(t)
 	c := creating(clustertest.Env(t, p), wanted(t, "c", 1).Config)
-	c.ID, c.kubeconfig, c.merged = "x", t.TempDir(), true
+	c.batch.ID, c.undo.kubeconfig = "x", t.TempDir()
 	if _, err := p.CreateNode(t.Context(), provider.NodeSpec{Name: "c-lb", Image: clustertest.Image, Labels: map[string]string{
 		nodespec.LabelCluster: "c", nodespec.LabelCreation: "x",
 	}}); err != nil {
@@ -408,14 +409,15 @@ func TestSweepOfDeadBuilds(t *testing.T) {
 }
 
 func TestNodeEnvironment(t *testing.T) {
-	c := creating(nil, wanted(t, "c", 2).Config)
-	node := c.Cfg.Nodes[0]
-	if env := c.nodeEnv(node); !maps.Equal(env, map[string]string{"KUBECONFIG": cluster.AdminConf}) {
+	var host provider.Host
+	b := provision.New(nil, wanted(t, "c", 2).Config)
+	node := b.Cfg.Nodes[0]
+	if env := nodeEnv(b, host, node); !maps.Equal(env, map[string]string{"KUBECONFIG": cluster.AdminConf}) {
 		t.Errorf("without a proxy: %v", env)
 	}
-	c.host.ProxyEnv = map[string]string{"HTTPS_PROXY": "http://proxy:3128", "NO_PROXY": "corp.example"}
-	c.Facts.Subnets = []netip.Prefix{netip.MustParsePrefix("172.28.0.0/24")}
-	env := c.nodeEnv(node)
+	host.ProxyEnv = map[string]string{"HTTPS_PROXY": "http://proxy:3128", "NO_PROXY": "corp.example"}
+	b.Facts.Subnets = []netip.Prefix{netip.MustParsePrefix("172.28.0.0/24")}
+	env := nodeEnv(b, host, node)
 	if env["HTTPS_PROXY"] != "http://proxy:3128" || env["https_proxy"] != env["HTTPS_PROXY"] || env["no_proxy"] != env["NO_PROXY"] {
 		t.Errorf("env = %v", env)
 	}

@@ -89,10 +89,10 @@ func TestCreateThatLosesAMachine(t *testing.T) {
 					t.Fatal(err)
 				}
 				for _, n := range nodes {
-					c.ID, c.Nodes[n.Name] = n.Labels[nodespec.LabelCreation], n
+					c.batch.ID, c.batch.Nodes[n.Name] = n.Labels[nodespec.LabelCreation], n
 				}
 				engine.began.Store(&began)
-				if got := c.IsDeleted(t.Context()); got != test.want {
+				if got := c.batch.IsDeleted(t.Context()); got != test.want {
 					t.Errorf("deleted: %v", got)
 				}
 				if took, looks := time.Since(began), engine.looks.Load(); took > test.within || looks > 40 {

@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/devices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/provider"
@@ -19,27 +20,27 @@ import (
 func hasDevices(n clusterconfig.Node) bool { return len(n.Devices) > 0 }
 
 // findDevices looks up the nodes' devices on the host.
-func (c *creation) findDevices(context.Context) (err error) {
+func findDevices(b *provision.Batch, host provider.Host) (err error) {
 	var names []string
-	for _, n := range xslices.Filter(c.Cfg.Nodes, hasDevices) {
-		if err := c.checkDevices(n); err != nil {
+	for _, n := range xslices.Filter(b.Cfg.Nodes, hasDevices) {
+		if err := checkDevices(host, n); err != nil {
 			return err
 		}
-		if c.Devices[n.Name], err = devices.Resolve(n.Devices, devices.CDIDirs()); err != nil {
+		if b.Devices[n.Name], err = devices.Resolve(n.Devices, devices.CDIDirs()); err != nil {
 			return err
 		}
-		for _, r := range c.Devices[n.Name].Resources {
+		for _, r := range b.Devices[n.Name].Resources {
 			names = append(names, r.Name)
 		}
 	}
 	if len(names) > 0 {
-		c.Note("pods can request these devices in resources.limits: " + strings.Join(xslices.Distinct(names), ", "))
+		b.Note("pods can request these devices in resources.limits: " + strings.Join(xslices.Distinct(names), ", "))
 	}
 	return nil
 }
 
-func (c *creation) checkDevices(n clusterconfig.Node) error {
-	if !c.host.SharesFiles {
+func checkDevices(host provider.Host, n clusterconfig.Node) error {
+	if !host.SharesFiles {
 		return cluster.PreconditionError(fmt.Errorf("cannot look up device %s: kluster does not run on the container engine's host", n.Devices[0]),
 			"run kluster on that host, or use --privileged and a hostPath volume")
 	}
@@ -51,11 +52,11 @@ func (c *creation) checkDevices(n clusterconfig.Node) error {
 }
 
 // checkDevicePlugin returns an error if a node has devices but its image lacks the device plugin.
-func (c *creation) checkDevicePlugin(ctx context.Context, node provider.Node) error {
-	if _, has := c.Devices[node.Name]; !has {
+func checkDevicePlugin(ctx context.Context, b *provision.Batch, node provider.Node) error {
+	if _, has := b.Devices[node.Name]; !has {
 		return nil
 	}
-	err := c.Provider.Stat(ctx, node.ID, nodespec.DevicesUnit)
+	err := b.Provider.Stat(ctx, node.ID, nodespec.DevicesUnit)
 	if errors.Is(err, provider.ErrNotFound) {
 		return cluster.PreconditionError(fmt.Errorf("node image %s is too old to support host devices", node.Image), "build a new one: kluster build node-image")
 	}

@@ -10,30 +10,31 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// diskNeed maps each role to the number of bytes that a node writes before it is Ready. etcd alone
+// roleNeed maps each role to the number of bytes that a node writes before it is Ready. etcd alone
 // preallocates 128 MB.
-var diskNeed = map[nodespec.Role]int64{nodespec.RoleControlPlane: 200e6, nodespec.RoleWorker: 50e6}
+var roleNeed = map[nodespec.Role]int64{nodespec.RoleControlPlane: 200e6, nodespec.RoleWorker: 50e6}
 
 // diskNeed returns the number of bytes that all nodes need together.
-func (c *creation) diskNeed() (need int64) {
-	for _, n := range c.Cfg.Nodes {
-		need += diskNeed[n.Role]
+func diskNeed(cfg *clusterconfig.Cluster) (need int64) {
+	for _, n := range cfg.Nodes {
+		need += roleNeed[n.Role]
 	}
 	return need
 }
 
 // checkDisk checks for enough free disk space, because a full disk causes obscure node failures.
-func (c *creation) checkDisk(context.Context) error {
-	need, free := c.diskNeed(), c.host.DataFree
+func checkDisk(cfg *clusterconfig.Cluster, host provider.Host) error {
+	need, free := diskNeed(cfg), host.DataFree
 	if free == 0 || free >= need { // 0 means unknown
 		return nil
 	}
-	return failure.With(fmt.Errorf("%w: %s free in %s, but this cluster needs %s", provider.ErrNoSpace, load.Size(free), c.host.DataRoot, load.Size(need)),
-		failure.Exit(failure.CodeHost), failure.Hint("free up disk space (%s removes unused images), or create fewer nodes", c.host.Prune))
+	return failure.With(fmt.Errorf("%w: %s free in %s, but this cluster needs %s", provider.ErrNoSpace, load.Size(free), host.DataRoot, load.Size(need)),
+		failure.Exit(failure.CodeHost), failure.Hint("free up disk space (%s removes unused images), or create fewer nodes", host.Prune))
 }
 
 const (
@@ -44,54 +45,50 @@ const (
 )
 
 // diskFullError returns an error if the engine's disk is full.
-func (c *creation) diskFullError(host provider.Host) error {
+func diskFullError(cfg *clusterconfig.Cluster, host provider.Host) error {
 	if host.DataFree == 0 || host.DataFree >= diskFullThreshold { // 0 means unknown
 		return nil
 	}
 	return failure.With(fmt.Errorf("%w: %s free in %s", provider.ErrNoSpace, load.Size(host.DataFree), host.DataRoot),
-		failure.Exit(failure.CodeHost), c.diskSpaceHint(host))
+		failure.Exit(failure.CodeHost), diskSpaceHint(cfg, host))
 }
 
-func (c *creation) diskSpaceHint(host provider.Host) failure.Option {
-	return failure.Hint("free up disk space in %s (%s removes unused images); this cluster needs %s", host.DataRoot, host.Prune, load.Size(c.diskNeed()))
+func diskSpaceHint(cfg *clusterconfig.Cluster, host provider.Host) failure.Option {
+	return failure.Hint("free up disk space in %s (%s removes unused images); this cluster needs %s", host.DataRoot, host.Prune, load.Size(diskNeed(cfg)))
 }
 
-// cancelOnFullDisk returns a context that is canceled when the engine's disk fills up. Nodes do not
+// watchDisk returns an error when the engine's disk fills up, or nil when ctx is done. Nodes do not
 // exit on a full disk; they just never become ready, and their logs rarely show why.
-func (c *creation) cancelOnFullDisk(ctx context.Context) context.Context {
-	ctx, end := context.WithCancelCause(ctx)
-	c.diskWatcher.Go(func() {
-		defer end(nil)
-		for wait.For(ctx, diskPollInterval) {
-			host, err := c.Provider.Host(ctx)
-			if err != nil {
-				continue // if the container engine is down, the running step reports it
-			}
-			if err := c.diskFullError(host); err != nil {
-				end(err)
-			}
+func watchDisk(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster) error {
+	for wait.For(ctx, diskPollInterval) {
+		host, err := env.Provider.Host(ctx)
+		if err != nil {
+			continue // if the container engine is down, the running step reports it
 		}
-	})
-	return ctx
+		if err := diskFullError(cfg, host); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // withDiskFull adds a "disk full" cause and hint to err if the container engine's disk is full,
 // unless err already has them.
-func (c *creation) withDiskFull(ctx context.Context, err error) error {
+func withDiskFull(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, err error) error {
 	full := errors.Is(err, provider.ErrNoSpace)
 	if full && failure.Code(err) == failure.CodeHost {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
-	host, herr := c.Provider.Host(ctx)
+	host, herr := env.Provider.Host(ctx)
 	if herr != nil {
 		return err
 	}
 	if full {
-		return failure.With(err, failure.Exit(failure.CodeHost), c.diskSpaceHint(host))
+		return failure.With(err, failure.Exit(failure.CodeHost), diskSpaceHint(cfg, host))
 	}
-	if diskErr := c.diskFullError(host); diskErr != nil {
+	if diskErr := diskFullError(cfg, host); diskErr != nil {
 		return fmt.Errorf("%w: %w", diskErr, err)
 	}
 	return err

@@ -18,10 +18,9 @@ import (
 
 func TestCreateOnAFullDisk(t *testing.T) {
 	for free, fits := range map[int64]bool{0: true, 1e6: false, 449e6: false, 450e6: true} {
-		c := creating(nil, wanted(t, "c", 3).Config)
-		c.host.DataFree = free
-		c.Cfg.Nodes[0].Role, c.Cfg.Nodes[1].Role, c.Cfg.Nodes[2].Role = nodespec.RoleControlPlane, nodespec.RoleControlPlane, nodespec.RoleWorker
-		err := c.checkDisk(t.Context())
+		cfg := wanted(t, "c", 3).Config
+		cfg.Nodes[0].Role, cfg.Nodes[1].Role, cfg.Nodes[2].Role = nodespec.RoleControlPlane, nodespec.RoleControlPlane, nodespec.RoleWorker
+		err := checkDisk(cfg, provider.Host{DataFree: free})
 		if (err == nil) != fits || err != nil && (!errors.Is(err, provider.ErrNoSpace) || failure.Code(err) != failure.CodeHost) {
 			t.Errorf("%d bytes free: %v", free, err)
 		}

@@ -12,11 +12,11 @@ import (
 // dnsPods selects the cluster DNS pods by the label that kubeadm sets.
 const dnsPods = "k8s-app=kube-dns"
 
-// awaitDNSPods closes c.dnsRuns when all cluster DNS pods are running or ctx is done.
-func (c *creation) awaitDNSPods(ctx context.Context) {
-	defer close(c.dnsRuns)
+// awaitDNSPods calls p.dnsRuns when all cluster DNS pods are running or ctx is done.
+func (p dnsProbe) awaitDNSPods(ctx context.Context) {
+	defer p.dnsRuns()
 	// The error can be ignored, because waitProbe hits the same error and reports it.
-	_ = c.FollowPods(ctx, metav1.NamespaceSystem, metav1.ListOptions{LabelSelector: dnsPods}, func(pods map[string]*corev1.Pod) (bool, error) {
+	_ = p.batch.FollowPods(ctx, metav1.NamespaceSystem, metav1.ListOptions{LabelSelector: dnsPods}, func(pods map[string]*corev1.Pod) (bool, error) {
 		return len(pods) > 0 && !slices.ContainsFunc(slices.Collect(maps.Values(pods)), notRunning), nil
 	})
 }

@@ -9,6 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
+
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 )
 
 // dnsPod returns a cluster DNS pod with the given container status.
@@ -35,18 +37,18 @@ func TestDNSRunsWhenAllItsPodsDo(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := creating(nil, nil)
-				c.Client, c.dnsRuns = fake.NewClientset(tc.pods...), make(chan struct{})
+				dnsRuns := make(chan struct{})
+				probe := dnsProbe{batch: &provision.Batch{Client: fake.NewClientset(tc.pods...)}, dnsRuns: func() { close(dnsRuns) }}
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan struct{})
-				go func() { c.awaitDNSPods(ctx); close(done) }()
+				go func() { probe.awaitDNSPods(ctx); close(done) }()
 				synctest.Wait()
-				if got := isClosed(c.dnsRuns); got != tc.want {
+				if got := isClosed(dnsRuns); got != tc.want {
 					t.Errorf("runs: %v", got)
 				}
 				cancel()
 				<-done
-				if !isClosed(c.dnsRuns) {
+				if !isClosed(dnsRuns) {
 					t.Error("whoever waits for it would wait on")
 				}
 			})

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
@@ -27,9 +28,9 @@ func TestSummaryNotesEphemeralCluster(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "c")
 	for _, ephemeral := range []bool{true, false} {
-		c := creating(clustertest.Env(t, p), wanted(t, "c", 1).Config)
-		c.Cfg.Ephemeral = ephemeral
-		s, err := c.summary(t.Context())
+		b := provision.New(clustertest.Env(t, p), wanted(t, "c", 1).Config)
+		b.Cfg.Ephemeral = ephemeral
+		s, err := summarize(t.Context(), b, &site{}, nil, "")
 		if err != nil || slices.Contains(s.Notes, ephemeralNote) != ephemeral {
 			t.Errorf("ephemeral %v: got %+v, %v", ephemeral, s, err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 	"github.com/kluster-project/kluster/internal/logs/logdump"
@@ -24,27 +25,27 @@ const logDirsKept = 10
 
 // withLogs exports the nodes' logs before the rollback, and attaches the log directory and the
 // problems found in the logs to err.
-func (c *creation) withLogs(ctx context.Context, err error) error {
+func withLogs(ctx context.Context, b *provision.Batch, err error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, logTimeout, fmt.Errorf("timed out after %s", logTimeout))
 	defer cancel()
-	nodes, lerr := c.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCreation: c.ID})
+	nodes, lerr := b.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
 	if lerr != nil || len(nodes) == 0 {
 		return err
 	}
-	all := filepath.Join(c.CacheDir, "logs")
-	dir := filepath.Join(all, c.Cfg.Name+"-"+c.Began.UTC().Format(logs.LogDirTimeLayout))
-	done := c.Reporter.Start("Collecting logs", 0)
-	opt := logdump.Options{Cluster: c.Cfg.Name, Provider: c.Provider, Machines: logs.Machines(ctx, c.Provider, nodes), Dir: dir}
-	if c.Client != nil {
-		opt.API = &inventory.API{Client: c.Client, Dynamic: c.Dynamic}
+	all := filepath.Join(b.CacheDir, "logs")
+	dir := filepath.Join(all, b.Cfg.Name+"-"+b.Began.UTC().Format(logs.LogDirTimeLayout))
+	done := b.Reporter.Start("Collecting logs", 0)
+	opt := logdump.Options{Cluster: b.Cfg.Name, Provider: b.Provider, Machines: logs.Machines(ctx, b.Provider, nodes), Dir: dir}
+	if b.Client != nil {
+		opt.API = &inventory.API{Client: b.Client, Dynamic: b.Dynamic}
 	}
 	s, lerr := logdump.Export(ctx, opt)
 	done(nil)
 	if lerr != nil {
-		c.Reporter.Note("some logs could not be collected: %v", lerr)
+		b.Reporter.Note("some logs could not be collected: %v", lerr)
 	}
 	if perr := pruneLogs(all); perr != nil {
-		c.Reporter.Note("%v", perr)
+		b.Reporter.Note("%v", perr)
 	}
 	if s == nil {
 		return err

@@ -36,44 +36,45 @@ var unsupportedInPods = []struct {
 	{"IPv6", "omit ipFamily", func(c *clusterconfig.Cluster) bool { return c.Networking.IPFamily != "ipv4" }},
 }
 
-// fitHostCluster adapts the configuration for nodes that run as pods in a host cluster. It rejects
-// unsupported features and avoids subnets that overlap the host cluster's subnets.
-func (c *creation) fitHostCluster(ctx context.Context) (err error) {
-	if c.HostCluster() == nil {
-		return nil
-	}
-	var errs []error
-	for _, feature := range unsupportedInPods {
-		if feature.asked(c.Cfg) {
-			errs = append(errs, cluster.PreconditionError(errors.New("nodes that run as pods do not support "+feature.what), "%s", feature.instead))
-		}
-	}
-	if err := errors.Join(errs...); err != nil {
-		return err
-	}
-	if c.hostRanges, err = c.HostCluster().Ranges(ctx); err != nil {
-		return err
-	}
-	have, asked := &c.Cfg.Networking, c.Cfg.Asked.Networking
-	return errors.Join(
-		c.avoidHostRanges("podSubnet", &have.PodSubnets, asked.PodSubnet),
-		c.avoidHostRanges("serviceSubnet", &have.ServiceSubnets, asked.ServiceSubnet),
-		c.avoidHostRanges("nodeSubnet", &have.NodeSubnets, asked.NodeSubnet),
-	)
-}
-
 // avoidHostRanges replaces a default subnet that overlaps the host cluster's ranges. If the user
 // chose the subnet, it returns an error instead.
-func (c *creation) avoidHostRanges(field string, subnets *[]netip.Prefix, asked string) error {
-	if len(*subnets) == 0 || !addrplan.OverlapsAny((*subnets)[0], c.hostRanges) {
+func avoidHostRanges(cfg *clusterconfig.Cluster, hostRanges []netip.Prefix, field string, subnets *[]netip.Prefix, asked string) error {
+	if len(*subnets) == 0 || !addrplan.OverlapsAny((*subnets)[0], hostRanges) {
 		return nil
 	}
-	clash, have := (*subnets)[0], c.Cfg.Networking
-	free := addrplan.SpareSubnet(clash.Bits(), slices.Concat(c.hostRanges, have.PodSubnets, have.ServiceSubnets, have.NodeSubnets))
+	clash, have := (*subnets)[0], cfg.Networking
+	free := addrplan.SpareSubnet(clash.Bits(), slices.Concat(hostRanges, have.PodSubnets, have.ServiceSubnets, have.NodeSubnets))
 	if asked == "" && free.IsValid() {
 		*subnets = []netip.Prefix{free}
 		return nil
 	}
-	return cluster.PreconditionError(fmt.Errorf("networking.%s %s overlaps the host cluster's subnets (%s)", field, clash, addrplan.Joined(c.hostRanges)),
+	return cluster.PreconditionError(fmt.Errorf("networking.%s %s overlaps the host cluster's subnets (%s)", field, clash, addrplan.Joined(hostRanges)),
 		"choose another subnet, or omit the field")
+}
+
+// fitHostCluster adapts the configuration for nodes that run as pods in a host cluster. It rejects
+// unsupported features and avoids subnets that overlap the host cluster's subnets, which it returns.
+func fitHostCluster(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster) ([]netip.Prefix, error) {
+	if env.HostCluster() == nil {
+		return nil, nil
+	}
+	var errs []error
+	for _, feature := range unsupportedInPods {
+		if feature.asked(cfg) {
+			errs = append(errs, cluster.PreconditionError(errors.New("nodes that run as pods do not support "+feature.what), "%s", feature.instead))
+		}
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	hostRanges, err := env.HostCluster().Ranges(ctx)
+	if err != nil {
+		return nil, err
+	}
+	have, asked := &cfg.Networking, cfg.Asked.Networking
+	return hostRanges, errors.Join(
+		avoidHostRanges(cfg, hostRanges, "podSubnet", &have.PodSubnets, asked.PodSubnet),
+		avoidHostRanges(cfg, hostRanges, "serviceSubnet", &have.ServiceSubnets, asked.ServiceSubnet),
+		avoidHostRanges(cfg, hostRanges, "nodeSubnet", &have.NodeSubnets, asked.NodeSubnet),
+	)
 }

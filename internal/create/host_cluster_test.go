@@ -23,9 +23,9 @@ func (usualHost) Ranges(context.Context) ([]netip.Prefix, error) {
 func TestFitHostCluster(t *testing.T) {
 	p := clustertest.Engine(t)
 	p.HostCluster = usualHost{}
-	c := creating(clustertest.Env(t, p), clustertest.Config(t, "c", 1))
-	err := c.fitHostCluster(t.Context())
-	if got := fmt.Sprint(c.Cfg.Networking.PodSubnets, c.Cfg.Networking.ServiceSubnets); err != nil || got != "[10.248.0.0/16] [10.249.0.0/16]" {
+	cfg := clustertest.Config(t, "c", 1)
+	_, err := fitHostCluster(t.Context(), clustertest.Env(t, p), cfg)
+	if got := fmt.Sprint(cfg.Networking.PodSubnets, cfg.Networking.ServiceSubnets); err != nil || got != "[10.248.0.0/16] [10.249.0.0/16]" {
 		t.Errorf("default subnets became %s, %v", got, err)
 	}
 	for want, ask := range map[string]func(*clusterconfig.Cluster){

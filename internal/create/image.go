@@ -16,39 +16,33 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
-// ownImages holds the references of the preloaded images that this package uses.
-type ownImages struct{ busybox, provisioner string }
+// preloaded holds the references of the preloaded images that this package uses.
+type preloaded struct{ pause, busybox, provisioner string }
 
-// ensureImage resolves each node's image. It builds the image for the cluster's Kubernetes version
-// if none exists.
-func (c *creation) ensureImage(ctx context.Context, step status.Step) error {
-	c.forgetSavedImage(ctx)
-	fallback := c.Cfg.Image
+// ensureImage gives each node of the batch its image. It builds the image for the cluster's
+// Kubernetes version if none exists.
+func ensureImage(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, step status.Step) (preloaded, error) {
+	forgetSavedImage(ctx, b, from)
+	fallback := b.Cfg.Image
 	if fallback == "" {
 		var err error
-		if fallback, err = c.findImage(ctx, step); err != nil {
-			return err
+		if fallback, err = findImage(ctx, b.Env, b.Cfg, from, step); err != nil {
+			return preloaded{}, err
 		}
 	}
-	for _, n := range c.Cfg.Nodes {
-		c.Image[n.Name] = cmp.Or(n.Image, fallback)
+	for _, n := range b.Cfg.Nodes {
+		b.Image[n.Name] = cmp.Or(n.Image, fallback)
 	}
-	for _, ref := range slices.Compact(slices.Sorted(maps.Values(c.Image))) {
-		if err := nodeimages.Offer(ctx, c.Env, ref, step); err != nil {
-			return err
+	for _, ref := range slices.Compact(slices.Sorted(maps.Values(b.Image))) {
+		if err := nodeimages.Offer(ctx, b.Env, ref, step); err != nil {
+			return preloaded{}, err
 		}
 	}
-	if err := c.checkImages(ctx); err != nil || c.access.SeesFiles() {
-		return err
-	}
-	// Query the host again now that a node image exists. With a remote container engine, the provider
-	// needs an image to detect some host details.
-	var err error
-	c.host, err = c.Provider.Host(ctx)
-	return err
+	return checkImages(ctx, b)
 }
 
 // DefaultImage returns the image that Run would use for the nodes that do not set their own. It pulls
@@ -61,20 +55,19 @@ func DefaultImage(ctx context.Context, env *cluster.Env, config *clusterconfig.C
 		defer release()
 	}
 	cfg := *config
-	c := &creation{Batch: provision.New(env, &cfg)}
-	return c.findImage(ctx, status.Hidden(env.Reporter))
+	return findImage(ctx, env, &cfg, nil, status.Hidden(env.Reporter))
 }
 
 // findImage returns the node image for the cluster's Kubernetes version. If that version is
 // unavailable, it may switch the cluster to a fallback patch release.
-func (c *creation) findImage(ctx context.Context, step status.Step) (ref string, err error) {
-	balancer := loadbalancer.Get(c.Cfg.Networking.APIBalancer).Name
-	asked := c.Cfg.KubernetesVersion
-	c.Cfg.KubernetesVersion, err = kubeversion.OrSubstitute(asked, c.Cfg.Substitutes[asked], c.Reporter.Note, func(version string) (err error) {
-		ref, err = nodeimages.Find(ctx, c.Env, nodeimages.Options{
-			Kubernetes: version, Runtimes: c.Cfg.Runtimes(), Extra: append(c.Cfg.OCIRuntimes(), balancer),
-			Conformance: c.restores() && c.opt.From.Content.Conformance,
-		}, c.Cfg.ImageFrom, step)
+func findImage(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot, step status.Step) (ref string, err error) {
+	balancer := loadbalancer.Get(cfg.Networking.APIBalancer).Name
+	asked := cfg.KubernetesVersion
+	cfg.KubernetesVersion, err = kubeversion.OrSubstitute(asked, cfg.Substitutes[asked], env.Reporter.Note, func(version string) (err error) {
+		ref, err = nodeimages.Find(ctx, env, nodeimages.Options{
+			Kubernetes: version, Runtimes: cfg.Runtimes(), Extra: append(cfg.OCIRuntimes(), balancer),
+			Conformance: from != nil && from.Content.Conformance,
+		}, cfg.ImageFrom, step)
 		return err
 	})
 	return ref, err
@@ -82,52 +75,75 @@ func (c *creation) findImage(ctx context.Context, step status.Step) (ref string,
 
 // checkImages checks that all node images exist and are compatible with this kluster. The first
 // node's image determines the Kubernetes version and the preloaded images.
-func (c *creation) checkImages(ctx context.Context) error {
-	for i, n := range c.Cfg.Nodes {
-		ref := c.Image[n.Name]
-		m, err := c.ReadImage(ctx, ref)
+func checkImages(ctx context.Context, b *provision.Batch) (preloaded, error) {
+	var images preloaded
+	for i, n := range b.Cfg.Nodes {
+		ref := b.Image[n.Name]
+		m, err := b.ReadImage(ctx, ref)
 		if err != nil {
-			return fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)
+			return images, fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)
 		}
-		if c.Runs[n.Name], err = nodeimages.RunsOf(n, m); err != nil {
-			return &cluster.InputError{Err: fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)}
+		b.Runs[n.Name], err = nodeimages.RunsOf(n, m)
+		if err != nil {
+			return images, unfitImageError(n, ref, err)
 		}
-		if c.Cfg.KubeadmDefaults && !m.KubeadmDefaults {
-			return cluster.PreconditionError(fmt.Errorf("node image %q was built by a kluster release that does not support --kubeadm-defaults", ref),
-				"build a current image: kluster build node-image --kubernetes-version %s", m.Kubernetes)
-		}
-		if n.Role == nodespec.RoleControlPlane {
-			if err := nodeimages.CheckControlPlane(c.Cfg.Networking.APIBalancer, m); err != nil {
-				return &cluster.InputError{Err: fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)}
-			}
+		if err := checkImage(b.Cfg, n, ref, m); err != nil {
+			return images, err
 		}
 		if i > 0 {
-			if err := clusterconfig.CheckSkew(m.Kubernetes, c.Cfg.KubernetesVersion); err != nil {
-				return &cluster.InputError{Err: fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)}
+			if err := clusterconfig.CheckSkew(m.Kubernetes, b.Cfg.KubernetesVersion); err != nil {
+				return images, unfitImageError(n, ref, err)
 			}
 			continue
 		}
-		if want := c.Cfg.KubernetesVersion; want != "" && want != m.Kubernetes {
-			return &cluster.InputError{Err: fmt.Errorf("image %q contains Kubernetes %s, not %s", ref, m.Kubernetes, want)}
+		if err := adoptVersion(b.Cfg, ref, m); err != nil {
+			return images, &cluster.InputError{Err: err}
 		}
-		c.Cfg.KubernetesVersion = m.Kubernetes
-		if err := nodeimages.CheckBalancer(c.Cfg.Networking.APIBalancer, m); err != nil { // the load balancer uses the first node's image
-			return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
+		images, err = findPreloaded(m)
+		if err != nil {
+			return images, fmt.Errorf("image %q: %w", ref, err)
 		}
-		if old := c.Cfg.Lacking(); len(old) > 0 {
-			return &cluster.InputError{Err: &clusterconfig.Invalid{Problems: old}}
-		}
-		if err := c.findPreloaded(m); err != nil {
-			return fmt.Errorf("image %q: %w", ref, err)
-		}
+	}
+	return images, nil
+}
+
+func unfitImageError(n clusterconfig.Node, ref string, err error) error {
+	return &cluster.InputError{Err: fmt.Errorf("node %s: image %q: %w", n.Name, ref, err)}
+}
+
+func checkImage(cfg *clusterconfig.Cluster, n clusterconfig.Node, ref string, m nodespec.Manifest) error {
+	if cfg.KubeadmDefaults && !m.KubeadmDefaults {
+		return cluster.PreconditionError(fmt.Errorf("node image %q was built by a kluster release that does not support --kubeadm-defaults", ref),
+			"build a current image: kluster build node-image --kubernetes-version %s", m.Kubernetes)
+	}
+	if n.Role != nodespec.RoleControlPlane {
+		return nil
+	}
+	if err := nodeimages.CheckControlPlane(cfg.Networking.APIBalancer, m); err != nil {
+		return unfitImageError(n, ref, err)
 	}
 	return nil
 }
 
-func (c *creation) findPreloaded(m nodespec.Manifest) error {
-	var errs [3]error
-	c.pauseImage, errs[0] = nodeimages.Preloaded(m, "pause")
-	c.images.busybox, errs[1] = nodeimages.Preloaded(m, "busybox")
-	c.images.provisioner, errs[2] = nodeimages.Preloaded(m, "local-path-provisioner")
-	return errors.Join(errs[:]...)
+// adoptVersion gives the cluster the Kubernetes version of its first node's image, which the load
+// balancer uses too.
+func adoptVersion(cfg *clusterconfig.Cluster, ref string, m nodespec.Manifest) error {
+	if want := cfg.KubernetesVersion; want != "" && want != m.Kubernetes {
+		return fmt.Errorf("image %q contains Kubernetes %s, not %s", ref, m.Kubernetes, want)
+	}
+	cfg.KubernetesVersion = m.Kubernetes
+	if err := nodeimages.CheckBalancer(cfg.Networking.APIBalancer, m); err != nil {
+		return fmt.Errorf("image %q: %w", ref, err)
+	}
+	if old := cfg.Lacking(); len(old) > 0 {
+		return &clusterconfig.Invalid{Problems: old}
+	}
+	return nil
+}
+
+func findPreloaded(m nodespec.Manifest) (preloaded, error) {
+	pause, pauseErr := nodeimages.Preloaded(m, "pause")
+	busybox, busyboxErr := nodeimages.Preloaded(m, "busybox")
+	provisioner, provisionerErr := nodeimages.Preloaded(m, "local-path-provisioner")
+	return preloaded{pause: pause, busybox: busybox, provisioner: provisioner}, errors.Join(pauseErr, busyboxErr, provisionerErr)
 }

@@ -9,15 +9,16 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
 )
 
 func TestKubeadmDefaultsHaveRSAKeys(t *testing.T) {
 	for defaults, want := range map[bool]x509.PublicKeyAlgorithm{false: x509.ECDSA, true: x509.RSA} {
-		c := creating(nil, &clusterconfig.Cluster{KubeadmDefaults: defaults})
-		if err := c.createCAs(t.Context()); err != nil {
+		cas, err := createCAs(&clusterconfig.Cluster{KubeadmDefaults: defaults}, provider.Access{}, savedKeys(Options{}))
+		if err != nil {
 			t.Fatal(err)
 		}
-		block, _ := pem.Decode(c.CA.CACertificate())
+		block, _ := pem.Decode(cas.CACertificate())
 		if ca, err := x509.ParseCertificate(block.Bytes); err != nil || ca.PublicKeyAlgorithm != want {
 			t.Errorf("kubeadm defaults %v: want a CA with %v (%v)", defaults, want, err)
 		}

@@ -183,7 +183,7 @@ func TestRollbackRemovesItsEntry(t *testing.T) {
 	opt := wanted(t, "c", 1)
 	withEntry(t, opt.Kubeconfig, "c")
 	c := creating(clustertest.Env(t, p), opt.Config)
-	c.ID, c.kubeconfig, c.merged = "x", opt.Kubeconfig, true
+	c.batch.ID, c.undo.kubeconfig = "x", opt.Kubeconfig
 	if err := c.rollback(t.Context()); err != nil {
 		t.Error(err)
 	}

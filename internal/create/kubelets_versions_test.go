@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/base/download"
-	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
@@ -26,9 +24,8 @@ func TestSettleKubelets(t *testing.T) {
 	} {
 		nodes := []clusterconfig.Node{{}, {KubernetesVersion: tc.asked}, {KubernetesVersion: tc.asked}}
 		cfg := &clusterconfig.Cluster{KubernetesVersion: tc.cluster, Nodes: nodes, Substitutes: map[string]string{tc.asked: tc.substitute}}
-		c := &creation{Batch: provision.New(clustertest.Env(t, nil), cfg), kubelets: map[string]*nodeimages.Parts{}}
 		var opened []string
-		err := c.settleKubelets(func(version, _ string) error {
+		err := settleKubelets(clustertest.Env(t, nil), cfg, func(version, _ string) error {
 			if version != "v1.36.8" {
 				return download.ErrUnavailable
 			}

@@ -2,7 +2,6 @@ package create
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,48 +18,17 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/provider"
 )
-
-// createCAs generates the cluster's CAs and keys in memory. Files that the user mounts into
-// kubeadm's PKI directory take precedence.
-func (c *creation) createCAs(context.Context) error {
-	given := map[string][]byte{}
-	for _, n := range c.Cfg.Nodes {
-		for _, name := range pki.Shared {
-			text, err := c.readMounted(n, path.Join(pki.Dir, name))
-			if err != nil {
-				return &cluster.InputError{Err: err}
-			}
-			if before := given[name]; before != nil && text != nil && !bytes.Equal(before, text) {
-				return &cluster.InputError{Err: fmt.Errorf("node %s mounts a different %s than the other nodes", n.Name, path.Join(pki.Dir, name))}
-			}
-			if text != nil {
-				given[name] = text
-			}
-		}
-	}
-	keys := c.savedKeys()
-	maps.Copy(keys, given)
-	caKeys := pki.ECDSA
-	if c.Cfg.KubeadmDefaults {
-		caKeys = pki.RSA
-	}
-	ca, err := pki.New(time.Now(), keys, caKeys)
-	if err != nil && len(given) > 0 {
-		return &cluster.InputError{Err: err}
-	}
-	c.CA = ca
-	return err
-}
 
 // readMounted returns the content of a file that the user mounts into a node. It returns nil if the
 // file is not mounted.
-func (c *creation) readMounted(n clusterconfig.Node, at string) ([]byte, error) {
+func readMounted(access provider.Access, n clusterconfig.Node, at string) ([]byte, error) {
 	m, host := mountOf(n, at)
 	if host == "" {
 		return nil, nil
 	}
-	if !c.access.SeesFiles() {
+	if !access.SeesFiles() {
 		return nil, remoteMountError(n, m)
 	}
 	text, err := os.ReadFile(host)
@@ -88,7 +56,7 @@ func mountOf(n clusterconfig.Node, at string) (m clusterconfig.Mount, host strin
 // withoutMounted filters the files to copy into a node, so that none overwrites a file that the
 // user mounted. Users may mount their own CAs and keys, or override an individual configuration
 // file. Any other conflict is an error.
-func (c *creation) withoutMounted(n clusterconfig.Node, files []nodespec.File) ([]nodespec.File, error) {
+func withoutMounted(access provider.Access, n clusterconfig.Node, files []nodespec.File) ([]nodespec.File, error) {
 	var kept []nodespec.File
 	for _, f := range files {
 		m, host := mountOf(n, f.Path)
@@ -99,7 +67,7 @@ func (c *creation) withoutMounted(n clusterconfig.Node, files []nodespec.File) (
 		if m.ContainerPath == f.Path && !isIdentity(f.Path) {
 			continue
 		}
-		if !c.access.SeesFiles() {
+		if !access.SeesFiles() {
 			return nil, &cluster.InputError{Err: remoteMountError(n, m)}
 		}
 		_, err := os.Lstat(host)
@@ -124,4 +92,34 @@ func isIdentity(file string) bool {
 
 func remoteMountError(n clusterconfig.Node, m clusterconfig.Mount) error {
 	return fmt.Errorf("cannot inspect the mount at %s of node %s: kluster cannot read files on the container engine's host", m.ContainerPath, n.Name)
+}
+
+// createCAs generates the cluster's CAs and keys in memory, except those in keys. Files that the user mounts into
+// kubeadm's PKI directory take precedence.
+func createCAs(cfg *clusterconfig.Cluster, access provider.Access, keys map[string][]byte) (*pki.CAs, error) {
+	given := map[string][]byte{}
+	for _, n := range cfg.Nodes {
+		for _, name := range pki.Shared {
+			text, err := readMounted(access, n, path.Join(pki.Dir, name))
+			if err != nil {
+				return nil, &cluster.InputError{Err: err}
+			}
+			if before := given[name]; before != nil && text != nil && !bytes.Equal(before, text) {
+				return nil, &cluster.InputError{Err: fmt.Errorf("node %s mounts a different %s than the other nodes", n.Name, path.Join(pki.Dir, name))}
+			}
+			if text != nil {
+				given[name] = text
+			}
+		}
+	}
+	maps.Copy(keys, given)
+	caKeys := pki.ECDSA
+	if cfg.KubeadmDefaults {
+		caKeys = pki.RSA
+	}
+	ca, err := pki.New(time.Now(), keys, caKeys)
+	if err != nil && len(given) > 0 {
+		return nil, &cluster.InputError{Err: err}
+	}
+	return ca, err
 }

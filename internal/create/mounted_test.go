@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // keysOfUser returns a directory of certificates and keys, like one that a user would mount.
@@ -70,11 +71,11 @@ func TestKeysOfTheUser(t *testing.T) {
 		},
 	} {
 		with, without := controlPlaneWith(mounts...), controlPlaneWith()
-		c := creating(nil, &clusterconfig.Cluster{Nodes: []clusterconfig.Node{with, without}})
-		if err := c.createCAs(t.Context()); err != nil {
+		cas, err := createCAs(&clusterconfig.Cluster{Nodes: []clusterconfig.Node{with, without}}, provider.Access{}, savedKeys(Options{}))
+		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		all, err := c.CA.ControlPlaneFiles()
+		all, err := cas.ControlPlaneFiles()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +84,7 @@ func TestKeysOfTheUser(t *testing.T) {
 				t.Errorf("%s: other nodes get another %s", name, f.Path)
 			}
 		}
-		kept, err := c.withoutMounted(with, all)
+		kept, err := withoutMounted(provider.Access{}, with, all)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -92,7 +93,7 @@ func TestKeysOfTheUser(t *testing.T) {
 				t.Errorf("%s: %s is written to", name, host)
 			}
 		}
-		if kept, err = c.withoutMounted(without, all); err != nil || len(kept) != len(all) {
+		if kept, err = withoutMounted(provider.Access{}, without, all); err != nil || len(kept) != len(all) {
 			t.Errorf("%s: %d of %d files, %v", name, len(kept), len(all), err)
 		}
 	}
@@ -115,8 +116,8 @@ func TestKeysThatCannotBeUsed(t *testing.T) {
 		"the public half":   {controlPlaneWith(at(a+"/sa.pub", "sa.pub"))},
 		"nodes that differ": {controlPlaneWith(at(a, "")), controlPlaneWith(at(b, ""))},
 	} {
-		c := creating(nil, &clusterconfig.Cluster{Nodes: nodes})
-		if err := c.createCAs(t.Context()); err == nil {
+		_, err := createCAs(&clusterconfig.Cluster{Nodes: nodes}, provider.Access{}, savedKeys(Options{}))
+		if err == nil {
 			t.Errorf("%s: no error", name)
 		}
 	}
@@ -136,11 +137,11 @@ func TestForeignKeys(t *testing.T) {
 	if err := os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := creating(nil, &clusterconfig.Cluster{Nodes: []clusterconfig.Node{controlPlaneWith(clusterconfig.Mount{HostPath: key, ContainerPath: pki.Dir + "/sa.key"})}})
-	if err := c.createCAs(t.Context()); err != nil {
+	cas, err := createCAs(&clusterconfig.Cluster{Nodes: []clusterconfig.Node{controlPlaneWith(clusterconfig.Mount{HostPath: key, ContainerPath: pki.Dir + "/sa.key"})}}, provider.Access{}, savedKeys(Options{}))
+	if err != nil {
 		t.Fatal(err)
 	}
-	files, err := c.CA.ControlPlaneFiles()
+	files, err := cas.ControlPlaneFiles()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -153,7 +154,7 @@ func TestForeignKeys(t *testing.T) {
 // TestFilesInTheWay checks that kluster never overwrites a user's mounted file with its own.
 func TestFilesInTheWay(t *testing.T) {
 	dir := t.TempDir()
-	c, own := creating(nil, nil), []nodespec.File{{Path: "/etc/kluster/node.json"}}
+	own := []nodespec.File{{Path: "/etc/kluster/node.json"}}
 	if err := os.WriteFile(filepath.Join(dir, "node.json"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -162,16 +163,15 @@ func TestFilesInTheWay(t *testing.T) {
 		"a directory": {HostPath: dir, ContainerPath: "/etc/kluster"},
 		"read-only":   {HostPath: t.TempDir(), ContainerPath: "/etc/kluster", ReadOnly: true},
 	} {
-		if _, err := c.withoutMounted(controlPlaneWith(m), own); err == nil {
+		if _, err := withoutMounted(provider.Access{}, controlPlaneWith(m), own); err == nil {
 			t.Errorf("%s: no error", name)
 		}
 	}
-	kept, err := c.withoutMounted(controlPlaneWith(clusterconfig.Mount{HostPath: t.TempDir(), ContainerPath: "/etc/kluster"}), own)
+	kept, err := withoutMounted(provider.Access{}, controlPlaneWith(clusterconfig.Mount{HostPath: t.TempDir(), ContainerPath: "/etc/kluster"}), own)
 	if err != nil || len(kept) != 1 {
 		t.Errorf("an empty directory: %v, %v", kept, err)
 	}
-	c.access.Machine = "ide"
-	if _, err := c.withoutMounted(controlPlaneWith(clusterconfig.Mount{HostPath: t.TempDir(), ContainerPath: "/etc/kluster"}), own); err == nil {
+	if _, err := withoutMounted(provider.Access{Machine: "ide"}, controlPlaneWith(clusterconfig.Mount{HostPath: t.TempDir(), ContainerPath: "/etc/kluster"}), own); err == nil {
 		t.Error("a directory that cannot be seen: no error")
 	}
 }
@@ -179,7 +179,7 @@ func TestFilesInTheWay(t *testing.T) {
 func TestMountedConfigurationReplacesOurs(t *testing.T) {
 	const file = "/var/lib/kubelet/config.yaml"
 	n := controlPlaneWith(clusterconfig.Mount{HostPath: filepath.Join(t.TempDir(), "mine.yaml"), ContainerPath: file, ReadOnly: true})
-	kept, err := creating(nil, nil).withoutMounted(n, []nodespec.File{{Path: file}, {Path: nodespec.NodeFile}})
+	kept, err := withoutMounted(provider.Access{}, n, []nodespec.File{{Path: file}, {Path: nodespec.NodeFile}})
 	if err != nil || len(kept) != 1 || kept[0].Path != nodespec.NodeFile {
 		t.Errorf("kept %v, %v", kept, err)
 	}

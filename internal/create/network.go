@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/addrplan"
@@ -16,103 +17,116 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // reserveName claims the cluster name by creating the load balancer's container without starting
 // it. Container names are unique, so if two processes create the same cluster concurrently, one
 // fails here and has nothing to clean up.
-func (c *creation) reserveName(ctx context.Context) error {
-	unpacked, err := c.nameUnpacked(ctx)
-	if err != nil {
+func (c *creation) reserveName(ctx context.Context, site *site) error {
+	b, cfg := c.batch, c.batch.Cfg
+	return c.do(ctx, "name", "", func(ctx context.Context, _ status.Step) error {
+		unpacked, err := nameUnpacked(ctx, b, c.opt.From)
+		if err != nil {
+			return err
+		}
+		b.Facts = cluster.Facts{
+			Naming: cfg.Naming, Network: cfg.SharedNetwork,
+			Kubernetes: cfg.KubernetesVersion, Runtime: cfg.Runtime, Ephemeral: cfg.Ephemeral, Hardened: cfg.Hardened, Privileged: cfg.Privileged,
+			CNI: cfg.Networking.CNI, APIBalancer: cfg.Networking.APIBalancer, Kubeconfig: site.kubeconfig, Unpacked: unpacked,
+		}
+		err = reserveSubnets(ctx, b, site, func(ctx context.Context) error {
+			c.undo.created = true // the container may be created even if the call is interrupted
+			return createLoadBalancer(ctx, b)
+		})
+		if errors.Is(err, provider.ErrNameTaken) {
+			c.undo.created = false
+			return clusterstate.LostName(ctx, b.Provider, cfg.Name, err)
+		}
 		return err
-	}
-	c.Facts = cluster.Facts{
-		Naming: c.Cfg.Naming, Network: c.Cfg.SharedNetwork,
-		Kubernetes: c.Cfg.KubernetesVersion, Runtime: c.Cfg.Runtime, Ephemeral: c.Cfg.Ephemeral, Hardened: c.Cfg.Hardened, Privileged: c.Cfg.Privileged,
-		CNI: c.Cfg.Networking.CNI, APIBalancer: c.Cfg.Networking.APIBalancer, Kubeconfig: c.kubeconfig, Unpacked: unpacked,
-	}
-	c.publishesOnNode = c.Cfg.Naming.PublishesOnNode(len(c.nodesWith(nodespec.RoleControlPlane)))
-	err = c.reserveSubnets(ctx, c.createLoadBalancer)
-	if errors.Is(err, provider.ErrNameTaken) {
-		c.created = false
-		return clusterstate.LostName(ctx, c.Provider, c.Cfg.Name, err)
-	}
-	return err
+	})
+}
+
+// publishesOnNode reports whether the host's API port maps directly to the single control plane node.
+func publishesOnNode(cfg *clusterconfig.Cluster) bool {
+	return cfg.Naming.PublishesOnNode(len(nodesWith(cfg, nodespec.RoleControlPlane)))
 }
 
 // createLoadBalancer chooses the load balancer's host ports and creates its container.
-func (c *creation) createLoadBalancer(ctx context.Context) error {
-	ports, err := c.balancerPorts(ctx)
+func createLoadBalancer(ctx context.Context, b *provision.Batch) error {
+	ports, err := balancerPorts(ctx, b.Env, b.Cfg)
 	if err != nil {
 		return err
 	}
-	labels := c.LabelsFor(c.Balancer(), nodespec.RoleLoadBalancer, c.Facts)
+	labels := b.LabelsFor(b.Balancer(), nodespec.RoleLoadBalancer, b.Facts)
 	holder, err := clusterlock.HolderLabels()
 	if err != nil {
 		return err
 	}
 	maps.Copy(labels, holder)
-	if !c.publishesOnNode { // tools use kind's labels to find the container with the API port
-		maps.Copy(labels, c.Cfg.Naming.Labels(c.Cfg.Name, nodespec.RoleLoadBalancer))
+	if !publishesOnNode(b.Cfg) { // tools use kind's labels to find the container with the API port
+		maps.Copy(labels, b.Cfg.Naming.Labels(b.Cfg.Name, nodespec.RoleLoadBalancer))
 	}
-	// Set the flag first, because the container may be created even if the call is interrupted.
-	c.created = true
-	lb, err := c.Provider.CreateNode(ctx, apiservers.BalancerSpec(labels, c.Facts.NetworkOf(c.Cfg.Name), c.Image[c.Cfg.Nodes[0].Name], ports))
+	lb, err := b.Provider.CreateNode(ctx, apiservers.BalancerSpec(labels, b.Facts.NetworkOf(b.Cfg.Name), b.Image[b.Cfg.Nodes[0].Name], ports))
 	if err != nil {
 		return err
 	}
-	c.Nodes[lb.Name] = lb
+	b.Nodes[lb.Name] = lb
 	return nil
 }
 
 // createNetwork creates the cluster's network and assigns each node a static address.
-func (c *creation) createNetwork(ctx context.Context) error {
-	if c.Cfg.SharedNetwork == "" {
-		net, err := c.allocateNetwork(ctx)
-		if err != nil {
-			return err
+func (c *creation) createNetwork(ctx context.Context, site *site) error {
+	b := c.batch
+	return c.do(ctx, "network", "", func(ctx context.Context, _ status.Step) error {
+		if b.Cfg.SharedNetwork == "" {
+			net, err := allocateNetwork(ctx, b, site)
+			if err != nil {
+				return err
+			}
+			b.Facts.Subnets = net.Subnets
 		}
-		c.Facts.Subnets = net.Subnets
-	}
-	c.assignAddrs()
-	return apiaccess.JoinNetwork(ctx, c.Provider, c.Facts.NetworkOf(c.Cfg.Name), c.access)
+		assignAddrs(b)
+		return apiaccess.JoinNetwork(ctx, b.Provider, b.Facts.NetworkOf(b.Cfg.Name), site.access)
+	})
 }
 
-func (c *creation) assignAddrs() {
-	for i, n := range c.Cfg.Nodes {
-		for _, p := range c.Facts.Subnets {
-			c.Addrs[n.Name] = append(c.Addrs[n.Name], addrplan.NodeAddr(p, i))
+func assignAddrs(b *provision.Batch) {
+	for i, n := range b.Cfg.Nodes {
+		for _, p := range b.Facts.Subnets {
+			b.Addrs[n.Name] = append(b.Addrs[n.Name], addrplan.NodeAddr(p, i))
 		}
 	}
 }
 
-func (c *creation) allocateNetwork(ctx context.Context) (provider.Network, error) {
-	if want := c.Cfg.Networking.NodeSubnets; len(want) > 0 {
-		return c.tryNetwork(ctx, want)
+func allocateNetwork(ctx context.Context, b *provision.Batch, site *site) (provider.Network, error) {
+	if want := b.Cfg.Networking.NodeSubnets; len(want) > 0 {
+		return tryNetwork(ctx, b, want)
 	}
-	taken, err := c.takenPrefixes(ctx)
+	taken, err := takenPrefixes(ctx, b.Env, b.Cfg, site)
 	if err != nil {
 		return provider.Network{}, err
 	}
-	for p := range addrplan.Candidates(c.host.AddressPools, taken) {
-		net, err := c.tryNetwork(ctx, c.withFamilies(p, addrplan.Subnet6(c.ID)))
+	for p := range addrplan.Candidates(site.host.AddressPools, taken) {
+		net, err := tryNetwork(ctx, b, withFamilies(b.Cfg, p, addrplan.Subnet6(b.ID)))
 		// If another process has just taken the subnet, try the next one.
 		if !errors.Is(err, provider.ErrSubnetTaken) {
 			return net, err
 		}
 	}
-	return provider.Network{}, fmt.Errorf("no free subnet in %s: %w", addrplan.Joined(append(slices.Clone(c.host.AddressPools), addrplan.SubnetPool)), provider.ErrSubnetTaken)
+	return provider.Network{}, fmt.Errorf("no free subnet in %s: %w", addrplan.Joined(append(slices.Clone(site.host.AddressPools), addrplan.SubnetPool)), provider.ErrSubnetTaken)
 }
 
 // withFamilies returns the subnets for the cluster's IP families, primary family first. An IPv6
 // network also gets an IPv4 subnet, which Docker requires before version 27.
-func (c *creation) withFamilies(v4, v6 netip.Prefix) []netip.Prefix {
-	switch c.Cfg.Networking.IPFamily {
+func withFamilies(cfg *clusterconfig.Cluster, v4, v6 netip.Prefix) []netip.Prefix {
+	switch cfg.Networking.IPFamily {
 	case "ipv6":
 		return []netip.Prefix{v6, v4}
 	case "dual":
-		if c.Cfg.Networking.PodSubnets[0].Addr().Is6() {
+		if cfg.Networking.PodSubnets[0].Addr().Is6() {
 			return []netip.Prefix{v6, v4}
 		}
 		return []netip.Prefix{v4, v6}
@@ -121,31 +135,31 @@ func (c *creation) withFamilies(v4, v6 netip.Prefix) []netip.Prefix {
 	}
 }
 
-func (c *creation) tryNetwork(ctx context.Context, subnets []netip.Prefix) (provider.Network, error) {
-	net, err := c.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: c.Cfg.Name, Labels: c.Labels, Subnets: subnets, Dynamic: xslices.Map(subnets, addrplan.DynamicRange)})
+func tryNetwork(ctx context.Context, b *provision.Batch, subnets []netip.Prefix) (provider.Network, error) {
+	net, err := b.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: b.Cfg.Name, Labels: b.Labels, Subnets: subnets, Dynamic: xslices.Map(subnets, addrplan.DynamicRange)})
 	net.Subnets = subnets
 	return net, err
 }
 
 // takenPrefixes returns the prefixes that an automatically chosen subnet must not overlap: the
 // host's and the engine's networks, and the cluster's pod and Service subnets.
-func (c *creation) takenPrefixes(ctx context.Context) ([]netip.Prefix, error) {
+func takenPrefixes(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, site *site) ([]netip.Prefix, error) {
 	host, err := addrplan.HostPrefixes()
 	if err != nil {
 		return nil, err
 	}
-	own, err := c.ownPrefixes(ctx)
+	own, err := ownPrefixes(ctx, env, cfg, site)
 	return append(host, own...), err
 }
 
 // ownPrefixes returns the CIDRs that no node subnet may overlap: the pod and Service subnets, and
 // the networks of the container engine or host cluster.
-func (c *creation) ownPrefixes(ctx context.Context) ([]netip.Prefix, error) {
-	taken := slices.Concat(c.Cfg.Networking.PodSubnets, c.Cfg.Networking.ServiceSubnets, c.hostRanges)
-	if c.HostCluster() != nil {
+func ownPrefixes(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, site *site) ([]netip.Prefix, error) {
+	taken := slices.Concat(cfg.Networking.PodSubnets, cfg.Networking.ServiceSubnets, site.hostRanges)
+	if env.HostCluster() != nil {
 		return taken, nil // networks in a host cluster are isolated from each other
 	}
-	nets, err := c.Provider.Networks(ctx, nil)
+	nets, err := env.Provider.Networks(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

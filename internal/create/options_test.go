@@ -13,7 +13,7 @@ import (
 
 // creating returns a creation on which no step has run yet.
 func creating(env *cluster.Env, cfg *clusterconfig.Cluster) *creation {
-	return &creation{Batch: provision.New(env, cfg)}
+	return &creation{batch: provision.New(env, cfg)}
 }
 
 func wanted(t *testing.T, name string, nodes int) Options {

@@ -4,36 +4,43 @@ import (
 	"context"
 
 	"github.com/kluster-project/kluster/internal/addon"
+	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 )
 
-// addsNetwork reports whether the pod network must be installed as an add-on. A snapshot already
-// contains it.
-func (c *creation) addsNetwork() bool {
-	return nodespec.AddonNetwork(c.Cfg.Networking.CNI) != "" && !c.restores()
-}
-
-// prepareNetwork downloads or builds the artifacts of the pod network add-on.
-func (c *creation) prepareNetwork(ctx context.Context, step status.Step) (err error) {
-	if c.network, err = addon.NewJob(c.Env, []string{c.Cfg.Networking.CNI}); err != nil {
-		return err
-	}
-	if err := c.network.CheckFamilies(c.Cfg.Networking.PodSubnets); err != nil {
-		return err
-	}
-	return c.network.Prepare(ctx, c.network.Refs, step)
+// fetchPodNetwork downloads or builds the artifacts of the pod network. Its result is nil if the pod
+// network is not an add-on, or is already in the snapshot.
+func (c *creation) fetchPodNetwork(background *steps.Group) *steps.Task[*addon.Job] {
+	env, name, podSubnets := c.batch.Env, c.batch.Cfg.Networking.CNI, c.batch.Cfg.Networking.PodSubnets
+	task := steps.Start(background, func(ctx context.Context) (*addon.Job, error) {
+		if nodespec.AddonNetwork(name) == "" || c.opt.From != nil {
+			return nil, nil
+		}
+		return steps.Get(ctx, env.Reporter, "artifacts of the pod network", "Preparing the pod network", func(ctx context.Context, step status.Step) (*addon.Job, error) {
+			job, err := addon.NewJob(env, []string{name})
+			if err != nil {
+				return nil, err
+			}
+			if err := job.CheckFamilies(podSubnets); err != nil {
+				return job, err
+			}
+			return job, job.Prepare(ctx, job.Refs, step)
+		})
+	})
+	c.undo.closeJobLater(task)
+	return task
 }
 
 // installNetwork installs the pod network add-on. It loads the images first, because nodes may not
 // be able to pull them.
-func (c *creation) installNetwork(ctx context.Context, step status.Step) error {
+func installNetwork(ctx context.Context, b *provision.Batch, network *addon.Job, values addonspec.Values, step status.Step) error {
 	for _, role := range []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker} {
-		if err := c.eachNode(ctx, role, func(ctx context.Context, n provider.Node) error { return innode.WaitBooted(ctx, c.Provider, n) }); err != nil {
+		if err := waitBooted(ctx, b, role); err != nil {
 			return err
 		}
 	}
-	return c.install(ctx, c.network, step)
+	return install(ctx, b, network, values, step)
 }

@@ -10,30 +10,31 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/prepare"
 )
 
-// checkPrepare validates the "prepare" section of the cluster configuration.
-func (c *creation) checkPrepare(ctx context.Context) (err error) {
-	c.preparation, err = prepare.NewJob(ctx, c.Env, c.Cfg.Prepare)
-	return err
-}
-
-func (c *creation) prepares() bool { return c.preparation != nil }
-
 // prepareCluster installs the images, manifests and charts in the configuration's "prepare"
 // section. It restarts the Options.Wait timeout.
-func (c *creation) prepareCluster(ctx context.Context, step status.Step) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
-	defer cancel()
-	nodes := slices.DeleteFunc(slices.Collect(maps.Values(c.Nodes)), cluster.IsLoadBalancer)
-	err := c.preparation.Run(ctx, prepare.Target{Nodes: nodes, Client: c.Client, Dynamic: c.Dynamic, Kubeconfig: c.entry}, step)
-	c.keptUnprepared = err != nil && c.opt.KeepReady
-	return steps.WithCause(ctx, err)
+func (c *creation) prepareCluster(ctx context.Context, site *site, api endpoint) error {
+	if site.preparation == nil {
+		return nil
+	}
+	b := c.batch
+	return c.do(ctx, "prepare", "Preparing the cluster", func(ctx context.Context, step status.Step) error {
+		ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
+		defer cancel()
+		nodes := slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
+		err := site.preparation.Run(ctx, prepare.Target{Nodes: nodes, Client: b.Client, Dynamic: b.Dynamic, Kubeconfig: api.kubeconfig}, step)
+		if err != nil && c.opt.KeepReady {
+			c.undo.keep = keepUnprepared
+		}
+		return steps.WithCause(ctx, err)
+	})
 }
 
-func (c *creation) unprepared(err error) error {
-	return failure.With(fmt.Errorf("cluster %q is running and was kept, but applying the prepare section of its config failed: %w", c.Cfg.Name, err),
-		failure.Hint("inspect it with: kluster kubectl --cluster %s get pods -A", c.Cfg.Name),
-		failure.Hint("to try again, run kluster delete %s and create it again", c.Cfg.Name))
+func unprepared(cfg *clusterconfig.Cluster, err error) error {
+	return failure.With(fmt.Errorf("cluster %q is running and was kept, but applying the prepare section of its config failed: %w", cfg.Name, err),
+		failure.Hint("inspect it with: kluster kubectl --cluster %s get pods -A", cfg.Name),
+		failure.Hint("to try again, run kluster delete %s and create it again", cfg.Name))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/trace"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
@@ -27,32 +28,40 @@ const (
 // busybox, whose nc differs from build to build: all of them have -w.
 const probeScript = `until nc -w 1 kubernetes.default 443 </dev/null >/dev/null 2>&1; do sleep 0.1; done; echo resolved`
 
+// dnsProbe proves that a new cluster's DNS and Services work.
+type dnsProbe struct {
+	batch *provision.Batch
+	image string
+	// dnsRuns is called when the cluster DNS pods run, or the probe stops watching them.
+	dnsRuns func()
+}
+
 // verifyDNS runs a probe pod until it resolves kubernetes.default, and then deletes it.
-func (c *creation) verifyDNS(ctx context.Context, step status.Step) error {
-	return steps.InOrder(ctx, c.startProbe, func(ctx context.Context) error { return c.waitServing(ctx, step) }, c.removeProbe)
+func (p dnsProbe) verifyDNS(ctx context.Context, step status.Step) error {
+	return steps.InOrder(ctx, p.startProbe, func(ctx context.Context) error { return p.waitServing(ctx, step) }, p.removeProbe)
 }
 
 // startProbe creates the probe pod. The pod gets its own service account, because the "default"
 // account does not exist until the controller manager has started.
-func (c *creation) startProbe(ctx context.Context) error {
+func (p dnsProbe) startProbe(ctx context.Context) error {
 	defer trace.Start(ctx, trace.Act, "API", "create the pod that proves DNS").End()
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: probeName}}
-	err := c.Persist(ctx, "creating service account "+probeName, func(ctx context.Context) error {
-		_, err := c.Client.CoreV1().ServiceAccounts(probeNamespace).Create(ctx, account, metav1.CreateOptions{})
+	err := p.batch.Persist(ctx, "creating service account "+probeName, func(ctx context.Context) error {
+		_, err := p.batch.Client.CoreV1().ServiceAccounts(probeNamespace).Create(ctx, account, metav1.CreateOptions{})
 		return apicall.Ignore(err, apierrors.IsAlreadyExists)
 	})
 	if err != nil {
 		return err
 	}
-	return c.Persist(ctx, "creating pod "+probeName, func(ctx context.Context) error {
-		_, err := c.Client.CoreV1().Pods(probeNamespace).Create(ctx, c.probe(), metav1.CreateOptions{})
+	return p.batch.Persist(ctx, "creating pod "+probeName, func(ctx context.Context) error {
+		_, err := p.batch.Client.CoreV1().Pods(probeNamespace).Create(ctx, p.probe(), metav1.CreateOptions{})
 		return apicall.Ignore(err, apierrors.IsAlreadyExists)
 	})
 }
 
 // probe returns a pod that succeeds once it can resolve kubernetes.default. It tolerates all
 // taints, so that it tests the network and not scheduling.
-func (c *creation) probe() *corev1.Pod {
+func (p dnsProbe) probe() *corev1.Pod {
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: probeName},
 		Spec: corev1.PodSpec{
@@ -65,7 +74,7 @@ func (c *creation) probe() *corev1.Pod {
 			// Use a short timeout, so that a lost DNS query is retried quickly.
 			DNSConfig: &corev1.PodDNSConfig{Options: []corev1.PodDNSConfigOption{{Name: "timeout", Value: new("1")}, {Name: "attempts", Value: new("1")}}},
 			Containers: []corev1.Container{{
-				Name: "resolve", Image: c.images.busybox, ImagePullPolicy: corev1.PullNever,
+				Name: "resolve", Image: p.image, ImagePullPolicy: corev1.PullNever,
 				Command: []string{"sh", "-c", probeScript},
 			}},
 		},
@@ -73,21 +82,21 @@ func (c *creation) probe() *corev1.Pod {
 }
 
 // waitServing waits for the probe pod, and watches the cluster DNS pods in the meantime.
-func (c *creation) waitServing(ctx context.Context, step status.Step) error {
+func (p dnsProbe) waitServing(ctx context.Context, step status.Step) error {
 	watchCtx, stop := context.WithCancel(ctx)
 	var group sync.WaitGroup
-	group.Go(func() { c.awaitDNSPods(watchCtx) })
-	err := c.waitProbe(ctx, step)
+	group.Go(func() { p.awaitDNSPods(watchCtx) })
+	err := p.waitProbe(ctx, step)
 	stop()
 	group.Wait()
 	return err
 }
 
-func (c *creation) waitProbe(ctx context.Context, step status.Step) error {
+func (p dnsProbe) waitProbe(ctx context.Context, step status.Step) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait for the pod that proves DNS").End()
 	var last string
 	which := metav1.ListOptions{FieldSelector: "metadata.name=" + probeName}
-	err := c.FollowPods(ctx, probeNamespace, which, func(pods map[string]*corev1.Pod) (bool, error) {
+	err := p.batch.FollowPods(ctx, probeNamespace, which, func(pods map[string]*corev1.Pod) (bool, error) {
 		pod := pods[probeNamespace+"/"+probeName]
 		if pod == nil {
 			return false, nil
@@ -98,7 +107,7 @@ func (c *creation) waitProbe(ctx context.Context, step status.Step) error {
 		case corev1.PodSucceeded:
 			return true, nil
 		case corev1.PodRunning:
-			return c.probeResolved(ctx), nil
+			return p.probeResolved(ctx), nil
 		}
 		return false, nil
 	})
@@ -110,8 +119,8 @@ func (c *creation) waitProbe(ctx context.Context, step status.Step) error {
 
 // probeResolved follows the probe pod's log and reports whether the success line appeared. This is
 // up to a second faster than waiting for the kubelet to notice that the pod has exited.
-func (c *creation) probeResolved(ctx context.Context) bool {
-	log, err := c.Client.CoreV1().Pods(probeNamespace).GetLogs(probeName, &corev1.PodLogOptions{Follow: true}).Stream(ctx)
+func (p dnsProbe) probeResolved(ctx context.Context) bool {
+	log, err := p.batch.Client.CoreV1().Pods(probeNamespace).GetLogs(probeName, &corev1.PodLogOptions{Follow: true}).Stream(ctx)
 	if err != nil {
 		return false
 	}
@@ -120,16 +129,16 @@ func (c *creation) probeResolved(ctx context.Context) bool {
 	return err == nil && strings.TrimSpace(line) != ""
 }
 
-func (c *creation) removeProbe(ctx context.Context) error {
-	err := c.Persist(ctx, "removing pod "+probeName, func(ctx context.Context) error {
-		err := c.Client.CoreV1().Pods(probeNamespace).Delete(ctx, probeName, *metav1.NewDeleteOptions(0))
+func (p dnsProbe) removeProbe(ctx context.Context) error {
+	err := p.batch.Persist(ctx, "removing pod "+probeName, func(ctx context.Context) error {
+		err := p.batch.Client.CoreV1().Pods(probeNamespace).Delete(ctx, probeName, *metav1.NewDeleteOptions(0))
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	})
 	if err != nil {
 		return err
 	}
-	return c.Persist(ctx, "removing service account "+probeName, func(ctx context.Context) error {
-		err := c.Client.CoreV1().ServiceAccounts(probeNamespace).Delete(ctx, probeName, metav1.DeleteOptions{})
+	return p.batch.Persist(ctx, "removing service account "+probeName, func(ctx context.Context) error {
+		err := p.batch.Client.CoreV1().ServiceAccounts(probeNamespace).Delete(ctx, probeName, metav1.DeleteOptions{})
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	})
 }

@@ -12,11 +12,11 @@ func TestTheDNSProbeRunsInBusybox(t *testing.T) {
 	for _, name := range []string{"kube-proxy", "pause", "busybox", "local-path-provisioner"} {
 		m.Images = append(m.Images, nodespec.ImageRecord{Ref: "example.com/" + name + ":1"})
 	}
-	c := &creation{}
-	if err := c.findPreloaded(m); err != nil {
+	images, err := findPreloaded(m)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if got := c.probe().Spec.Containers[0].Image; got != "example.com/busybox:1" {
+	if got := (dnsProbe{image: images.busybox}).probe().Spec.Containers[0].Image; got != "example.com/busybox:1" {
 		t.Errorf("the probe runs in %s", got)
 	}
 }

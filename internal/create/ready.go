@@ -10,33 +10,36 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // waitReady waits until the cluster is usable.
-func (c *creation) waitReady(ctx context.Context, step status.Step) error {
-	if c.opt.ReadyLimit > 0 {
+func waitReady(ctx context.Context, b *provision.Batch, opt Options, probe dnsProbe, step status.Step) error {
+	defer probe.dnsRuns()
+	if opt.ReadyLimit > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, c.opt.ReadyLimit, errStoppedWaiting)
+		ctx, cancel = context.WithTimeoutCause(ctx, opt.ReadyLimit, errStoppedWaiting)
 		defer cancel()
 	}
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return c.WaitNodes(groupCtx, step, c.reachesServices()) })
+	group.Go(func() error { return b.WaitNodes(groupCtx, step, reachesServices(b.Cfg)) })
 	group.Go(func() error { // fail fast if a worker does not boot
-		return c.eachNode(groupCtx, nodespec.RoleWorker, func(ctx context.Context, n provider.Node) error { return innode.WaitBooted(ctx, c.Provider, n) })
+		return waitBooted(groupCtx, b, nodespec.RoleWorker)
 	})
 	switch {
-	case c.restores(): // no probe pod is needed, because waitWorkloads checks the restored pods
-	case c.expectsDNS():
-		group.Go(func() error { return c.verifyDNS(groupCtx, step) })
-	case c.reachesServices():
-		c.Note("did not wait for DNS, because the configuration disables cluster DNS or kube-proxy")
+	case opt.From != nil: // no probe pod is needed, because awaitWorkloads checks the restored pods
+	case expectsDNS(b):
+		group.Go(func() error { return probe.verifyDNS(groupCtx, step) })
+	case reachesServices(b.Cfg):
+		b.Note("did not wait for DNS, because the configuration disables cluster DNS or kube-proxy")
 	default:
-		c.Note("waited only for the API servers and node registration, because the CNI or kube-proxy is disabled; nodes become Ready once a pod network is running")
+		b.Note("waited only for the API servers and node registration, because the CNI or kube-proxy is disabled; nodes become Ready once a pod network is running")
 	}
 	err := group.Wait()
 	if context.Cause(ctx) == errStoppedWaiting { //nolint:errorlint // it is the cause itself
-		c.Note(fmt.Sprintf("WARNING: the cluster is not fully ready after %v; keeping it: %v", c.opt.ReadyLimit, err))
+		b.Note(fmt.Sprintf("WARNING: the cluster is not fully ready after %v; keeping it: %v", opt.ReadyLimit, err))
 		return nil
 	}
 	return err
@@ -46,24 +49,24 @@ func (c *creation) waitReady(ctx context.Context, step status.Step) error {
 var errStoppedWaiting = errors.New("not ready yet")
 
 // expectsDNS reports whether pods should be able to resolve names.
-func (c *creation) expectsDNS() bool {
-	for _, n := range c.Kubeadm {
+func expectsDNS(b *provision.Batch) bool {
+	for _, n := range b.Kubeadm {
 		if n.WithoutDNS {
 			return false
 		}
 	}
-	return c.reachesServices()
+	return reachesServices(b.Cfg)
 }
 
 // reachesServices reports whether pods should be able to reach Services.
-func (c *creation) reachesServices() bool {
-	return c.Cfg.Networking.CNI != nodespec.NoNetwork && c.Cfg.Networking.KubeProxyMode != "none"
+func reachesServices(cfg *clusterconfig.Cluster) bool {
+	return cfg.Networking.CNI != nodespec.NoNetwork && cfg.Networking.KubeProxyMode != "none"
 }
 
 // markCreated writes a marker file, so that later commands know that creation finished. Every
 // control plane node gets a copy, so the marker survives the removal of a node.
-func (c *creation) markCreated(ctx context.Context) error {
-	return c.eachNode(ctx, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
-		return innode.PutFiles(ctx, c.Provider, n, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(c.ID + "\n")})
+func markCreated(ctx context.Context, b *provision.Batch) error {
+	return eachNode(ctx, b, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
+		return innode.PutFiles(ctx, b.Provider, n, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(b.ID + "\n")})
 	})
 }

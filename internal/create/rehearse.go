@@ -13,42 +13,45 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
 // Placeholders for node subnets that have not been chosen yet (RFC 5737 and RFC 3849).
 var exampleV4, exampleV6 = netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("2001:db8::/64")
 
 // rehearse rejects bad patches before anything is built or created. It does so by rendering the
-// nodes' kubeadm and runtime configuration on a copy of c, with placeholder addresses. It returns
-// that copy, or nil if the Kubernetes version is not known yet.
-func (c *creation) rehearse(ctx context.Context) (*creation, error) {
-	cfg := *c.Cfg
+// nodes' kubeadm and runtime configuration with placeholder addresses. It returns that blueprint, or
+// nil if the Kubernetes version is not known yet.
+func rehearse(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot) (_ *blueprint, err error) {
+	cfg := *b.Cfg
 	if cfg.KubernetesVersion == "" {
-		img, _ := c.Provider.Image(ctx, cmp.Or(cfg.Nodes[0].Image, cfg.Image)) // a later step reports a missing image
+		img, _ := b.Provider.Image(ctx, cmp.Or(cfg.Nodes[0].Image, cfg.Image)) // a later step reports a missing image
 		manifest, err := nodeimages.ManifestOf(img)
 		if err != nil {
 			return nil, nil //nolint:nilerr // see above
 		}
 		cfg.KubernetesVersion = manifest.Kubernetes
 	}
-	r := &creation{Batch: provision.New(c.Env, &cfg), opt: c.opt, host: c.host, access: c.access, mirrors: c.mirrors, secrets: c.secrets}
-	r.CA, r.Facts.Kubernetes, r.Facts.APIBalancer = c.CA, cfg.KubernetesVersion, cfg.Networking.APIBalancer
-	r.Facts.Subnets = r.withFamilies(exampleV4, exampleV6)
-	r.assignAddrs()
-	if err := r.renderNodes(ctx); err != nil {
+	trial := provision.New(b.Env, &cfg)
+	trial.CA = b.CA
+	trial.Facts = cluster.Facts{Kubernetes: cfg.KubernetesVersion, APIBalancer: cfg.Networking.APIBalancer, Subnets: withFamilies(&cfg, exampleV4, exampleV6)}
+	assignAddrs(trial)
+	trial.Kubeadm, err = renderKubeadm(trial, site, from)
+	if err != nil {
 		return nil, err
 	}
+	plan := &blueprint{batch: trial, site: site, from: from}
 	for _, n := range cfg.Nodes {
-		if err := r.renderRuntime(n); err != nil {
+		if err := plan.renderRuntime(n); err != nil {
 			return nil, &cluster.InputError{Err: fmt.Errorf("container runtime of node %s: %w", n.Name, err)}
 		}
 	}
-	return r, nil
+	return plan, nil
 }
 
 // renderRuntime renders a node's container runtime config, to catch invalid patches before boot.
-func (c *creation) renderRuntime(n clusterconfig.Node) error {
-	conf := c.nodeConf(n)
+func (p *blueprint) renderRuntime(n clusterconfig.Node) error {
+	conf := p.nodeConf(n)
 	runtime, err := cri.Get(n.Runtime)
 	if err != nil || !runtime.TakesPatches || len(conf.RuntimePatches)+len(conf.RuntimeJSONPatches) == 0 {
 		return err
@@ -58,7 +61,7 @@ func (c *creation) renderRuntime(n clusterconfig.Node) error {
 		return err
 	}
 	_, err = runtime.Configure(cri.Settings{
-		CgroupVersion: c.host.CgroupVersion, OCI: []cri.OCI{oci}, Untuned: c.Cfg.KubeadmDefaults,
+		CgroupVersion: p.site.host.CgroupVersion, OCI: []cri.OCI{oci}, Untuned: p.batch.Cfg.KubeadmDefaults,
 		// Use placeholder values so that the generated configuration has these keys. A patch may
 		// need to replace them.
 		PauseImage: "pause", BaseSpec: "spec.json",
@@ -69,30 +72,32 @@ func (c *creation) renderRuntime(n clusterconfig.Node) error {
 
 // rehearseFiles generates every node's files as a dry run, to find errors without creating nodes.
 // It also checks the configured node images and, for a restore, the snapshot's etcd data.
-func (c *creation) rehearseFiles(ctx context.Context) error {
-	c.forgetSavedImage(ctx)
-	for _, n := range c.Cfg.Nodes {
-		c.Image[n.Name] = cmp.Or(n.Image, c.Cfg.Image)
+func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot) error {
+	forgetSavedImage(ctx, b, from)
+	for _, n := range b.Cfg.Nodes {
+		b.Image[n.Name] = cmp.Or(n.Image, b.Cfg.Image)
 	}
-	if named := !slices.Contains(slices.Collect(maps.Values(c.Image)), ""); named && c.HostCluster() == nil {
-		if err := c.checkImages(ctx); err != nil {
+	if named := !slices.Contains(slices.Collect(maps.Values(b.Image)), ""); named && b.HostCluster() == nil {
+		if _, err := checkImages(ctx, b); err != nil {
 			return err
 		}
 	}
-	r, err := c.rehearse(ctx)
-	if r == nil {
+	plan, err := rehearse(ctx, b, site, from)
+	if plan == nil {
 		return err
 	}
-	if r.restores() {
-		if err := r.readEtcd(ctx); err != nil {
+	if from != nil {
+		db, err := readEtcd(ctx, from, b.CacheDir)
+		if err != nil {
 			return err
 		}
-		if err := r.relocateObjects(ctx); err != nil {
+		plan.saved, err = relocateObjects(plan.batch, from, db)
+		if err != nil {
 			return err
 		}
 	}
-	for _, n := range r.Cfg.Nodes {
-		if _, err := r.nodeFiles(n); err != nil {
+	for _, n := range plan.batch.Cfg.Nodes {
+		if _, err := plan.nodeFiles(n); err != nil {
 			return err
 		}
 	}

@@ -6,16 +6,17 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
 )
 
 func TestSummaryNotesUnroutedAddresses(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "c")
 	for _, unrouted := range []bool{true, false} {
-		c := creating(clustertest.Env(t, p), wanted(t, "c", 1).Config)
-		c.access.Unrouted = unrouted
-		s, err := c.summary(t.Context())
+		b := provision.New(clustertest.Env(t, p), wanted(t, "c", 1).Config)
+		s, err := summarize(t.Context(), b, &site{access: provider.Access{Unrouted: unrouted}}, nil, "")
 		const want = "LoadBalancer and node addresses are not reachable from the host; " +
 			"forward a host port to a LoadBalancer Service with: kluster port add 8080:80 --cluster c"
 		if err != nil || slices.Contains(s.Notes, want) != unrouted {

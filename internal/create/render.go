@@ -2,7 +2,6 @@ package create
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"fmt"
 	"path"
@@ -15,85 +14,86 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/registry"
+	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
 
-func (c *creation) renderNodes(context.Context) (err error) {
-	runtimes := map[string]kubeadm.Runtime{}
-	providerIDs := map[string]string{}
-	for _, n := range c.Cfg.Nodes {
-		providerIDs[n.Name] = c.ProviderID(c.host, n.Name)
-		if runtimes[n.Name], err = c.KubeadmRuntime(n); err != nil {
-			return err
-		}
-	}
-	var key []byte
-	if c.Cfg.Hardened {
-		key = make([]byte, kubeadm.EncryptionKeySize)
-		_, _ = rand.Read(key) // never fails
-	}
-	seen := c.host
-	if c.HostCluster() != nil {
-		seen = provider.Host{} // pods may run on different hosts, so each node inspects its own at boot
-	}
-	c.Kubeadm, err = kubeadm.Render(kubeadm.Input{
-		Cluster: c.Cfg, Addrs: c.Addrs, APIHost: cluster.APIHost(c.Cfg.Name),
-		SANs: c.apiNames(), ProviderIDs: providerIDs,
-		Runtimes: runtimes, CgroupVersion: c.host.CgroupVersion, Rootless: c.host.Rootless,
-		RestrictOOM: c.host.Rootless || slices.Contains(c.host.MissingCaps, "CAP_SYS_RESOURCE"),
-		HostCPUs:    seen.CPUs, HostMemory: seen.Memory,
-		CA: c.CA.CACertificate(), EtcdToken: c.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: c.restores(), AwaitsVolumes: c.restoresVolumes(),
-	})
-	if err != nil {
-		return &cluster.InputError{Err: err}
-	}
-	return nil
-}
-
 // apiNames returns the extra SANs for the API server certificate.
-func (c *creation) apiNames() []string {
-	names := []string{cmp.Or(c.Nodes[c.Balancer()].Service, c.Balancer())}
-	if a := c.Cfg.Networking.APIServerAddress; !a.IsUnspecified() {
+func apiNames(b *provision.Batch, access provider.Access) []string {
+	names := []string{cmp.Or(b.Nodes[b.Balancer()].Service, b.Balancer())}
+	if a := b.Cfg.Networking.APIServerAddress; !a.IsUnspecified() {
 		names = append(names, a.String())
 	}
-	if c.access.Host != "" {
-		names = append(names, c.access.Host)
+	if access.Host != "" {
+		names = append(names, access.Host)
 	}
-	if addr := c.Facts.VirtualAddr(); addr.IsValid() {
+	if addr := b.Facts.VirtualAddr(); addr.IsValid() {
 		names = append(names, addr.String())
 	}
 	return names
 }
 
 // nodeFiles returns all files to copy into a node before its first start.
-func (c *creation) nodeFiles(n clusterconfig.Node) ([]nodespec.File, error) {
-	own, err := c.OwnFiles(n, c.nodeConf(n))
+func (p *blueprint) nodeFiles(n clusterconfig.Node) ([]nodespec.File, error) {
+	own, err := p.batch.OwnFiles(n, p.nodeConf(n))
 	if err != nil {
 		return nil, err
 	}
 	if n.KubernetesVersion != "" {
 		own = provision.WithoutKubelet(own)
 	}
-	caFiles := c.CA.WorkerFiles()
+	caFiles := p.batch.CA.WorkerFiles()
 	if n.Role == nodespec.RoleControlPlane {
-		own = append(c.withSavedFiles(own), nodespec.File{Path: nodespec.RecordFile, Mode: 0o600, Data: encode.Indented(c.Cfg.Record())})
-		if caFiles, err = c.CA.ControlPlaneFiles(); err != nil {
+		own = append(p.withSavedFiles(own), nodespec.File{Path: nodespec.RecordFile, Mode: 0o600, Data: encode.Indented(p.batch.Cfg.Record())})
+		if caFiles, err = p.batch.CA.ControlPlaneFiles(); err != nil {
 			return nil, fmt.Errorf("encoding the CA files for node %s: %w", n.Name, err)
 		}
 	}
-	mirrors, err := c.mirrorFiles()
+	mirrors, err := mirrorFiles(p.site)
 	if err != nil {
 		return nil, err
 	}
-	return c.withoutMounted(n, slices.Concat(own, registry.Files(c.Cfg.Registries.Local), mirrors, c.secrets, c.trustedCAFiles(), caFiles))
+	return withoutMounted(p.site.access, n, slices.Concat(own, registry.Files(p.batch.Cfg.Registries.Local), mirrors, p.site.secrets, trustedCAFiles(p.batch.Cfg), caFiles))
 }
 
 // trustedCAFiles returns the extra CA certificates that the user wants nodes to trust.
-func (c *creation) trustedCAFiles() []nodespec.File {
+func trustedCAFiles(cfg *clusterconfig.Cluster) []nodespec.File {
 	var files []nodespec.File
-	for i, a := range c.Cfg.CertificateAuthorities {
+	for i, a := range cfg.CertificateAuthorities {
 		file := path.Join(nodespec.AuthoritiesDir, fmt.Sprintf("kluster-%d.crt", i+1))
 		files = append(files, nodespec.File{Path: file, Mode: 0o644, Data: a.PEM})
 	}
 	return files
+}
+
+func renderKubeadm(b *provision.Batch, site *site, from *snapshotfmt.Snapshot) (_ map[string]kubeadm.Node, err error) {
+	runtimes := map[string]kubeadm.Runtime{}
+	providerIDs := map[string]string{}
+	for _, n := range b.Cfg.Nodes {
+		providerIDs[n.Name] = b.ProviderID(site.host, n.Name)
+		if runtimes[n.Name], err = b.KubeadmRuntime(n); err != nil {
+			return nil, err
+		}
+	}
+	var key []byte
+	if b.Cfg.Hardened {
+		key = make([]byte, kubeadm.EncryptionKeySize)
+		_, _ = rand.Read(key) // never fails
+	}
+	seen := site.host
+	if b.HostCluster() != nil {
+		seen = provider.Host{} // pods may run on different hosts, so each node inspects its own at boot
+	}
+	nodes, err := kubeadm.Render(kubeadm.Input{
+		Cluster: b.Cfg, Addrs: b.Addrs, APIHost: cluster.APIHost(b.Cfg.Name),
+		SANs: apiNames(b, site.access), ProviderIDs: providerIDs,
+		Runtimes: runtimes, CgroupVersion: site.host.CgroupVersion, Rootless: site.host.Rootless,
+		RestrictOOM: site.host.Rootless || slices.Contains(site.host.MissingCaps, "CAP_SYS_RESOURCE"),
+		HostCPUs:    seen.CPUs, HostMemory: seen.Memory,
+		CA: b.CA.CACertificate(), EtcdToken: b.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: from != nil, AwaitsVolumes: restoresVolumes(from),
+	})
+	if err != nil {
+		return nil, &cluster.InputError{Err: err}
+	}
+	return nodes, nil
 }

@@ -15,10 +15,12 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/snapshot/imagevolume"
@@ -33,25 +35,27 @@ import (
 //go:embed restore_images.sh
 var unpackScript string
 
-func (c *creation) restoresImages() bool { return c.restores() && len(c.opt.From.Content.Images) > 0 }
+func restoresImages(from *snapshotfmt.Snapshot) bool {
+	return from != nil && len(from.Content.Images) > 0
+}
 
 // nameUnpacked names the volumes into which the snapshot's container images will be unpacked. There
 // is one volume per combination of node image and container runtime.
-func (c *creation) nameUnpacked(ctx context.Context) ([]cluster.Unpacked, error) {
-	if !c.restoresImages() {
+func nameUnpacked(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) ([]cluster.Unpacked, error) {
+	if !restoresImages(from) {
 		return nil, nil
 	}
-	id, keptFor := c.opt.From.Content.ImagesID(), imagevolume.NotStored
-	if c.opt.From.Stored {
+	id, keptFor := from.Content.ImagesID(), imagevolume.NotStored
+	if from.Stored {
 		keptFor = id
 	}
 	var all []cluster.Unpacked
-	for _, n := range c.Cfg.Nodes {
-		ref := c.Image[n.Name]
+	for _, n := range b.Cfg.Nodes {
+		ref := b.Image[n.Name]
 		if slices.ContainsFunc(all, func(u cluster.Unpacked) bool { return u.Image == ref && u.Runtime == n.Runtime }) {
 			continue
 		}
-		img, err := c.Provider.Image(ctx, ref)
+		img, err := b.Provider.Image(ctx, ref)
 		if err != nil {
 			return nil, err
 		}
@@ -61,42 +65,60 @@ func (c *creation) nameUnpacked(ctx context.Context) ([]cluster.Unpacked, error)
 	return all, nil
 }
 
-func (c *creation) unpackImages(ctx context.Context, step status.Step) error {
-	for _, u := range c.Facts.Unpacked {
-		if err := c.unpack(ctx, u, step); err != nil {
-			c.restored.partial = u.Volume.Name
-			return err
-		}
-	}
-	return nil
+// unpacking is what is left to clean up after a snapshot's images were unpacked.
+type unpacking struct {
+	helpers []*nodeimages.Helper // protect the images from removal until the nodes mount them
+	partial string               // a volume into which images were only partly unpacked
 }
 
-func (c *creation) unpack(ctx context.Context, u cluster.Unpacked, step status.Step) error {
+// unpackImages fills the volumes that nameUnpacked has named.
+func (c *creation) unpackImages(background *steps.Group) *steps.Task[unpacking] {
+	b, from, volumes := c.batch, c.opt.From, c.batch.Facts.Unpacked
+	c.undo.images = steps.Start(background, func(ctx context.Context) (unpacking, error) {
+		var left unpacking
+		if len(volumes) == 0 {
+			return left, nil
+		}
+		err := c.do(ctx, "saved images", "Unpacking the snapshot's images", func(ctx context.Context, step status.Step) error {
+			for _, u := range volumes {
+				if err := unpack(ctx, b, from, u, &left, step); err != nil {
+					left.partial = u.Volume.Name
+					return err
+				}
+			}
+			return nil
+		})
+		return left, err
+	})
+	return c.undo.images
+}
+
+func unpack(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, u cluster.Unpacked, left *unpacking, step status.Step) error {
 	runtime, err := cri.Get(u.Runtime)
 	if err != nil {
 		return err
 	}
-	helper, err := nodeimages.NewHelper(ctx, c.Env, provider.NodeSpec{
-		Image: u.Image, System: true, LayerMounts: c.Layers[u.Image], Volumes: append([]string{"/images"}, runtime.Volumes[1:]...),
+	helper, err := nodeimages.NewHelper(ctx, b.Env, provider.NodeSpec{
+		Image: u.Image, System: true, LayerMounts: b.Layers[u.Image], Volumes: append([]string{"/images"}, runtime.Volumes[1:]...),
 		Shared: []provider.SharedVolume{{Volume: u.Volume, Path: runtime.StateDir}},
 	})
 	if err != nil {
 		return err
 	}
-	c.restored.helpers = append(c.restored.helpers, helper)
-	if err := c.Provider.Stat(ctx, helper.ID, path.Join(runtime.StateDir, nodespec.SnapshotStoreMark)); !errors.Is(err, provider.ErrNotFound) {
+	left.helpers = append(left.helpers, helper)
+	if err := b.Provider.Stat(ctx, helper.ID, path.Join(runtime.StateDir, nodespec.SnapshotStoreMark)); !errors.Is(err, provider.ErrNotFound) {
 		return err
 	}
-	all, err := savedImages(ctx, c.opt.From, runtime, step)
+	all, err := savedImages(ctx, from, runtime, step)
 	if err != nil || len(all) == 0 {
 		return err
 	}
-	if err := c.Provider.StartNode(ctx, helper.ID); err != nil {
+	if err := b.Provider.StartNode(ctx, helper.ID); err != nil {
 		return err
 	}
-	return snapshotfmt.Pipe(func(w io.Writer) error { return writeLayout(ctx, w, c.opt.From, all, step) }, func(r io.Reader) error {
+	return snapshotfmt.Pipe(func(w io.Writer) error { return writeLayout(ctx, w, from, all, step) }, func(r io.Reader) error {
 		args := []string{runtime.Name, runtime.Store.Fill, nodespec.SnapshotStoreMark}
-		return innode.Script(ctx, c.Provider, helper.ID, unpackScript, provider.Command{Args: args, Dir: runtime.StateDir, Stdin: r, Bulk: true})
+		return innode.Script(ctx, b.Provider, helper.ID, unpackScript, provider.Command{Args: args, Dir: runtime.StateDir, Stdin: r, Bulk: true})
 	})
 }
 
@@ -143,14 +165,4 @@ func writeLayout(ctx context.Context, w io.Writer, from *snapshotfmt.Snapshot, a
 	}
 	step.Detail("unpacking (once per snapshot)")
 	return stream.Close(all)
-}
-
-// releaseImages removes the volumes that hold the snapshot's container images, unless they are in
-// use. Call it during rollback, after removing the nodes.
-func (c *creation) releaseImages(ctx context.Context) error {
-	err := imagevolume.Release(ctx, c.Provider, c.Facts)
-	if name := c.restored.partial; name != "" {
-		err = errors.Join(err, c.Provider.Abilities().Volumes.RemoveUnused(ctx, name))
-	}
-	return err
 }

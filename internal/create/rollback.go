@@ -6,64 +6,124 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/snapshot/imagevolume"
 	"github.com/kluster-project/kluster/provider"
 )
+
+// undo records what the steps have done, for the cleanup and the rollback.
+type undo struct {
+	created    bool   // there may be containers or networks
+	kubeconfig string // the file that may have the cluster's entry
+	keep       keep
+	images     *steps.Task[unpacking]
+	closers    []func()
+}
+
+// keep is the reason why a cluster stays although its create fails.
+type keep int
+
+const (
+	keepNothing keep = iota
+	keepRestored
+	keepWithoutAddons
+	keepUnprepared
+)
+
+func (u *undo) closeLater(closer func()) { u.closers = append(u.closers, closer) }
+
+func (u *undo) closeJobLater(task *steps.Task[*addon.Job]) {
+	u.closeLater(func() {
+		job, _ := task.Wait() // even a failed job holds files
+		job.Close()
+	})
+}
+
+func (u *undo) unpacked() unpacking {
+	if u.images == nil {
+		return unpacking{}
+	}
+	left, _ := u.images.Wait() // the create has reported any error
+	return left
+}
+
+// closeAll releases the temporary files and containers of the steps.
+func (u *undo) closeAll() error {
+	for _, closer := range u.closers {
+		closer()
+	}
+	return errors.Join(xslices.Map(u.unpacked().helpers, func(h *nodeimages.Helper) error { return h.Remove() })...)
+}
 
 // fail collects logs, rolls back, and returns err with the details added. The rollback removes
 // everything, so that the cluster name can be reused.
 func (c *creation) fail(ctx context.Context, err error) error {
-	if !c.created {
+	if !c.undo.created {
 		return err
 	}
-	deleted := ctx.Err() == nil && c.IsDeleted(ctx)
+	b := c.batch
+	interrupted := ctx.Err() != nil
+	deleted := !interrupted && b.IsDeleted(ctx)
 	switch {
 	case deleted:
-		err = fmt.Errorf("cluster %q was deleted while it was being created: %w", c.Cfg.Name, err)
-	case c.keptUnprepared, c.kept && c.prepares(): // if an add-on failed, Cfg.Prepare was never applied
-		return c.unprepared(err)
-	case c.kept:
-		return c.withoutAddons(err)
-	case c.restored.usable && ctx.Err() == nil:
-		return fmt.Errorf("cluster %q was restored and kept, but some of its pods did not recover: %w", c.Cfg.Name, err)
-	case ctx.Err() == nil:
+		err = fmt.Errorf("cluster %q was deleted while it was being created: %w", b.Cfg.Name, err)
+	case c.undo.keep == keepUnprepared:
+		return unprepared(b.Cfg, err)
+	case c.undo.keep == keepWithoutAddons:
+		return withoutAddons(b.Cfg, err)
+	case c.undo.keep == keepRestored && !interrupted:
+		return fmt.Errorf("cluster %q was restored and kept, but some of its pods did not recover: %w", b.Cfg.Name, err)
+	case !interrupted:
 		if _, late := errors.AsType[*steps.TimeoutError](err); late && !c.opt.Retain {
 			err = failure.With(err, failure.Hint("use --retain to keep the nodes for debugging"))
 		}
-		err = c.withLogs(ctx, c.withDiskFull(ctx, err))
+		err = withLogs(ctx, b, withDiskFull(ctx, b.Env, b.Cfg, err))
 	}
 	if c.opt.Retain && !deleted {
-		return fmt.Errorf("%w\n(the nodes were retained; remove them with: kluster delete %s)", err, c.Cfg.Name)
+		return fmt.Errorf("%w\n(the nodes were retained; remove them with: kluster delete %s)", err, b.Cfg.Name)
 	}
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
-	done := c.Reporter.Start("Rolling back", 0)
-	rerr := c.rollback(clean)
-	done(rerr)
-	return errors.Join(err, rerr)
+	done := b.Reporter.Start("Rolling back", 0)
+	rollbackErr := c.rollback(clean)
+	done(rollbackErr)
+	return errors.Join(err, rollbackErr)
 }
 
 func (c *creation) rollback(ctx context.Context) error {
-	err := errors.Join(c.removeKubeconfig(ctx), c.removeCreated(ctx), c.releaseImages(ctx))
-	if err != nil {
-		return fmt.Errorf("rolling back (run kluster delete %s to finish the cleanup): %w", c.Cfg.Name, err)
+	b := c.batch
+	var errs []error
+	if c.undo.kubeconfig != "" {
+		errs = append(errs, apiaccess.RemoveEntry(ctx, b.Env, []string{c.undo.kubeconfig}, b.Cfg.Name, []string{b.ID}))
+	}
+	errs = append(errs, removeCreated(ctx, b), imagevolume.Release(ctx, b.Provider, b.Facts))
+	if volume := c.undo.unpacked().partial; volume != "" {
+		errs = append(errs, b.Provider.Abilities().Volumes.RemoveUnused(ctx, volume))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("rolling back (run kluster delete %s to finish the cleanup): %w", b.Cfg.Name, err)
 	}
 	return nil
 }
 
 // removeCreated removes everything that this Run call created in the container engine. It retries
 // while the engine is unreachable.
-func (c *creation) removeCreated(ctx context.Context) error {
-	remove := func() error { return c.Provider.Remove(ctx, provider.Selector{nodespec.LabelCreation: c.ID}) }
+func removeCreated(ctx context.Context, b *provision.Batch) error {
+	remove := func() error { return b.Provider.Remove(ctx, provider.Selector{nodespec.LabelCreation: b.ID}) }
 	err := remove()
 	if !errors.Is(err, provider.ErrUnavailable) {
 		return err
 	}
-	c.Reporter.Note("the container engine is not responding; waiting up to %v", engineRestartTimeout)
+	b.Reporter.Note("the container engine is not responding; waiting up to %v", engineRestartTimeout)
 	for until := time.Now().Add(engineRestartTimeout); errors.Is(err, provider.ErrUnavailable) && time.Now().Before(until); err = remove() {
 		if !wait.For(ctx, enginePollInterval) {
 			return errors.Join(context.Cause(ctx), err)
@@ -71,3 +131,10 @@ func (c *creation) removeCreated(ctx context.Context) error {
 	}
 	return err
 }
+
+const (
+	// engineRestartTimeout is how long a rollback waits for an unreachable container engine.
+	// Without the wait, the half-created cluster would reappear when the engine restarts.
+	engineRestartTimeout = time.Minute
+	enginePollInterval   = 500 * time.Millisecond
+)

@@ -11,53 +11,55 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // reserveSubnets picks the cluster's subnets if its network is shared with other clusters. The
 // reserve callback claims them by creating the load balancer container with the subnets in a label.
 // If another cluster claimed the same subnet concurrently, reserveSubnets picks again.
-func (c *creation) reserveSubnets(ctx context.Context, reserve func(context.Context) error) error {
-	if c.Cfg.SharedNetwork == "" {
+func reserveSubnets(ctx context.Context, b *provision.Batch, site *site, reserve func(context.Context) error) error {
+	if b.Cfg.SharedNetwork == "" {
 		return reserve(ctx)
 	}
-	net, err := c.sharedNetwork(ctx)
+	net, err := sharedNetwork(ctx, b.Env, b.Cfg, site)
 	if err != nil {
 		return err
 	}
 	for try := 0; ; try++ {
-		taken, err := c.subnetsOfOthers(ctx)
+		taken, err := subnetsOfOthers(ctx, b)
 		if err != nil {
 			return err
 		}
-		if c.Facts.Subnets, err = c.chooseSubnets(net, taken, fmt.Sprint(c.ID, try)); err != nil {
+		if b.Facts.Subnets, err = chooseSubnets(b.Cfg, net, taken, fmt.Sprint(b.ID, try)); err != nil {
 			return err
 		}
 		if err := reserve(ctx); err != nil {
 			return err
 		}
-		taken, err = c.subnetsOfOthers(ctx)
+		taken, err = subnetsOfOthers(ctx, b)
 		clash := func(p netip.Prefix) bool { return addrplan.OverlapsAny(p, taken) }
-		if err != nil || !slices.ContainsFunc(c.Facts.Subnets, clash) {
+		if err != nil || !slices.ContainsFunc(b.Facts.Subnets, clash) {
 			return err
 		}
-		if err := c.removeNode(c.Balancer())(ctx); err != nil {
+		if err := removeNode(ctx, b, b.Balancer()); err != nil {
 			return err
 		}
-		delete(c.Nodes, c.Balancer())
+		delete(b.Nodes, b.Balancer())
 	}
 }
 
 // subnetsOfOthers returns the subnets that other clusters use within the shared network.
-func (c *creation) subnetsOfOthers(ctx context.Context) ([]netip.Prefix, error) {
-	nodes, err := c.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: ""})
+func subnetsOfOthers(ctx context.Context, b *provision.Batch) ([]netip.Prefix, error) {
+	nodes, err := b.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: ""})
 	if err != nil {
 		return nil, err
 	}
 	var taken []netip.Prefix
 	for _, n := range nodes {
 		f, err := cluster.FactsOf([]provider.Node{n})
-		if err == nil && f.Network == c.Cfg.SharedNetwork && n.Labels[nodespec.LabelCreation] != c.ID {
+		if err == nil && f.Network == b.Cfg.SharedNetwork && n.Labels[nodespec.LabelCreation] != b.ID {
 			taken = append(taken, f.Subnets...)
 		}
 	}
@@ -66,7 +68,7 @@ func (c *creation) subnetsOfOthers(ctx context.Context) ([]netip.Prefix, error) 
 
 // chooseSubnets picks a free subnet of the shared network for each IP family that the cluster
 // needs, primary family first.
-func (c *creation) chooseSubnets(net provider.Network, taken []netip.Prefix, seed string) ([]netip.Prefix, error) {
+func chooseSubnets(cfg *clusterconfig.Cluster, net provider.Network, taken []netip.Prefix, seed string) ([]netip.Prefix, error) {
 	var v4, v6 netip.Prefix
 	for _, p := range net.Subnets {
 		for part := range addrplan.Parts(p, seed) {
@@ -81,9 +83,9 @@ func (c *creation) chooseSubnets(net provider.Network, taken []netip.Prefix, see
 			break
 		}
 	}
-	parts := c.withFamilies(v4, v6)
+	parts := withFamilies(cfg, v4, v6)
 	if slices.Contains(parts, netip.Prefix{}) {
-		return nil, cluster.PreconditionError(fmt.Errorf("network %s (%s) has no free subnet for IP family %s", net.Name, addrplan.Joined(net.Subnets), c.Cfg.Networking.IPFamily),
+		return nil, cluster.PreconditionError(fmt.Errorf("network %s (%s) has no free subnet for IP family %s", net.Name, addrplan.Joined(net.Subnets), cfg.Networking.IPFamily),
 			"delete clusters on the network, or remove the network once it is unused so that kluster recreates it")
 	}
 	return parts, nil
@@ -91,41 +93,41 @@ func (c *creation) chooseSubnets(net provider.Network, taken []netip.Prefix, see
 
 // sharedNetwork finds or creates the shared network. It belongs to no cluster, so kluster never
 // removes it.
-func (c *creation) sharedNetwork(ctx context.Context) (provider.Network, error) {
+func sharedNetwork(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, site *site) (provider.Network, error) {
 	for {
-		nets, err := c.Provider.Networks(ctx, nil)
+		nets, err := env.Provider.Networks(ctx, nil)
 		if err != nil {
 			return provider.Network{}, err
 		}
-		if i := slices.IndexFunc(nets, func(n provider.Network) bool { return n.Name == c.Cfg.SharedNetwork }); i >= 0 {
+		if i := slices.IndexFunc(nets, func(n provider.Network) bool { return n.Name == cfg.SharedNetwork }); i >= 0 {
 			return nets[i], nil
 		}
-		net, err := c.createSharedNetwork(ctx)
+		net, err := createSharedNetwork(ctx, env, cfg, site)
 		if !errors.Is(err, provider.ErrNameTaken) { // ErrNameTaken means that another process has just created the network
 			return net, err
 		}
 	}
 }
 
-func (c *creation) createSharedNetwork(ctx context.Context) (provider.Network, error) {
-	taken, err := c.takenPrefixes(ctx)
+func createSharedNetwork(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, site *site) (provider.Network, error) {
+	taken, err := takenPrefixes(ctx, env, cfg, site)
 	if err != nil {
 		return provider.Network{}, err
 	}
-	for p := range addrplan.SharedCandidates(c.host.AddressPools, taken) {
+	for p := range addrplan.SharedCandidates(site.host.AddressPools, taken) {
 		// Vary the IPv6 subnet too: another engine on this host may have a network of the same name.
-		v6 := addrplan.Subnet6(c.Cfg.SharedNetwork + p.String())
-		net, err := c.trySharedNetwork(ctx, p, v6)
+		v6 := addrplan.Subnet6(cfg.SharedNetwork + p.String())
+		net, err := trySharedNetwork(ctx, env, cfg, p, v6)
 		if err != nil && !errors.Is(err, provider.ErrSubnetTaken) && !errors.Is(err, provider.ErrNameTaken) {
-			net, err = c.trySharedNetwork(ctx, p) // the host may not support IPv6
+			net, err = trySharedNetwork(ctx, env, cfg, p) // the host may not support IPv6
 		}
 		if !errors.Is(err, provider.ErrSubnetTaken) {
 			return net, err
 		}
 	}
-	return provider.Network{}, fmt.Errorf("no free subnet for network %s: %w", c.Cfg.SharedNetwork, provider.ErrSubnetTaken)
+	return provider.Network{}, fmt.Errorf("no free subnet for network %s: %w", cfg.SharedNetwork, provider.ErrSubnetTaken)
 }
 
-func (c *creation) trySharedNetwork(ctx context.Context, subnets ...netip.Prefix) (provider.Network, error) {
-	return c.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: c.Cfg.SharedNetwork, Subnets: subnets, Dynamic: xslices.Map(subnets, addrplan.SharedDynamic)})
+func trySharedNetwork(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, subnets ...netip.Prefix) (provider.Network, error) {
+	return env.Provider.CreateNetwork(ctx, provider.NetworkSpec{Name: cfg.SharedNetwork, Subnets: subnets, Dynamic: xslices.Map(subnets, addrplan.SharedDynamic)})
 }

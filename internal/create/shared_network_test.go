@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -27,10 +28,10 @@ func onShared(t *testing.T, p provider.Provider, name string, nodes int) *creati
 		cfg.Nodes[i].Name = naming.Kind.Node(name, nodespec.RoleControlPlane, i+1)
 	}
 	c := creating(clustertest.Env(t, p), cfg)
-	c.ID = rand.Text()
-	c.Labels = map[string]string{nodespec.LabelCluster: name, nodespec.LabelCreation: c.ID}
+	c.batch.ID = rand.Text()
+	c.batch.Labels = map[string]string{nodespec.LabelCluster: name, nodespec.LabelCreation: c.batch.ID}
 	for _, n := range cfg.Nodes {
-		c.Image[n.Name] = clustertest.Image
+		c.batch.Image[n.Name] = clustertest.Image
 	}
 	return c
 }
@@ -48,10 +49,10 @@ func TestClustersShareANetwork(t *testing.T) {
 	for i := range all {
 		all[i] = onShared(t, p, fmt.Sprint("c", i), 1)
 		group.Go(func() error {
-			if err := all[i].reserveName(t.Context()); err != nil {
+			if err := all[i].reserveName(t.Context(), &site{}); err != nil {
 				return err
 			}
-			return all[i].createNetwork(t.Context())
+			return all[i].createNetwork(t.Context(), &site{})
 		})
 	}
 	if err := group.Wait(); err != nil {
@@ -59,13 +60,13 @@ func TestClustersShareANetwork(t *testing.T) {
 	}
 	var taken []netip.Prefix
 	for _, c := range all {
-		part := c.Facts.Subnets[0]
-		if addrplan.OverlapsAny(part, taken) || !subnet.Overlaps(part) || !part.Contains(c.Addrs[c.Cfg.Nodes[0].Name][0]) {
-			t.Errorf("%s has %v, and others %v", c.Cfg.Name, c.Facts.Subnets, taken)
+		part := c.batch.Facts.Subnets[0]
+		if addrplan.OverlapsAny(part, taken) || !subnet.Overlaps(part) || !part.Contains(c.batch.Addrs[c.batch.Cfg.Nodes[0].Name][0]) {
+			t.Errorf("%s has %v, and others %v", c.batch.Cfg.Name, c.batch.Facts.Subnets, taken)
 		}
 		taken = append(taken, part)
 	}
-	err := onShared(t, p, "more", 1).reserveName(t.Context())
+	err := onShared(t, p, "more", 1).reserveName(t.Context(), &site{})
 	if err == nil || !strings.Contains(err.Error(), "network kind (172.19.0.0/20) has no free subnet") {
 		t.Errorf("one more: %v", err)
 	}
@@ -76,10 +77,10 @@ func TestClustersShareANetwork(t *testing.T) {
 func TestSharedNetworkIsCreatedAndKept(t *testing.T) {
 	p := clustertest.Engine(t)
 	c := onShared(t, p, "c", 3)
-	if err := c.reserveName(t.Context()); err != nil {
+	if err := c.reserveName(t.Context(), &site{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.removeCreated(t.Context()); err != nil {
+	if err := removeCreated(t.Context(), c.batch); err != nil {
 		t.Fatal(err)
 	}
 	nets, err := p.Networks(t.Context(), nil)
@@ -91,7 +92,7 @@ func TestSharedNetworkIsCreatedAndKept(t *testing.T) {
 // TestSharedNetworkAvoidsThatOfAnotherEngine covers Podman on a host where Docker has a network
 // "kind" too.
 func TestSharedNetworkAvoidsThatOfAnotherEngine(t *testing.T) {
-	docker, err := onShared(t, clustertest.Engine(t), "c", 1).sharedNetwork(t.Context())
+	docker, err := sharedNetwork(t.Context(), clustertest.Env(t, clustertest.Engine(t)), &clusterconfig.Cluster{SharedNetwork: "kind"}, &site{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +100,7 @@ func TestSharedNetworkAvoidsThatOfAnotherEngine(t *testing.T) {
 	if _, err := p.CreateNetwork(t.Context(), provider.NetworkSpec{Name: "docker's", Subnets: docker.Subnets}); err != nil {
 		t.Fatal(err)
 	}
-	podman, err := onShared(t, p, "c", 1).sharedNetwork(t.Context())
+	podman, err := sharedNetwork(t.Context(), clustertest.Env(t, p), &clusterconfig.Cluster{SharedNetwork: "kind"}, &site{})
 	if err != nil || len(podman.Subnets) != 2 {
 		t.Errorf("got %v, %v; want an IPv4 and an IPv6 subnet", podman.Subnets, err)
 	}
@@ -111,10 +112,10 @@ func TestWhoPublishesTheAPI(t *testing.T) {
 	for nodes, want := range map[int]string{1: "c-control-plane", 3: "c-external-load-balancer"} {
 		p := clustertest.Engine(t)
 		c := onShared(t, p, "c", nodes)
-		if err := c.reserveName(t.Context()); err != nil {
+		if err := c.reserveName(t.Context(), &site{}); err != nil {
 			t.Fatal(err)
 		}
-		spec, err := c.nodeSpec(t.Context(), c.Cfg.Nodes[0])
+		spec, err := (&blueprint{batch: c.batch, site: &site{}}).nodeSpec(t.Context(), c.batch.Cfg.Nodes[0])
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,6 +3,7 @@ package create
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -18,27 +19,26 @@ const (
 	turnPollInterval = 200 * time.Millisecond
 )
 
-// lacksTurn tries to acquire the semaphore that limits concurrent "kluster create" commands. It
-// returns true if the semaphore is full.
-func (c *creation) lacksTurn() bool {
-	c.releaseTurn = cache.Turns{Dir: c.CacheDir, Of: c.host.Endpoint, AtOnce: c.host.CPUs, Patience: turnTimeout}.Take()
-	return c.releaseTurn == nil
-}
-
-func (c *creation) awaitTurn(ctx context.Context, step status.Step) error {
-	step.Detail(fmt.Sprintf("waiting for other kluster create commands (the container engine has %s)", status.Count(c.host.CPUs, "CPU")))
-	for c.lacksTurn() {
-		if !wait.For(ctx, turnPollInterval) {
-			return context.Cause(ctx)
+// awaitTurn waits until few enough clusters are starting. The function that it returns ends the turn,
+// and may be called twice.
+func (c *creation) awaitTurn(ctx context.Context, site *site) (endTurn func(), err error) {
+	turns := cache.Turns{Dir: c.batch.CacheDir, Of: site.host.Endpoint, AtOnce: site.host.CPUs, Patience: turnTimeout}
+	release := turns.Take()
+	if release != nil {
+		return sync.OnceFunc(release), nil
+	}
+	err = c.do(ctx, "turn", "Waiting for other clusters to start", func(ctx context.Context, step status.Step) error {
+		step.Detail(fmt.Sprintf("waiting for other kluster create commands (the container engine has %s)", status.Count(site.host.CPUs, "CPU")))
+		for release == nil {
+			if !wait.For(ctx, turnPollInterval) {
+				return context.Cause(ctx)
+			}
+			release = turns.Take()
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	return nil
-}
-
-// endTurn releases the slot for creating a cluster, if one is held. It is idempotent.
-func (c *creation) endTurn() {
-	if c.releaseTurn != nil {
-		c.releaseTurn()
-		c.releaseTurn = nil
-	}
+	return sync.OnceFunc(release), nil
 }

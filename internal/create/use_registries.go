@@ -6,35 +6,21 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/internal/registry/registryserver"
 )
 
-func (c *creation) checkRegistries(ctx context.Context) error {
-	return registry.Servers(c.Env).CheckConflicts(ctx, registry.Specs(c.Cfg.Registries))
-}
-
-// readCredentials reads the user's credentials for the configured registries, to pass on to the
-// nodes.
-func (c *creation) readCredentials(ctx context.Context) error {
-	if len(c.Cfg.Registries.Credentials) == 0 {
-		return nil
-	}
-	auths, err := registry.UserAuths(ctx, c.Env, c.Cfg.Registries.Credentials)
-	if err != nil {
-		return err
-	}
-	c.secrets, err = registry.SecretFiles(auths)
-	return err
-}
-
 // mirrorFiles returns the registry mirror configuration files for new nodes.
-func (c *creation) mirrorFiles() ([]nodespec.File, error) {
+func mirrorFiles(site *site) ([]nodespec.File, error) {
 	var files []nodespec.File
-	for _, source := range slices.Sorted(maps.Keys(c.mirrors)) {
-		file, err := nodespec.MirrorsFile(source, c.mirrors[source])
+	for _, source := range slices.Sorted(maps.Keys(site.mirrors)) {
+		file, err := nodespec.MirrorsFile(source, site.mirrors[source])
 		if err != nil {
 			return nil, err
 		}
@@ -43,21 +29,10 @@ func (c *creation) mirrorFiles() ([]nodespec.File, error) {
 	return files, nil
 }
 
-// shareRegistries creates any missing registries and connects all of them to the cluster's network.
-// A rollback keeps the registries, because other clusters may already be using them.
-func (c *creation) shareRegistries(ctx context.Context, step status.Step) error {
-	return xslices.Parallel(ctx, registry.Specs(c.Cfg.Registries), func(ctx context.Context, s registryserver.Spec) error {
-		if err := registry.Servers(c.Env).Ensure(ctx, s, registry.ServerImage(c.Env, c.Image[c.Cfg.Nodes[0].Name], step)); err != nil {
-			return err
-		}
-		return registry.Servers(c.Env).Connect(ctx, s, c.Facts.NetworkOf(c.Cfg.Name))
-	})
-}
-
 // announceRegistry publishes the local-registry-hosting ConfigMap if the cluster has a local
 // registry.
-func (c *creation) announceRegistry(ctx context.Context) error {
-	local := c.Cfg.Registries.Local
+func announceRegistry(ctx context.Context, b *provision.Batch) error {
+	local := b.Cfg.Registries.Local
 	if local == nil {
 		return nil
 	}
@@ -65,5 +40,48 @@ func (c *creation) announceRegistry(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.Apply(ctx, hosting)
+	return b.Apply(ctx, hosting)
+}
+
+// readCredentials reads the user's credentials for the configured registries, to pass on to the
+// nodes.
+func readCredentials(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster) ([]nodespec.File, error) {
+	if len(cfg.Registries.Credentials) == 0 {
+		return nil, nil
+	}
+	auths, err := registry.UserAuths(ctx, env, cfg.Registries.Credentials)
+	if err != nil {
+		return nil, err
+	}
+	return registry.SecretFiles(auths)
+}
+
+func mirrorsOf(cfg *clusterconfig.Cluster) map[string][]nodespec.Mirror {
+	mirrors := map[string][]nodespec.Mirror{nodespec.MirrorsOfCaches: registry.MirrorsOf(registry.Specs(cfg.Registries))}
+	if len(cfg.Registries.Mirrors) > 0 {
+		mirrors[nodespec.MirrorsOfUser] = cfg.Registries.Mirrors
+	}
+	return mirrors
+}
+
+// startRegistries creates any missing registries and connects all of them to the cluster's network.
+// A rollback keeps the registries, because other clusters may already be using them.
+func (c *creation) startRegistries(background *steps.Group) *steps.Task[struct{}] {
+	b := c.batch
+	specs := registry.Specs(b.Cfg.Registries)
+	image := b.Image[b.Cfg.Nodes[0].Name]
+	network := b.Facts.NetworkOf(b.Cfg.Name)
+	return background.Go(func(ctx context.Context) error {
+		if len(specs) == 0 {
+			return nil
+		}
+		return c.do(ctx, "registries", "Starting registries", func(ctx context.Context, step status.Step) error {
+			return xslices.Parallel(ctx, specs, func(ctx context.Context, s registryserver.Spec) error {
+				if err := registry.Servers(b.Env).Ensure(ctx, s, registry.ServerImage(b.Env, image, step)); err != nil {
+					return err
+				}
+				return registry.Servers(b.Env).Connect(ctx, s, network)
+			})
+		})
+	})
 }

@@ -14,35 +14,29 @@ import (
 	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/provider/providertest"
 )
-
-// asking returns a creation that requests credentials for the given registries.
-func asking(t *testing.T, p *providertest.Provider, registries ...string) *creation {
-	t.Helper()
-	c := creating(clustertest.Env(t, p), wanted(t, "c", 1).Config)
-	c.Cfg.Registries.Credentials = registries
-	return c
-}
 
 func TestCredentialsForKubelets(t *testing.T) {
 	p := clustertest.Engine(t)
 	p.Auth = map[string]provider.Credentials{
 		"docker.io": {Username: "me", Password: "hub-secret"}, "r.example:5000": {Username: "you", Password: "with:colon"},
 	}
-	c := asking(t, p, "docker.io", "r.example:5000")
-	if err := c.readCredentials(t.Context()); err != nil {
+	cfg := wanted(t, "c", 1).Config
+	cfg.Registries.Credentials = []string{"docker.io", "r.example:5000"}
+	secrets, err := readCredentials(t.Context(), clustertest.Env(t, p), cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if len(c.secrets) != 1 || c.secrets[0].Path != "/var/lib/kubelet/config.json" || c.secrets[0].Mode != 0o600 {
-		t.Fatalf("files %+v", c.secrets)
+	if len(secrets) != 1 || secrets[0].Path != "/var/lib/kubelet/config.json" || secrets[0].Mode != 0o600 {
+		t.Fatalf("files %+v", secrets)
 	}
 	var got registry.DockerConfig
-	if err := json.Unmarshal(c.secrets[0].Data, &got); err != nil {
+	if err := json.Unmarshal(secrets[0].Data, &got); err != nil {
 		t.Fatal(err)
 	}
 	passwords := map[string]string{}
@@ -115,15 +109,16 @@ func TestNodesTrustExtraCAs(t *testing.T) {
 }
 
 func TestConfiguredProxy(t *testing.T) {
-	c := creating(nil, wanted(t, "c", 1).Config)
-	c.host.ProxyEnv = map[string]string{"HTTPS_PROXY": "http://hosts:3128", "NO_PROXY": "hosts.example"}
-	node := c.Cfg.Nodes[0]
-	c.Cfg.Proxy = &clusterconfig.Proxy{}
-	if env := c.nodeEnv(node); !maps.Equal(env, map[string]string{"KUBECONFIG": cluster.AdminConf}) {
+	var host provider.Host
+	b := provision.New(nil, wanted(t, "c", 1).Config)
+	host.ProxyEnv = map[string]string{"HTTPS_PROXY": "http://hosts:3128", "NO_PROXY": "hosts.example"}
+	node := b.Cfg.Nodes[0]
+	b.Cfg.Proxy = &clusterconfig.Proxy{}
+	if env := nodeEnv(b, host, node); !maps.Equal(env, map[string]string{"KUBECONFIG": cluster.AdminConf}) {
 		t.Errorf("without a proxy: %v", env)
 	}
-	c.Cfg.Proxy = &clusterconfig.Proxy{HTTP: "http://own:3128", No: []string{"own.example"}}
-	env := c.nodeEnv(node)
+	b.Cfg.Proxy = &clusterconfig.Proxy{HTTP: "http://own:3128", No: []string{"own.example"}}
+	env := nodeEnv(b, host, node)
 	if _, other := env["HTTPS_PROXY"]; other || env["http_proxy"] != "http://own:3128" || !strings.HasPrefix(env["NO_PROXY"], "own.example,10.244.0.0/16,") {
 		t.Errorf("env = %v", env)
 	}

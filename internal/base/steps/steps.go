@@ -3,20 +3,14 @@
 package steps
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/base/trace"
 )
 
 // Step is one step of a plan that operates on a T.
@@ -27,7 +21,7 @@ type Step[T any] struct {
 	// unless debug logging is on (-v) or the whole plan has no titles.
 	Title string
 	// After names the steps that must succeed first. It defaults to the previous step in the plan.
-	// Names that are not in the plan are ignored.
+	// Run rejects a name that no earlier step has.
 	After []string
 	// When is an optional condition for running the step. It is called after the step's
 	// dependencies succeed. A skipped step counts as successful and is not reported.
@@ -40,9 +34,6 @@ type Step[T any] struct {
 	// NoReturn marks the point of no return: once this step succeeds, the remaining steps ignore
 	// cancellation and nothing is rolled back.
 	NoReturn bool
-	// Optional, if set, reports whether the step may fail without canceling the plan. The steps
-	// that depend on a failed optional step are skipped.
-	Optional func(T) bool
 }
 
 // Quiet adapts a function that does not report progress, so that it can be used as Step.Run.
@@ -112,24 +103,31 @@ func WithCause(ctx context.Context, err error) error {
 	return err
 }
 
-type hookKey struct{}
-
-// OnStep returns a context that makes Run call hook before each step.
-func OnStep(ctx context.Context, hook func(ctx context.Context, step string)) context.Context {
-	return context.WithValue(ctx, hookKey{}, hook)
-}
-
 // Run runs each step of a plan as soon as its dependencies have succeeded. If a step fails or ctx
 // is canceled, Run cancels the running steps, starts no more, and undoes all started steps in
 // reverse order. It returns the first error, prefixed with the failed step. After a timeout, it
 // returns the errors of all steps that timed out.
 func Run[T any](ctx context.Context, of T, reporter status.Reporter, back Back, plan []Step[T]) error {
+	if err := checkOrder(plan); err != nil {
+		return err
+	}
 	r := &run[T]{of: of, reporter: reporter, back: back, plan: plan, ends: map[string]*end{}}
 	err := r.forward(ctx)
 	if err == nil || r.committed || back == (Back{}) {
 		return err
 	}
 	return r.undo(ctx, err)
+}
+
+func checkOrder[T any](plan []Step[T]) error {
+	for i, s := range plan {
+		for _, name := range s.After {
+			if !slices.Contains(Names(plan[:i]), name) {
+				return fmt.Errorf("step %q depends on %q, which is not an earlier step", s.Name, name)
+			}
+		}
+	}
+	return nil
 }
 
 // run is the state of a running plan.
@@ -155,31 +153,23 @@ func (r *run[T]) forward(ctx context.Context) error {
 	for _, s := range r.plan {
 		r.ends[s.Name] = &end{done: make(chan struct{})}
 	}
-	errs := make([]error, len(r.plan))
-	group, ctx := errgroup.WithContext(ctx)
-	for i, s := range r.plan {
-		group.Go(func() error {
-			end := r.ends[s.Name]
-			defer close(end.done)
-			if !r.due(i) {
+	return Together(ctx, func(_ context.Context, group *Group) error {
+		for i, s := range r.plan {
+			group.Go(func(ctx context.Context) error {
+				end := r.ends[s.Name]
+				defer close(end.done)
+				if !r.due(i) {
+					return nil
+				}
+				if err := r.step(ctx, s); err != nil {
+					return fmt.Errorf("%s: %w", r.errorPrefix(s), err)
+				}
+				end.ok = true
 				return nil
-			}
-			err := r.step(ctx, s)
-			if end.ok = err == nil; end.ok {
-				return nil
-			}
-			errs[i] = fmt.Errorf("%s: %w", r.errorPrefix(s), err)
-			if s.Optional != nil && s.Optional(r.of) {
-				return nil
-			}
-			return errs[i]
-		})
-	}
-	err := group.Wait()
-	if err == nil || isTimeout(err) {
-		return errors.Join(slices.DeleteFunc(errs, func(e error) bool { return err != nil && !isTimeout(e) })...)
-	}
-	return err
+			})
+		}
+		return nil
+	})
 }
 
 // due waits for the dependencies of step i and reports whether they all succeeded. It takes no
@@ -191,10 +181,9 @@ func (r *run[T]) due(i int) bool {
 	}
 	ok := true
 	for _, name := range needs {
-		if end := r.ends[name]; end != nil {
-			<-end.done
-			ok = ok && end.ok
-		}
+		end := r.ends[name]
+		<-end.done
+		ok = ok && end.ok
 	}
 	return ok
 }
@@ -203,20 +192,11 @@ func (r *run[T]) step(ctx context.Context, s Step[T]) error {
 	if s.When != nil && !s.When(r.of) {
 		return nil
 	}
-	if hook, ok := ctx.Value(hookKey{}).(func(context.Context, string)); ok && hook != nil {
-		hook(OnStep(ctx, nil), s.Name) // clear the hook to avoid recursion if it calls Run
-	}
+	callHook(ctx, s.Name)
 	ctx, cancel := r.begin(ctx, s)
 	defer cancel()
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	part := r.report(ctx, s)
-	span := trace.Start(ctx, trace.Step, "plan", s.Name)
-	err := WithCause(ctx, s.Run(r.of, trace.Within(ctx, s.Name), part))
-	span.EndWith(err)
-	part.End(err)
-	if err != nil && !errors.Is(err, status.ErrSkipped) {
+	work := func(ctx context.Context, step status.Step) error { return s.Run(r.of, ctx, step) }
+	if err := perform(ctx, s.Name, func() status.Step { return r.report(ctx, s) }, work); err != nil {
 		return err
 	}
 	if s.NoReturn {
@@ -232,21 +212,17 @@ func (r *run[T]) hasTitles() bool {
 }
 
 func (r *run[T]) report(ctx context.Context, s Step[T]) status.Step {
-	if s.Title == "" && r.hasTitles() && !slog.Default().Enabled(ctx, slog.LevelDebug) {
-		return status.Hidden(r.reporter)
+	if !r.hasTitles() {
+		return r.reporter.Step(s.Name, 0)
 	}
-	return r.reporter.Step(cmp.Or(s.Title, s.Name), 0)
+	return progressOf(ctx, r.reporter, s.Name, s.Title)
 }
 
-// errorPrefix returns the step's name as it appears in error messages.
 func (r *run[T]) errorPrefix(s Step[T]) string {
-	switch {
-	case s.Title != "":
-		return strings.ToLower(s.Title[:1]) + s.Title[1:]
-	case r.hasTitles():
-		return fmt.Sprintf("step %q", s.Name)
+	if !r.hasTitles() {
+		return s.Name
 	}
-	return s.Name
+	return errorPrefix(s.Name, s.Title)
 }
 
 // begin records that a step has started and returns its context.

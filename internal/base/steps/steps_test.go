@@ -3,7 +3,6 @@ package steps_test
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -75,7 +74,7 @@ func run(t *testing.T, how steps.Back, plan ...step) (lines []string, took time.
 
 func TestStepsRunConcurrently(t *testing.T) {
 	_, took, err := run(t, back,
-		taking("a", time.Second, nil), taking("b", 2*time.Second, nil, "a"), taking("c", 3*time.Second, nil, "a"), taking("d", time.Second, nil, "b", "c", "not in the plan"))
+		taking("a", time.Second, nil), taking("b", 2*time.Second, nil, "a"), taking("c", 3*time.Second, nil, "a"), taking("d", time.Second, nil, "b", "c"))
 	if err != nil || took != 5*time.Second {
 		t.Errorf("took %s, %v", took, err)
 	}
@@ -140,13 +139,10 @@ func TestNoReturn(t *testing.T) {
 	}
 }
 
-func TestOptionalStepSkipsOnlyItsDependents(t *testing.T) {
-	optional := func(s *step) { s.Optional = func(*diary) bool { return true } }
-	lines, _, err := run(t, steps.Back{},
-		taking("a", 0, nil), with(taking("b", time.Second, errBroken, "a"), optional), taking("c", time.Minute, nil, "a"), with(taking("d", 0, nil, "b", "c"), optional))
-	slices.Sort(lines)
-	if diff := cmp.Diff([]string{"a", "b", "c"}, lines); diff != "" || err == nil || err.Error() != "b: broken" {
-		t.Errorf("err = %v %s", err, diff)
+func TestMisspelledDependency(t *testing.T) {
+	lines, _, err := run(t, back, taking("first", 0, nil), taking("second", 0, nil, "frist"))
+	if len(lines) > 0 || err == nil || err.Error() != `step "second" depends on "frist", which is not an earlier step` {
+		t.Errorf("ran %v, err = %v", lines, err)
 	}
 }
 
