@@ -54,7 +54,7 @@ FUZZTIME ?= 10s
 # Vulnerability database for "make vulncheck".
 VULNDB ?= https://vuln.go.dev
 
-# Builds tests and linters with the faster compiler used for node images (KLUSTER_STOCK_COMPILER=1 disables it).
+# Builds node images, tests and linters with a faster compiler (KLUSTER_STOCK_COMPILER=1 disables it).
 QUICKGO := bin/quickgo
 TEST_TOOLS := build $(QUICKGO) bin/testrun bin/gotestsum
 TESTRUN = $(QUICKGO) bin/testrun -labels '$(LABELS)'
@@ -66,9 +66,9 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: cluster
-cluster: build ## create a three-node cluster (needs Go, git, and either Docker or root on Debian or Ubuntu)
+cluster: build $(QUICKGO) ## create a three-node cluster (needs Go, git, and either Docker or root on Debian or Ubuntu)
 	$(ENGINE)
-	KLUSTER=$(KLUSTER) hack/cluster.sh $(NODES)
+	KLUSTER=$(KLUSTER) $(QUICKGO) hack/cluster.sh $(NODES)
 	$(KLUSTER) kubectl --cluster kluster --save bin/kubectl
 	@echo "next: $(KLUSTER) kubectl --cluster kluster -- get nodes"
 
@@ -169,7 +169,7 @@ docs-site: ## build the documentation site in bin/site (to browse it: mkdocs ser
 clean: ## remove build output, but not clusters or the cache
 	rm -rf bin dist
 
-$(QUICKGO): $(wildcard hack/quickgo/*.go internal/base/quickgo/*.go)
+$(QUICKGO): $(wildcard hack/quickgo/*.go)
 	GOOS= GOARCH= go build -o bin/ ./hack/quickgo
 
 bin/testrun: $(wildcard hack/testrun/*.go)

@@ -5,11 +5,12 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
+	"strings"
 
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/configs"
-	"github.com/kluster-project/kluster/internal/base/quickgo"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Env holds the host dependencies of Resolve and Build. The zero value uses the real host.
@@ -22,8 +23,7 @@ type Env struct {
 	Gpgv string
 	HTTP *http.Client
 	Keys fs.FS // public keys that verify upstream signatures
-	// HugePages reports whether the host's transparent huge pages are in madvise mode. In that mode, a
-	// process gets huge pages only if it requests them.
+	// Deprecated: kluster uses the installed Go compiler as it is, and this field is ignored.
 	HugePages func() bool
 	// Sources lists the host's configured package sources.
 	Sources func() ([]AptSource, error)
@@ -37,17 +37,21 @@ func (e Env) WithDefaults() Env {
 	if e.Keys == nil {
 		e.Keys = configs.Keys()
 	}
-	if e.HugePages == nil {
-		e.HugePages = quickgo.HugePages
-	}
 	return e
 }
 
 // GoEnv returns the environment for running the go command. It starts from the host's environment
 // and overrides the variables that would affect the build output.
 func GoEnv(more ...string) []string {
-	env := append(os.Environ(), "GOTOOLCHAIN=local", "GOWORK=off", "GOFLAGS=", "GOEXPERIMENT=", "GO111MODULE=on", "LC_ALL=C")
+	env := append(os.Environ(), "GOTOOLCHAIN=local", "GOWORK=off", "GOFLAGS="+toolexecFlag(), "GOEXPERIMENT=", "GO111MODULE=on", "LC_ALL=C")
 	return append(env, more...)
+}
+
+// toolexecFlag returns the -toolexec flag in GOFLAGS, if any. It selects a compiler wrapper, such as a
+// cache. The user's other flags could change the binaries.
+func toolexecFlag() string {
+	flag, _ := xslices.Find(strings.Fields(os.Getenv("GOFLAGS")), func(f string) bool { return strings.HasPrefix(f, "-toolexec=") })
+	return flag
 }
 
 // DigestFile returns the digest of a file as "sha256:...".

@@ -8,8 +8,6 @@ import (
 	"path"
 	"path/filepath"
 	"testing"
-
-	"github.com/kluster-project/kluster/internal/base/quickgo"
 )
 
 // TestOwnBinaries runs the tests of the kluster binaries that run in nodes. Each binary is tested
@@ -55,7 +53,7 @@ func runOwnTests(t *testing.T, c *Catalog, g Graph, name string) {
 	if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(path.Join("_own", name))); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", quickgo.NoDebugInfo, "-mod=readonly", "./"+name) // same flags as in an image build
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-trimpath", "-gcflags=all=-dwarf=false", "-mod=readonly", "./"+name) // same flags as in an image build
 	cmd.Dir, cmd.Env = dir, GoEnv("CGO_ENABLED=0")
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, output)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/base/quickgo"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
@@ -222,7 +221,7 @@ func (s *SumFile) trust() string {
 
 // BuildFlags returns the go build flags that affect the output.
 func (g *GraphInput) BuildFlags() []string {
-	flags := []string{"-trimpath", "-buildvcs=false", quickgo.NoDebugInfo, "-ldflags=" + g.LDFlags}
+	flags := []string{"-trimpath", "-buildvcs=false", noDebugInfo, "-ldflags=" + g.LDFlags}
 	if g.Tree == nil {
 		flags = append(flags, "-mod=readonly")
 	}
@@ -243,3 +242,7 @@ func (g *GraphInput) FileKey(file string) (string, error) {
 	}
 	return digest, nil
 }
+
+// noDebugInfo skips generating DWARF, which the linker would strip anyway. The Makefile uses it too,
+// so that shared packages are compiled only once.
+const noDebugInfo = "-gcflags=all=-dwarf=false"

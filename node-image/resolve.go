@@ -269,7 +269,8 @@ func (x *Resolver) program(comp Component) (Program, error) {
 		p.Source = x.sourceOf(graph, moduleOf(graph, comp.Package))
 	}
 	if p.Kind == KindModule {
-		if p.Differs = x.differs(graph); p.Differs != "" {
+		p.Differs = x.differs(graph)
+		if p.Differs != "" {
 			p.Version += nodespec.Modified
 		}
 	}
@@ -374,7 +375,8 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	}
 	dir := modulesDir(g.Name, version) + "/"
 	var err error
-	if in.ModFile, err = fs.ReadFile(configs.Modules, dir+"mod"); err == nil {
+	in.ModFile, err = fs.ReadFile(configs.Modules, dir+"mod")
+	if err == nil {
 		in.SumFile, err = fs.ReadFile(configs.Modules, dir+"sum")
 	}
 	if err != nil {

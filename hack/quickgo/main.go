@@ -1,6 +1,10 @@
-// Command quickgo runs a command with GOFLAGS set to use the faster compiler from
-// internal/base/quickgo, which it builds first if needed. It is for compiling tests and linters;
-// kluster itself is built with the standard compiler.
+// Command quickgo runs a command with GOFLAGS set to use a faster Go compiler, which it builds first
+// if needed. Only the Makefile uses it, for node images, tests and linters.
+//
+// A cold build starts the compiler about 3000 times, and each process touches 250 MB of new memory.
+// On virtual machines, faulting in 4 KiB pages takes much of the time. If transparent huge pages are
+// set to "madvise", the Go runtime does not request them, so quickgo rebuilds the compiler with a
+// runtime that does. The compiler's output is identical.
 package main
 
 import (
@@ -11,8 +15,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"syscall"
-
-	"github.com/kluster-project/kluster/internal/base/quickgo"
 )
 
 func main() {
@@ -36,7 +38,7 @@ func main() {
 // compiler returns the go flag that selects the faster compiler, or "" if that is disabled or would
 // not help.
 func compiler(ctx context.Context) (string, error) {
-	if quickgo.Disabled() || !quickgo.HugePages() {
+	if disabled() || !hasHugePages() {
 		return "", nil
 	}
 	out, err := exec.CommandContext(ctx, "go", "env", "-json", "GOVERSION", "GOROOT").Output()
@@ -51,11 +53,11 @@ func compiler(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	dir := filepath.Join(steps, quickgo.Output(env.GOVERSION))
+	dir := filepath.Join(steps, outputName(env.GOVERSION+env.GOROOT))
 	if _, err := os.Stat(dir); err == nil {
-		return quickgo.Flag(dir), nil
+		return toolexecFlag(dir), nil
 	}
-	return quickgo.Flag(dir), build(ctx, env.GOROOT, dir)
+	return toolexecFlag(dir), build(ctx, env.GOROOT, dir)
 }
 
 // outputs returns the directory where kluster caches build outputs.
@@ -80,7 +82,7 @@ func build(ctx context.Context, root, dir string) error {
 		return err
 	}
 	defer os.RemoveAll(made)
-	if err := quickgo.Make(root, made, func(args ...string) error { return goRun(ctx, args...) }); err != nil {
+	if err := makeCompiler(root, made, func(args ...string) error { return goRun(ctx, args...) }); err != nil {
 		return err
 	}
 	if err := os.Chmod(made, 0o755); err != nil {

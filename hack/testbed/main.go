@@ -57,14 +57,14 @@ func run(ctx context.Context, address string, faults []testbed.Fault, parts []st
 	}
 	defer bed.Close()
 	for _, fault := range faults {
-		bed.Inject(fault)
+		bed.Server.Inject(fault)
 	}
 	fmt.Println("export", strings.Join(bed.Env(listener.Addr()), " "))
-	server := &http.Server{Handler: bed}
+	server := &http.Server{Handler: bed.Server}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
-	fmt.Fprintf(os.Stderr, "served %d bytes in %d requests\n", bed.Served(), len(bed.Requests()))
+	fmt.Fprintf(os.Stderr, "served %d bytes in %d requests\n", bed.Server.Served(), len(bed.Server.Requests()))
 	return nil
 }

@@ -91,7 +91,6 @@ var directories = map[string]string{
 	"internal/base/failure/...":        "lifecycle",
 	"internal/base/host/...":           "e2e-runner environments faults pool",
 	"internal/base/limit/...":          "",
-	"internal/base/quickgo/...":        "nodeimage",
 	"internal/base/shellquote/...":     "components",
 	"internal/base/status/...":         "docs",
 	"internal/base/steps/...":          "crashes lifecycle nodes",

@@ -58,7 +58,7 @@ func (r *reset) observe(ctx context.Context) (*observation, error) {
 	r.early = nil
 	if seen == nil {
 		var err error
-		seen, err = r.look(ctx, "inspect")
+		seen, err = r.target.look(ctx, "inspect")
 		if err != nil {
 			return nil, err
 		}
@@ -93,7 +93,7 @@ func (r *reset) converge(ctx context.Context, step status.Step) (whyHard string,
 		if err := r.editTodo(ctx, "add_todo", next.todo); err != nil {
 			return "", err
 		}
-		if err := r.write(ctx, next.edits); err != nil && ctx.Err() == nil {
+		if err := r.target.write(ctx, next.edits); err != nil && ctx.Err() == nil {
 			return "etcd rejected the changes: " + err.Error(), nil
 		}
 		written := time.Now()
@@ -127,15 +127,15 @@ func (r *reset) finishPass(ctx context.Context, p pass) error {
 }
 
 func (r *reset) fightError(reason string) error {
-	return failure.With(fmt.Errorf("cannot reset cluster %q to %s: %s", r.name, r.from.title, reason),
+	return failure.With(fmt.Errorf("cannot reset cluster %q to %s: %s", r.target.name, r.from.title, reason),
 		failure.Hint("if a test started that controller, stop it before the reset"),
-		failure.Hint("if it had not finished its work when the state was saved, wait for it and run: kluster checkpoint --cluster %s", r.name),
+		failure.Hint("if it had not finished its work when the state was saved, wait for it and run: kluster checkpoint --cluster %s", r.target.name),
 		failure.Hint("to make kluster create wait for it, add a condition to prepare.wait"))
 }
 
 func (r *reset) waitProxies(ctx context.Context) error {
-	batch := provision.New(r.Env, &clusterconfig.Cluster{Name: r.name})
-	for _, n := range r.nodes {
+	batch := provision.New(r.target.Env, &clusterconfig.Cluster{Name: r.target.name})
+	for _, n := range r.target.nodes {
 		batch.Nodes[n.Name] = n.Node
 	}
 	return batch.WaitProxies(ctx)

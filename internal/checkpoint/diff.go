@@ -60,7 +60,8 @@ func describe(o *object) Change {
 
 func (d difference) change() Change {
 	c := describe(d.object())
-	switch c.Type, c.Fields = Changed, d.fields; {
+	c.Type, c.Fields = Changed, d.fields
+	switch {
 	case d.saved == nil:
 		c.Type = Added
 	case d.live == nil:

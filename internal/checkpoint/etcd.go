@@ -146,7 +146,8 @@ func rounds(edits []edit) (all [][]edit) {
 	for _, e := range edits {
 		resource, _, _ := strings.Cut(e.key, "/")
 		i := count[resource]
-		if count[resource]++; i == len(all) {
+		count[resource]++
+		if i == len(all) {
 			all = append(all, nil)
 		}
 		all[i] = append(all[i], e)

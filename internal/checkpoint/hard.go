@@ -40,11 +40,11 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	members := xslices.Map(r.controlPlanes(), func(n apiservers.Member) string { return n.Name + "=https://" + peerOf(n) })
+	members := xslices.Map(r.target.controlPlanes(), func(n apiservers.Member) string { return n.Name + "=https://" + peerOf(n) })
 	// A random etcd cluster token keeps the restored members from talking to the old ones.
 	args := []string{"stage_etcd", strings.Join(members, ","), rand.Text()}
-	return xslices.Parallel(ctx, r.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
-		return r.onNode(ctx, n, provider.Command{Args: args, Stdin: bytes.NewReader(data)})
+	return xslices.Parallel(ctx, r.target.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
+		return r.target.onNode(ctx, n, provider.Command{Args: args, Stdin: bytes.NewReader(data)})
 	})
 }
 
@@ -74,21 +74,21 @@ func (r *reset) swapEtcd(ctx context.Context) error {
 	// Ignore cancellation, because interrupting swap_etcd could leave a kubelet stopped.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
-	all := r.controlPlanes()
+	all := r.target.controlPlanes()
 	return xslices.Parallel(ctx, all, func(_ context.Context, n apiservers.Member) error {
 		args := []string{"swap_etcd"}
 		if i := slices.IndexFunc(all, func(m apiservers.Member) bool { return m.ID == n.ID }); i > 0 {
 			args = append(args, peerOf(all[i-1]))
 		}
-		return r.onNode(ctx, n, provider.Command{Args: args})
+		return r.target.onNode(ctx, n, provider.Command{Args: args})
 	})
 }
 
 func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
-	return xslices.Parallel(ctx, r.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
+	return xslices.Parallel(ctx, r.target.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
 		var last error
 		isUp := func(ctx context.Context) bool {
-			last = r.onNode(ctx, n, provider.Command{Args: []string{"control_plane_up"}})
+			last = r.target.onNode(ctx, n, provider.Command{Args: []string{"control_plane_up"}})
 			return last == nil
 		}
 		if err := apicall.Until(ctx, isUp, nil); err != nil {

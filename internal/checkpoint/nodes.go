@@ -102,18 +102,18 @@ func (r *reset) editTodo(ctx context.Context, function string, items []string) e
 	if len(items) == 0 {
 		return nil
 	}
-	return r.onNode(ctx, r.nodes[0], provider.Command{Args: append([]string{function}, items...)})
+	return r.target.onNode(ctx, r.target.nodes[0], provider.Command{Args: append([]string{function}, items...)})
 }
 
 // clean stops pods, and then removes and restores volumes.
 func (r *reset) clean(ctx context.Context, work map[string]cleanup) error {
-	return xslices.Parallel(ctx, r.nodes, func(ctx context.Context, n apiservers.Member) error {
+	return xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
 		c, ok := work[n.Name]
 		if !ok {
 			return nil
 		}
 		args := []string{"clean", strings.Join(c.stop, " "), strings.Join(c.forget, " "), fmt.Sprint(c.rearm)}
-		if err := r.onNode(ctx, n, provider.Command{Args: append(args, c.remove...)}); err != nil {
+		if err := r.target.onNode(ctx, n, provider.Command{Args: append(args, c.remove...)}); err != nil {
 			return err
 		}
 		for _, dir := range c.restore {

@@ -53,7 +53,7 @@ func (r *reset) hasRestarted() bool { return len(r.result.Restarted) > 0 }
 
 func (r *reset) loadImages(ctx context.Context, step status.Step) error {
 	for _, source := range r.images {
-		if err := load.SendToMembers(ctx, r.Env, r.nodes, source, step); err != nil {
+		if err := load.SendToMembers(ctx, r.target.Env, r.target.nodes, source, step); err != nil {
 			return err
 		}
 		load.WarnOfLatest(step, source)
@@ -64,7 +64,7 @@ func (r *reset) loadImages(ctx context.Context, step status.Step) error {
 // restartPods replaces the pods that use the loaded images, and waits until their successors have
 // finished their work.
 func (r *reset) restartPods(ctx context.Context, step status.Step) error {
-	live, err := r.read(ctx)
+	live, err := r.target.read(ctx)
 	if err != nil {
 		return err
 	}
@@ -78,13 +78,13 @@ func (r *reset) restartPods(ctx context.Context, step status.Step) error {
 		return status.Skip("no running pod uses the images")
 	}
 	// Kill the pods first, or an old leader could take its released Lease again.
-	err = xslices.Parallel(ctx, r.nodes, func(ctx context.Context, n apiservers.Member) error {
-		return r.onNode(ctx, n, provider.Command{Args: append([]string{"kill_now"}, uidsOn(n.Name, plan.running)...)})
+	err = xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
+		return r.target.onNode(ctx, n, provider.Command{Args: append([]string{"kill_now"}, uidsOn(n.Name, plan.running)...)})
 	})
 	if err != nil {
 		return err
 	}
-	if err := r.write(ctx, plan.edits); err != nil {
+	if err := r.target.write(ctx, plan.edits); err != nil {
 		return err
 	}
 	return r.awaitWork(ctx, plan, step)
@@ -101,7 +101,7 @@ func (r *reset) awaitWork(ctx context.Context, plan restartPlan, step status.Ste
 			return err
 		}
 	}
-	live, err = r.awaitOperators(ctx, live, r.from.Name)
+	live, err = r.target.awaitOperators(ctx, live, r.from.Name)
 	if err != nil || plan.unready(live) == "" {
 		return err
 	}
@@ -114,12 +114,12 @@ func (r *reset) awaitWork(ctx context.Context, plan restartPlan, step status.Ste
 func (r *reset) awaitReady(ctx context.Context, plan restartPlan, step status.Step) (state, error) {
 	why, lastUnready := "the new pods", time.Now()
 	for wait.For(ctx, restartPoll) {
-		live, err := r.read(ctx)
+		live, err := r.target.read(ctx)
 		if err != nil {
 			return nil, err
 		}
 		if err := plan.crashLoop(live); err != nil {
-			return nil, failure.With(err, failure.Hint("see why: kluster export logs --cluster %s", r.name))
+			return nil, failure.With(err, failure.Hint("see why: kluster export logs --cluster %s", r.target.name))
 		}
 		why = plan.unready(live)
 		switch {
@@ -139,11 +139,11 @@ func (r *reset) awaitReady(ctx context.Context, plan restartPlan, step status.St
 // saveAgain replaces the checkpoint with the state that the new pods have reached.
 func (r *reset) saveAgain(ctx context.Context) error {
 	replaced := r.from.Name == Created && !r.opt.pooled
-	if _, err := r.saveWithMounts(ctx, Info{Name: r.from.Name, Replaced: replaced, Mounts: r.from.Mounts}); err != nil {
+	if _, err := r.target.saveWithMounts(ctx, Info{Name: r.from.Name, Replaced: replaced, Mounts: r.from.Mounts}); err != nil {
 		return err
 	}
 	if !r.from.hasVolumes() {
 		return nil
 	}
-	return r.collectGarbage(ctx)
+	return r.target.collectGarbage(ctx)
 }

@@ -84,7 +84,7 @@ const (
 
 // reset holds the state of one reset.
 type reset struct {
-	*target
+	target *target
 	opt    ResetOptions
 	images []imagestream.Source
 	from   *source
@@ -196,7 +196,7 @@ func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 	group, each := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		// On error, faults are cleared and the reset loop looks again.
-		r.early, _ = r.look(each, "inspect_unless_faulty", faultspec.StateDir)
+		r.early, _ = r.target.look(each, "inspect_unless_faulty", faultspec.StateDir)
 		return nil
 	})
 	group.Go(func() (err error) {
@@ -206,12 +206,12 @@ func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 		}
 		return err
 	})
-	guarded, guardedErr := faultrecord.Guarded(ctx, r.Provider, r.name)
+	guarded, guardedErr := faultrecord.Guarded(ctx, r.target.Provider, r.target.name)
 	if err := group.Wait(); err != nil {
 		return err
 	}
 	r.hasFaults = r.early == nil || guardedErr != nil || len(guarded) > 0
-	if err := r.readConfigs(ctx, r.early); err != nil {
+	if err := r.target.readConfigs(ctx, r.early); err != nil {
 		return err
 	}
 	r.done.allVolumesStale = r.opt.Volumes && r.from.hasVolumes()
@@ -221,10 +221,10 @@ func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 
 // checkSource returns an error if the cluster cannot return to the checkpoint or snapshot.
 func (r *reset) checkSource() error {
-	if r.opt.pooled && len(r.replaced) > 0 {
-		return errors.New("the cluster runs a local build of " + r.replaced[0].Name)
+	if r.opt.pooled && len(r.target.replaced) > 0 {
+		return errors.New("the cluster runs a local build of " + r.target.replaced[0].Name)
 	}
-	if err := r.fits(r.from); err != nil {
+	if err := r.target.fits(r.from); err != nil {
 		return err
 	}
 	if err := checkReadable(r.from); err != nil {
@@ -247,18 +247,18 @@ func (r *reset) apply(ctx context.Context) error {
 	if r.opt.pooled {
 		work = clusterlock.RecycleWork
 	}
-	ctx, unlock, err := r.lock(ctx, work)
+	ctx, unlock, err := r.target.lock(ctx, work)
 	if err != nil {
 		return err
 	}
 	defer unlock()
 	if r.hasFaults {
 		r.early = nil
-		if _, err := fault.Clear(ctx, r.Env, r.name); err != nil {
+		if _, err := fault.Clear(ctx, r.target.Env, r.target.name); err != nil {
 			return err
 		}
 	}
-	return steps.Run(ctx, r, r.Reporter, steps.Back{}, resetPlan)
+	return steps.Run(ctx, r, r.target.Reporter, steps.Back{}, resetPlan)
 }
 
 // checkReadable returns an error if the saved Pod or Node objects are encrypted in etcd. A reset
@@ -289,7 +289,8 @@ func (t *target) startMachines(ctx context.Context) error {
 // undo tries to reset the cluster by editing the live etcd. If that is not enough, it sets
 // r.result.Hard, so that the following steps do a full etcd restore.
 func (r *reset) undo(ctx context.Context, step status.Step) (err error) {
-	if r.result.Reason, err = r.converge(ctx, step); r.result.Reason == "" {
+	r.result.Reason, err = r.converge(ctx, step)
+	if r.result.Reason == "" {
 		return err
 	}
 	r.result.Hard = true

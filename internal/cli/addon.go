@@ -65,7 +65,7 @@ func newAddonInstallCmd(a *app) *cobra.Command {
 		Short:             "Install add-ons in a cluster",
 		Long:              addonInstallLong,
 		Example:           "  kluster addon install metrics-server",
-		ValidArgsFunction: a.AddonNames,
+		ValidArgsFunction: a.Complete.AddonNames,
 		Args:              requireAddons,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Names = args
@@ -105,7 +105,7 @@ func newAddonUninstallCmd(a *app) *cobra.Command {
 		Short:             "Uninstall add-ons from a cluster",
 		Long:              addonUninstallLong,
 		Example:           "  kluster addon uninstall metrics-server",
-		ValidArgsFunction: a.AddonNames,
+		ValidArgsFunction: a.Complete.AddonNames,
 		Args:              requireAddons,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Names = args

@@ -67,12 +67,12 @@ func pathOf(cmd *cobra.Command) string {
 const clusterArgHelp = "\n\nNAME defaults to the only cluster, or to the cluster of the current kubeconfig context."
 
 // addClusterArg lets cmd select a cluster with either an optional NAME argument or --cluster.
-func (a *app) addClusterArg(cmd *cobra.Command, name *string) {
+func addClusterArg(a *app, cmd *cobra.Command, name *string) {
 	cmd.Args = clusterArg(name)
-	cmd.ValidArgsFunction = a.ClusterNames
+	cmd.ValidArgsFunction = a.Complete.ClusterNames
 	cmd.Flags().StringVar(name, "cluster", "", "cluster name (same as NAME)")
 	command.AliasFlag(cmd, "name", "cluster")
-	command.Complete(cmd, "cluster", a.ClusterNames)
+	command.Complete(cmd, "cluster", a.Complete.ClusterNames)
 }
 
 // clusterArg stores the optional NAME argument in *name. It fails if a flag has already set a

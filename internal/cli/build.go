@@ -78,9 +78,9 @@ func newBuildNodeImageCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.source, "source", nodeimage.SourceAuto, "source of binaries: auto, release, modules or a checkout")
 	f.StringArrayVar(&opts.components, "component", nil, "use a local binary, as `NAME=PATH` (repeatable)")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
-	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
-	command.Complete(cmd, "runtime", a.RuntimeNames)
-	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
+	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
+	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
+	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	command.Complete(cmd, "arch", cobra.FixedCompletions([]string{"amd64", "arm64"}, cobra.ShellCompDirectiveNoFileComp))
 	command.Complete(cmd, "source", cobra.FixedCompletions(nodeimage.Sources, cobra.ShellCompDirectiveDefault))
 	return cmd

@@ -81,9 +81,9 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	command.AddForce(cmd, &opts.force, "FILE")
 	f.BoolVar(&opts.noE2E, "no-e2e", false, "omit the e2e test binaries and images")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
-	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
-	command.Complete(cmd, "runtime", a.RuntimeNames)
-	command.Complete(cmd, "addon", a.AddonNames)
+	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
+	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
+	command.Complete(cmd, "addon", a.Complete.AddonNames)
 	return cmd
 }
 
@@ -136,7 +136,7 @@ func runBundleSave(ctx context.Context, a *app, opts *bundleOptions) error {
 	if err != nil {
 		return err
 	}
-	return a.printBundle(opts.output.Value, opts.file, info)
+	return printBundle(a, opts.output.Value, opts.file, info)
 }
 
 // thisVersion returns kluster's version. It appends the commit hash if the version does not already
@@ -167,7 +167,7 @@ func newBundleLoadCmd(a *app) *cobra.Command {
 		Args:    oneFile("the bundle"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.file = args[0]
-			return a.withBundle(cmd.Context(), opts, func(env *cluster.Env, f *os.File, size int64) (*bundle.Info, error) {
+			return withBundle(cmd.Context(), a, opts, func(env *cluster.Env, f *os.File, size int64) (*bundle.Info, error) {
 				return bundle.Load(cmd.Context(), env, f, size)
 			})
 		},
@@ -196,7 +196,7 @@ func newBundlePushCmd(a *app) *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.file = args[0]
-			return a.withBundle(cmd.Context(), opts, func(env *cluster.Env, f *os.File, size int64) (*bundle.Info, error) {
+			return withBundle(cmd.Context(), a, opts, func(env *cluster.Env, f *os.File, size int64) (*bundle.Info, error) {
 				return bundle.Push(cmd.Context(), env, f, size, args[1])
 			})
 		},
@@ -206,7 +206,7 @@ func newBundlePushCmd(a *app) *cobra.Command {
 }
 
 // withBundle opens the bundle file, calls the use function with it, and prints the result.
-func (a *app) withBundle(ctx context.Context, opts *bundleOptions, use func(*cluster.Env, *os.File, int64) (*bundle.Info, error)) error {
+func withBundle(ctx context.Context, a *app, opts *bundleOptions, use func(*cluster.Env, *os.File, int64) (*bundle.Info, error)) error {
 	// The bundle must be verified before it is used, and a pipe can be read only once. Piped input
 	// is therefore copied to an unlinked temporary file.
 	f, temporary, err := a.KeepStream(ctx, opts.file, "the bundle")
@@ -232,7 +232,7 @@ func (a *app) withBundle(ctx context.Context, opts *bundleOptions, use func(*clu
 	if err != nil {
 		return fmt.Errorf("bundle %s: %w", opts.file, err)
 	}
-	return a.printBundle(opts.output.Value, opts.file, used)
+	return printBundle(a, opts.output.Value, opts.file, used)
 }
 
 // bundleResult is the JSON output of the bundle commands.
@@ -241,7 +241,7 @@ type bundleResult struct {
 	*bundle.Info
 }
 
-func (a *app) printBundle(format, file string, info *bundle.Info) error {
+func printBundle(a *app, format, file string, info *bundle.Info) error {
 	if format == command.FormatJSON {
 		return a.Print(format, bundleResult{file, info})
 	}

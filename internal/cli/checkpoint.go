@@ -42,25 +42,25 @@ func newCheckpointCmd(a *app) *cobra.Command {
 			case list && opt.Name != "" || remove && opt.Name == "":
 				return command.UsageError(cmd, "--list takes no checkpoint name, and --delete requires one")
 			case list:
-				return a.listCheckpoints(cmd.Context(), opt)
+				return listCheckpoints(cmd.Context(), a, opt)
 			case remove:
-				return a.deleteCheckpoint(cmd.Context(), opt)
+				return deleteCheckpoint(cmd.Context(), a, opt)
 			}
-			if err := a.refuseLikelySlip(cmd, opt.Name); err != nil {
+			if err := refuseLikelySlip(a, cmd, opt.Name); err != nil {
 				return err
 			}
-			return a.saveCheckpoint(cmd.Context(), opt)
+			return saveCheckpoint(cmd.Context(), a, opt)
 		},
 	}
-	a.addSaveFlags(cmd, &opt)
+	addSaveFlags(a, cmd, &opt)
 	cmd.Flags().BoolVar(&list, "list", false, `same as "kluster checkpoint list"`)
 	cmd.Flags().BoolVar(&remove, "delete", false, `same as "kluster checkpoint delete"`)
 	cmd.AddCommand(newCheckpointSaveCmd(a), newCheckpointListCmd(a), newCheckpointDeleteCmd(a))
 	return cmd
 }
 
-func (a *app) addSaveFlags(cmd *cobra.Command, opt *checkpointOptions) {
-	a.addCheckpointArg(cmd, &opt.Cluster, &opt.Name)
+func addSaveFlags(a *app, cmd *cobra.Command, opt *checkpointOptions) {
+	addCheckpointArg(a, cmd, &opt.Cluster, &opt.Name)
 	cmd.Flags().BoolVar(&opt.Force, "force", false, "replace an existing checkpoint")
 	command.AddOutput(cmd, &opt.output)
 }
@@ -72,9 +72,9 @@ func newCheckpointSaveCmd(a *app) *cobra.Command {
 		Short:   "Save a checkpoint",
 		Long:    checkpointLong,
 		Example: "  kluster checkpoint save seeded",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.saveCheckpoint(cmd.Context(), opt) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return saveCheckpoint(cmd.Context(), a, opt) },
 	}
-	a.addSaveFlags(cmd, &opt)
+	addSaveFlags(a, cmd, &opt)
 	return cmd
 }
 
@@ -84,7 +84,7 @@ func newCheckpointListCmd(a *app) *cobra.Command {
 		Use:   "list",
 		Short: "List a cluster's checkpoints, newest first",
 		Args:  command.AtMost(0),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return a.listCheckpoints(cmd.Context(), opt) },
+		RunE:  func(cmd *cobra.Command, _ []string) error { return listCheckpoints(cmd.Context(), a, opt) },
 	}
 	a.AddCluster(cmd, &opt.Cluster)
 	command.AddOutput(cmd, &opt.output)
@@ -100,10 +100,10 @@ func newCheckpointDeleteCmd(a *app) *cobra.Command {
 			if opt.Name == "" {
 				return command.UsageError(cmd, "a checkpoint name is required")
 			}
-			return a.deleteCheckpoint(cmd.Context(), opt)
+			return deleteCheckpoint(cmd.Context(), a, opt)
 		},
 	}
-	a.addCheckpointArg(cmd, &opt.Cluster, &opt.Name)
+	addCheckpointArg(a, cmd, &opt.Cluster, &opt.Name)
 	return cmd
 }
 
@@ -115,7 +115,7 @@ var foreignVerbs = []string{
 
 // refuseLikelySlip refuses a checkpoint name that was probably meant as a verb or a cluster. The new
 // checkpoint would become the default of "reset" and "diff", and hide every change before it.
-func (a *app) refuseLikelySlip(cmd *cobra.Command, name string) error {
+func refuseLikelySlip(a *app, cmd *cobra.Command, name string) error {
 	if name == "" {
 		return nil
 	}
@@ -137,7 +137,7 @@ func (a *app) refuseLikelySlip(cmd *cobra.Command, name string) error {
 	return nil
 }
 
-func (a *app) saveCheckpoint(ctx context.Context, opt checkpointOptions) error {
+func saveCheckpoint(ctx context.Context, a *app, opt checkpointOptions) error {
 	env, err := a.Existing(ctx, &opt.Cluster)
 	if err != nil {
 		return err
@@ -149,7 +149,7 @@ func (a *app) saveCheckpoint(ctx context.Context, opt checkpointOptions) error {
 	return a.Print(opt.output.Value, info, info.Name)
 }
 
-func (a *app) deleteCheckpoint(ctx context.Context, opt checkpointOptions) error {
+func deleteCheckpoint(ctx context.Context, a *app, opt checkpointOptions) error {
 	env, err := a.Existing(ctx, &opt.Cluster)
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ func (a *app) deleteCheckpoint(ctx context.Context, opt checkpointOptions) error
 	return a.PrintNames([]string{opt.Name}, nil)
 }
 
-func (a *app) listCheckpoints(ctx context.Context, opt checkpointOptions) error {
+func listCheckpoints(ctx context.Context, a *app, opt checkpointOptions) error {
 	env, err := a.Existing(ctx, &opt.Cluster)
 	if err != nil {
 		return err
@@ -181,10 +181,11 @@ func (a *app) listCheckpoints(ctx context.Context, opt checkpointOptions) error 
 }
 
 // addCheckpointArg adds --cluster and an optional argument that names a checkpoint.
-func (a *app) addCheckpointArg(cmd *cobra.Command, clusterName, name *string) {
+func addCheckpointArg(a *app, cmd *cobra.Command, clusterName, name *string) {
 	a.AddCluster(cmd, clusterName)
 	cmd.Args = cobra.MatchAll(command.AtMost(1), func(cmd *cobra.Command, args []string) error {
-		if *name = strings.Join(args, ""); len(args) == 1 && *name == "" {
+		*name = strings.Join(args, "")
+		if len(args) == 1 && *name == "" {
 			return command.UsageError(cmd, "the checkpoint name is empty")
 		}
 		return checkpoint.CheckName(*name)

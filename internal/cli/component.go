@@ -87,7 +87,7 @@ func (o *componentOptions) addFlags(a *app, cmd *cobra.Command) {
 	f.BoolVar(&o.NoRollback, "no-rollback", false, "keep a binary that does not become healthy")
 	f.DurationVar(&o.Timeout, "timeout", component.DefaultTimeout, "time for each component to become healthy")
 	command.AddChoice(cmd, &o.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
-	command.Complete(cmd, "node", a.AllNodeNames)
+	command.Complete(cmd, "node", a.Complete.AllNodeNames)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case o.all && len(o.Nodes) > 0:

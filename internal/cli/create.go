@@ -113,7 +113,7 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 			opts.flags.Nodes = command.Given(cmd, "nodes", &nodes)
 			opts.flags.ControlPlanes = command.Given(cmd, "control-planes", &controlPlanes)
 			opts.flags.Workers = command.Given(cmd, "workers", &workers)
-			return a.traced(cmd.Context(), opts.trace, func(ctx context.Context) error { return run(ctx, a, opts) })
+			return traced(cmd.Context(), a, opts.trace, func(ctx context.Context) error { return run(ctx, a, opts) })
 		},
 	}
 	f := cmd.Flags()
@@ -148,10 +148,10 @@ func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error)
 	f.StringVar(&opts.trace.Path, "trace", "", "write step timings to `FILE` as a Chrome trace")
 	command.AddForce(cmd, &opts.trace.Force, "the --trace file")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format; yaml requires --dry-run", command.FormatName, command.FormatJSON, command.FormatYAML)
-	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
-	command.Complete(cmd, "runtime", a.RuntimeNames)
-	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
-	command.Complete(cmd, "addon", a.AddonNames)
+	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
+	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
+	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
+	command.Complete(cmd, "addon", a.Complete.AddonNames)
 	return cmd
 }
 
@@ -178,7 +178,7 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	}
 	options := create.Options{Config: cfg, Wait: opts.wait, Retain: opts.retain, KeepReady: true, Kubeconfig: opts.kubeconfig, From: from, NewCA: opts.newCA}
 	if opts.dryRun {
-		return a.dryRun(ctx, env, options, opts.output.Value)
+		return dryRun(ctx, a, env, options, opts.output.Value)
 	}
 	step = traceStep(ctx, "inotify")
 	err = a.RaiseInotify(ctx)
@@ -190,10 +190,10 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if err != nil {
 		return err
 	}
-	return a.printSummary(summary, opts)
+	return printSummary(a, summary, opts)
 }
 
-func (a *app) printSummary(s *cluster.Summary, opts *createOptions) error {
+func printSummary(a *app, s *cluster.Summary, opts *createOptions) error {
 	for _, note := range s.Notes {
 		a.Reporter().Note("%s", note)
 	}

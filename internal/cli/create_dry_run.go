@@ -16,7 +16,7 @@ import (
 
 // dryRun runs the preflight checks of "kluster create". It prints the configuration if the output
 // format is JSON or YAML, and the cluster name otherwise.
-func (a *app) dryRun(ctx context.Context, env *cluster.Env, opt create.Options, format string) error {
+func dryRun(ctx context.Context, a *app, env *cluster.Env, opt create.Options, format string) error {
 	if err := create.Check(ctx, env, opt); err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 
 // traced runs the create callback and, if --trace is set, writes a timing trace to that file. The
 // trace is written even if the callback fails.
-func (a *app) traced(ctx context.Context, out command.OutFile, create func(context.Context) error) error {
+func traced(ctx context.Context, a *app, out command.OutFile, create func(context.Context) error) error {
 	file := out.Path
 	if file == "" {
 		if out.Force {

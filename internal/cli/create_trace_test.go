@@ -22,7 +22,7 @@ func TestTraceFile(t *testing.T) {
 		var stderr bytes.Buffer
 		a := newApp(command.Streams{Out: io.Discard, Err: &stderr}, command.Deps{})
 		file := filepath.Join(t.TempDir(), "trace.json")
-		err := a.traced(t.Context(), command.OutFile{Path: file}, func(ctx context.Context) error {
+		err := traced(t.Context(), a, command.OutFile{Path: file}, func(ctx context.Context) error {
 			trace.Start(ctx, trace.Step, "plan", "host").EndWith(want)
 			return want
 		})
@@ -44,7 +44,7 @@ func TestTraceFile(t *testing.T) {
 
 func TestNoTrace(t *testing.T) {
 	a := newApp(command.Streams{Out: io.Discard, Err: io.Discard}, command.Deps{})
-	err := a.traced(t.Context(), command.OutFile{}, func(ctx context.Context) error {
+	err := traced(t.Context(), a, command.OutFile{}, func(ctx context.Context) error {
 		if trace.FromContext(ctx) != nil {
 			return errors.New("somebody records")
 		}

@@ -54,7 +54,7 @@ func newDebugCmd(a *app) *cobra.Command {
 	f.IntVar(&opts.Port, "port", 2345, "port on 127.0.0.1, or 0 for any free port")
 	f.StringVar(&opts.Delve, "dlv", "", "Linux build of Delve to use, as a `PATH`")
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
-	command.Complete(cmd, "node", a.AllNodeNames)
+	command.Complete(cmd, "node", a.Complete.AllNodeNames)
 	return cmd
 }
 

@@ -43,7 +43,7 @@ func newDeleteCmd(a *app, run func(context.Context, *app, *deleteOptions) error)
 			return run(cmd.Context(), a, opts)
 		},
 	}
-	a.addClusterArg(cmd, &opts.name)
+	addClusterArg(a, cmd, &opts.name)
 	cmd.Args = clusterWord(cmd.Args)
 	cmd.Flags().BoolVar(&opts.all, "all", false, "delete all clusters")
 	command.AddKubeconfig(cmd, &opts.kubeconfig)

@@ -44,7 +44,7 @@ func newDiffCmd(a *app) *cobra.Command {
 			return command.ExitStatus(failure.CodeTests)
 		},
 	}
-	a.addCheckpointArg(cmd, &clusterName, &name)
+	addCheckpointArg(a, cmd, &clusterName, &name)
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with status 3 if anything changed")
 	cmd.Flags().BoolVar(&all, "all", false, "list each object that kluster installed")
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatText, command.FormatJSON)

@@ -36,9 +36,9 @@ func newExecCmd(a *app) *cobra.Command {
 			if stdin {
 				process.Stdin = a.Streams.In
 			}
-			return a.execIn(cmd.Context(), env, node.Cluster, node.Name, process, tty)
+			return execIn(cmd.Context(), a, env, node.Cluster, node.Name, process, tty)
 		},
-		ValidArgsFunction: a.NodeNames,
+		ValidArgsFunction: a.Complete.NodeNames,
 	}
 	a.AddCluster(cmd, &name)
 	cmd.Flags().BoolVarP(&stdin, "stdin", "i", false, "pass standard input to the command")
@@ -48,7 +48,7 @@ func newExecCmd(a *app) *cobra.Command {
 
 // execIn runs a command in a node, attached to the user's terminal if tty is set. A non-zero exit
 // status is returned as a command.ExitStatus.
-func (a *app) execIn(ctx context.Context, env *cluster.Env, clusterName, node string, process provider.Command, tty bool) error {
+func execIn(ctx context.Context, a *app, env *cluster.Env, clusterName, node string, process provider.Command, tty bool) error {
 	if tty {
 		restore, err := a.AttachTerminal(ctx, &process)
 		if err != nil {

@@ -49,7 +49,7 @@ func newExportKubeconfigCmd(a *app) *cobra.Command {
 			return err
 		},
 	}
-	a.addClusterArg(cmd, &name)
+	addClusterArg(a, cmd, &name)
 	command.AddKubeconfig(cmd, &file)
 	cmd.Flags().BoolVar(&internal, "internal", false, "use the server address on the cluster's network")
 	return cmd
@@ -89,7 +89,8 @@ func newExportLogsCmd(a *app) *cobra.Command {
 			if opts.since < 0 {
 				return command.UsageError(cmd, "invalid --since %v: must not be negative", opts.since)
 			}
-			if opts.dir = strings.Join(args, ""); len(args) == 1 && opts.dir == "" {
+			opts.dir = strings.Join(args, "")
+			if len(args) == 1 && opts.dir == "" {
 				return command.UsageError(cmd, "DIR must not be an empty string")
 			}
 			return runExportLogs(cmd.Context(), a, opts)
@@ -117,7 +118,7 @@ func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	}
 	export := logs.ExportOptions{Cluster: opts.cluster, Dir: opts.dir, Since: ago(opts.since)}
 	if opts.output.Value == formatTar {
-		return a.exportTar(ctx, env, export)
+		return exportTar(ctx, a, env, export)
 	}
 	export.Dir = cmp.Or(export.Dir, defaultLogDir(opts.cluster))
 	s, err := logs.Export(ctx, env, export)
@@ -129,7 +130,7 @@ func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	}
 	a.Close()
 	if opts.output.Value == command.FormatText {
-		a.printCauses(s)
+		printCauses(a, s)
 		if n := len(s.Missing); n > 0 && !a.Quiet {
 			fmt.Fprintf(a.Streams.Err, "could not collect %s; see %s\n", plural(n, "item"), filepath.Join(s.Dir, "summary.txt"))
 		}
@@ -142,7 +143,7 @@ func defaultLogDir(cluster string) string {
 }
 
 // printCauses prints the likely causes of the problems found in the logs, unless --quiet is set.
-func (a *app) printCauses(s *logdump.Summary) {
+func printCauses(a *app, s *logdump.Summary) {
 	if !a.Quiet {
 		fmt.Fprint(a.Streams.Err, s.CausesText())
 	}
@@ -150,7 +151,7 @@ func (a *app) printCauses(s *logdump.Summary) {
 
 // exportTar exports the logs to a temporary directory, and then archives that directory to DIR.tar
 // or standard output. DIR.tar does not appear until the archive is complete.
-func (a *app) exportTar(ctx context.Context, env *cluster.Env, opt logs.ExportOptions) (err error) {
+func exportTar(ctx context.Context, a *app, env *cluster.Env, opt logs.ExportOptions) (err error) {
 	target, parent, name := opt.Dir, "", defaultLogDir(opt.Cluster) // "" is the default temporary directory
 	if target != "" {
 		if !strings.HasSuffix(target, ".tar") {
@@ -181,7 +182,7 @@ func (a *app) exportTar(ctx context.Context, env *cluster.Env, opt logs.ExportOp
 	if err != nil {
 		return err
 	}
-	a.printCauses(s)
+	printCauses(a, s)
 	if target != "" {
 		_, err = fmt.Fprintln(a.Streams.Out, target)
 	}

@@ -26,6 +26,6 @@ func newForwardCmd(a *app) *cobra.Command {
 			return apiaccess.Forward(cmd.Context(), env, name)
 		},
 	}
-	a.addClusterArg(cmd, &name)
+	addClusterArg(a, cmd, &name)
 	return cmd
 }

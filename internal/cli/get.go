@@ -52,7 +52,7 @@ func newStatusCmd(a *app) *cobra.Command {
 			infos, err := clusterstate.List(ctx, env)
 			return slices.DeleteFunc(infos, func(c cluster.Info) bool { return name != "" && c.Name != name }), err
 		}, clusterTable)
-	a.addClusterArg(cmd, &name)
+	addClusterArg(a, cmd, &name)
 	return cmd
 }
 

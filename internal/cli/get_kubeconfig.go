@@ -99,7 +99,7 @@ func runGetKubeconfig(ctx context.Context, a *app, opts *kubeconfigOptions, asUs
 		return err
 	}
 	if entry, err := kubeconfig.Parse(conf); err == nil && !opts.out.Force && kubeconfig.HasOthers(opts.out.Path, entry.Name) {
-		return a.mergeKubeconfig(ctx, opts.out.Path, conf)
+		return mergeKubeconfig(ctx, a, opts.out.Path, conf)
 	}
 	return kubeconfig.Save(opts.out.Path, text.Bytes())
 }
@@ -117,7 +117,7 @@ func isContextName(f *os.File) bool { return contextName.MatchReader(bufio.NewRe
 
 // mergeKubeconfig merges conf into the kubeconfig file at path. It prints a notice even with
 // --quiet, because the file holds other credentials and the user may be about to share it.
-func (a *app) mergeKubeconfig(ctx context.Context, path string, conf []byte) error {
+func mergeKubeconfig(ctx context.Context, a *app, path string, conf []byte) error {
 	warning, err := kubeconfig.Merge(ctx, path, conf)
 	if warning != "" {
 		fmt.Fprintln(a.Streams.Err, "warning:", warning)

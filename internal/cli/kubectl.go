@@ -75,7 +75,7 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	defer cancel()
 	hosts := make(chan []hostKubectl, 1)
 	go func() { hosts <- hostKubectls(lookupCtx) }()
-	env, name, err := a.kubectlCluster(ctx, opts)
+	env, name, err := kubectlCluster(ctx, a, opts)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	}
 	for _, host := range <-hosts {
 		if sameMinor(host.version, version) {
-			return a.runHostKubectl(ctx, env, name, host.path, opts.args)
+			return runHostKubectl(ctx, a, env, name, host.path, opts.args)
 		}
 	}
 	node, err := cluster.ControlPlane(ctx, env.Provider, name)
@@ -99,16 +99,16 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 		Args:   append([]string{"kubectl", "--kubeconfig", cluster.AdminConf}, opts.args...),
 		Stdout: a.Streams.Out, Stderr: a.Streams.Err,
 	}
-	tty := a.wantsTerminal(opts.args)
+	tty := wantsTerminal(a, opts.args)
 	if tty || wantsInput(opts.args) {
 		process.Stdin = a.Streams.In
 	}
-	return a.execIn(ctx, env, name, node, process, tty)
+	return execIn(ctx, a, env, name, node, process, tty)
 }
 
 // kubectlCluster selects the cluster to run kubectl against. A --cluster flag in kubectl's own
 // arguments can also select it, and is still passed on to kubectl.
-func (a *app) kubectlCluster(ctx context.Context, opts *kubectlOptions) (*cluster.Env, string, error) {
+func kubectlCluster(ctx context.Context, a *app, opts *kubectlOptions) (*cluster.Env, string, error) {
 	env, err := a.Env(ctx)
 	if err != nil {
 		return nil, "", err

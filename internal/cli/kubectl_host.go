@@ -58,7 +58,7 @@ func sameMinor(a, b string) bool {
 
 // runHostKubectl runs the host's kubectl with a temporary kubeconfig, so that it uses this cluster
 // regardless of the current context.
-func (a *app) runHostKubectl(ctx context.Context, env *cluster.Env, name, path string, args []string) error {
+func runHostKubectl(ctx context.Context, a *app, env *cluster.Env, name, path string, args []string) error {
 	conf, err := apiaccess.Kubeconfig(ctx, env, name, false)
 	if err != nil {
 		return err

@@ -45,7 +45,7 @@ func asksForInput(arg string) bool {
 
 // wantsTerminal reports whether standard input is a terminal and the kubectl command needs a
 // terminal. "edit" always does; "exec", "run" and "attach" do with -t.
-func (a *app) wantsTerminal(args []string) bool {
+func wantsTerminal(a *app, args []string) bool {
 	isTTYFlag := func(arg string) bool {
 		return arg == "--tty" || arg == "--tty=true" || arg == "-t" || strings.HasPrefix(arg, "-it") || strings.HasPrefix(arg, "-ti")
 	}

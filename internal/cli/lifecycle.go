@@ -64,7 +64,7 @@ func newLifecycleCmd(a *app, v lifecycleVerb) *cobra.Command {
 		Example: fmt.Sprintf("  kluster %[1]s\n  kluster %[1]s mine --timeout 10m -o json", v.verb),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runLifecycle(cmd, a, v, opts) },
 	}
-	a.addClusterArg(cmd, &opts.Cluster)
+	addClusterArg(a, cmd, &opts.Cluster)
 	addLifecycleFlags(cmd, opts)
 	return cmd
 }
@@ -91,7 +91,7 @@ func runLifecycle(cmd *cobra.Command, a *app, v lifecycleVerb, opts *lifecycleOp
 	if err != nil {
 		return errors.Join(err, a.Print(opts.output.Value, result))
 	}
-	a.reportLifecycle(v, opts.Options, result, time.Since(began))
+	reportLifecycle(a, v, opts.Options, result, time.Since(began))
 	if len(opts.Nodes) == 0 {
 		return a.Print(opts.output.Value, result, result.Cluster)
 	}
@@ -103,7 +103,7 @@ func runLifecycle(cmd *cobra.Command, a *app, v lifecycleVerb, opts *lifecycleOp
 }
 
 // reportLifecycle reports the outcome of a lifecycle command.
-func (a *app) reportLifecycle(v lifecycleVerb, opt lifecycle.Options, result *lifecycle.Result, took time.Duration) {
+func reportLifecycle(a *app, v lifecycleVerb, opt lifecycle.Options, result *lifecycle.Result, took time.Duration) {
 	switch {
 	case !result.Changed() && v.verb == lifecycle.Pause && !slices.ContainsFunc(result.Nodes, func(n lifecycle.NodeResult) bool { return n.State == v.done }):
 		a.Reporter().Note("cluster %s is stopped, so there is nothing to pause", result.Cluster)

@@ -74,8 +74,8 @@ func newLoadCmd(a *app) *cobra.Command {
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to load into (repeatable; default: all)")
 	f.Var(f.Lookup("node").Value, "nodes", "same as --node")
 	f.BoolVar(&opts.Verify, "verify", false, "verify the image digests on the nodes afterwards")
-	command.Complete(cmd, "node", a.AllNodeNames)
-	command.Complete(cmd, "nodes", a.AllNodeNames)
+	command.Complete(cmd, "node", a.Complete.AllNodeNames)
+	command.Complete(cmd, "nodes", a.Complete.AllNodeNames)
 	return cmd
 }
 

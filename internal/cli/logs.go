@@ -52,7 +52,7 @@ func newLogsCmd(a *app) *cobra.Command {
 			if len(args) > 0 {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
-			return a.NodeNames(cmd, args, prefix)
+			return a.Complete.NodeNames(cmd, args, prefix)
 		},
 	}
 	a.AddCluster(cmd, &opts.cluster)

@@ -29,11 +29,11 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	a.Close()
-	return a.conclude(ctx, err)
+	return conclude(ctx, a, err)
 }
 
 // conclude prints err and returns its exit code.
-func (a *app) conclude(ctx context.Context, err error) int {
+func conclude(ctx context.Context, a *app, err error) int {
 	if err == nil {
 		return failure.CodeOK
 	}

@@ -75,7 +75,7 @@ func newNodeLifecycleCmd(a *app, v lifecycleVerb) *cobra.Command {
 			opts.Nodes = args
 			return runLifecycle(cmd, a, v, opts)
 		},
-		ValidArgsFunction: a.MoreNodeNames,
+		ValidArgsFunction: a.Complete.MoreNodeNames,
 	}
 	a.AddCluster(cmd, &opts.Cluster)
 	addLifecycleFlags(cmd, opts)

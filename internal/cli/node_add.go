@@ -60,8 +60,8 @@ func newNodeAddCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.Image, "image", "", "node image (default: from an existing node with that runtime)")
 	addTimeout(cmd, &opts.Wait, "wait", "time to wait for the nodes to be Ready")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
-	command.Complete(cmd, "runtime", a.RuntimeNames)
-	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
+	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
+	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	command.Complete(cmd, "image", a.imageNames)
 	return cmd
 }

@@ -50,7 +50,7 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 			opts.Nodes = args
 			return runNodeRemove(cmd.Context(), a, opts)
 		},
-		ValidArgsFunction: a.MoreNodeNames,
+		ValidArgsFunction: a.Complete.MoreNodeNames,
 	}
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()

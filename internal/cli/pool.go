@@ -28,7 +28,7 @@ func newPoolCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-func (a *app) pools(ctx context.Context) (*pool.Pools, error) {
+func pools(ctx context.Context, a *app) (*pool.Pools, error) {
 	env, err := a.Env(ctx)
 	if err != nil {
 		return nil, err
@@ -78,12 +78,12 @@ that the calling process holds.`,
 			if err != nil {
 				return err
 			}
-			pools, err := a.pools(cmd.Context())
+			pools, err := pools(cmd.Context(), a)
 			if err != nil {
 				return err
 			}
 			released, err := pools.Release(cmd.Context(), pool.ReleaseOptions{Names: names, Holder: holder, Force: force, Failed: failed})
-			return a.printPoolNames(output, released, err)
+			return printPoolNames(a, output, released, err)
 		},
 	}
 	addHolder(cmd, &pid)
@@ -104,12 +104,12 @@ func newPoolDeleteCmd(a *app) *cobra.Command {
 			if all == (len(names) > 0) {
 				return command.UsageError(cmd, "specify either cluster names or --all")
 			}
-			pools, err := a.pools(cmd.Context())
+			pools, err := pools(cmd.Context(), a)
 			if err != nil {
 				return err
 			}
 			deleted, err := pools.Delete(cmd.Context(), pool.DeleteOptions{Names: names, Force: force})
-			return a.printPoolNames(output, deleted, err)
+			return printPoolNames(a, output, deleted, err)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "delete the clusters of all pools, except leased ones")
@@ -119,7 +119,7 @@ func newPoolDeleteCmd(a *app) *cobra.Command {
 }
 
 // printPoolNames prints the names of the changed clusters, even if the command partly failed.
-func (a *app) printPoolNames(output command.Choice, names []string, err error) error {
+func printPoolNames(a *app, output command.Choice, names []string, err error) error {
 	if err != nil && len(names) == 0 {
 		return err
 	}

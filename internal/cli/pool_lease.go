@@ -44,12 +44,12 @@ func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
 	f.StringVar(&o.test, "test-name", "", "`NAME` of the test, for its directory in --artifacts")
 	f.DurationVar(&o.timeout, "timeout", 0, "time to get a cluster, including the wait for a free one (default: no limit)")
 	addTimeout(cmd, &o.wait, "wait", "time to wait for a create or reset, excluding the image build")
-	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
-	command.Complete(cmd, "addon", a.AddonNames)
+	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
+	command.Complete(cmd, "addon", a.Complete.AddonNames)
 }
 
 // lease takes a cluster from the pool on behalf of the holder process (by default, this process).
-func (a *app) lease(cmd *cobra.Command, o *leaseOptions, holder clusterlock.Creator) (*pool.Lease, error) {
+func lease(a *app, cmd *cobra.Command, o *leaseOptions, holder clusterlock.Creator) (*pool.Lease, error) {
 	if o.size < 1 {
 		return nil, command.UsageError(cmd, "invalid --size %d: must be at least 1", o.size)
 	}
@@ -62,7 +62,7 @@ func (a *app) lease(cmd *cobra.Command, o *leaseOptions, holder clusterlock.Crea
 		return nil, err
 	}
 	ctx := cmd.Context()
-	pools, err := a.pools(ctx)
+	pools, err := pools(ctx, a)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +133,7 @@ func newPoolLeaseCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			l, err := a.lease(cmd, &opts, holder)
+			l, err := lease(a, cmd, &opts, holder)
 			if err != nil {
 				return err
 			}
@@ -169,13 +169,13 @@ kluster exits with the command's status. If it fails, --artifacts saves the clus
 			if _, err := exec.LookPath(args[0]); err != nil {
 				return command.BadInput("cannot run %q: %w", args[0], errors.Unwrap(err))
 			}
-			l, err := a.lease(cmd, &opts, clusterlock.Creator{})
+			l, err := lease(a, cmd, &opts, clusterlock.Creator{})
 			if err != nil {
 				return err
 			}
 			a.Reporter().Note("leased cluster %q", l.Name)
 			a.Close()
-			err = a.runWithKubeconfig(cmd.Context(), l.Kubeconfig, args)
+			err = runWithKubeconfig(cmd.Context(), a, l.Kubeconfig, args)
 			release := l.Release
 			if err != nil {
 				release = l.ReleaseFailed
@@ -197,7 +197,7 @@ kluster exits with the command's status. If it fails, --artifacts saves the clus
 // cleanupTime is how long an interrupted command may clean up before it is killed.
 const cleanupTime = 30 * time.Second
 
-func (a *app) runWithKubeconfig(ctx context.Context, kubeconfig string, args []string) error {
+func runWithKubeconfig(ctx context.Context, a *app, kubeconfig string, args []string) error {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.Streams.In, a.Streams.Out, a.Streams.Err

@@ -74,10 +74,10 @@ func runPrune(ctx context.Context, a *app, opts *pruneOptions) error {
 		found, err := cleanup.Prune(ctx, env, prune)
 		done(err)
 		if err != nil || opts.dryRun || len(found.Items) == 0 {
-			return a.printPruned(opts.output.Value, found, err)
+			return printPruned(a, opts.output.Value, found, err)
 		}
 		a.Close()
-		if err := a.confirm(ctx, found); err != nil {
+		if err := confirm(ctx, a, found); err != nil {
 			return err
 		}
 		a.Begin(ctx)
@@ -86,11 +86,11 @@ func runPrune(ctx context.Context, a *app, opts *pruneOptions) error {
 	done := a.Reporter().Start("Pruning", 0)
 	pruned, err := cleanup.Prune(ctx, env, prune)
 	done(err)
-	return a.printPruned(opts.output.Value, pruned, err)
+	return printPruned(a, opts.output.Value, pruned, err)
 }
 
 // confirm lists the items to remove, and returns an error unless the user answers yes.
-func (a *app) confirm(ctx context.Context, found *cleanup.Pruned) error {
+func confirm(ctx context.Context, a *app, found *cleanup.Pruned) error {
 	fmt.Fprint(a.Streams.Err, prunedText(found), "remove these? [y/N] ")
 	answers := make(chan string, 1)
 	go func() { // blocks until the process exits if there is no input
@@ -109,7 +109,7 @@ func (a *app) confirm(ctx context.Context, found *cleanup.Pruned) error {
 }
 
 // printPruned prints the removed items, even if pruning failed partway.
-func (a *app) printPruned(format string, p *cleanup.Pruned, err error) error {
+func printPruned(a *app, format string, p *cleanup.Pruned, err error) error {
 	a.Close()
 	if p == nil || err != nil && len(p.Items) == 0 {
 		return err

@@ -50,10 +50,10 @@ func newResetCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printReset(result, output.Value)
+			return printReset(a, result, output.Value)
 		},
 	}
-	a.addCheckpointArg(cmd, &opt.Cluster, &opt.Name)
+	addCheckpointArg(a, cmd, &opt.Cluster, &opt.Name)
 	cmd.Flags().StringArrayVar(&images, "load", nil, "`IMAGE` or image archive to run from now on; replaces the checkpoint (repeatable)")
 	addResetFlags(cmd, &opt, &output)
 	return cmd
@@ -72,7 +72,7 @@ func newSnapshotRestoreCmd(a *app) *cobra.Command {
 		Long:              snapshotRestoreLong,
 		Example:           "  kluster snapshot restore base --volumes",
 		Args:              oneSnapshot,
-		ValidArgsFunction: a.SnapshotsOrFiles,
+		ValidArgsFunction: a.Complete.SnapshotsOrFiles,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			env, err := a.Existing(cmd.Context(), &opt.Cluster)
 			if err != nil {
@@ -88,7 +88,7 @@ func newSnapshotRestoreCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printReset(result, output.Value)
+			return printReset(a, result, output.Value)
 		},
 	}
 	a.AddCluster(cmd, &opt.Cluster)
@@ -112,7 +112,7 @@ var volumeMessages = map[checkpoint.VolumeAction]string{
 	checkpoint.VolumeKept:          "warning: left volume %s on %s unchanged, because it was not saved and may not be new",
 }
 
-func (a *app) printReset(r *checkpoint.Result, format string) error {
+func printReset(a *app, r *checkpoint.Result, format string) error {
 	for _, node := range r.NodesWithoutData {
 		a.Reporter().Note("warning: the snapshot has no volumes of %s, which was not running when it was saved", node)
 	}

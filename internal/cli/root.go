@@ -61,7 +61,7 @@ func newRootCmd(a *app) *cobra.Command {
 				a.Begin(cmd.Context())
 				a.Accepts = acceptedBy(cmd)
 			}
-			return a.chooseProvider(cmd)
+			return chooseProvider(a, cmd)
 		},
 	}
 	cmd.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "print internal steps and debug output")
@@ -116,7 +116,7 @@ var engineCommands = []string{"build", "bundle", "prune", "get images", "registr
 
 // chooseProvider validates the provider flags. The commands in engineCommands use the container
 // engine regardless of those flags.
-func (a *app) chooseProvider(cmd *cobra.Command) error {
+func chooseProvider(a *app, cmd *cobra.Command) error {
 	_, err := a.Target.InHostCluster()
 	if slices.ContainsFunc(engineCommands, func(verb string) bool { return strings.HasPrefix(cmd.CommandPath(), "kluster "+verb) }) {
 		a.Target.EngineOnly = true

@@ -74,9 +74,9 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	f.BoolVar(&opts.Force, "force", false, "allow single-node clusters and delete pods without a controller")
 	addTimeout(cmd, &opts.Timeout, "timeout", "time limit per node, including the drain")
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
-	command.Complete(cmd, "to", a.RuntimeNames)
-	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
-	command.Complete(cmd, "node", a.AllNodeNames)
+	command.Complete(cmd, "to", a.Complete.RuntimeNames)
+	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
+	command.Complete(cmd, "node", a.Complete.AllNodeNames)
 	return cmd
 }
 

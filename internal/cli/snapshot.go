@@ -125,7 +125,7 @@ func newSnapshotInspectCmd(a *app) *cobra.Command {
 		Short:             "Show the contents of a snapshot",
 		Example:           "  kluster snapshot inspect base\n  kluster snapshot inspect failed.kluster -o json",
 		Args:              oneSnapshot,
-		ValidArgsFunction: a.SnapshotsOrFiles,
+		ValidArgsFunction: a.Complete.SnapshotsOrFiles,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from.Ref = args[0]
 			s, err := a.OpenSnapshot(cmd.Context(), from)
@@ -180,7 +180,7 @@ func newSnapshotDeleteCmd(a *app) *cobra.Command {
 		Short:             "Delete stored snapshots; restored clusters keep running",
 		Example:           "  kluster snapshot delete base",
 		Args:              func(cmd *cobra.Command, args []string) error { return oneSnapshot(cmd, args[:min(1, len(args))]) },
-		ValidArgsFunction: a.SnapshotNames,
+		ValidArgsFunction: a.Complete.SnapshotNames,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			env, err := a.Env(cmd.Context())
 			if err != nil {

@@ -48,7 +48,7 @@ func newUpgradeCmd(a *app) *cobra.Command {
 	f.BoolVar(&opts.Force, "force", false, "delete pods without a controller")
 	addTimeout(cmd, &opts.Timeout, "timeout", "time limit per node, including the drain")
 	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
-	command.Complete(cmd, "to", a.KubernetesVersions)
+	command.Complete(cmd, "to", a.Complete.KubernetesVersions)
 	return cmd
 }
 

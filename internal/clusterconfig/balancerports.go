@@ -137,10 +137,12 @@ func parsePort(text string) (m v1alpha1.PortMapping, complaint string) {
 	rest, port := cutLast(text)
 	addr, host := cutLast(rest)
 	var err error
-	if m.ContainerPort, err = strconv.Atoi(port); err != nil || m.ContainerPort < 1 || m.ContainerPort > 65535 {
+	m.ContainerPort, err = strconv.Atoi(port)
+	if err != nil || m.ContainerPort < 1 || m.ContainerPort > 65535 {
 		return m, "must end with a Service port from 1 to 65535"
 	}
-	if m.HostPort, err = strconv.Atoi(host); err != nil || m.HostPort < 0 || m.HostPort > 65535 {
+	m.HostPort, err = strconv.Atoi(host)
+	if err != nil || m.HostPort < 0 || m.HostPort > 65535 {
 		return m, "must include a host port from 1 to 65535, or 0 for a free port"
 	}
 	if addr == "" {

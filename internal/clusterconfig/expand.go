@@ -75,7 +75,8 @@ func (s *budget) checkTOMLText(text string) error {
 // checkTOML limits the total length of a document's fully qualified keys. Without the limit, the
 // encoded TOML could be huge, because each subtable repeats its parent's full name.
 func (s *budget) checkTOML(value any, path int) error {
-	if s.tomlPaths += path; s.tomlPaths > maxTOMLPaths {
+	s.tomlPaths += path
+	if s.tomlPaths > maxTOMLPaths {
 		return fmt.Errorf("too large: the full names of the TOML keys exceed %d MiB", maxTOMLPaths>>20)
 	}
 	var err error

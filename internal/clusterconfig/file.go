@@ -37,7 +37,8 @@ func (c *Cluster) File() (v1alpha1.Cluster, error) {
 func appendNode(nodes []v1alpha1.Node, n v1alpha1.Node) []v1alpha1.Node {
 	if len(nodes) > 0 {
 		last := &nodes[len(nodes)-1]
-		if n.Count = last.Count; reflect.DeepEqual(*last, n) {
+		n.Count = last.Count
+		if reflect.DeepEqual(*last, n) {
 			last.Count = new(*cmp.Or(last.Count, new(1)) + 1)
 			return nodes
 		}

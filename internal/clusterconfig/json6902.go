@@ -28,7 +28,8 @@ func readOperations(t patchText, p *problems) (ops []operation, ok bool) {
 		p.add(t.field, `use the form [{"op": "add", "path": "/a/b", "value": "c"}]`, "the patch must be a single list of operations")
 		return nil, false
 	}
-	if p.budget.patchOps += len(roots[0].Content); p.budget.patchOps > maxPatchOps {
+	p.budget.patchOps += len(roots[0].Content)
+	if p.budget.patchOps > maxPatchOps {
 		p.add(t.field, "", "too large: JSON patches have more than %d operations", maxPatchOps)
 		return nil, false
 	}

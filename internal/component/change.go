@@ -80,7 +80,8 @@ func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*chang
 
 // takeError returns and clears the error from node.sh. If there is none, it returns errRolledBack.
 func (c *change) takeError() (err error) {
-	if err, c.err = c.err, nil; err == nil {
+	err, c.err = c.err, nil
+	if err == nil {
 		return errRolledBack
 	}
 	return err

@@ -119,14 +119,16 @@ func (d *debugger) choose(ctx context.Context, env *cluster.Env, machines []prov
 	case at < 0:
 		return &cluster.InputError{Err: fmt.Errorf("%s does not run %s", d.opt.Node, d.component.name)}
 	}
-	if d.node = runs[at]; d.component.elected {
+	d.node = runs[at]
+	if d.component.elected {
 		d.peers = slices.Delete(runs, at, at+1)
 	}
 	return nil
 }
 
 func (d *debugger) findProcess(ctx context.Context) (err error) {
-	if d.pid, err = d.call(ctx, d.function("pid", d.component)...); err == nil && (d.pid == "" || d.pid == "0") {
+	d.pid, err = d.call(ctx, d.function("pid", d.component)...)
+	if err == nil && (d.pid == "" || d.pid == "0") {
 		err = cluster.PreconditionError(fmt.Errorf("%s is not running on %s", d.component.name, d.Name), "find the cause: kluster export logs")
 	}
 	return err

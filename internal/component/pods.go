@@ -107,7 +107,8 @@ func patchProxy(ctx context.Context, client kubernetes.Interface, mount bool) er
 			return err
 		}
 		patch := mountPatch
-		if command[0] = kubeProxy; !mount {
+		command[0] = kubeProxy
+		if !mount {
 			patch, command[0] = unmountPatch, "/usr/local/bin/"+kubeProxy
 		}
 		data := fmt.Appendf(nil, `{"spec": {"template": `+patch+`}}`, kubeProxy, encode.JSON(command))

@@ -54,7 +54,8 @@ func applyChanged(ctx context.Context, sources []Source, build Build, reporter s
 	}
 	err = apply(changed)
 	for _, b := range changed {
-		if installed[b.Name] = b.Digest; err != nil {
+		installed[b.Name] = b.Digest
+		if err != nil {
 			delete(installed, b.Name) // only some nodes may have this build, so reinstall next time
 		}
 	}

@@ -52,9 +52,9 @@ const fullImage, otherImage = "kluster/node:full", "kluster/node:other"
 func labFor(t *testing.T, file string) (*clustertest.Lab, Options) {
 	t.Helper()
 	l := clustertest.NewLab(t)
-	l.Auth = map[string]provider.Credentials{"private.example": {Username: "me", Password: "secret"}}
+	l.Fake.Auth = map[string]provider.Credentials{"private.example": {Username: "me", Password: "secret"}}
 	for _, ref := range []string{fullImage, otherImage} {
-		clustertest.Hold(t, l.Provider, ref, clustertest.Booted, nodespec.Manifest{
+		clustertest.Hold(t, l.Fake, ref, clustertest.Booted, nodespec.Manifest{
 			Kubernetes: "v1.36.3", Runtimes: cri.Names(), KubeadmDefaults: true,
 			Components: []nodespec.ComponentRecord{{Name: "runc"}, {Name: "crun"}, {Name: loadbalancer.Get("nginx").Package}},
 			Images:     []nodespec.ImageRecord{{Ref: "a/pause:1"}, {Ref: "a/agnhost:1"}, {Ref: "a/busybox:1"}, {Ref: "a/local-path-provisioner:1"}},

@@ -49,11 +49,11 @@ func walk(t *testing.T, f func(t *testing.T, l *clustertest.Lab, call int)) {
 	calls := 0
 	synctest.Test(t, func(t *testing.T) {
 		l := clustertest.NewLab(t)
-		before := len(l.Calls())
+		before := len(l.Fake.Calls())
 		if _, err := Run(t.Context(), l.Env(t, l), labCreate(t, l, "c")); err != nil {
 			t.Fatal(err)
 		}
-		calls = len(l.Calls()) - before
+		calls = len(l.Fake.Calls()) - before
 		l.CheckComplete(t, "c")
 	})
 	for call := 1; call <= calls; call++ {
@@ -69,7 +69,7 @@ func TestCreateInterruptedAtEveryCallOfTheEngine(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		l.AtCall(call, func() error { cancel(failure.ErrInterrupted); return nil })
 		_, err := Run(ctx, l.Env(t, l), labCreate(t, l, "c"))
-		l.Fail = nil
+		l.Fake.Fail = nil
 		if err == nil { // the interrupt arrived after the cluster was complete
 			l.CheckComplete(t, "c")
 			return
@@ -101,7 +101,7 @@ func killCreate(t *testing.T, l *clustertest.Lab, call int) (complete bool) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	var once sync.Once
 	var mu sync.Mutex
-	l.Fail = func(string, string) error {
+	l.Fake.Fail = func(string, string) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if call--; call > 0 {
@@ -111,7 +111,7 @@ func killCreate(t *testing.T, l *clustertest.Lab, call int) (complete bool) {
 		return killed
 	}
 	_, err := Run(ctx, l.Env(t, doomed{l, dead.String()}), labCreate(t, l, "c"))
-	l.Fail = nil
+	l.Fake.Fail = nil
 	return err == nil
 }
 
@@ -166,7 +166,7 @@ func TestRollbackWaitsForAnEngineThatIsRestarted(t *testing.T) {
 		l := clustertest.NewLab(t)
 		var mu sync.Mutex // nodes are created concurrently
 		down := 0
-		l.Fail = func(op, _ string) error {
+		l.Fake.Fail = func(op, _ string) error {
 			mu.Lock()
 			defer mu.Unlock()
 			if op == "StartNode" || down > 0 && down < 10 {
@@ -188,7 +188,7 @@ func TestRollbackGivesUpOnUnreachableEngine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := clustertest.NewLab(t)
 		var down atomic.Bool
-		l.Fail = func(op, _ string) error {
+		l.Fake.Fail = func(op, _ string) error {
 			if op == "StartNode" {
 				down.Store(true)
 			}
@@ -201,7 +201,7 @@ func TestRollbackGivesUpOnUnreachableEngine(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "run kluster delete c to finish the cleanup") {
 			t.Errorf("err = %v", err)
 		}
-		l.Fail = nil
+		l.Fake.Fail = nil
 		if !slices.Contains(clustertest.Leftovers(t, l, "c"), "node c-lb") {
 			t.Error("the test is not one: nothing was left")
 		}

@@ -26,26 +26,26 @@ import (
 func TestOlderKubelets(t *testing.T) {
 	const older = "v1.35.4"
 	l := clustertest.NewLab(t)
-	l.HostInfo.Arch = runtime.GOARCH
+	l.Fake.HostInfo.Arch = runtime.GOARCH
 	donor := nodespec.Manifest{Kubernetes: older, Runtimes: []string{"containerd"}, Arch: runtime.GOARCH, Components: []nodespec.ComponentRecord{
 		{Name: "kubelet", Version: older}, {Name: "kubeadm", Version: older},
 	}}
 	binary := providertest.File{Header: tar.Header{Name: "kubelet", Typeflag: tar.TypeReg}}
 	img := clustertest.LayeredImage(t, donor, map[string][]providertest.File{nodeimage.ProgramFolder(kubeletLayer): {binary}})
-	if err := l.LoadImage(t.Context(), nodespec.ImageRepository+":donor", img, nil); err != nil {
+	if err := l.Fake.LoadImage(t.Context(), nodespec.ImageRepository+":donor", img, nil); err != nil {
 		t.Fatal(err)
 	}
-	clustertest.Hold(t, l.Provider, clustertest.Image, clustertest.Booted, nodespec.Manifest{
+	clustertest.Hold(t, l.Fake, clustertest.Image, clustertest.Booted, nodespec.Manifest{
 		Kubernetes: "v1.36.3", Runtimes: []string{"containerd"},
 		Components: []nodespec.ComponentRecord{{Name: "kubelet", Version: "v1.36.3"}, {Name: "kubeadm", Version: "v1.36.3"}},
 		Images:     []nodespec.ImageRecord{{Ref: "a/pause:1"}, {Ref: "a/agnhost:1"}, {Ref: "a/busybox:1"}, {Ref: "a/local-path-provisioner:1"}},
 	})
 	var mu sync.Mutex
 	var did []string // actions performed on kubelets
-	handle := l.Handle
-	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	handle := l.Fake.Handle
+	l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		line := strings.Join(cmd.Args, " ")
-		configured := func() bool { _, err := l.ReadFile(n.ID, "/var/lib/kubelet/config.yaml"); return err == nil }
+		configured := func() bool { _, err := l.Fake.ReadFile(n.ID, "/var/lib/kubelet/config.yaml"); return err == nil }
 		mu.Lock()
 		switch {
 		case strings.Contains(line, "# Puts links") && !configured():

@@ -45,7 +45,7 @@ func TestCreatesTakeTurns(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := clustertest.NewLab(t)
-				l.HostInfo.CPUs = 1
+				l.Fake.HostInfo.CPUs = 1
 				endFirst := sync.OnceValue(startStuck(t, l, "first"))
 				ctx, cancel := context.WithCancelCause(t.Context())
 				defer cancel(nil)

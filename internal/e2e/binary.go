@@ -56,12 +56,12 @@ func (r *run) prepareBinaries(ctx context.Context, display status.Step) error {
 
 // prepareUpstream prepares the test binary of a Kubernetes or cri-tools suite.
 func (r *run) prepareUpstream(ctx context.Context, display status.Step) error {
-	release, err := cache.UseCache(ctx, r.CacheDir)
+	release, err := cache.UseCache(ctx, r.runner.CacheDir)
 	if err != nil {
 		return err
 	}
-	r.deferCleanup(release)
-	opts, err := r.Clusters.BuildOptions(ctx, display)
+	r.cleanups.add(release)
+	opts, err := r.runner.Clusters.BuildOptions(ctx, display)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (r *run) prepareUpstream(ctx context.Context, display status.Step) error {
 const firstLabeled = "v1.31"
 
 func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
-	built, err := r.buildSuite(ctx, opts)
+	built, err := buildSuite(ctx, r.runner, r.opt, r.version, opts)
 	if err != nil {
 		return err
 	}
@@ -89,13 +89,13 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	if r.list, err = plan.ParseConformance(list); err != nil {
 		return err
 	}
-	tmp, err := r.tempDir()
+	tmp, err := r.cleanups.tempDir()
 	if err != nil {
 		return err
 	}
 	r.binaries = []binary{{Program: runner.Program{
 		Path: built.Path(build.PartTests), Ginkgo: built.Path(partGinkgo),
-		Args:   r.kubernetesArgs(built.Path(partKubectl)),
+		Args:   kubernetesArgs(r.drivers, built.Path(partKubectl)),
 		Env:    []string{"TMPDIR=" + tmp}, // every test process leaves files in TMPDIR
 		Tagged: semver.Compare(semver.MajorMinor(r.version), firstLabeled) < 0,
 	}}}
@@ -104,13 +104,13 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 
 // buildSuite builds or downloads the Kubernetes e2e suite for the host's platform. If the version
 // is unavailable, it falls back to a release of the same minor version from configs/versions.yaml.
-func (r *run) buildSuite(ctx context.Context, opts build.Options) (build.Suite, error) {
+func buildSuite(ctx context.Context, runs *Runner, opt Options, kubernetes string, opts build.Options) (build.Suite, error) {
 	suiteOf := func(version string) (build.Suite, error) {
-		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: r.opt.Source, OS: runtime.GOOS}, opts)
+		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: opt.Source, OS: runtime.GOOS}, opts)
 	}
-	built, err := suiteOf(r.version)
-	if like := knownPatchRelease(r.version); like != "" && errors.Is(err, download.ErrUnavailable) {
-		r.Reporter.Note("using the e2e suite of Kubernetes %s, whose specs may differ slightly, because the suite of %s is unavailable: %v", like, r.version, err)
+	built, err := suiteOf(kubernetes)
+	if like := knownPatchRelease(kubernetes); like != "" && errors.Is(err, download.ErrUnavailable) {
+		runs.Reporter.Note("using the e2e suite of Kubernetes %s, whose specs may differ slightly, because the suite of %s is unavailable: %v", like, kubernetes, err)
 		return suiteOf(like)
 	}
 	return built, err
@@ -133,9 +133,9 @@ func knownPatchRelease(version string) string {
 // kubernetesArgs returns the flags for e2e.test. They select the "skeleton" provider, which needs
 // no cloud. They also disable the framework's log dump and keep the namespaces of failed specs,
 // because kluster collects its own diagnostics and deletes the namespaces afterwards.
-func (r *run) kubernetesArgs(kubectl string) []string {
+func kubernetesArgs(drivers []driver, kubectl string) []string {
 	args := []string{"--provider=skeleton", "--disable-log-dump", "--delete-namespace-on-failure=false", "--kubectl-path=" + kubectl}
-	for _, d := range r.drivers {
+	for _, d := range drivers {
 		args = append(args, "--storage.testdriver="+d.file)
 	}
 	return args
@@ -145,7 +145,7 @@ func (r *run) kubernetesArgs(kubectl string) []string {
 // at the version that the package's module requires.
 func (r *run) compile(ctx context.Context, pkg string, display status.Step) error {
 	display.Detail(pkg)
-	dir, err := r.tempDir()
+	dir, err := r.cleanups.tempDir()
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (r *run) compile(ctx context.Context, pkg string, display status.Step) erro
 		if _, err := os.Stat(in); err != nil {
 			return usageError(fmt.Errorf("suite %s: %w", r.suite.Name, err), "run this suite from a checkout of kluster")
 		}
-		p.Env = append(r.suite.Handover("", report.Cluster{}), binaryEnv+"="+r.Binary)
+		p.Env = append(r.suite.Handover("", report.Cluster{}), binaryEnv+"="+r.runner.Binary)
 	}
 	var hooked []string
 	if r.opt.KeepFailed {

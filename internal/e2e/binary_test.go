@@ -52,8 +52,8 @@ func TestGoEndsWithItsChildren(t *testing.T) {
 // TestTheDryRunWritesNoReport checks that listing the specs does not use --report-dir. The
 // resulting junit_01.xml would be mistaken for the certification result.
 func TestTheDryRunWritesNoReport(t *testing.T) {
-	r := &run{Runner: &Runner{}, suite: plan.Suite{Program: plan.Stock}, opt: Options{Dir: "/report", Certification: &Certification{}}}
-	p := binary{Program: runner.Program{Args: r.kubernetesArgs("/parts")}}
+	r := &run{runner: &Runner{}, suite: plan.Suite{Program: plan.Stock}, opt: Options{Dir: "/report", Certification: &Certification{}}}
+	p := binary{Program: runner.Program{Args: kubernetesArgs(r.drivers, "/parts")}}
 	if slices.Contains(p.Args, "--report-dir=/report") {
 		t.Errorf("planned with %q", p.Args)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/e2e/certify"
+	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -24,17 +25,17 @@ type Certification struct {
 }
 
 // checkCertification rejects options that are incompatible with certification.
-func (r *run) checkCertification() error {
-	if r.opt.Certification == nil {
+func checkCertification(opt Options, suite plan.Suite) error {
+	if opt.Certification == nil {
 		return nil
 	}
-	f := r.opt.Filter
+	f := opt.Filter
 	switch {
-	case r.opt.Expectations != nil:
+	case opt.Expectations != nil:
 		return usageError(errors.New("a certification run cannot have expected failures"), "remove --expectations")
-	case !r.suite.Complete:
+	case !suite.Complete:
 		return usageError(errors.New("certification requires the conformance suite"), "use --suite conformance")
-	case f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0 || r.opt.RerunFailed > 0 || r.opt.Resume || len(r.opt.Create) > 1:
+	case f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0 || opt.RerunFailed > 0 || opt.Resume || len(opt.Create) > 1:
 		return usageError(errors.New("a certification run must cover the whole conformance suite in one attempt on one cluster"),
 			"remove --label-filter, --focus, --skip, --rerun-failed, --resume and --clusters")
 	}
@@ -56,7 +57,7 @@ func (r *run) checkImagesVerifiable(ctx context.Context) error {
 		return r.checkNoSourceBuild(ctx, images)
 	}
 	unknown := xslices.Filter(refsOf(images), func(ref string) bool { return certify.Published(ref) == "" })
-	if err := errors.Join(r.recordListedImages(ctx), r.checkNoStandIns()); err != nil || len(unknown) == 0 {
+	if err := errors.Join(r.recordListedImages(ctx), checkNoStandIns(r.opt, r.parts)); err != nil || len(unknown) == 0 {
 		return err
 	}
 	return failure.New("cannot certify: kluster does not know the official image digests for "+strings.Join(unknown, ", "), failure.Exit(failure.CodeUsage),
@@ -66,7 +67,7 @@ func (r *run) checkImagesVerifiable(ctx context.Context) error {
 // checkNoSourceBuild rejects a run whose test images would be built from source, because such
 // images differ from the upstream ones.
 func (r *run) checkNoSourceBuild(ctx context.Context, images []nodeimage.ConformanceImage) error {
-	opts, err := r.Clusters.BuildOptions(ctx, status.Discard)
+	opts, err := r.runner.Clusters.BuildOptions(ctx, status.Discard)
 	if err != nil {
 		return err
 	}
@@ -76,18 +77,18 @@ func (r *run) checkNoSourceBuild(ctx context.Context, images []nodeimage.Conform
 			r.recordParts(report.Part{Name: image.Ref, StandIn: image.StandIn})
 		}
 	}
-	return r.checkNoStandIns()
+	return checkNoStandIns(r.opt, r.parts)
 }
 
 // checkUpstreamImages checks that each official test image is present on at least one node.
-func (r *run) checkUpstreamImages() error {
-	images, err := nodeimage.ConformanceImages(r.version)
+func checkUpstreamImages(opt Options, kubernetes string, parts []report.Part) error {
+	images, err := nodeimage.ConformanceImages(kubernetes)
 	if err != nil {
 		return err
 	}
 	names := xslices.Filter(refsOf(images), func(ref string) bool {
-		return !slices.ContainsFunc(r.parts, func(p report.Part) bool { // a kluster cluster's digests were checked when its images were loaded
-			return p.Name == ref && p.StandIn == "" && (r.opt.Kubeconfig == "" || p.Digest == certify.Published(ref))
+		return !slices.ContainsFunc(parts, func(p report.Part) bool { // a kluster cluster's digests were checked when its images were loaded
+			return p.Name == ref && p.StandIn == "" && (opt.Kubeconfig == "" || p.Digest == certify.Published(ref))
 		})
 	})
 	if len(names) == 0 {
@@ -98,12 +99,12 @@ func (r *run) checkUpstreamImages() error {
 }
 
 // checkNoStandIns fails a certification run if any image or binary differs from upstream's.
-func (r *run) checkNoStandIns() error {
-	if r.opt.Certification == nil {
+func checkNoStandIns(opt Options, parts []report.Part) error {
+	if opt.Certification == nil {
 		return nil
 	}
 	var names []string
-	for _, p := range r.parts {
+	for _, p := range parts {
 		if p.StandIn != "" {
 			names = append(names, p.Name+" ("+p.StandIn+")")
 		}
@@ -115,16 +116,16 @@ func (r *run) checkNoStandIns() error {
 		failure.Hint("use a cluster with images downloaded from upstream, or remove --certification-bundle"))
 }
 
-// certify writes the certification bundle for a finished run.
-func (r *run) certify() (certify.Submission, error) {
-	if err := r.checkUpstreamImages(); err != nil {
+// writeCertification writes the certification bundle for a finished run.
+func writeCertification(opt Options, kubernetes string, parts []report.Part, list []string, result *report.Report) (certify.Submission, error) {
+	if err := checkUpstreamImages(opt, kubernetes, parts); err != nil {
 		return certify.Submission{}, err
 	}
 	return certify.Bundle{
-		Report: r.report, Product: r.opt.Certification.Product, Required: r.list,
-		Log: filepath.Join(r.opt.Dir, runner.LogFile), JUnit: filepath.Join(r.opt.Dir, certify.JUnitFile),
-		Commands: []string{strings.Join(r.opt.Command, " ")},
-	}.Write(r.opt.Certification.Dir)
+		Report: result, Product: opt.Certification.Product, Required: list,
+		Log: filepath.Join(opt.Dir, runner.LogFile), JUnit: filepath.Join(opt.Dir, certify.JUnitFile),
+		Commands: []string{strings.Join(opt.Command, " ")},
+	}.Write(opt.Certification.Dir)
 }
 
 // used reports whether a run needs a file. Bundles of earlier releases have a second test binary.

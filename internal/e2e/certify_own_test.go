@@ -58,7 +58,7 @@ func TestCertifyKlusterCluster(t *testing.T) {
 		}
 		r := (&Runner{Clusters: holding{placed: placed}}).newRun(Options{Certification: &Certification{}})
 		r.version, r.clusters = "v1.37.3", []*target{{exec: func(context.Context, string, []string, io.Writer) error { return nil }}}
-		err = cmp.Or(r.checkImagesVerifiable(t.Context()), r.loadImages(t.Context(), nil), r.checkUpstreamImages())
+		err = cmp.Or(r.checkImagesVerifiable(t.Context()), r.loadImages(t.Context(), nil), checkUpstreamImages(r.opt, r.version, r.parts))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}

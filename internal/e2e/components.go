@@ -16,16 +16,16 @@ func (r *run) openComponents(ctx context.Context, _ status.Step) (err error) {
 	if len(r.opt.Components) == 0 {
 		return nil
 	}
-	if r.components, err = r.Clusters.OpenComponents(ctx, r.opt.Components, r.version); err != nil {
+	if r.components, err = r.runner.Clusters.OpenComponents(ctx, r.opt.Components, r.version); err != nil {
 		return err
 	}
-	r.deferCleanup(r.components.Close)
+	r.cleanups.add(r.components.Close)
 	return r.checkSameRun(ctx, status.Discard)
 }
 
 // describeComponents returns the names and digests of the binaries given with --component.
-func (r *run) describeComponents() string {
-	return strings.Join(xslices.Map(r.components, func(b *component.Binary) string { return b.Name + "@" + short(b.Digest) }), ", ")
+func describeComponents(components component.Binaries) string {
+	return strings.Join(xslices.Map(components, func(b *component.Binary) string { return b.Name + "@" + short(b.Digest) }), ", ")
 }
 
 // recordReplaced notes in the report which cluster components run the user's own builds.
@@ -34,7 +34,7 @@ func (r *run) recordReplaced(ctx context.Context, _ status.Step) error {
 		if t.exec == nil {
 			continue
 		}
-		all, err := r.Clusters.Replaced(ctx, t.name)
+		all, err := r.runner.Clusters.Replaced(ctx, t.name)
 		if err != nil {
 			return err
 		}
@@ -42,5 +42,5 @@ func (r *run) recordReplaced(ctx context.Context, _ status.Step) error {
 			return report.Part{Name: c.Name, Digest: c.Digest, StandIn: fmt.Sprintf("a local build from %s", c.Source)}
 		})...)
 	}
-	return r.checkNoStandIns()
+	return checkNoStandIns(r.opt, r.parts)
 }

@@ -69,7 +69,7 @@ func (r *run) prepareCRINode(ctx context.Context, _ status.Step) (err error) {
 	if r.suite.Program != plan.CRI {
 		return nil
 	}
-	display := r.Reporter.Step("Preparing the node for critest", 0)
+	display := r.runner.Reporter.Step("Preparing the node for critest", 0)
 	defer func() { display.End(err) }()
 	t := r.clusters[0]
 	node := t.facts.Nodes[0]
@@ -93,11 +93,11 @@ func (r *run) prepareCRINode(ctx context.Context, _ status.Step) (err error) {
 	} {
 		var out strings.Builder
 		cmd := provider.Command{Args: []string{"sh", "-c", command.script}, Stdin: command.in, Stdout: &out, Stderr: &out}
-		if err := r.Clusters.Exec(ctx, t.name, node.Name, cmd); err != nil {
+		if err := r.runner.Clusters.Exec(ctx, t.name, node.Name, cmd); err != nil {
 			return fmt.Errorf("%s %s: %w (%s)", command.what, node.Name, err, strings.TrimSpace(out.String()))
 		}
 	}
-	return r.wrapForNode(t.name, node.Name, runtime)
+	return wrapForNode(r.runner, r.binaries, r.cleanups, t.name, node.Name, runtime)
 }
 
 // scriptOf returns the critest wrapper script, given the command prefix that runs a command in the
@@ -107,17 +107,17 @@ func scriptOf(exec []string, dir string) string {
 }
 
 // wrapForNode replaces the test binary with a wrapper script that runs it in the node.
-func (r *run) wrapForNode(cluster, node string, runtime cri.Runtime) error {
-	dir, err := r.tempDir()
+func wrapForNode(runs *Runner, binaries []binary, cleanups *cleanups, cluster, node string, runtime cri.Runtime) error {
+	dir, err := cleanups.tempDir()
 	if err != nil {
 		return err
 	}
-	exec := []string{r.Binary, "exec", "--quiet", "--cluster", cluster, node}
-	if r.Provider != "" {
-		exec = append(exec, "--provider", r.Provider)
+	exec := []string{runs.Binary, "exec", "--quiet", "--cluster", cluster, node}
+	if runs.Provider != "" {
+		exec = append(exec, "--provider", runs.Provider)
 	}
 	script := scriptOf(append(exec, "--"), criDir)
-	p := &r.binaries[0]
+	p := &binaries[0]
 	p.Path = filepath.Join(dir, build.PartCRI)
 	p.Args = []string{"--runtime-endpoint=" + runtime.Socket, "--image-endpoint=" + runtime.Socket}
 	if err := os.WriteFile(p.Path, []byte(script), 0o755); err != nil {

@@ -42,7 +42,7 @@ func (r *run) findDrivers() error {
 	}
 	var names []string
 	for _, one := range named {
-		d, err := r.findDriver(one)
+		d, err := findDriver(r.cleanups, one)
 		if err != nil {
 			return usageError(fmt.Errorf("--csi-driver %s: %w", one, err), "specify a CSI driver add-on or a driver definition file (see docs/e2e.md)")
 		}
@@ -58,13 +58,13 @@ func (r *run) findDrivers() error {
 }
 
 // findDriver resolves an add-on name or the path of a driver definition file.
-func (r *run) findDriver(named string) (d driver, err error) {
+func findDriver(cleanups *cleanups, named string) (d driver, err error) {
 	table, err := addonspec.Load()
 	if err != nil {
 		return d, err
 	}
 	if i := slices.IndexFunc(table.All(), func(a addonspec.Addon) bool { return a.Name == named && a.CSIDriver != nil }); i >= 0 {
-		dir, err := r.tempDir()
+		dir, err := cleanups.tempDir()
 		if err != nil {
 			return d, err
 		}
@@ -83,17 +83,18 @@ func (r *run) findDriver(named string) (d driver, err error) {
 	if err := yaml.Unmarshal(text, &about); err != nil {
 		return d, err
 	}
-	if d.name = about.DriverInfo.Name; d.name == "" {
+	d.name = about.DriverInfo.Name
+	if d.name == "" {
 		return d, errors.New("the driver definition has no DriverInfo.Name")
 	}
 	return d, nil
 }
 
 // checkDrivers returns an error if a CSI driver under test is missing from a cluster.
-func (r *run) checkDrivers(ctx context.Context) error {
+func checkDrivers(ctx context.Context, drivers []driver, clusters []*target) error {
 	var errs []error
-	for _, t := range r.clusters {
-		for _, d := range r.drivers {
+	for _, t := range clusters {
+		for _, d := range drivers {
 			_, err := t.client.StorageV1().CSIDrivers().Get(ctx, d.name, metav1.GetOptions{})
 			if apierrors.IsNotFound(err) {
 				hint := "install the driver first"

@@ -28,7 +28,7 @@ func TestDriversOfASuite(t *testing.T) {
 	} {
 		made := &clusterconfig.Cluster{}
 		r := (&Runner{}).newRun(Options{Suite: "csi", CSIDrivers: test.named, Target: Target{Create: []*clusterconfig.Cluster{made}}})
-		defer r.clean()
+		defer clean(r.earlyCreate, r.cleanups)
 		if err := r.findSuite(t.Context(), nil); err != nil {
 			t.Fatal(err)
 		}
@@ -39,7 +39,7 @@ func TestDriversOfASuite(t *testing.T) {
 			t.Errorf("%v: add-ons of a cluster that is made: %s", test.named, diff)
 		}
 		args := 0
-		for _, a := range r.kubernetesArgs("") {
+		for _, a := range kubernetesArgs(r.drivers, "") {
 			if drivers, ok := strings.CutPrefix(a, "--storage.testdriver="); ok {
 				args++
 				if _, err := os.Stat(drivers); err != nil {
@@ -66,7 +66,7 @@ func TestBadDrivers(t *testing.T) {
 	} {
 		r := (&Runner{}).newRun(Options{Suite: test.suite, CSIDrivers: []string{test.driver}})
 		err := r.findSuite(t.Context(), nil)
-		r.clean()
+		clean(r.earlyCreate, r.cleanups)
 		if failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: err = %v", name, err)
 		}

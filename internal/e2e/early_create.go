@@ -24,7 +24,7 @@ type earlyCreate struct {
 // the last test binary and listing the specs, which use only one CPU. Starting earlier would be
 // slower, because creation would compete with the compiler for CPUs.
 func (r *run) createEarly(ctx context.Context, _ status.Step) error {
-	if r.earlyCreate != nil || !r.starts || len(r.opt.Create) == 0 || r.mayFailPlanning() {
+	if r.earlyCreate != nil || !r.starts || len(r.opt.Create) == 0 || mayFailPlanning(r.opt, r.suite, r.record) {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -35,9 +35,9 @@ func (r *run) createEarly(ctx context.Context, _ status.Step) error {
 
 // mayFailPlanning reports whether listing the specs could still reveal a usage error, such as a
 // filter that matches nothing. If so, cluster creation waits until the specs are listed.
-func (r *run) mayFailPlanning() bool {
-	f := r.opt.Filter
-	return r.suite.Program == plan.Package || r.record != nil || r.opt.Expectations != nil ||
+func mayFailPlanning(opt Options, suite plan.Suite, record *Record) bool {
+	f := opt.Filter
+	return suite.Program == plan.Package || record != nil || opt.Expectations != nil ||
 		f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0
 }
 

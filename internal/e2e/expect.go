@@ -23,7 +23,7 @@ func (r *run) expect(context.Context, status.Step) error {
 	if r.suite.MakesClusters {
 		return usageError(fmt.Errorf("--expectations cannot be used with suite %s, which creates its own clusters", r.suite.Name), "remove --expectations")
 	}
-	runtimes := r.runtimes()
+	runtimes := runtimesOf(r.opt, r.clusters)
 	if len(runtimes) > 1 {
 		return usageError(fmt.Errorf("--expectations cannot be used when the nodes have different container runtimes (%s)", strings.Join(runtimes, ", ")),
 			"remove --expectations, or use the same runtime on all nodes")
@@ -36,7 +36,7 @@ func (r *run) expect(context.Context, status.Step) error {
 	if r.record != nil {
 		return nil // resumed run: the spec names were already checked
 	}
-	return known.Check(r.version, r.allNames())
+	return known.Check(r.version, allNames(r.binaries))
 }
 
 // listsFor returns the known-failure lists that apply to a suite. The built-in lists cover only the
@@ -53,20 +53,20 @@ func listsFor(s plan.Suite, all expect.Table) (expect.Table, error) {
 }
 
 // allNames returns the name of every spec in the test binaries, including filtered-out specs.
-func (r *run) allNames() []string {
-	return xslices.FlatMap(r.binaries, func(p binary) []string { return p.plan.All })
+func allNames(binaries []binary) []string {
+	return xslices.FlatMap(binaries, func(p binary) []string { return p.plan.All })
 }
 
-// runtimes returns the container runtimes of the run's nodes. The runtimes of an existing cluster
+// runtimesOf returns the container runtimes of the run's nodes. The runtimes of an existing cluster
 // are included only after the preflight checks have run.
-func (r *run) runtimes() []string {
-	names := expect.Runtimes(r.clusterFacts())
-	for _, cfg := range r.opt.Create {
+func runtimesOf(opt Options, clusters []*target) []string {
+	names := expect.Runtimes(clusterFacts(clusters))
+	for _, cfg := range opt.Create {
 		names = append(names, xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return n.Runtime })...)
 	}
 	return xslices.Distinct(names)
 }
 
-func (r *run) clusterFacts() []report.Cluster {
-	return xslices.Map(r.clusters, func(t *target) report.Cluster { return t.facts })
+func clusterFacts(clusters []*target) []report.Cluster {
+	return xslices.Map(clusters, func(t *target) report.Cluster { return t.facts })
 }

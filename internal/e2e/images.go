@@ -21,8 +21,8 @@ import (
 )
 
 // knowsImages reports whether kluster has the list of test images for the run's Kubernetes version.
-func (r *run) knowsImages() bool {
-	_, err := nodeimage.ConformanceImages(r.version)
+func knowsImages(kubernetes string) bool {
+	_, err := nodeimage.ConformanceImages(kubernetes)
 	return err == nil
 }
 
@@ -31,8 +31,8 @@ func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 	if r.suite.Program == plan.Package {
 		return nil
 	}
-	if r.suite.Program != plan.CRI && !r.knowsImages() {
-		r.Reporter.Note("kluster has no list of test images for Kubernetes %s, so the nodes pull them while the specs run", r.version)
+	if r.suite.Program != plan.CRI && !knowsImages(r.version) {
+		r.runner.Reporter.Note("kluster has no list of test images for Kubernetes %s, so the nodes pull them while the specs run", r.version)
 		return nil
 	}
 	placed := make([][]testimages.Placed, len(r.clusters))
@@ -40,7 +40,7 @@ func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 	for i, t := range r.clusters {
 		if t.exec != nil {
 			group.Go(func() (err error) {
-				placed[i], err = r.loadImagesInto(each, t.name)
+				placed[i], err = loadImagesInto(each, r.runner, r.suite, t.name)
 				return err
 			})
 		}
@@ -49,7 +49,7 @@ func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 		return err
 	}
 	r.recordParts(xslices.Map(slices.Concat(placed...), placedPart)...)
-	return r.checkNoStandIns()
+	return checkNoStandIns(r.opt, r.parts)
 }
 
 // placedPart returns the report entry for an image in a kluster cluster. It checks the digest,
@@ -63,14 +63,14 @@ func placedPart(image testimages.Placed) report.Part {
 }
 
 // loadImagesInto loads the test images into a cluster and returns them.
-func (r *run) loadImagesInto(ctx context.Context, cluster string) ([]testimages.Placed, error) {
-	if r.suite.Program == plan.CRI {
-		return r.Clusters.PrepareCRI(ctx, cluster)
+func loadImagesInto(ctx context.Context, runs *Runner, suite plan.Suite, cluster string) ([]testimages.Placed, error) {
+	if suite.Program == plan.CRI {
+		return runs.Clusters.PrepareCRI(ctx, cluster)
 	}
-	if err := r.Clusters.PrepareConformance(ctx, cluster); err != nil {
+	if err := runs.Clusters.PrepareConformance(ctx, cluster); err != nil {
 		return nil, err
 	}
-	return r.Clusters.ConformanceImages(ctx, cluster)
+	return runs.Clusters.ConformanceImages(ctx, cluster)
 }
 
 // listTimeout is the timeout for listing the images on nodes.
@@ -79,7 +79,7 @@ const listTimeout = 15 * time.Second
 // recordListedImages adds the test images of external clusters to the report. It reads them from
 // each Node's status.
 func (r *run) recordListedImages(ctx context.Context) error {
-	if r.suite.Program == plan.Package || !r.knowsImages() {
+	if r.suite.Program == plan.Package || !knowsImages(r.version) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("timed out after %s", listTimeout))

@@ -13,10 +13,10 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/encode"
@@ -26,57 +26,70 @@ import (
 // FailedFile is the snapshot that Options.KeepFailed writes to the report directory.
 const FailedFile = "failed.kluster"
 
+// keeper implements Options.KeepFailed.
+type keeper struct {
+	runner    *Runner
+	opt       Options
+	targets   []*target
+	isPackage bool // the suite is a Go package
+	cleanups  *cleanups
+
+	failedOnce atomic.Bool
+	hooks      []net.Listener
+	listening  sync.WaitGroup
+}
+
 // keepFailed snapshots the cluster on the first unexpected spec failure. The last argument is a
 // phrase for the user, such as "after the run".
-func (r *run) keepFailed(ctx context.Context, name, spec, when string) {
-	if !r.opt.KeepFailed || ctx.Err() != nil || r.isKnown(spec) || r.failedOnce.Swap(true) {
+func (k *keeper) keepFailed(ctx context.Context, name, spec, when string) {
+	if !k.opt.KeepFailed || ctx.Err() != nil || k.isKnown(spec) || k.failedOnce.Swap(true) {
 		return
 	}
-	file := filepath.Join(r.opt.Dir, FailedFile)
-	_, err := r.Clusters.SaveSnapshot(ctx, snapshot.SaveOptions{
-		Cluster: name, Name: "failed", To: file, Volumes: true, Broken: true, Quiet: true, Recipients: r.opt.Recipients,
+	file := filepath.Join(k.opt.Dir, FailedFile)
+	_, err := k.runner.Clusters.SaveSnapshot(ctx, snapshot.SaveOptions{
+		Cluster: name, Name: "failed", To: file, Volumes: true, Broken: true, Quiet: true, Recipients: k.opt.Recipients,
 	})
-	r.deferCleanup(func() { // print the message after the run, because the progress display is using the terminal
+	k.cleanups.add(func() { // print the message after the run, because the progress display is using the terminal
 		if err != nil {
-			r.Reporter.Note("failed to save cluster %s %s: %v", name, when, err)
+			k.runner.Reporter.Note("failed to save cluster %s %s: %v", name, when, err)
 			return
 		}
-		r.Reporter.Note("saved cluster %s %s; the snapshot contains Secrets and keys; to restore it, run: kluster create --from %s", name, when, file)
+		k.runner.Reporter.Note("saved cluster %s %s; the snapshot contains Secrets and keys; to restore it, run: kluster create --from %s", name, when, file)
 	})
 }
 
 // isKnown reports whether a failure of spec would count as expected.
-func (r *run) isKnown(spec string) bool {
-	probe := &report.Report{Clusters: r.clusterFacts(), Specs: []report.Spec{{Name: spec, State: report.Failed}}}
-	r.opt.Expectations.Apply(probe)
+func (k *keeper) isKnown(spec string) bool {
+	probe := &report.Report{Clusters: clusterFacts(k.targets), Specs: []report.Spec{{Name: spec, State: report.Failed}}}
+	k.opt.Expectations.Apply(probe)
 	return probe.Specs[0].State == report.ExpectedFailure
 }
 
 // keepOnFailure arranges for a shard's cluster to be saved when a spec fails, before its
 // namespace is deleted.
-func (r *run) keepOnFailure(ctx context.Context, part *runner.Options) error {
+func (k *keeper) keepOnFailure(ctx context.Context, part *runner.Options) error {
 	name, collect := part.Cluster, part.Evidence
-	failed := func(spec string) { r.keepFailed(ctx, name, spec, fmt.Sprintf("when %q failed", spec)) }
+	failed := func(spec string) { k.keepFailed(ctx, name, spec, fmt.Sprintf("when %q failed", spec)) }
 	part.Evidence = func(short context.Context, failing event.Event, began time.Time) (string, error) {
 		var saving sync.WaitGroup
 		saving.Go(func() { failed(failing.Spec) }) // in parallel, so that a slow snapshot does not make log collection time out
 		defer saving.Wait()
 		return collect(short, failing, began)
 	}
-	if !r.opt.KeepFailed || r.suite.Program != plan.Package {
+	if !k.opt.KeepFailed || !k.isPackage {
 		return nil
 	}
-	socket, err := r.listenForHook(ctx, failed)
+	socket, err := k.listenForHook(ctx, failed)
 	part.Env = append(part.Env, "KLUSTER_E2E_FAILED="+socket)
 	return err
 }
 
 // keepAfterRun saves a snapshot of the cluster at the end of a failed run. It is the fallback for
 // failures that kluster did not learn about while the spec was running.
-func (r *run) keepAfterRun(ctx context.Context) {
-	for _, s := range r.report.Specs {
+func (k *keeper) keepAfterRun(ctx context.Context, result *report.Report) {
+	for _, s := range result.Specs {
 		if s.State == report.Failed && len(s.Attempts) > 0 {
-			r.keepFailed(ctx, cmp.Or(s.Attempts[0].Cluster, r.clusters[0].name), s.Name, "after the run")
+			k.keepFailed(ctx, cmp.Or(s.Attempts[0].Cluster, k.targets[0].name), s.Name, "after the run")
 		}
 	}
 }
@@ -103,8 +116,8 @@ func hookFlags(dir, temp string) ([]string, error) {
 
 // listenForHook opens a Unix socket on which the test binary reports spec failures until the run
 // ends. It calls failed() for each one, and the spec is paused until that call returns.
-func (r *run) listenForHook(ctx context.Context, failed func(spec string)) (socket string, err error) {
-	dir, err := r.tempDir()
+func (k *keeper) listenForHook(ctx context.Context, failed func(spec string)) (socket string, err error) {
+	dir, err := k.cleanups.tempDir()
 	if err != nil {
 		return "", err
 	}
@@ -112,8 +125,8 @@ func (r *run) listenForHook(ctx context.Context, failed func(spec string)) (sock
 	if err != nil {
 		return "", err
 	}
-	r.hooks = append(r.hooks, l)
-	r.listening.Go(func() {
+	k.hooks = append(k.hooks, l)
+	k.listening.Go(func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			if spec, err := bufio.NewReader(conn).ReadString(0); err == nil {
 				failed(strings.TrimSuffix(spec, "\x00"))
@@ -125,12 +138,12 @@ func (r *run) listenForHook(ctx context.Context, failed func(spec string)) (sock
 }
 
 // stopHooks stops listening for spec failures and waits until any snapshot has been saved.
-func (r *run) stopHooks(ctx context.Context) {
-	for _, l := range r.hooks {
+func (k *keeper) stopHooks(ctx context.Context, result *report.Report) {
+	for _, l := range k.hooks {
 		l.Close()
 	}
-	r.listening.Wait()
-	if r.opt.KeepFailed && r.report != nil {
-		r.keepAfterRun(ctx)
+	k.listening.Wait()
+	if k.opt.KeepFailed && result != nil {
+		k.keepAfterRun(ctx, result)
 	}
 }

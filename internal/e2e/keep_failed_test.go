@@ -22,15 +22,16 @@ func (c *savingClusters) SaveSnapshot(_ context.Context, opt snapshot.SaveOption
 
 func TestTheFirstUnknownFailureIsKept(t *testing.T) {
 	clusters := &savingClusters{}
-	r := (&Runner{Clusters: clusters}).newRun(Options{
+	k := &keeper{runner: &Runner{Clusters: clusters}, cleanups: &cleanups{}, opt: Options{
 		KeepFailed: true, Expectations: expect.Table{{Runtime: "containerd", Kubernetes: "v1.37", Failures: []expect.Failure{{Spec: "known"}}}},
-	})
-	r.clusters = []*target{{facts: report.Cluster{Kubernetes: "v1.37.3", Nodes: []report.Node{{Runtime: "containerd://2"}}}}}
-	r.report = &report.Report{}
+	}}
+	k.targets = []*target{{facts: report.Cluster{Kubernetes: "v1.37.3", Nodes: []report.Node{{Runtime: "containerd://2"}}}}}
+	result := &report.Report{}
 	for _, name := range []string{"known", "first", "second"} {
-		r.report.Specs = append(r.report.Specs, report.Spec{Name: name, State: report.Failed, Attempts: []report.Attempt{{Cluster: name}}})
+		result.Specs = append(result.Specs, report.Spec{Name: name, State: report.Failed, Attempts: []report.Attempt{{Cluster: name}}})
 	}
-	if r.stopHooks(t.Context()); !slices.Equal(clusters.saved, []string{"first"}) {
+	k.stopHooks(t.Context(), result)
+	if !slices.Equal(clusters.saved, []string{"first"}) {
 		t.Errorf("saved %q", clusters.saved)
 	}
 }

@@ -93,7 +93,8 @@ func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Plann
 		return Planned{}, errors.Join(refused...)
 	}
 	first = planned[0]
-	if first.expected, err = listsFor(first.Suite, opt.Expectations); err != nil || versions[0] == "" {
+	first.expected, err = listsFor(first.Suite, opt.Expectations)
+	if err != nil || versions[0] == "" {
 		return first, err
 	}
 	err = first.expected.CheckUse(versions, runtimes)

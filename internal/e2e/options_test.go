@@ -74,7 +74,7 @@ func TestOnlyConformanceIsCertified(t *testing.T) {
 func TestAgain(t *testing.T) {
 	r := &run{opt: Options{Command: []string{"kluster", "e2e", "run"}}}
 	want := []string{"kluster", "e2e", "run", "--focus", `\[sig-node\] Pods should run$`}
-	if got := r.rerunCommand("[sig-node] Pods should run"); !slices.Equal(got, want) {
+	if got := rerunCommand(r.opt, "[sig-node] Pods should run"); !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
 }
@@ -90,7 +90,7 @@ func TestLogUnitsAreThoseOfTheRuntimes(t *testing.T) {
 // parallel specs.
 func TestClustersShareTheCPUs(t *testing.T) {
 	one, two := &run{clusters: make([]*target, 1)}, &run{clusters: make([]*target, 2)}
-	if got, all := 2*two.procs(), one.procs(); got > max(all, 4) {
+	if got, all := 2*procsOf(two.opt, two.suite, two.clusters), procsOf(one.opt, one.suite, one.clusters); got > max(all, 4) {
 		t.Errorf("%d specs at once on two clusters, %d on one", got, all)
 	}
 }

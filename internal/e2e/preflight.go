@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/preflight"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -19,15 +20,15 @@ func (r *run) preflightFirst(ctx context.Context, _ status.Step) error {
 	if len(r.clusters) == 0 {
 		return nil // new clusters are checked after they are created
 	}
-	display := r.Reporter.Step("Checking the cluster", 0)
-	err := errors.Join(r.checkClusters(ctx, nil), r.checkImagesVerifiable(ctx), r.checkDrivers(ctx))
+	display := r.runner.Reporter.Step("Checking the cluster", 0)
+	err := errors.Join(r.checkClusters(ctx, nil), r.checkImagesVerifiable(ctx), checkDrivers(ctx, r.drivers, r.clusters))
 	display.End(err)
 	return err
 }
 
 // preflight checks all clusters, including their test images, just before the specs start.
 func (r *run) preflight(ctx context.Context, _ status.Step) error {
-	images, err := r.images()
+	images, err := images(r.suite, r.version, r.list)
 	if err != nil {
 		return err
 	}
@@ -64,22 +65,22 @@ func (r *run) warn(cluster string, problems []preflight.Problem) {
 		text := cluster + ": " + p.String()
 		if p.Level == preflight.Warning && !slices.Contains(r.warned, text) {
 			r.warned = append(r.warned, text)
-			r.Reporter.Note("%s", text)
+			r.runner.Reporter.Note("%s", text)
 		}
 	}
 }
 
 // images returns the image references that the suite's specs use, or nil if they are unknown.
-func (r *run) images() ([]string, error) {
-	if len(r.list) == 0 || !r.knowsImages() {
+func images(suite plan.Suite, kubernetes string, list []string) ([]string, error) {
+	if len(list) == 0 || !knowsImages(kubernetes) {
 		return nil, nil
 	}
-	all, err := nodeimage.ConformanceImages(r.version)
+	all, err := nodeimage.ConformanceImages(kubernetes)
 	if err != nil {
 		return nil, err
 	}
-	used := append([]string{"pause"}, r.suite.Images...)
+	used := append([]string{"pause"}, suite.Images...)
 	return xslices.Filter(refsOf(all), func(ref string) bool {
-		return len(r.suite.Images) == 0 || slices.ContainsFunc(used, func(name string) bool { return strings.Contains(ref, "/"+name+":") })
+		return len(suite.Images) == 0 || slices.ContainsFunc(used, func(name string) bool { return strings.Contains(ref, "/"+name+":") })
 	}), nil
 }

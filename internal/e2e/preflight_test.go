@@ -166,7 +166,7 @@ func TestEachImageMustMatchUpstream(t *testing.T) {
 	for _, ref := range []string{"registry.k8s.io/pause:3.10.2", "registry.k8s.io/etcd:3.6.8-0"} {
 		r.recordParts(report.Part{Name: ref, Digest: certify.Published(ref)})
 	}
-	if err := r.checkUpstreamImages(); err == nil || strings.Contains(err.Error(), "pause") || !strings.Contains(err.Error(), "agnhost:2.63.0, ") {
+	if err := checkUpstreamImages(r.opt, r.version, r.parts); err == nil || strings.Contains(err.Error(), "pause") || !strings.Contains(err.Error(), "agnhost:2.63.0, ") {
 		t.Errorf("err %v", err)
 	}
 }

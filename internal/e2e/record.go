@@ -17,6 +17,7 @@ import (
 
 	"github.com/moby/sys/atomicwriter"
 
+	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/encode"
@@ -26,6 +27,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/component"
 )
 
 // RecordFile is the file in the report directory that stores a run's settings for --resume.
@@ -175,40 +177,40 @@ func (c recordedCluster) describe() string {
 	}
 }
 
-// recorded returns a Record of the run's current settings. Settings that are not known yet are
+// recordOf returns a Record of the run's current settings. Settings that are not known yet are
 // empty.
-func (r *run) recorded() (*Record, error) {
+func recordOf(opt Options, kubernetes string, configurations map[*clusterconfig.Cluster]string, components component.Binaries) (*Record, error) {
 	x := &Record{
-		Begun: time.Now(), Flags: r.opt.Flags, Suite: r.opt.Suite, Filter: r.opt.Filter,
-		Kubernetes: r.version, Seed: r.opt.Seed, Components: r.describeComponents(),
+		Begun: time.Now(), Flags: opt.Flags, Suite: opt.Suite, Filter: opt.Filter,
+		Kubernetes: kubernetes, Seed: opt.Seed, Components: describeComponents(components),
 	}
 	var err error
 	if strings.ContainsRune(x.Suite, filepath.Separator) || x.Suite == "." {
 		if x.Suite, err = filepath.Abs(x.Suite); err != nil {
-			return nil, fmt.Errorf("resolving path %s: %w", r.opt.Suite, err)
+			return nil, fmt.Errorf("resolving path %s: %w", opt.Suite, err)
 		}
 	}
 	switch {
-	case len(r.opt.Create) > 0:
-		x.Kubernetes = r.opt.Create[0].KubernetesVersion
-		x.Clusters = r.toCreate()
-	case r.opt.Kubeconfig != "":
-		c := recordedCluster{Name: filepath.Base(r.opt.Kubeconfig)}
-		c.Kubeconfig, err = filepath.Abs(r.opt.Kubeconfig)
+	case len(opt.Create) > 0:
+		x.Kubernetes = opt.Create[0].KubernetesVersion
+		x.Clusters = clustersToCreate(opt, configurations)
+	case opt.Kubeconfig != "":
+		c := recordedCluster{Name: filepath.Base(opt.Kubeconfig)}
+		c.Kubeconfig, err = filepath.Abs(opt.Kubeconfig)
 		x.Clusters = []recordedCluster{c}
-	case r.opt.Cluster != "":
-		x.Clusters = []recordedCluster{{Name: r.opt.Cluster}}
+	case opt.Cluster != "":
+		x.Clusters = []recordedCluster{{Name: opt.Cluster}}
 	}
 	return x, err
 }
 
-// toCreate describes the clusters that the run creates, for saving in run.json.
-func (r *run) toCreate() []recordedCluster {
-	return xslices.Map(r.opt.Create, func(cfg *clusterconfig.Cluster) recordedCluster {
-		if r.configurations[cfg] == "" {
-			r.configurations[cfg] = digest(encode.JSON(cfg)) // computed once, before the node image is filled in
+// clustersToCreate describes the clusters that the run creates, for saving in run.json.
+func clustersToCreate(opt Options, configurations map[*clusterconfig.Cluster]string) []recordedCluster {
+	return xslices.Map(opt.Create, func(cfg *clusterconfig.Cluster) recordedCluster {
+		if configurations[cfg] == "" {
+			configurations[cfg] = digest(encode.JSON(cfg)) // computed once, before the node image is filled in
 		}
-		return recordedCluster{Name: cfg.Name, Nodes: nodesOf(cfg), Configuration: r.configurations[cfg]}
+		return recordedCluster{Name: cfg.Name, Nodes: nodesOf(cfg), Configuration: configurations[cfg]}
 	})
 }
 
@@ -229,7 +231,7 @@ func (r *run) checkSameRun(context.Context, status.Step) error {
 	if r.record != nil && r.opt.Seed == 0 {
 		r.opt.Seed = r.record.Seed
 	}
-	now, err := r.recorded() // call this for new runs too, to hash the configuration before Create modifies it
+	now, err := recordOf(r.opt, r.version, r.configurations, r.components) // call this for new runs too, to hash the configuration before Create modifies it
 	if err != nil || r.record == nil {
 		return err
 	}
@@ -266,7 +268,7 @@ func (r *run) finishIfComplete(context.Context, status.Step) error {
 		parts = append(parts, part)
 	}
 	if len(parts) > 0 {
-		r.Reporter.Note("nothing to resume: all specs of the run in %s have finished", r.opt.Dir)
+		r.runner.Reporter.Note("nothing to resume: all specs of the run in %s have finished", r.opt.Dir)
 		r.report, r.ended = runner.Merge(parts), true
 	}
 	return nil
@@ -277,38 +279,38 @@ func (r *run) finishIfComplete(context.Context, status.Step) error {
 func (r *run) assignSpecs(context.Context, status.Step) error {
 	r.opt.Seed = cmp.Or(r.opt.Seed, time.Now().Unix())
 	if err := r.findTimings(); err != nil {
-		r.Reporter.Note("cannot read spec timings from earlier runs: %v", err)
+		r.runner.Reporter.Note("cannot read spec timings from earlier runs: %v", err)
 	}
-	x, err := r.recorded()
+	x, err := recordOf(r.opt, r.version, r.configurations, r.components)
 	if err != nil {
 		return err
 	}
 	for i, t := range r.clusters {
-		x.Clusters[i].CA = r.identity(t)
+		x.Clusters[i].CA = identityOf(r.opt, t)
 	}
 	if r.record != nil {
 		x.Begun, x.Flags, x.Parts, x.LeftOut = r.record.Begun, r.record.Flags, r.record.Parts, r.record.LeftOut
 	} else {
-		x.Parts, x.LeftOut = r.shards(), r.leftOut
+		x.Parts, x.LeftOut = shardsOf(r.opt, r.suite, r.binaries, r.timings, r.clusters), r.leftOut
 	}
 	r.record, r.recordSaved = x, true
 	return x.write(r.opt.Dir)
 }
 
-// shards splits each test binary's specs across the clusters.
-func (r *run) shards() []recordedPart {
+// shardsOf splits each test binary's specs across the clusters.
+func shardsOf(opt Options, suite plan.Suite, binaries []binary, timings map[string]float64, clusters []*target) []recordedPart {
 	var parts []recordedPart
-	for _, p := range r.binaries {
-		if len(r.clusters) < 2 {
+	for _, p := range binaries {
+		if len(clusters) < 2 {
 			part := recordedPart{Program: p.name, Dir: p.name, Plan: p.plan}
-			for _, t := range r.clusters {
+			for _, t := range clusters {
 				part.Cluster = t.name
 			}
 			parts = append(parts, part)
 			continue
 		}
-		shards := p.plan.Shards(slices.Repeat([]int{r.procs()}, len(r.clusters)), r.timings)
-		for i, t := range r.clusters {
+		shards := p.plan.Shards(slices.Repeat([]int{procsOf(opt, suite, clusters)}, len(clusters)), timings)
+		for i, t := range clusters {
 			parts = append(parts, recordedPart{Program: p.name, Cluster: t.name, Dir: filepath.Join(p.name, t.name), Plan: shards[i], Exact: true})
 		}
 	}
@@ -316,13 +318,13 @@ func (r *run) shards() []recordedPart {
 }
 
 // resumable wraps err with a hint on how to resume the run, unless the run has finished.
-func (r *run) resumable(err error) error {
+func resumable(opt Options, recordSaved bool, result *report.Report, err error) error {
 	var incomplete *runner.IncompleteError
 	switch {
-	case err == nil, r.report != nil && !errors.As(err, &incomplete):
+	case err == nil, result != nil && !errors.As(err, &incomplete):
 		return err // the run finished
-	case !r.recordSaved, r.opt.Certification != nil, len(r.opt.Resumed) == 0, failure.Code(err) == failure.CodeUsage:
+	case !recordSaved, opt.Certification != nil, len(opt.Resumed) == 0, failure.Code(err) == failure.CodeUsage:
 		return err
 	}
-	return failure.With(err, failure.Hint("resume the run: %s", shellquote.Join(r.opt.Resumed)))
+	return failure.With(err, failure.Hint("resume the run: %s", shellquote.Join(opt.Resumed)))
 }

@@ -51,7 +51,7 @@ func TestResumeIgnoresChosenImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	x.opt.Create[0].Image = "chosen"
-	was, err := x.recorded()
+	was, err := recordOf(x.opt, x.version, x.configurations, x.components)
 	if err != nil {
 		t.Fatal(err)
 	}

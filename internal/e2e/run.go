@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/plan"
@@ -24,8 +21,8 @@ import (
 )
 
 type run struct {
-	*Runner
-	opt Options
+	runner *Runner
+	opt    Options
 
 	suite       plan.Suite
 	filter      report.Filter
@@ -51,13 +48,8 @@ type run struct {
 	starts         bool         // false for a dry run
 	earlyCreate    *earlyCreate // nil unless createEarly started creating clusters
 
-	// State for Options.KeepFailed.
-	failedOnce atomic.Bool
-	hooks      []net.Listener
-	listening  sync.WaitGroup
-
-	mu      sync.Mutex
-	cleanup []func()
+	keeper   *keeper // set when the specs start
+	cleanups *cleanups
 }
 
 type step struct {
@@ -95,17 +87,17 @@ var (
 )
 
 func (r *Runner) newRun(opt Options) *run {
-	return &run{Runner: r, opt: opt, configurations: map[*clusterconfig.Cluster]string{}}
+	return &run{runner: r, opt: opt, cleanups: &cleanups{}, configurations: map[*clusterconfig.Cluster]string{}}
 }
 
 // Plan returns the specs that a run would execute, without starting anything on a cluster.
 func (r *Runner) Plan(ctx context.Context, opt Options) (Planned, error) {
 	x := r.newRun(opt)
-	defer x.clean()
+	defer clean(x.earlyCreate, x.cleanups)
 	if err := x.do(ctx, slices.Concat(finding, planning)); err != nil {
 		return Planned{}, err
 	}
-	return Planned{Suite: x.suite, Specs: x.specs(), All: x.allNames(), LeftOut: x.leftOut, Estimate: x.estimate()}, nil
+	return Planned{Suite: x.suite, Specs: plannedSpecs(x.binaries), All: allNames(x.binaries), LeftOut: x.leftOut, Estimate: x.estimate()}, nil
 }
 
 // Run runs a suite and writes the reports to Options.Dir. Once specs have started, it returns a
@@ -113,9 +105,9 @@ func (r *Runner) Plan(ctx context.Context, opt Options) (Planned, error) {
 func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 	x := r.newRun(opt)
 	x.starts = true
-	defer x.clean()
+	defer clean(x.earlyCreate, x.cleanups)
 	err := x.do(ctx, slices.Concat([]step{{"", (*run).openReportDir}}, finding, checking, planning, running))
-	err = x.resumable(err)
+	err = resumable(x.opt, x.recordSaved, x.report, err)
 	if x.report == nil {
 		return nil, err
 	}
@@ -130,7 +122,7 @@ func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 	if err = errors.Join(err, writeReports(x.opt.Dir, x.report)); err != nil || opt.Certification == nil {
 		return x.report, err
 	}
-	submission, err := x.certify()
+	submission, err := writeCertification(x.opt, x.version, x.parts, x.list, x.report)
 	if err == nil {
 		r.Reporter.Note("wrote certification bundle to %s; submit it as %q in cncf/k8s-conformance after checking that: %s",
 			opt.Certification.Dir, submission.Folder, strings.Join(submission.Unchecked(), "; "))
@@ -148,7 +140,7 @@ func (r *run) do(ctx context.Context, steps []step) error {
 		}
 		display := status.Discard
 		if s.name != "" {
-			display = r.Reporter.Step(s.name, 0)
+			display = r.runner.Reporter.Step(s.name, 0)
 		}
 		err := s.run(r, ctx, display)
 		display.End(err)
@@ -159,21 +151,12 @@ func (r *run) do(ctx context.Context, steps []step) error {
 	return nil
 }
 
-// deferCleanup schedules f to run when the run ends. Like defer, functions run in reverse order.
-func (r *run) deferCleanup(f func()) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.cleanup = append(r.cleanup, f)
-}
-
-func (r *run) clean() {
-	if r.earlyCreate != nil {
-		r.earlyCreate.cancel()
-		_ = r.earlyCreate.Wait() // ensureClusters reports the error if the clusters were needed
+func clean(earlyCreate *earlyCreate, cleanups *cleanups) {
+	if earlyCreate != nil {
+		earlyCreate.cancel()
+		_ = earlyCreate.Wait() // ensureClusters reports the error if the clusters were needed
 	}
-	for _, f := range slices.Backward(r.cleanup) {
-		f()
-	}
+	cleanups.run()
 }
 
 func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
@@ -186,7 +169,7 @@ func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
 	if r.opt.Expectations, err = listsFor(r.suite, r.opt.Expectations); err != nil {
 		return err
 	}
-	if err := r.checkCertification(); err != nil {
+	if err := checkCertification(r.opt, r.suite); err != nil {
 		return err
 	}
 	if err := r.findDrivers(); err != nil {
@@ -216,12 +199,12 @@ func (r *run) listSpecs(ctx context.Context, _ status.Step) error {
 	if r.record != nil {
 		return nil // resumed run: the plan was already checked
 	}
-	return r.suite.Check(asked, runner.Plan{Specs: r.specs()}.Names(), r.list)
+	return r.suite.Check(asked, runner.Plan{Specs: plannedSpecs(r.binaries)}.Names(), r.list)
 }
 
-// specs returns the planned specs of all test binaries.
-func (r *run) specs() []runner.Spec {
-	return xslices.FlatMap(r.binaries, func(p binary) []runner.Spec { return p.plan.Specs })
+// plannedSpecs returns the planned specs of all test binaries.
+func plannedSpecs(binaries []binary) []runner.Spec {
+	return xslices.FlatMap(binaries, func(p binary) []runner.Spec { return p.plan.Specs })
 }
 
 // openReportDir creates and locks the report directory. It checks that the directory is writable so
@@ -238,7 +221,7 @@ func (r *run) openReportDir(_ context.Context, _ status.Step) error {
 		return usageError(fmt.Errorf("report directory: %w", err), hint)
 	}
 	// Remove the directory if it is still empty when the run ends.
-	r.deferCleanup(func() { os.Remove(r.opt.Dir) })
+	r.cleanups.add(func() { os.Remove(r.opt.Dir) })
 	probe, err := os.CreateTemp(r.opt.Dir, ".writable-*")
 	if err == nil {
 		defer os.Remove(probe.Name())
@@ -248,7 +231,7 @@ func (r *run) openReportDir(_ context.Context, _ status.Step) error {
 	if err != nil {
 		return usageError(fmt.Errorf("report directory: %w", err), hint)
 	}
-	if err := r.lockDir(); err != nil {
+	if r.lock, err = lockDir(r.opt, r.cleanups); err != nil {
 		return err
 	}
 	for _, name := range []string{report.FileName, RecordFile} {
@@ -261,20 +244,19 @@ func (r *run) openReportDir(_ context.Context, _ status.Step) error {
 
 // lockDir locks the report directory. The lock is held until both kluster and the suite's processes
 // have exited.
-func (r *run) lockDir() error {
-	dir, err := host.OpenDir(r.opt.Dir)
+func lockDir(opt Options, cleanups *cleanups) (*os.File, error) {
+	dir, err := host.OpenDir(opt.Dir)
 	if err != nil {
-		return fmt.Errorf("report directory: %w", err)
+		return nil, fmt.Errorf("report directory: %w", err)
 	}
-	r.deferCleanup(func() { dir.Close() })
-	r.lock = dir
+	cleanups.add(func() { dir.Close() })
 	err = host.Lock{}.Take(dir)
 	if errors.Is(err, host.ErrLocked) {
-		return usageError(fmt.Errorf("the run in %s is still in progress", r.opt.Dir),
+		return nil, usageError(fmt.Errorf("the run in %s is still in progress", opt.Dir),
 			"wait for the run to finish or interrupt it; if kluster was killed, its specs may take up to three minutes to clean up")
 	}
 	if err != nil {
-		return fmt.Errorf("locking report directory: %w", err)
+		return nil, fmt.Errorf("locking report directory: %w", err)
 	}
-	return nil
+	return dir, nil
 }

@@ -23,24 +23,24 @@ import (
 // two CPUs, 8 processes took half as long as 4, and 12 were no faster than 8.
 const procsPerCPU = 4
 
-// procs returns the number of test processes per cluster. All clusters share the host's CPUs.
-func (r *run) procs() int {
+// procsOf returns the number of test processes per cluster. All clusters share the host's CPUs.
+func procsOf(opt Options, suite plan.Suite, clusters []*target) int {
 	switch {
-	case r.suite.Program == plan.CRI: // container and image specs interfere with each other
+	case suite.Program == plan.CRI: // container and image specs interfere with each other
 		return 1
-	case r.opt.Procs > 0:
-		return r.opt.Procs
-	case r.suite.Program == plan.Package: // a package's specs may share state
+	case opt.Procs > 0:
+		return opt.Procs
+	case suite.Program == plan.Package: // a package's specs may share state
 		return 1
 	}
-	return max(2, procsPerCPU*runtime.NumCPU()/max(1, len(r.clusters)))
+	return max(2, procsPerCPU*runtime.NumCPU()/max(1, len(clusters)))
 }
 
 // timingsDir returns the directory that stores the spec durations measured on this host.
-func (r *run) timingsDir() string { return filepath.Join(r.CacheDir, "timings") }
+func timingsDir(runs *Runner) string { return filepath.Join(runs.CacheDir, "timings") }
 
 func (r *run) findTimings() error {
-	table, err := timings.For(r.timingsDir(), r.version)
+	table, err := timings.For(timingsDir(r.runner), r.version)
 	r.timings = table.Seconds()
 	return err
 }
@@ -50,8 +50,8 @@ func (r *run) estimate() time.Duration {
 	if err := r.findTimings(); err != nil || len(r.timings) == 0 {
 		return r.suite.Estimate
 	}
-	work := timings.Work{Procs: r.procs()}
-	for _, s := range r.specs() {
+	work := timings.Work{Procs: procsOf(r.opt, r.suite, r.clusters)}
+	for _, s := range plannedSpecs(r.binaries) {
 		seconds, known := r.timings[s.Name]
 		switch {
 		case !known:
@@ -74,13 +74,14 @@ func (r *run) runSpecs(ctx context.Context, _ status.Step) error {
 	if r.opt.Timeout > 0 {
 		r.deadline = time.Now().Add(r.opt.Timeout)
 	}
+	r.keeper = &keeper{runner: r.runner, opt: r.opt, targets: r.clusters, isPackage: r.suite.Program == plan.Package, cleanups: r.cleanups}
 	err := r.runBinaries(ctx)
-	r.stopHooks(ctx)
+	r.keeper.stopHooks(ctx, r.report)
 	if r.report == nil || r.suite.Program == plan.Package || r.suite.Program == plan.CRI {
 		return err
 	}
-	if err := timings.Update(r.timingsDir(), r.version, r.report); err != nil {
-		r.Reporter.Note("cannot save spec timings: %v", err)
+	if err := timings.Update(timingsDir(r.runner), r.version, r.report); err != nil {
+		r.runner.Reporter.Note("cannot save spec timings: %v", err)
 	}
 	return err
 }
@@ -115,7 +116,7 @@ func (r *run) runBinaries(ctx context.Context) error {
 func (r *run) optionsOf(p binary) runner.Options {
 	o := runner.Options{
 		Program: p.Program, Suite: r.suite.Name, Dir: filepath.Join(r.opt.Dir, p.name), Resume: r.opt.Resume,
-		Filter: r.filter, Plan: p.plan, Procs: r.procs(), Seed: r.opt.Seed, Deadline: r.deadline,
+		Filter: r.filter, Plan: p.plan, Procs: procsOf(r.opt, r.suite, r.clusters), Seed: r.opt.Seed, Deadline: r.deadline,
 		RerunFailed: r.opt.RerunFailed, Parts: r.parts, Lock: r.lock, Kill: r.opt.Kill,
 	}
 	if r.opt.Certification != nil {
@@ -135,7 +136,7 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 		o := whole
 		o.Dir, o.Plan, o.Exact = filepath.Join(r.opt.Dir, part.Dir), part.Plan, part.Exact
 		if i := slices.IndexFunc(r.clusters, func(t *target) bool { return t.name == part.Cluster }); i >= 0 {
-			if err := r.attach(ctx, &o, r.clusters[i]); err != nil {
+			if err := attach(ctx, r.runner, r.opt, r.suite, r.display, r.keeper, &o, r.clusters[i]); err != nil {
 				return nil, err
 			}
 		}
@@ -146,35 +147,35 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 
 // attach configures a shard to use its cluster, and sets up monitoring and the collection of
 // diagnostics.
-func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error {
+func attach(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, display Shown, keeper *keeper, part *runner.Options, t *target) error {
 	part.Cluster, part.Clusters = t.name, []report.Cluster{t.facts}
-	if r.suite.Program == plan.CRI {
+	if suite.Program == plan.CRI {
 		return nil // the API server is not running
 	}
-	r.watch(part, t)
-	part.Env = append(slices.Clone(part.Env), r.suite.Handover(t.kubeconfig, t.facts)...)
-	if r.suite.Program != plan.Package {
+	watchShard(runs, suite, display, part, t)
+	part.Env = append(slices.Clone(part.Env), suite.Handover(t.kubeconfig, t.facts)...)
+	if suite.Program != plan.Package {
 		part.Args = append(slices.Clone(part.Args), "--kubeconfig="+t.kubeconfig)
 	}
-	if r.suite.Program != plan.Package && !r.opt.KeepNamespaces {
+	if suite.Program != plan.Package && !opt.KeepNamespaces {
 		part.CleanUp = func(ctx context.Context, e event.Event) error {
 			return deleteSpecNamespaces(ctx, t.client.CoreV1().Namespaces(), e.Namespaces)
 		}
 	}
 	collector, err := evidence.New(evidence.Options{
 		Config: t.config, Dir: part.Dir, Nodes: t.facts.Nodes, Units: logUnits(t.facts),
-		Exec: t.exec, Again: r.rerunCommand,
+		Exec: t.exec, Again: func(spec string) []string { return rerunCommand(opt, spec) },
 	})
 	if err != nil {
 		return err
 	}
 	part.Evidence = collector.Collect
-	return r.keepOnFailure(ctx, part)
+	return keeper.keepOnFailure(ctx, part)
 }
 
 // rerunCommand returns the command line that reruns a single spec.
-func (r *run) rerunCommand(spec string) []string {
-	return append(slices.Clone(r.opt.Command), "--focus", regexp.QuoteMeta(spec)+"$")
+func rerunCommand(opt Options, spec string) []string {
+	return append(slices.Clone(opt.Command), "--focus", regexp.QuoteMeta(spec)+"$")
 }
 
 // logUnits returns the systemd units whose logs are collected from a cluster's nodes.

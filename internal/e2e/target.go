@@ -50,14 +50,14 @@ func (r *run) findVersion(ctx context.Context, _ status.Step) error {
 		r.version = r.opt.Create[0].KubernetesVersion
 		return nil
 	}
-	t, err := r.existing(ctx)
+	t, err := existingTarget(ctx, r.runner, r.opt, r.cleanups)
 	if err != nil {
 		return err
 	}
 	r.clusters = []*target{t}
 	server, err := serverVersion(ctx, t)
 	if err == nil {
-		r.version, err = r.suiteVersion(t, server)
+		r.version, err = suiteVersion(r.suite, t, server)
 	}
 	return err
 }
@@ -66,8 +66,8 @@ func (r *run) findVersion(ctx context.Context, _ status.Step) error {
 var releaseOf = regexp.MustCompile(`^v\d+\.\d+\.\d+(-(alpha|beta|rc)\.\d+(\.\d+\+[0-9a-f]+)?)?`)
 
 // suiteVersion returns the e2e suite version to use for an API server version.
-func (r *run) suiteVersion(t *target, server string) (string, error) {
-	if r.suite.Program == plan.Package {
+func suiteVersion(suite plan.Suite, t *target, server string) (string, error) {
+	if suite.Program == plan.Package {
 		return server, nil
 	}
 	catalog, err := nodeimage.LoadCatalog()
@@ -96,14 +96,14 @@ func serverVersion(ctx context.Context, t *target) (string, error) {
 	return nodespec.Release(version), nil
 }
 
-// existing returns the existing cluster that Options.Cluster or Options.Kubeconfig selects.
-func (r *run) existing(ctx context.Context) (*target, error) {
-	if r.opt.Kubeconfig == "" {
-		return r.klusterTarget(ctx, r.opt.Cluster)
+// existingTarget returns the existing cluster that Options.Cluster or Options.Kubeconfig selects.
+func existingTarget(ctx context.Context, runs *Runner, opt Options, cleanups *cleanups) (*target, error) {
+	if opt.Kubeconfig == "" {
+		return klusterTarget(ctx, runs, cleanups, opt.Cluster)
 	}
-	path, err := filepath.Abs(r.opt.Kubeconfig)
+	path, err := filepath.Abs(opt.Kubeconfig)
 	if err != nil {
-		return nil, fmt.Errorf("resolving path %s: %w", r.opt.Kubeconfig, err)
+		return nil, fmt.Errorf("resolving path %s: %w", opt.Kubeconfig, err)
 	}
 	if _, err := os.Stat(path); err != nil {
 		return nil, usageError(fmt.Errorf("--kubeconfig: %w", err), "specify the kubeconfig of a running cluster, or remove --kubeconfig to use a kluster cluster")
@@ -112,12 +112,12 @@ func (r *run) existing(ctx context.Context) (*target, error) {
 }
 
 // klusterTarget returns the target for a kluster cluster, using a temporary kubeconfig.
-func (r *run) klusterTarget(ctx context.Context, name string) (*target, error) {
-	text, err := r.Clusters.Kubeconfig(ctx, name, false)
+func klusterTarget(ctx context.Context, runs *Runner, cleanups *cleanups, name string) (*target, error) {
+	text, err := runs.Clusters.Kubeconfig(ctx, name, false)
 	if err != nil {
 		return nil, err
 	}
-	dir, err := r.tempDir()
+	dir, err := cleanups.tempDir()
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +126,7 @@ func (r *run) klusterTarget(ctx context.Context, name string) (*target, error) {
 		return nil, fmt.Errorf("writing kubeconfig: %w", err)
 	}
 	exec := func(ctx context.Context, node string, argv []string, stdout io.Writer) error {
-		return r.Clusters.Exec(ctx, name, node, provider.Command{Args: argv, Stdout: stdout})
+		return runs.Clusters.Exec(ctx, name, node, provider.Command{Args: argv, Stdout: stdout})
 	}
 	return load(&target{name: name, kubeconfig: path, exec: exec})
 }
@@ -134,7 +134,8 @@ func (r *run) klusterTarget(ctx context.Context, name string) (*target, error) {
 // load reads the kubeconfig of t and creates its client.
 func load(t *target) (*target, error) {
 	var err error
-	if t.config, err = clientcmd.BuildConfigFromFlags("", t.kubeconfig); err == nil {
+	t.config, err = clientcmd.BuildConfigFromFlags("", t.kubeconfig)
+	if err == nil {
 		t.client, err = kubernetes.NewForConfig(t.config)
 	}
 	if err != nil {
@@ -148,7 +149,7 @@ func (r *run) createClusters(ctx context.Context) error {
 	if len(r.opt.Create) == 0 {
 		return nil
 	}
-	dir, err := r.tempDir()
+	dir, err := r.cleanups.tempDir()
 	if err != nil {
 		return err
 	}
@@ -156,25 +157,25 @@ func (r *run) createClusters(ctx context.Context) error {
 	kubeconfig := filepath.Join(dir, "config")
 	// Create the clusters one at a time, because each creation uses every CPU.
 	for i, cfg := range r.opt.Create {
-		if err := r.removeLeftover(ctx, i, kubeconfig); err != nil {
+		if err := removeLeftover(ctx, r.runner, r.opt, r.record, r.cleanups, i, kubeconfig); err != nil {
 			return err
 		}
-		if cfg.Image, err = r.imageOf(ctx, cfg); err != nil {
+		if cfg.Image, err = imageOf(ctx, r.runner, r.opt, r.suite, r.version, cfg); err != nil {
 			return err
 		}
-		r.deferCleanup(r.warnIfKilled(cfg.Name))
+		r.cleanups.add(warnIfKilled(r.runner, r.opt, cfg.Name))
 		// If Create fails, do not delete the cluster. Create cleans up after itself, and the name
 		// may belong to someone else's cluster.
-		if _, err := r.Clusters.Create(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From}); err != nil {
+		if _, err := r.runner.Clusters.Create(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From}); err != nil {
 			return err
 		}
-		r.deferCleanup(func() { r.remove(context.WithoutCancel(ctx), cfg.Name, kubeconfig) })
+		r.cleanups.add(func() { deleteCluster(context.WithoutCancel(ctx), r.runner, cfg.Name, kubeconfig) })
 		if len(r.components) > 0 {
-			if err := r.Clusters.SetComponents(ctx, cfg.Name, r.components); err != nil {
+			if err := r.runner.Clusters.SetComponents(ctx, cfg.Name, r.components); err != nil {
 				return err
 			}
 		}
-		t, err := r.klusterTarget(ctx, cfg.Name)
+		t, err := klusterTarget(ctx, r.runner, r.cleanups, cfg.Name)
 		if err != nil {
 			return err
 		}
@@ -188,26 +189,26 @@ func (r *run) createClusters(ctx context.Context) error {
 
 // removeLeftover deletes the cluster that a killed run left behind. It checks the cluster's
 // identity first, because the name may have been reused.
-func (r *run) removeLeftover(ctx context.Context, i int, kubeconfig string) error {
-	if r.record == nil || r.record.Clusters[i].CA == "" {
+func removeLeftover(ctx context.Context, runs *Runner, opt Options, record *Record, cleanups *cleanups, i int, kubeconfig string) error {
+	if record == nil || record.Clusters[i].CA == "" {
 		return nil
 	}
-	name := r.record.Clusters[i].Name
-	t, err := r.klusterTarget(ctx, name)
-	if err != nil || r.identity(t) != r.record.Clusters[i].CA {
+	name := record.Clusters[i].Name
+	t, err := klusterTarget(ctx, runs, cleanups, name)
+	if err != nil || identityOf(opt, t) != record.Clusters[i].CA {
 		return nil //nolint:nilerr // no leftover cluster, or Create reports the conflict
 	}
-	step := r.Reporter.Step("Deleting leftover cluster "+name, 0)
-	_, err = r.Clusters.Delete(ctx, name, kubeconfig)
+	step := runs.Reporter.Step("Deleting leftover cluster "+name, 0)
+	_, err = runs.Clusters.Delete(ctx, name, kubeconfig)
 	step.End(err)
 	return err
 }
 
-// identity returns a digest that distinguishes clusters with the same name. It normally hashes the
+// identityOf returns a digest that distinguishes clusters with the same name. It normally hashes the
 // CA certificate. Clusters restored from one snapshot share a CA, so for those it hashes the client
 // certificate.
-func (r *run) identity(t *target) string {
-	if r.opt.From != nil {
+func identityOf(opt Options, t *target) string {
+	if opt.From != nil {
 		return digest(t.config.CertData)
 	}
 	return digest(t.config.CAData)
@@ -215,43 +216,33 @@ func (r *run) identity(t *target) string {
 
 // imageOf returns the node image for a cluster. For Kubernetes suites, the image includes the test
 // images in layers that all nodes share.
-func (r *run) imageOf(ctx context.Context, cfg *clusterconfig.Cluster) (string, error) {
-	if r.suite.Program == plan.Package || cfg.Image != "" {
+func imageOf(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, kubernetes string, cfg *clusterconfig.Cluster) (string, error) {
+	if suite.Program == plan.Package || cfg.Image != "" {
 		return cfg.Image, nil
 	}
-	conformance := r.suite.Program != plan.CRI && r.knowsImages() // critest pulls its own images, so none are preloaded
-	spec := nodeimage.Spec{Kubernetes: r.version, Source: r.opt.Source, Conformance: conformance}
-	for _, c := range append([]*clusterconfig.Cluster{cfg}, r.opt.ImageFor...) {
+	conformance := suite.Program != plan.CRI && knowsImages(kubernetes) // critest pulls its own images, so none are preloaded
+	spec := nodeimage.Spec{Kubernetes: kubernetes, Source: opt.Source, Conformance: conformance}
+	for _, c := range append([]*clusterconfig.Cluster{cfg}, opt.ImageFor...) {
 		spec.Runtimes = append(spec.Runtimes, c.Runtimes()...)
 		spec.Extra = append(append(spec.Extra, c.OCIRuntimes()...), c.Networking.APIBalancer)
 	}
-	step := r.Reporter.Step("Preparing the suite's node image", 0)
-	ref, err := r.Clusters.FindImage(ctx, spec, cfg.ImageFrom, step)
+	step := runs.Reporter.Step("Preparing the suite's node image", 0)
+	ref, err := runs.Clusters.FindImage(ctx, spec, cfg.ImageFrom, step)
 	step.End(err)
 	return ref, err
-}
-
-// tempDir creates a directory that is removed when the run ends.
-func (r *run) tempDir() (string, error) {
-	dir, err := os.MkdirTemp("", "kluster-e2e-")
-	if err != nil {
-		return "", fmt.Errorf("creating temporary directory: %w", err)
-	}
-	r.deferCleanup(func() { os.RemoveAll(dir) })
-	return dir, nil
 }
 
 // removeTimeout is the timeout for deleting a cluster after the run.
 const removeTimeout = time.Minute
 
-func (r *run) remove(ctx context.Context, name, kubeconfig string) {
+func deleteCluster(ctx context.Context, runs *Runner, name, kubeconfig string) {
 	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
 	defer cancel()
-	step := r.Reporter.Step("Deleting cluster "+name, 0)
-	_, err := r.Clusters.Delete(ctx, name, kubeconfig)
+	step := runs.Reporter.Step("Deleting cluster "+name, 0)
+	_, err := runs.Clusters.Delete(ctx, name, kubeconfig)
 	step.End(err)
 	if err != nil {
-		r.Reporter.Note("failed to delete temporary cluster %q (%v); to retry, run: kluster delete %s", name, err, name)
+		runs.Reporter.Note("failed to delete temporary cluster %q (%v); to retry, run: kluster delete %s", name, err, name)
 	}
 }
 

@@ -29,7 +29,7 @@ func TestNodeImageSupportsAllClusters(t *testing.T) {
 	other := &clusterconfig.Cluster{Runtime: "cri-o", Networking: clusterconfig.Networking{APIBalancer: "nginx"}}
 	r := (&Runner{Clusters: clusters, Reporter: status.Discard}).newRun(Options{ImageFor: []*clusterconfig.Cluster{other}})
 	r.suite.Program = plan.Stock
-	if _, err := r.imageOf(t.Context(), &clusterconfig.Cluster{Runtime: "containerd", OCIRuntime: "runsc"}); err != nil {
+	if _, err := imageOf(t.Context(), r.runner, r.opt, r.suite, r.version, &clusterconfig.Cluster{Runtime: "containerd", OCIRuntime: "runsc"}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"runsc", "nginx"} {
@@ -49,7 +49,7 @@ func TestSuiteVersion(t *testing.T) {
 		"v1.36.3+k3s1": "v1.36.3", "v1.36.1-gke.100": "v1.36.1", "v1.38.0-rc.1": "v1.38.0-rc.1", "v1.38.0-alpha.0.7+0123abcd": "v1.38.0-alpha.0.7+0123abcd",
 		"v1.20.0": "", "odd": "",
 	} {
-		if got, err := r.suiteVersion(&target{}, server); got != want || (err == nil) != (want != "") {
+		if got, err := suiteVersion(r.suite, &target{}, server); got != want || (err == nil) != (want != "") {
 			t.Errorf("%s: got %s, %v", server, got, err)
 		}
 	}

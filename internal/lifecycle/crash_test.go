@@ -57,7 +57,7 @@ func TestCrashesOfSwap(t *testing.T) {
 			}
 		}
 		return clustertest.World{
-			Engine: l.Provider, Env: l.Env, Run: to("cri-o"), Done: func() {}, Delete: deletion(t, l.Env),
+			Engine: l.Fake, Env: l.Env, Run: to("cri-o"), Done: func() {}, Delete: deletion(t, l.Env),
 			Others: map[string]clustertest.Command{"swap back": to("containerd"), "start": life(l.Env, Start)},
 		}
 	})
@@ -65,11 +65,11 @@ func TestCrashesOfSwap(t *testing.T) {
 
 func TestNodeThatTheUserRepairedAfterAKilledSwapKeepsItsPods(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
-	if err := l.WriteFile("c-2", clusterlock.ChangingFile, []byte("swap")); err != nil {
+	if err := l.Fake.WriteFile("c-2", clusterlock.ChangingFile, []byte("swap")); err != nil {
 		t.Fatal(err)
 	}
 	err := life(l.Env, Start)(t.Context())
-	mark, _ := l.ReadFile("c-2", clusterlock.ChangingFile)
+	mark, _ := l.Fake.ReadFile("c-2", clusterlock.ChangingFile)
 	if err != nil || len(mark) > 0 || slices.Contains(l.Seen(), "c-2: kluster-node runtime restore") {
 		t.Errorf("mark %q, commands %q: %v", mark, l.Seen(), err)
 	}
@@ -105,7 +105,7 @@ func TestCrashesOfStopAndStart(t *testing.T) {
 					t.Fatal(err)
 				}
 				return clustertest.World{
-					Engine: l.Provider, Env: l.Env, Run: life(l.Env, verb, tt.nodes...), Delete: deletion(t, l.Env),
+					Engine: l.Fake, Env: l.Env, Run: life(l.Env, verb, tt.nodes...), Delete: deletion(t, l.Env),
 					Others: map[string]clustertest.Command{"stop": life(l.Env, Stop), "start": life(l.Env, Start)},
 					Done: func() {
 						if info, err := clusterstate.Inspect(t.Context(), l.Env.Provider, "c"); err != nil || info.Status != tt.want {
@@ -124,8 +124,8 @@ func TestStartOfANodeThatIsShuttingDown(t *testing.T) {
 	clustertest.InBubble(t, "start", func(t *testing.T) {
 		t.Helper()
 		l := newLiving(t, clustertest.ThreeControlPlanes)
-		inner := l.Handle
-		l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+		inner := l.Fake.Handle
+		l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 			if n.Name == "c-2" && slices.Contains(cmd.Args, "is-system-running") {
 				fmt.Fprintln(cmd.Stdout, "stopping")
 				return 1
@@ -143,10 +143,10 @@ func TestStartOfANodeThatFinishesStoppingLater(t *testing.T) {
 	clustertest.InBubble(t, "start", func(t *testing.T) {
 		t.Helper()
 		l := newLiving(t, clustertest.ThreeControlPlanes)
-		inner := l.Handle
-		l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+		inner := l.Fake.Handle
+		l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 			if n.Name == "c-1" && l.boots[n.Name] == 0 && slices.Contains(cmd.Args, "/readyz") {
-				_ = l.StopNode(ctx, n.ID, 0) // the final assertion catches a failure
+				_ = l.Fake.StopNode(ctx, n.ID, 0) // the final assertion catches a failure
 				return 1
 			}
 			return inner(ctx, n, cmd)
@@ -174,10 +174,10 @@ func TestStartOfANodeThatExits(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.mute["c-2"] = true
-		boot := l.Boot
-		l.Boot = func(n provider.Node) string { return boot(n) + "cannot mount cgroups\n" }
+		boot := l.Fake.Boot
+		l.Fake.Boot = func(n provider.Node) string { return boot(n) + "cannot mount cgroups\n" }
 		err := life(l.Env, Start)(steps.OnStep(t.Context(), func(ctx context.Context, step string) {
-			if step == "readiness" && l.KillNode(ctx, "c-2", "KILL") != nil {
+			if step == "readiness" && l.Fake.KillNode(ctx, "c-2", "KILL") != nil {
 				t.Error("c-2 was not running")
 			}
 		}))

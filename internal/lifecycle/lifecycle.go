@@ -144,7 +144,8 @@ func newOperation(ctx context.Context, env *cluster.Env, opt Options) (*operatio
 			Node: n.Name, Role: n.Labels[nodespec.LabelRole], Before: string(n.State),
 		}})
 	}
-	if l.chosen, err = l.choose(); err != nil || len(opt.Nodes) > 0 {
+	l.chosen, err = l.choose()
+	if err != nil || len(opt.Nodes) > 0 {
 		return l, err
 	}
 	ports, err := cluster.PortMachines(ctx, env.Provider, opt.Cluster)

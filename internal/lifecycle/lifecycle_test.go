@@ -43,7 +43,7 @@ type living struct {
 func newLiving(t *testing.T, nodes map[string]nodespec.Role) *living {
 	t.Helper()
 	l := &living{Cluster: clustertest.NewCluster(t, nodes), boots: map[string]int{}, mute: map[string]bool{}}
-	if err := l.WriteFile("c-1", nodespec.ReadyFile, nil); err != nil {
+	if err := l.Fake.WriteFile("c-1", nodespec.ReadyFile, nil); err != nil {
 		t.Fatal(err)
 	}
 	for name := range nodes {
@@ -51,15 +51,15 @@ func newLiving(t *testing.T, nodes map[string]nodespec.Role) *living {
 			t.Fatal(err)
 		}
 	}
-	l.Boot = func(n provider.Node) string { l.boot(n.Name); return "" }
-	l.Fail = func(op, name string) error {
+	l.Fake.Boot = func(n provider.Node) string { l.boot(n.Name); return "" }
+	l.Fake.Fail = func(op, name string) error {
 		if op == "UnpauseNode" {
 			return l.renew(name)
 		}
 		return nil
 	}
-	inner := l.Handle
-	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	inner := l.Fake.Handle
+	l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		switch cmd.Args[0] {
 		case "cat":
 			l.mu.Lock()
@@ -183,7 +183,7 @@ func TestClusterLifecycle(t *testing.T) {
 			t.Errorf("after %s: %s", step.verb, now)
 		}
 	}
-	if got := indexes(l.Calls(), "UnpauseNode c-1", "StopNode c-1"); got[0] > got[1] {
+	if got := indexes(l.Fake.Calls(), "UnpauseNode c-1", "StopNode c-1"); got[0] > got[1] {
 		t.Errorf("a paused node was stopped before it was resumed: %v", got)
 	}
 }
@@ -194,7 +194,7 @@ func TestStopSurvivesEngineRestart(t *testing.T) {
 	l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane, "c-2": nodespec.RoleWorker, "c-3": nodespec.RoleWorker})
 	restart := func() string {
 		t.Helper()
-		if err := l.RestartEngine(); err != nil {
+		if err := l.Fake.RestartEngine(); err != nil {
 			t.Fatal(err)
 		}
 		return l.states(t)
@@ -213,7 +213,7 @@ func TestStopSurvivesEngineRestart(t *testing.T) {
 		{Start, nil, "", "c-1 running, c-2 running, c-3 running, c-lb running"},
 	} {
 		if step.kill != "" {
-			if err := l.KillNode(t.Context(), step.kill, "KILL"); err != nil {
+			if err := l.Fake.KillNode(t.Context(), step.kill, "KILL"); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -263,7 +263,7 @@ func TestNodeLifecycle(t *testing.T) {
 		}
 	}
 	// The nodes must be restarted one at a time.
-	calls := l.Calls()
+	calls := l.Fake.Calls()
 	first, second := indexes(calls, "StartNode c-1")[0], indexes(calls, "StopNode c-2")[0]
 	if first > second {
 		t.Errorf("c-2 is stopped (call %d) before c-1 is back (call %d)", second, first)
@@ -299,7 +299,7 @@ func TestLifecycleKeepsTheQuorum(t *testing.T) {
 			l := newLiving(t, test.nodes)
 			l.breakAPI(test.broken)
 			if test.down != "" {
-				if err := l.StopNode(t.Context(), test.down, 0); err != nil {
+				if err := l.Fake.StopNode(t.Context(), test.down, 0); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -323,9 +323,9 @@ func TestLifecycleKeepsTheQuorum(t *testing.T) {
 
 // breakAPI makes a node's API server fail until the node is started again.
 func (l *living) breakAPI(node string) {
-	inner, since := l.Handle, len(l.Calls())
-	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
-		if n.Name == node && cmd.Args[0] == "kubectl" && !slices.Contains(l.Calls()[since:], "StartNode "+node) {
+	inner, since := l.Fake.Handle, len(l.Fake.Calls())
+	l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+		if n.Name == node && cmd.Args[0] == "kubectl" && !slices.Contains(l.Fake.Calls()[since:], "StartNode "+node) {
 			return 1
 		}
 		return inner(ctx, n, cmd)
@@ -348,7 +348,7 @@ func TestLifecycleRefusals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newLiving(t, clustertest.ThreeControlPlanes)
 			for _, n := range []string{"c-3", "c-lb"} {
-				if err := l.StopNode(t.Context(), n, 0); err != nil {
+				if err := l.Fake.StopNode(t.Context(), n, 0); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -393,7 +393,7 @@ func TestLifecycleFailures(t *testing.T) {
 	})
 	t.Run("a port that is taken", func(t *testing.T) {
 		l := newLiving(t, clustertest.ThreeControlPlanes)
-		l.Fail = func(op, name string) error {
+		l.Fake.Fail = func(op, name string) error {
 			if op == "StartNode" && name == "c-lb" {
 				return provider.ErrPortTaken
 			}
@@ -448,7 +448,7 @@ func TestLifecycleWithoutPodNetwork(t *testing.T) {
 		if _, err := l.Client.CoreV1().Nodes().Update(t.Context(), n, metav1.UpdateOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.WriteFile(name, nodespec.NodeFile, fmt.Appendf(nil, `{"cni": %q}`, cni)); err != nil {
+		if err := l.Fake.WriteFile(name, nodespec.NodeFile, fmt.Appendf(nil, `{"cni": %q}`, cni)); err != nil {
 			t.Fatal(err)
 		}
 		_, err = l.do(t, Options{Verb: Restart, Nodes: []string{name}, Timeout: time.Second})
@@ -470,7 +470,7 @@ func TestStartBringsRegistriesBack(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := l.WriteFile(n.ID, "/etc/registry/x", nil); err != nil {
+		if err := l.Fake.WriteFile(n.ID, "/etc/registry/x", nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -505,7 +505,7 @@ func TestLifecycleUndoesFaults(t *testing.T) {
 	if err := faultrecord.Save(t.Context(), l.Env.Provider, g); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.KillNode(t.Context(), n.ID, "KILL"); err != nil {
+	if err := l.Fake.KillNode(t.Context(), n.ID, "KILL"); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := l.do(t, Options{Verb: Stop, Nodes: []string{"c-1"}, Force: true}); err != nil || got[0] != "c-1 stopped!" {
@@ -554,7 +554,7 @@ func TestHostPortsLiveWithTheirCluster(t *testing.T) {
 			if step.verb == Pause {
 				break // an engine's restart ends it
 			}
-			if err := l.RestartEngine(); err != nil {
+			if err := l.Fake.RestartEngine(); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -42,12 +42,12 @@ func TestLifecycleLeavesNoLock(t *testing.T) {
 		}, Options{Verb: Stop}, 0},
 		"an image that has gone": {func(t *testing.T, l *living) {
 			t.Helper()
-			if err := l.RemoveImage(t.Context(), clustertest.Image); err != nil {
+			if err := l.Fake.RemoveImage(t.Context(), clustertest.Image); err != nil {
 				t.Fatal(err)
 			}
 		}, Options{Verb: Stop}, 0},
 		"a disk that is full": {func(_ *testing.T, l *living) {
-			l.Fail = func(op, name string) error {
+			l.Fake.Fail = func(op, name string) error {
 				if op == "CreateNode" {
 					return fmt.Errorf("creating node %q: %w", name, provider.ErrNoSpace)
 				}

@@ -59,7 +59,8 @@ func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.No
 func (l *operation) findUnfinished(ctx context.Context) error {
 	_ = l.each(isNode, func(n *machine) error {
 		work, _ := clusterlock.Unfinished(ctx, l.env.Provider, n.Node) // on error, wait for the node as usual
-		if n.leaving = work == clusterlock.AddWork.Name || work == clusterlock.RemoveWork.Name; n.leaving {
+		n.leaving = work == clusterlock.AddWork.Name || work == clusterlock.RemoveWork.Name
+		if n.leaving {
 			l.env.Reporter.Note("not waiting for %s because an earlier %q did not finish; remove the node with: kluster node remove %[1]s", n.Name, "node "+work)
 		}
 		return nil
@@ -116,7 +117,8 @@ func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) e
 		n.since, n.result.Changed, n.result.Ready = time.Now(), true, false
 		return l.env.Provider.StartNode(ctx, n.ID)
 	}
-	if n.downs++; n.downs < downPolls {
+	n.downs++
+	if n.downs < downPolls {
 		return nil
 	}
 	return innode.ExitedError(ctx, l.env.Provider, now)

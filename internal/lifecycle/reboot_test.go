@@ -18,14 +18,14 @@ func TestRebootOfABootingNode(t *testing.T) {
 		clustertest.InBubble(t, name, func(t *testing.T) {
 			t.Helper()
 			l, began := newLiving(t, clustertest.ThreeControlPlanes), time.Now()
-			l.Fail = func(op, node string) error {
+			l.Fake.Fail = func(op, node string) error {
 				if op == "CopyFrom" && node == "c-2" && time.Since(began) < after.booted {
 					return provider.ErrNotFound // the boot marker does not exist yet
 				}
 				return nil
 			}
-			inner := l.Handle
-			l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			inner := l.Fake.Handle
+			l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 				if n.Name == "c-2" && cmd.Args[0] == "systemctl" && time.Since(began) < after.systemd {
 					return 1
 				}

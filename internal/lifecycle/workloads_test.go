@@ -54,8 +54,8 @@ func TestStartWaitsForPods(t *testing.T) {
 		clustertest.InBubble(t, name, func(t *testing.T) {
 			t.Helper()
 			l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane})
-			handle := l.Handle
-			l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			handle := l.Fake.Handle
+			l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 				if cmd.Args[0] == "bash" { // the script that waits for kube-proxy
 					return 0
 				}

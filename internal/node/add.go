@@ -45,7 +45,7 @@ type Added struct {
 
 // addition is the state of one Add call. It provisions nodes the same way as "kluster create".
 type addition struct {
-	*provision.Batch
+	batch    *provision.Batch
 	add      AddOptions
 	change   string // unique ID of this Add call
 	machines []provider.Node
@@ -107,16 +107,16 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	if _, err := clearAdded(ctx, env, opt.Cluster); err != nil {
 		return nil, err
 	}
-	a := &addition{Batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, change: rand.Text()}
+	a := &addition{batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, change: rand.Text()}
 	whole := env.Reporter.Step(opt.title(), 0)
 	err = steps.Run(ctx, a, whole, rollback, a.plan())
 	whole.End(err)
 	if err != nil {
 		return nil, err
 	}
-	added := &Added{Cluster: opt.Cluster, Nodes: []cluster.NodeInfo{}, Notes: a.Notes}
-	for _, n := range a.Cfg.Nodes {
-		info := cluster.Describe(a.Nodes[n.Name])
+	added := &Added{Cluster: opt.Cluster, Nodes: []cluster.NodeInfo{}, Notes: a.batch.Notes}
+	for _, n := range a.batch.Cfg.Nodes {
+		info := cluster.Describe(a.batch.Nodes[n.Name])
 		info.State, info.Runtime = string(provider.StateRunning), n.Runtime
 		added.Nodes = append(added.Nodes, info)
 	}
@@ -159,9 +159,9 @@ func (a *addition) controlPlanesAdded() bool { return a.add.Role == nodespec.Rol
 
 // removeNodes removes the nodes that this Add call created.
 func (a *addition) removeNodes(ctx context.Context) error {
-	nodes, err := a.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: a.Cfg.Name, clusterlock.AddedLabel: a.change})
+	nodes, err := a.batch.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: a.batch.Cfg.Name, clusterlock.AddedLabel: a.change})
 	if err != nil {
 		return err
 	}
-	return removeAdded(ctx, a.Env, a.Cfg.Name, nodes)
+	return removeAdded(ctx, a.batch.Env, a.batch.Cfg.Name, nodes)
 }

@@ -15,7 +15,7 @@ func TestVirtualAddressIsSharedByControlPlanesThatAreAdded(t *testing.T) {
 	g := growBehind(t, "keepalived", 1)
 	before := g.file("c-lb", nodespec.LoadBalancerConfig)
 	const bare = "bare:1"
-	clustertest.Hold(t, g.Provider, bare, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}})
+	clustertest.Hold(t, g.Fake, bare, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}})
 	_, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Image: bare})
 	if failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "--api-balancer keepalived") {
 		t.Errorf("of an image without keepalived: %v", err)

@@ -45,42 +45,42 @@ func (a *addition) check(ctx context.Context) error {
 
 // inspectMachines finds a running control plane to use as the template for the new nodes.
 func (a *addition) inspectMachines(ctx context.Context) (err error) {
-	if a.machines, err = cluster.Existing(ctx, a.Provider, a.Cfg.Name); err != nil {
+	if a.machines, err = cluster.Existing(ctx, a.batch.Provider, a.batch.Cfg.Name); err != nil {
 		return err
 	}
-	made, err := clusterstate.IsMade(ctx, a.Provider, a.machines)
+	made, err := clusterstate.IsMade(ctx, a.batch.Provider, a.machines)
 	if err != nil {
 		return err
 	}
 	if !made {
-		return cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", a.Cfg.Name), "wait for kluster create to finish, or delete the cluster")
+		return cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", a.batch.Cfg.Name), "wait for kluster create to finish, or delete the cluster")
 	}
 	if a.controlPlanesAdded() {
-		if err := apiservers.Unpaused(a.Cfg.Name, a.machines); err != nil {
+		if err := apiservers.Unpaused(a.batch.Cfg.Name, a.machines); err != nil {
 			return err
 		}
 	}
-	if a.existing, err = apiservers.Members(ctx, a.Provider, a.machines); err != nil {
+	if a.existing, err = apiservers.Members(ctx, a.batch.Provider, a.machines); err != nil {
 		return err
 	}
 	i := slices.IndexFunc(a.existing, func(n apiservers.Member) bool {
 		return cluster.IsControlPlane(n.Node) && n.State == provider.StateRunning
 	})
 	if i < 0 {
-		return cluster.PreconditionError(apiservers.ErrNoAPI, "start the cluster first: kluster start %s", a.Cfg.Name)
+		return cluster.PreconditionError(apiservers.ErrNoAPI, "start the cluster first: kluster start %s", a.batch.Cfg.Name)
 	}
 	a.source = a.existing[i]
-	if a.Facts, err = cluster.FactsOf([]provider.Node{a.source.Node}); err != nil {
+	if a.batch.Facts, err = cluster.FactsOf([]provider.Node{a.source.Node}); err != nil {
 		return err
 	}
-	a.Cfg.Naming, a.Cfg.SharedNetwork = a.Facts.Naming, a.Facts.Network
-	a.ID = a.source.Labels[nodespec.LabelCreation]
-	a.Labels = cluster.LabelsOfCreate(a.source.Node)
-	a.Labels[clusterlock.AddedLabel] = a.change
+	a.batch.Cfg.Naming, a.batch.Cfg.SharedNetwork = a.batch.Facts.Naming, a.batch.Facts.Network
+	a.batch.ID = a.source.Labels[nodespec.LabelCreation]
+	a.batch.Labels = cluster.LabelsOfCreate(a.source.Node)
+	a.batch.Labels[clusterlock.AddedLabel] = a.change
 	nodeConf := a.source.NodeConf
-	a.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
-	a.Cfg.Networking = clusterconfig.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
-	a.Client, a.Dynamic, err = apiaccess.Clients(ctx, a.Env, a.Cfg.Name)
+	a.batch.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
+	a.batch.Cfg.Networking = clusterconfig.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
+	a.batch.Client, a.batch.Dynamic, err = apiaccess.Clients(ctx, a.batch.Env, a.batch.Cfg.Name)
 	return err
 }
 
@@ -88,17 +88,17 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 func (a *addition) inspectCluster(ctx context.Context) (err error) {
 	ctx, cancel := a.bounded(ctx)
 	defer cancel()
-	if a.cluster.config, err = configOf(ctx, a.Client, "kubeadm-config", "ClusterConfiguration"); err != nil {
+	if a.cluster.config, err = configOf(ctx, a.batch.Client, "kubeadm-config", "ClusterConfiguration"); err != nil {
 		return err
 	}
-	if a.cluster.kubelet, err = configOf(ctx, a.Client, "kubelet-config", "kubelet"); err != nil {
+	if a.cluster.kubelet, err = configOf(ctx, a.batch.Client, "kubelet-config", "kubelet"); err != nil {
 		return err
 	}
 	if a.cluster.facts, err = kubeadm.ReadCluster(a.cluster.config); err != nil {
 		return err
 	}
 	return apicall.Persist(ctx, "listing nodes", func(ctx context.Context) error {
-		list, err := a.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+		list, err := a.batch.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 		if err != nil {
 			return err
 		}
@@ -128,10 +128,10 @@ func (a *addition) chooseImage(ctx context.Context) error {
 	a.add.Runtime = cmp.Or(a.add.Runtime, a.source.NodeConf.Runtime)
 	want := clusterconfig.Node{Runtime: a.add.Runtime, OCIRuntime: a.add.OCIRuntime}
 	ref := cmp.Or(a.add.Image, a.imageWith(want))
-	if err := nodeimages.Offer(ctx, a.Env, ref, a.Reporter); err != nil {
+	if err := nodeimages.Offer(ctx, a.batch.Env, ref, a.batch.Reporter); err != nil {
 		return err
 	}
-	m, err := a.ReadImage(ctx, ref)
+	m, err := a.batch.ReadImage(ctx, ref)
 	if err != nil {
 		return fmt.Errorf("image %q: %w", ref, err)
 	}
@@ -143,12 +143,12 @@ func (a *addition) chooseImage(ctx context.Context) error {
 		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
 	}
 	if a.controlPlanesAdded() {
-		if err := nodeimages.CheckControlPlane(a.Facts.APIBalancer, m); err != nil {
+		if err := nodeimages.CheckControlPlane(a.batch.Facts.APIBalancer, m); err != nil {
 			return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
 		}
 	}
-	a.add.Image, a.Runs[""] = ref, held
-	a.Cfg.KubernetesVersion = m.Kubernetes
+	a.add.Image, a.batch.Runs[""] = ref, held
+	a.batch.Cfg.KubernetesVersion = m.Kubernetes
 	return nil
 }
 
@@ -181,11 +181,11 @@ func (a *addition) chooseNodes(context.Context) error {
 	if err := a.checkPodCIDRs(); err != nil {
 		return err
 	}
-	a.Addrs = map[string][]netip.Addr{}
+	a.batch.Addrs = map[string][]netip.Addr{}
 	names, addrs := a.freeNames(), a.freeAddrs()
 	if len(addrs) < a.add.Count {
 		return cluster.PreconditionError(
-			fmt.Errorf("not enough static addresses in the cluster's network %s: %d free, %d needed", addrplan.Joined(a.Facts.Subnets), len(addrs), a.add.Count),
+			fmt.Errorf("not enough static addresses in the cluster's network %s: %d free, %d needed", addrplan.Joined(a.batch.Facts.Subnets), len(addrs), a.add.Count),
 			"create the cluster with a larger networking.nodeSubnet; the remaining addresses are reserved for LoadBalancer Services")
 	}
 	for i := range a.add.Count {
@@ -193,11 +193,11 @@ func (a *addition) chooseNodes(context.Context) error {
 		if a.controlPlanesAdded() {
 			n.Taints, n.KeepExcludeLB = a.controlPlaneTaints()
 		}
-		a.Addrs[n.Name], a.Image[n.Name], a.Runs[n.Name] = addrs[i], a.add.Image, a.Runs[""]
-		a.Cfg.Nodes = append(a.Cfg.Nodes, n)
+		a.batch.Addrs[n.Name], a.batch.Image[n.Name], a.batch.Runs[n.Name] = addrs[i], a.add.Image, a.batch.Runs[""]
+		a.batch.Cfg.Nodes = append(a.batch.Cfg.Nodes, n)
 	}
-	if note := evenNote(a.Cfg.Name, len(apiservers.APIServersOf(a.existing))+a.add.Count); a.controlPlanesAdded() && note != "" {
-		a.Note(note)
+	if note := evenNote(a.batch.Cfg.Name, len(apiservers.APIServersOf(a.existing))+a.add.Count); a.controlPlanesAdded() && note != "" {
+		a.batch.Note(note)
 	}
 	return nil
 }
@@ -205,7 +205,7 @@ func (a *addition) chooseNodes(context.Context) error {
 // checkPodCIDRs checks that the pod subnets have room for one more pod CIDR per new node. The new
 // CIDRs have the same size as the existing ones.
 func (a *addition) checkPodCIDRs() error {
-	for _, subnet := range a.Cfg.Networking.PodSubnets {
+	for _, subnet := range a.batch.Cfg.Networking.PodSubnets {
 		for _, n := range a.cluster.nodes {
 			for _, text := range n.Spec.PodCIDRs {
 				own, err := netip.ParsePrefix(text)
@@ -247,7 +247,7 @@ func (a *addition) freeNames() []string {
 	taken := sets.New(cluster.NodeNames(apiservers.MachinesIn(a.existing))...).Insert(xslices.Map(a.cluster.nodes, func(n corev1.Node) string { return n.Name })...)
 	var names []string
 	for i := 1; len(names) < a.add.Count; i++ {
-		if name := a.Facts.Naming.Node(a.Cfg.Name, a.add.Role, i); !taken.Has(name) {
+		if name := a.batch.Facts.Naming.Node(a.batch.Cfg.Name, a.add.Role, i); !taken.Has(name) {
 			names = append(names, name)
 		}
 	}
@@ -264,12 +264,12 @@ func (a *addition) freeAddrs() [][]netip.Addr {
 	var free [][]netip.Addr
 	for i := range clusterconfig.MaxNodes + len(a.existing) {
 		var addrs []netip.Addr
-		for _, p := range a.Facts.Subnets {
+		for _, p := range a.batch.Facts.Subnets {
 			if addr := addrplan.NodeAddr(p, i); !taken.Has(addr) && addr.Less(a.endOfNodes(p)) {
 				addrs = append(addrs, addr)
 			}
 		}
-		if len(addrs) == len(a.Facts.Subnets) {
+		if len(addrs) == len(a.batch.Facts.Subnets) {
 			free = append(free, addrs)
 		}
 	}
@@ -296,7 +296,7 @@ func (a *addition) checkEtcd(ctx context.Context) error {
 		return nil
 	}
 	machines := apiservers.MachinesIn(a.existing)
-	e, err := findEtcd(ctx, a.Env, machines)
+	e, err := findEtcd(ctx, a.batch.Env, machines)
 	if err != nil {
 		return cluster.PreconditionError(err, "run kluster get nodes to see which nodes are running")
 	}

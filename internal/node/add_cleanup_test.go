@@ -31,7 +31,7 @@ func (g *growing) killAdd(t *testing.T) {
 		err = g.StartNode(t.Context(), n.ID)
 	}
 	if err == nil {
-		err = g.WriteFile(n.ID, nodespec.NodeFile, []byte(`{"name": "`+halfAdded+`"}`))
+		err = g.Fake.WriteFile(n.ID, nodespec.NodeFile, []byte(`{"name": "`+halfAdded+`"}`))
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -24,28 +24,28 @@ import (
 // collect reads the CAs and other cluster-wide files from an existing control plane, and renders
 // each new node's kubeadm configuration.
 func (a *addition) collect(ctx context.Context) (err error) {
-	if a.shared, err = provision.ReadShared(ctx, a.Provider, a.source.Node, a.cluster.facts.Mounted); err != nil {
+	if a.shared, err = provision.ReadShared(ctx, a.batch.Provider, a.source.Node, a.cluster.facts.Mounted); err != nil {
 		return err
 	}
-	host, err := a.Provider.Host(ctx)
+	host, err := a.batch.Provider.Host(ctx)
 	if err != nil {
 		return err
 	}
-	a.CA, a.Kubeadm, a.joins = a.shared.CA, map[string]kubeadm.Node{}, map[string]nodespec.File{}
-	for _, n := range a.Cfg.Nodes {
-		runtime, err := a.KubeadmRuntime(n)
+	a.batch.CA, a.batch.Kubeadm, a.joins = a.shared.CA, map[string]kubeadm.Node{}, map[string]nodespec.File{}
+	for _, n := range a.batch.Cfg.Nodes {
+		runtime, err := a.batch.KubeadmRuntime(n)
 		if err != nil {
 			return err
 		}
 		part, err := kubeadm.RenderJoin(kubeadm.JoinInput{
-			Cluster: a.cluster.config, Kubelet: a.cluster.kubelet, Kubernetes: a.Cfg.KubernetesVersion,
-			Node: n, Addrs: a.Addrs[n.Name], DualStack: len(a.Cfg.Networking.PodSubnets) > 1, Runtime: runtime, CA: a.CA.CACertificate(),
-			KubeadmDefaults: a.Cfg.KubeadmDefaults, ProviderID: a.ProviderID(host, n.Name),
+			Cluster: a.cluster.config, Kubelet: a.cluster.kubelet, Kubernetes: a.batch.Cfg.KubernetesVersion,
+			Node: n, Addrs: a.batch.Addrs[n.Name], DualStack: len(a.batch.Cfg.Networking.PodSubnets) > 1, Runtime: runtime, CA: a.batch.CA.CACertificate(),
+			KubeadmDefaults: a.batch.Cfg.KubeadmDefaults, ProviderID: a.batch.ProviderID(host, n.Name),
 		})
 		if err != nil {
 			return fmt.Errorf("node %s: %w", n.Name, err)
 		}
-		a.Kubeadm[n.Name], a.joins[n.Name] = part.Node, part.Join
+		a.batch.Kubeadm[n.Name], a.joins[n.Name] = part.Node, part.Join
 	}
 	return nil
 }
@@ -56,20 +56,20 @@ func (a *addition) createNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.CreateNodes(ctx, func(ctx context.Context, n clusterconfig.Node) (provider.Node, error) {
+	return a.batch.CreateNodes(ctx, func(ctx context.Context, n clusterconfig.Node) (provider.Node, error) {
 		files, err := a.files(n)
 		if err != nil {
 			return provider.Node{}, err
 		}
-		spec, err := a.NodeSpec(ctx, n, env)
+		spec, err := a.batch.NodeSpec(ctx, n, env)
 		if err != nil {
 			return provider.Node{}, err
 		}
-		node, err := a.Provider.CreateNode(ctx, spec)
+		node, err := a.batch.Provider.CreateNode(ctx, spec)
 		if err != nil {
 			return provider.Node{}, err
 		}
-		return node, a.FillAndStart(ctx, node, files)
+		return node, a.batch.FillAndStart(ctx, node, files)
 	})
 }
 
@@ -77,7 +77,7 @@ var proxyNames = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "ALL_PROXY"}
 
 // proxies returns an existing node's proxy variables, with the new nodes added to NO_PROXY.
 func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
-	out, err := innode.Output(ctx, a.Provider, a.source.Node, "env", "--null")
+	out, err := innode.Output(ctx, a.batch.Provider, a.source.Node, "env", "--null")
 	if err != nil {
 		return nil, fmt.Errorf("reading the proxy settings of %s: %w", a.source.Name, err)
 	}
@@ -86,7 +86,7 @@ func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
 		name, value, _ := strings.Cut(pair, "=")
 		if upper := strings.ToUpper(name); slices.Contains(proxyNames, upper) {
 			if upper == "NO_PROXY" && value != "" {
-				for _, n := range a.Cfg.Nodes {
+				for _, n := range a.batch.Cfg.Nodes {
 					value += "," + n.Name
 				}
 			}
@@ -98,7 +98,7 @@ func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
 
 // files returns all files to copy into a new node before its first start.
 func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
-	own, err := a.OwnFiles(n, a.nodeConf(n))
+	own, err := a.batch.OwnFiles(n, a.nodeConf(n))
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +106,7 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 		own = provision.WithoutKubelet(own)
 	}
 	if n.Role != nodespec.RoleControlPlane {
-		return slices.Concat(own, a.shared.AllNodes, a.CA.WorkerFiles()), nil
+		return slices.Concat(own, a.shared.AllNodes, a.batch.CA.WorkerFiles()), nil
 	}
 	mark := func(f nodespec.File) bool { return f.Path == nodespec.ReadyFile } // written last, by record
 	others := slices.DeleteFunc(slices.Clone(a.shared.ControlPlanes), mark)
@@ -116,7 +116,7 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 // nodeConf returns a new node's configuration, based on that of an existing control plane.
 func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	conf := a.source.NodeConf
-	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.Addrs[n.Name]
+	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.batch.Addrs[n.Name]
 	conf.APIServers = apiservers.AddrsOf(apiservers.APIServersOf(a.existing))
 	if n.Role == nodespec.RoleControlPlane {
 		conf.APIServers = append(conf.APIServers, netip.AddrPortFrom(conf.Addrs[0], nodespec.APIServerPort).String())
@@ -147,18 +147,18 @@ func (a *addition) joinControlPlanes(ctx context.Context, step status.Step) erro
 	if !a.controlPlanesAdded() {
 		return status.Skip("not needed for workers")
 	}
-	for _, n := range a.Cfg.Nodes {
+	for _, n := range a.batch.Cfg.Nodes {
 		step.Detail(n.Name)
-		node := a.Nodes[n.Name]
-		if err := innode.WaitBooted(ctx, a.Provider, node); err != nil {
+		node := a.batch.Nodes[n.Name]
+		if err := innode.WaitBooted(ctx, a.batch.Provider, node); err != nil {
 			return err
 		}
-		err := innode.PutFiles(ctx, a.Provider, node,
+		err := innode.PutFiles(ctx, a.batch.Provider, node,
 			a.joins[n.Name], nodespec.File{Path: nodespec.JoinConf, Mode: 0o600, Data: a.shared.Admin}, nodespec.File{Path: nodespec.JoinTurn, Mode: 0o600})
 		if err != nil {
 			return err
 		}
-		if err := innode.Run(ctx, a.Provider, node, "kluster-node", "await", "bootstrap"); err != nil {
+		if err := innode.Run(ctx, a.batch.Provider, node, "kluster-node", "await", "bootstrap"); err != nil {
 			return fmt.Errorf("joining %s: %w", n.Name, err)
 		}
 	}
@@ -168,11 +168,11 @@ func (a *addition) joinControlPlanes(ctx context.Context, step status.Step) erro
 // waitReady waits until the new nodes are usable.
 func (a *addition) waitReady(ctx context.Context, step status.Step) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return a.WaitNodes(ctx, step, a.expectReady) })
-	for _, n := range a.Cfg.Nodes {
-		group.Go(func() error { return innode.WaitBooted(ctx, a.Provider, a.Nodes[n.Name]) })
+	group.Go(func() error { return a.batch.WaitNodes(ctx, step, a.expectReady) })
+	for _, n := range a.batch.Cfg.Nodes {
+		group.Go(func() error { return innode.WaitBooted(ctx, a.batch.Provider, a.batch.Nodes[n.Name]) })
 		if a.controlPlanesAdded() {
-			group.Go(func() error { return apiservers.WaitOwnAPI(ctx, a.Provider, a.Nodes[n.Name], nil) })
+			group.Go(func() error { return apiservers.WaitOwnAPI(ctx, a.batch.Provider, a.batch.Nodes[n.Name], nil) })
 		}
 	}
 	return group.Wait()
@@ -181,10 +181,10 @@ func (a *addition) waitReady(ctx context.Context, step status.Step) error {
 // labelNodes labels the new nodes and creates RuntimeClasses for any OCI runtimes that they
 // introduce.
 func (a *addition) labelNodes(ctx context.Context) error {
-	if err := a.LabelNodes(ctx); err != nil {
+	if err := a.batch.LabelNodes(ctx); err != nil {
 		return err
 	}
-	return addon.ApplyRuntimeClasses(ctx, a.Dynamic, a.Classes())
+	return addon.ApplyRuntimeClasses(ctx, a.batch.Dynamic, a.batch.Classes())
 }
 
 // announce adds the new API servers to every node's API proxy and to the load balancer.
@@ -193,20 +193,20 @@ func (a *addition) announce(ctx context.Context) error {
 		return status.Skip("unchanged")
 	}
 	servers := apiservers.APIServersOf(a.existing)
-	for _, n := range a.Cfg.Nodes {
-		node := a.Nodes[n.Name]
-		node.Addrs = a.Addrs[n.Name]
+	for _, n := range a.batch.Cfg.Nodes {
+		node := a.batch.Nodes[n.Name]
+		node.Addrs = a.batch.Addrs[n.Name]
 		servers = append(servers, apiservers.APIServersOf([]apiservers.Member{{Node: node}})...)
 	}
-	machines, err := cluster.Existing(ctx, a.Provider, a.Cfg.Name) // includes the new nodes
+	machines, err := cluster.Existing(ctx, a.batch.Provider, a.batch.Cfg.Name) // includes the new nodes
 	if err != nil {
 		return err
 	}
-	all, err := apiservers.Members(ctx, a.Provider, machines)
+	all, err := apiservers.Members(ctx, a.batch.Provider, machines)
 	if err != nil {
 		return err
 	}
-	return apiservers.Set(ctx, a.Provider, all, apiservers.Balancers(a.machines), servers)
+	return apiservers.Set(ctx, a.batch.Provider, all, apiservers.Balancers(a.machines), servers)
 }
 
 // restoreAPIServers removes the new API servers from the nodes' proxies and the load balancer.
@@ -214,17 +214,17 @@ func (a *addition) restoreAPIServers(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return nil
 	}
-	return syncAPIServers(ctx, a.Env, a.machines)
+	return syncAPIServers(ctx, a.batch.Env, a.machines)
 }
 
 // record writes the marker files that make the new nodes permanent members of the cluster.
 func (a *addition) record(ctx context.Context) error {
-	for _, n := range a.Cfg.Nodes {
+	for _, n := range a.batch.Cfg.Nodes {
 		marks := []nodespec.File{{Path: nodespec.JoinedFile, Mode: 0o644}}
 		if n.Role == nodespec.RoleControlPlane {
-			marks = append(marks, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(a.ID + "\n")})
+			marks = append(marks, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(a.batch.ID + "\n")})
 		}
-		if err := innode.PutFiles(ctx, a.Provider, a.Nodes[n.Name], marks...); err != nil {
+		if err := innode.PutFiles(ctx, a.batch.Provider, a.batch.Nodes[n.Name], marks...); err != nil {
 			return err
 		}
 	}

@@ -34,7 +34,7 @@ func TestWorkersAreAdded(t *testing.T) {
 		nodespec.MirrorsDir + "/20-user.json": "[]", nodespec.AuthoritiesDir + "/kluster-1.crt": "authority",
 		cluster.PullSecrets: `{"auths":{}}`, "/etc/systemd/system/sockets.target.wants/other.socket": "no",
 	} {
-		if err := g.WriteFile("c-control-plane-1", path, []byte(text)); err != nil {
+		if err := g.Fake.WriteFile("c-control-plane-1", path, []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -98,9 +98,9 @@ func TestWorkersAreAdded(t *testing.T) {
 // The container engine has an image with the requested runtime, but no node uses that image.
 func TestAWorkerOfAnotherRuntime(t *testing.T) {
 	g := grow(t, 1)
-	g.HostInfo.Arch = runtime.GOARCH
+	g.Fake.HostInfo.Arch = runtime.GOARCH
 	with := nodespec.ImageRepository + ":other"
-	clustertest.Hold(t, g.Provider, with, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH})
+	clustertest.Hold(t, g.Fake, with, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH})
 	added, err := g.add(t.Context(), AddOptions{Runtime: "cri-o"})
 	if err != nil {
 		t.Fatal(err)
@@ -113,9 +113,9 @@ func TestAWorkerOfAnotherRuntime(t *testing.T) {
 // After a swap, the control plane's image lacks its runtime, so the worker needs another image.
 func TestAWorkerLikeAControlPlaneThatWasSwapped(t *testing.T) {
 	g := grow(t, 1)
-	g.HostInfo.Arch = runtime.GOARCH
+	g.Fake.HostInfo.Arch = runtime.GOARCH
 	with := nodespec.ImageRepository + ":other"
-	clustertest.Hold(t, g.Provider, with, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH})
+	clustertest.Hold(t, g.Fake, with, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH})
 	const first = "c-control-plane-1"
 	nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, g.machineOf(t, first))
 	if err != nil {
@@ -126,7 +126,7 @@ func TestAWorkerLikeAControlPlaneThatWasSwapped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := g.WriteFile(first, nodespec.NodeFile, text); err != nil {
+	if err := g.Fake.WriteFile(first, nodespec.NodeFile, text); err != nil {
 		t.Fatal(err)
 	}
 	added, err := g.add(t.Context(), AddOptions{})
@@ -150,7 +150,7 @@ func (g *growing) machineOf(t *testing.T, name string) provider.Node {
 
 func TestControlPlanesAreAdded(t *testing.T) {
 	g := grow(t, 1)
-	if err := g.WriteFile("c-control-plane-1", nodespec.ReadyFile, []byte("id")); err != nil {
+	if err := g.Fake.WriteFile("c-control-plane-1", nodespec.ReadyFile, []byte("id")); err != nil {
 		t.Fatal(err)
 	}
 	key := g.file("c-control-plane-1", pki.Dir+"/ca.key")
@@ -283,9 +283,9 @@ func TestAddStepsTimeOut(t *testing.T) {
 		clustertest.InBubble(t, step, func(t *testing.T) {
 			t.Helper()
 			g := grow(t, 1)
-			before, handle := g.state(t), g.Handle
+			before, handle := g.state(t), g.Fake.Handle
 			var hung atomic.Bool // hang only once, since the rollback runs the same command
-			g.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			g.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 				if strings.Contains(strings.Join(cmd.Args, " "), hangs) && hung.CompareAndSwap(false, true) {
 					<-ctx.Done()
 					return 1
@@ -320,7 +320,7 @@ func TestAddThatWasKilled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := g.WriteFile(n.ID, nodespec.NodeFile, []byte(`{"name":"c-control-plane-2"}`)); err != nil {
+	if err := g.Fake.WriteFile(n.ID, nodespec.NodeFile, []byte(`{"name":"c-control-plane-2"}`)); err != nil {
 		t.Fatal(err)
 	}
 	// The node has been added to etcd as a learner, but its member has no name yet.
@@ -398,7 +398,7 @@ func TestAddressesAreBelowThoseOfServices(t *testing.T) {
 		{"10.0.0.0/28", 7, 0},  // the last nodes already use part of the Service range
 	} {
 		p := netip.MustParsePrefix(tt.subnet)
-		a := &addition{Batch: &provision.Batch{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
+		a := &addition{batch: &provision.Batch{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
 		for i := range tt.nodes {
 			n := provider.Node{Name: fmt.Sprint(i), Addrs: []netip.Addr{addrplan.NodeAddr(p, i)}}
 			a.machines, a.existing = append(a.machines, n), append(a.existing, apiservers.Member{Node: n})

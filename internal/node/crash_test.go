@@ -29,8 +29,8 @@ func deletion(t *testing.T, env *cluster.Env) clustertest.Command {
 // given number of machines, and every control plane must be an etcd member.
 func (g *growing) world(t *testing.T, run clustertest.Command, machines int) clustertest.World {
 	t.Helper()
-	inner := g.Handle
-	g.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	inner := g.Fake.Handle
+	g.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		g.mu.Lock()
 		joined := slices.ContainsFunc(g.members, func(m etcdMember) bool { return m.Name == n.Name })
 		g.mu.Unlock()
@@ -40,7 +40,7 @@ func (g *growing) world(t *testing.T, run clustertest.Command, machines int) clu
 		return inner(ctx, n, cmd)
 	}
 	return clustertest.World{
-		Engine: g.Provider, Env: g.env, Run: run, Delete: deletion(t, g.env),
+		Engine: g.Fake, Env: g.env, Run: run, Delete: deletion(t, g.env),
 		Others: map[string]clustertest.Command{"start": g.start, "add": g.addition(nodespec.RoleWorker)},
 		Done: func() {
 			if len(g.machinesNow(t)) != machines || len(g.members) != len(g.controlPlanes(t)) || strings.Contains(g.state(t), "without kubelet: true") {

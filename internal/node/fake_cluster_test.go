@@ -85,7 +85,7 @@ func growBehind(t *testing.T, balancer string, nodes int, objects ...runtime.Obj
 	for _, n := range g.controlPlanes(t) {
 		g.join(n)
 	}
-	l.Handle = g.handle
+	l.Fake.Handle = g.handle
 	g.env = l.Env(t, l)
 	dynamicAPI := clustertest.Applying(t, "")
 	g.env.Clients = func([]byte) (kubernetes.Interface, dynamic.Interface, error) { return g.client, dynamicAPI, nil }
@@ -96,7 +96,7 @@ func growBehind(t *testing.T, balancer string, nodes int, objects ...runtime.Obj
 // In a real cluster, kubeadm uploads them to ConfigMaps.
 func (g *growing) documents(t *testing.T) (cluster, kubelet string) {
 	t.Helper()
-	text, err := g.ReadFile("c-control-plane-1", "/etc/kluster/kubeadm.yaml")
+	text, err := g.Fake.ReadFile("c-control-plane-1", "/etc/kluster/kubeadm.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,7 +203,7 @@ func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 		}
 		nodeConf.APIServers = cmd.Args[2:]
 		text, err := json.Marshal(nodeConf)
-		if err != nil || g.WriteFile(n.ID, nodespec.NodeFile, text) != nil {
+		if err != nil || g.Fake.WriteFile(n.ID, nodespec.NodeFile, text) != nil {
 			return 1
 		}
 	case strings.Contains(line, "ps --quiet"):
@@ -219,7 +219,7 @@ func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 // bootstrap simulates a control plane's join. It fails unless it is the node's turn to join.
 func (g *growing) bootstrap(n provider.Node) int {
 	for _, file := range []string{nodespec.JoinFile, nodespec.JoinConf, nodespec.JoinTurn} {
-		if _, err := g.ReadFile(n.Name, file); err != nil {
+		if _, err := g.Fake.ReadFile(n.Name, file); err != nil {
 			return 1
 		}
 	}
@@ -227,7 +227,7 @@ func (g *growing) bootstrap(n provider.Node) int {
 	defer g.mu.Unlock()
 	g.join(n)
 	conf, err := kubeconfig.Render(kubeconfig.Entry{Name: "admin", Server: "https://" + n.Name})
-	if err != nil || g.WriteFile(n.ID, cluster.AdminConf, conf) != nil {
+	if err != nil || g.Fake.WriteFile(n.ID, cluster.AdminConf, conf) != nil {
 		return 1
 	}
 	return 0
@@ -302,7 +302,7 @@ func (g *growing) state(t *testing.T) string {
 	for _, n := range g.machinesNow(t) {
 		line := fmt.Sprint(n.Name, " ", n.State, " ", n.Addrs, " without kubelet: ", g.stopped(n.Name), " ")
 		if cluster.IsLoadBalancer(n) {
-			config, err := g.ReadFile(n.Name, nodespec.LoadBalancerConfig)
+			config, err := g.Fake.ReadFile(n.Name, nodespec.LoadBalancerConfig)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -331,14 +331,14 @@ func (g *growing) stopped(name string) bool {
 
 func (g *growing) stop(t *testing.T, name string) {
 	t.Helper()
-	if err := g.StopNode(t.Context(), name, 0); err != nil {
+	if err := g.Fake.StopNode(t.Context(), name, 0); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func (g *growing) pause(t *testing.T, name string) {
 	t.Helper()
-	if err := g.PauseNode(t.Context(), name); err != nil {
+	if err := g.Fake.PauseNode(t.Context(), name); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -367,7 +367,7 @@ func (g *growing) remove(ctx context.Context, opt RemoveOptions) ([]Removed, err
 
 // file returns the content of a file on a node, or "" if the file does not exist.
 func (g *growing) file(name, path string) string {
-	text, err := g.ReadFile(name, path)
+	text, err := g.Fake.ReadFile(name, path)
 	if err != nil {
 		return ""
 	}

@@ -17,17 +17,17 @@ func (a *addition) mayNeedNetwork() bool { return addon.MayBeNetwork(a.source.No
 // loadNetwork loads the pod network's images into the new nodes and then starts their kubelets. The
 // images must come first, because the network's pods are the first to run on a new node.
 func (a *addition) loadNetwork(ctx context.Context, step status.Step) error {
-	for _, n := range a.Nodes {
-		if err := innode.WaitBooted(ctx, a.Provider, n); err != nil {
+	for _, n := range a.batch.Nodes {
+		if err := innode.WaitBooted(ctx, a.batch.Provider, n); err != nil {
 			return err
 		}
 	}
-	nodes := slices.Collect(maps.Values(a.Nodes))
-	if err := addon.LoadNetwork(ctx, a.Env, a.source.NodeConf.CNI, a.Dynamic, nodes, step); err != nil {
+	nodes := slices.Collect(maps.Values(a.batch.Nodes))
+	if err := addon.LoadNetwork(ctx, a.batch.Env, a.source.NodeConf.CNI, a.batch.Dynamic, nodes, step); err != nil {
 		return err
 	}
 	for _, n := range nodes {
-		if err := a.StartKubelet(ctx, n); err != nil {
+		if err := a.batch.StartKubelet(ctx, n); err != nil {
 			return err
 		}
 	}

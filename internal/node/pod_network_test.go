@@ -23,7 +23,7 @@ func (g *growing) madeFor(t *testing.T, cni string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := g.WriteFile(first.ID, nodespec.NodeFile, text); err != nil {
+	if err := g.Fake.WriteFile(first.ID, nodespec.NodeFile, text); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -68,7 +68,7 @@ func (r *run) kubectlApply(ctx context.Context, objects []object) (rejected []ob
 func (r *run) kubectlApplyWith(ctx context.Context, objects []object, flags ...string) (rejected []object, err error) {
 	var in, out, stderr bytes.Buffer
 	for _, o := range objects {
-		in.Write(encode.JSON(o.Object))
+		in.Write(encode.JSON(o.content.Object))
 	}
 	err = r.env.Provider.Exec(ctx, r.controlPlane().ID, provider.Command{
 		Args:  append([]string{"kubectl", "--kubeconfig", cluster.AdminConf, "apply", "-o", "name", "-f", "-"}, flags...),
@@ -97,7 +97,7 @@ func (r *run) kubectlApplyWith(ctx context.Context, objects []object, flags ...s
 // notListed returns the objects that are missing from the output of "kubectl apply -o name". That
 // output has no namespaces, so the result may include same-named objects from other namespaces.
 func notListed(objects []object, output string) []object {
-	name := func(o object) string { return strings.ToLower(o.groupKind()) + "/" + o.GetName() }
+	name := func(o object) string { return strings.ToLower(o.groupKind()) + "/" + o.content.GetName() }
 	missing := map[string]int{}
 	for _, o := range objects {
 		missing[name(o)]++

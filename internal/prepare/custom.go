@@ -35,7 +35,7 @@ type customKind struct {
 
 func (o object) isAwaitedCustomResource() bool {
 	_, builtIn := awaited[o.groupKind()]
-	return !builtIn && !scheme.Scheme.IsGroupRegistered(o.GroupVersionKind().Group) && o.GetAnnotations()[waitAnnotation] != "false"
+	return !builtIn && !scheme.Scheme.IsGroupRegistered(o.content.GroupVersionKind().Group) && o.content.GetAnnotations()[waitAnnotation] != "false"
 }
 
 // waitCustomResources waits until the installed custom resources are ready by kstatus's conventions.
@@ -46,14 +46,14 @@ func (r *run) waitCustomResources(ctx context.Context) error {
 	}
 	kinds := map[schema.GroupVersionKind]customKind{}
 	for _, o := range objects {
-		if _, known := kinds[o.GroupVersionKind()]; known {
+		if _, known := kinds[o.content.GroupVersionKind()]; known {
 			continue
 		}
-		kind, err := r.discover(o.GroupVersionKind())
+		kind, err := r.discover(o.content.GroupVersionKind())
 		if err != nil {
 			return fmt.Errorf("looking up the kind of %s: %w", o, err)
 		}
-		kinds[o.GroupVersionKind()] = kind
+		kinds[o.content.GroupVersionKind()] = kind
 	}
 	statusDue := time.Now()
 	mayRunOperators := slices.ContainsFunc(r.installed, func(o object) bool { return awaited[o.groupKind()].namespaced })
@@ -62,7 +62,7 @@ func (r *run) waitCustomResources(ctx context.Context) error {
 	}
 	return r.substep("Waiting for custom resources", func() error {
 		return r.waitReady(ctx, objects, func(ctx context.Context, o object) state {
-			return r.customState(ctx, o, kinds[o.GroupVersionKind()], statusDue)
+			return r.customState(ctx, o, kinds[o.content.GroupVersionKind()], statusDue)
 		})
 	})
 }
@@ -86,11 +86,11 @@ func (r *run) discover(gvk schema.GroupVersionKind) (customKind, error) {
 func (r *run) customState(ctx context.Context, o object, kind customKind, statusDue time.Time) state {
 	namespace := ""
 	if kind.namespaced {
-		namespace = cmp.Or(o.GetNamespace(), metav1.NamespaceDefault)
+		namespace = cmp.Or(o.content.GetNamespace(), metav1.NamespaceDefault)
 	}
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
-	live, err := r.Dynamic.Resource(kind.resource).Namespace(namespace).Get(ctx, o.GetName(), metav1.GetOptions{})
+	live, err := r.Dynamic.Resource(kind.resource).Namespace(namespace).Get(ctx, o.content.GetName(), metav1.GetOptions{})
 	if apierrors.IsNotFound(err) { // its operator has consumed it
 		return state{object: o}
 	}

@@ -53,7 +53,7 @@ func TestJobThatIsDeletedBetweenTwoPolls(t *testing.T) {
 			}
 			time.AfterFunc(45*time.Second+time.Millisecond, func() {
 				jobs := batchv1.SchemeGroupVersion.WithResource("jobs")
-				if err := c.api.Tracker().Update(jobs, last[0].Unstructured, "default"); err != nil {
+				if err := c.api.Tracker().Update(jobs, last[0].content, "default"); err != nil {
 					t.Error(err)
 				}
 				if err := c.api.Tracker().Delete(jobs, "default", "web"); err != nil {

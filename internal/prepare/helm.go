@@ -122,7 +122,7 @@ func (r *run) chartError(ctx context.Context, chart v1alpha1.Chart, waited bool,
 }
 
 func isPostInstallHook(o object) bool {
-	return strings.Contains(o.GetAnnotations()["helm.sh/hook"], "post-install")
+	return strings.Contains(o.content.GetAnnotations()["helm.sh/hook"], "post-install")
 }
 
 // releaseObjects returns the "manifest" or the "hooks" of a release. It ignores errors, because the
@@ -132,7 +132,7 @@ func (r *run) releaseObjects(ctx context.Context, chart v1alpha1.Chart, part str
 	objects, _ := parseObjects(text, "chart "+chart.Name)
 	for _, o := range objects {
 		if awaited[o.groupKind()].namespaced || o.isAwaitedCustomResource() {
-			o.SetNamespace(cmp.Or(o.GetNamespace(), chart.Namespace))
+			o.content.SetNamespace(cmp.Or(o.content.GetNamespace(), chart.Namespace))
 		}
 	}
 	return objects

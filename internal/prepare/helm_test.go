@@ -63,8 +63,8 @@ func TestFailedChartIsExplainedAndStopsTheManifests(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	objects[0].SetUID("web")
-	if err := c.api.Tracker().Add(objects[0].Unstructured); err != nil {
+	objects[0].content.SetUID("web")
+	if err := c.api.Tracker().Add(objects[0].content); err != nil {
 		t.Fatal("cannot add the Deployment: ", err)
 	}
 	err = c.prepare(t, doc("v1", "ConfigMap", "map", "")+doc("v1", "Namespace", "ns", ""), v1alpha1.Chart{Name: "shop", Chart: "/shop", Namespace: "default"})
@@ -110,7 +110,7 @@ func TestCustomResourcesOfAChartAreAwaited(t *testing.T) {
 	for waits, want := range map[bool]string{true: "Database default/db (from chart web) failed", false: "<nil>"} {
 		c := newCluster(t)
 		objects, err := parseObjects([]byte(database), "")
-		if err != nil || c.api.Tracker().Add(objects[0].Unstructured) != nil {
+		if err != nil || c.api.Tracker().Add(objects[0].content) != nil {
 			t.Fatal("cannot add the Database: ", err)
 		}
 		err = c.run(t, v1alpha1.Prepare{Charts: []v1alpha1.Chart{{Name: "web", Chart: "/web", Namespace: "default", Wait: &waits}}})

@@ -33,20 +33,20 @@ type manifest struct {
 
 // object is an API object and the file, kustomization or chart that it came from.
 type object struct {
-	*unstructured.Unstructured
-	source string
+	content *unstructured.Unstructured
+	source  string
 }
 
 func (o object) String() string {
-	name := o.GetName()
-	if o.GetNamespace() != "" {
-		name = o.GetNamespace() + "/" + name
+	name := o.content.GetName()
+	if o.content.GetNamespace() != "" {
+		name = o.content.GetNamespace() + "/" + name
 	}
-	return fmt.Sprintf("%s %s (from %s)", o.GetKind(), name, o.source)
+	return fmt.Sprintf("%s %s (from %s)", o.content.GetKind(), name, o.source)
 }
 
 // groupKind returns the kind with its API group, such as "Job.batch".
-func (o object) groupKind() string { return o.GroupVersionKind().GroupKind().String() }
+func (o object) groupKind() string { return o.content.GroupVersionKind().GroupKind().String() }
 
 // isDefinition reports whether other objects may need o before they can be created.
 func (o object) isDefinition() bool { return o.groupKind() == crdKind || o.groupKind() == "Namespace" }
@@ -122,17 +122,17 @@ func parseObjects(text []byte, source string) (objects []object, err error) {
 	add = func(item runtime.Object) error {
 		o := object{item.(*unstructured.Unstructured), source}
 		switch {
-		case o.IsList():
-			return o.EachListItem(add)
-		case o.Object == nil, strings.HasSuffix(o.GetKind(), "List") && o.GetName() == "": // an empty document or list
+		case o.content.IsList():
+			return o.content.EachListItem(add)
+		case o.content.Object == nil, strings.HasSuffix(o.content.GetKind(), "List") && o.content.GetName() == "": // an empty document or list
 			return nil
-		case o.GetAPIVersion() == "" || o.GetKind() == "" || o.GetName() == "":
+		case o.content.GetAPIVersion() == "" || o.content.GetKind() == "" || o.content.GetName() == "":
 			return errors.New("apiVersion, kind and metadata.name are required")
 		}
 		// The output of "kubectl get" has these fields, and server-side apply rejects them.
-		o.SetUID("")
-		o.SetResourceVersion("")
-		o.SetManagedFields(nil)
+		o.content.SetUID("")
+		o.content.SetResourceVersion("")
+		o.content.SetManagedFields(nil)
 		objects = append(objects, o)
 		return nil
 	}

@@ -86,20 +86,20 @@ func (c *fakeCluster) Exec(_ context.Context, _ string, cmd provider.Command) (f
 	}
 	var names []string
 	for _, o := range objects {
-		names = append(names, o.GetName())
-		if message := c.reject(o.GetName()); message != "" && mayReject {
+		names = append(names, o.content.GetName())
+		if message := c.reject(o.content.GetName()); message != "" && mayReject {
 			fmt.Fprintln(cmd.Stderr, message)
 			failed = &provider.ExecError{Code: 1}
 			continue
 		}
-		if awaited[o.groupKind()].namespaced || o.GetAPIVersion() == "a.example/v1" {
-			o.SetNamespace("default")
+		if awaited[o.groupKind()].namespaced || o.content.GetAPIVersion() == "a.example/v1" {
+			o.content.SetNamespace("default")
 		}
-		o.SetUID(types.UID(o.GetName()))
-		if err := c.api.Tracker().Add(o.Unstructured); err != nil {
+		o.content.SetUID(types.UID(o.content.GetName()))
+		if err := c.api.Tracker().Add(o.content); err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.Stdout, "%s/%s\n", strings.ToLower(o.groupKind()), o.GetName())
+		fmt.Fprintf(cmd.Stdout, "%s/%s\n", strings.ToLower(o.groupKind()), o.content.GetName())
 	}
 	c.applied = append(c.applied, strings.Join(names, " "))
 	return failed
@@ -177,7 +177,7 @@ func TestParseObjects(t *testing.T) {
 		if err != nil || len(objects) != 2 {
 			t.Fatalf("%s: got %v, %v", name, objects, err)
 		}
-		if got := strings.TrimSpace(string(encode.JSON(objects[1].Object))); got != strings.ReplaceAll(pod, " ", "") {
+		if got := strings.TrimSpace(string(encode.JSON(objects[1].content.Object))); got != strings.ReplaceAll(pod, " ", "") {
 			t.Errorf("%s: got %s", name, got)
 		}
 	}

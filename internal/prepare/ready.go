@@ -119,11 +119,11 @@ func (r *run) stateOf(ctx context.Context, o object) state {
 	}
 	namespace := ""
 	if kind.namespaced {
-		namespace = cmp.Or(o.GetNamespace(), metav1.NamespaceDefault)
+		namespace = cmp.Or(o.content.GetNamespace(), metav1.NamespaceDefault)
 	}
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
-	live, err := r.Dynamic.Resource(apicall.ResourceOf(o.GroupVersionKind())).Namespace(namespace).Get(ctx, o.GetName(), metav1.GetOptions{})
+	live, err := r.Dynamic.Resource(apicall.ResourceOf(o.content.GroupVersionKind())).Namespace(namespace).Get(ctx, o.content.GetName(), metav1.GetOptions{})
 	if o.groupKind() == jobKind && apierrors.IsNotFound(err) {
 		return r.stateOfDeletedJob(o, namespace)
 	}
@@ -135,7 +135,7 @@ func (r *run) stateOf(ctx context.Context, o object) state {
 }
 
 func (r *run) stateOfDeletedJob(o object, namespace string) state {
-	last := r.jobs.lastState(namespace, o.GetName())
+	last := r.jobs.lastState(namespace, o.content.GetName())
 	if last == nil {
 		return state{object: o, why: "it was deleted, and its result is not known"}
 	}
@@ -157,7 +157,7 @@ func (r *run) waitReady(ctx context.Context, objects []object, check checker) er
 			return r.describe(ctx, failed)
 		}
 		objects = xslices.Map(pending, func(s state) object { return s.object })
-		r.step.Detail(fmt.Sprintf("%s %s: %s", pending[0].GetKind(), pending[0].GetName(), pending[0].why))
+		r.step.Detail(fmt.Sprintf("%s %s: %s", pending[0].content.GetKind(), pending[0].content.GetName(), pending[0].why))
 		if !pace.For(ctx) {
 			return cmp.Or(r.explain(ctx, objects, check), fmt.Errorf("waiting for %s: %w", objects[0], context.Cause(ctx)))
 		}

@@ -76,7 +76,8 @@ func (s *saver) addedImages(ctx context.Context, n apiservers.Member) ([]imageOn
 	var all []imageOnNode
 	for _, img := range has.Images {
 		tags := len(img.Tags)
-		if img.Tags = slices.DeleteFunc(img.Tags, func(tag string) bool { return isPreloaded(tag, img.ID) }); len(img.Tags) < tags {
+		img.Tags = slices.DeleteFunc(img.Tags, func(tag string) bool { return isPreloaded(tag, img.ID) })
+		if len(img.Tags) < tags {
 			img.Digests = nil
 		}
 		all = append(all, imageOnNode{img, n, runtime})

@@ -99,7 +99,8 @@ func toLayer(w io.Writer, r io.Reader) error {
 // a 0:0 device and an opaque directory with an xattr. OCI uses whiteout files for both.
 func layerEntries(h *tar.Header, whiteouts sets.Set[string]) []*tar.Header {
 	const attribute = "SCHILY.xattr."
-	if h.Name = path.Clean(h.Name); h.Typeflag == tar.TypeLink {
+	h.Name = path.Clean(h.Name)
+	if h.Typeflag == tar.TypeLink {
 		h.Linkname = path.Clean(h.Linkname)
 	}
 	if h.Typeflag == tar.TypeChar && h.Devmajor == 0 && h.Devminor == 0 || h.Typeflag == tar.TypeLink && whiteouts.Has(h.Linkname) {
@@ -114,7 +115,8 @@ func layerEntries(h *tar.Header, whiteouts sets.Set[string]) []*tar.Header {
 	maps.DeleteFunc(h.PAXRecords, func(key, _ string) bool {
 		return !strings.HasPrefix(key, attribute) || strings.Contains(key, ".overlay.") || key == attribute+"security.selinux"
 	})
-	if h.Format = tar.FormatPAX; opaque {
+	h.Format = tar.FormatPAX
+	if opaque {
 		return []*tar.Header{h, {Name: path.Join(h.Name, ".wh..wh..opq")}}
 	}
 	return []*tar.Header{h}

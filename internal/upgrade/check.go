@@ -48,7 +48,7 @@ func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, er
 			err = n.checkMounts(ctx)
 		}
 		if err == nil && n.due() {
-			err = cluster.RefuseReplaced(ctx, n.Provider, n.Machine, "an upgrade", isUpgraded)
+			err = cluster.RefuseReplaced(ctx, n.drain.Provider, n.drain.Machine, "an upgrade", isUpgraded)
 		}
 	}
 	if err == nil {
@@ -84,7 +84,7 @@ func inspect(ctx context.Context, env *cluster.Env, opt Options) ([]*node, error
 	machines = slices.Concat(xslices.Filter(machines, cluster.IsControlPlane), slices.DeleteFunc(slices.Clone(machines), cluster.IsControlPlane))
 	var nodes []*node
 	for i, machine := range machines {
-		n := &node{opt: opt, balancers: balancers, first: i == 0, Node: &drain.Node{
+		n := &node{opt: opt, balancers: balancers, first: i == 0, drain: &drain.Node{
 			Env: env, Machine: machine, Cluster: machines, Client: client, Force: opt.Force, Work: clusterlock.UpgradeWork.Name,
 			NotReadyHint: fmt.Sprintf("check the kubelet's log: kluster logs %s --cluster %s", machine.Name, opt.Cluster),
 		}}
@@ -101,15 +101,15 @@ func inspect(ctx context.Context, env *cluster.Env, opt Options) ([]*node, error
 // version skew policy.
 func (n *node) checkVersion(catalog *nodeimage.Catalog, clusterVersion string) error {
 	from, to := n.from, n.opt.To
-	has := fmt.Sprintf("node %s runs Kubernetes %s", n.Machine.Name, from)
+	has := fmt.Sprintf("node %s runs Kubernetes %s", n.drain.Machine.Name, from)
 	if semver.Compare(from, to) > 0 {
 		return &cluster.InputError{Err: failure.With(fmt.Errorf("%s and cannot be downgraded to %s", has, to),
 			failure.Hint("create a new cluster: kluster create --kubernetes-version %s", to))}
 	}
-	if !cluster.IsControlPlane(n.Machine) {
+	if !cluster.IsControlPlane(n.drain.Machine) {
 		// Control planes are upgraded first, so the old kubelet must work with the new API servers.
 		if err := clusterconfig.CheckSkew(from, to); err != nil {
-			return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.Machine.Name, err),
+			return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Machine.Name, err),
 				failure.Hint("upgrade its kubelet to the cluster's version first: kluster upgrade --to %s", clusterVersion))}
 		}
 		return nil
@@ -135,7 +135,7 @@ func minor(version string) (n int) {
 // half-upgraded node, because that node may be down and make the rest appear undrainable.
 func checkDrainable(ctx context.Context, nodes []*node) (err error) {
 	for _, n := range nodes {
-		if n.halfUpgraded, err = n.Left(ctx); err != nil {
+		if n.halfUpgraded, err = n.drain.Left(ctx); err != nil {
 			return err
 		}
 		if !n.due() {
@@ -144,8 +144,8 @@ func checkDrainable(ctx context.Context, nodes []*node) (err error) {
 		if n.halfUpgraded {
 			return nil
 		}
-		if err := n.Refuse(ctx); err != nil {
-			return fmt.Errorf("node %s: %w", n.Machine.Name, err)
+		if err := n.drain.Refuse(ctx); err != nil {
+			return fmt.Errorf("node %s: %w", n.drain.Machine.Name, err)
 		}
 	}
 	return nil

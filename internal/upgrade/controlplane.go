@@ -20,7 +20,7 @@ import (
 // version can assign new UIDs to static pods. It then restarts them, but only after it has reported
 // the node as Ready.
 func (n *node) awaitControlPlane(ctx context.Context, step status.Step) error {
-	if !cluster.IsControlPlane(n.Machine) {
+	if !cluster.IsControlPlane(n.drain.Machine) {
 		return nil
 	}
 	step.Detail("control plane pods")
@@ -33,7 +33,7 @@ func (n *node) awaitControlPlane(ctx context.Context, step status.Step) error {
 
 // checkControlPlane asks the kubelet, because the mirror pods may still describe the old pods.
 func (n *node) checkControlPlane(ctx context.Context) error {
-	out, err := innode.Output(ctx, n.Provider, n.Machine, "kubectl", "--kubeconfig", cluster.AdminConf, "get", "--raw", "/api/v1/nodes/"+n.Machine.Name+"/proxy/pods")
+	out, err := innode.Output(ctx, n.drain.Provider, n.drain.Machine, "kubectl", "--kubeconfig", cluster.AdminConf, "get", "--raw", "/api/v1/nodes/"+n.drain.Machine.Name+"/proxy/pods")
 	if err != nil {
 		return err
 	}

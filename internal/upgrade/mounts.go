@@ -17,10 +17,10 @@ var rewritten = regexp.MustCompile(`^(` +
 
 // checkMounts rejects an upgrade that would overwrite a file mounted by the user.
 func (n *node) checkMounts(ctx context.Context) error {
-	at, err := innode.MountedAt(ctx, n.Provider, n.Machine, rewritten)
+	at, err := innode.MountedAt(ctx, n.drain.Provider, n.drain.Machine, rewritten)
 	if at == "" {
 		return err
 	}
-	return cluster.PreconditionError(fmt.Errorf("cannot upgrade node %s: kubeadm would overwrite the file mounted at %s", n.Machine.Name, at),
+	return cluster.PreconditionError(fmt.Errorf("cannot upgrade node %s: kubeadm would overwrite the file mounted at %s", n.drain.Machine.Name, at),
 		"create a cluster with the new version: kluster create --kubernetes-version %s", n.opt.To)
 }

@@ -26,7 +26,7 @@ import (
 
 // node holds the state of one node's upgrade.
 type node struct {
-	*drain.Node
+	drain        *drain.Node
 	opt          Options
 	holds        nodespec.Manifest
 	from         string // current kubelet version; a worker's may be older than the cluster's
@@ -44,8 +44,8 @@ func (n *node) due() bool { return n.holds.Kubernetes != n.opt.To || n.from != n
 func plan() []steps.Step[*node] {
 	return []steps.Step[*node]{
 		{Name: "check", Title: "Running preflight checks", Run: (*node).check},
-		{Name: "cordon", Run: steps.Quiet((*node).Cordon), Undo: (*node).undoCordon},
-		{Name: "drain", Title: "Draining the node", Run: (*node).Drain},
+		{Name: "cordon", Run: steps.Quiet((*node).cordon), Undo: (*node).undoCordon},
+		{Name: "drain", Title: "Draining the node", Run: (*node).evictPods},
 		{Name: "leave the load balancer", When: (*node).isHAControlPlane, Run: steps.Quiet((*node).leaveBalancer), Undo: (*node).rejoinBalancer},
 		{Name: "API access", When: (*node).isHAControlPlane, Run: steps.Quiet((*node).useAnyAPIServer), Undo: (*node).rollBack},
 		{Name: "programs", Run: steps.Quiet((*node).replace)},
@@ -57,7 +57,7 @@ func plan() []steps.Step[*node] {
 		{Name: "back to the load balancer", When: (*node).isHAControlPlane, Run: steps.Quiet((*node).rejoinBalancer)},
 		{Name: "pin images", Run: steps.Quiet((*node).pinImages)},
 		{Name: "record", Run: steps.Quiet((*node).record), NoReturn: true},
-		{Name: "uncordon", Run: steps.Quiet((*node).Uncordon)},
+		{Name: "uncordon", Run: steps.Quiet((*node).uncordon)},
 	}
 }
 
@@ -68,7 +68,7 @@ const rollbackTimeout = 10 * time.Minute
 // Later nodes cannot be, because the cluster-wide configuration is already upgraded. Nor can a
 // single control plane, because kubeadm needs a working API server.
 func (n *node) run(ctx context.Context) (err error) {
-	whole := n.Reporter.Step("Upgrading "+n.Machine.Name+" to "+n.opt.To, 0)
+	whole := n.drain.Reporter.Step("Upgrading "+n.drain.Machine.Name+" to "+n.opt.To, 0)
 	defer func() { whole.End(err) }()
 	ctx, cancel := context.WithTimeoutCause(ctx, n.opt.Timeout, cluster.ChangeTimeoutError(n.opt.Timeout))
 	defer cancel()
@@ -88,30 +88,30 @@ func (n *node) run(ctx context.Context) (err error) {
 	if _, stuck := errors.AsType[*steps.UndoError](err); stuck {
 		err = failure.With(err, failure.Hint("run the same command again to retry the upgrade"))
 	}
-	return fmt.Errorf("node %s: %w", n.Machine.Name, err)
+	return fmt.Errorf("node %s: %w", n.drain.Machine.Name, err)
 }
 
 func (n *node) check(ctx context.Context, step status.Step) error {
 	if n.halfUpgraded {
 		return nil
 	}
-	if err := n.Refuse(ctx); err != nil {
+	if err := n.drain.Refuse(ctx); err != nil {
 		return err
 	}
-	return n.AwaitBudgets(ctx, step)
+	return n.drain.AwaitBudgets(ctx, step)
 }
 
 // isHAControlPlane reports whether the node is one of several control planes.
 func (n *node) isHAControlPlane() bool {
-	return cluster.IsControlPlane(n.Machine) && slices.ContainsFunc(n.Cluster, func(o provider.Node) bool {
-		return cluster.IsControlPlane(o) && o.ID != n.Machine.ID
+	return cluster.IsControlPlane(n.drain.Machine) && slices.ContainsFunc(n.drain.Cluster, func(o provider.Node) bool {
+		return cluster.IsControlPlane(o) && o.ID != n.drain.Machine.ID
 	})
 }
 
 // leaveBalancer removes the node from the load balancer, because the node's API server accepts
 // requests without answering them while kubeadm restarts the local etcd.
 func (n *node) leaveBalancer(ctx context.Context) error {
-	return n.balance(ctx, func(s loadbalancer.Backend) bool { return s.Name == n.Machine.Name })
+	return n.balance(ctx, func(s loadbalancer.Backend) bool { return s.Name == n.drain.Machine.Name })
 }
 
 func (n *node) rejoinBalancer(ctx context.Context) error {
@@ -120,30 +120,30 @@ func (n *node) rejoinBalancer(ctx context.Context) error {
 
 // balance points the load balancers at all API servers except those for which leftOut returns true.
 func (n *node) balance(ctx context.Context, leftOut func(loadbalancer.Backend) bool) error {
-	members, err := apiservers.Members(ctx, n.Provider, n.Cluster)
+	members, err := apiservers.Members(ctx, n.drain.Provider, n.drain.Cluster)
 	if err != nil {
 		return err
 	}
-	return apiservers.SendClientsTo(ctx, n.Provider, n.balancers, slices.DeleteFunc(apiservers.APIServersOf(members), leftOut))
+	return apiservers.SendClientsTo(ctx, n.drain.Provider, n.balancers, slices.DeleteFunc(apiservers.APIServersOf(members), leftOut))
 }
 
 // useAnyAPIServer switches the kubelet from the local API server to the load-balanced endpoint.
 // Otherwise, the kubelet would not start static pods while the local server restarts. kubeadm later
 // switches the kubelet back.
 func (n *node) useAnyAPIServer(ctx context.Context) error {
-	nodeConf, err := cluster.NodeConf(ctx, n.Provider, n.Machine)
+	nodeConf, err := cluster.NodeConf(ctx, n.drain.Provider, n.drain.Machine)
 	if err != nil {
 		return err
 	}
 	server := fmt.Sprintf("s|server: .*|server: https://%s:%d|", nodeConf.APIHost, nodespec.APIPort)
-	if err := n.Do(ctx, "sed", "-i", server, nodespec.KubeletConf); err != nil {
+	if err := n.drain.Do(ctx, "sed", "-i", server, nodespec.KubeletConf); err != nil {
 		return err
 	}
-	return n.Do(ctx, "systemctl", "restart", "kubelet")
+	return n.drain.Do(ctx, "systemctl", "restart", "kubelet")
 }
 
 func (n *node) replace(ctx context.Context) error {
-	return nodeparts.Replace(ctx, n.Env, n.Machine, n.parts.binaries)
+	return nodeparts.Replace(ctx, n.drain.Env, n.drain.Machine, n.parts.binaries)
 }
 
 func (n *node) upgrade(ctx context.Context) error {
@@ -153,7 +153,7 @@ func (n *node) upgrade(ctx context.Context) error {
 // kubeadm runs "kubeadm upgrade" in the node. It uses flock to wait for any kubeadm process that a
 // killed upgrade left running.
 func (n *node) kubeadm(ctx context.Context, to string, back bool) error {
-	config, err := innode.ReadFile(ctx, n.Provider, n.Machine.ID, nodespec.KubeadmFile)
+	config, err := innode.ReadFile(ctx, n.drain.Provider, n.drain.Machine.ID, nodespec.KubeadmFile)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return err
 	}
@@ -161,7 +161,7 @@ func (n *node) kubeadm(ctx context.Context, to string, back bool) error {
 	if err != nil {
 		return err
 	}
-	return n.Do(ctx, append([]string{"flock", "/run/kluster-upgrade"}, command...)...)
+	return n.drain.Do(ctx, append([]string{"flock", "/run/kluster-upgrade"}, command...)...)
 }
 
 func (n *node) startNewKubelet(ctx context.Context) error { return n.restartKubelet(ctx, n.opt.To) }
@@ -172,13 +172,13 @@ func (n *node) restartKubelet(ctx context.Context, version string) error {
 		return err
 	}
 	n.started = time.Now()
-	return n.Do(ctx, "systemctl", "restart", "kubelet")
+	return n.drain.Do(ctx, "systemctl", "restart", "kubelet")
 }
 
 // setFeatureGates sets the kubelet feature gates that the container runtime needs with the given
 // Kubernetes version.
 func (n *node) setFeatureGates(ctx context.Context, version string) error {
-	runtime, err := cluster.RuntimeOf(ctx, n.Provider, n.Machine)
+	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
 	if err != nil || len(runtime.Gates) == 0 {
 		return err
 	}
@@ -187,13 +187,13 @@ func (n *node) setFeatureGates(ctx context.Context, version string) error {
 		return err
 	}
 	if text == nil {
-		return n.Do(ctx, "rm", "-f", nodespec.RuntimeDropIn)
+		return n.drain.Do(ctx, "rm", "-f", nodespec.RuntimeDropIn)
 	}
-	if err := innode.PutFiles(ctx, n.Provider, n.Machine, nodespec.File{Path: nodespec.RuntimeDropIn, Mode: 0o644, Data: text}); err != nil {
+	if err := innode.PutFiles(ctx, n.drain.Provider, n.drain.Machine, nodespec.File{Path: nodespec.RuntimeDropIn, Mode: 0o644, Data: text}); err != nil {
 		return err
 	}
 	// Add the --config-dir flag, which is missing on nodes that had no drop-in files.
-	return n.Do(ctx, "sed", "-i", `/--config-dir=/! s|"$| --config-dir=`+nodespec.KubeletDropIns+`"|`, "/var/lib/kubelet/kubeadm-flags.env")
+	return n.drain.Do(ctx, "sed", "-i", `/--config-dir=/! s|"$| --config-dir=`+nodespec.KubeletDropIns+`"|`, "/var/lib/kubelet/kubeadm-flags.env")
 }
 
 func (n *node) await(ctx context.Context, step status.Step) error {
@@ -204,7 +204,7 @@ func (n *node) awaitVersion(ctx context.Context, step status.Step, version strin
 	if err := n.awaitControlPlane(ctx, step); err != nil {
 		return err
 	}
-	return n.Await(ctx, step, n.started, func(info corev1.NodeSystemInfo) string {
+	return n.drain.Await(ctx, step, n.started, func(info corev1.NodeSystemInfo) string {
 		if nodespec.Release(info.KubeletVersion) != version {
 			return "the kubelet reports version " + info.KubeletVersion
 		}
@@ -216,7 +216,7 @@ func (n *node) awaitVersion(ctx context.Context, step status.Step, version strin
 // not downgraded, because an older version may not be able to read the data.
 func (n *node) rollBack(ctx context.Context) error {
 	n.halfUpgraded = true
-	if err := nodeparts.Restore(ctx, n.Env, n.Machine); err != nil {
+	if err := nodeparts.Restore(ctx, n.drain.Env, n.drain.Machine); err != nil {
 		return err
 	}
 	// The kubelet is restarted twice: before kubeadm, which needs it to start the static pods, and
@@ -243,19 +243,26 @@ func (n *node) undoCordon(ctx context.Context) error {
 	if n.halfUpgraded {
 		return nil
 	}
-	return n.Uncordon(ctx)
+	return n.drain.Uncordon(ctx)
 }
 
 // pinImages pins the new version's images, so that "crictl rmi --prune" does not remove them.
 func (n *node) pinImages(ctx context.Context) error {
-	runtime, err := cluster.RuntimeOf(ctx, n.Provider, n.Machine)
+	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
 	if err != nil || runtime.Pin == nil {
 		return err
 	}
 	refs := xslices.Map(n.parts.images.Images(), func(img nodespec.ImageRecord) string { return img.Ref })
-	return n.Do(ctx, slices.Concat(runtime.Pin, refs)...)
+	return n.drain.Do(ctx, slices.Concat(runtime.Pin, refs)...)
 }
 
 func (n *node) record(ctx context.Context) error {
-	return nodeparts.Keep(ctx, n.Env, n.Machine, n.parts.addTo(n.holds))
+	return nodeparts.Keep(ctx, n.drain.Env, n.drain.Machine, n.parts.addTo(n.holds))
+}
+
+func (n *node) cordon(ctx context.Context) error   { return n.drain.Cordon(ctx) }
+func (n *node) uncordon(ctx context.Context) error { return n.drain.Uncordon(ctx) }
+
+func (n *node) evictPods(ctx context.Context, step status.Step) error {
+	return n.drain.Drain(ctx, step)
 }

@@ -34,7 +34,7 @@ func collectParts(ctx context.Context, env *cluster.Env, opt Options, like *node
 	if err != nil {
 		return nil, err
 	}
-	runtime, err := cluster.RuntimeOf(ctx, env.Provider, like.Machine)
+	runtime, err := cluster.RuntimeOf(ctx, env.Provider, like.drain.Machine)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,8 @@ func collectParts(ctx context.Context, env *cluster.Env, opt Options, like *node
 		p.release()
 		return nil, err
 	}
-	if p.images = opt.images; p.images != nil {
+	p.images = opt.images
+	if p.images != nil {
 		return p, nil
 	}
 	if p.images, err = nodeimages.PreloadedArchive(ctx, env, p.binaries.Manifest, step); err != nil {
@@ -66,7 +67,7 @@ func (p *parts) distribute(ctx context.Context, nodes []*node) error {
 	var to []provider.Node
 	for _, n := range nodes {
 		if n.due() {
-			n.parts, to = p, append(to, n.Machine)
+			n.parts, to = p, append(to, n.drain.Machine)
 		}
 	}
 	limit := time.Duration(len(to)) * nodes[0].opt.Timeout

@@ -66,11 +66,11 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error)
 	var done []Upgraded
 	for _, n := range nodes {
 		began := time.Now()
-		result := Upgraded{Node: n.Machine.Name, From: n.from, To: opt.To, Upgraded: n.due()}
+		result := Upgraded{Node: n.drain.Machine.Name, From: n.from, To: opt.To, Upgraded: n.due()}
 		if !result.Upgraded {
-			env.Reporter.Note("%s already runs %s", n.Machine.Name, opt.To)
-			if err := n.Release(ctx); err != nil {
-				return done, fmt.Errorf("node %s: %w", n.Machine.Name, err)
+			env.Reporter.Note("%s already runs %s", n.drain.Machine.Name, opt.To)
+			if err := n.drain.Release(ctx); err != nil {
+				return done, fmt.Errorf("node %s: %w", n.drain.Machine.Name, err)
 			}
 		} else if err := n.run(ctx); err != nil {
 			return done, err

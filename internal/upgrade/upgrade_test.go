@@ -476,7 +476,7 @@ func TestFits(t *testing.T) {
 		{worker, "v1.34.4", "v1.37.3", ""},
 		{worker, "v1.33.13", "v1.37.3", "first: kluster upgrade --to v1.36.8"},
 	} {
-		n := &node{opt: Options{To: tt.to}, from: tt.from, Node: &drain.Node{Machine: provider.Node{Labels: map[string]string{nodespec.LabelRole: string(tt.role)}}}}
+		n := &node{opt: Options{To: tt.to}, from: tt.from, drain: &drain.Node{Machine: provider.Node{Labels: map[string]string{nodespec.LabelRole: string(tt.role)}}}}
 		err := n.checkVersion(catalog, "v1.36.8")
 		if input := new(cluster.InputError); errors.As(err, &input) != (tt.hint != "") || !strings.Contains(strings.Join(failure.Hints(err), ""), tt.hint) {
 			t.Errorf("%s to %s: %v, %q", tt.from, tt.to, err, failure.Hints(err))

@@ -51,19 +51,30 @@ type Options struct {
 	carried fs.FS         // replaced in tests
 }
 
-type builder struct {
+// job is what all parts of one build share.
+type job struct {
 	r         *nodeimage.Recipe
 	opts      Options
 	cache     *cache.Store
 	jobs      *semaphore.Weighted // limits concurrent steps
 	stepTimer *stepTimer
-	transfers *transfers
-	carried   map[string][]string // binaries embedded in kluster, by the Go build they replace
+}
+
+// builder assembles an image from what its fetcher downloads and its source builder compiles.
+type builder struct {
+	*job
+	fetcher *fetcher
+	source  *sourceBuilder
+	carried map[string][]string // binaries embedded in kluster, by the Go build they replace
 	// noToolchain is set if Go is needed but missing or too old. It is not reported until a download
 	// succeeds, so that a user whose network is down sees the network error instead.
 	noToolchain error
-	// installedGo is the version of the go command, if the build compiles anything.
-	installedGo string
+}
+
+// fetcher downloads binaries, container images and Debian packages.
+type fetcher struct {
+	*job
+	transfers *transfers
 }
 
 // Make builds the node image that spec describes. It also returns the versions and sources that it
@@ -105,10 +116,11 @@ func newBuilder(ctx context.Context, r *nodeimage.Recipe, opts Options) (*builde
 		opts.Downloads = &download.Client{HTTP: r.Env.HTTP, Offline: opts.Offline || len(r.Downloads()) == 0}
 	}
 	opts.Reporter = cmp.Or(opts.Reporter, status.Reporter(status.Discard))
-	b := &builder{opts: opts, cache: c, jobs: semaphore.NewWeighted(int64(runtime.NumCPU())), transfers: &transfers{to: opts.Reporter}}
+	j := &job{opts: opts, cache: c, jobs: semaphore.NewWeighted(int64(runtime.NumCPU()))}
+	b := &builder{job: j, fetcher: &fetcher{job: j, transfers: &transfers{to: opts.Reporter}}, source: &sourceBuilder{job: j}}
 	b.r, b.carried = withoutEmbedded(r, opts.embeddedFiles())
 	b.stepTimer = newStepTimer(c, opts.Progress, estimatesOf(b.r))
-	b.noToolchain = b.findToolchain(ctx)
+	b.noToolchain = b.source.findToolchain(ctx)
 	if len(r.Downloads()) == 0 {
 		return b, b.noToolchain
 	}
@@ -141,66 +153,38 @@ func setPart[T any](p *parts, m map[string]T, key string, value T) {
 func (b *builder) parts(ctx context.Context) (*parts, error) {
 	p := &parts{outputs: map[string]string{}, roots: map[string]root{}, pulled: map[string]clusterImage{}}
 	g, ctx := errgroup.WithContext(ctx)
-	fetched := make(chan struct{})
+	builderRoot := make(chan root, 1)
 	startRoots := sync.OnceFunc(func() {
 		if b.noToolchain != nil {
 			g.Go(func() error { return b.noToolchain })
 			return
 		}
 		for _, r := range b.r.Roots {
-			g.Go(func() error { return b.makeRoot(ctx, p, r, fetched) })
+			g.Go(func() error {
+				made, err := b.fetcher.debianRoot(ctx, r)
+				if err != nil {
+					return err
+				}
+				setPart(p, p.roots, r.Name, made)
+				if r.Name == nodeimage.BuilderRoot {
+					builderRoot <- made
+				}
+				return nil
+			})
 		}
 	})
 	g.Go(func() error {
-		if err := b.fetch(ctx, p, startRoots); err != nil || b.noToolchain != nil {
-			return cmp.Or(err, b.noToolchain)
+		if err := b.fetcher.fetch(ctx, p, startRoots); err != nil {
+			return err
 		}
-		b.announceGraphs()
-		close(fetched)
+		if b.noToolchain != nil {
+			return b.noToolchain
+		}
 		startRoots()
 		if err := b.unpackEmbedded(ctx, p); err != nil {
 			return err
 		}
-		// Give compilation its own job slot. It is the slowest part of a build and should not queue
-		// behind steps that wait for the network.
-		compiler := *b
-		compiler.jobs = semaphore.NewWeighted(1)
-		return compiler.compileGraphs(ctx, p, nil)
+		return b.source.build(ctx, p, builderRoot)
 	})
 	return p, g.Wait()
-}
-
-// compileGraphs compiles Go binaries. Given an image, it compiles the cgo binaries in a container.
-// Given nil, it compiles the pure Go binaries on the host. Builds run one at a time, because each
-// uses all CPUs and fills the Go build cache for the next.
-func (b *builder) compileGraphs(ctx context.Context, p *parts, builder v1.Image) error {
-	for i := range b.r.Graphs {
-		if graph := &b.r.Graphs[i]; graph.CGO == (builder != nil) && len(graph.Packages) > 0 {
-			dir, err := b.forGraph(*graph).goBuild(ctx, graph, builder)
-			if err != nil {
-				return err
-			}
-			setPart(p, p.outputs, graph.Name, dir)
-		}
-	}
-	return nil
-}
-
-// makeRoot builds a Debian root file system. For BuilderRoot, which contains the C compiler, it
-// then waits for all downloads and compiles the C and cgo binaries.
-func (b *builder) makeRoot(ctx context.Context, p *parts, r nodeimage.Root, fetched <-chan struct{}) error {
-	made, err := b.debianRoot(ctx, r)
-	if err != nil {
-		return err
-	}
-	setPart(p, p.roots, r.Name, made)
-	if r.Name != nodeimage.BuilderRoot {
-		return nil
-	}
-	select {
-	case <-fetched:
-		return b.inSandbox(ctx, p, made)
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -25,17 +25,17 @@ const nodeRoot = "node"
 
 // debianRoot builds a root file system. Its packages are verified by Debian's signatures, and their
 // exact versions are recorded.
-func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error) {
+func (d *fetcher) debianRoot(ctx context.Context, r nodeimage.Root) (root, error) {
 	inputs := struct {
 		Root     nodeimage.Root
 		Packages []string
 		Arch     string
 		Format   int
-	}{r, b.packagesOf(r), b.r.Arch, rootFormat}
+	}{r, d.packagesOf(r), d.r.Arch, rootFormat}
 	inputs.Root.Estimate = 0
-	dir, err := b.step(ctx, "root-"+r.Name, inputs, func(dir string) error {
+	dir, err := d.step(ctx, "root-"+r.Name, inputs, func(dir string) error {
 		raw := filepath.Join(dir, "raw.tar")
-		if err := b.install(ctx, r, inputs.Packages, raw); err != nil {
+		if err := d.install(ctx, r, inputs.Packages, raw); err != nil {
 			return err
 		}
 		defer os.Remove(raw)
@@ -45,7 +45,8 @@ func (b *builder) debianRoot(ctx context.Context, r nodeimage.Root) (root, error
 		return root{}, err
 	}
 	var built root
-	if built.layer, err = openLayer(dir); err == nil {
+	built.layer, err = openLayer(dir)
+	if err == nil {
 		err = readJSON(filepath.Join(dir, packagesFile), &built.packages)
 	}
 	return built, err
@@ -56,22 +57,22 @@ const packagesFile = "packages.json"
 
 // install writes a root file system as a tar archive by running apt in a container. If upstream
 // is disabled or unreachable, it runs mmdebstrap on the host instead.
-func (b *builder) install(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
-	err := b.installInEngine(ctx, r, packages, out)
+func (d *fetcher) install(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
+	err := d.installInEngine(ctx, r, packages, out)
 	if !errors.Is(err, download.ErrOffline) {
 		return err
 	}
-	if b.opts.Downloads.Disabled() != "" {
+	if d.opts.Downloads.Disabled() != "" {
 		err = nil // downloads were disabled on purpose, so do not report them as failed
 	}
-	return explainFallback(err, b.mmdebstrap(ctx, r, packages, out))
+	return explainFallback(err, d.mmdebstrap(ctx, r, packages, out))
 }
 
-func (b *builder) packagesOf(r nodeimage.Root) []string {
+func (d *fetcher) packagesOf(r nodeimage.Root) []string {
 	out := slices.Clone(r.Packages)
-	for _, other := range b.r.Roots {
+	for _, other := range d.r.Roots {
 		if r.From != "" && other.Name == r.From {
-			out = append(b.packagesOf(other), out...)
+			out = append(d.packagesOf(other), out...)
 		}
 	}
 	return out

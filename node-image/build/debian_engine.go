@@ -33,17 +33,17 @@ var pockets = []struct{ archive, suffix string }{{"debian", ""}, {"debian", "-up
 // installInEngine writes a root file system as a tar archive, by running apt in a Debian container.
 // The container has no network: kluster downloads the packages itself, with the same proxy, CAs,
 // retries and cache as every other download.
-func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
-	base, err := b.pull(ctx, b.r.Base)
+func (d *fetcher) installInEngine(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
+	base, err := d.pull(ctx, d.r.Base)
 	if err != nil {
 		return err
 	}
-	lists, sources, err := b.packageLists(ctx, r.Suite, filepath.Dir(out))
+	lists, sources, err := d.packageLists(ctx, r.Suite, filepath.Dir(out))
 	if err != nil {
 		return err
 	}
 	apt := func(mode, sources string, files map[string]string, stdout io.Writer) error {
-		return b.runOn(ctx, base.layers, SandboxRun{
+		return d.runOn(ctx, base.layers, SandboxRun{
 			// Pass the script in an environment variable. As an argument, it would clutter error messages.
 			Name: "root-" + r.Name, Args: append([]string{"sh", "-euc", `eval "$KLUSTER_SCRIPT"`, "sh", mode}, packages...),
 			Env: []string{"KLUSTER_SCRIPT=" + aptScript, "INPUT=" + inputDir, "SOURCES=" + sources}, Inputs: inputFiles(files), Stdout: stdout,
@@ -57,7 +57,7 @@ func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, package
 	if err := apt("plan-"+mode, sources, lists, &plan); err != nil {
 		return err
 	}
-	debs, err := b.downloadPackages(ctx, plan.String())
+	debs, err := d.downloadPackages(ctx, plan.String())
 	if err != nil {
 		return err
 	}
@@ -70,13 +70,13 @@ func (b *builder) installInEngine(ctx context.Context, r nodeimage.Root, package
 
 // packageLists downloads the apt package indexes of a Debian release, and writes its InRelease
 // files to dir. It returns the local files, keyed by repository path, and a sources.list for them.
-func (b *builder) packageLists(ctx context.Context, suite, dir string) (files map[string]string, sources string, err error) {
+func (d *fetcher) packageLists(ctx context.Context, suite, dir string) (files map[string]string, sources string, err error) {
 	files = map[string]string{}
-	index := "main/binary-" + b.r.Arch + "/Packages.xz"
+	index := "main/binary-" + d.r.Arch + "/Packages.xz"
 	for i, pocket := range pockets {
 		name := suite + pocket.suffix
 		dist := path.Join(pocket.archive, "dists", name) + "/"
-		release, err := b.opts.Downloads.Text(ctx, debianHost+dist+"InRelease")
+		release, err := d.opts.Downloads.Text(ctx, debianHost+dist+"InRelease")
 		if i > 0 && errors.Is(err, download.ErrNotFound) {
 			continue
 		}
@@ -87,7 +87,7 @@ func (b *builder) packageLists(ctx context.Context, suite, dir string) (files ma
 		if err != nil {
 			return nil, "", &nodeimage.ChecksumError{What: debianHost + dist + "InRelease", Err: err}
 		}
-		if files[dist+index], err = b.downloadDigest(ctx, debianHost+dist+url, sum); err != nil {
+		if files[dist+index], err = d.downloadDigest(ctx, debianHost+dist+url, sum); err != nil {
 			return nil, "", err
 		}
 		files[dist+"InRelease"] = filepath.Join(dir, name+".InRelease")
@@ -117,7 +117,7 @@ func indexOf(release, index string) (url string, sum digest.Digest, err error) {
 var plannedPackage = regexp.MustCompile(`^'copy:` + inputDir + `/(\S+)' ([^/\s]+\.deb) \d+ SHA256:([0-9a-f]{64})$`)
 
 // downloadPackages downloads the packages that apt listed, and returns their paths keyed by name.
-func (b *builder) downloadPackages(ctx context.Context, plan string) (map[string]string, error) {
+func (d *fetcher) downloadPackages(ctx context.Context, plan string) (map[string]string, error) {
 	var planned [][]string
 	for line := range strings.SplitSeq(strings.TrimSpace(plan), "\n") {
 		m := plannedPackage.FindStringSubmatch(line)
@@ -128,11 +128,11 @@ func (b *builder) downloadPackages(ctx context.Context, plan string) (map[string
 	}
 	var mu sync.Mutex
 	files := map[string]string{}
-	end := b.transfers.hold()
+	end := d.transfers.hold()
 	g, ctx := errgroup.WithContext(ctx)
 	for _, m := range planned {
 		g.Go(func() error {
-			file, err := b.downloadDigest(ctx, debianHost+m[1], digest.NewDigestFromEncoded(digest.SHA256, m[3]))
+			file, err := d.downloadDigest(ctx, debianHost+m[1], digest.NewDigestFromEncoded(digest.SHA256, m[3]))
 			mu.Lock()
 			defer mu.Unlock()
 			files[m[2]] = file

@@ -385,7 +385,7 @@ func TestWithoutGoOrCarriedBinaries(t *testing.T) {
 }
 
 func TestTheSandboxImageNamesItsPlatform(t *testing.T) {
-	b := builder{r: &nodeimage.Recipe{Arch: "arm64"}}
+	b := job{r: &nodeimage.Recipe{Arch: "arm64"}}
 	img, err := b.sandboxImage()
 	if err != nil {
 		t.Fatal(err)

@@ -44,7 +44,6 @@ func newMachine(t *testing.T) *machine {
 	}
 	m.env = nodeimage.Env{
 		Go: filepath.Join(scripts, "go.sh"), Mmdebstrap: filepath.Join(scripts, "mmdebstrap.sh"), Keyring: m.path("keyring.gpg"),
-		HugePages: func() bool { return false },
 		Sources: func() ([]nodeimage.AptSource, error) {
 			return []nodeimage.AptSource{{URI: "http://mirror.example/debian", Suite: "bookworm", Component: "main", Origin: "Debian"}}, nil
 		},

@@ -2,22 +2,13 @@ package build
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strings"
-	"sync"
-	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
-	"github.com/kluster-project/kluster/node-image/cache"
 )
 
 // missingError lists the files and images that a build needs but cannot download.
@@ -104,102 +95,4 @@ func (o Options) complete(spec nodeimage.Spec) nodeimage.Spec {
 		spec.Pins = o.Pins
 	}
 	return spec
-}
-
-// fetch downloads the release binaries and container images in parallel, and calls reached() after
-// each success. It returns a *missingError if any are unavailable.
-func (b *builder) fetch(ctx context.Context, p *parts, reached func()) (err error) {
-	end := b.transfers.hold()
-	defer func() { end(err) }()
-	var mu sync.Mutex
-	failed := map[string]error{}
-	g, ctx := errgroup.WithContext(ctx)
-	get := func(ref string, do func() error) {
-		g.Go(func() error {
-			err := do()
-			if err == nil {
-				reached()
-			}
-			if !errors.Is(err, download.ErrUnavailable) {
-				return err
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			failed[ref] = err
-			return nil
-		})
-	}
-	for i := range b.r.Programs {
-		if prog := &b.r.Programs[i]; prog.Kind == nodeimage.KindRelease {
-			get(prog.URL, func() error {
-				dir, err := b.published(ctx, prog)
-				setPart(p, p.outputs, binaryKey(prog), dir)
-				return err
-			})
-		}
-	}
-	for _, spec := range b.r.Images {
-		pull := func() error {
-			img, err := b.pull(ctx, spec)
-			setPart(p, p.pulled, spec.Ref, img)
-			return err
-		}
-		switch {
-		case spec.PullOnly:
-			g.Go(func() error { return explainDownloadOnly(pull()) })
-		case spec.Upstream != "":
-			get(spec.Upstream, pull)
-		}
-	}
-	if err := g.Wait(); err != nil || len(failed) == 0 {
-		return err
-	}
-	return missingOf(b.r.Downloads(), failed)
-}
-
-func missingOf(all []string, failed map[string]error) *missingError {
-	e := &missingError{offline: true, all: true}
-	for _, ref := range all {
-		err := failed[ref]
-		if err == nil {
-			e.all = false
-			continue
-		}
-		e.refs = append(e.refs, ref)
-		if e.cause == nil {
-			e.cause = err
-		}
-		if !errors.Is(err, download.ErrOffline) {
-			e.offline = false
-		}
-	}
-	return e
-}
-
-// announceGraphs tells the user which Go builds are about to run.
-func (b *builder) announceGraphs() {
-	var names []string
-	var estimate time.Duration
-	for _, g := range b.r.Graphs {
-		if len(g.Packages) > 0 && !cache.IsMade(b.cache.Path(cache.OutputName("build-"+g.Name, b.forGraph(g).inputsOf(g)))) {
-			names, estimate = append(names, g.Name), estimate+b.stepTimer.estimate("build-"+g.Name)
-		}
-	}
-	b.announce(names, estimate)
-}
-
-// announce tells the user what is about to be compiled, why, and how long it should take.
-func (b *builder) announce(names []string, estimate time.Duration) {
-	if len(names) == 0 {
-		return
-	}
-	why := "a source build was requested"
-	switch {
-	case b.opts.missing != nil:
-		why = b.opts.missing.Error()
-	case len(b.r.Downloads()) > 0:
-		why = "no prebuilt binary is available (only release builds of kluster embed the in-node binaries)"
-	}
-	minutes := max(1, int(math.Ceil(estimate.Minutes())))
-	b.opts.Reporter.Note("compiling %s, which takes about %s the first time: %s", strings.Join(names, ", "), status.Count(minutes, "minute"), why)
 }

@@ -51,8 +51,8 @@ const (
 )
 
 // layer returns a cached image layer. On a cache miss, it calls fill to write the layer's files.
-func (b *builder) layer(ctx context.Context, step string, inputs any, fill func(*layerWriter)) (*fileLayer, error) {
-	dir, err := b.step(ctx, step, inputs, func(dir string) error { return writeLayer(dir, fill) })
+func (j *job) layer(ctx context.Context, step string, inputs any, fill func(*layerWriter)) (*fileLayer, error) {
+	dir, err := j.step(ctx, step, inputs, func(dir string) error { return writeLayer(dir, fill) })
 	if err != nil {
 		return nil, err
 	}

@@ -81,7 +81,8 @@ func (l *ociLayout) image(img clusterImage) (desc v1.Descriptor, entry dockerEnt
 	}
 	l.add(textBlob(config), textBlob(manifest))
 	desc = v1.Descriptor{Size: int64(len(manifest)), Annotations: map[string]string{imageName: img.spec.Ref}}
-	if desc.MediaType, err = img.image.MediaType(); err == nil {
+	desc.MediaType, err = img.image.MediaType()
+	if err == nil {
 		desc.Digest, err = img.image.Digest()
 	}
 	return desc, entry, err

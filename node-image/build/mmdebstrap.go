@@ -19,11 +19,11 @@ import (
 
 // mmdebstrap writes a Debian root file system to the tar file out. It is the fallback for when
 // the Debian base image cannot be pulled.
-func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
-	if err := b.checkMmdebstrap(ctx); err != nil {
+func (d *fetcher) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []string, out string) error {
+	if err := d.checkMmdebstrap(ctx); err != nil {
 		return err
 	}
-	env := b.r.Env
+	env := d.r.Env
 	if env.Keyring == "" {
 		var err error
 		if env.Keyring, err = writeDebianKeyring(); err != nil {
@@ -39,7 +39,7 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 		mirrors = defaultMirrors(env.Keyring, r.Suite)
 	}
 	args := []string{
-		"--format=tar", "--variant=" + r.Variant, "--architectures=" + b.r.Arch,
+		"--format=tar", "--variant=" + r.Variant, "--architectures=" + d.r.Arch,
 		"--include=" + strings.Join(packages, ","),
 		"--keyring=" + env.Keyring, "--skip=check/signed-by", // skip this check because it needs gpg
 	}
@@ -50,7 +50,7 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 		args = append(args, "--aptopt="+o)
 	}
 	args = append(append(args, r.Suite, out), mirrors...)
-	cmd := exec.CommandContext(ctx, b.r.Env.Mmdebstrap, args...)
+	cmd := exec.CommandContext(ctx, d.r.Env.Mmdebstrap, args...)
 	cmd.Env = append(os.Environ(), fmt.Sprintf("SOURCE_DATE_EPOCH=%d", sourceDate), "LC_ALL=C", "TMPDIR="+rootsDir(out))
 	cmd.SysProcAttr = cache.OwnMounts(ctx)
 	err = nodeimage.RunCommand(ctx, cmd, debianArchive)
@@ -61,22 +61,22 @@ func (b *builder) mmdebstrap(ctx context.Context, r nodeimage.Root, packages []s
 }
 
 // checkMmdebstrap returns an error if mmdebstrap cannot run on the host.
-func (b *builder) checkMmdebstrap(ctx context.Context) error {
+func (d *fetcher) checkMmdebstrap(ctx context.Context) error {
 	const action = "installing Debian packages without the Debian base image"
-	if b.opts.Offline {
+	if d.opts.Offline {
 		return &nodeimage.HostError{Reason: "offline mode forbids " + action, Remedy: offlineHint}
 	}
 	if err := requireLinux(action); err != nil {
 		return err
 	}
-	if _, err := exec.LookPath(b.r.Env.Mmdebstrap); err != nil {
+	if _, err := exec.LookPath(d.r.Env.Mmdebstrap); err != nil {
 		return &nodeimage.HostError{Reason: action + " requires mmdebstrap", Remedy: "install the mmdebstrap package; alternatively, " + prebuiltHint}
 	}
 	// Installing a package runs its binaries, so the host must be able to run the target
 	// architecture.
-	if b.r.Arch != runtime.GOARCH && exec.CommandContext(ctx, "arch-test", b.r.Arch).Run() != nil {
+	if d.r.Arch != runtime.GOARCH && exec.CommandContext(ctx, "arch-test", d.r.Arch).Run() != nil {
 		return &nodeimage.HostError{
-			Reason: "the host cannot run " + b.r.Arch + " binaries",
+			Reason: "the host cannot run " + d.r.Arch + " binaries",
 			Remedy: "install the qemu-user-static, binfmt-support and arch-test packages, and start the binfmt-support service",
 		}
 	}

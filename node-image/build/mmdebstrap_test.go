@@ -22,7 +22,7 @@ func TestMmdebstrapGetsTheEmbeddedKeys(t *testing.T) {
 		m := newMachine(t)
 		m.env.Keyring, m.env.Sources = "", func() ([]nodeimage.AptSource, error) { return sources, nil }
 		b := m.builder(Options{})
-		if err := b.mmdebstrap(t.Context(), nodeimage.Root{Suite: "trixie"}, nil, m.path("root.tar")); err != nil {
+		if err := b.fetcher.mmdebstrap(t.Context(), nodeimage.Root{Suite: "trixie"}, nil, m.path("root.tar")); err != nil {
 			t.Fatal(err)
 		}
 		args, _ := os.ReadFile(m.path("mmdebstrap.log"))
@@ -51,7 +51,7 @@ func TestMmdebstrapGetsTheEmbeddedKeys(t *testing.T) {
 
 func TestMmdebstrapOffline(t *testing.T) {
 	m := newMachine(t)
-	err := m.builder(Options{Offline: true}).mmdebstrap(t.Context(), nodeimage.Root{}, nil, m.path("root.tar"))
+	err := m.builder(Options{Offline: true}).fetcher.mmdebstrap(t.Context(), nodeimage.Root{}, nil, m.path("root.tar"))
 	wantError[*nodeimage.HostError](t, err, "offline mode")
 	if m.calls("mmdebstrap", "--") > 0 {
 		t.Error("mmdebstrap was run")
@@ -64,7 +64,7 @@ func TestMirrorWithAnUnknownKey(t *testing.T) {
 	if err := os.Chmod(m.env.Mmdebstrap, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	err := m.builder(Options{}).mmdebstrap(t.Context(), nodeimage.Root{}, nil, m.path("root.tar"))
+	err := m.builder(Options{}).fetcher.mmdebstrap(t.Context(), nodeimage.Root{}, nil, m.path("root.tar"))
 	if hints := failure.Hints(err); len(hints) != 1 || !strings.Contains(hints[0], "check the host's apt sources") {
 		t.Errorf("got %v with hints %q", err, hints)
 	}

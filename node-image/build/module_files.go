@@ -101,7 +101,7 @@ func moduleFileDirs(ctx context.Context, wanted []ModuleFile, opts Options) ([]s
 
 func (b *builder) fileDir(ctx context.Context, x *nodeimage.Resolver, f ModuleFile) (string, error) {
 	if f.URL != "" {
-		return b.urlFile(ctx, f.URL, cmp.Or(b.opts.Pins[f.URL], f.SHA256))
+		return b.fetcher.urlFile(ctx, f.URL, cmp.Or(b.opts.Pins[f.URL], f.SHA256))
 	}
 	g := x.C.Graph(f.Graph)
 	if g == nil {
@@ -119,12 +119,12 @@ func (b *builder) fileDir(ctx context.Context, x *nodeimage.Resolver, f ModuleFi
 }
 
 // urlFile downloads a pinned file and returns the cache directory that holds it.
-func (b *builder) urlFile(ctx context.Context, url, sum string) (string, error) {
+func (d *fetcher) urlFile(ctx context.Context, url, sum string) (string, error) {
 	want, err := digest.Parse("sha256:" + sum)
 	if err != nil {
 		return "", &nodeimage.SpecError{Field: "sha256", Reason: fmt.Sprintf("%s has no valid checksum: %v", url, err)}
 	}
-	file, err := b.downloadDigest(ctx, url, want)
+	file, err := d.downloadDigest(ctx, url, want)
 	if err != nil {
 		return "", explainDownloadOnly(err)
 	}
@@ -170,7 +170,7 @@ func (b *builder) earlierFiles(g nodeimage.GraphInput, module, pattern string) s
 func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, module, pattern, to string) error {
 	var missing error
 	if g.Tree == nil && len(g.Packages) == 0 {
-		missing = b.copyFromZip(ctx, g, module, pattern, to)
+		missing = b.fetcher.copyFromZip(ctx, g, module, pattern, to)
 		// The go command may have a proxy of its own, and it compiles nothing here.
 		if !errors.Is(missing, download.ErrUnavailable) && !errors.As(missing, new(*download.ConnectError)) {
 			return missing
@@ -179,7 +179,7 @@ func (b *builder) copyFromModule(ctx context.Context, g *nodeimage.GraphInput, m
 	if _, err := goVersion(ctx, b.r.Env.Go); err != nil {
 		return explainFallback(missing, err)
 	}
-	from, err := b.moduleDir(ctx, g, module)
+	from, err := b.source.moduleDir(ctx, g, module)
 	if err != nil {
 		return err
 	}

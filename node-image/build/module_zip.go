@@ -21,7 +21,7 @@ import (
 const publicModuleProxy = "https://" + download.ModuleProxy + "/"
 
 // copyFromZip downloads a module's zip file, checks it against go.sum and extracts matching files.
-func (b *builder) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path, pattern, to string) error {
+func (d *fetcher) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path, pattern, to string) error {
 	mod, err := requiredVersion(g, path)
 	if err != nil {
 		return err
@@ -31,7 +31,7 @@ func (b *builder) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path
 		return err
 	}
 	url := publicModuleProxy + escapedPath + "/@v/" + mod.Version + ".zip"
-	file, err := b.download(ctx, url, mod, func() (digest.Digest, error) { return "", nil })
+	file, err := d.download(ctx, url, mod, func() (digest.Digest, error) { return "", nil })
 	if err != nil {
 		return err
 	}

@@ -24,9 +24,9 @@ import (
 
 // pull downloads an upstream image and decompresses its layers, because a build uses only
 // uncompressed layers. The configuration is kept byte for byte, so the image ID does not change.
-func (b *builder) pull(ctx context.Context, spec nodeimage.ContainerImage) (clusterImage, error) {
+func (d *fetcher) pull(ctx context.Context, spec nodeimage.ContainerImage) (clusterImage, error) {
 	out := clusterImage{spec: spec}
-	remote, err := b.describe(ctx, spec)
+	remote, err := d.describe(ctx, spec)
 	if err != nil {
 		return out, err
 	}
@@ -42,7 +42,7 @@ func (b *builder) pull(ctx context.Context, spec nodeimage.ContainerImage) (clus
 	g, ctx := errgroup.WithContext(ctx)
 	for i, layer := range remote.Layers {
 		g.Go(func() (err error) {
-			out.layers[i], err = b.pullLayer(ctx, spec.Upstream, layer, config.RootFS.DiffIDs[i])
+			out.layers[i], err = d.pullLayer(ctx, spec.Upstream, layer, config.RootFS.DiffIDs[i])
 			return err
 		})
 	}
@@ -57,11 +57,11 @@ func (b *builder) pull(ctx context.Context, spec nodeimage.ContainerImage) (clus
 }
 
 // describe returns the cached manifest and configuration of an upstream image.
-func (b *builder) describe(ctx context.Context, spec nodeimage.ContainerImage) (img download.Image, err error) {
+func (d *fetcher) describe(ctx context.Context, spec nodeimage.ContainerImage) (img download.Image, err error) {
 	const file = "image.json"
-	output := cache.OutputName("pull-"+nodeimage.ShortName(spec.Upstream), []string{spec.Upstream, spec.Digest, b.r.Arch})
-	dir, err := b.cache.Get(ctx, output, func(dir string) error {
-		img, err := b.opts.Downloads.Image(ctx, spec.Upstream, digest.Digest(spec.Digest), b.r.Arch)
+	output := cache.OutputName("pull-"+nodeimage.ShortName(spec.Upstream), []string{spec.Upstream, spec.Digest, d.r.Arch})
+	dir, err := d.cache.Get(ctx, output, func(dir string) error {
+		img, err := d.opts.Downloads.Image(ctx, spec.Upstream, digest.Digest(spec.Digest), d.r.Arch)
 		if err != nil {
 			return err
 		}
@@ -75,12 +75,12 @@ func (b *builder) describe(ctx context.Context, spec nodeimage.ContainerImage) (
 
 // pullLayer downloads and decompresses a layer. It is cached by diff ID, so that images share their
 // common layers.
-func (b *builder) pullLayer(ctx context.Context, ref string, layer v1.Descriptor, diffID v1.Hash) (*fileLayer, error) {
+func (d *fetcher) pullLayer(ctx context.Context, ref string, layer v1.Descriptor, diffID v1.Hash) (*fileLayer, error) {
 	output := cache.OutputName("blob", diffID)
-	dir, err := b.cache.Get(ctx, output, func(dir string) error {
-		packed := b.resumable(output)
-		err := b.transfers.run(layer.Size, func(progress download.Progress) error {
-			return b.opts.Downloads.Blob(ctx, ref, layer, packed, progress)
+	dir, err := d.cache.Get(ctx, output, func(dir string) error {
+		packed := d.resumable(output)
+		err := d.transfers.run(layer.Size, func(progress download.Progress) error {
+			return d.opts.Downloads.Blob(ctx, ref, layer, packed, progress)
 		})
 		if err != nil {
 			return err
@@ -109,11 +109,11 @@ func Blobs(ctx context.Context, ref string, blobs []v1.Descriptor, opts Options)
 		return nil, err
 	}
 	files := make([]string, len(blobs))
-	end := b.transfers.hold()
+	end := b.fetcher.transfers.hold()
 	g, ctx := errgroup.WithContext(ctx)
 	for i, blob := range blobs {
 		g.Go(func() (err error) {
-			files[i], err = b.downloadOnce(ctx, cache.OutputName("download-blob", blob.Digest), blob.Size, func(to string, progress download.Progress) error {
+			files[i], err = b.fetcher.downloadOnce(ctx, cache.OutputName("download-blob", blob.Digest), blob.Size, func(to string, progress download.Progress) error {
 				return b.opts.Downloads.Blob(ctx, ref, blob, to, progress)
 			})
 			return err

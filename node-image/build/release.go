@@ -16,16 +16,16 @@ import (
 )
 
 // published downloads a released binary and returns the cache directory that holds it.
-func (b *builder) published(ctx context.Context, prog *nodeimage.Program) (string, error) {
+func (d *fetcher) published(ctx context.Context, prog *nodeimage.Program) (string, error) {
 	inputs := struct {
 		URL, Digest string
 		Sums        *nodeimage.SumFile
 	}{prog.URL, prog.Digest, prog.Sums}
-	from, err := b.download(ctx, prog.URL, inputs, func() (digest.Digest, error) { return b.expectedDigest(ctx, prog) })
+	from, err := d.download(ctx, prog.URL, inputs, func() (digest.Digest, error) { return d.expectedDigest(ctx, prog) })
 	if err != nil {
 		return "", err
 	}
-	return b.step(ctx, "release-"+prog.Name, prog, func(dir string) error {
+	return d.step(ctx, "release-"+prog.Name, prog, func(dir string) error {
 		file := filepath.Join(dir, prog.Name)
 		if prog.Member != "" {
 			return unpackMember(from, prog.Member, file)
@@ -39,53 +39,55 @@ func (b *builder) published(ctx context.Context, prog *nodeimage.Program) (strin
 
 // download fetches url into the cache, keyed by inputs, and returns the file's path. On a cache
 // miss, it calls expected() to get the digest that the file must have.
-func (b *builder) download(ctx context.Context, url string, inputs any, expected func() (digest.Digest, error)) (string, error) {
-	return b.downloadOnce(ctx, cache.OutputName("download-"+path.Base(url), inputs), 0, func(to string, progress download.Progress) error {
+func (d *fetcher) download(ctx context.Context, url string, inputs any, expected func() (digest.Digest, error)) (string, error) {
+	return d.downloadOnce(ctx, cache.OutputName("download-"+path.Base(url), inputs), 0, func(to string, progress download.Progress) error {
 		want, err := expected()
 		if err != nil {
 			return err
 		}
-		return b.opts.Downloads.File(ctx, url, want, to, progress)
+		return d.opts.Downloads.File(ctx, url, want, to, progress)
 	})
 }
 
 // downloadOnce returns the path of a cached download, calling transfer to fetch it if necessary.
-func (b *builder) downloadOnce(ctx context.Context, output string, size int64, transfer func(to string, progress download.Progress) error) (string, error) {
+func (d *fetcher) downloadOnce(ctx context.Context, output string, size int64, transfer func(to string, progress download.Progress) error) (string, error) {
 	const name = "file"
-	dir, err := b.cache.Get(ctx, output, func(dir string) error {
-		if err := b.transfers.run(size, func(progress download.Progress) error { return transfer(b.resumable(output), progress) }); err != nil {
+	dir, err := d.cache.Get(ctx, output, func(dir string) error {
+		if err := d.transfers.run(size, func(progress download.Progress) error { return transfer(d.resumable(output), progress) }); err != nil {
 			return err
 		}
-		return os.Rename(b.resumable(output), filepath.Join(dir, name))
+		return os.Rename(d.resumable(output), filepath.Join(dir, name))
 	})
 	return filepath.Join(dir, name), err
 }
 
 // downloadDigest is like download, for a file whose digest is known.
-func (b *builder) downloadDigest(ctx context.Context, url string, want digest.Digest) (string, error) {
-	return b.download(ctx, url, want, func() (digest.Digest, error) { return want, nil })
+func (d *fetcher) downloadDigest(ctx context.Context, url string, want digest.Digest) (string, error) {
+	return d.download(ctx, url, want, func() (digest.Digest, error) { return want, nil })
 }
 
 // resumable returns the temporary path for downloading a cache entry. The path is the same in every
 // run, so that an interrupted download can resume. The cache entry's lock also protects this file.
-func (b *builder) resumable(output string) string { return filepath.Join(b.cache.Dir, "tmp", output) }
+func (d *fetcher) resumable(output string) string {
+	return filepath.Join(d.cache.Dir, "tmp", output)
+}
 
 // expectedDigest returns the pinned digest of a released binary. If no digest is pinned, it reads
 // the digest from upstream's checksum file.
-func (b *builder) expectedDigest(ctx context.Context, prog *nodeimage.Program) (digest.Digest, error) {
+func (d *fetcher) expectedDigest(ctx context.Context, prog *nodeimage.Program) (digest.Digest, error) {
 	if prog.Digest != "" {
 		return digest.Parse(prog.Digest)
 	}
 	if prog.Sums == nil {
 		return "", nodeimage.Unpinned(prog)
 	}
-	text, err := b.opts.Downloads.Text(ctx, prog.Sums.URL)
+	text, err := d.opts.Downloads.Text(ctx, prog.Sums.URL)
 	if err != nil {
 		return "", err
 	}
 	signed := prog.Sums.Signature != ""
 	if signed {
-		if text, err = b.verified(ctx, prog.Sums, text); err != nil {
+		if text, err = d.verified(ctx, prog.Sums, text); err != nil {
 			return "", err
 		}
 	}

@@ -99,7 +99,7 @@ func (f *fetching) get(prog nodeimage.Program) (string, error) {
 
 // read downloads a binary from an absolute URL.
 func (f *fetching) read(prog nodeimage.Program) (string, error) {
-	dir, err := f.b.published(context.Background(), &prog)
+	dir, err := f.b.fetcher.published(context.Background(), &prog)
 	if err != nil {
 		return "", err
 	}

@@ -2,6 +2,7 @@ package build
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -9,7 +10,9 @@ import (
 	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
 // Sandbox runs commands in a disposable container.
@@ -62,21 +65,21 @@ func inputFiles(files map[string]string) map[string]func(io.Writer) error {
 var errNoSandbox = errors.New("no build sandbox is configured")
 
 // runOn runs a command in a sandbox whose root file system consists of layers.
-func (b *builder) runOn(ctx context.Context, layers []*fileLayer, run SandboxRun) error {
-	if b.opts.Sandbox == nil {
+func (j *job) runOn(ctx context.Context, layers []*fileLayer, run SandboxRun) error {
+	if j.opts.Sandbox == nil {
 		return errNoSandbox
 	}
-	img, err := b.sandboxImage(layers...)
+	img, err := j.sandboxImage(layers...)
 	if err != nil {
 		return err
 	}
 	run.Image, run.Env = img, append(run.Env, "PATH="+nodePath)
-	return b.opts.Sandbox.Run(ctx, run)
+	return j.opts.Sandbox.Run(ctx, run)
 }
 
 // sandboxImage returns an image that names its platform, because the containerd image store unpacks
 // only the images for its own.
-func (b *builder) sandboxImage(layers ...*fileLayer) (v1.Image, error) {
+func (j *job) sandboxImage(layers ...*fileLayer) (v1.Image, error) {
 	img, err := plainImage(layers...)
 	if err != nil {
 		return nil, err
@@ -85,6 +88,42 @@ func (b *builder) sandboxImage(layers ...*fileLayer) (v1.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.OS, config.Architecture = "linux", b.r.Arch
+	config.OS, config.Architecture = "linux", j.r.Arch
 	return mutate.ConfigFile(img, config)
+}
+
+func plainImage(layers ...*fileLayer) (v1.Image, error) {
+	var add []v1.Layer
+	for _, l := range layers {
+		add = append(add, l)
+	}
+	return mutate.AppendLayers(ociImage(), add...)
+}
+
+// sandboxRun runs a command in the sandbox and passes the contents of path to the callback as a tar
+// stream.
+func (j *job) sandboxRun(ctx context.Context, run SandboxRun, path string, take func(io.Reader) error) error {
+	if j.opts.Sandbox == nil {
+		return errNoSandbox
+	}
+	r, w := io.Pipe()
+	run.Outputs = map[string]io.Writer{path: w}
+	taken := make(chan error, 1)
+	go func() {
+		err := take(r)
+		if err == nil {
+			_, err = io.Copy(io.Discard, r) // the padding after the archive
+		}
+		r.CloseWithError(err)
+		taken <- err
+	}()
+	err := j.opts.Sandbox.Run(ctx, run)
+	w.CloseWithError(err)
+	return cmp.Or(err, <-taken)
+}
+
+const nodePath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+func ociImage() v1.Image {
+	return mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
 }

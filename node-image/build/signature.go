@@ -19,7 +19,7 @@ import (
 )
 
 // verified returns the part of a checksum file's content that is signed by a pinned key.
-func (b *builder) verified(ctx context.Context, s *nodeimage.SumFile, data []byte) ([]byte, error) {
+func (d *fetcher) verified(ctx context.Context, s *nodeimage.SumFile, data []byte) ([]byte, error) {
 	keys, err := readKeys(s.Armored)
 	if err != nil {
 		return nil, fmt.Errorf("reading the keys for %s: %w", s.URL, err)
@@ -33,7 +33,7 @@ func (b *builder) verified(ctx context.Context, s *nodeimage.SumFile, data []byt
 		data, err = block.Plaintext, checkSignature(keys, s.Fingerprints, block.Bytes, block.ArmoredSignature.Body)
 	} else {
 		var signature []byte
-		if signature, err = b.opts.Downloads.Text(ctx, s.Signature); err != nil {
+		if signature, err = d.opts.Downloads.Text(ctx, s.Signature); err != nil {
 			return nil, err
 		}
 		err = checkSignature(keys, s.Fingerprints, data, signaturePackets(signature))

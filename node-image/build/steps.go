@@ -3,7 +3,9 @@ package build
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"strings"
@@ -16,13 +18,13 @@ import (
 
 // step runs a cached build step and returns its output directory. On a cache miss, it calls fill to
 // populate the directory. b.jobs limits how many steps run at once.
-func (b *builder) step(ctx context.Context, name string, inputs any, fill func(dir string) error) (string, error) {
-	dir, err := b.cache.Get(ctx, cache.OutputName(name, inputs), func(dir string) error {
-		if err := b.jobs.Acquire(ctx, 1); err != nil {
+func (j *job) step(ctx context.Context, name string, inputs any, fill func(dir string) error) (string, error) {
+	dir, err := j.cache.Get(ctx, cache.OutputName(name, inputs), func(dir string) error {
+		if err := j.jobs.Acquire(ctx, 1); err != nil {
 			return err
 		}
-		defer b.jobs.Release(1)
-		done := b.stepTimer.start(name)
+		defer j.jobs.Release(1)
+		done := j.stepTimer.start(name)
 		err := fill(dir)
 		done(err)
 		return err
@@ -30,7 +32,7 @@ func (b *builder) step(ctx context.Context, name string, inputs any, fill func(d
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", title(name), err)
 	}
-	b.stepTimer.end(name, 0)
+	j.stepTimer.end(name, 0)
 	return dir, nil
 }
 
@@ -83,4 +85,14 @@ func estimatesOf(r *nodeimage.Recipe) map[string]time.Duration {
 		out["root-"+root.Name] = root.Estimate
 	}
 	return out
+}
+
+func writeFile(name string, r io.Reader) (err error) {
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o755)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	_, err = io.Copy(f, r)
+	return err
 }

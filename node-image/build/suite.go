@@ -254,9 +254,9 @@ func testStep(name string) string { return "test-" + name }
 func (s *suiteBuild) testBinary(ctx context.Context, name, pkg string) (suiteFile, error) {
 	graph := *s.graph
 	graph.Packages = []string{pkg}
-	dir, err := s.step(ctx, testStep(name), s.inputsOf(graph), func(dir string) error {
-		s.announce([]string{name}, s.stepTimer.estimate(testStep(name)))
-		return s.compileTests(ctx, &graph, filepath.Join(dir, name))
+	dir, err := s.step(ctx, testStep(name), s.source.inputsOf(graph), func(dir string) error {
+		s.source.announce([]string{name}, s.stepTimer.estimate(testStep(name)))
+		return s.source.compileTests(ctx, &graph, filepath.Join(dir, name))
 	})
 	if err != nil {
 		return suiteFile{}, err

@@ -28,7 +28,8 @@ func (t *transfers) hold() (end func(error)) {
 	return func(err error) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.holders--; t.holders == 0 && t.step != nil {
+		t.holders--
+		if t.holders == 0 && t.step != nil {
 			t.step.End(err)
 			t.step, t.done, t.total = nil, 0, 0
 		}

@@ -169,7 +169,8 @@ func (d *diskUsage) add(path string) (bytes int64, err error) {
 			d.freed += info.Size()
 			return nil
 		}
-		if d.names[file]++; d.names[file] == names+d.gone[file] {
+		d.names[file]++
+		if d.names[file] == names+d.gone[file] {
 			d.freed += info.Size()
 		}
 		return nil

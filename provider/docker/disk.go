@@ -81,7 +81,8 @@ const digestPrefix = "sha256:"
 // set, scan also fills l.parts and checks that every file exists and has the recorded size.
 func (l *diskLayer) scan(wanted bool) error {
 	err := l.withRecipe(func(entry *storage.Entry) {
-		if l.Size += entry.Size; entry.Type == storage.SegmentType {
+		l.Size += entry.Size
+		if entry.Type == storage.SegmentType {
 			l.Size += int64(len(entry.Payload))
 		}
 		if wanted {

@@ -41,10 +41,12 @@ func processLimit(host provider.Host, cgroups fs.FS, uid int) provider.Finding {
 	}
 	text, _ := fs.ReadFile(cgroups, dir+slice+"/pids.max") // a missing slice limits nothing
 	limit, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	if f.Found = "none"; err != nil {
+	f.Found = "none"
+	if err != nil {
 		return f
 	}
-	if f.Found = fmt.Sprintf("%d in %s", limit, slice); limit < minTasks {
+	f.Found = fmt.Sprintf("%d in %s", limit, slice)
+	if limit < minTasks {
 		f.Advice = "raise it: sudo systemctl set-property " + slice + " TasksMax=infinity"
 	}
 	return f

@@ -33,7 +33,8 @@ func (p *Provider) Nodes(ctx context.Context, sel provider.Selector) ([]provider
 	group.SetLimit(parallel)
 	for i, c := range list {
 		group.Go(func() (err error) {
-			if nodes[i], err = p.node(groupCtx, c.ID); errors.Is(err, provider.ErrNotFound) {
+			nodes[i], err = p.node(groupCtx, c.ID)
+			if errors.Is(err, provider.ErrNotFound) {
 				return nil
 			}
 			return err

@@ -43,7 +43,8 @@ func (p *Provider) identify(ctx context.Context) error {
 func (p *Provider) get(ctx context.Context, path string) (*http.Response, error) {
 	at := &url.URL{Scheme: "http", Host: client.DummyHost}
 	if daemon, err := client.ParseHostURL(p.api.DaemonHost()); err == nil && daemon.Scheme == "tcp" {
-		if at.Host, at.Path = daemon.Host, daemon.Path; p.endpoint.tls != nil {
+		at.Host, at.Path = daemon.Host, daemon.Path
+		if p.endpoint.tls != nil {
 			at.Scheme = "https"
 		}
 	}

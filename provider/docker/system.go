@@ -118,7 +118,8 @@ func (r *request) system(spec provider.NodeSpec, f facts) {
 	h.UsernsMode = "host" // userns-remap would leave the node without root privileges
 	h.SecurityOpt = append(grantValues(securityOptions), f.unmask...)
 	h.PidsLimit = new(int64(-1)) // Podman's default of 2048 would apply to the node and all of its pods
-	if h.Privileged = spec.Privileged || f.rootless; !h.Privileged {
+	h.Privileged = spec.Privileged || f.rootless
+	if !h.Privileged {
 		h.CapAdd, h.CapDrop = []string{"ALL"}, slices.Clone(f.dropCaps)
 	}
 	// Use empty slices, because nil would select Docker's default paths.

@@ -40,7 +40,8 @@ func (t tree) archive(from string) ([]byte, error) {
 	w := tar.NewWriter(&out)
 	for _, file := range slices.Sorted(maps.Keys(t)) {
 		e := t[file]
-		if e.Name, e.Format = strings.TrimPrefix(file[len(from):], "/"), tar.FormatPAX; e.Typeflag == tar.TypeDir {
+		e.Name, e.Format = strings.TrimPrefix(file[len(from):], "/"), tar.FormatPAX
+		if e.Typeflag == tar.TypeDir {
 			e.Name += "/"
 		}
 		if err := cmp.Or(w.WriteHeader(e.Header), errorOf(w.Write(e.data))); err != nil {

@@ -130,7 +130,8 @@ type sizes struct {
 
 func (s *sizes) Next() *remotecommand.TerminalSize {
 	size, more := s.first, true
-	if s.first = [2]uint{}; size == s.first {
+	s.first = [2]uint{}
+	if size == s.first {
 		select {
 		case size, more = <-s.later:
 		case <-s.done:

@@ -72,12 +72,12 @@ func plantSecret(ctx SpecContext, e *harness.Engine, node string) {
 var _ = Describe("Keys and tokens of a cluster", Serial, func() {
 	It("do not leak into container metadata, processes or logs", func(ctx SpecContext) {
 		e := engine(ctx)
-		secrets := c.Secrets(ctx, e)
+		secrets := harness.Secrets(ctx, c, e)
 		AddReportEntry("secrets searched for", fmt.Sprint(len(secrets)))
 		Expect(len(secrets)).To(BeNumerically(">=", 15*nodes), "%v", secrets)
 		plantSecret(ctx, e, controlPlane(1))
 		plantShapes(ctx, e, controlPlane(1))
-		places := c.Places(ctx, e, filepath.Join(GinkgoT().TempDir(), "bundle"))
+		places := harness.Places(ctx, c, e, filepath.Join(GinkgoT().TempDir(), "bundle"))
 		AddReportEntry("places", fmt.Sprint(len(places)))
 
 		seen := slices.DeleteFunc(harness.Seen(secrets, places), func(s string) bool {

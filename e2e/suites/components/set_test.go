@@ -241,7 +241,7 @@ var _ = DescribeTable("an added runtime runs the pods of its RuntimeClass", harn
 
 var _ = It("replacing the API servers and etcd of three control planes loses no write", harness.Timed, harness.Long, func(ctx SpecContext) {
 	l := create(ctx, "--nodes", "3")
-	counter := l.StartCounter(ctx)
+	counter := harness.StartCounter(ctx, l.Cluster)
 	for _, args := range [][]string{{"set", l.marked(ctx, "kube-apiserver")}, {"set", l.marked(ctx, "etcd")}, {"reset"}} {
 		counter.Mark()
 		Expect(len(l.component(ctx, args...).Lines())).To(BeNumerically(">=", 3))

@@ -65,7 +65,7 @@ func newHost(ctx context.Context, parts ...string) *host {
 	h.bed, err = upstream.Open(ctx, GinkgoWriter, parts...)
 	Expect(err).NotTo(HaveOccurred())
 	DeferCleanup(h.bed.Close)
-	h.useEnv(h.bed.Env(h.Serve(ctx, h.bed))...)
+	h.useEnv(h.bed.Env(h.Serve(ctx, h.bed.Server))...)
 	return h
 }
 
@@ -83,12 +83,12 @@ func (h *host) kubeconfig() string { return h.Path("home/.kube/config") }
 // duration and downloads.
 func (h *host) must(ctx context.Context, args ...string) harness.Result {
 	GinkgoHelper()
-	before := h.bed.Served()
+	before := h.bed.Server.Served()
 	r := h.run(ctx, args...)
 	GinkgoWriter.Println(r)
 	Expect(r.Code).To(BeZero(), "%s", r)
 	Expect(r.Stderr).NotTo(ContainSubstring("compiling"))
-	AddReportEntry(fmt.Sprint(args), fmt.Sprintf("%s, %d bytes downloaded", r.Took.Round(100*time.Millisecond), h.bed.Served()-before))
+	AddReportEntry(fmt.Sprint(args), fmt.Sprintf("%s, %d bytes downloaded", r.Took.Round(100*time.Millisecond), h.bed.Server.Served()-before))
 	return r
 }
 
@@ -121,6 +121,6 @@ func (h *host) inject(faults ...string) {
 	for _, text := range faults {
 		fault, err := testbed.ParseFault(text)
 		Expect(err).NotTo(HaveOccurred())
-		h.bed.Inject(fault)
+		h.bed.Server.Inject(fault)
 	}
 }

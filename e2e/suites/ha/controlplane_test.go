@@ -13,7 +13,7 @@ import (
 var _ = Describe("A control plane that is killed", Serial, harness.Gate, harness.Timed, func() {
 	It("does not stop writes, and recovers", func(ctx SpecContext) {
 		e, victim := engine(ctx), controlPlane(1)
-		w := c.StartCounter(ctx)
+		w := harness.StartCounter(ctx, c)
 
 		killed := time.Now()
 		Expect(e.Kill(ctx, victim)).To(Succeed())
@@ -33,7 +33,7 @@ var _ = Describe("A control plane that is killed", Serial, harness.Gate, harness
 var _ = Describe("Two control planes that are killed", Serial, harness.Long, func() {
 	It("block writes, lose no acknowledged write, and recover", func(ctx SpecContext) {
 		e := engine(ctx)
-		w := c.StartCounter(ctx)
+		w := harness.StartCounter(ctx, c)
 		for _, i := range []int{1, 2} {
 			Expect(e.Kill(ctx, controlPlane(i))).To(Succeed())
 			DeferCleanup(e.Start, controlPlane(i))
@@ -55,7 +55,7 @@ var _ = Describe("Two control planes that are killed", Serial, harness.Long, fun
 var _ = Describe("A control plane that crashes", Serial, harness.Long, func() {
 	It("restarts automatically", harness.Timed, func(ctx SpecContext) {
 		e := engine(ctx)
-		w := c.StartCounter(ctx)
+		w := harness.StartCounter(ctx, c)
 		before, err := e.Inspect(ctx, controlPlane(1))
 		Expect(err).NotTo(HaveOccurred())
 		Expect(crash(ctx, e, controlPlane(1))).To(Succeed())

@@ -17,7 +17,7 @@ import (
 var _ = Describe("The load balancer", Serial, func() {
 	It("restarts automatically when haproxy is killed, and no node goes NotReady", harness.Timed, func(ctx SpecContext) {
 		e := engine(ctx)
-		w := c.StartCounter(ctx)
+		w := harness.StartCounter(ctx, c)
 		port := portOf(ctx, e)
 		Expect(crash(ctx, e, loadBalancer())).To(Succeed())
 		w.AwaitMore(ctx, 50, recovery)

@@ -16,7 +16,7 @@ import (
 var _ = Describe("kluster node", Serial, func() {
 	It("stops and starts a control plane, but refuses to break etcd quorum", harness.Timed, func(ctx SpecContext) {
 		e := engine(ctx)
-		w := c.StartCounter(ctx)
+		w := harness.StartCounter(ctx, c)
 		c.Must(ctx, "node", "stop", controlPlane(1))
 		DeferCleanup(e.Start, controlPlane(1))
 		Expect(statusOf(ctx)).To(Equal("degraded"))
@@ -47,7 +47,7 @@ var _ = Describe("kluster node", Serial, func() {
 		It(verb+"s all control planes one after the other, and writes continue", harness.Timed, harness.Long, func(ctx SpecContext) {
 			e := engine(ctx)
 			before, boots := started(ctx, e), bootsOf(ctx)
-			w := c.StartCounter(ctx)
+			w := harness.StartCounter(ctx, c)
 			began := time.Now()
 			c.Must(ctx, "node", verb, controlPlane(1), controlPlane(2), controlPlane(3))
 			report("node "+verb+" of three", time.Since(began))

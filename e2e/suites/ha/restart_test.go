@@ -50,7 +50,7 @@ var _ = Describe("A cluster that goes down completely", Serial, func() {
 			ns := c.Namespace(ctx)
 			c.Deploy(ctx, ns, harness.Deployment("web", nodes, harness.Web(c.Image(ctx, "agnhost"))))
 			before := places(ctx, e)
-			w := c.StartCounter(ctx)
+			w := harness.StartCounter(ctx, c)
 
 			began := time.Now()
 			away.there(ctx, e)
@@ -72,7 +72,7 @@ var _ = Describe("A cluster that is paused", Serial, harness.Long, func() {
 		ns := c.Namespace(ctx)
 		c.Deploy(ctx, ns, harness.Deployment("web", nodes, harness.Web(c.Image(ctx, "agnhost"))))
 		before, pods := started(ctx, e), containersOf(ctx, ns)
-		w := c.StartCounter(ctx)
+		w := harness.StartCounter(ctx, c)
 
 		c.Must(ctx, "pause", c.Name)
 		Expect(statusOf(ctx)).To(Equal("paused"))

@@ -72,9 +72,9 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 		for _, n := range c.Nodes(ctx) {
 			Expect(c.MustExec(ctx, n.Name, "stat", "-c", "%a %U", "/etc/kluster/apiserver/encryption.yaml")).To(Equal("600 root\n"))
 		}
-		secrets := c.Secrets(ctx, e)
+		secrets := harness.Secrets(ctx, c, e)
 		Expect(secrets).To(ContainElement(HaveField("Name", ContainSubstring("encryption.yaml"))))
-		Expect(harness.Seen(secrets, c.Places(ctx, e, filepath.Join(GinkgoT().TempDir(), "bundle")))).To(BeEmpty())
+		Expect(harness.Seen(secrets, harness.Places(ctx, c, e, filepath.Join(GinkgoT().TempDir(), "bundle")))).To(BeEmpty())
 	})
 
 	It("rejects privileged pods unless the namespace's labels allow them", func(ctx SpecContext) {

@@ -43,7 +43,7 @@ func (b *bed) lossSpecs() {
 	// If the remaining nodes keep quorum, an entry calls serves() while its node is down, to check
 	// that writes still succeed.
 	DescribeTable("loses no acknowledged write when", func(ctx SpecContext, lose func(ctx context.Context, serves func())) {
-		writes := c.StartCounter(ctx)
+		writes := harness.StartCounter(ctx, c)
 		serves := func() { writes.AwaitMore(ctx, 20, patience) }
 		serves()
 		lose(ctx, serves)
@@ -105,7 +105,7 @@ func (b *bed) emptiedSpecs() {
 	})
 
 	It("replaces a control plane that lost its disk with node remove and node add", limit, func(ctx SpecContext) {
-		writes := c.StartCounter(ctx)
+		writes := harness.StartCounter(ctx, c)
 		kubectl(ctx, b.Cluster, "delete", "pod", "-n", namespaceOf(c), three[0]+"-0")
 		staysDown(ctx, three[0])
 		began := time.Now()

@@ -34,7 +34,7 @@ var _ = Describe("A cluster that grows from one node", harness.Timed, Ordered, h
 	BeforeAll(func(ctx SpecContext) {
 		*m = *create(ctx, "--nodes", "1", "--runtime", "containerd", "--image", severalRuntimes(ctx))
 		tokens = m.tokens(ctx)
-		w = m.StartCounter(ctx)
+		w = harness.StartCounter(ctx, m.Cluster)
 	}, createLimit)
 
 	name := func(role string) string { return m.Name + "-" + role }

@@ -24,7 +24,7 @@ var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long
 		web := harness.Deployment("web", 3, harness.Idle(m.busybox))
 		web.Spec.Template.Spec.TopologySpreadConstraints = nil // let the pods run on fewer nodes
 		m.Deploy(ctx, ns, web)
-		w = m.StartCounter(ctx)
+		w = harness.StartCounter(ctx, m.Cluster)
 	}, createLimit)
 
 	upgrade := func(ctx context.Context, k *harness.Kluster) harness.Result {

@@ -103,7 +103,7 @@ var _ = Describe("three control planes", Ordered, ContinueOnFailure, func() {
 	})
 
 	DescribeTable("lose no write during a fault", func(ctx SpecContext, fault, state string) {
-		victim, counter := c.Name+"-control-plane-1", c.StartCounter(ctx)
+		victim, counter := c.Name+"-control-plane-1", harness.StartCounter(ctx, c)
 		stateOf := func() []string { return podman.Must(ctx, "inspect", "--format", "{{.State.Status}}", victim).Lines() }
 		withFlag := &harness.Kluster{Bin: c.Bin, Env: []string{"KLUSTER_PROVIDER="}} // the fault's guard must inherit the flag
 		withFlag.Must(ctx, "fault", fault, victim, "--for", "20s", "--detach", "--cluster", c.Name, "--provider", "podman")
@@ -195,7 +195,7 @@ var _ = It("assembles a node image from downloads", func(ctx SpecContext) {
 	bed, err := upstream.Open(ctx, GinkgoWriter)
 	Expect(err).NotTo(HaveOccurred())
 	DeferCleanup(bed.Close)
-	internet := httptest.NewServer(bed)
+	internet := httptest.NewServer(bed.Server)
 	DeferCleanup(internet.Close)
 	k, name := harness.New(), harness.Name("podman")
 	k.Env = append(bed.Env(internet.Listener.Addr()), "KLUSTER_CACHE="+GinkgoT().TempDir())

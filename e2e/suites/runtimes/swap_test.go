@@ -51,7 +51,7 @@ var _ = It("A control plane swaps its OCI runtime, and loses no write", harness.
 	m.Discard()
 	node := m.Name + "-control-plane-3"
 	before := m.lasting(ctx)
-	w := m.StartCounter(ctx)
+	w := harness.StartCounter(ctx, m.Cluster)
 
 	m.Must(ctx, way{"containerd", "crun"}.swap(m.Name, "--node", node)...)
 
@@ -81,7 +81,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", harness.Time
 		}, metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
 		before = m.lasting(ctx)
-		w = m.StartCounter(ctx)
+		w = harness.StartCounter(ctx, m.Cluster)
 	}, createLimit)
 
 	for _, way := range ways {

@@ -52,7 +52,7 @@ var _ = Describe("A cluster that is upgraded to the next minor version", harness
 			_, err := harness.Get(ctx, url)
 			return err
 		})
-		writes = c.StartCounter(ctx)
+		writes = harness.StartCounter(ctx, c)
 	}, limit)
 
 	It("has the new version on every node", func(ctx SpecContext) {

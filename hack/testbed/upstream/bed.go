@@ -28,7 +28,7 @@ import (
 
 // Bed is a test bed server together with the content that it serves.
 type Bed struct {
-	*testbed.Server
+	Server *testbed.Server
 	// Patch is a made-up Kubernetes patch version, for testing versions that kluster does not know.
 	// It is served only if "patch" is passed to Open.
 	Patch string
@@ -97,13 +97,13 @@ func newBed(ctx context.Context, log io.Writer) (*Bed, error) {
 
 // Close removes the directory of served files. The cached copies are kept.
 func (b *Bed) Close() {
-	os.RemoveAll(string(b.Store))
+	os.RemoveAll(string(b.Server.Store))
 	b.release()
 }
 
 // PinsFile returns the path to set in KLUSTER_PINS. The file lists the checksums of the test bed's
 // files, which kluster then checks instead of the upstream checksums and signatures.
-func (b *Bed) PinsFile() string { return filepath.Join(string(b.Store), "pins") }
+func (b *Bed) PinsFile() string { return filepath.Join(string(b.Server.Store), "pins") }
 
 // Env returns the environment variables that make kluster download from the test bed at address.
 func (b *Bed) Env(address net.Addr) []string {
@@ -143,7 +143,7 @@ func (b *Bed) publish(ctx context.Context, name string, inputs any, fill func(te
 		if err != nil {
 			return err
 		}
-		to := filepath.Join(string(b.Store), file)
+		to := filepath.Join(string(b.Server.Store), file)
 		if entry.IsDir() {
 			return os.MkdirAll(to, 0o755)
 		}

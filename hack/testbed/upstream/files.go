@@ -82,7 +82,7 @@ func (b *Bed) addChecksum(p nodeimage.Program) error {
 	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {
 		algorithm = digest.SHA512
 	}
-	file, err := b.Path(p.URL)
+	file, err := b.Server.Path(p.URL)
 	if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (b *Bed) addChecksum(p nodeimage.Program) error {
 	if !strings.HasSuffix(p.Sums.URL, ".sha256") { // .sha256 files hold only the checksum
 		text += "  " + path.Base(p.URL) + "\n"
 	}
-	_, err = b.AddFile(p.Sums.URL, []byte(text))
+	_, err = b.Server.AddFile(p.Sums.URL, []byte(text))
 	return err
 }
 

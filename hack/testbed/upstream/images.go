@@ -38,7 +38,8 @@ func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, 
 		if i < 0 {
 			return fmt.Errorf("image %s not found among the images built from source", image.Ref)
 		}
-		if standIns[image.Upstream] = archive.Images()[i].Digest; first == "" {
+		standIns[image.Upstream] = archive.Images()[i].Digest
+		if first == "" {
 			first = image.Upstream
 		}
 	}
@@ -66,7 +67,7 @@ func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, 
 func (b *Bed) pinImage(image nodeimage.ContainerImage) (err error) {
 	b.served[image.Upstream] = true
 	if image.Digest != "" {
-		b.pins[image.Upstream], err = b.Tagged(image.Upstream)
+		b.pins[image.Upstream], err = b.Server.Tagged(image.Upstream)
 	}
 	return err
 }

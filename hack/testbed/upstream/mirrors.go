@@ -25,13 +25,13 @@ func (b *Bed) addMirrors(ctx context.Context) error {
 		return err
 	}
 	for archive, mirror := range mirrors {
-		b.Handle("deb.debian.org/"+archive, b.debian(mirror))
+		b.Server.Handle("deb.debian.org/"+archive, b.debian(mirror))
 	}
 	modules, err := exec.CommandContext(ctx, "go", "env", "GOMODCACHE").Output()
 	if err != nil {
 		return fmt.Errorf("finding Go's module cache: %w", err)
 	}
-	b.Handle("proxy.golang.org", http.FileServer(http.Dir(filepath.Join(strings.TrimSpace(string(modules)), "cache", "download"))))
+	b.Server.Handle("proxy.golang.org", http.FileServer(http.Dir(filepath.Join(strings.TrimSpace(string(modules)), "cache", "download"))))
 	return nil
 }
 

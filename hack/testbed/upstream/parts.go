@@ -176,7 +176,7 @@ func (b *Bed) addMarkers(context.Context) error {
 	version := cmp.Or(b.Patch, catalog.Versions()[0])
 	minor := semver.MajorMinor(version)[1:]
 	for _, marker := range []string{"release/stable", "release/stable-" + minor, "release/latest", "release/latest-" + minor, "ci/latest"} {
-		if _, err := b.AddFile("https://dl.k8s.io/"+marker+".txt", []byte(version)); err != nil {
+		if _, err := b.Server.AddFile("https://dl.k8s.io/"+marker+".txt", []byte(version)); err != nil {
 			return err
 		}
 	}

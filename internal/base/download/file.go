@@ -222,7 +222,8 @@ func (t *transfer) fetch(ctx context.Context) error {
 func (t *transfer) Write(p []byte) (int, error) {
 	n, err := t.file.WriteAt(p, t.done)
 	t.hash.Write(p[:n])
-	if t.done += int64(n); t.done > t.furthest {
+	t.done += int64(n)
+	if t.done > t.furthest {
 		t.furthest = t.done
 		t.advanced()
 	}

@@ -107,7 +107,8 @@ func newOutput(name string, m *v1.Manifest, raw []byte, from blobOpener) (Output
 			return out, damaged("cache entry %s: invalid file mode %q", name, d.Annotations[modeKey])
 		}
 		f.mode = fs.FileMode(mode)
-		if f.size, err = strconv.ParseInt(d.Annotations[sizeKey], 10, 64); err != nil || f.size < 0 {
+		f.size, err = strconv.ParseInt(d.Annotations[sizeKey], 10, 64)
+		if err != nil || f.size < 0 {
 			return out, damaged("cache entry %s: invalid file size %q", name, d.Annotations[sizeKey])
 		}
 		if !filepath.IsLocal(filepath.FromSlash(f.title)) {
@@ -132,7 +133,8 @@ func newImage(ref string, m *v1.Manifest, raw, config []byte, from blobOpener) (
 	img := image{raw: raw, config: config, layers: map[v1.Hash]layer{}}
 	for i, d := range m.Layers {
 		l := layer{d: d, diffID: file.RootFS.DiffIDs[i], from: from}
-		if l.plain, err = strconv.ParseInt(d.Annotations[sizeKey], 10, 64); err != nil || d.MediaType != types.OCILayerZStd {
+		l.plain, err = strconv.ParseInt(d.Annotations[sizeKey], 10, 64)
+		if err != nil || d.MediaType != types.OCILayerZStd {
 			return Image{}, damaged("image %s: layer %s must be zstd-compressed and have a size annotation", ref, d.Digest)
 		}
 		img.layers[d.Digest] = l

@@ -27,7 +27,8 @@ type App struct {
 	Verbose, Quiet bool
 	Target         setup.Target
 	// Accepts lists the cluster states in which the command may run. Nil allows all states.
-	Accepts []clusterstate.State
+	Accepts  []clusterstate.State
+	Complete Completions
 
 	ctx           context.Context    //nolint:containedctx // the command's context, used to report interrupts
 	labels        kubeversion.Lookup // resolves labels such as "stable"; nil during shell completion
@@ -42,6 +43,7 @@ func NewApp(streams Streams, deps Deps) *App {
 		deps.LookupEnv = os.LookupEnv
 	}
 	a := &App{Streams: streams, Deps: deps}
+	a.Complete = Completions{app: a}
 	a.Deps.Config = func() (clusterconfig.Options, error) {
 		options, err := deps.Config()
 		options.LookupVersion = a.labels

@@ -10,23 +10,27 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/snapshot"
 )
 
 // completionTimeout limits provider queries, so that tab completion never hangs.
 const completionTimeout = 2 * time.Second
 
+// Completions holds the shell completions that several commands use.
+type Completions struct{ app *App }
+
 // ClusterNames completes cluster names.
-func (a *App) ClusterNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+func (c Completions) ClusterNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
+	return c.app.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
 		return cluster.Names(ctx, env.Provider)
 	})
 }
 
 // NodeNames completes node names. If --cluster is set, it offers only that cluster's nodes.
-func (a *App) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+func (c Completions) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveDefault
 	}
@@ -34,7 +38,7 @@ func (a *App) NodeNames(cmd *cobra.Command, args []string, _ string) ([]string, 
 	if f := cmd.Flag("cluster"); f != nil {
 		name = f.Value.String()
 	}
-	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
+	return c.app.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
 		nodes, err := cluster.Nodes(ctx, env.Provider, name)
 		names := make([]string, 0, len(nodes))
 		for _, n := range nodes {
@@ -61,46 +65,63 @@ func (a *App) Ask(cmd *cobra.Command, f func(context.Context, *cluster.Env) ([]s
 func (a *App) AddCluster(cmd *cobra.Command, name *string) {
 	cmd.Flags().StringVar(name, "cluster", "", "cluster name (default: the only cluster, or the current context's)")
 	Complete(cmd, "cluster", func(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		return a.ClusterNames(cmd, nil, prefix)
+		return a.Complete.ClusterNames(cmd, nil, prefix)
 	})
 }
 
 // options returns the supported configuration values. Errors are ignored and yield no completions.
-func (a *App) options() clusterconfig.Options {
-	options, _ := a.Deps.Config()
+func (c Completions) options() clusterconfig.Options {
+	options, _ := c.app.Deps.Config()
 	return options
 }
 
 // KubernetesVersions completes the known Kubernetes versions and version labels.
-func (a *App) KubernetesVersions(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	return slices.Concat(a.options().KubernetesVersions, []string{"stable", "latest", "ci/latest"}), cobra.ShellCompDirectiveNoFileComp
+func (c Completions) KubernetesVersions(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return slices.Concat(c.options().KubernetesVersions, []string{"stable", "latest", "ci/latest"}), cobra.ShellCompDirectiveNoFileComp
 }
 
 // RuntimeNames completes container runtimes.
-func (a *App) RuntimeNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	return a.options().Runtimes, cobra.ShellCompDirectiveNoFileComp
+func (c Completions) RuntimeNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return c.options().Runtimes, cobra.ShellCompDirectiveNoFileComp
 }
 
 // OciRuntimeNames completes OCI runtimes.
-func (a *App) OciRuntimeNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	return a.options().OCIRuntimes, cobra.ShellCompDirectiveNoFileComp
+func (c Completions) OciRuntimeNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return c.options().OCIRuntimes, cobra.ShellCompDirectiveNoFileComp
 }
 
 // AddonNames completes add-ons that are not on the command line yet.
-func (a *App) AddonNames(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	left := slices.DeleteFunc(slices.Clone(a.options().Addons), func(name string) bool { return slices.Contains(args, name) })
+func (c Completions) AddonNames(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+	left := slices.DeleteFunc(slices.Clone(c.options().Addons), func(name string) bool { return slices.Contains(args, name) })
 	return left, cobra.ShellCompDirectiveNoFileComp
 }
 
 // AllNodeNames completes node names for a flag. Unlike NodeNames, it ignores positional arguments.
-func (a *App) AllNodeNames(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	return a.NodeNames(cmd, nil, prefix)
+func (c Completions) AllNodeNames(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return c.NodeNames(cmd, nil, prefix)
 }
 
 // MoreNodeNames completes node names that are not on the command line yet.
-func (a *App) MoreNodeNames(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	names, directive := a.NodeNames(cmd, nil, prefix)
+func (c Completions) MoreNodeNames(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	names, directive := c.NodeNames(cmd, nil, prefix)
 	return slices.DeleteFunc(names, func(name string) bool {
 		return slices.ContainsFunc(args, func(arg string) bool { return arg == name || strings.HasSuffix(name, "-"+arg) })
 	}), directive
+}
+
+// SnapshotNames completes the names of snapshots stored in the container engine.
+func (c Completions) SnapshotNames(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	return c.app.Ask(cmd, func(ctx context.Context, env *cluster.Env) (names []string, err error) {
+		all, err := snapshot.List(ctx, env)
+		for _, info := range all {
+			names = append(names, info.Name)
+		}
+		return names, err
+	})
+}
+
+// SnapshotsOrFiles completes snapshot names, and falls back to file names.
+func (c Completions) SnapshotsOrFiles(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	names, _ := c.SnapshotNames(cmd, args, prefix)
+	return names, cobra.ShellCompDirectiveDefault
 }

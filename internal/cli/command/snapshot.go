@@ -10,7 +10,6 @@ import (
 	"golang.org/x/term"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -25,7 +24,7 @@ type From struct{ Ref, Identity string }
 func (a *App) AddFrom(cmd *cobra.Command, from *From) {
 	cmd.Flags().StringVar(&from.Ref, "from", "", "restore from `SNAPSHOT`: a name, file or REGISTRY/REPOSITORY:TAG")
 	from.AddIdentity(cmd)
-	Complete(cmd, "from", a.SnapshotsOrFiles)
+	Complete(cmd, "from", a.Complete.SnapshotsOrFiles)
 }
 
 // Check returns a usage error if --from is set to "". It also rejects --identity and the other
@@ -118,21 +117,4 @@ func (a *App) ConfigFrom(s *snapshotfmt.Snapshot, flags clusterconfig.Flags, fil
 	}
 	cfg, err := s.Setup.Config.Resolve(flags, options)
 	return cfg, failure.With(err, failure.Hint("use --config FILE to replace the snapshot's configuration"))
-}
-
-// SnapshotNames completes the names of snapshots stored in the container engine.
-func (a *App) SnapshotNames(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) (names []string, err error) {
-		all, err := snapshot.List(ctx, env)
-		for _, info := range all {
-			names = append(names, info.Name)
-		}
-		return names, err
-	})
-}
-
-// SnapshotsOrFiles completes snapshot names, and falls back to file names.
-func (a *App) SnapshotsOrFiles(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	names, _ := a.SnapshotNames(cmd, args, prefix)
-	return names, cobra.ShellCompDirectiveDefault
 }

@@ -61,7 +61,7 @@ func runE2ECompare(a *app, paths []string, format string, html command.OutFile) 
 		}
 	}
 	a.Close()
-	if err := a.printDocument(format, compared); err != nil {
+	if err := printDocument(a, format, compared); err != nil {
 		return err
 	}
 	return compared.Err()
@@ -73,7 +73,7 @@ type document interface {
 	Text() string
 }
 
-func (a *app) printDocument(format string, d document) error {
+func printDocument(a *app, format string, d document) error {
 	if format != command.FormatJSON {
 		_, err := io.WriteString(a.Streams.Out, d.Text())
 		return err

@@ -92,8 +92,8 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 	f.StringVar(&opts.flags.Name, "name", "e2e", "cluster name prefix")
 	f.StringVar(&opts.Dir, "report-dir", "", "report `DIR` (default: kluster-matrix-SUITE-TIME)")
 	f.StringArrayVar(&opts.expectations, "expectations", []string{expect.BuiltIn}, "known failures: `FILE`, builtin or none")
-	command.Complete(cmd, "runtimes", a.RuntimeNames)
-	command.Complete(cmd, "oci-runtimes", a.OciRuntimeNames)
+	command.Complete(cmd, "runtimes", a.Complete.RuntimeNames)
+	command.Complete(cmd, "oci-runtimes", a.Complete.OciRuntimeNames)
 	return cmd
 }
 
@@ -124,19 +124,19 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if err != nil {
 		return err
 	}
-	r, err := a.e2eRunner(e2e.ClustersOf(env))
+	r, err := e2eRunner(a, e2e.ClustersOf(env))
 	if err != nil {
 		return err
 	}
 	opts.resolveDir("matrix")
-	m := e2e.MatrixOptions{Options: opts.Options, Combinations: a.combinations(opts), AtOnce: opts.atOnce}
+	m := e2e.MatrixOptions{Options: opts.Options, Combinations: combinations(a, opts), AtOnce: opts.atOnce}
 	if opts.dryRun {
-		return a.printMatrixPlan(ctx, r, opts, m)
+		return printMatrixPlan(ctx, a, r, opts, m)
 	}
 	if err := a.RaiseInotify(ctx); err != nil {
 		return err
 	}
-	m.Show = a.showSpecs
+	m.Show = func(seconds map[string]float64) e2e.Shown { return showSpecs(a, seconds) }
 	kill, done := command.Killed(ctx)
 	defer done()
 	m.Kill = kill
@@ -145,7 +145,7 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if got == nil {
 		return err
 	}
-	printErr := a.printOutcome(&opts.e2eRunOptions, got.Comparison, "comparison: "+filepath.Join(opts.Dir, e2e.ComparisonHTMLFile), matrixMarkdown(got, opts.Suite))
+	printErr := printOutcome(a, &opts.e2eRunOptions, got.Comparison, "comparison: "+filepath.Join(opts.Dir, e2e.ComparisonHTMLFile), matrixMarkdown(got, opts.Suite))
 	return errors.Join(matrixVerdict(got, opts.allowFlaky), printErr, err)
 }
 
@@ -163,12 +163,12 @@ type plannedCombination struct {
 	Limits  []string `json:"limits,omitempty"`
 }
 
-func (a *app) printMatrixPlan(ctx context.Context, r *e2e.Runner, opts *e2eMatrixOptions, m e2e.MatrixOptions) error {
+func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrixOptions, m e2e.MatrixOptions) error {
 	planned, err := r.PlanMatrix(ctx, m)
 	if err != nil {
 		return err
 	}
-	a.notePlan(planned)
+	notePlan(a, planned)
 	a.Close()
 	combinations := xslices.Map(m.Combinations, plannedOf)
 	if opts.output.Value == command.FormatJSON {

@@ -115,7 +115,7 @@ func (f matrixField) componentArg(value string) string {
 }
 
 // combinations returns the Cartesian product of the field values.
-func (a *app) combinations(opts *e2eMatrixOptions) []e2e.Combination {
+func combinations(a *app, opts *e2eMatrixOptions) []e2e.Combination {
 	chosen := [][]string{nil}
 	for _, f := range opts.fields {
 		var longer [][]string
@@ -126,11 +126,11 @@ func (a *app) combinations(opts *e2eMatrixOptions) []e2e.Combination {
 		}
 		chosen = longer
 	}
-	return xslices.Map(chosen, func(values []string) e2e.Combination { return a.combination(opts, values) })
+	return xslices.Map(chosen, func(values []string) e2e.Combination { return combination(a, opts, values) })
 }
 
 // combination configures one run of the matrix, in which opts.fields[i] is set to values[i].
-func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combination {
+func combination(a *app, opts *e2eMatrixOptions, values []string) e2e.Combination {
 	c := e2e.Combination{Fields: map[string]string{}, Flags: maps.Clone(opts.given), Command: append(slices.Clone(opts.Command), "--create")}
 	flags := opts.flags
 	flags.Set = slices.Clone(flags.Set)
@@ -146,7 +146,8 @@ func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combinati
 			*own.value(&flags) = value
 			c.Flags[own.flag] = []string{value}
 		case strings.HasPrefix(f.name, componentField):
-			if own.flag, value = "component", f.componentArg(value); value == "" {
+			own.flag, value = "component", f.componentArg(value)
+			if value == "" {
 				continue
 			}
 			components = append(slices.Clone(components), value)
@@ -161,8 +162,9 @@ func (a *app) combination(opts *e2eMatrixOptions, values []string) e2e.Combinati
 	c.Name = strings.Join(names, "-")
 	flags.Name += "-" + c.Name
 	c.Runtime = flags.Runtime
-	if c.Components, c.Refused = parseComponents(components); c.Refused == nil {
-		c.Cluster, c.Refused = a.resolveCluster(nil, opts.file, flags)
+	c.Components, c.Refused = parseComponents(components)
+	if c.Refused == nil {
+		c.Cluster, c.Refused = resolveCluster(a, nil, opts.file, flags)
 	}
 	// Record the flags as "e2e run" would, so that "e2e run --resume" can continue this run.
 	c.Flags["create"], c.Flags["name"] = []string{"true"}, []string{flags.Name}

@@ -23,7 +23,7 @@ func combined(t *testing.T, args ...string) []e2e.Combination {
 		return clusterconfig.Options{KubernetesVersions: []string{"v1.36.3"}, Runtimes: []string{"containerd", "cri-o"}, OCIRuntimes: []string{"runc", "crun", "runsc"}, Addons: []string{"gvisor"}}, nil
 	}
 	var all []e2e.Combination
-	cmd := newE2EMatrixCmd(a, func(_ context.Context, a *app, o *e2eMatrixOptions) error { all = a.combinations(o); return nil })
+	cmd := newE2EMatrixCmd(a, func(_ context.Context, a *app, o *e2eMatrixOptions) error { all = combinations(a, o); return nil })
 	cmd.SetArgs(append(args, "--report-dir", "/r"))
 	if err := cmd.Execute(); err != nil {
 		t.Fatal(err)

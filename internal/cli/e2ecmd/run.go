@@ -153,9 +153,9 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 	f.StringArrayVar(&opts.expectations, "expectations", nil, "known failures: a `FILE` or builtin (repeatable)")
 	f.StringVar(&opts.bundle, "certification-bundle", "", "write a Certified Kubernetes submission to `DIR`")
 	f.StringVar(&opts.product, "product", "", "PRODUCT.yaml `FILE` for --certification-bundle")
-	command.Complete(cmd, "cluster", a.ClusterNames)
-	command.Complete(cmd, "runtime", a.RuntimeNames)
-	command.Complete(cmd, "oci-runtime", a.OciRuntimeNames)
+	command.Complete(cmd, "cluster", a.Complete.ClusterNames)
+	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
+	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	return cmd
 }
 
@@ -188,7 +188,7 @@ func (o *e2eRunOptions) addClusterFlags(a *app, cmd *cobra.Command, when string)
 	f.StringVar(&o.flags.KubernetesVersion, "kubernetes-version", "", when+"Kubernetes version")
 	f.StringArrayVar(&o.flags.Set, "set", nil, when+"set a config `FIELD=VALUE` (repeatable)")
 	f.StringArrayVar(&o.components, "component", nil, when+"local build, as `NAME=PATH` (repeatable)")
-	command.Complete(cmd, "kubernetes-version", a.KubernetesVersions)
+	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
 }
 
 // setSuite sets the suite from the optional directory argument.
@@ -320,14 +320,14 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	if opts.Expectations, err = expect.Load(opts.expectations...); err != nil {
 		return fmt.Errorf("--expectations: %w", err)
 	}
-	if err := a.openSnapshots(ctx, opts); err != nil {
+	if err := openSnapshots(ctx, a, opts); err != nil {
 		return err
 	}
 	defer opts.From.Close()
-	if err := a.resolveTarget(ctx, env, opts); err != nil {
+	if err := resolveTarget(ctx, a, env, opts); err != nil {
 		return err
 	}
-	r, err := a.e2eRunner(clusters)
+	r, err := e2eRunner(a, clusters)
 	if err != nil {
 		return err
 	}
@@ -337,12 +337,12 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 		}
 	}
 	if opts.dryRun {
-		return a.printPlan(ctx, r, opts)
+		return printPlan(ctx, a, r, opts)
 	}
 	opts.resolveDir("e2e")
 	opts.Resumed = append(opts.Resumed, "--resume", "--report-dir", opts.Dir)
 	opts.Flags = opts.recordedFlags()
-	opts.Show = a.showSpecs
+	opts.Show = func(seconds map[string]float64) e2e.Shown { return showSpecs(a, seconds) }
 	kill, done := command.Killed(ctx)
 	defer done()
 	opts.Kill = kill
@@ -351,10 +351,10 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	if got == nil {
 		return err
 	}
-	return errors.Join(verdict(got, opts.allowFlaky), a.printOutcome(opts, got, "report: "+filepath.Join(opts.Dir, e2e.HTMLFile), got.Markdown()), err)
+	return errors.Join(verdict(got, opts.allowFlaky), printOutcome(a, opts, got, "report: "+filepath.Join(opts.Dir, e2e.HTMLFile), got.Markdown()), err)
 }
 
-func (a *app) e2eRunner(clusters e2e.Clusters) (*e2e.Runner, error) {
+func e2eRunner(a *app, clusters e2e.Clusters) (*e2e.Runner, error) {
 	cache, err := a.Deps.CacheDir()
 	if err != nil {
 		return nil, err
@@ -373,7 +373,7 @@ func (o *e2eRunOptions) resolveDir(kind string) {
 }
 
 // showSpecs starts the display of spec progress, on the same screen as the setup steps.
-func (a *app) showSpecs(seconds map[string]float64) e2e.Shown {
+func showSpecs(a *app, seconds map[string]float64) e2e.Shown {
 	d := progress.New(a.Screen(), seconds)
 	return &specDisplay{d, a.RedirectMessages(d.Note)}
 }
@@ -392,9 +392,9 @@ func (s *specDisplay) Close() {
 
 // resolveTarget finds the existing cluster to run on, or resolves the configuration of the clusters
 // to create.
-func (a *app) resolveTarget(ctx context.Context, env *cluster.Env, opts *e2eRunOptions) error {
+func resolveTarget(ctx context.Context, a *app, env *cluster.Env, opts *e2eRunOptions) error {
 	if opts.create {
-		return a.resolveClusters(opts)
+		return resolveClusters(a, opts)
 	}
 	if opts.Kubeconfig != "" || opts.createsClusters() {
 		return nil
@@ -414,13 +414,13 @@ func (o *e2eRunOptions) createsClusters() bool {
 }
 
 // resolveClusters resolves the configuration of each cluster that the run creates.
-func (a *app) resolveClusters(opts *e2eRunOptions) error {
+func resolveClusters(a *app, opts *e2eRunOptions) error {
 	for i := range opts.clusters {
 		flags := opts.flags
 		if opts.clusters > 1 {
 			flags.Name = fmt.Sprintf("%s-%d", opts.flags.Name, i+1)
 		}
-		cfg, err := a.resolveCluster(opts.From, opts.file, flags)
+		cfg, err := resolveCluster(a, opts.From, opts.file, flags)
 		if err != nil {
 			return err
 		}
@@ -431,7 +431,7 @@ func (a *app) resolveClusters(opts *e2eRunOptions) error {
 
 // resolveCluster resolves the configuration of one cluster. The default is one control plane and
 // two workers.
-func (a *app) resolveCluster(from *snapshotfmt.Snapshot, file string, flags clusterconfig.Flags) (*clusterconfig.Cluster, error) {
+func resolveCluster(a *app, from *snapshotfmt.Snapshot, file string, flags clusterconfig.Flags) (*clusterconfig.Cluster, error) {
 	if file == "" && from == nil {
 		flags.ControlPlanes = cmp.Or(flags.ControlPlanes, new(1))
 		flags.Workers = cmp.Or(flags.Workers, new(2))
@@ -455,19 +455,19 @@ func absolute(path string) string {
 	return path
 }
 
-func (a *app) printPlan(ctx context.Context, r *e2e.Runner, opts *e2eRunOptions) error {
+func printPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eRunOptions) error {
 	planned, err := r.Plan(ctx, opts.Options)
 	if err != nil {
 		return err
 	}
-	a.notePlan(planned)
+	notePlan(a, planned)
 	return a.Print(opts.output.Value, planned.Specs, specNames(planned)...)
 }
 
 func specNames(planned e2e.Planned) []string { return runner.Plan{Specs: planned.Specs}.Names() }
 
 // notePlan prints the spec count, the estimated duration and the excluded specs.
-func (a *app) notePlan(planned e2e.Planned) {
+func notePlan(a *app, planned e2e.Planned) {
 	about := ""
 	if planned.Estimate > 0 {
 		about = ", about " + status.Short(planned.Estimate)
@@ -484,8 +484,8 @@ const stepSummary = "GITHUB_STEP_SUMMARY"
 
 // printOutcome prints a report or comparison, and the path of its HTML page. On GitHub Actions, it
 // also appends the Markdown version to the job summary.
-func (a *app) printOutcome(opts *e2eRunOptions, d document, page, markdown string) error {
-	err := a.printDocument(opts.output.Value, d)
+func printOutcome(a *app, opts *e2eRunOptions, d document, page, markdown string) error {
+	err := printDocument(a, opts.output.Value, d)
 	if err == nil && opts.output.Value != command.FormatJSON {
 		_, err = fmt.Fprintln(a.Streams.Out, page)
 	}

@@ -24,8 +24,9 @@ func (o *e2eRunOptions) checkSnapshots(cmd *cobra.Command) error {
 
 // openSnapshots resolves the --encrypt recipients and opens the --from snapshot, so that passphrase
 // prompts come before any slow step. The caller must close opts.From.
-func (a *app) openSnapshots(ctx context.Context, opts *e2eRunOptions) (err error) {
-	if opts.Recipients, err = a.Recipients(ctx, opts.encrypt); err == nil {
+func openSnapshots(ctx context.Context, a *app, opts *e2eRunOptions) (err error) {
+	opts.Recipients, err = a.Recipients(ctx, opts.encrypt)
+	if err == nil {
 		opts.From, err = a.OpenSnapshot(ctx, opts.from)
 	}
 	return err

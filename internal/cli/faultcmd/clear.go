@@ -29,13 +29,14 @@ func newFaultClearCmd(a *app) *cobra.Command {
   # Clear one fault by ID
   kluster fault clear 4kq2v7xz`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if opts.ids = args; opts.all == (len(args) > 0) {
+			opts.ids = args
+			if opts.all == (len(args) > 0) {
 				return command.UsageError(cmd, "specify either fault IDs (see kluster fault list) or --all")
 			}
 			return runFaultClear(cmd.Context(), a, opts)
 		},
 		ValidArgsFunction: func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-			return a.faultIDs(cmd, opts.cluster)
+			return faultIDs(a, cmd, opts.cluster)
 		},
 	}
 	a.AddCluster(cmd, &opts.cluster)
@@ -45,7 +46,7 @@ func newFaultClearCmd(a *app) *cobra.Command {
 }
 
 // faultIDs returns shell completions for fault IDs.
-func (a *app) faultIDs(cmd *cobra.Command, name string) ([]string, cobra.ShellCompDirective) {
+func faultIDs(a *app, cmd *cobra.Command, name string) ([]string, cobra.ShellCompDirective) {
 	return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
 		name, err := cluster.Only(ctx, env, name)
 		if err != nil {

@@ -63,7 +63,7 @@ func newFaultKindCmd(a *app, info faultspec.Info) *cobra.Command {
 			}
 			return runFault(cmd.Context(), a, opts)
 		},
-		ValidArgsFunction: a.MoreNodeNames,
+		ValidArgsFunction: a.Complete.MoreNodeNames,
 	}
 	if info.TakesPods() {
 		cmd.Use += " | --pods NAMESPACE/PODS"
@@ -77,7 +77,7 @@ func newFaultKindCmd(a *app, info faultspec.Info) *cobra.Command {
 		value := p.Default
 		given[p.Name] = &value
 		f.StringVar(&value, p.Name, p.Default, paramHelp(p))
-		command.Complete(cmd, p.Name, a.paramValues(p))
+		command.Complete(cmd, p.Name, paramValues(a, p))
 	}
 	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
 	return cmd
@@ -155,9 +155,9 @@ func wrap(text string, width int) string {
 }
 
 // paramValues returns the completion function for a parameter's values.
-func (a *app) paramValues(p faultspec.Param) cobra.CompletionFunc {
+func paramValues(a *app, p faultspec.Param) cobra.CompletionFunc {
 	if p.Name == faultspec.ParamFrom {
-		return a.AllNodeNames
+		return a.Complete.AllNodeNames
 	}
 	return cobra.FixedCompletions(p.Words, cobra.ShellCompDirectiveNoFileComp)
 }
@@ -172,7 +172,7 @@ func runFault(ctx context.Context, a *app, opts *faultOptions) error {
 		return err
 	}
 	if active.Lasts() && !opts.detach {
-		if err := a.awaitFault(ctx, env, *active); err != nil {
+		if err := awaitFault(ctx, a, env, *active); err != nil {
 			return err
 		}
 	}
@@ -180,7 +180,7 @@ func runFault(ctx context.Context, a *app, opts *faultOptions) error {
 }
 
 // awaitFault waits until a fault is undone. If interrupted, it undoes the fault immediately.
-func (a *app) awaitFault(ctx context.Context, env *cluster.Env, active faultspec.Active) error {
+func awaitFault(ctx context.Context, a *app, env *cluster.Env, active faultspec.Active) error {
 	lasts := time.Until(active.Until)
 	step := a.Reporter().Step(active.String(), lasts)
 	step.Detail("until " + active.Until.Local().Format(time.TimeOnly))

@@ -56,11 +56,11 @@ func newFaultRunCmd(a *app) *cobra.Command {
 				return command.UsageError(cmd, "specify only one of --list, --print and --dry-run")
 			}
 			if opts.list {
-				return a.listScenarios(opts.output.Value)
+				return listScenarios(a, opts.output.Value)
 			}
 			opts.file = args[0]
 			if opts.print {
-				return a.printScenario(opts.file)
+				return printScenario(a, opts.file)
 			}
 			return runFaultRun(cmd.Context(), a, opts)
 		},
@@ -95,7 +95,7 @@ type listedScenario struct {
 	Description   string `json:"description"`
 }
 
-func (a *app) listScenarios(format string) error {
+func listScenarios(a *app, format string) error {
 	all, err := scenario.Named()
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func (a *app) listScenarios(format string) error {
 	return command.Show(a.Streams.Out, format, command.ListOf(listed), func([]listedScenario) command.Table { return t })
 }
 
-func (a *app) printScenario(file string) error {
+func printScenario(a *app, file string) error {
 	_, text, err := scenario.Source(file, a.Streams.In)
 	if err != nil {
 		return err

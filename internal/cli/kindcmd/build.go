@@ -35,7 +35,7 @@ func newBuildCmd(a *app) *cobra.Command {
 			if len(args) > 0 {
 				source = args[0]
 			}
-			return a.build(cmd.Context(), source, opts)
+			return runBuild(cmd.Context(), a, source, opts)
 		},
 	}
 	f := cmd.Flags()
@@ -46,13 +46,13 @@ func newBuildCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-func (a *app) build(ctx context.Context, source string, opts *buildOptions) error {
+func runBuild(ctx context.Context, a *app, source string, opts *buildOptions) error {
 	binDir, err := os.MkdirTemp("", "kind-build-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(binDir)
-	spec, err := a.specOf(ctx, source, cmp.Or(opts.arch, runtime.GOARCH), binDir)
+	spec, err := specOf(ctx, a, source, cmp.Or(opts.arch, runtime.GOARCH), binDir)
 	if err != nil {
 		return fmt.Errorf("error building node image: %w", err)
 	}
@@ -60,7 +60,7 @@ func (a *app) build(ctx context.Context, source string, opts *buildOptions) erro
 	if err != nil {
 		return err
 	}
-	image, err := a.buildImage(ctx, env, spec)
+	image, err := buildImage(ctx, a, env, spec)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (a *app) build(ctx context.Context, source string, opts *buildOptions) erro
 }
 
 // isNodeImage reports whether ref is a local node image built by kluster.
-func (a *app) isNodeImage(ctx context.Context, ref string) bool {
+func isNodeImage(ctx context.Context, a *app, ref string) bool {
 	p, err := a.provider(ctx)
 	if err != nil {
 		return false
@@ -87,7 +87,7 @@ func (a *app) isNodeImage(ctx context.Context, ref string) bool {
 
 // specOf returns the build spec for a Kubernetes source. The source is a version, a checkout
 // directory, or the path or URL of a server archive. An archive is unpacked into dir.
-func (a *app) specOf(ctx context.Context, source, arch, dir string) (nodeimage.Spec, error) {
+func specOf(ctx context.Context, a *app, source, arch, dir string) (nodeimage.Spec, error) {
 	spec := nodeimage.Spec{Source: nodeimage.SourceAuto, Arch: arch}
 	var err error
 	info, statErr := os.Stat(source)
@@ -95,19 +95,19 @@ func (a *app) specOf(ctx context.Context, source, arch, dir string) (nodeimage.S
 	case statErr == nil && !info.IsDir():
 		spec.Kubernetes, spec.Overrides, err = unpackFile(source, dir)
 	case strings.Contains(source, "://"):
-		spec.Kubernetes, spec.Overrides, err = a.unpackURL(ctx, source, dir)
+		spec.Kubernetes, spec.Overrides, err = unpackURL(ctx, a, source, dir)
 	case semver.IsValid(source), statErr != nil && (kubeversion.IsLabel(source) || strings.HasPrefix(source, "ci/")):
 		spec.Kubernetes = source
 	default:
-		return a.checkout(spec, source)
+		return checkoutSpec(a, spec, source)
 	}
 	if err != nil {
 		return spec, err
 	}
-	return spec, a.resolveSpecVersion(&spec)
+	return spec, resolveSpecVersion(a, &spec)
 }
 
-func (a *app) checkout(spec nodeimage.Spec, dir string) (nodeimage.Spec, error) {
+func checkoutSpec(a *app, spec nodeimage.Spec, dir string) (nodeimage.Spec, error) {
 	if _, err := os.Stat(filepath.Join(dir, "cmd", "kubeadm")); err != nil {
 		return spec, failure.With(errors.New(dir+" is neither a Kubernetes checkout nor a server archive"),
 			failure.Hint("specify a checkout, a version such as v1.37.3, or the path or URL of kubernetes-server-linux-%s.tar.gz", spec.Arch))
@@ -119,9 +119,9 @@ func (a *app) checkout(spec nodeimage.Spec, dir string) (nodeimage.Spec, error) 
 
 // resolveSpecVersion resolves spec.Kubernetes. If upstream does not publish that version (a custom
 // build, for example), it uses the newest known patch release of the same minor version.
-func (a *app) resolveSpecVersion(spec *nodeimage.Spec) error {
+func resolveSpecVersion(a *app, spec *nodeimage.Spec) error {
 	version, err := a.ResolveVersion(spec.Kubernetes)
-	if fallback := a.substitute(spec.Kubernetes); err != nil && fallback != "" {
+	if fallback := substituteOf(a, spec.Kubernetes); err != nil && fallback != "" {
 		if spec.Overrides == nil {
 			a.Reporter().Note("%s", kubeversion.Substitution(spec.Kubernetes, fallback, err))
 		}
@@ -131,9 +131,9 @@ func (a *app) resolveSpecVersion(spec *nodeimage.Spec) error {
 	return err
 }
 
-// substitute returns the Kubernetes version to use in place of an unknown one, or "" if there is
+// substituteOf returns the Kubernetes version to use in place of an unknown one, or "" if there is
 // none.
-func (a *app) substitute(version string) string {
+func substituteOf(a *app, version string) string {
 	options, _ := a.Deps.Config() // ResolveVersion reports the error
 	if slices.Contains(options.KubernetesVersions, version) {
 		return ""
@@ -141,8 +141,8 @@ func (a *app) substitute(version string) string {
 	return kubeversion.NewestOfMinor(version, options.KubernetesVersions)
 }
 
-func (a *app) buildImage(ctx context.Context, env *cluster.Env, spec nodeimage.Spec) (image nodeimages.Info, err error) {
-	_, err = kubeversion.OrSubstitute(spec.Kubernetes, a.substitute(spec.Kubernetes), a.Reporter().Note, func(version string) (err error) {
+func buildImage(ctx context.Context, a *app, env *cluster.Env, spec nodeimage.Spec) (image nodeimages.Info, err error) {
+	_, err = kubeversion.OrSubstitute(spec.Kubernetes, substituteOf(a, spec.Kubernetes), a.Reporter().Note, func(version string) (err error) {
 		spec.Kubernetes = version
 		image, err = nodeimages.Build(ctx, env, spec)
 		return err

@@ -38,13 +38,13 @@ func newCreateCmd(a *app) *cobra.Command {
 server responds. If --wait expires, the cluster is kept.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.create(cmd.Context(), opts); err != nil {
+			if err := runCreate(cmd.Context(), a, opts); err != nil {
 				return fmt.Errorf("failed to create cluster: %w", err)
 			}
 			return nil
 		},
 	}
-	a.addName(cmd, &opts.name)
+	addName(a, cmd, &opts.name)
 	command.AddKubeconfig(cmd, &opts.kubeconfig)
 	f := cmd.Flags()
 	f.StringVar(&opts.file, "config", "", "kind or kluster config `FILE`, or - for stdin")
@@ -54,7 +54,7 @@ server responds. If --wait expires, the cluster is kept.`,
 	return cmd
 }
 
-func (a *app) create(ctx context.Context, opts *createOptions) error {
+func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	flags := clusterconfig.Flags{Name: cmp.Or(opts.name, a.env("KIND_CLUSTER_NAME", "")), Image: opts.image}
 	flags.Fields.Networking.LoadBalancer = a.env("KLUSTER_KIND_LOAD_BALANCER", "") // kind's files have no such field
 	if _, err := a.provider(ctx); err != nil {
@@ -64,7 +64,7 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 	if err != nil {
 		return err
 	}
-	cfg.SharedNetwork = a.network()
+	cfg.SharedNetwork = sharedNetwork(a)
 	env, err := a.Env(ctx)
 	if err != nil {
 		return err
@@ -88,8 +88,8 @@ func (a *app) create(ctx context.Context, opts *createOptions) error {
 	return nil
 }
 
-// network returns the name of the Docker network that all clusters share.
-func (a *app) network() string {
+// sharedNetwork returns the name of the Docker network that all clusters share.
+func sharedNetwork(a *app) string {
 	const variable = "KIND_EXPERIMENTAL_DOCKER_NETWORK"
 	name := a.env(variable, naming.Kind.DefaultCluster())
 	if name != naming.Kind.DefaultCluster() {

@@ -24,16 +24,16 @@ func newDeleteCmd(a *app) *cobra.Command {
 		Short: "Delete a cluster",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			name := a.clusterName(name)
+			name := resolveName(a, name)
 			a.say("Deleting cluster %q ...", name)
-			deleted, err := a.delete(cmd.Context(), name, file)
+			deleted, err := deleteCluster(cmd.Context(), a, name, file)
 			if err == nil && len(deleted) > 0 {
 				a.say("Deleted nodes: %q", deleted)
 			}
 			return err
 		},
 	}
-	a.addName(cmd, &name)
+	addName(a, cmd, &name)
 	command.AddKubeconfig(cmd, &file)
 	return cmd
 }
@@ -51,13 +51,13 @@ func newDeleteManyCmd(a *app) *cobra.Command {
 			}
 			if all {
 				var err error
-				if names, err = a.clusterNames(cmd.Context()); err != nil {
+				if names, err = clusterNames(cmd.Context(), a); err != nil {
 					return err
 				}
 			}
 			deleted := []string{}
 			for _, name := range names {
-				_, err := a.delete(cmd.Context(), name, file)
+				_, err := deleteCluster(cmd.Context(), a, name, file)
 				if cmd.Context().Err() != nil {
 					return context.Cause(cmd.Context())
 				}
@@ -76,17 +76,17 @@ func newDeleteManyCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-// delete removes a cluster that uses kind's naming and returns its node names. It also removes
+// deleteCluster removes a cluster that uses kind's naming and returns its node names. It also removes
 // partial clusters and clusters created by kind itself.
-func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
+func deleteCluster(ctx context.Context, a *app, name, file string) ([]string, error) {
 	if name == "" { // an empty name would match every cluster
 		return nil, errors.New("cluster name must not be empty")
 	}
-	nodes, err := a.nodes(ctx, name)
+	nodes, err := nodesOf(ctx, a, name)
 	if err != nil {
 		return nil, err
 	}
-	kindNames, err := a.usesKindNames(ctx, name)
+	kindNames, err := usesKindNames(ctx, a, name)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (a *app) delete(ctx context.Context, name, file string) ([]string, error) {
 		}
 	}
 	if !kindNames {
-		a.sayNativeHint(ctx, name, "delete")
+		sayNativeHint(ctx, a, name, "delete")
 	}
 	if slices.ContainsFunc(nodes, isForeign) {
 		if err := a.engine.Remove(ctx, provider.Selector{naming.KindClusterLabel: name}); err != nil {
@@ -115,7 +115,7 @@ func isForeign(n provider.Node) bool { return n.Labels[nodespec.LabelCluster] ==
 
 // usesKindNames returns false for clusters from "kluster create", which kind commands must not
 // touch. It returns true for any other name, even if no such cluster exists.
-func (a *app) usesKindNames(ctx context.Context, name string) (bool, error) {
+func usesKindNames(ctx context.Context, a *app, name string) (bool, error) {
 	p, err := a.provider(ctx)
 	if err != nil {
 		return false, err

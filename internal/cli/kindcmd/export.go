@@ -14,8 +14,8 @@ func newExportKubeconfigCmd(a *app) *cobra.Command {
 		Short: "Merge a cluster's kubeconfig into a file",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			name := a.clusterName(name)
-			if err := a.checkExists(cmd.Context(), name, "export kubeconfig"); err != nil {
+			name := resolveName(a, name)
+			if err := checkExists(cmd.Context(), a, name, "export kubeconfig"); err != nil {
 				return err
 			}
 			current, err := a.ExportKubeconfig(cmd.Context(), name, file, internal)
@@ -25,7 +25,7 @@ func newExportKubeconfigCmd(a *app) *cobra.Command {
 			return err
 		},
 	}
-	a.addName(cmd, &name)
+	addName(a, cmd, &name)
 	command.AddKubeconfig(cmd, &file)
 	cmd.Flags().BoolVar(&internal, "internal", false, "use the internal API server address")
 	return cmd

@@ -17,17 +17,17 @@ func newGetClustersCmd(a *app) *cobra.Command {
 		Short: "List clusters",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			names, err := a.clusterNames(cmd.Context())
+			names, err := clusterNames(cmd.Context(), a)
 			if err != nil {
 				return err
 			}
-			return a.printLines(names, "No kind clusters found.")
+			return printLines(a, names, "No kind clusters found.")
 		},
 	}
 }
 
 // printLines prints lines to stdout. If there are no lines, it prints the given message to stderr.
-func (a *app) printLines(lines []string, none string) error {
+func printLines(a *app, lines []string, none string) error {
 	if len(lines) == 0 {
 		a.say("%s", none)
 		return nil
@@ -43,23 +43,23 @@ func newGetNodesCmd(a *app) *cobra.Command {
 		Short: "List a cluster's nodes",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			name, none := a.clusterName(name), "No kind nodes for any cluster."
+			name, none := resolveName(a, name), "No kind nodes for any cluster."
 			if all {
 				name = ""
 			} else {
 				none = fmt.Sprintf("No kind nodes found for cluster %q.", name)
 			}
-			nodes, err := a.nodes(cmd.Context(), name)
+			nodes, err := nodesOf(cmd.Context(), a, name)
 			if err != nil {
 				return err
 			}
 			if len(nodes) == 0 && !all {
-				defer a.sayNativeHint(cmd.Context(), name, "get nodes")
+				defer sayNativeHint(cmd.Context(), a, name, "get nodes")
 			}
-			return a.printLines(cluster.NodeNames(nodes), none)
+			return printLines(a, cluster.NodeNames(nodes), none)
 		},
 	}
-	a.addName(cmd, &name)
+	addName(a, cmd, &name)
 	cmd.Flags().BoolVarP(&all, "all-clusters", "A", false, "list the nodes of all clusters")
 	return cmd
 }
@@ -72,8 +72,8 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 		Short: "Print a cluster's kubeconfig",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			name := a.clusterName(name)
-			if err := a.checkExists(cmd.Context(), name, "get kubeconfig"); err != nil {
+			name := resolveName(a, name)
+			if err := checkExists(cmd.Context(), a, name, "get kubeconfig"); err != nil {
 				return err
 			}
 			env, err := a.Env(cmd.Context())
@@ -87,17 +87,17 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 			return a.print("%s\n", conf)
 		},
 	}
-	a.addName(cmd, &name)
+	addName(a, cmd, &name)
 	cmd.Flags().BoolVar(&internal, "internal", false, "use the internal API server address")
 	return cmd
 }
 
 // checkExists returns an error with kind's wording if the cluster does not exist.
-func (a *app) checkExists(ctx context.Context, name, equivalent string) error {
-	nodes, err := a.nodes(ctx, name)
+func checkExists(ctx context.Context, a *app, name, equivalent string) error {
+	nodes, err := nodesOf(ctx, a, name)
 	if err != nil || len(nodes) > 0 {
 		return err
 	}
 	err = fmt.Errorf("could not locate any control plane nodes for cluster named '%s'. Use the --name option to select a different cluster", name)
-	return a.notFound(ctx, err, name, equivalent)
+	return notFound(ctx, a, err, name, equivalent)
 }

@@ -38,7 +38,7 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 	deps.Config = func() (clusterconfig.Options, error) {
 		o, err := options()
 		o.Naming = naming.Kind
-		o.IsNodeImage = func(ref string) bool { return a.isNodeImage(ctx, ref) }
+		o.IsNodeImage = func(ref string) bool { return isNodeImage(ctx, a, ref) }
 		return o, err
 	}
 	a.App = command.NewApp(streams, deps)
@@ -83,14 +83,14 @@ func newRootCmd(a *app) *cobra.Command {
 		Args:          noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if showVersion {
-				return a.print("kind version %s\n", a.version())
+				return a.print("kind version %s\n", reportedVersion(a))
 			}
 			return cmd.Help()
 		},
 		PersistentPreRun: func(cmd *cobra.Command, _ []string) {
 			a.Verbose = a.verbosity > 0
 			a.Begin(cmd.Context())
-			a.warnAboutIgnoredEnv()
+			warnAboutIgnoredEnv(a)
 		},
 	}
 	f := cmd.PersistentFlags()
@@ -157,17 +157,17 @@ func (a *app) env(name, fallback string) string {
 }
 
 // addName adds the --name flag.
-func (a *app) addName(cmd *cobra.Command, name *string) {
+func addName(a *app, cmd *cobra.Command, name *string) {
 	cmd.Flags().StringVarP(name, "name", "n", "", "cluster name (default: $KIND_CLUSTER_NAME or kind)")
 	command.Complete(cmd, "name", func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-		names, _ := a.clusterNames(cmd.Context())
+		names, _ := clusterNames(cmd.Context(), a)
 		return names, cobra.ShellCompDirectiveNoFileComp
 	})
 }
 
-// clusterName returns the --name value if it is set, or else $KIND_CLUSTER_NAME, or else kind's
+// resolveName returns the --name value if it is set, or else $KIND_CLUSTER_NAME, or else kind's
 // default name.
-func (a *app) clusterName(flag string) string {
+func resolveName(a *app, flag string) string {
 	return cmp.Or(flag, a.env("KIND_CLUSTER_NAME", naming.Kind.DefaultCluster()))
 }
 
@@ -181,7 +181,7 @@ var fixedVariables = []struct {
 }
 
 // warnAboutIgnoredEnv warns if a variable in fixedVariables has an unsupported value.
-func (a *app) warnAboutIgnoredEnv() {
+func warnAboutIgnoredEnv(a *app) {
 	for _, o := range fixedVariables {
 		if requested := a.env(o.variable, o.values[0]); !slices.Contains(o.values, requested) {
 			a.Reporter().Note("WARNING: %s=%s is ignored: %s", o.variable, requested, o.why)

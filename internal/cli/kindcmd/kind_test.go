@@ -46,21 +46,21 @@ func newKind(t *testing.T) *kind {
 	t.Setenv("KUBECONFIG", k.engine.Config)
 	img, err := providertest.Image([]byte("app"), nil)
 	if err == nil {
-		err = k.engine.LoadImage(t.Context(), "app:1", img, nil)
+		err = k.engine.Fake.LoadImage(t.Context(), "app:1", img, nil)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 	// Add node images when they are looked up, so that nothing is built.
-	k.engine.Fail = func(op, ref string) error {
+	k.engine.Fake.Fail = func(op, ref string) error {
 		if m := builtRef.FindStringSubmatch(ref); op == "Image" && m != nil && m[1] != unavailable && ref != k.built {
 			k.built = ref
-			clustertest.Hold(t, k.engine.Provider, ref, clustertest.Booted, clustertest.Manifest(m[1]))
+			clustertest.Hold(t, k.engine.Fake, ref, clustertest.Booted, clustertest.Manifest(m[1]))
 		}
 		return nil
 	}
-	bootstrap := k.engine.Handle
-	k.engine.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	bootstrap := k.engine.Fake.Handle
+	k.engine.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		fmt.Fprintln(cmd.Stdout, "images\n{}") // the node has no images
 		_, _ = io.Copy(io.Discard, cmd.Stdin)
 		return bootstrap(ctx, n, cmd)

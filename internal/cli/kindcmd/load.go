@@ -20,34 +20,34 @@ type loadOptions struct {
 	nodes []string
 }
 
-func (a *app) newLoad(use, short string, run func(context.Context, load.Options, []string) error) *cobra.Command {
+func newLoad(a *app, use, short string, run func(context.Context, load.Options, []string) error) *cobra.Command {
 	opts := &loadOptions{}
 	cmd := &cobra.Command{
 		Use:   use,
 		Short: short,
 		Args:  cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			to, err := a.targets(cmd.Context(), opts)
+			to, err := loadTargets(cmd.Context(), a, opts)
 			if err != nil {
 				return err
 			}
 			return run(cmd.Context(), to, args)
 		},
 	}
-	a.addName(cmd, &opts.name)
+	addName(a, cmd, &opts.name)
 	cmd.Flags().StringSliceVar(&opts.nodes, "nodes", nil, "nodes to load into (default: all)")
 	return cmd
 }
 
-// targets returns the load options after checking that the cluster and the requested nodes exist.
-func (a *app) targets(ctx context.Context, opts *loadOptions) (load.Options, error) {
-	to := load.Options{Cluster: a.clusterName(opts.name), Nodes: opts.nodes}
-	nodes, err := a.nodes(ctx, to.Cluster)
+// loadTargets returns the load options after checking that the cluster and the requested nodes exist.
+func loadTargets(ctx context.Context, a *app, opts *loadOptions) (load.Options, error) {
+	to := load.Options{Cluster: resolveName(a, opts.name), Nodes: opts.nodes}
+	nodes, err := nodesOf(ctx, a, to.Cluster)
 	if err != nil {
 		return to, err
 	}
 	if len(nodes) == 0 {
-		return to, a.notFound(ctx, fmt.Errorf("no nodes found for cluster %q", to.Cluster), to.Cluster, "load IMAGE")
+		return to, notFound(ctx, a, fmt.Errorf("no nodes found for cluster %q", to.Cluster), to.Cluster, "load IMAGE")
 	}
 	for _, wanted := range opts.nodes {
 		if !slices.Contains(cluster.NodeNames(nodes), wanted) {
@@ -58,21 +58,21 @@ func (a *app) targets(ctx context.Context, opts *loadOptions) (load.Options, err
 }
 
 func newLoadImagesCmd(a *app) *cobra.Command {
-	return a.newLoad("docker-image IMAGE...", "Load Docker images from the host into nodes", func(ctx context.Context, to load.Options, names []string) error {
+	return newLoad(a, "docker-image IMAGE...", "Load Docker images from the host into nodes", func(ctx context.Context, to load.Options, names []string) error {
 		for _, name := range names {
 			if _, err := a.engine.Image(ctx, name); errors.Is(err, provider.ErrNotFound) {
 				return fmt.Errorf("image: %q not present locally", name)
 			}
 		}
 		to.Images = names
-		return a.load(ctx, to)
+		return loadImages(ctx, a, to)
 	})
 }
 
 func newLoadArchivesCmd(a *app) *cobra.Command {
-	return a.newLoad("image-archive FILE...", "Load images from archives into nodes", func(ctx context.Context, to load.Options, files []string) error {
+	return newLoad(a, "image-archive FILE...", "Load images from archives into nodes", func(ctx context.Context, to load.Options, files []string) error {
 		for _, file := range files {
-			if err := a.loadArchive(ctx, to, file); err != nil {
+			if err := loadArchive(ctx, a, to, file); err != nil {
 				return err
 			}
 		}
@@ -80,7 +80,7 @@ func newLoadArchivesCmd(a *app) *cobra.Command {
 	})
 }
 
-func (a *app) loadArchive(ctx context.Context, to load.Options, file string) error {
+func loadArchive(ctx context.Context, a *app, to load.Options, file string) error {
 	f, kept, err := a.KeepStream(ctx, file, "the archive")
 	if err != nil {
 		return err
@@ -90,10 +90,10 @@ func (a *app) loadArchive(ctx context.Context, to load.Options, file string) err
 		defer os.Remove(f.Name())
 	}
 	to.Archive = f.Name()
-	return a.load(ctx, to)
+	return loadImages(ctx, a, to)
 }
 
-func (a *app) load(ctx context.Context, to load.Options) error {
+func loadImages(ctx context.Context, a *app, to load.Options) error {
 	env, err := a.Env(ctx)
 	if err != nil {
 		return err

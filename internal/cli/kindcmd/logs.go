@@ -24,13 +24,13 @@ func newExportLogsCmd(a *app) *cobra.Command {
 		Short: "Export a cluster's logs to a directory",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			name := a.clusterName(name)
-			nodes, err := a.nodes(cmd.Context(), name)
+			name := resolveName(a, name)
+			nodes, err := nodesOf(cmd.Context(), a, name)
 			if err != nil {
 				return err
 			}
 			if len(nodes) == 0 {
-				return a.notFound(cmd.Context(), fmt.Errorf("unknown cluster %q", name), name, "export logs")
+				return notFound(cmd.Context(), a, fmt.Errorf("unknown cluster %q", name), name, "export logs")
 			}
 			dir, err := logDir(args)
 			if err != nil {
@@ -40,10 +40,10 @@ func newExportLogsCmd(a *app) *cobra.Command {
 			if err := a.print("%s\n", dir); err != nil {
 				return err
 			}
-			return a.exportLogs(cmd.Context(), name, dir, nodes)
+			return exportLogs(cmd.Context(), a, name, dir, nodes)
 		},
 	}
-	a.addName(cmd, &name)
+	addName(a, cmd, &name)
 	return cmd
 }
 
@@ -62,7 +62,7 @@ var kindFiles = map[string]string{
 
 // exportLogs collects kluster's logs and rearranges them into kind's layout. It overwrites files
 // from an earlier export.
-func (a *app) exportLogs(ctx context.Context, name, dir string, nodes []provider.Node) error {
+func exportLogs(ctx context.Context, a *app, name, dir string, nodes []provider.Node) error {
 	env, err := a.Env(ctx)
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (a *app) exportLogs(ctx context.Context, name, dir string, nodes []provider
 	errs := []error{
 		os.RemoveAll(filepath.Join(staging, "nodes", naming.Kind.LoadBalancer(name))), // kind does not export load balancer logs
 		os.WriteFile(filepath.Join(staging, "docker-info.txt"), encode.Indented(host), 0o600),
-		os.WriteFile(filepath.Join(staging, "kind-version.txt"), []byte(a.version()+"\n"), 0o600),
+		os.WriteFile(filepath.Join(staging, "kind-version.txt"), []byte(reportedVersion(a)+"\n"), 0o600),
 	}
 	if err := os.Remove(filepath.Join(staging, "index.html")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		errs = append(errs, err) // index.html is removed because moving the files breaks its links

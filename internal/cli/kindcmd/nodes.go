@@ -11,9 +11,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// nodes returns the named cluster's containers that have kind's label, newest first. An empty name
+// nodesOf returns the named cluster's containers that have kind's label, newest first. An empty name
 // selects all clusters. The result includes nodes created by kind itself.
-func (a *app) nodes(ctx context.Context, name string) ([]provider.Node, error) {
+func nodesOf(ctx context.Context, a *app, name string) ([]provider.Node, error) {
 	p, err := a.provider(ctx)
 	if err != nil {
 		return nil, err
@@ -33,8 +33,8 @@ func (a *app) provider(ctx context.Context) (_ provider.Provider, err error) {
 }
 
 // clusterNames returns the sorted names of all clusters with kind's label.
-func (a *app) clusterNames(ctx context.Context) ([]string, error) {
-	nodes, err := a.nodes(ctx, "")
+func clusterNames(ctx context.Context, a *app) ([]string, error) {
+	nodes, err := nodesOf(ctx, a, "")
 	var names []string
 	for _, n := range nodes {
 		names = append(names, n.Labels[naming.KindClusterLabel])
@@ -45,8 +45,8 @@ func (a *app) clusterNames(ctx context.Context) ([]string, error) {
 
 // nativeHint suggests the equivalent kluster command if the cluster was created by
 // "kluster create", because kind commands cannot see such clusters. Otherwise it returns "".
-func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
-	if kindNames, err := a.usesKindNames(ctx, name); kindNames || err != nil {
+func nativeHint(ctx context.Context, a *app, name, equivalent string) string {
+	if kindNames, err := usesKindNames(ctx, a, name); kindNames || err != nil {
 		return ""
 	}
 	return fmt.Sprintf(`cluster %q was created by "kluster create", and kind commands only see clusters from "kind create cluster"; run: kluster %s --cluster %[1]s`, name, equivalent)
@@ -54,8 +54,8 @@ func (a *app) nativeHint(ctx context.Context, name, equivalent string) string {
 
 // notFound adds a hint to a "cluster not found" error if the cluster does exist, but is hidden from
 // kind commands because it came from "kluster create".
-func (a *app) notFound(ctx context.Context, err error, name, equivalent string) error {
-	if hint := a.nativeHint(ctx, name, equivalent); hint != "" {
+func notFound(ctx context.Context, a *app, err error, name, equivalent string) error {
+	if hint := nativeHint(ctx, a, name, equivalent); hint != "" {
 		return failure.With(err, failure.Hint("%s", hint))
 	}
 	return err
@@ -63,8 +63,8 @@ func (a *app) notFound(ctx context.Context, err error, name, equivalent string) 
 
 // sayNativeHint suggests the equivalent kluster command if the cluster came from "kluster create".
 // It is for kind commands that do not treat a missing cluster as an error.
-func (a *app) sayNativeHint(ctx context.Context, name, equivalent string) {
-	if hint := a.nativeHint(ctx, name, equivalent); hint != "" {
+func sayNativeHint(ctx context.Context, a *app, name, equivalent string) {
+	if hint := nativeHint(ctx, a, name, equivalent); hint != "" {
 		a.say("hint: %s", hint)
 	}
 }

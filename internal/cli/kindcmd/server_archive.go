@@ -94,8 +94,8 @@ func writeBinary(file string, content io.Reader) error {
 
 // unpackURL downloads and unpacks a server archive. It verifies the archive against url.sha512 if
 // that file exists.
-func (a *app) unpackURL(ctx context.Context, url, dir string) (version string, files map[string]string, err error) {
-	body, err := a.open(ctx, url)
+func unpackURL(ctx context.Context, a *app, url, dir string) (version string, files map[string]string, err error) {
+	body, err := openURL(ctx, a, url)
 	if err != nil {
 		return "", nil, err
 	}
@@ -108,7 +108,7 @@ func (a *app) unpackURL(ctx context.Context, url, dir string) (version string, f
 	if _, err := io.Copy(io.Discard, content); err != nil {
 		return "", nil, fmt.Errorf("%s: %w", url, err)
 	}
-	published, err := a.fetchWord(ctx, url+".sha512")
+	published, err := fetchWord(ctx, a, url+".sha512")
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		a.Reporter().Note("WARNING: no checksum is published for %s", url)
@@ -121,8 +121,8 @@ func (a *app) unpackURL(ctx context.Context, url, dir string) (version string, f
 }
 
 // fetchWord downloads a small file and returns its first word.
-func (a *app) fetchWord(ctx context.Context, url string) (string, error) {
-	body, err := a.open(ctx, url)
+func fetchWord(ctx context.Context, a *app, url string) (string, error) {
+	body, err := openURL(ctx, a, url)
 	if err != nil {
 		return "", err
 	}
@@ -134,7 +134,7 @@ func (a *app) fetchWord(ctx context.Context, url string) (string, error) {
 	return word, nil
 }
 
-func (a *app) open(ctx context.Context, url string) (io.ReadCloser, error) {
+func openURL(ctx context.Context, a *app, url string) (io.ReadCloser, error) {
 	client, err := download.FromEnv(a.Deps.LookupEnv)
 	if err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 // scripts that require a specific version.
 const kindVersion = "0.32.0"
 
-func (a *app) version() string { return a.env("KLUSTER_KIND_VERSION", kindVersion) }
+func reportedVersion(a *app) string { return a.env("KLUSTER_KIND_VERSION", kindVersion) }
 
 func newVersionCmd(a *app) *cobra.Command {
 	return &cobra.Command{
@@ -20,9 +20,9 @@ func newVersionCmd(a *app) *cobra.Command {
 		Args:  noArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if a.Quiet {
-				return a.print("%s\n", a.version())
+				return a.print("%s\n", reportedVersion(a))
 			}
-			return a.print("kind v%s %s %s/%s\n", strings.TrimPrefix(a.version(), "v"), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			return a.print("kind v%s %s %s/%s\n", strings.TrimPrefix(reportedVersion(a), "v"), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 		},
 	}
 }

@@ -105,9 +105,9 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	live := opts.output.Value != command.FormatJSON && !opts.once && a.PrintsToTerminal()
 	switch {
 	case live:
-		return a.topLive(ctx, sample, opts)
+		return topLive(ctx, a, sample, opts)
 	case opts.watch:
-		return a.topWatch(ctx, sample, opts)
+		return topWatch(ctx, a, sample, opts)
 	}
 	use, err := sampleTwice(ctx, sample)
 	if err != nil {
@@ -133,7 +133,7 @@ func sampleTwice(ctx context.Context, sample sampleFunc) (*top.Use, error) {
 }
 
 // topWatch prints a sample at every interval until interrupted.
-func (a *app) topWatch(ctx context.Context, sample sampleFunc, opts *topOptions) error {
+func topWatch(ctx context.Context, a *app, sample sampleFunc, opts *topOptions) error {
 	use, err := sampleTwice(ctx, sample)
 	for {
 		if errors.Is(context.Cause(ctx), failure.ErrInterrupted) {
@@ -156,8 +156,8 @@ func (a *app) topWatch(ctx context.Context, sample sampleFunc, opts *topOptions)
 }
 
 // topLive refreshes a full-screen table until the user quits.
-func (a *app) topLive(ctx context.Context, sample sampleFunc, opts *topOptions) error {
-	quit, restore := a.keys()
+func topLive(ctx context.Context, a *app, sample sampleFunc, opts *topOptions) error {
+	quit, restore := watchKeys(a)
 	defer restore()
 	screen := &fullScreen{out: a.Streams.Out}
 	defer screen.close()
@@ -187,9 +187,9 @@ func (a *app) topLive(ctx context.Context, sample sampleFunc, opts *topOptions) 
 	}
 }
 
-// keys puts the terminal in raw mode until restore is called. The returned channel is closed when
+// watchKeys puts the terminal in raw mode until restore is called. The returned channel is closed when
 // the user presses q, Ctrl-C or Ctrl-D.
-func (a *app) keys() (quit <-chan struct{}, restore func()) {
+func watchKeys(a *app) (quit <-chan struct{}, restore func()) {
 	in := a.Terminal()
 	if in == nil {
 		return nil, func() {}

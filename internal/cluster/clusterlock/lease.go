@@ -89,7 +89,8 @@ func HolderOf(ctx context.Context, p provider.Provider, n provider.Node) (*Holde
 		}
 		return h, nil
 	}
-	if h.Until, err = leaseOf(ctx, p, n); err != nil || time.Now().After(h.Until) {
+	h.Until, err = leaseOf(ctx, p, n)
+	if err != nil || time.Now().After(h.Until) {
 		return nil, err
 	}
 	return h, nil

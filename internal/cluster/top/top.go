@@ -126,7 +126,8 @@ func (s *Sampler) uses(ctx context.Context, machines []provider.Node) []NodeUse 
 		group.Go(func() {
 			uses[i] = NodeUse{Name: n.Name, Role: n.Labels[nodespec.LabelRole], State: string(n.State), Runtime: infos[i].Runtime}
 			var err error
-			if now[i], err = s.env.Provider.Abilities().Meter.Use(ctx, n.ID); err != nil && !errors.Is(err, provider.ErrNotFound) {
+			now[i], err = s.env.Provider.Abilities().Meter.Use(ctx, n.ID)
+			if err != nil && !errors.Is(err, provider.ErrNotFound) {
 				uses[i].Problem = err.Error()
 			}
 			uses[i].Memory, uses[i].MemoryLimit = now[i].Memory, now[i].MemoryLimit

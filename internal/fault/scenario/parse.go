@@ -112,7 +112,8 @@ func (c *checker) list(path string, steps []Step, depth int) {
 		return
 	}
 	for i := range steps {
-		if c.steps++; c.steps > maxSteps {
+		c.steps++
+		if c.steps > maxSteps {
 			c.wrong(path, "", "the scenario has more than %d steps", maxSteps)
 			return
 		}

@@ -58,7 +58,8 @@ func New(now time.Time, given map[string][]byte, caKeys KeyType) (*CAs, error) {
 		{"front-proxy-ca", "front-proxy-ca", &a.frontProxy},
 	} {
 		var err error
-		if *ca.to, err = providedCA(given, ca.file); *ca.to == nil && err == nil {
+		*ca.to, err = providedCA(given, ca.file)
+		if *ca.to == nil && err == nil {
 			*ca.to, err = newCA(ca.name, caKeys, a.now)
 		}
 		if err != nil {

@@ -76,7 +76,8 @@ func Chain(below string, diffID v1.Hash) string {
 // must also match img.ID and the wanted platform, if those are set.
 func (img *Image) setConfig(text []byte, want *v1.Platform) error {
 	got := hashOf(text)
-	if img.ID = cmp.Or(img.ID, got); got != img.ID {
+	img.ID = cmp.Or(img.ID, got)
+	if got != img.ID {
 		return fmt.Errorf("config has digest %s, expected %s", got, img.ID)
 	}
 	file, err := v1.ParseConfigFile(bytes.NewReader(text))

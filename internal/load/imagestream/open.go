@@ -126,13 +126,15 @@ func (t *archiveTree) share() (shared, error) {
 
 type sharedArchive struct {
 	*archiveTree
-	*os.File
+	file *os.File
 }
+
+func (t sharedArchive) Close() error { return t.file.Close() }
 
 func (t sharedArchive) content(name string) splice.Seq {
 	file := t.files[t.real(name)]
 	return func(yield func(splice.Piece, error) bool) {
-		yield(splice.Piece{File: t.File, Offset: file.at, Size: file.size}, nil)
+		yield(splice.Piece{File: t.file, Offset: file.at, Size: file.size}, nil)
 	}
 }
 

@@ -103,7 +103,8 @@ func (w *writer) flush() error {
 	if len(w.buf) == 0 {
 		return nil
 	}
-	if w.failed = w.checkAborted(); w.failed != nil {
+	w.failed = w.checkAborted()
+	if w.failed != nil {
 		return w.failed
 	}
 	n, err := w.to.Write(w.buf)
@@ -122,7 +123,8 @@ func (w *writer) wrote(n int64, err error) error {
 // splice moves a piece into the pipe. If splicing is unsupported, it leaves the remainder in p.
 func (w *writer) splice(p *Piece) error {
 	for p.Size > 0 {
-		if w.failed = w.checkAborted(); w.failed != nil {
+		w.failed = w.checkAborted()
+		if w.failed != nil {
 			return w.failed
 		}
 		n, err := splice(w.pipe, p)

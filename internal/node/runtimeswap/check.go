@@ -26,8 +26,8 @@ func (s *swap) preflight(ctx context.Context) error {
 	if s.from.same(s.to) {
 		return nil
 	}
-	if err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkCustomBinaries, s.checkOCI, s.checkAdded, s.checkNotOnlyNode, s.Refuse); err != nil {
-		return fmt.Errorf("node %s: %w", s.Machine.Name, err)
+	if err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkCustomBinaries, s.checkOCI, s.checkAdded, s.checkNotOnlyNode, s.node.Refuse); err != nil {
+		return fmt.Errorf("node %s: %w", s.node.Machine.Name, err)
 	}
 	return nil
 }
@@ -37,7 +37,7 @@ func (s *swap) check(ctx context.Context, step status.Step) error {
 	if err := s.preflight(ctx); err != nil {
 		return err
 	}
-	return s.AwaitBudgets(ctx, step)
+	return s.node.AwaitBudgets(ctx, step)
 }
 
 // checkNotBuiltIn rejects a swap to or from a runtime that is built into the kubelet. A swap has to
@@ -55,13 +55,13 @@ func (s *swap) checkNotBuiltIn(context.Context) error {
 // checkAdded rejects the swap if the new runtime cannot use an OCI runtime or shim that the user
 // added to the node.
 func (s *swap) checkAdded(ctx context.Context) error {
-	return cluster.RefuseReplaced(ctx, s.Provider, s.Machine, "a swap to "+s.to.runtime.Name, func(r nodespec.Replacement) bool {
+	return cluster.RefuseReplaced(ctx, s.node.Provider, s.node.Machine, "a swap to "+s.to.runtime.Name, func(r nodespec.Replacement) bool {
 		return r.Handler != "" && !s.to.runtime.Selects(cri.AddedOCI(r.Name, r.Handler))
 	})
 }
 
 func (s *swap) checkNotOnlyNode(context.Context) error {
-	if len(s.Cluster) > 1 || s.opt.Force {
+	if len(s.node.Cluster) > 1 || s.opt.Force {
 		return nil
 	}
 	return &cluster.InputError{Err: failure.With(errors.New("swapping the runtime of the only node would make the cluster unavailable"),

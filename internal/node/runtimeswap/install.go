@@ -56,7 +56,7 @@ func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, e
 		step.End(err)
 		if err != nil {
 			found.close()
-			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to.runtime.Name, s.Machine.Name, err)
+			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to.runtime.Name, s.node.Machine.Name, err)
 		}
 		found[donorOf(s)] = parts
 	}
@@ -73,7 +73,7 @@ func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from d
 		for _, s := range swaps {
 			if s.needsInstall() && donorOf(s) == donor {
 				s.holds = withRuntime(s.holds, parts.Manifest, s.to.runtime)
-				to = append(to, nodeparts.Target{Node: s.Machine, Volumes: s.to.runtime.Volumes, Holds: s.holds})
+				to = append(to, nodeparts.Target{Node: s.node.Machine, Volumes: s.to.runtime.Volumes, Holds: s.holds})
 			}
 		}
 		if err := nodeparts.Install(ctx, env, swaps[0].to.runtime.Name, parts, to...); err != nil {
@@ -103,7 +103,7 @@ func (s *swap) checkCustomBinaries(context.Context) error {
 		return err
 	}
 	return &cluster.InputError{Err: failure.With(
-		fmt.Errorf("image %q contains custom binaries (%s), which would be lost by switching to %s", s.Machine.Image, strings.Join(own, ", "), s.to.runtime.Name),
+		fmt.Errorf("image %q contains custom binaries (%s), which would be lost by switching to %s", s.node.Machine.Image, strings.Join(own, ", "), s.to.runtime.Name),
 		failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", strings.Join(s.donor().Runtimes, ",")))}
 }
 
@@ -111,7 +111,7 @@ func (s *swap) checkCustomBinaries(context.Context) error {
 // container runtime.
 func (s *swap) checkOCI(context.Context) error {
 	if want := ociName(s.to.oci); !slices.Contains(s.classes, want) {
-		return &cluster.InputError{Err: fmt.Errorf("image %q does not contain the OCI runtime %s (available: %s)", s.Machine.Image, want, strings.Join(s.classes, ", "))}
+		return &cluster.InputError{Err: fmt.Errorf("image %q does not contain the OCI runtime %s (available: %s)", s.node.Machine.Image, want, strings.Join(s.classes, ", "))}
 	}
 	if err := cri.Together(s.to.runtime.Name, s.to.oci); err != nil {
 		return &cluster.InputError{Err: failure.With(err, failure.Hint("choose another OCI runtime with --oci-runtime"))}

@@ -154,12 +154,12 @@ func TestLockUnavailable(t *testing.T) {
 		}, provider.ErrNameTaken},
 		"the image is gone": {func(t *testing.T, s *swapping) {
 			t.Helper()
-			if err := s.RemoveImage(t.Context(), clustertest.Image); err != nil {
+			if err := s.Fake.RemoveImage(t.Context(), clustertest.Image); err != nil {
 				t.Fatal(err)
 			}
 		}, provider.ErrNotFound},
 		"the engine fails": {func(_ *testing.T, s *swapping) {
-			s.Fail = func(op, _ string) error {
+			s.Fake.Fail = func(op, _ string) error {
 				if op == "CreateNode" {
 					return broken
 				}
@@ -185,7 +185,7 @@ func TestLockUnavailable(t *testing.T) {
 // A leftover lock is harmless once the process that holds it has exited.
 func TestSwapSucceedsIfUnlockFails(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
-	s.Fail = func(op, _ string) error {
+	s.Fake.Fail = func(op, _ string) error {
 		if op == "Remove" {
 			return errors.New("broken")
 		}

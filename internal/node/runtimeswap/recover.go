@@ -46,7 +46,7 @@ func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.N
 		return s.release(ctx)
 	}
 	s.to, s.started = s.from, time.Now()
-	if err := s.Do(ctx, restoreCommand...); err != nil {
+	if err := s.node.Do(ctx, restoreCommand...); err != nil {
 		return err
 	}
 	plan := swapPlan()
@@ -59,6 +59,6 @@ func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.N
 func (s *swap) isRepaired(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout) // the API may be down along with this node
 	defer cancel()
-	n, err := s.Object(ctx)
+	n, err := s.node.Object(ctx)
 	return err == nil && !n.Spec.Unschedulable
 }

@@ -70,7 +70,7 @@ func (c choice) same(other choice) bool { return c.String() == other.String() }
 
 // swap is the state of swapping one node's runtime.
 type swap struct {
-	*drain.Node
+	node    *drain.Node
 	opt     Options
 	from    choice
 	to      choice
@@ -87,8 +87,8 @@ type swap struct {
 func swapPlan() []steps.Step[*swap] {
 	return []steps.Step[*swap]{
 		{Name: "check", Title: "Running preflight checks", Run: (*swap).check},
-		{Name: "cordon", Run: steps.Quiet((*swap).Cordon), Undo: (*swap).Uncordon},
-		{Name: "drain", Title: "Draining the node", Run: (*swap).Drain},
+		{Name: "cordon", Run: steps.Quiet((*swap).cordon), Undo: (*swap).uncordon},
+		{Name: "drain", Title: "Draining the node", Run: (*swap).drain},
 		// Stop the kubelet first, or it would restart the containers that the next step stops.
 		{Name: "kubelet stop", Run: steps.Quiet((*swap).stopKubelet), Undo: (*swap).restore},
 		// This also stops the static and DaemonSet pods that remain after the drain.
@@ -156,9 +156,9 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, error) 
 	var done []Swapped
 	for _, s := range swaps {
 		began := time.Now()
-		result := Swapped{Node: s.Machine.Name, From: s.from.String(), To: s.to.String(), Swapped: !s.from.same(s.to)}
+		result := Swapped{Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Swapped: !s.from.same(s.to)}
 		if !result.Swapped {
-			env.Reporter.Note("%s already uses %s", s.Machine.Name, s.to)
+			env.Reporter.Note("%s already uses %s", s.node.Machine.Name, s.to)
 			if err := s.release(locked); err != nil {
 				return done, err
 			}
@@ -203,11 +203,11 @@ func planSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cri.R
 	}
 	var swaps []*swap
 	for _, n := range targets {
-		if slices.ContainsFunc(swaps, func(s *swap) bool { return s.Machine.ID == n.ID }) {
+		if slices.ContainsFunc(swaps, func(s *swap) bool { return s.node.Machine.ID == n.ID }) {
 			continue // listed twice
 		}
 		nodes := slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer)
-		s := &swap{Node: &drain.Node{Env: env, Machine: n, Cluster: nodes, Client: client, Force: opt.Force, Work: clusterlock.SwapWork.Name}, opt: opt, dynamic: other}
+		s := &swap{node: &drain.Node{Env: env, Machine: n, Cluster: nodes, Client: client, Force: opt.Force, Work: clusterlock.SwapWork.Name}, opt: opt, dynamic: other}
 		if err := s.choose(ctx, runtime); err != nil {
 			return nil, err
 		}
@@ -218,7 +218,7 @@ func planSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cri.R
 
 // choose determines the node's current and target runtimes.
 func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
-	nodeConf, err := cluster.NodeConf(ctx, s.Provider, s.Machine)
+	nodeConf, err := cluster.NodeConf(ctx, s.node.Provider, s.node.Machine)
 	if err != nil {
 		return err
 	}
@@ -227,20 +227,20 @@ func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
 	if s.from.runtime, err = cri.Get(nodeConf.Runtime); err != nil {
 		return err
 	}
-	if s.image, err = nodeimages.ManifestOf(provider.Image{Labels: s.Machine.Labels}); err != nil {
-		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", s.Machine.Image, err)}
+	if s.image, err = nodeimages.ManifestOf(provider.Image{Labels: s.node.Machine.Labels}); err != nil {
+		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", s.node.Machine.Image, err)}
 	}
-	if s.holds, err = nodeparts.Manifest(ctx, s.Env, s.Machine); err != nil {
+	if s.holds, err = nodeparts.Manifest(ctx, s.node.Env, s.node.Machine); err != nil {
 		return err
 	}
-	s.NotReadyHint = "if a swap was interrupted, " + s.recoveryHint()
+	s.node.NotReadyHint = "if a swap was interrupted, " + s.recoveryHint()
 	s.classes = nodeimages.OCIOf(s.holds)
 	return nil
 }
 
 // run swaps the node's runtime, and rolls back on failure.
 func (s *swap) run(ctx context.Context) (err error) {
-	whole := s.Reporter.Step("Switching "+s.Machine.Name+" to "+s.to.String(), 0)
+	whole := s.node.Reporter.Step("Switching "+s.node.Machine.Name+" to "+s.to.String(), 0)
 	defer func() { whole.End(err) }()
 	ctx, cancel := context.WithTimeoutCause(ctx, s.opt.Timeout, cluster.ChangeTimeoutError(s.opt.Timeout))
 	defer cancel()
@@ -254,7 +254,7 @@ func (s *swap) run(ctx context.Context) (err error) {
 	if _, stuck := errors.AsType[*steps.UndoError](err); stuck {
 		err = failure.With(err, failure.Hint("%s", s.recoveryHint()))
 	}
-	return fmt.Errorf("node %s: %w", s.Machine.Name, err)
+	return fmt.Errorf("node %s: %w", s.node.Machine.Name, err)
 }
 
 const rollbackTimeout = 5 * time.Minute
@@ -265,5 +265,5 @@ var restoreCommand = []string{"kluster-node", "runtime", "restore"}
 // recoveryHint returns the commands that restore the node manually.
 func (s *swap) recoveryHint() string {
 	return fmt.Sprintf("switch the node back to %s by running: kluster exec %s -- %s; then: kluster kubectl -- uncordon %s",
-		s.from, s.Machine.Name, strings.Join(restoreCommand, " "), s.Machine.Name)
+		s.from, s.node.Machine.Name, strings.Join(restoreCommand, " "), s.node.Machine.Name)
 }

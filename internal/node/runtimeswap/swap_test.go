@@ -124,7 +124,7 @@ func (s *swapping) addSmall(t *testing.T, components ...nodespec.ComponentRecord
 // The runtime is copied from another image, and that image is left in place.
 func TestSwapToARuntimeThatNodesLack(t *testing.T) {
 	s := newSwapping(t, nil)
-	s.HostInfo.Arch = goruntime.GOARCH
+	s.Fake.HostInfo.Arch = goruntime.GOARCH
 	s.addSmall(t, nodespec.ComponentRecord{Name: "runc"})
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
@@ -137,14 +137,14 @@ func TestSwapToARuntimeThatNodesLack(t *testing.T) {
 	donor := nodespec.Manifest{
 		Kubernetes: "v1.36.3", Runtimes: []string{"containerd", "cri-o"}, Arch: goruntime.GOARCH, Components: []nodespec.ComponentRecord{{Name: "crio"}},
 	}
-	if err := s.LoadImage(t.Context(), nodespec.ImageRepository+":donor", clustertest.LayeredImage(t, donor, dirs), nil); err != nil {
+	if err := s.Fake.LoadImage(t.Context(), nodespec.ImageRepository+":donor", clustertest.LayeredImage(t, donor, dirs), nil); err != nil {
 		t.Fatal(err)
 	}
-	before := len(s.Calls())
+	before := len(s.Fake.Calls())
 	if done, err := s.swap(t.Context(), Options{Runtime: "cri-o"}); err != nil || len(done) != 2 {
 		t.Fatalf("%+v, %v", done, err)
 	}
-	if calls := strings.Join(s.Calls()[before:], "\n"); strings.Contains(calls, "LoadImage") {
+	if calls := strings.Join(s.Fake.Calls()[before:], "\n"); strings.Contains(calls, "LoadImage") {
 		t.Errorf("the engine was given an image:\n%s", calls)
 	}
 	now, err := List(t.Context(), s.Env, "c")
@@ -152,7 +152,7 @@ func TestSwapToARuntimeThatNodesLack(t *testing.T) {
 		t.Errorf("%+v, %v", now, err)
 	}
 	// A runtime that the nodes already have is not installed again.
-	if err := s.RemoveImage(t.Context(), nodespec.ImageRepository+":donor"); err != nil {
+	if err := s.Fake.RemoveImage(t.Context(), nodespec.ImageRepository+":donor"); err != nil {
 		t.Fatal(err)
 	}
 	for _, runtime := range []string{"containerd", "cri-o"} {
@@ -274,13 +274,13 @@ func TestSwapsThatAreRefused(t *testing.T) {
 		}, Options{Runtime: "cri-o"}, failure.CodeUsage, "custom binaries (kube-apiserver)"},
 		"a node that is down": {clustertest.ThreeControlPlanes, nil, func(t *testing.T, s *swapping) {
 			t.Helper()
-			if err := s.StopNode(t.Context(), "c-2", 0); err != nil {
+			if err := s.Fake.StopNode(t.Context(), "c-2", 0); err != nil {
 				t.Fatal(err)
 			}
 		}, Options{Runtime: "cri-o", Nodes: []string{"c-2"}}, failure.CodeHost, "the node is stopped"},
 		"a quorum that would be lost": {clustertest.ThreeControlPlanes, nil, func(t *testing.T, s *swapping) {
 			t.Helper()
-			if err := s.StopNode(t.Context(), "c-2", 0); err != nil {
+			if err := s.Fake.StopNode(t.Context(), "c-2", 0); err != nil {
 				t.Fatal(err)
 			}
 		}, Options{Runtime: "cri-o", Nodes: []string{"c-1"}}, failure.CodeHost, "control plane c-2 is stopped"},

@@ -31,7 +31,7 @@ func keepAddresses(ctx context.Context, m *Machine) error {
 			return fmt.Errorf("finding the interface for %s: %w", want, err)
 		}
 		m.Log.Warn("the container engine assigned a different address; adding the node's static address", "address", want, "have", have)
-		if err := m.addAddress(ctx, want, route.Interface); err != nil {
+		if err := addAddress(ctx, m, want, route.Interface); err != nil {
 			return err
 		}
 	}
@@ -40,7 +40,7 @@ func keepAddresses(ctx context.Context, m *Machine) error {
 
 // addAddress adds an address to an interface. An IPv4 address also becomes the source address of
 // outgoing traffic, because etcd rejects peers whose address does not match their certificate.
-func (m *Machine) addAddress(ctx context.Context, addr netip.Addr, iface string) error {
+func addAddress(ctx context.Context, m *Machine, addr netip.Addr, iface string) error {
 	bits, err := interfaceBits(iface, addr.Is4())
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ const systemCertificates = "/etc/ssl/certs"
 
 // hasNewCAs reports whether the node has CA certificates that it does not trust yet. It returns
 // false if the user mounted their own system CA bundle, which takes precedence.
-func (m *Machine) hasNewCAs() bool {
+func hasNewCAs(m *Machine) bool {
 	if m.isMounted(systemCertificates + "/ca-certificates.crt") {
 		return false
 	}

@@ -25,7 +25,7 @@ func (m *Machine) hasProductFiles() bool {
 
 // baseSpec writes the base OCI spec for containers and returns its path. The command argument is a
 // command line that prints the runtime's default spec. If command is empty, baseSpec returns "".
-func (m *Machine) baseSpec(ctx context.Context, command, hook []string) (string, error) {
+func baseSpec(ctx context.Context, m *Machine, command, hook []string) (string, error) {
 	if len(command) == 0 {
 		return "", nil
 	}

@@ -169,7 +169,7 @@ func TestUnscopedControllers(t *testing.T) {
 	}
 	mustStep(t, m, "cgroup-v1-unscoped")
 	wantCalls(t, kernel, "mount -o bind /sys/fs/cgroup/cpu /sys/fs/cgroup/cpu/docker/abc", "umount /sys/fs/cgroup/rdma")
-	if m, _ := newMachine(t, dockerV1); m.sharesCgroupNamespace() {
+	if m, _ := newMachine(t, dockerV1); sharesCgroupNamespace(m) {
 		t.Error("a cgroup namespace is taken for none")
 	}
 }

@@ -27,7 +27,7 @@ func (m *Machine) cgroupV1() bool { return m.cgroupVersion() == 1 }
 
 // ownCgroup returns this process's cgroup in the cpu controller, which is "/" in a private cgroup
 // namespace.
-func (m *Machine) ownCgroup() string {
+func ownCgroup(m *Machine) string {
 	for line := range strings.Lines(m.readOrEmpty("/proc/self/cgroup")) {
 		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(fields) == 3 && slices.Contains(strings.Split(fields[1], ","), "cpu") {
@@ -37,10 +37,10 @@ func (m *Machine) ownCgroup() string {
 	return "/"
 }
 
-func (m *Machine) sharesCgroupNamespace() bool { return m.cgroupV1() && m.ownCgroup() != "/" }
+func sharesCgroupNamespace(m *Machine) bool { return m.cgroupV1() && ownCgroup(m) != "/" }
 
 // controllers returns the mount points of the cgroup v1 controllers.
-func (m *Machine) controllers() ([]*mountinfo.Info, error) {
+func controllers(m *Machine) ([]*mountinfo.Info, error) {
 	mounts, err := m.mounts()
 	return slices.DeleteFunc(mounts, func(mp *mountinfo.Info) bool {
 		return mp.FSType != "cgroup" || path.Dir(mp.Mountpoint) != cgroupDir
@@ -52,15 +52,15 @@ func (m *Machine) controllers() ([]*mountinfo.Info, error) {
 // path listed in /proc/PID/cgroup, so that the layout matches a real machine.
 func scopeCgroups(_ context.Context, m *Machine) error {
 	m.Log.Warn("the node has no cgroup namespace; use cgroup v2, or cgroup v1 with private cgroup namespaces")
-	controllers, err := m.controllers()
+	controllers, err := controllers(m)
 	if err != nil {
 		return err
 	}
-	own := m.ownCgroup()
+	own := ownCgroup(m)
 	var problems []error
 	for _, mp := range controllers {
 		if !strings.Contains(mp.Root, own) {
-			problems = append(problems, m.dropMount(mp.Mountpoint))
+			problems = append(problems, dropMount(m, mp.Mountpoint))
 			continue
 		}
 		inner := mp.Mountpoint + mp.Root
@@ -74,7 +74,7 @@ func scopeCgroups(_ context.Context, m *Machine) error {
 }
 
 // dropMount unmounts target and removes the directory, if target is a mount point.
-func (m *Machine) dropMount(target string) error {
+func dropMount(m *Machine, target string) error {
 	if mounts, err := m.mounts(); err != nil || !mounted(mounts, target) {
 		return err
 	}
@@ -84,7 +84,7 @@ func (m *Machine) dropMount(target string) error {
 	return files.Remove(m.path(target))
 }
 
-func dropUnified(_ context.Context, m *Machine) error { return m.dropMount(cgroupDir + "/unified") }
+func dropUnified(_ context.Context, m *Machine) error { return dropMount(m, cgroupDir+"/unified") }
 
 // fakeCgroups is a filtered copy of /proc/cgroups that is mounted over the original.
 const fakeCgroups = "/etc/kluster/proc-cgroups"
@@ -93,11 +93,11 @@ const fakeCgroups = "/etc/kluster/proc-cgroups"
 // /proc/cgroups during boot. It always unmounts and hides "misc". If the node shares the host's
 // cgroup namespace, it also hides controllers that are not mounted yet, to protect the host.
 func hideControllers(_ context.Context, m *Machine) error {
-	misc, shared := cgroupDir+"/misc", m.sharesCgroupNamespace()
+	misc, shared := cgroupDir+"/misc", sharesCgroupNamespace(m)
 	if !shared && !m.exists(misc) {
 		return nil
 	}
-	if err := m.dropMount(misc); err != nil {
+	if err := dropMount(m, misc); err != nil {
 		return err
 	}
 	table, err := os.ReadFile(m.path("/proc/cgroups"))
@@ -121,7 +121,7 @@ func createKubeletCgroup(_ context.Context, m *Machine) error {
 	if err := m.Kernel.Mount("", m.path(cgroupDir), "", unix.MS_PRIVATE|unix.MS_REC, ""); err != nil {
 		return err
 	}
-	controllers, err := m.controllers()
+	controllers, err := controllers(m)
 	if err != nil {
 		return err
 	}
@@ -129,20 +129,20 @@ func createKubeletCgroup(_ context.Context, m *Machine) error {
 		return errors.New("no cgroup v1 controller is mounted under " + cgroupDir)
 	}
 	for _, mp := range controllers {
-		if err := m.createCgroup(mp.Mountpoint, "kubelet"); err != nil {
+		if err := createCgroup(m, mp.Mountpoint, "kubelet"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (m *Machine) createCgroup(controller, name string) error {
+func createCgroup(m *Machine, controller, name string) error {
 	dir := controller + "/" + name
 	if err := os.MkdirAll(m.path(dir), 0o755); err != nil {
 		return fmt.Errorf("creating cgroup %s: %w", dir, err)
 	}
 	for _, file := range []string{"cpuset.cpus", "cpuset.mems"} {
-		if err := m.copyCgroupFile(controller+"/"+file, dir+"/"+file); err != nil {
+		if err := copyCgroupFile(m, controller+"/"+file, dir+"/"+file); err != nil {
 			return err
 		}
 	}
@@ -151,7 +151,7 @@ func (m *Machine) createCgroup(controller, name string) error {
 
 // copyCgroupFile copies a cpuset file from a parent cgroup to its child. Otherwise the child's
 // cpuset is empty, and adding a process to it fails with "no space left on device".
-func (m *Machine) copyCgroupFile(from, to string) error {
+func copyCgroupFile(m *Machine, from, to string) error {
 	value, err := os.ReadFile(m.path(from))
 	if os.IsNotExist(err) {
 		return nil

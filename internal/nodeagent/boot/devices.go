@@ -45,7 +45,7 @@ func provideDevices(_ context.Context, m *Machine) error {
 		found, _ := filepath.Glob(m.path(d.numbers)) // the patterns are valid
 		for _, numbers := range found {
 			device := filepath.Join(d.dir, filepath.Base(filepath.Dir(numbers)))
-			if err := m.createDevice(device, numbers); err != nil {
+			if err := createDevice(m, device, numbers); err != nil {
 				return fmt.Errorf("creating %s: %w", device, err)
 			}
 		}
@@ -55,7 +55,7 @@ func provideDevices(_ context.Context, m *Machine) error {
 
 // createDevice creates a device node if it is missing. numbers is the sysfs file with its major and
 // minor numbers.
-func (m *Machine) createDevice(device, numbers string) error {
+func createDevice(m *Machine, device, numbers string) error {
 	if m.exists(device) {
 		return nil
 	}

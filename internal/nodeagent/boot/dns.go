@@ -33,10 +33,10 @@ func exposeDNS(ctx context.Context, m *Machine) error {
 	}
 	server := engineDNS
 	if ports.UDP != 0 {
-		if server, err = m.dnsAddress(); err != nil {
+		if server, err = dnsAddress(m); err != nil {
 			return err
 		}
-		if err := m.redirectDNS(ctx, server, ports); err != nil {
+		if err := redirectDNS(ctx, m, server, ports); err != nil {
 			return err
 		}
 	}
@@ -50,7 +50,7 @@ func exposeDNS(ctx context.Context, m *Machine) error {
 
 // dnsAddress returns the nameserver address for resolv.conf: the gateway, or else the node's own
 // address. iptables rules redirect queries from there to the container engine's DNS server.
-func (m *Machine) dnsAddress() (netip.Addr, error) {
+func dnsAddress(m *Machine) (netip.Addr, error) {
 	route, err := hostnet.DefaultRoute(m.Root)
 	if err == nil && route.Gateway.Is4() && !route.Gateway.IsUnspecified() {
 		return route.Gateway, nil
@@ -63,7 +63,7 @@ func (m *Machine) dnsAddress() (netip.Addr, error) {
 	return netip.Addr{}, errors.New("cannot expose the container engine's DNS server: the node has no IPv4 gateway or address")
 }
 
-func (m *Machine) redirectDNS(ctx context.Context, server netip.Addr, ports hostnet.Ports) error {
+func redirectDNS(ctx context.Context, m *Machine, server netip.Addr, ports hostnet.Ports) error {
 	now, err := m.Kernel.Output(ctx, "", "iptables-save", "-t", "nat")
 	if err != nil {
 		return err

@@ -6,11 +6,11 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/etcddisk"
 )
 
-func (m *Machine) etcdDisk() etcddisk.Disk {
+func etcdDisk(m *Machine) etcddisk.Disk {
 	return etcddisk.Disk{Root: m.Root, Output: m.Kernel.Output}
 }
 
 // etcdDataMoved reports whether an injected disk-full fault moved etcd's data out of its volume.
-func (m *Machine) etcdDataMoved() bool { return m.etcdDisk().Moved() }
+func etcdDataMoved(m *Machine) bool { return etcdDisk(m).Moved() }
 
-func restoreEtcdData(ctx context.Context, m *Machine) error { return m.etcdDisk().MoveBack(ctx) }
+func restoreEtcdData(ctx context.Context, m *Machine) error { return etcdDisk(m).MoveBack(ctx) }

@@ -118,7 +118,7 @@ func TestHideProductInContainer(t *testing.T) {
 
 func TestBaseSpecHasTheHook(t *testing.T) {
 	m, kernel := newMachine(t, nil)
-	if path, err := m.baseSpec(t.Context(), nil, nil); err != nil || path != "" {
+	if path, err := baseSpec(t.Context(), m, nil, nil); err != nil || path != "" {
 		t.Errorf("without a command: %q, %v", path, err)
 	}
 	if m.hasProductFiles() {
@@ -129,7 +129,7 @@ func TestBaseSpecHasTheHook(t *testing.T) {
 		t.Error("a machine with DMI shows no product files")
 	}
 	kernel.outputs["ctr oci spec"] = `{"ociVersion":"1.2.0","process":{"args":["sh"],"rlimits":[{"type":"RLIMIT_NOFILE","hard":1024}]}}`
-	path, err := m.baseSpec(t.Context(), []string{"ctr", "oci", "spec"}, productHook)
+	path, err := baseSpec(t.Context(), m, []string{"ctr", "oci", "spec"}, productHook)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 // its DNS rules. It picks the one with more rules, or nft on a tie.
 func chooseIptables(ctx context.Context, m *Machine) error {
 	kind := "nft"
-	if m.countRules(ctx, "legacy") > m.countRules(ctx, "nft") {
+	if countRules(ctx, m, "legacy") > countRules(ctx, m, "nft") {
 		kind = "legacy"
 	}
 	for _, binary := range []string{"iptables", "ip6tables"} {
@@ -28,7 +28,7 @@ func chooseIptables(ctx context.Context, m *Machine) error {
 
 // countRules counts the rules of one iptables backend, treating errors as zero rules. The legacy
 // backend is only queried if it has tables, because a query would load its kernel modules.
-func (m *Machine) countRules(ctx context.Context, kind string) int {
+func countRules(ctx context.Context, m *Machine, kind string) int {
 	count := 0
 	for binary, tables := range map[string]string{
 		"iptables": "/proc/net/ip_tables_names", "ip6tables": "/proc/net/ip6_tables_names",

@@ -29,7 +29,7 @@ func setKubeletRuntime(ctx context.Context, m *Machine) error {
 	}
 	configured := false
 	for _, file := range kubeletFiles {
-		have, err := m.replaceSocket(file, runtime)
+		have, err := replaceSocket(m, file, runtime)
 		if err != nil {
 			return err
 		}
@@ -38,12 +38,12 @@ func setKubeletRuntime(ctx context.Context, m *Machine) error {
 	if !configured {
 		return nil
 	}
-	return m.writeKubeletGates(ctx, runtime)
+	return writeKubeletGates(ctx, m, runtime)
 }
 
 // replaceSocket edits a file so that it names the given runtime's socket instead of another
 // runtime's socket. It reports whether the file exists.
-func (m *Machine) replaceSocket(file string, runtime cri.Runtime) (bool, error) {
+func replaceSocket(m *Machine, file string, runtime cri.Runtime) (bool, error) {
 	text, err := os.ReadFile(m.path(file))
 	if errors.Is(err, os.ErrNotExist) {
 		return false, nil
@@ -65,12 +65,12 @@ func (m *Machine) replaceSocket(file string, runtime cri.Runtime) (bool, error) 
 // writeKubeletGates writes a kubelet drop-in with the feature gates that the runtime needs, or
 // removes the drop-in if the runtime needs none. An existing drop-in is assumed to be correct,
 // which avoids running "kubelet --version".
-func (m *Machine) writeKubeletGates(ctx context.Context, runtime cri.Runtime) error {
+func writeKubeletGates(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	if len(runtime.Gates) == 0 {
 		return m.remove(nodespec.RuntimeDropIn)
 	}
 	if m.exists(nodespec.RuntimeDropIn) {
-		return m.enableDropIns()
+		return enableDropIns(m)
 	}
 	version, err := m.Kernel.Output(ctx, "", "kubelet", "--version") // "Kubernetes v1.36.3"
 	if err != nil {
@@ -83,12 +83,12 @@ func (m *Machine) writeKubeletGates(ctx context.Context, runtime cri.Runtime) er
 	if err := m.write(nodespec.RuntimeDropIn, string(text), 0o644); err != nil {
 		return err
 	}
-	return m.enableDropIns()
+	return enableDropIns(m)
 }
 
 // enableDropIns adds --config-dir to the kubelet's flags. A kubelet that was set up without drop-ins
 // lacks the flag.
-func (m *Machine) enableDropIns() error {
+func enableDropIns(m *Machine) error {
 	text, err := os.ReadFile(m.path(kubeletFlags))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

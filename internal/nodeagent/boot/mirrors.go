@@ -18,10 +18,10 @@ func ConfigureMirrors(m *Machine) error {
 	if err != nil {
 		return err
 	}
-	return m.configureMirrors(runtime)
+	return configureMirrors(m, runtime)
 }
 
-func (m *Machine) configureMirrors(runtime cri.Runtime) error {
+func configureMirrors(m *Machine, runtime cri.Runtime) error {
 	if runtime.Mirrors.Files == nil {
 		return nil // this runtime pulls through kluster's proxy, which selects the mirror
 	}
@@ -40,11 +40,11 @@ func (m *Machine) configureMirrors(runtime cri.Runtime) error {
 		}
 		written = append(written, m.path(f.Path))
 	}
-	return m.removeStaleMirrors(runtime.Mirrors.Glob, written)
+	return removeStaleMirrors(m, runtime.Mirrors.Glob, written)
 }
 
 // removeStaleMirrors removes the mirror config files that kluster wrote earlier and no longer needs.
-func (m *Machine) removeStaleMirrors(glob string, written []string) error {
+func removeStaleMirrors(m *Machine, glob string, written []string) error {
 	if glob == "" {
 		return nil
 	}

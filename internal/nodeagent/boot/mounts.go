@@ -22,7 +22,7 @@ func makeCgroupsWritable(_ context.Context, m *Machine) error {
 	if err != nil {
 		return err
 	}
-	if err := m.remountSys(mounts, false); err != nil {
+	if err := remountSys(m, mounts, false); err != nil {
 		return err
 	}
 	for _, mp := range mounts {
@@ -34,12 +34,12 @@ func makeCgroupsWritable(_ context.Context, m *Machine) error {
 			return err
 		}
 	}
-	return m.remountSys(mounts, true)
+	return remountSys(m, mounts, true)
 }
 
 // remountSys remounts /sys read-only or read-write. It ignores errors in a user namespace, where
 // the remount is neither permitted nor needed.
-func (m *Machine) remountSys(mounts []*mountinfo.Info, readOnly bool) error {
+func remountSys(m *Machine, mounts []*mountinfo.Info, readOnly bool) error {
 	for _, mp := range mounts {
 		if mp.Mountpoint != "/sys" {
 			continue

@@ -258,7 +258,7 @@ func TestRuntimeConfiguration(t *testing.T) {
 
 func TestDebiansOverlayInUserNamespace(t *testing.T) {
 	m, kernel := newMachine(t, map[string]string{"/proc/self/uid_map": "0 1000 1", debianOverlay: "Y"})
-	if err := m.tryOverlay("/var/lib/containerd"); err == nil {
+	if err := tryOverlay(m, "/var/lib/containerd"); err == nil {
 		t.Error("it was taken")
 	}
 	wantCalls(t, kernel) // nothing was attempted

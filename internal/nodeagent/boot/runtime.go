@@ -22,7 +22,7 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 	if err != nil {
 		return err
 	}
-	settings, err := m.runtimeSettings(ctx, runtime)
+	settings, err := runtimeSettings(ctx, m, runtime)
 	if err != nil {
 		return err
 	}
@@ -35,14 +35,14 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 			return err
 		}
 	}
-	if err := m.configureMirrors(runtime); err != nil {
+	if err := configureMirrors(m, runtime); err != nil {
 		return err
 	}
-	return m.enableUnits(runtime)
+	return enableUnits(m, runtime)
 }
 
-func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri.Settings, error) {
-	if err := m.tryOverlay(runtime.StateDir); err != nil {
+func runtimeSettings(ctx context.Context, m *Machine, runtime cri.Runtime) (cri.Settings, error) {
+	if err := tryOverlay(m, runtime.StateDir); err != nil {
 		return cri.Settings{}, fmt.Errorf("preloaded images need overlayfs, which does not work on the container engine's storage (%s): %w", runtime.StateDir, err)
 	}
 	settings := cri.Settings{
@@ -57,23 +57,23 @@ func (m *Machine) runtimeSettings(ctx context.Context, runtime cri.Runtime) (cri
 		settings.Patches, settings.JSONPatches = m.Node.RuntimePatches, m.Node.RuntimeJSONPatches
 	}
 	var err error
-	if settings.OCI, err = m.ociRuntimes(runtime); err != nil {
+	if settings.OCI, err = ociRuntimes(m, runtime); err != nil {
 		return settings, err
 	}
 	settings.SnapshotStore = store.OfSnapshot(m.path("/"), runtime)
-	if settings.Store, err = m.storeInPlace(runtime); err != nil {
+	if settings.Store, err = storeInPlace(m, runtime); err != nil {
 		return settings, err
 	}
 	if m.hasProductFiles() {
 		settings.Hook = productHook
 	}
-	settings.BaseSpec, err = m.baseSpec(ctx, runtime.DefaultSpec, settings.Hook)
+	settings.BaseSpec, err = baseSpec(ctx, m, runtime.DefaultSpec, settings.Hook)
 	return settings, err
 }
 
 // ociRuntimes returns the OCI runtimes installed on the node, with the default first. If the node
 // is configured with a sandboxed runtime such as gVisor, the default is still runc.
-func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
+func ociRuntimes(m *Machine, runtime cri.Runtime) ([]cri.OCI, error) {
 	first, err := cri.GetOCI(m.Node.OCIRuntime)
 	if err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
 	if first.Sandbox != nil {
 		first = cri.AllOCI()[0]
 	}
-	added, err := m.addedRuntimes()
+	added, err := addedRuntimes(m)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +98,7 @@ func (m *Machine) ociRuntimes(runtime cri.Runtime) ([]cri.OCI, error) {
 }
 
 // addedRuntimes returns the runtimes that "kluster component add" installed.
-func (m *Machine) addedRuntimes() (added []cri.OCI, err error) {
+func addedRuntimes(m *Machine) (added []cri.OCI, err error) {
 	if !m.exists(nodespec.ReplacedFile) {
 		return nil, nil
 	}
@@ -114,7 +114,7 @@ func (m *Machine) addedRuntimes() (added []cri.OCI, err error) {
 
 // storeInPlace returns the directory of preloaded images if the runtime can read it directly. It
 // returns "" otherwise, and also if the directory is on FUSE, where using it can deadlock.
-func (m *Machine) storeInPlace(runtime cri.Runtime) (string, error) {
+func storeInPlace(m *Machine, runtime cri.Runtime) (string, error) {
 	dir := store.Dir(runtime)
 	if !runtime.Store.InPlace || !m.exists(dir) {
 		return "", nil
@@ -132,7 +132,7 @@ const debianOverlay = "/sys/module/overlay/parameters/permit_mounts_in_userns"
 
 // tryOverlay checks that overlayfs can be mounted on dir's file system. It creates dir if
 // necessary.
-func (m *Machine) tryOverlay(dir string) error {
+func tryOverlay(m *Machine, dir string) error {
 	if m.inUserNamespace() && m.exists(debianOverlay) {
 		return errors.New("this kernel's overlayfs is not stable in a user namespace")
 	}

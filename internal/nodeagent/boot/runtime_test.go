@@ -90,7 +90,7 @@ func TestOCIRuntimesOfTheNode(t *testing.T) {
 	m, _ := newMachine(t, map[string]string{"/usr/bin/crun": "", "/usr/local/sbin/runc": ""})
 	for _, first := range []string{"", "crun"} {
 		m.Node.OCIRuntime = first
-		all, err := m.ociRuntimes(runtimeCalled(t, "containerd"))
+		all, err := ociRuntimes(m, runtimeCalled(t, "containerd"))
 		if err != nil || len(all) != 2 {
 			t.Fatalf("%v, %v", all, err)
 		}
@@ -106,7 +106,7 @@ func TestAddedRuntimesOfTheNode(t *testing.T) {
 		nodespec.ReplacedFile: `{"version": 1, "components": [{"name": "kubelet"}, {"name": "youki", "handler": "oci"}, {"name": "wasm", "handler": "shim"}]}`,
 	})
 	for runtime, want := range map[string]string{"containerd": "wasm", "cri-o": "youki"} {
-		all, err := m.ociRuntimes(runtimeCalled(t, runtime))
+		all, err := ociRuntimes(m, runtimeCalled(t, runtime))
 		if err != nil || all[1].Name != "youki" || all[len(all)-1].Name != want {
 			t.Errorf("%s: %v, %v", runtime, all, err)
 		}
@@ -120,7 +120,7 @@ func TestSandboxIsNeverTheDefault(t *testing.T) {
 	for _, choice := range []string{"runc", "runsc"} {
 		m.Node.OCIRuntime = choice
 		for runtime, want := range map[string][]string{"containerd": {"runc", "runsc"}, "cri-o": {"runc"}} {
-			all, err := m.ociRuntimes(runtimeCalled(t, runtime))
+			all, err := ociRuntimes(m, runtimeCalled(t, runtime))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -44,14 +44,14 @@ func finishCgroupV2(m *Machine) error {
 		return errors.New("cannot enable cgroup controllers: systemd has not moved all processes out of the root cgroup")
 	}
 	for _, group := range append([]string{""}, kubeletCgroups...) {
-		if err := m.delegateAll(cgroupDir + "/" + group); err != nil {
+		if err := delegateAll(m, cgroupDir+"/"+group); err != nil {
 			return fmt.Errorf("delegating cgroup controllers: %w", err)
 		}
 	}
 	return nil
 }
 
-func (m *Machine) delegateAll(group string) error {
+func delegateAll(m *Machine, group string) error {
 	if err := os.MkdirAll(m.path(group), 0o755); err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ var Steps = []Step{
 		Run: shareMounts,
 	},
 	{
-		Name: "cgroup-v1-unscoped", When: (*Machine).sharesCgroupNamespace,
+		Name: "cgroup-v1-unscoped", When: sharesCgroupNamespace,
 		Why: "the node's cgroups leak into the host's hierarchy, and kubelet statistics are missing",
 		Run: scopeCgroups,
 	},
@@ -98,12 +98,12 @@ var Steps = []Step{
 		Run:  passProxy,
 	},
 	{
-		Name: "authorities", Required: true, When: (*Machine).hasNewCAs,
+		Name: "authorities", Required: true, When: hasNewCAs,
 		Why: "the node does not trust the extra CA certificates, so image pulls fail",
 		Run: trustCAs,
 	},
 	{
-		Name: "etcd-data", Required: true, When: (*Machine).etcdDataMoved,
+		Name: "etcd-data", Required: true, When: etcdDataMoved,
 		Why: "etcd loses acknowledged writes if the node restarts during an injected disk-full fault",
 		Run: restoreEtcdData,
 	},

@@ -33,7 +33,7 @@ const (
 // StopRuntime removes all of a runtime's pods and then stops its units.
 func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	if m.systemctl(ctx, "is-active", runtime.Unit()) == nil {
-		if err := m.removePods(ctx, runtime); err != nil {
+		if err := removePods(ctx, m, runtime); err != nil {
 			return fmt.Errorf("removing %s pods: %w", runtime.Name, err)
 		}
 	}
@@ -42,7 +42,7 @@ func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 
 // removePods stops containers gracefully, then removes the pod sandboxes with their networks,
 // mounts and processes.
-func (m *Machine) removePods(ctx context.Context, runtime cri.Runtime) error {
+func removePods(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	crictl := func(args ...string) (string, error) { return m.crictl(ctx, runtime, args...) }
 	for _, which := range [][]string{{"--name", apiServer}, nil} {
 		out, err := crictl(append([]string{"ps", "--quiet"}, which...)...)
@@ -75,13 +75,13 @@ func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string
 	if err := setKubeletRuntime(ctx, &next); err != nil {
 		return err
 	}
-	if err := m.fillStore(ctx, runtime); err != nil {
+	if err := fillStore(ctx, m, runtime); err != nil {
 		return err
 	}
 	return m.systemctl(ctx, "daemon-reload")
 }
 
-func (m *Machine) fillStore(ctx context.Context, runtime cri.Runtime) error {
+func fillStore(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	src, dst := m.path(store.Source(m.path("/"), runtime)), m.path(runtime.StateDir)
 	if sharesState(runtime) {
 		if err := store.Reclaim(runtime.Store, src, dst); err != nil {
@@ -127,7 +127,7 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 		return fmt.Errorf("stopping the kubelet: %w", err)
 	}
 	for _, other := range cri.All() {
-		if other.Name == recorded.Name || !m.hasUnits(other) {
+		if other.Name == recorded.Name || !hasUnits(m, other) {
 			continue
 		}
 		if err := StopRuntime(ctx, m, other); err != nil {
@@ -150,7 +150,7 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 }
 
 // hasUnits reports whether a runtime is installed in the node image.
-func (m *Machine) hasUnits(runtime cri.Runtime) bool {
+func hasUnits(m *Machine, runtime cri.Runtime) bool {
 	return !slices.ContainsFunc(runtime.Units, func(unit string) bool { return !m.exists(unitDir + unit) })
 }
 

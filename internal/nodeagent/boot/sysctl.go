@@ -39,13 +39,13 @@ func setKernelParameters(_ context.Context, m *Machine) error {
 	var problems []error
 	for _, p := range kernelParameters {
 		if ipv6 || !p.ipv6Only {
-			problems = append(problems, m.setKernelParameter(p))
+			problems = append(problems, setKernelParameter(m, p))
 		}
 	}
 	return errors.Join(problems...)
 }
 
-func (m *Machine) setKernelParameter(p kernelParameter) error {
+func setKernelParameter(m *Machine, p kernelParameter) error {
 	path := m.path("/proc/sys/" + p.path)
 	now, err := os.ReadFile(path)
 	if os.IsNotExist(err) || err == nil && string(now) == p.value+"\n" {

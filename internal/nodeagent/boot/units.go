@@ -20,7 +20,7 @@ var needRuntime = map[string]string{"kubelet.service": "Wants", "kluster-booted.
 
 // enableUnits enables a runtime's units, disables those of other runtimes, and makes dependent
 // units start after the runtime.
-func (m *Machine) enableUnits(runtime cri.Runtime) error {
+func enableUnits(m *Machine, runtime cri.Runtime) error {
 	for _, other := range cri.All() {
 		for _, unit := range other.Units {
 			if err := m.remove(wantsDir + unit); err != nil {
@@ -35,12 +35,12 @@ func (m *Machine) enableUnits(runtime cri.Runtime) error {
 		if err := os.Symlink(unitDir+unit, m.path(wantsDir+unit)); err != nil && !os.IsExist(err) { // the link may already exist in a directory that the user mounted
 			return fmt.Errorf("enabling %s: %w", unit, err)
 		}
-		if err := m.orderUnit(unit, "Wants", runtime.Units[:i]); err != nil {
+		if err := orderUnit(m, unit, "Wants", runtime.Units[:i]); err != nil {
 			return err
 		}
 	}
 	for unit, need := range needRuntime {
-		if err := m.orderUnit(unit, need, runtime.Units); err != nil {
+		if err := orderUnit(m, unit, need, runtime.Units); err != nil {
 			return err
 		}
 	}
@@ -48,7 +48,7 @@ func (m *Machine) enableUnits(runtime cri.Runtime) error {
 }
 
 // orderUnit writes a drop-in that makes a unit depend on the given units and start after them.
-func (m *Machine) orderUnit(unit, need string, after []string) error {
+func orderUnit(m *Machine, unit, need string, after []string) error {
 	text := ""
 	if len(after) > 0 {
 		all := strings.Join(after, " ")

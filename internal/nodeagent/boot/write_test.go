@@ -56,7 +56,7 @@ func TestMountedSystemCertificatesAreNotUpdated(t *testing.T) {
 	m, _ := newMachine(t, map[string]string{"/usr/local/share/ca-certificates/new.crt": "new"})
 	for _, at := range []string{"/etc/ssl", "/etc/ssl/certs/ca-certificates.crt", "/data"} {
 		m.Node.Mounts = []string{at}
-		if got := m.hasNewCAs(); got != (at == "/data") {
+		if got := hasNewCAs(m); got != (at == "/data") {
 			t.Errorf("with %s mounted, updates the certificates: %v", at, got)
 		}
 	}

@@ -58,7 +58,8 @@ func (w Warner) Run(ctx context.Context) {
 			if pod.Status.Message == "" {
 				continue
 			}
-			if warned[pod.UID] = before[pod.UID] || w.warn(ctx, pod); !warned[pod.UID] {
+			warned[pod.UID] = before[pod.UID] || w.warn(ctx, pod)
+			if !warned[pod.UID] {
 				retry = time.After(retryAfter)
 			}
 		}

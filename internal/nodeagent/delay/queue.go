@@ -114,7 +114,8 @@ func (q *queue) packets() ([]uint32, error) {
 		if err != nil {
 			return nil, fmt.Errorf("reading from the packet queue: %w", err)
 		}
-		if q.ids = packetIDs(q.ids[:0], q.buf[:n]); len(q.ids) > 0 {
+		q.ids = packetIDs(q.ids[:0], q.buf[:n])
+		if len(q.ids) > 0 {
 			return q.ids, nil
 		}
 	}

@@ -81,7 +81,8 @@ func (l *load) runSessions(ctx context.Context, plan [][]imagestream.Planned) {
 			return
 		}
 		all = append(all, s)
-		if l.failed = l.serve(ctx, s, at); l.failed != nil {
+		l.failed = l.serve(ctx, s, at)
+		if l.failed != nil {
 			return
 		}
 		at += len(layers)

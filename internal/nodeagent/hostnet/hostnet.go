@@ -37,7 +37,8 @@ func DefaultRoute(root string) (Route, error) {
 	if err != nil {
 		return Route{}, err
 	}
-	if route.MTU, err = mtu(root, nodespec.OverlayLink); errors.Is(err, os.ErrNotExist) {
+	route.MTU, err = mtu(root, nodespec.OverlayLink)
+	if errors.Is(err, os.ErrNotExist) {
 		route.MTU, err = mtu(root, route.Interface)
 	}
 	return route, err

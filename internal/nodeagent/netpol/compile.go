@@ -78,12 +78,12 @@ func Compile(w State) Plan {
 	}
 	for _, p := range w.Pods {
 		if addrs := addresses(p); len(addrs) > 0 {
-			c.pods = append(c.pods, pod{Pod: p, addrs: addrs})
+			c.pods = append(c.pods, pod{object: p, addrs: addrs})
 		}
 	}
 	c.readPolicies(w.Policies)
 	for _, p := range c.pods {
-		if p.Spec.NodeName != w.Node {
+		if p.object.Spec.NodeName != w.Node {
 			continue
 		}
 		c.isolate(p, networkingv1.PolicyTypeIngress, c.plan.Ingress)
@@ -102,16 +102,16 @@ type compiler struct {
 }
 
 type pod struct {
-	*corev1.Pod
-	addrs []netip.Addr
+	object *corev1.Pod
+	addrs  []netip.Addr
 }
 
 type policy struct {
-	*networkingv1.NetworkPolicy
+	object  *networkingv1.NetworkPolicy
 	selects labels.Selector
 }
 
-func (p policy) key() string { return p.Namespace + "/" + p.Name }
+func (p policy) key() string { return p.object.Namespace + "/" + p.object.Name }
 
 type ruleKey struct {
 	policy    string
@@ -165,7 +165,7 @@ func applies(p *networkingv1.NetworkPolicy, direction networkingv1.PolicyType) b
 func (c *compiler) isolate(p pod, direction networkingv1.PolicyType, into map[netip.Addr]string) {
 	var by []policy
 	for _, policy := range c.policies {
-		if policy.Namespace == p.Namespace && applies(policy.NetworkPolicy, direction) && policy.selects.Matches(labels.Set(p.Labels)) {
+		if policy.object.Namespace == p.object.Namespace && applies(policy.object, direction) && policy.selects.Matches(labels.Set(p.object.Labels)) {
 			by = append(by, policy)
 		}
 	}
@@ -209,11 +209,11 @@ func (c *compiler) rulesOf(p policy, direction networkingv1.PolicyType) []Rule {
 		return rules
 	}
 	if direction == networkingv1.PolicyTypeIngress {
-		for _, r := range p.Spec.Ingress {
+		for _, r := range p.object.Spec.Ingress {
 			rules = append(rules, c.allow(p, r.From, r.Ports)...)
 		}
 	} else {
-		for _, r := range p.Spec.Egress {
+		for _, r := range p.object.Spec.Egress {
 			rules = append(rules, c.allow(p, r.To, r.Ports)...)
 		}
 	}
@@ -251,7 +251,7 @@ func (c *compiler) peers(p policy, peers []networkingv1.NetworkPolicyPeer) []Rul
 			}
 			continue
 		}
-		set, err := c.peerSet(p.Namespace, peer)
+		set, err := c.peerSet(p.object.Namespace, peer)
 		if err != nil {
 			c.addProblem("policy %s: %v", p.key(), err)
 			continue
@@ -313,7 +313,7 @@ func (c *compiler) peerSet(namespace string, peer networkingv1.NetworkPolicyPeer
 	}
 	addrs := []netip.Addr{}
 	for _, p := range c.pods {
-		if inNamespace(p.Namespace) && selector.Matches(labels.Set(p.Labels)) {
+		if inNamespace(p.object.Namespace) && selector.Matches(labels.Set(p.object.Labels)) {
 			addrs = append(addrs, p.addrs...)
 		}
 	}
@@ -387,7 +387,7 @@ func (c *compiler) portSet(protocol corev1.Protocol, port string) string {
 	}
 	places := []netip.AddrPort{}
 	for _, p := range c.pods {
-		for _, number := range numbers(p.Pod, protocol, port) {
+		for _, number := range numbers(p.object, protocol, port) {
 			for _, addr := range p.addrs {
 				places = append(places, netip.AddrPortFrom(addr, number))
 			}

@@ -129,7 +129,8 @@ func (s *Service) currentState(ctx context.Context, v *view, wake chan<- struct{
 		v.stopIdleWatches()
 		return w, true
 	}
-	if v.unused = (time.Time{}); v.pods == nil {
+	v.unused = (time.Time{})
+	if v.pods == nil {
 		v.pods = kube.Follow[*corev1.Pod](ctx, s.Pods, strip, wake, s.Log)
 		v.namespaces = kube.Follow[*corev1.Namespace](ctx, s.Namespaces, strip, wake, s.Log)
 	}

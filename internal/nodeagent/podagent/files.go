@@ -133,7 +133,8 @@ func add(w *tar.Writer, name, path string, info fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	if h.Name = name; info.IsDir() {
+	h.Name = name
+	if info.IsDir() {
 		h.Name += "/"
 	}
 	if err := w.WriteHeader(h); err != nil || h.Size == 0 {

@@ -168,7 +168,8 @@ func examine(ctx context.Context, host Host) *examination {
 	if e.downloads, e.downloadsErr = download.FromEnv(host.LookupEnv); e.downloadsErr != nil {
 		e.downloads = &download.Client{}
 	}
-	if e.engine, e.err = host.Connect(ctx); e.err == nil {
+	e.engine, e.err = host.Connect(ctx)
+	if e.err == nil {
 		e.info, e.err = e.engine.Host(ctx)
 	}
 	e.downloads.Proxies = func(context.Context) []map[string]string { return e.info.Proxies() }

@@ -107,7 +107,8 @@ func (d *DB) takeEntries() error {
 			return err
 		}
 		d.reach(w.key)
-		if latest[e.Key] = e; len(w.key) > revisionSize {
+		latest[e.Key] = e
+		if len(w.key) > revisionSize {
 			delete(latest, e.Key)
 		}
 	}

@@ -37,7 +37,8 @@ const CRISocketAnnotation = "kubeadm.alpha.kubernetes.io/cri-socket"
 // Cluster is a fake cluster named "c". Its nodes simulate the commands that swap container
 // runtimes. When a node's kubelet starts, the node reports its new runtime to the API.
 type Cluster struct {
-	*providertest.Provider
+	provider.Provider
+	Fake   *providertest.Provider // the same provider, with its test controls
 	Env    *cluster.Env
 	Client *fake.Clientset
 
@@ -62,13 +63,14 @@ var allRuntimes = nodespec.Manifest{
 // NewCluster returns a Cluster with the given nodes and API objects.
 func NewCluster(t *testing.T, nodes map[string]nodespec.Role, objects ...runtime.Object) *Cluster {
 	t.Helper()
-	s := &Cluster{Provider: Engine(t), Client: fake.NewClientset(objects...), Uses: map[string]string{}, Budgets: map[string]bool{}}
-	s.Env = Env(t, s.Provider)
+	engine := Engine(t)
+	s := &Cluster{Provider: engine, Fake: engine, Client: fake.NewClientset(objects...), Uses: map[string]string{}, Budgets: map[string]bool{}}
+	s.Env = Env(t, s.Fake)
 	s.AddNode(t, "c-lb", nodespec.RoleLoadBalancer, allRuntimes)
 	for name, role := range nodes {
 		s.AddNode(t, name, role, allRuntimes)
 	}
-	s.Handle = s.handle
+	s.Fake.Handle = s.handle
 	s.Client.PrependReactor("create", "pods", s.eviction)
 	scheme := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{apicall.ConfigMaps: "ConfigMapList"})
 	scheme.PrependReactor("patch", "*", func(a ktesting.Action) (bool, runtime.Object, error) {
@@ -110,7 +112,7 @@ func (s *Cluster) AddNode(t *testing.T, name string, role nodespec.Role, image n
 		t.Fatal(err)
 	}
 	for path, data := range map[string][]byte{nodespec.NodeFile: nodeConf, cluster.AdminConf: []byte(adminConf)} {
-		if err := s.WriteFile(n.ID, path, data); err != nil {
+		if err := s.Fake.WriteFile(n.ID, path, data); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -179,7 +181,7 @@ func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 
 func (s *Cluster) nodeConf(n provider.Node, name, oci string) int {
 	nodeConf, err := json.Marshal(nodespec.Node{Cluster: "c", Name: n.Name, Runtime: name, OCIRuntime: oci})
-	if err != nil || s.WriteFile(n.ID, nodespec.NodeFile, nodeConf) != nil {
+	if err != nil || s.Fake.WriteFile(n.ID, nodespec.NodeFile, nodeConf) != nil {
 		return 1
 	}
 	return 0

@@ -121,7 +121,7 @@ func (l *Lab) HoldAlso(t *testing.T, component string) {
 		t.Fatal(err)
 	}
 	m.Components = append(m.Components, nodespec.ComponentRecord{Name: component})
-	Hold(t, l.Provider, Image, Booted, m)
+	Hold(t, l.Fake, Image, Booted, m)
 }
 
 // Hold loads a node image that contains one empty file into the fake provider.

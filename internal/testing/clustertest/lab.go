@@ -34,7 +34,7 @@ import (
 // AtCall runs a callback once, just before the Nth provider call from now (1 is the next call).
 func (l *Lab) AtCall(call int, then func() error) {
 	var mu sync.Mutex
-	l.Fail = func(string, string) error {
+	l.Fake.Fail = func(string, string) error {
 		mu.Lock()
 		call--
 		now := call == 0
@@ -49,8 +49,9 @@ func (l *Lab) AtCall(call int, then func() error) {
 // Lab is a fake provider on which cluster creation succeeds. All its clusters share one kubeconfig
 // file.
 type Lab struct {
-	*providertest.Provider
-	Config string // kubeconfig path
+	provider.Provider
+	Fake   *providertest.Provider // the same provider, with its test controls
+	Config string                 // kubeconfig path
 	Cache  string
 }
 
@@ -60,11 +61,12 @@ const ForeignContainer = "somebodys"
 // NewLab returns a Lab with no clusters and one unrelated container, ForeignContainer.
 func NewLab(t *testing.T) *Lab {
 	t.Helper()
-	l := &Lab{Provider: Engine(t), Config: filepath.Join(t.TempDir(), "config"), Cache: t.TempDir()}
-	l.Handle = func(_ context.Context, n provider.Node, cmd provider.Command) int {
+	engine := Engine(t)
+	l := &Lab{Provider: engine, Fake: engine, Config: filepath.Join(t.TempDir(), "config"), Cache: t.TempDir()}
+	l.Fake.Handle = func(_ context.Context, n provider.Node, cmd provider.Command) int {
 		if slices.Equal(cmd.Args, []string{"kluster-node", "await", "bootstrap"}) {
 			conf, err := kubeconfig.Render(kubeconfig.Entry{Name: "admin", Server: "https://" + n.Name})
-			if err != nil || l.WriteFile(n.ID, cluster.AdminConf, conf) != nil {
+			if err != nil || l.Fake.WriteFile(n.ID, cluster.AdminConf, conf) != nil {
 				return 1
 			}
 		}

@@ -64,7 +64,7 @@ func TestRenewalChangesOnlyTheUserOfTheKubeconfig(t *testing.T) {
 	must(t, clientcmd.WriteToFile(*conf, w.Config))
 	renewed, err := kubeconfig.Render(kubeconfig.Entry{Name: "admin", Server: "https://c-api", ClientCertificate: []byte("new"), ClientKey: []byte("key")})
 	must(t, err)
-	must(t, w.WriteFile("c-control-plane-1", cluster.AdminConf, renewed))
+	must(t, w.Fake.WriteFile("c-control-plane-1", cluster.AdminConf, renewed))
 
 	must(t, w.renewal(t.Context()))
 	conf, err = clientcmd.LoadFromFile(w.Config)
@@ -78,7 +78,7 @@ func TestRenewalChangesOnlyTheUserOfTheKubeconfig(t *testing.T) {
 func TestRenewalKeepsAMountedCertificate(t *testing.T) {
 	w := newWorld(t)
 	must(t, w.creation(t.Context()))
-	w.Handle = func(_ context.Context, _ provider.Node, cmd provider.Command) int {
+	w.Fake.Handle = func(_ context.Context, _ provider.Node, cmd provider.Command) int {
 		if !slices.Contains(cmd.Args, "findmnt") {
 			t.Errorf("ran %q", cmd.Args)
 		}

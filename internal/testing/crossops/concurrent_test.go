@@ -108,7 +108,7 @@ func pairs(t *testing.T, one, other act) {
 					return nil
 				})
 				oneErr := one.do(t, l, l)
-				l.Fail = nil
+				l.Fake.Fail = nil
 				if !met { // the first operation made fewer calls
 					return
 				}
@@ -393,7 +393,7 @@ func lifePair(t *testing.T, one, other lifecycle.Verb, call int) (met bool) {
 		return nil
 	})
 	oneErr := live(one)
-	l.Fail = nil
+	l.Fake.Fail = nil
 	nodes, err := l.Nodes(t.Context(), provider.Selector{nodespec.LabelCluster: "c"})
 	if err != nil {
 		t.Fatal(err)

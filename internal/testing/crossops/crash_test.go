@@ -52,8 +52,8 @@ func newWorld(t *testing.T) *world {
 	t.Helper()
 	l := clustertest.NewLab(t)
 	w := &world{Lab: l, Env: l.Env(t, noVolumes{l}), create: labCreate(t, l, "c"), file: filepath.Join(t.TempDir(), "s.kluster")}
-	etcd, inner := etcdWithANode(t), l.Handle
-	l.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	etcd, inner := etcdWithANode(t), l.Fake.Handle
+	l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		if strings.Contains(strings.Join(cmd.Env, " "), "echo frozen") {
 			fmt.Fprintln(cmd.Stdout, "frozen")
 		}
@@ -120,7 +120,7 @@ func (w *world) life(verb lifecycle.Verb) clustertest.Command {
 func (w *world) running(t *testing.T, run clustertest.Command) clustertest.World {
 	t.Helper()
 	return clustertest.World{
-		Engine: w.Lab.Provider, Env: w.Env, Run: run, Delete: w.deletion, Done: func() { w.CheckComplete(t, "c") },
+		Engine: w.Lab.Fake, Env: w.Env, Run: run, Delete: w.deletion, Done: func() { w.CheckComplete(t, "c") },
 		Others: map[string]clustertest.Command{"stop": w.life(lifecycle.Stop)},
 	}
 }

@@ -180,12 +180,12 @@ func TestLoserOfARaceNamesTheWinner(t *testing.T) {
 		alice, _ := w.alice(t)
 		tries, unlock := 0, func() {}
 		defer func() { unlock() }()
-		w.Fail = func(op, _ string) error {
+		w.Fake.Fail = func(op, _ string) error {
 			if op != "CreateNode" {
 				return nil
 			}
 			if tries++; tries == 10 {
-				w.Fail = nil
+				w.Fake.Fail = nil
 				_, unlock, err = clusterlock.Acquire(t.Context(), alice, clusterlock.AddWork, "c", machines)
 				must(t, err)
 			}

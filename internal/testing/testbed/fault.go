@@ -58,7 +58,8 @@ func ParseFault(text string) (Fault, error) {
 	f := Fault{Kind: Kind(fields[0]), Count: Always}
 	var err error
 	if fields[1] != "always" {
-		if f.Count, err = strconv.Atoi(fields[1]); err != nil || f.Count < 1 {
+		f.Count, err = strconv.Atoi(fields[1])
+		if err != nil || f.Count < 1 {
 			return Fault{}, fmt.Errorf(`invalid fault %q: COUNT must be a positive number or "always"`, text)
 		}
 	}

@@ -59,7 +59,7 @@ func (w Writes) String() string {
 
 // StartCounter starts a Counter in a new namespace and returns once writes succeed. The Counter
 // stops when the spec ends. If started in BeforeAll, it stops when the Ordered container ends.
-func (c *Cluster) StartCounter(ctx context.Context) *Counter {
+func StartCounter(ctx context.Context, c *Cluster) *Counter {
 	ginkgo.GinkgoHelper()
 	cfg := rest.CopyConfig(c.Config)
 	cfg.Timeout = countTimeout

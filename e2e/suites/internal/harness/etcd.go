@@ -20,7 +20,7 @@ const etcdPKI = "/etc/kubernetes/pki/etcd/"
 // EtcdMembers returns the member list from the etcd on a control-plane node.
 func (c *Cluster) EtcdMembers(ctx context.Context, node string) ([]Member, error) {
 	var list struct{ Members []Member }
-	err := c.etcdctl(ctx, node, &list, "member", "list")
+	err := etcdctl(ctx, c, node, &list, "member", "list")
 	return list.Members, err
 }
 
@@ -34,7 +34,7 @@ func (c *Cluster) EtcdVoters(ctx context.Context, node string) (int, error) {
 		Endpoint string
 		Health   bool
 	}
-	if err := c.etcdctl(ctx, node, &health, "endpoint", "health", "--cluster"); err != nil {
+	if err := etcdctl(ctx, c, node, &health, "endpoint", "health", "--cluster"); err != nil {
 		return 0, err
 	}
 	healthy := map[string]bool{}
@@ -52,7 +52,7 @@ func (c *Cluster) EtcdVoters(ctx context.Context, node string) (int, error) {
 
 // etcdctl runs etcdctl in a node's etcd static pod. It connects to "localhost" because etcd listens
 // on 127.0.0.1 or ::1, depending on the cluster's IP family.
-func (c *Cluster) etcdctl(ctx context.Context, node string, into any, args ...string) error {
+func etcdctl(ctx context.Context, c *Cluster, node string, into any, args ...string) error {
 	cmd := append([]string{
 		"etcdctl", "--endpoints=https://localhost:2379", "--cacert=" + etcdPKI + "ca.crt",
 		"--cert=" + etcdPKI + "server.crt", "--key=" + etcdPKI + "server.key", "--write-out=json",

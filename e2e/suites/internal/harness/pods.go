@@ -84,7 +84,7 @@ func (c *Cluster) PodExecIn(ctx context.Context, stdin io.Reader, ns, pod string
 	began := time.Now()
 	r := Result{Args: append([]string{ns + "/" + pod + ":"}, cmd...)}
 	var stdout, stderr bytes.Buffer
-	err := c.stream(ctx, ns, pod, cmd, remotecommand.StreamOptions{Stdin: stdin, Stdout: &stdout, Stderr: &stderr})
+	err := stream(ctx, c, ns, pod, cmd, remotecommand.StreamOptions{Stdin: stdin, Stdout: &stdout, Stderr: &stderr})
 	r.Stdout, r.Stderr, r.Took = stdout.String(), stderr.String(), time.Since(began)
 	if exit := (utilexec.CodeExitError{}); errors.As(err, &exit) {
 		r.Code = exit.Code
@@ -95,7 +95,7 @@ func (c *Cluster) PodExecIn(ctx context.Context, stdin io.Reader, ns, pod string
 }
 
 // stream runs a command the way kubectl does: over a WebSocket, falling back to SPDY.
-func (c *Cluster) stream(ctx context.Context, ns, pod string, cmd []string, opt remotecommand.StreamOptions) error {
+func stream(ctx context.Context, c *Cluster, ns, pod string, cmd []string, opt remotecommand.StreamOptions) error {
 	req := c.Client.CoreV1().RESTClient().Post().Namespace(ns).Resource("pods").Name(pod).SubResource("exec").
 		VersionedParams(&corev1.PodExecOptions{
 			Command: cmd, Stdin: opt.Stdin != nil, Stdout: true, Stderr: true,
@@ -118,14 +118,14 @@ func (c *Cluster) stream(ctx context.Context, ns, pod string, cmd []string, opt 
 // RunPod creates a pod and waits until it is Ready.
 func (c *Cluster) RunPod(ctx context.Context, ns string, pod *corev1.Pod) *corev1.Pod {
 	ginkgo.GinkgoHelper()
-	return c.podUntil(ctx, ns, pod, "Ready", PodReady)
+	return podUntil(ctx, c, ns, pod, "Ready", PodReady)
 }
 
 // FinishPod creates a pod, waits until it terminates, and returns its logs. The spec fails unless
 // the pod succeeded.
 func (c *Cluster) FinishPod(ctx context.Context, ns string, pod *corev1.Pod) string {
 	ginkgo.GinkgoHelper()
-	created := c.podUntil(ctx, ns, pod, "terminated", func(p *corev1.Pod) bool {
+	created := podUntil(ctx, c, ns, pod, "terminated", func(p *corev1.Pod) bool {
 		return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
 	})
 	logs := c.Logs(ctx, ns, created.Name)
@@ -134,7 +134,7 @@ func (c *Cluster) FinishPod(ctx context.Context, ns string, pod *corev1.Pod) str
 }
 
 // podUntil creates a pod and waits until it satisfies a predicate.
-func (c *Cluster) podUntil(ctx context.Context, ns string, pod *corev1.Pod, what string, is func(*corev1.Pod) bool) *corev1.Pod {
+func podUntil(ctx context.Context, c *Cluster, ns string, pod *corev1.Pod, what string, is func(*corev1.Pod) bool) *corev1.Pod {
 	ginkgo.GinkgoHelper()
 	created, err := c.Client.CoreV1().Pods(ns).Create(ctx, pod, metav1.CreateOptions{})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())

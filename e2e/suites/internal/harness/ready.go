@@ -48,19 +48,19 @@ func unready(n corev1.Node, since time.Time) string {
 
 // NotReady returns the nodes that are not Ready, each with the reason.
 func (c *Cluster) NotReady(ctx context.Context) ([]string, error) {
-	return c.unready(ctx, func(context.Context, string) (time.Time, error) { return time.Time{}, nil })
+	return unreadyNodes(ctx, c, func(context.Context, string) (time.Time, error) { return time.Time{}, nil })
 }
 
 // Unheard returns the nodes that have not reported Ready since their container last started. The
 // Ready condition alone is not enough, because the API server keeps a killed node's stale status.
 func (c *Cluster) Unheard(ctx context.Context, e *Engine) ([]string, error) {
-	return c.unready(ctx, func(ctx context.Context, name string) (time.Time, error) {
+	return unreadyNodes(ctx, c, func(ctx context.Context, name string) (time.Time, error) {
 		machine, err := e.Inspect(ctx, name)
 		return machine.Started, err
 	})
 }
 
-func (c *Cluster) unready(ctx context.Context, since func(ctx context.Context, name string) (time.Time, error)) ([]string, error) {
+func unreadyNodes(ctx context.Context, c *Cluster, since func(ctx context.Context, name string) (time.Time, error)) ([]string, error) {
 	list, err := c.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, err

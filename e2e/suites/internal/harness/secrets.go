@@ -69,9 +69,9 @@ var (
 )
 
 // Secrets returns the cluster's current keys and tokens, and the patterns for other secrets.
-func (c *Cluster) Secrets(ctx context.Context, e *Engine) []Secret {
+func Secrets(ctx context.Context, c *Cluster, e *Engine) []Secret {
 	var found []Secret
-	for _, node := range c.machines(ctx, e) {
+	for _, node := range machines(ctx, c, e) {
 		for file := range strings.SplitSeq(c.MustExec(ctx, node, "sh", "-c", keyFiles), "\n@@ ") {
 			path, text, _ := strings.Cut(file, "\n")
 			for i, forms := range secretsIn(text) {
@@ -112,7 +112,7 @@ func secretsIn(text string) [][]string {
 }
 
 // machines returns the names of the running nodes, without the load balancer.
-func (c *Cluster) machines(ctx context.Context, e *Engine) []string {
+func machines(ctx context.Context, c *Cluster, e *Engine) []string {
 	list, err := e.Containers(ctx, c.Name)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	var names []string
@@ -137,9 +137,9 @@ var nodePlaces = map[string]string{
 
 // Places returns the texts in which secrets must not appear: container and image metadata,
 // container output, the nodes' processes and journals, and the exported logs.
-func (c *Cluster) Places(ctx context.Context, e *Engine, bundle string) []Place {
-	places := c.enginePlaces(ctx, e)
-	for _, node := range c.machines(ctx, e) {
+func Places(ctx context.Context, c *Cluster, e *Engine, bundle string) []Place {
+	places := enginePlaces(ctx, c, e)
+	for _, node := range machines(ctx, c, e) {
 		for _, name := range slices.Sorted(maps.Keys(nodePlaces)) {
 			places = append(places, Place{name + " of " + node, c.MustExec(ctx, node, "sh", "-c", nodePlaces[name])})
 		}
@@ -157,7 +157,7 @@ func (c *Cluster) Places(ctx context.Context, e *Engine, bundle string) []Place 
 	return places
 }
 
-func (c *Cluster) enginePlaces(ctx context.Context, e *Engine) []Place {
+func enginePlaces(ctx context.Context, c *Cluster, e *Engine) []Place {
 	list, err := e.API.ContainerList(ctx, container.ListOptions{All: true, Filters: ofCluster(c.Name)})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	var places []Place

@@ -58,7 +58,7 @@ func TestSelectToolchain(t *testing.T) {
 			m.write("go.version", c.installed)
 			t.Setenv("GOTOOLCHAIN", c.policy)
 			r := &nodeimage.Recipe{Env: m.env, Graphs: []nodeimage.GraphInput{{ModFile: []byte("go " + c.goLine), Packages: []string{"p"}}}}
-			b := &builder{r: r}
+			b := &sourceBuilder{job: &job{r: r}}
 			if err := b.findToolchain(t.Context()); c.says != "" {
 				wantError[*ToolchainError](t, err, c.says)
 			} else if err != nil || r.Toolchain != c.want {
@@ -79,7 +79,7 @@ func TestANewerKubernetesLeavesOtherComponentsToTheInstalledGo(t *testing.T) {
 		t.Fatal(err)
 	}
 	for graph, want := range map[string]string{"kubernetes": "go1.27.3", "containerd": "go1.26.8"} {
-		if got := b.forGraph(*b.r.Graph(graph)).r.Toolchain; got != want {
+		if got := b.source.forGraph(*b.r.Graph(graph)).r.Toolchain; got != want {
 			t.Errorf("%s is compiled with %s, not %s", graph, got, want)
 		}
 	}
@@ -101,12 +101,12 @@ func TestBuildsUseTheDownloadedToolchain(t *testing.T) {
 	b := m.builder(Options{Sandbox: sandbox})
 	toolchain := b.r.Toolchain
 	for _, name := range []string{"containerd", "runc"} {
-		if _, err := b.goBuild(t.Context(), b.r.Graph(name), nil); err != nil {
+		if _, err := b.source.goBuild(t.Context(), b.r.Graph(name), nil); err != nil {
 			t.Fatal(err)
 		}
 	}
 	b.r.Toolchain = "" // a recipe that only copies files has no toolchain
-	if _, err := b.moduleDir(t.Context(), b.r.Graph("containerd"), "m"); err != nil {
+	if _, err := b.source.moduleDir(t.Context(), b.r.Graph("containerd"), "m"); err != nil {
 		t.Fatal(err)
 	}
 	for _, command := range []string{"build", "list", "mod"} {
@@ -123,17 +123,17 @@ func TestOfflineGo(t *testing.T) {
 	m := oldGo(t)
 	b := m.builder(Options{Offline: true})
 	g := b.r.Graph("containerd")
-	_, err := b.goBuild(t.Context(), g, nil)
+	_, err := b.source.goBuild(t.Context(), g, nil)
 	wantError[*ToolchainError](t, err, "offline mode forbids downloading "+b.r.Toolchain)
 	_, err = CheckToolchain(t.Context(), m.env, true)
 	wantError[*ToolchainError](t, err, "offline mode")
 
 	m.write("modules/"+b.r.Toolchain+"/VERSION", "")
-	if _, err := b.goBuild(t.Context(), g, nil); err != nil || m.calls("go-env", "build GOTOOLCHAIN="+b.r.Toolchain+" GOPROXY=off") != 1 {
+	if _, err := b.source.goBuild(t.Context(), g, nil); err != nil || m.calls("go-env", "build GOTOOLCHAIN="+b.r.Toolchain+" GOPROXY=off") != 1 {
 		t.Errorf("no offline build with the cached toolchain: %v", err)
 	}
 	m.write("go.fails", "go: m: module lookup disabled by GOPROXY=off")
-	_, err = b.moduleDir(t.Context(), g, "m")
+	_, err = b.source.moduleDir(t.Context(), g, "m")
 	wantError[*nodeimage.CommandError](t, err, "offline mode forbids downloading the missing Go modules")
 }
 
@@ -144,7 +144,7 @@ func TestToolchainDownloadFails(t *testing.T) {
 		t.Errorf("the check must not download: %+v, %v", got, err)
 	}
 	b := m.builder(Options{})
-	_, err := b.goBuild(t.Context(), b.r.Graph("containerd"), nil)
+	_, err := b.source.goBuild(t.Context(), b.r.Graph("containerd"), nil)
 	wantError[*ToolchainError](t, err, "failed: go: toolchain not available")
 }
 
@@ -153,7 +153,7 @@ func TestGoCommandTargetsTheRecipesOS(t *testing.T) {
 		m := oldGo(t)
 		b := m.builder(Options{})
 		b.r.OS = system
-		_, err := b.goBuild(t.Context(), b.r.Graph("containerd"), nil)
+		_, err := b.source.goBuild(t.Context(), b.r.Graph("containerd"), nil)
 		if err != nil || m.calls("go-env", "build GOTOOLCHAIN="+b.r.Toolchain+" GOPROXY=proxy GOOS="+want) != 1 {
 			t.Errorf("no build for %s: %v", want, err)
 		}
@@ -164,12 +164,12 @@ func TestBuildingOnAMac(t *testing.T) {
 	defer func(system string) { hostOS = system }(hostOS)
 	hostOS = "darwin"
 	b := newMachine(t).builder(Options{})
-	if _, err := b.goBuild(t.Context(), b.r.Graph("containerd"), nil); err != nil {
+	if _, err := b.source.goBuild(t.Context(), b.r.Graph("containerd"), nil); err != nil {
 		t.Errorf("pure Go: %v", err)
 	}
-	_, err := b.goBuild(t.Context(), b.r.Graph("runc"), nil)
+	_, err := b.source.goBuild(t.Context(), b.r.Graph("runc"), nil)
 	wantError[*nodeimage.HostError](t, err, "compiling runc with cgo requires a Linux host")
-	wantError[*nodeimage.HostError](t, b.mmdebstrap(t.Context(), nodeimage.Root{}, nil, filepath.Join(t.TempDir(), "root.tar")), "requires a Linux host")
+	wantError[*nodeimage.HostError](t, b.fetcher.mmdebstrap(t.Context(), nodeimage.Root{}, nil, filepath.Join(t.TempDir(), "root.tar")), "requires a Linux host")
 }
 
 func TestGorootMounts(t *testing.T) {

@@ -10,13 +10,13 @@ import (
 )
 
 // compileTests runs "go test -c" on g's package.
-func (b *builder) compileTests(ctx context.Context, g *nodeimage.GraphInput, binary string) error {
-	work, cleanup, err := workDir(g, b.cache)
+func (s *sourceBuilder) compileTests(ctx context.Context, g *nodeimage.GraphInput, binary string) error {
+	work, cleanup, err := workDir(g, s.cache)
 	if err != nil {
 		return err
 	}
 	defer cleanup()
-	if err := b.goCompile(ctx, testStep(filepath.Base(binary)), g, work, "test", "-c", "-o", binary, "-vet=off"); err != nil {
+	if err := s.goCompile(ctx, testStep(filepath.Base(binary)), g, work, "test", "-c", "-o", binary, "-vet=off"); err != nil {
 		return err
 	}
 	// "go test -c" succeeds without writing a binary if the package has no tests.

@@ -22,16 +22,16 @@ const (
 // addSchema generates the OpenAPI schema if the Kubernetes module lacks it, and returns an -overlay
 // flag that adds the schema to the build. Go cannot overlay files in the module cache, so addSchema
 // adds a replace directive that reaches the module through a symlink.
-func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]string, error) {
+func (s *sourceBuilder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]string, error) {
 	if g.Schema == "" {
 		return nil, nil
 	}
 	module := g.Modules[0]
-	from, err := b.moduleDir(ctx, g, module)
+	from, err := s.moduleDir(ctx, g, module)
 	if err != nil {
 		return nil, err
 	}
-	text, err := b.makeSchema(ctx, g, work)
+	text, err := s.makeSchema(ctx, g, work)
 	if err != nil {
 		return nil, fmt.Errorf("generating the OpenAPI schema: %w", err)
 	}
@@ -39,7 +39,7 @@ func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work s
 	if err := os.Symlink(from, link); err != nil {
 		return nil, cache.DiskError(err)
 	}
-	if err := b.goRun(ctx, work, nil, "mod", "edit", "-replace="+module+"="+link); err != nil {
+	if err := s.goRun(ctx, work, nil, "mod", "edit", "-replace="+module+"="+link); err != nil {
 		return nil, err
 	}
 	overlay := filepath.Join(work, "overlay.json")
@@ -51,13 +51,13 @@ func (b *builder) addSchema(ctx context.Context, g *nodeimage.GraphInput, work s
 }
 
 // makeSchema runs the OpenAPI generator on the packages tagged for it, and returns the Go source.
-func (b *builder) makeSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]byte, error) {
-	marked, err := b.markedPackages(ctx, work)
+func (s *sourceBuilder) makeSchema(ctx context.Context, g *nodeimage.GraphInput, work string) ([]byte, error) {
+	marked, err := s.markedPackages(ctx, work)
 	if err != nil {
 		return nil, err
 	}
 	out := filepath.Join(work, "schema")
-	err = b.goRun(ctx, work, nil, "run", "-mod=readonly", g.Schema, "-i", strings.Join(marked, ","), "-p", schemaPackage,
+	err = s.goRun(ctx, work, nil, "run", "-mod=readonly", g.Schema, "-i", strings.Join(marked, ","), "-p", schemaPackage,
 		"-O", "schema", "-o", out, "-h", os.DevNull, "-r", filepath.Join(work, "schema-report"))
 	if err != nil {
 		return nil, err
@@ -65,9 +65,9 @@ func (b *builder) makeSchema(ctx context.Context, g *nodeimage.GraphInput, work 
 	return os.ReadFile(filepath.Join(out, filepath.FromSlash(schemaPackage), "schema.go"))
 }
 
-func (b *builder) markedPackages(ctx context.Context, work string) ([]string, error) {
+func (s *sourceBuilder) markedPackages(ctx context.Context, work string) ([]string, error) {
 	var list bytes.Buffer
-	if err := b.goRun(ctx, work, &list, "list", "-mod=readonly", "-deps", "-f", "{{if .Module}}{{.ImportPath}} {{.Dir}}{{end}}", schemaUser); err != nil {
+	if err := s.goRun(ctx, work, &list, "list", "-mod=readonly", "-deps", "-f", "{{if .Module}}{{.ImportPath}} {{.Dir}}{{end}}", schemaUser); err != nil {
 		return nil, err
 	}
 	var marked []string

@@ -2,7 +2,6 @@ package build
 
 import (
 	"archive/tar"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,25 +14,22 @@ import (
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/empty"
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/types"
 
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
 // inSandbox compiles the C and cgo binaries in a container with the same Debian release as a node.
-func (b *builder) inSandbox(ctx context.Context, p *parts, builder root) error {
-	image, err := b.sandboxImage(builder.layer)
+func (s *sourceBuilder) inSandbox(ctx context.Context, p *parts, builder root) error {
+	image, err := s.sandboxImage(builder.layer)
 	if err != nil {
 		return err
 	}
-	if err := b.compileGraphs(ctx, p, image); err != nil {
+	if err := s.compileGraphs(ctx, p, image); err != nil {
 		return err
 	}
-	for i := range b.r.Programs {
-		if prog := &b.r.Programs[i]; prog.Kind == nodeimage.KindC {
-			dir, err := b.cBuild(ctx, prog, image)
+	for i := range s.r.Programs {
+		if prog := &s.r.Programs[i]; prog.Kind == nodeimage.KindC {
+			dir, err := s.cBuild(ctx, prog, image)
 			if err != nil {
 				return err
 			}
@@ -41,14 +37,6 @@ func (b *builder) inSandbox(ctx context.Context, p *parts, builder root) error {
 		}
 	}
 	return nil
-}
-
-func plainImage(layers ...*fileLayer) (v1.Image, error) {
-	var add []v1.Layer
-	for _, l := range layers {
-		add = append(add, l)
-	}
-	return mutate.AppendLayers(ociImage(), add...)
 }
 
 // buildInSandbox is a script that runs a command in /src. It mounts a disposable overlay on the
@@ -60,19 +48,19 @@ exec "$@"`
 
 // sandboxBuild runs go build in the builder container, with the host's toolchain, module cache and
 // build cache. Nothing is downloaded in the container.
-func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, image v1.Image, dir string) error {
+func (s *sourceBuilder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, image v1.Image, dir string) error {
 	if err := requireLinux("compiling " + g.Name + " with cgo"); err != nil {
 		return err
 	}
-	work, cleanup, err := workDir(g, b.cache)
+	work, cleanup, err := workDir(g, s.cache)
 	if err != nil {
 		return err
 	}
 	defer cleanup()
-	if err := b.goRun(ctx, work, nil, "mod", "download"); err != nil {
+	if err := s.goRun(ctx, work, nil, "mod", "download"); err != nil {
 		return err
 	}
-	dirs, err := b.goDirs(ctx)
+	dirs, err := s.goDirs(ctx)
 	if err != nil {
 		return err
 	}
@@ -82,11 +70,11 @@ func (b *builder) sandboxBuild(ctx context.Context, g *nodeimage.GraphInput, ima
 	}
 	maps.Copy(mounts, map[string]string{dirs.Modules: "/modules", dirs.Cache: "/cache", work: "/src"})
 	args := append([]string{sandboxGoroot + "/bin/go", "build", "-o", "/out/"}, g.BuildFlags()...)
-	return b.compileInSandbox(ctx, dir, SandboxRun{
+	return s.compileInSandbox(ctx, dir, SandboxRun{
 		Name: "build-" + g.Name, Image: image,
 		Args: append([]string{"sh", "-ec", buildInSandbox, "sh"}, append(args, g.Packages...)...),
 		Env: []string{
-			"CGO_ENABLED=1", "GOOS=linux", "GOARCH=" + b.r.Arch, "GOTOOLCHAIN=local", "GOFLAGS=", "GOPROXY=off", "GOSUMDB=off",
+			"CGO_ENABLED=1", "GOOS=linux", "GOARCH=" + s.r.Arch, "GOTOOLCHAIN=local", "GOFLAGS=", "GOPROXY=off", "GOSUMDB=off",
 			"GOMODCACHE=/modules", "GOCACHE=/tmp/go-build", "HOME=/root", "PATH=" + nodePath,
 		},
 		Mounts: mounts, System: true, Volumes: []string{"/own"},
@@ -132,20 +120,20 @@ func within(dir, name string) bool {
 }
 
 // cBuild statically compiles a C file or a directory of C files.
-func (b *builder) cBuild(ctx context.Context, prog *nodeimage.Program, image v1.Image) (string, error) {
-	g := b.r.Graph(prog.Graph)
+func (s *sourceBuilder) cBuild(ctx context.Context, prog *nodeimage.Program, image v1.Image) (string, error) {
+	g := s.r.Graph(prog.Graph)
 	key, err := g.FileKey(prog.File)
 	if err != nil {
 		return "", err
 	}
-	inputs := struct{ Name, Version, File, Key, Arch, Image string }{prog.Name, prog.Version, prog.File, key, b.r.Arch, nodeimage.BuilderRoot}
-	return b.step(ctx, "build-"+prog.Name, inputs, func(dir string) error {
-		module, err := b.moduleDir(ctx, g, g.Modules[0])
+	inputs := struct{ Name, Version, File, Key, Arch, Image string }{prog.Name, prog.Version, prog.File, key, s.r.Arch, nodeimage.BuilderRoot}
+	return s.step(ctx, "build-"+prog.Name, inputs, func(dir string) error {
+		module, err := s.moduleDir(ctx, g, g.Modules[0])
 		if err != nil {
 			return err
 		}
 		source := filepath.Join(module, filepath.Dir(prog.File))
-		return b.compileInSandbox(ctx, dir, SandboxRun{
+		return s.compileInSandbox(ctx, dir, SandboxRun{
 			Name: "build-" + prog.Name, Image: image,
 			Args: []string{
 				"sh", "-ec", `mkdir -p /out; cd /src; exec gcc -Os -Wall -Werror -static -s -DVERSION="$1" -o "/out/$2" $3`,
@@ -166,8 +154,8 @@ func cFiles(file string) string {
 }
 
 // compileInSandbox runs a command in the builder container and copies the files in /out to dir.
-func (b *builder) compileInSandbox(ctx context.Context, dir string, run SandboxRun) error {
-	return b.sandboxRun(ctx, run, "/out", func(r io.Reader) error {
+func (s *sourceBuilder) compileInSandbox(ctx context.Context, dir string, run SandboxRun) error {
+	return s.sandboxRun(ctx, run, "/out", func(r io.Reader) error {
 		return eachMember(r, func(h *tar.Header, r io.Reader) error {
 			if h.Typeflag != tar.TypeReg {
 				return nil
@@ -175,42 +163,4 @@ func (b *builder) compileInSandbox(ctx context.Context, dir string, run SandboxR
 			return writeFile(filepath.Join(dir, path.Base(h.Name)), r)
 		})
 	})
-}
-
-// sandboxRun runs a command in the sandbox and passes the contents of path to the callback as a tar
-// stream.
-func (b *builder) sandboxRun(ctx context.Context, run SandboxRun, path string, take func(io.Reader) error) error {
-	if b.opts.Sandbox == nil {
-		return errNoSandbox
-	}
-	r, w := io.Pipe()
-	run.Outputs = map[string]io.Writer{path: w}
-	taken := make(chan error, 1)
-	go func() {
-		err := take(r)
-		if err == nil {
-			_, err = io.Copy(io.Discard, r) // the padding after the archive
-		}
-		r.CloseWithError(err)
-		taken <- err
-	}()
-	err := b.opts.Sandbox.Run(ctx, run)
-	w.CloseWithError(err)
-	return cmp.Or(err, <-taken)
-}
-
-func writeFile(name string, r io.Reader) (err error) {
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o755)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	_, err = io.Copy(f, r)
-	return err
-}
-
-const nodePath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-
-func ociImage() v1.Image {
-	return mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
 }

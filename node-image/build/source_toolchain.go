@@ -71,32 +71,32 @@ func CheckToolchain(ctx context.Context, env nodeimage.Env, offline bool) (Toolc
 
 // findToolchain sets the recipe's Toolchain to a Go version that can compile all of it. It
 // downloads nothing.
-func (b *builder) findToolchain(ctx context.Context) error {
-	if !slices.ContainsFunc(b.r.Graphs, func(g nodeimage.GraphInput) bool { return len(g.Packages) > 0 }) {
+func (s *sourceBuilder) findToolchain(ctx context.Context) error {
+	if !slices.ContainsFunc(s.r.Graphs, func(g nodeimage.GraphInput) bool { return len(g.Packages) > 0 }) {
 		return nil
 	}
-	need, err := requiredGo(b.r.Graphs...)
+	need, err := requiredGo(s.r.Graphs...)
 	if err != nil {
 		return err
 	}
-	t, err := selectToolchain(ctx, b.r.Env.Go, need)
-	b.installedGo = t.Installed
-	b.r.Toolchain = t.Selected
+	t, err := selectToolchain(ctx, s.r.Env.Go, need)
+	s.installedGo = t.Installed
+	s.r.Toolchain = t.Selected
 	return err
 }
 
 // forGraph returns a builder that compiles g with the installed Go if that is new enough. A
 // Kubernetes version that needs a newer Go then reuses the other components of earlier builds.
-func (b *builder) forGraph(g nodeimage.GraphInput) *builder {
+func (s *sourceBuilder) forGraph(g nodeimage.GraphInput) *sourceBuilder {
 	need, err := requiredGo(g)
-	if err != nil || version.Compare(b.installedGo, need) < 0 {
-		return b
+	if err != nil || version.Compare(s.installedGo, need) < 0 {
+		return s
 	}
-	recipe := *b.r
-	recipe.Toolchain = b.installedGo
-	out := *b
-	out.r = &recipe
-	return &out
+	recipe := *s.r
+	recipe.Toolchain = s.installedGo
+	own := *s.job
+	own.r = &recipe
+	return &sourceBuilder{job: &own, installedGo: s.installedGo}
 }
 
 // toolchains are the Go releases that compile when the installed Go is too old, oldest first. There
@@ -152,12 +152,12 @@ func (t Toolchain) environ(ctx context.Context, goCmd string, offline bool) ([]s
 }
 
 // goEnv returns the environment of a go command that needs at least the given Go version.
-func (b *builder) goEnv(ctx context.Context, need string) ([]string, error) {
-	t, err := selectToolchain(ctx, b.r.Env.Go, need)
+func (s *sourceBuilder) goEnv(ctx context.Context, need string) ([]string, error) {
+	t, err := selectToolchain(ctx, s.r.Env.Go, need)
 	if err != nil {
 		return nil, err
 	}
-	return t.environ(ctx, b.r.Env.Go, b.opts.Offline)
+	return t.environ(ctx, s.r.Env.Go, s.opts.Offline)
 }
 
 // goVersion returns the version of the installed go command, such as "go1.26.8".

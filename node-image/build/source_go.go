@@ -28,47 +28,41 @@ type goBuildInputs struct {
 	OS       string `json:",omitempty"`
 }
 
-func (b *builder) inputsOf(g nodeimage.GraphInput) goBuildInputs {
-	return goBuildInputs{g, b.r.Toolchain, b.r.Arch, b.r.OS}
+func (s *sourceBuilder) inputsOf(g nodeimage.GraphInput) goBuildInputs {
+	return goBuildInputs{g, s.r.Toolchain, s.r.Arch, s.r.OS}
 }
 
 // goBuild compiles g.Packages and returns the directory that holds the binaries. If they need cgo,
 // it compiles them in a container of the given image.
-func (b *builder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder v1.Image) (string, error) {
-	return b.step(ctx, "build-"+g.Name, b.inputsOf(*g), func(dir string) error {
+func (s *sourceBuilder) goBuild(ctx context.Context, g *nodeimage.GraphInput, builder v1.Image) (string, error) {
+	return s.step(ctx, "build-"+g.Name, s.inputsOf(*g), func(dir string) error {
 		if g.CGO {
-			return b.sandboxBuild(ctx, g, builder, dir)
+			return s.sandboxBuild(ctx, g, builder, dir)
 		}
-		work, cleanup, err := workDir(g, b.cache)
+		work, cleanup, err := workDir(g, s.cache)
 		if err != nil {
 			return err
 		}
 		defer cleanup()
-		flags, err := b.addSchema(ctx, g, work)
+		flags, err := s.addSchema(ctx, g, work)
 		if err != nil {
 			return err
 		}
-		return b.goCompile(ctx, "build-"+g.Name, g, work, append([]string{"build", "-o", dir + "/"}, flags...)...)
+		return s.goCompile(ctx, "build-"+g.Name, g, work, append([]string{"build", "-o", dir + "/"}, flags...)...)
 	})
 }
 
 // goCompile runs go with args, followed by g's build flags and packages. It reports progress under
 // the given step name.
-func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.GraphInput, work string, args ...string) error {
-	env, err := b.goEnv(ctx, b.r.Toolchain)
+func (s *sourceBuilder) goCompile(ctx context.Context, step string, g *nodeimage.GraphInput, work string, args ...string) error {
+	env, err := s.goEnv(ctx, s.r.Toolchain)
 	if err != nil {
 		return err
 	}
-	missing := b.toCompile(ctx, g, work, env)
-	compile := func(tools []string) error {
-		cmd := b.goCommand(ctx, g, work, env, slices.Concat(args, []string{"-v"}, tools, g.BuildFlags()))
-		cmd.Stderr = &packageLog{missing: missing, progress: func(done float64) { b.stepTimer.part(step, done) }}
-		return b.runGo(ctx, cmd)
-	}
-	tools := b.patchedCompilerFlags(ctx, missing)
-	if err = compile(tools); err != nil && len(tools) > 0 && ctx.Err() == nil {
-		err = compile(nil) // retry without the patched compiler, which may be the cause
-	}
+	missing := s.toCompile(ctx, g, work, env)
+	cmd := s.goCommand(ctx, g, work, env, slices.Concat(args, []string{"-v"}, g.BuildFlags()))
+	cmd.Stderr = &packageLog{missing: missing, progress: func(done float64) { s.stepTimer.part(step, done) }}
+	err = s.runGo(ctx, cmd)
 	if err != nil || g.Tree == nil {
 		return err
 	}
@@ -76,10 +70,10 @@ func (b *builder) goCompile(ctx context.Context, step string, g *nodeimage.Graph
 }
 
 // goCommand returns the command "go ARGS PACKAGES" for the target OS and architecture.
-func (b *builder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work string, env, args []string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, b.r.Env.Go, append(args, g.Packages...)...)
+func (s *sourceBuilder) goCommand(ctx context.Context, g *nodeimage.GraphInput, work string, env, args []string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, s.r.Env.Go, append(args, g.Packages...)...)
 	cmd.Dir = work
-	cmd.Env = append(slices.Clone(env), "CGO_ENABLED=0", "GOOS="+cmp.Or(b.r.OS, "linux"), "GOARCH="+b.r.Arch)
+	cmd.Env = append(slices.Clone(env), "CGO_ENABLED=0", "GOOS="+cmp.Or(s.r.OS, "linux"), "GOARCH="+s.r.Arch)
 	if g.Tree != nil {
 		cmd.Env = append(cmd.Env, "GOWORK=") // a checkout's vendor directory requires its go.work
 	} else {
@@ -107,11 +101,11 @@ func workDir(g *nodeimage.GraphInput, c *cache.Store) (string, func(), error) {
 }
 
 // moduleDir downloads a Go module, verifies it against g's go.sum and returns its directory.
-func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module string) (string, error) {
+func (s *sourceBuilder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module string) (string, error) {
 	if g.Tree != nil {
 		return g.Tree.Dir, nil
 	}
-	work, cleanup, err := workDir(g, b.cache)
+	work, cleanup, err := workDir(g, s.cache)
 	if err != nil {
 		return "", err
 	}
@@ -121,34 +115,34 @@ func (b *builder) moduleDir(ctx context.Context, g *nodeimage.GraphInput, module
 	if err != nil {
 		return "", err
 	}
-	if err := b.goRunWith(ctx, need, work, nil, "mod", "download", module); err != nil {
+	if err := s.goRunWith(ctx, need, work, nil, "mod", "download", module); err != nil {
 		return "", err
 	}
 	var out nodeimage.Tail
-	err = b.goRunWith(ctx, need, work, &out, "list", "-mod=readonly", "-m", "-f", "{{.Dir}}", module)
+	err = s.goRunWith(ctx, need, work, &out, "list", "-mod=readonly", "-m", "-f", "{{.Dir}}", module)
 	return out.String(), err
 }
 
 // goRun runs a go command with the Go version selected for this build.
-func (b *builder) goRun(ctx context.Context, dir string, stdout io.Writer, args ...string) error {
-	return b.goRunWith(ctx, b.r.Toolchain, dir, stdout, args...)
+func (s *sourceBuilder) goRun(ctx context.Context, dir string, stdout io.Writer, args ...string) error {
+	return s.goRunWith(ctx, s.r.Toolchain, dir, stdout, args...)
 }
 
 // goRunWith runs a go command that needs at least the given Go version.
-func (b *builder) goRunWith(ctx context.Context, need, dir string, stdout io.Writer, args ...string) error {
-	env, err := b.goEnv(ctx, need)
+func (s *sourceBuilder) goRunWith(ctx context.Context, need, dir string, stdout io.Writer, args ...string) error {
+	env, err := s.goEnv(ctx, need)
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, b.r.Env.Go, args...)
+	cmd := exec.CommandContext(ctx, s.r.Env.Go, args...)
 	cmd.Dir, cmd.Env, cmd.Stdout = dir, env, stdout
-	return b.runGo(ctx, cmd)
+	return s.runGo(ctx, cmd)
 }
 
 // runGo runs a go command that may download modules.
-func (b *builder) runGo(ctx context.Context, cmd *exec.Cmd) error {
+func (s *sourceBuilder) runGo(ctx context.Context, cmd *exec.Cmd) error {
 	err := nodeimage.RunCommand(ctx, cmd, moduleProxy)
-	if network, ok := errors.AsType[*nodeimage.NetworkError](err); ok && b.opts.Offline {
+	if network, ok := errors.AsType[*nodeimage.NetworkError](err); ok && s.opts.Offline {
 		return failure.With(fmt.Errorf("offline mode forbids downloading the missing Go modules: %w", network.Err),
 			failure.Exit(nodeimage.ExitUnfit), failure.Hint(offlineHint))
 	}
@@ -164,9 +158,9 @@ type goDirs struct {
 	Cache   string `json:"GOCACHE"`
 }
 
-func (b *builder) goDirs(ctx context.Context) (f goDirs, err error) {
+func (s *sourceBuilder) goDirs(ctx context.Context) (f goDirs, err error) {
 	var out nodeimage.Tail
-	if err := b.goRun(ctx, os.TempDir(), &out, "env", "-json", "GOROOT", "GOMODCACHE", "GOCACHE"); err != nil {
+	if err := s.goRun(ctx, os.TempDir(), &out, "env", "-json", "GOROOT", "GOMODCACHE", "GOCACHE"); err != nil {
 		return f, err
 	}
 	if err := json.Unmarshal([]byte(out.String()), &f); err != nil {
