@@ -62,7 +62,11 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	done := env.Reporter.Start("Saving checkpoint "+name, 0)
 	info, err := t.save(ctx, Info{Name: name, Replaced: name == Created})
 	done(err)
-	return info, cmp.Or(err, t.collectGarbage(ctx))
+	garbageErr := t.collectGarbage(ctx) // a failed save leaves garbage too
+	if err != nil {
+		return info, err
+	}
+	return info, garbageErr
 }
 
 // SaveCreated saves the "created" checkpoint during cluster creation. It does not lock the cluster.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -208,7 +209,7 @@ func runWithKubeconfig(ctx context.Context, a *app, kubeconfig string, args []st
 		return statusOf(exit)
 	}
 	if err != nil {
-		return fmt.Errorf("running %s: %w", args[0], cmp.Or(context.Cause(ctx), err))
+		return fmt.Errorf("running %s: %w", args[0], wait.CauseOr(ctx, err))
 	}
 	return nil
 }

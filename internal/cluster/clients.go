@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -48,9 +47,12 @@ func clientsOf(conf []byte) (kubernetes.Interface, dynamic.Interface, error) {
 	rc.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
 	rc.WarningHandler = rest.NoWarnings{} // deprecation warnings are of no use to the user here
 	rc.Wrap(apicall.TracedTransport)
-	client, typedErr := kubernetes.NewForConfig(rc)
-	other, dynamicErr := dynamic.NewForConfig(rc)
-	if err := cmp.Or(typedErr, dynamicErr); err != nil {
+	client, err := kubernetes.NewForConfig(rc)
+	if err != nil {
+		return nil, nil, fmt.Errorf("creating a Kubernetes client: %w", err)
+	}
+	other, err := dynamic.NewForConfig(rc)
+	if err != nil {
 		return nil, nil, fmt.Errorf("creating a Kubernetes client: %w", err)
 	}
 	return client, other, nil

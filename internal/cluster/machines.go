@@ -111,7 +111,10 @@ func IsControlPlane(n provider.Node) bool { return hasRole(n, nodespec.RoleContr
 
 // Unstoppable returns the reason why a machine cannot be stopped or killed, or nil if it can.
 func Unstoppable(p provider.Provider, n provider.Node) error {
-	return cmp.Or(provider.Lacks(p.Abilities().Stopper), n.Stoppable())
+	if err := provider.Lacks(p.Abilities().Stopper); err != nil {
+		return err
+	}
+	return n.Stoppable()
 }
 
 // Unpausable returns the reason why a machine cannot be paused, or nil if it can.

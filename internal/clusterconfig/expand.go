@@ -79,18 +79,21 @@ func (s *budget) checkTOML(value any, path int) error {
 	if s.tomlPaths > maxTOMLPaths {
 		return fmt.Errorf("too large: the full names of the TOML keys exceed %d MiB", maxTOMLPaths>>20)
 	}
-	var err error
 	switch value := value.(type) {
 	case table:
 		for key, v := range value {
-			err = cmp.Or(err, s.checkTOML(v, path+len(key)+1))
+			if err := s.checkTOML(v, path+len(key)+1); err != nil {
+				return err
+			}
 		}
 	case []any:
 		for _, v := range value {
-			err = cmp.Or(err, s.checkTOML(v, path))
+			if err := s.checkTOML(v, path); err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return nil
 }
 
 // mergeKeys resolves the merge key "<<" in a mapping. The mapping's own keys take precedence over

@@ -2,7 +2,6 @@ package component
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"debug/elf"
 	"errors"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -274,7 +274,7 @@ func (d *debugger) serve(parent, delve context.Context, listener net.Listener) e
 	for {
 		conn, err := listener.Accept()
 		if err != nil {
-			return apicall.Ignore(cmp.Or(context.Cause(ctx), err), func(err error) bool { return errors.Is(err, errClientQuit) })
+			return apicall.Ignore(wait.CauseOr(ctx, err), func(err error) bool { return errors.Is(err, errClientQuit) })
 		}
 		group.Go(func() {
 			defer conn.Close()

@@ -21,7 +21,9 @@ func (j *job) planEdits(ctx context.Context) ([]edit, error) {
 			edits = append(edits, it.resetEdits()...)
 		} else {
 			_, replaced := j.replacement(it.name)
-			patch, edits, record = mountPatch, append(edits, it.setEdits(replaced)...), append(record, j.result(it).Replacement)
+			patch = mountPatch
+			edits = append(edits, it.setEdits(replaced)...)
+			record = append(record, j.result(it).Replacement)
 		}
 		if it.static {
 			manifest, err := j.patchManifest(ctx, it.component, patch)

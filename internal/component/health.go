@@ -1,7 +1,6 @@
 package component
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,7 +87,10 @@ func (n *node) poll(ctx context.Context, c component, binary string) error {
 		failed, isScript := errors.AsType[*scriptError](err)
 		switch {
 		case ctx.Err() != nil:
-			return n.unhealthy(ctx, c, fmt.Errorf("%w (%w)", cmp.Or(last, errNoAnswer), context.Cause(ctx)))
+			if last == nil {
+				last = errNoAnswer
+			}
+			return n.unhealthy(ctx, c, fmt.Errorf("%w (%w)", last, context.Cause(ctx)))
 		case err == nil && (!c.isProcess() || pid == healthy && time.Since(since) >= settleTime):
 			return nil
 		case err == nil && pid != healthy:

@@ -33,13 +33,25 @@ func Watch(ctx context.Context, sources []Source, build Build, reporter status.R
 			failed(err)
 		}
 		reporter.Note("waiting for changes; press Ctrl-C to stop")
-		// Wait until the files have changed and then stayed the same for one polling interval.
-		for last, now := before, before; maps.Equal(now, before) || !maps.Equal(now, last); last, now = now, fingerprint(files) {
-			if !wait.For(ctx, watchEvery) {
-				return context.Cause(ctx)
-			}
+		if err := awaitChange(ctx, files, before); err != nil {
+			return err
 		}
 	}
+}
+
+// awaitChange waits until the files differ from before, and have stayed the same for one polling
+// interval.
+func awaitChange(ctx context.Context, files []string, before map[string]string) error {
+	last := before
+	for wait.For(ctx, watchEvery) {
+		now := fingerprint(files)
+		changed := !maps.Equal(now, before)
+		if changed && maps.Equal(now, last) {
+			return nil
+		}
+		last = now
+	}
+	return context.Cause(ctx)
 }
 
 func applyChanged(ctx context.Context, sources []Source, build Build, reporter status.Reporter, installed map[string]string, apply func(Binaries) error) error {
@@ -72,7 +84,8 @@ const listInputs = `{{with .Module}}{{if or .Main (and .Replace (not .Replace.Ve
 // inputs returns the files that the sources are built from.
 func (b Build) inputs(ctx context.Context, sources []Source) (files []string) {
 	for _, s := range sources {
-		if files = append(files, s.Path); !s.IsPackage() {
+		files = append(files, s.Path)
+		if !s.IsPackage() {
 			continue
 		}
 		// Ignore errors here, because the build that follows reports them.

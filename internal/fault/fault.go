@@ -2,7 +2,6 @@
 package fault
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -137,13 +136,15 @@ func checkTargets(info faultspec.Info, targets []provider.Node) error {
 }
 
 // checkProvider fails if the provider cannot apply the fault to one of the targets.
-func checkProvider(env *cluster.Env, kind faultspec.Kind, targets []provider.Node) (err error) {
+func checkProvider(env *cluster.Env, kind faultspec.Kind, targets []provider.Node) error {
 	if remedy, ok := faultrecord.Remedies[kind]; ok {
 		for _, n := range targets {
-			err = cmp.Or(err, remedy.Forbids(env.Provider, n))
+			if err := remedy.Forbids(env.Provider, n); err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return nil
 }
 
 // checkProcess checks that the targets run the process to be killed.

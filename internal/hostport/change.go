@@ -48,7 +48,10 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 		return nil, err
 	}
 	mappings := a.withAddresses(ports)
-	if err := cmp.Or(hostcheck.LowPorts(ctx, env.Provider, mappings), hostcheck.BalancerPorts(ctx, mappings)); err != nil {
+	if err := hostcheck.LowPorts(ctx, env.Provider, mappings); err != nil {
+		return nil, err
+	}
+	if err := hostcheck.BalancerPorts(ctx, mappings); err != nil {
 		return nil, err
 	}
 	timeout := portTimeout * time.Duration(len(ports))

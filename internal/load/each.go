@@ -1,7 +1,6 @@
 package load
 
 import (
-	"cmp"
 	"context"
 	"sync"
 
@@ -18,7 +17,12 @@ func (l *loader) sendEach(ctx context.Context, targets []*target) error {
 		all.Go(func() { t.err, read[i] = l.sendOne(ctx, t) })
 	}
 	all.Wait()
-	return cmp.Or(read...)
+	for _, err := range read {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // sendOne sends a node its missing layers. It returns import errors and read errors separately.

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -160,7 +159,10 @@ func (f *feed) Write(p []byte) (int, error) {
 // end closes the stream. The reader gets err, or io.EOF if err is nil. Write must not be called
 // afterwards.
 func (f *feed) end(err error) {
-	f.err = cmp.Or(err, io.EOF)
+	if err == nil {
+		err = io.EOF
+	}
+	f.err = err
 	close(f.chunks)
 }
 

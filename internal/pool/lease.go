@@ -168,7 +168,10 @@ func (q *request) prepare(ctx context.Context, r *record) error {
 	}
 	r.Holder, r.Kubeconfig = q.Holder.String(), nil
 	return q.store.whileHeld(ctx, *r, func() error {
-		return cmp.Or(writeFile(q.store.kubeconfig(*r), conf), q.store.save(*r))
+		if err := writeFile(q.store.kubeconfig(*r), conf); err != nil {
+			return err
+		}
+		return q.store.save(*r)
 	})
 }
 

@@ -159,7 +159,10 @@ func (r *run) waitReady(ctx context.Context, objects []object, check checker) er
 		objects = xslices.Map(pending, func(s state) object { return s.object })
 		r.step.Detail(fmt.Sprintf("%s %s: %s", pending[0].content.GetKind(), pending[0].content.GetName(), pending[0].why))
 		if !pace.For(ctx) {
-			return cmp.Or(r.explain(ctx, objects, check), fmt.Errorf("waiting for %s: %w", objects[0], context.Cause(ctx)))
+			if err := r.explain(ctx, objects, check); err != nil {
+				return err
+			}
+			return fmt.Errorf("waiting for %s: %w", objects[0], context.Cause(ctx))
 		}
 	}
 }

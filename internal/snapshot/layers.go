@@ -3,7 +3,6 @@ package snapshot
 import (
 	"archive/tar"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -78,8 +77,10 @@ func toLayer(w io.Writer, r io.Reader) error {
 	for {
 		h, err := in.Next()
 		if errors.Is(err, io.EOF) {
-			_, err = io.Copy(io.Discard, r) // drain tar's trailing padding
-			return cmp.Or(err, out.Close())
+			if _, err := io.Copy(io.Discard, r); err != nil { // drain tar's trailing padding
+				return err
+			}
+			return out.Close()
 		}
 		if err != nil {
 			return err

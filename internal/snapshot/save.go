@@ -92,8 +92,12 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	if err != nil {
 		return nil, err
 	}
-	if made, err := clusterstate.IsMade(ctx, env.Provider, machines); !made {
-		return nil, cmp.Or(err, cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", opt.Cluster), "wait for kluster create to finish"))
+	made, err := clusterstate.IsMade(ctx, env.Provider, machines)
+	if err != nil {
+		return nil, err
+	}
+	if !made {
+		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", opt.Cluster), "wait for kluster create to finish")
 	}
 	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.SnapshotWork, opt.Cluster, machines)
 	if err != nil {

@@ -2,7 +2,6 @@ package build
 
 import (
 	"archive/tar"
-	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
@@ -24,7 +23,10 @@ func readMember(archive, name string) (data []byte, mode int64, err error) {
 			mode = h.Mode
 			data, err = io.ReadAll(r)
 		}
-		return cmp.Or(err, fs.SkipAll)
+		if err != nil {
+			return err
+		}
+		return fs.SkipAll
 	})
 	if err == nil && !found {
 		err = fmt.Errorf("archive %s does not contain %s", archive, name)

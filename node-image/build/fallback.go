@@ -43,7 +43,9 @@ func withFallback[T any](spec nodeimage.Spec, opts Options, try func(nodeimage.S
 		if missing.all {
 			spec.Source, spec.Unavailable = nodeimage.SourceModules, nil
 		}
-		opts.missing = cmp.Or(opts.missing, missing.cause)
+		if opts.missing == nil {
+			opts.missing = missing.cause
+		}
 	}
 }
 

@@ -3,7 +3,6 @@ package build
 import (
 	"archive/tar"
 	"bufio"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -113,7 +112,11 @@ type layerWriter struct {
 	err  error // first error; later writes are skipped
 }
 
-func (w *layerWriter) fail(err error) { w.err = cmp.Or(w.err, err) }
+func (w *layerWriter) fail(err error) {
+	if w.err == nil {
+		w.err = err
+	}
+}
 
 // entry copies a tar entry into the layer at the given path, keeping its owner, mode and xattrs.
 func (w *layerWriter) entry(h *tar.Header, name string, r io.Reader) {

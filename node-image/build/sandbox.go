@@ -2,7 +2,6 @@ package build
 
 import (
 	"archive/tar"
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -119,7 +118,11 @@ func (j *job) sandboxRun(ctx context.Context, run SandboxRun, path string, take 
 	}()
 	err := j.opts.Sandbox.Run(ctx, run)
 	w.CloseWithError(err)
-	return cmp.Or(err, <-taken)
+	takeErr := <-taken
+	if err != nil {
+		return err
+	}
+	return takeErr
 }
 
 const nodePath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"

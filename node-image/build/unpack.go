@@ -3,7 +3,6 @@ package build
 import (
 	"archive/tar"
 	"bufio"
-	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
@@ -63,7 +62,10 @@ func copyMember(archive, member, file string) (target string, err error) {
 				target = h.Linkname
 			}
 			found = true
-			return cmp.Or(err, fs.SkipAll)
+			if err != nil {
+				return err
+			}
+			return fs.SkipAll
 		})
 	})
 	if err == nil && !found {

@@ -102,8 +102,11 @@ func credentialsInFile(path, registry string) (provider.Credentials, error) {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return provider.Credentials{}, nil
 	}
+	if err != nil {
+		return provider.Credentials{}, err
+	}
 	file := configfile.New(path)
-	if err = cmp.Or(err, file.LoadFromReader(bytes.NewReader(text))); err != nil {
+	if err := file.LoadFromReader(bytes.NewReader(text)); err != nil {
 		return provider.Credentials{}, err
 	}
 	auth, err := file.GetCredentialsStore(registry).Get(registry)

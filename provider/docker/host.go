@@ -18,7 +18,10 @@ import (
 // Host implements provider.Provider.
 func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 	engine, err := p.details(ctx)
-	if err = cmp.Or(err, ctx.Err()); err != nil {
+	if err == nil {
+		err = ctx.Err() // the details may be cached
+	}
+	if err != nil {
 		return provider.Host{}, fmt.Errorf("getting the version of %s: %w", p.traits.product, explain(err))
 	}
 	info, err := p.info(ctx)

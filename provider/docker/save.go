@@ -2,7 +2,6 @@ package docker
 
 import (
 	"archive/tar"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -54,7 +53,10 @@ func (p *Provider) readImage(
 	// The containerd store names blobs by compressed digest, so a first pass must find the
 	// manifest.
 	if containerdStore(info) {
-		if err := cmp.Or(p.save(ctx, ref, s.collectMetadata), s.findManifest()); err != nil {
+		if err := p.save(ctx, ref, s.collectMetadata); err != nil {
+			return provider.ImageContent{}, err
+		}
+		if err := s.findManifest(); err != nil {
 			return provider.ImageContent{}, err
 		}
 	}

@@ -3,7 +3,6 @@ package kubernetes
 import (
 	"archive/tar"
 	"bytes"
-	"cmp"
 	"io"
 	"maps"
 	"path"
@@ -44,7 +43,10 @@ func (t tree) archive(from string) ([]byte, error) {
 		if e.Typeflag == tar.TypeDir {
 			e.Name += "/"
 		}
-		if err := cmp.Or(w.WriteHeader(e.Header), errorOf(w.Write(e.data))); err != nil {
+		if err := w.WriteHeader(e.Header); err != nil {
+			return nil, err
+		}
+		if _, err := w.Write(e.data); err != nil {
 			return nil, err
 		}
 	}

@@ -1,7 +1,6 @@
 package kubernetes
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/netip"
@@ -31,7 +30,10 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 		h.CPUs += int(n.Status.Capacity.Cpu().Value())
 		h.Memory += n.Status.Capacity.Memory().Value()
 	}
-	return h, cmp.Or(err, ctx.Err())
+	if err != nil {
+		return h, err
+	}
+	return h, ctx.Err()
 }
 
 func (p *Provider) listMachines(ctx context.Context) ([]corev1.Node, error) {
@@ -59,10 +61,17 @@ const assumedPrefixBits = 16
 // from Nodes, ServiceCIDRs, and the addresses of pods and Services in kube-system.
 func (p *Provider) Ranges(ctx context.Context) ([]netip.Prefix, error) {
 	all, err := p.machines(ctx)
-	pods, podsErr := p.api.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
-	services, servicesErr := p.api.CoreV1().Services(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
-	if err := cmp.Or(err, explain(cmp.Or(podsErr, servicesErr), "detecting the host cluster's address ranges")); err != nil {
+	if err != nil {
 		return nil, err
+	}
+	const what = "detecting the host cluster's address ranges"
+	pods, err := p.api.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, explain(err, what)
+	}
+	services, err := p.api.CoreV1().Services(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, explain(err, what)
 	}
 	var seen []string
 	for _, n := range all {

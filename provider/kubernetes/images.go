@@ -52,16 +52,19 @@ func (p *Provider) resolve(ctx context.Context, ref string) (image, error) {
 			p.images.Store(ref, img)
 			return img, nil
 		}
-		if !errors.Is(err, provider.ErrNotFound) {
-			unreachable = cmp.Or(unreachable, err)
+		if unreachable == nil && !errors.Is(err, provider.ErrNotFound) {
+			unreachable = err
 		}
 	}
 	img, err := image{ref: ref, pull: corev1.PullNever}, fmt.Errorf("looking up image %q: %w", ref, provider.ErrNotFound)
 	if p.opt.Builder != nil {
 		img.Image, err = p.opt.Builder.Image(ctx, ref)
 	}
+	if err != nil && unreachable != nil {
+		return image{}, unreachable
+	}
 	if err != nil {
-		return image{}, cmp.Or(unreachable, err)
+		return image{}, err
 	}
 	return img, nil
 }

@@ -1,7 +1,6 @@
 package kubernetes
 
 import (
-	"cmp"
 	"context"
 	"math/rand/v2"
 	"net/netip"
@@ -42,14 +41,22 @@ func (r *record) network() provider.Network {
 func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec) (provider.Network, error) {
 	r := &record{Name: spec.Name, Labels: spec.Labels, Subnets: spec.Subnets, VNI: 1 + rand.IntN(1<<24-1)}
 	err := p.createRecord(ctx, r, peersService)
-	if ns, create := r.at.Namespace, (metav1.CreateOptions{}); err == nil {
-		err = cmp.Or(
-			errorOf(p.api.CoreV1().Services(ns).Create(ctx, r.peers(), create)),
-			errorOf(p.api.NetworkingV1().NetworkPolicies(ns).Create(ctx, r.isolation(), create)),
-			errorOf(p.api.PolicyV1().PodDisruptionBudgets(ns).Create(ctx, r.budget(), create)),
-		)
+	if err == nil {
+		err = p.createNetworkObjects(ctx, r)
 	}
 	return r.network(), explain(err, "creating network %q", spec.Name)
+}
+
+func (p *Provider) createNetworkObjects(ctx context.Context, r *record) error {
+	ns, create := r.at.Namespace, metav1.CreateOptions{}
+	if _, err := p.api.CoreV1().Services(ns).Create(ctx, r.peers(), create); err != nil {
+		return err
+	}
+	if _, err := p.api.NetworkingV1().NetworkPolicies(ns).Create(ctx, r.isolation(), create); err != nil {
+		return err
+	}
+	_, err := p.api.PolicyV1().PodDisruptionBudgets(ns).Create(ctx, r.budget(), create)
+	return err
 }
 
 // Pod label selectors.

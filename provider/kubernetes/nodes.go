@@ -74,10 +74,11 @@ func (p *Provider) createWithPod(ctx context.Context, r *record, part string, sp
 	if err != nil {
 		return err
 	}
-	return cmp.Or(
-		errorOf(p.api.CoreV1().Secrets(ns).Create(ctx, r.secret(spec.Env), create)),
-		errorOf(p.api.AppsV1().StatefulSets(ns).Create(ctx, set, create)),
-	)
+	if _, err := p.api.CoreV1().Secrets(ns).Create(ctx, r.secret(spec.Env), create); err != nil {
+		return err
+	}
+	_, err = p.api.AppsV1().StatefulSets(ns).Create(ctx, set, create)
+	return err
 }
 
 // admits dry-runs the creation of a pod. In a new namespace, it retries until the default service

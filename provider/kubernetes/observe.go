@@ -2,7 +2,6 @@ package kubernetes
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -11,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -36,7 +36,7 @@ func (p *Provider) Logs(ctx context.Context, id string, opt provider.LogOptions,
 		defer log.Close()
 		_, err = io.Copy(w, log)
 	}
-	return explain(cmp.Or(context.Cause(ctx), err), "reading logs of node %q", r.Name)
+	return explain(wait.CauseOr(ctx, err), "reading logs of node %q", r.Name)
 }
 
 // Use implements provider.Meter. The node measures its own usage, because not every host cluster

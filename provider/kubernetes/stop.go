@@ -99,7 +99,8 @@ func (p *Provider) deletePods(ctx context.Context, ns, selector string, grace ti
 		}
 		for _, pod := range list.Items {
 			if has := pod.DeletionGracePeriodSeconds; has == nil || *has > seconds {
-				err = cmp.Or(err, ignore(pods.Delete(ctx, pod.Name, *metav1.NewDeleteOptions(seconds)), apierrors.IsNotFound))
+				deleteErr := pods.Delete(ctx, pod.Name, *metav1.NewDeleteOptions(seconds))
+				err = errors.Join(err, ignore(deleteErr, apierrors.IsNotFound))
 			}
 		}
 		return len(list.Items) == 0, err

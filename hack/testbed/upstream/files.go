@@ -2,7 +2,6 @@ package upstream
 
 import (
 	"archive/tar"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -141,7 +140,10 @@ func readMember(layer v1.Layer, file string) (data []byte, err error) {
 		default:
 			data, err = io.ReadAll(r)
 		}
-		return cmp.Or(err, fs.SkipAll)
+		if err != nil {
+			return err
+		}
+		return fs.SkipAll
 	})
 	return data, err
 }

@@ -108,7 +108,10 @@ func (c *Client) save(ctx context.Context, from source, want digest.Digest, size
 		return err
 	}
 	t := &transfer{from: from, file: file, want: want, size: size, total: size, progress: progress}
-	err = cmp.Or(t.run(ctx, c), file.Close())
+	err = t.run(ctx, c)
+	if closeErr := file.Close(); err == nil {
+		err = closeErr
+	}
 	if err == nil {
 		return os.Rename(file.Name(), path)
 	}

@@ -29,3 +29,11 @@ func Nudge(c chan<- struct{}) {
 	default:
 	}
 }
+
+// CauseOr returns the reason why ctx is done, or err if it is not.
+func CauseOr(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}

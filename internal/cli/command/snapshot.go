@@ -56,8 +56,12 @@ func (a *App) Recipients(ctx context.Context, words []string) ([]snapshotfmt.Rec
 		if err != nil {
 			return "", err
 		}
-		if second, err := a.passphrase(ctx, "confirm passphrase: "); second != first {
-			return "", cmp.Or(err, BadInput("passphrases do not match"))
+		second, err := a.passphrase(ctx, "confirm passphrase: ")
+		if err != nil {
+			return "", err
+		}
+		if second != first {
+			return "", BadInput("passphrases do not match")
 		}
 		return first, nil
 	}}.Recipients(words)

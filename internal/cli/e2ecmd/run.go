@@ -295,10 +295,15 @@ func (o *e2eRunOptions) checkSpecs(cmd *cobra.Command) (err error) {
 
 func parseComponents(args []string) ([]component.Source, error) {
 	sources, err := component.ParseSources(args)
-	for _, s := range sources {
-		err = cmp.Or(err, component.CheckName(s.Name))
+	if err != nil {
+		return sources, err
 	}
-	return sources, err
+	for _, s := range sources {
+		if err := component.CheckName(s.Name); err != nil {
+			return sources, err
+		}
+	}
+	return sources, nil
 }
 
 func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {

@@ -1,7 +1,6 @@
 package apiaccess
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +36,10 @@ func Forward(ctx context.Context, env *cluster.Env, name string) error {
 	at := netip.AddrPortFrom(port.HostAddr, uint16(port.HostPort)).String()
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", at)
 	if err != nil {
-		return cmp.Or(hostcheck.PortError("API server address "+at, err), err)
+		if explained := hostcheck.PortError("API server address "+at, err); explained != nil {
+			return explained
+		}
+		return err
 	}
 	env.Reporter.Note("forwarding %s to the API server of cluster %q", at, name)
 	return env.HostCluster().Forward(ctx, balancer.ID, listener)
@@ -63,7 +65,11 @@ func KeepForward(ctx context.Context, env *cluster.Env, machines []provider.Node
 		if over, up := len(ended) > 0, listens(ctx, at); up || !over {
 			return up, nil
 		}
-		return false, failure.With(fmt.Errorf("forwarding %s to the API server: %w", at, cmp.Or(<-ended, net.ErrClosed)),
+		err := <-ended
+		if err == nil {
+			err = net.ErrClosed
+		}
+		return false, failure.With(fmt.Errorf("forwarding %s to the API server: %w", at, err),
 			failure.Hint("to see the cause, run: kluster %s %s --provider kubernetes", ForwardVerb, name))
 	})
 }

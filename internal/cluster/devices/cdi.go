@@ -110,7 +110,7 @@ func (s *Set) addEdits(edits specs.ContainerEdits) error {
 	for _, hook := range edits.Hooks {
 		errs = append(errs, s.mount(&hook.Path, true))
 	}
-	return cmp.Or(errs...)
+	return errors.Join(errs...)
 }
 
 func (s *Set) mount(file *string, readOnly bool) error {

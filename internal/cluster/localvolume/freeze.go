@@ -2,7 +2,6 @@ package localvolume
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	_ "embed"
 	"io"
@@ -48,7 +47,11 @@ func whileFrozen(ctx context.Context, env *cluster.Env, volumes []Volume, do fun
 	}
 	thaw.Close()
 	defer time.AfterFunc(cluster.RollbackTimeout, killScripts).Stop()
-	return cmp.Or(err, scripts.Wait())
+	thawErr := scripts.Wait()
+	if err != nil {
+		return err
+	}
+	return thawErr
 }
 
 // lineSignal is a writer that sends one value for each line written.

@@ -1,7 +1,6 @@
 package nodeparts
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -82,7 +81,10 @@ func (s *stream) layer(ctx context.Context, l nodeimages.Layer, r io.Reader) (er
 	for _, w := range pipes {
 		w.CloseWithError(err)
 	}
-	if err := cmp.Or(err, group.Wait()); err != nil {
+	if nodeErr := group.Wait(); err == nil {
+		err = nodeErr
+	}
+	if err != nil {
 		return err
 	}
 	return each(ctx, nodes, func(n *node, ctx context.Context) error { return n.keep(ctx, l) })

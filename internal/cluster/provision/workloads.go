@@ -63,8 +63,11 @@ func (b *Batch) WaitWorkloads(ctx context.Context, step status.Step, w Workloads
 		if err == nil && len(now.notServing) == 0 && (len(now.unschedulable) == 0 || time.Since(began) > unschedulableTimeout) {
 			break
 		}
-		if err != nil || !pace.For(ctx) {
-			return fmt.Errorf("%w: %s", cmp.Or(err, context.Cause(ctx)), cmp.Or(strings.Join(now.reasons(), "; "), "cannot list pods"))
+		if err == nil && !pace.For(ctx) {
+			err = context.Cause(ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %s", err, cmp.Or(strings.Join(now.reasons(), "; "), "cannot list pods"))
 		}
 	}
 	for _, pod := range now.unschedulable {

@@ -2,7 +2,6 @@ package logdump
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -149,7 +148,11 @@ func (n *nodeExport) unpackRun(ctx context.Context, below string, args []string)
 		_, err = io.Copy(io.Discard, stream) // drain the tar padding
 	}
 	stream.Close()
-	return cmp.Or(err, <-ended)
+	commandErr := <-ended
+	if err != nil {
+		return err
+	}
+	return commandErr
 }
 
 // unpackCopy copies a file or directory from the machine into the export, even if the machine is

@@ -188,9 +188,11 @@ func checkedSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cr
 
 // validate checks that both runtimes are known, and returns the container runtime.
 func (o Options) validate() (cri.Runtime, error) {
-	runtime, runtimeErr := cri.Get(o.Runtime)
-	_, ociErr := cri.GetOCI(o.OCIRuntime)
-	if err := cmp.Or(runtimeErr, ociErr); err != nil {
+	runtime, err := cri.Get(o.Runtime)
+	if err != nil {
+		return cri.Runtime{}, &cluster.InputError{Err: err}
+	}
+	if _, err := cri.GetOCI(o.OCIRuntime); err != nil {
 		return cri.Runtime{}, &cluster.InputError{Err: err}
 	}
 	return runtime, nil

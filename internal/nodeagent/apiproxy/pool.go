@@ -226,8 +226,11 @@ func (p *pool) report(s *server, ok bool) {
 	if ok {
 		s.health, s.fails = ready, 0
 		p.markReady(s)
-	} else if s.fails++; s.fails >= p.timing.Fails {
-		s.health = dead
+	} else {
+		s.fails++
+		if s.fails >= p.timing.Fails {
+			s.health = dead
+		}
 	}
 	if s.own && healthy && !ok {
 		p.recheckSpares()

@@ -3,7 +3,6 @@ package podagent
 import (
 	"archive/tar"
 	"bytes"
-	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -77,16 +76,25 @@ func put(path string, h *tar.Header, content io.Reader) error {
 		return errors.Join(os.Chown(path, h.Uid, h.Gid), os.Chmod(path, h.FileInfo().Mode()))
 	}
 	if h.Typeflag == tar.TypeDir {
-		return cmp.Or(os.MkdirAll(path, 0o700), own(path))
+		if err := os.MkdirAll(path, 0o700); err != nil {
+			return err
+		}
+		return own(path)
 	}
 	err := os.MkdirAll(filepath.Dir(path), 0o755)
+	if err != nil {
+		return err
+	}
 	temp := filepath.Join(filepath.Dir(path), "."+rand.Text())
 	defer os.Remove(temp)
 	switch h.Typeflag {
 	case tar.TypeSymlink:
-		err = cmp.Or(err, os.Symlink(h.Linkname, temp))
+		err = os.Symlink(h.Linkname, temp)
 	case tar.TypeReg:
-		err = cmp.Or(err, writeNew(temp, content), own(temp))
+		err = writeNew(temp, content)
+		if err == nil {
+			err = own(temp)
+		}
 	default:
 		err = errors.New("not a regular file, directory or symlink")
 	}

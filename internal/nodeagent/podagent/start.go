@@ -1,7 +1,6 @@
 package podagent
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -67,7 +66,10 @@ func (m *machine) read() error {
 	m.files, m.voted = read(nodespec.PodSecret, nodespec.PodFilesKey), files.Exists(filepath.Join(nodespec.PodSecret, nodespec.PodVotedKey))
 	m.resolver, m.hosts = string(read("/etc/resolv.conf")), string(read("/etc/hosts"))
 	err := json.Unmarshal(read(nodespec.PodSecret, nodespec.PodKey), &m.Pod)
-	return cmp.Or(errors.Join(errs...), err)
+	if readErr := errors.Join(errs...); readErr != nil {
+		return readErr
+	}
+	return err
 }
 
 // lockDisk waits for the node's previous pod to exit. A force-deleted pod keeps running for a

@@ -2,7 +2,6 @@ package snapshotfmt
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,7 +61,13 @@ func compress(f *os.File, write func(io.Writer) error) (Blob, error) {
 	sum := digest.Canonical.Digester()
 	buffered := bufio.NewWriterSize(io.MultiWriter(f, sum.Hash()), chunk)
 	packed, _ := gzip.NewWriterLevel(buffered, gzip.BestSpeed) // cannot fail with a valid level
-	if err := cmp.Or(write(packed), packed.Close(), buffered.Flush()); err != nil {
+	if err := write(packed); err != nil {
+		return Blob{}, err
+	}
+	if err := packed.Close(); err != nil {
+		return Blob{}, err
+	}
+	if err := buffered.Flush(); err != nil {
 		return Blob{}, err
 	}
 	size, err := f.Seek(0, io.SeekCurrent)

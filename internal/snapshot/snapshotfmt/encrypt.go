@@ -2,7 +2,6 @@ package snapshotfmt
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -70,7 +69,10 @@ func encrypt(w io.Writer, to []Recipient, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(write(locked), locked.Close())
+	if err := write(locked); err != nil {
+		return err
+	}
+	return locked.Close()
 }
 
 // decrypt returns a reader for the plaintext of file. The plaintext is never written to disk.
@@ -108,8 +110,11 @@ var lineEnds = regexp.MustCompile(`\s*[\r\n]\s*`)
 func (k Keys) identities() ([]age.Identity, error) {
 	if k.Identity == "" {
 		phrase, err := k.passphrase()
-		if err != nil || phrase == "" {
-			return nil, cmp.Or(err, errNoKey)
+		if err != nil {
+			return nil, err
+		}
+		if phrase == "" {
+			return nil, errNoKey
 		}
 		only, err := age.NewScryptIdentity(phrase)
 		if err != nil {

@@ -3,7 +3,6 @@ package snapshotfmt
 import (
 	"archive/tar"
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -165,7 +164,10 @@ func scan(from *io.SectionReader, blobs map[v1.Hash]*io.SectionReader) (index *v
 
 func readIndex(r io.Reader) (*v1.IndexManifest, error) {
 	text, err := limit.ReadAll(r, maxDocument)
-	if err := cmp.Or(err, limit.CheckJSON(text)); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	if err := limit.CheckJSON(text); err != nil {
 		return nil, err
 	}
 	return v1.ParseIndexManifest(bytes.NewReader(text))

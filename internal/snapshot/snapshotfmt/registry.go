@@ -1,7 +1,6 @@
 package snapshotfmt
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -35,7 +34,10 @@ func (r Repository) Check(ctx context.Context) error {
 	if provider.NotPushedYet(err, r.Ref.Context(), r.with(ctx)) {
 		return nil
 	}
-	return cmp.Or(err, failure.New(r.Ref.String()+" already exists", failure.Exit(failure.CodeUsage), failure.Hint("choose another tag")))
+	if err != nil {
+		return err
+	}
+	return failure.New(r.Ref.String()+" already exists", failure.Exit(failure.CodeUsage), failure.Hint("choose another tag"))
 }
 
 // Push uploads the layers that are missing from the repository and returns their total size. The

@@ -2,7 +2,6 @@ package snapshotfmt
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -63,7 +62,10 @@ func openArtifact(ctx context.Context, manifest []byte, from Source) (*Snapshot,
 	}
 	var c Content
 	if err := json.Unmarshal(text, &c); err != nil {
-		return nil, cmp.Or(c.check(), ErrForeign)
+		if err := c.check(); err != nil { // a newer format explains more than ErrForeign
+			return nil, err
+		}
+		return nil, ErrForeign
 	}
 	return Open(ctx, c, from)
 }
@@ -74,7 +76,10 @@ func readDocument(ctx context.Context, from Source, d v1.Descriptor) ([]byte, er
 	}
 	var text bytes.Buffer
 	err := copyChecked(ctx, from, Blob{d.Digest, d.Size}, &text)
-	return text.Bytes(), cmp.Or(err, limit.CheckJSON(text.Bytes()))
+	if err != nil {
+		return nil, err
+	}
+	return text.Bytes(), limit.CheckJSON(text.Bytes())
 }
 
 // Close closes the source. It does nothing on a nil snapshot.
@@ -117,7 +122,10 @@ func (s *Snapshot) Unpack(ctx context.Context, b Blob, read func(io.Reader) erro
 func (s *Snapshot) Read(ctx context.Context, b Blob) (data []byte, err error) {
 	err = s.Unpack(ctx, b, func(r io.Reader) (err error) {
 		data, err = limit.ReadAll(r, maxDocument)
-		return cmp.Or(err, limit.CheckJSON(data))
+		if err != nil {
+			return err
+		}
+		return limit.CheckJSON(data)
 	})
 	return data, err
 }
