@@ -102,7 +102,7 @@ func TestAddonOfAnOCIRuntime(t *testing.T) {
 
 func TestUnsupportedValuesHaveHints(t *testing.T) {
 	for set, want := range map[string]string{
-		"networking.cni=calico":          "--cni none",
+		"networking.cni=cilium":          "--cni none",
 		"ociRuntime=firecracker":         "--oci-runtime kata",
 		"runtime=firecracker-containerd": "--oci-runtime kata",
 	} {

@@ -3,6 +3,7 @@ package create
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -84,4 +85,18 @@ func TestCreateWithAddonInterrupted(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCalicoRefusesIPv6(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := clustertest.NewLab(t)
+		opt := labCreate(t, l, "c")
+		opt.Config.Networking.CNI = "calico"
+		opt.Config.Networking.PodSubnets = append(opt.Config.Networking.PodSubnets, netip.MustParsePrefix("fd00:10:244::/56"))
+		_, err := Run(t.Context(), l.Env(t, l), opt)
+		if failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), "calico supports only IPv4") {
+			t.Errorf("err = %v", err)
+		}
+		l.CheckGone(t, "c")
+	})
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
-// startStuck calls Run in the background and blocks it before the "nodes" step. The returned
-// function unblocks Run and returns its error.
+// startStuck calls Run in the background and blocks it before the "nodes" step, for up to an
+// hour. The returned function unblocks Run and returns its error.
 func startStuck(t *testing.T, l *clustertest.Lab, name string) (goOn func() error) {
 	t.Helper()
 	gate, ended := make(chan struct{}), make(chan error)
@@ -24,7 +24,9 @@ func startStuck(t *testing.T, l *clustertest.Lab, name string) (goOn func() erro
 		}
 	})
 	go func() {
-		_, err := Run(ctx, l.Env(t, l), labCreate(t, l, name))
+		opt := labCreate(t, l, name)
+		opt.Wait = time.Hour
+		_, err := Run(ctx, l.Env(t, l), opt)
 		ended <- err
 	}()
 	synctest.Wait()

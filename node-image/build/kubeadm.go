@@ -18,13 +18,18 @@ func (b *builder) applyKubeadmImages(ctx context.Context) error {
 	if !b.r.AskKubeadm || kubeadm.Kind != nodeimage.KindRelease {
 		return nil
 	}
-	only := *b
-	only.carried = nil
+	only := *b.job
 	only.r = &nodeimage.Recipe{
 		Arch: b.r.Arch, Env: b.r.Env, Base: b.r.Base, Programs: []nodeimage.Program{*kubeadm},
 		Roots: slices.DeleteFunc(slices.Clone(b.r.Roots), func(r nodeimage.Root) bool { return r.Name != nodeRoot }),
 	}
-	p, err := only.parts(ctx)
+	partial := &builder{
+		job:         &only,
+		fetcher:     &fetcher{job: &only, transfers: b.fetcher.transfers},
+		source:      &sourceBuilder{job: &only, installedGo: b.source.installedGo},
+		noToolchain: b.noToolchain,
+	}
+	p, err := partial.parts(ctx)
 	if err != nil {
 		return err
 	}
@@ -44,6 +49,9 @@ func (b *builder) applyKubeadmImages(ctx context.Context) error {
 		return err
 	}
 	list, err := os.ReadFile(filepath.Join(dir, file))
+	if err != nil {
+		return err
+	}
 	b.r = b.r.WithImages(strings.Fields(string(list)))
-	return err
+	return nil
 }
