@@ -23,7 +23,7 @@ func newAddonListCmd(a *app) *cobra.Command {
 		Short:   "List available and installed add-ons",
 		Example: "  kluster addon list\n  kluster addon list --cluster ci -o json",
 	}
-	a.AddCluster(cmd, &wanted)
+	a.AddClusterArg(cmd, &wanted)
 	return command.NewListCmd(a.App, cmd, func(ctx context.Context, env *cluster.Env) ([]addon.Info, error) {
 		name := wanted
 		var infos []addon.Info
@@ -81,8 +81,9 @@ func newAddonInstallCmd(a *app) *cobra.Command {
 		},
 	}
 	a.AddCluster(cmd, &opts.Cluster)
-	addTimeout(cmd, &opts.Wait, "wait", "time to wait for the add-ons to be ready")
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	addTimeout(cmd, &opts.Wait, "time to wait for the add-ons to be ready")
+	command.AliasFlag(cmd, "wait", "timeout")
+	command.AddOutput(cmd, &output, command.FormatName)
 	return cmd
 }
 
@@ -99,6 +100,7 @@ All custom resources of an add-on's CRDs are deleted too, including those that y
 stay on the nodes. The pod network cannot be uninstalled.`
 
 func newAddonUninstallCmd(a *app) *cobra.Command {
+	var output command.Choice
 	opts := &addon.Options{}
 	cmd := &cobra.Command{
 		Use:               "uninstall NAME...",
@@ -113,10 +115,15 @@ func newAddonUninstallCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return addon.Uninstall(cmd.Context(), env, *opts)
+			if err := addon.Uninstall(cmd.Context(), env, *opts); err != nil {
+				return err
+			}
+			return a.PrintNames(output.Value, args, nil)
 		},
 	}
 	a.AddCluster(cmd, &opts.Cluster)
-	addTimeout(cmd, &opts.Wait, "wait", "time to wait for the add-ons to be deleted")
+	addTimeout(cmd, &opts.Wait, "time to wait for the add-ons to be deleted")
+	command.AliasFlag(cmd, "wait", "timeout")
+	command.AddOutput(cmd, &output, command.FormatNone, command.FormatName)
 	return cmd
 }

@@ -64,40 +64,7 @@ func pathOf(cmd *cobra.Command) string {
 	return path
 }
 
-const clusterArgHelp = "\n\nNAME defaults to the only cluster, or to the cluster of the current kubeconfig context."
-
-// addClusterArg lets cmd select a cluster with either an optional NAME argument or --cluster.
-func addClusterArg(a *app, cmd *cobra.Command, name *string) {
-	cmd.Args = clusterArg(name)
-	cmd.ValidArgsFunction = a.Complete.ClusterNames
-	cmd.Flags().StringVar(name, "cluster", "", "cluster name (same as NAME)")
-	command.AliasFlag(cmd, "name", "cluster")
-	command.Complete(cmd, "cluster", a.Complete.ClusterNames)
-}
-
-// clusterArg stores the optional NAME argument in *name. It fails if a flag has already set a
-// different name.
-func clusterArg(name *string) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if err := command.AtMost(1)(cmd, args); err != nil || len(args) == 0 {
-			return err
-		}
-		switch {
-		case args[0] == "":
-			return emptyClusterName(cmd)
-		case *name != "" && *name != args[0]:
-			return command.UsageError(cmd, "conflicting cluster names %q and %q", *name, args[0])
-		}
-		*name = args[0]
-		return nil
-	}
-}
-
-// emptyClusterName returns the error for an empty cluster name. Without this error, an unset shell
-// variable would select the default cluster.
-func emptyClusterName(cmd *cobra.Command) error {
-	return command.UsageError(cmd, "the cluster name must not be empty")
-}
+const clusterArgHelp = "\n\nCLUSTER defaults to the only cluster, or to the cluster of the current kubeconfig context."
 
 // clusterWord drops a leading "cluster" argument, as in "kind create cluster", and then calls check
 // with the remaining arguments.

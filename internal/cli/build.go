@@ -77,7 +77,7 @@ func newBuildNodeImageCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.arch, "arch", "", "architecture: amd64 or arm64 (default: the container engine's)")
 	f.StringVar(&opts.source, "source", nodeimage.SourceAuto, "source of binaries: auto, release, modules or a checkout")
 	f.StringArrayVar(&opts.components, "component", nil, "use a local binary, as `NAME=PATH` (repeatable)")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	command.AddOutput(cmd, &opts.output, command.FormatName)
 	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
 	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)

@@ -66,8 +66,8 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 		Args:    oneFile("the output file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.file = args[0]
-			if opts.file == command.StandardStream && opts.output.Value == command.FormatJSON {
-				return command.UsageError(cmd, "cannot use -o json when the bundle is written to standard output")
+			if opts.file == command.StandardStream && command.IsData(opts.output.Value) {
+				return command.UsageError(cmd, "cannot use -o %s when the bundle is written to standard output", opts.output.Value)
 			}
 			return runBundleSave(cmd.Context(), a, opts)
 		},
@@ -80,7 +80,7 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	opts.arch.Value, cmd.Flag("arch").DefValue = "", ""
 	command.AddForce(cmd, &opts.force, "FILE")
 	f.BoolVar(&opts.noE2E, "no-e2e", false, "omit the e2e test binaries and images")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
+	command.AddOutput(cmd, &opts.output, command.FormatText)
 	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
 	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
 	command.Complete(cmd, "addon", a.Complete.AddonNames)
@@ -172,7 +172,7 @@ func newBundleLoadCmd(a *app) *cobra.Command {
 			})
 		},
 	}
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
+	command.AddOutput(cmd, &opts.output, command.FormatText)
 	return cmd
 }
 
@@ -201,7 +201,7 @@ func newBundlePushCmd(a *app) *cobra.Command {
 			})
 		},
 	}
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
+	command.AddOutput(cmd, &opts.output, command.FormatText)
 	return cmd
 }
 
@@ -237,13 +237,14 @@ func withBundle(ctx context.Context, a *app, opts *bundleOptions, use func(*clus
 
 // bundleResult is the JSON output of the bundle commands.
 type bundleResult struct {
-	File string `json:"file"`
+	File               string   `json:"file"`
+	KubernetesVersions []string `json:"kubernetesVersions"`
 	*bundle.Info
 }
 
 func printBundle(a *app, format, file string, info *bundle.Info) error {
-	if format == command.FormatJSON {
-		return a.Print(format, bundleResult{file, info})
+	if command.IsData(format) {
+		return a.Print(format, bundleResult{file, info.Kubernetes, info})
 	}
 	contents := "node images"
 	if info.E2E {

@@ -24,7 +24,6 @@ func newCertsCmd(a *app) *cobra.Command {
 		Short:   "Renew the certificates of a cluster and its kubeconfig",
 		Long:    certsRenewLong,
 		Example: "  kluster certs renew --cluster dev",
-		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			env, err := a.Existing(cmd.Context(), &opts.Cluster)
 			if err != nil {
@@ -41,9 +40,9 @@ func newCertsCmd(a *app) *cobra.Command {
 			return a.Print(output.Value, renewed, opts.Cluster)
 		},
 	}
-	a.AddCluster(renew, &opts.Cluster)
+	a.AddClusterArg(renew, &opts.Cluster)
 	command.AddKubeconfig(renew, &opts.Kubeconfig)
-	addTimeout(renew, &opts.Timeout, "timeout", "time limit, including restarts")
-	command.AddChoice(renew, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	addTimeout(renew, &opts.Timeout, "time limit, including restarts")
+	command.AddOutput(renew, &output, command.FormatName)
 	return command.NewGroupCmd("certs", "Manage the certificates of a cluster", renew)
 }

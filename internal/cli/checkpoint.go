@@ -55,6 +55,7 @@ func newCheckpointCmd(a *app) *cobra.Command {
 	addSaveFlags(a, cmd, &opt)
 	cmd.Flags().BoolVar(&list, "list", false, `same as "kluster checkpoint list"`)
 	cmd.Flags().BoolVar(&remove, "delete", false, `same as "kluster checkpoint delete"`)
+	command.Hide(cmd, "list", "delete")
 	cmd.AddCommand(newCheckpointSaveCmd(a), newCheckpointListCmd(a), newCheckpointDeleteCmd(a))
 	return cmd
 }
@@ -62,7 +63,7 @@ func newCheckpointCmd(a *app) *cobra.Command {
 func addSaveFlags(a *app, cmd *cobra.Command, opt *checkpointOptions) {
 	addCheckpointArg(a, cmd, &opt.Cluster, &opt.Name)
 	cmd.Flags().BoolVar(&opt.Force, "force", false, "replace an existing checkpoint")
-	command.AddOutput(cmd, &opt.output)
+	command.AddListOutput(cmd, &opt.output)
 }
 
 func newCheckpointSaveCmd(a *app) *cobra.Command {
@@ -83,11 +84,10 @@ func newCheckpointListCmd(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List a cluster's checkpoints, newest first",
-		Args:  command.AtMost(0),
 		RunE:  func(cmd *cobra.Command, _ []string) error { return listCheckpoints(cmd.Context(), a, opt) },
 	}
-	a.AddCluster(cmd, &opt.Cluster)
-	command.AddOutput(cmd, &opt.output)
+	a.AddClusterArg(cmd, &opt.Cluster)
+	command.AddListOutput(cmd, &opt.output)
 	return cmd
 }
 
@@ -104,6 +104,7 @@ func newCheckpointDeleteCmd(a *app) *cobra.Command {
 		},
 	}
 	addCheckpointArg(a, cmd, &opt.Cluster, &opt.Name)
+	command.AddOutput(cmd, &opt.output, command.FormatName)
 	return cmd
 }
 
@@ -157,7 +158,7 @@ func deleteCheckpoint(ctx context.Context, a *app, opt checkpointOptions) error 
 	if err := checkpoint.Delete(ctx, env, opt.Cluster, opt.Name); err != nil {
 		return err
 	}
-	return a.PrintNames([]string{opt.Name}, nil)
+	return a.PrintNames(opt.output.Value, []string{opt.Name}, nil)
 }
 
 func listCheckpoints(ctx context.Context, a *app, opt checkpointOptions) error {

@@ -36,7 +36,7 @@ func newComponentCmd(a *app) *cobra.Command {
 			Short:   "List the local builds in each node",
 			Example: "  kluster component list\n  kluster component list -o json",
 		}, component.List, componentTable),
-		newComponentResetCmd(a))
+		newComponentResetCmd(a), newDebugCmd(a))
 }
 
 const componentSetLong = `Replace components in running nodes with local builds, one node at a time.
@@ -86,7 +86,7 @@ func (o *componentOptions) addFlags(a *app, cmd *cobra.Command) {
 	f.BoolVar(&o.all, "all", false, "change all nodes that run the component (the default)")
 	f.BoolVar(&o.NoRollback, "no-rollback", false, "keep a binary that does not become healthy")
 	f.DurationVar(&o.Timeout, "timeout", component.DefaultTimeout, "time for each component to become healthy")
-	command.AddChoice(cmd, &o.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	command.AddOutput(cmd, &o.output, command.FormatName)
 	command.Complete(cmd, "node", a.Complete.AllNodeNames)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
@@ -128,7 +128,7 @@ func newComponentInstallCmd(a *app, install installFunc, cmd *cobra.Command) *co
 	opts.addFlags(a, cmd)
 	f := cmd.Flags()
 	f.BoolVar(&opts.build.Race, "race", false, "build with the race detector")
-	f.BoolVar(&opts.build.Debug, "debug", false, "build without optimizations, for kluster debug")
+	f.BoolVar(&opts.build.Debug, "debug", false, "build without optimizations, for kluster component debug")
 	f.BoolVar(&opts.watch, "watch", false, "repeat whenever the binary or its source changes")
 	return cmd
 }

@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-
-	"sigs.k8s.io/yaml"
+	"os"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -28,15 +27,10 @@ func dryRun(ctx context.Context, a *app, env *cluster.Env, opt create.Options, f
 	if err != nil {
 		return command.BadInput("%v", err)
 	}
-	if format == command.FormatJSON {
-		return a.Print(format, file)
+	if dir, err := os.Getwd(); err == nil {
+		file.Prepare = clusterconfig.RelativeTo(dir, file.Prepare)
 	}
-	text, err := yaml.Marshal(file)
-	if err != nil {
-		return fmt.Errorf("printing the configuration: %w", err)
-	}
-	_, err = a.Streams.Out.Write(text)
-	return err
+	return a.Print(format, file)
 }
 
 // describeConfig returns a one-line summary of the cluster that cfg describes.

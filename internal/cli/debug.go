@@ -22,7 +22,7 @@ Anyone who can connect to the port has root access to the node.`
 
 const debugExample = `  # Debug the kubelet
   kluster component set kubelet=./cmd/kubelet --debug
-  kluster debug kubelet
+  kluster component debug kubelet
 
   # In another terminal
   dlv connect 127.0.0.1:2345`
@@ -53,7 +53,7 @@ func newDebugCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.Node, "node", "", "node to debug (default: the first with a local build)")
 	f.IntVar(&opts.Port, "port", 2345, "port on 127.0.0.1, or 0 for any free port")
 	f.StringVar(&opts.Delve, "dlv", "", "Linux build of Delve to use, as a `PATH`")
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	command.AddOutput(cmd, &output, command.FormatName)
 	command.Complete(cmd, "node", a.Complete.AllNodeNames)
 	return cmd
 }

@@ -19,21 +19,23 @@ import (
 
 type deleteOptions struct {
 	name       string
+	more       []string // the names after the first
+	output     command.Choice
 	all        bool
 	kubeconfig string
 }
 
 const deleteLong = `Delete a cluster, including its volumes, network and kubeconfig context.
 
-NAME is required if more than one cluster exists. Deleting a cluster that does not exist is not an
-error. A cluster cannot be deleted while another command changes it, except during a stop, start,
+CLUSTER is required if more than one cluster exists. Deleting a cluster that does not exist is not
+an error. A cluster cannot be deleted while another command changes it, except during a stop, start,
 restart or pause.`
 
 func newDeleteCmd(a *app, run func(context.Context, *app, *deleteOptions) error) *cobra.Command {
 	opts := &deleteOptions{}
 	cmd := &cobra.Command{
-		Use:     "delete [NAME]",
-		Short:   "Delete a cluster, or all clusters",
+		Use:     "delete [CLUSTER...]",
+		Short:   "Delete clusters",
 		Long:    deleteLong,
 		Example: "  kluster delete\n  kluster delete two\n  kluster delete --all",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -43,8 +45,20 @@ func newDeleteCmd(a *app, run func(context.Context, *app, *deleteOptions) error)
 			return run(cmd.Context(), a, opts)
 		},
 	}
-	addClusterArg(a, cmd, &opts.name)
-	cmd.Args = clusterWord(cmd.Args)
+	a.AddClusterArg(cmd, &opts.name)
+	cmd.Flag("cluster").Usage = "cluster name (default: the only cluster)"
+	first := cmd.Args
+	cmd.Args = clusterWord(func(cmd *cobra.Command, args []string) error {
+		if slices.Contains(args, "") {
+			return command.EmptyClusterName(cmd)
+		}
+		if len(args) > 1 {
+			opts.more = args[1:]
+			args = args[:1]
+		}
+		return first(cmd, args)
+	})
+	command.AddOutput(cmd, &opts.output, command.FormatName)
 	cmd.Flags().BoolVar(&opts.all, "all", false, "delete all clusters")
 	command.AddKubeconfig(cmd, &opts.kubeconfig)
 	return cmd
@@ -59,7 +73,7 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 		done := a.Reporter().Start("Deleting all clusters", 0)
 		names, err := cleanup.DeleteAll(ctx, env, opts.kubeconfig)
 		done(err)
-		return a.PrintNames(names, err)
+		return a.PrintNames(opts.output.Value, names, err)
 	}
 	names, err := cluster.Names(ctx, env.Provider)
 	if err != nil {
@@ -72,7 +86,7 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	case name != "":
 	case len(names) == 0:
 		a.Reporter().Note("no clusters found")
-		return nil
+		return a.PrintNames(opts.output.Value, nil, nil)
 	case len(names) == 1:
 		name = names[0]
 	default:
@@ -83,22 +97,32 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 		return failure.New(fmt.Sprintf("refusing to delete cluster %q by default: it is not the cluster of the current context", name),
 			failure.Hint("specify the cluster name, and add --provider kubernetes if its nodes are pods"), failure.Exit(failure.CodeUsage))
 	}
-	// Run the deletion even if the cluster was not found, to remove any leftover volumes or
-	// kubeconfig context.
+	var deleted []string
+	for _, name := range append([]string{name}, opts.more...) {
+		existed, err := deleteOne(ctx, env, name, names, opts.kubeconfig)
+		if err != nil {
+			return a.PrintNames(opts.output.Value, deleted, err)
+		}
+		if existed {
+			deleted = append(deleted, name)
+		}
+	}
+	return a.PrintNames(opts.output.Value, deleted, nil)
+}
+
+// deleteOne deletes a cluster even if it is not among the known ones, to remove any leftover volumes
+// or kubeconfig context.
+func deleteOne(ctx context.Context, env *cluster.Env, name string, known []string, kubeconfig string) (existed bool, err error) {
 	done := func(error) {}
-	if slices.Contains(names, name) {
-		done = a.Reporter().Start("Deleting cluster "+name, 0)
+	if slices.Contains(known, name) {
+		done = env.Reporter.Start("Deleting cluster "+name, 0)
 	}
-	existed, err := cleanup.Delete(ctx, env, name, opts.kubeconfig)
+	existed, err = cleanup.Delete(ctx, env, name, kubeconfig)
 	done(err)
-	if err != nil {
-		return err
+	if err == nil && !existed {
+		env.Reporter.Note("cluster %q not found%s", name, command.DidYouMean(suggest.Nearest(name, known)))
 	}
-	if !existed {
-		a.Reporter().Note("cluster %q not found%s", name, command.DidYouMean(suggest.Nearest(name, names)))
-		return nil
-	}
-	return a.PrintNames([]string{name}, nil)
+	return existed, err
 }
 
 // safeToDeleteUnnamed reports whether "kluster delete" without a name may delete the only cluster.

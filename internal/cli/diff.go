@@ -34,6 +34,9 @@ func newDiffCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if len(changes) == 0 {
+				a.Reporter().Note("no changes")
+			}
 			lines := checkpoint.Summarize(changes)
 			if all {
 				lines = xslices.Map(changes, checkpoint.Change.String)
@@ -47,6 +50,6 @@ func newDiffCmd(a *app) *cobra.Command {
 	addCheckpointArg(a, cmd, &clusterName, &name)
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with status 3 if anything changed")
 	cmd.Flags().BoolVar(&all, "all", false, "list each object that kluster installed")
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatText, command.FormatJSON)
+	command.AddOutput(cmd, &output, command.FormatText)
 	return cmd
 }

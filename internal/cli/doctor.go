@@ -30,7 +30,7 @@ func newDoctorCmd(a *app) *cobra.Command {
 		Args:  command.NoArgs,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), a, output.Value) },
 	}
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatTable, command.FormatJSON, command.FormatWide)
+	command.AddOutput(cmd, &output, command.FormatTable, command.FormatWide)
 	return cmd
 }
 

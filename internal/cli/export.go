@@ -24,17 +24,18 @@ import (
 const formatTar = "tar"
 
 func newExportCmd(a *app) *cobra.Command {
-	return command.NewGroupCmd("export", "Export the kubeconfig or the logs of a cluster", newExportKubeconfigCmd(a), newExportLogsCmd(a))
+	return command.NewGroupCmd("export", "Export the logs or the kubeconfig of a cluster", newExportLogsCmd(a), newExportKubeconfigCmd(a))
 }
 
 const exportKubeconfigLong = `Add a cluster's context and admin credentials to your kubeconfig, and make it the current context.
 Other entries in the file are kept. To print the kubeconfig instead, use "kluster get kubeconfig".`
 
 func newExportKubeconfigCmd(a *app) *cobra.Command {
+	var output command.Choice
 	var name, file string
 	var internal bool
 	cmd := &cobra.Command{
-		Use:     "kubeconfig [NAME]",
+		Use:     "kubeconfig",
 		Short:   "Add a cluster to your kubeconfig and switch to its context",
 		Long:    exportKubeconfigLong + clusterArgHelp,
 		Example: "  kluster export kubeconfig\n  kluster export kubeconfig dev --kubeconfig dev.conf",
@@ -43,15 +44,17 @@ func newExportKubeconfigCmd(a *app) *cobra.Command {
 				return err
 			}
 			current, err := a.ExportKubeconfig(cmd.Context(), name, file, internal)
-			if err == nil {
-				a.Reporter().Note("set the kubectl context to %q", current)
+			if err != nil {
+				return err
 			}
-			return err
+			a.Reporter().Note("set the kubectl context to %q", current)
+			return a.PrintNames(output.Value, []string{current}, nil)
 		},
 	}
-	addClusterArg(a, cmd, &name)
+	a.AddClusterArg(cmd, &name)
 	command.AddKubeconfig(cmd, &file)
 	cmd.Flags().BoolVar(&internal, "internal", false, "use the server address on the cluster's network")
+	command.AddOutput(cmd, &output, command.FormatNone, command.FormatName)
 	return cmd
 }
 
@@ -104,7 +107,7 @@ func newExportLogsCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.cluster)
 	addSince(cmd, &opts.since)
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format; json prints the summary", command.FormatText, command.FormatJSON, command.FormatName, formatTar)
+	command.AddOutput(cmd, &opts.output, command.FormatText, command.FormatName, formatTar)
 	return cmd
 }
 
@@ -130,7 +133,7 @@ func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	}
 	a.Close()
 	if opts.output.Value == command.FormatText {
-		printCauses(a, s)
+		printCauses(ctx, a, env, s)
 		if n := len(s.Missing); n > 0 && !a.Quiet {
 			fmt.Fprintf(a.Streams.Err, "could not collect %s; see %s\n", plural(n, "item"), filepath.Join(s.Dir, "summary.txt"))
 		}
@@ -143,9 +146,13 @@ func defaultLogDir(cluster string) string {
 }
 
 // printCauses prints the likely causes of the problems found in the logs, unless --quiet is set.
-func printCauses(a *app, s *logdump.Summary) {
-	if !a.Quiet {
-		fmt.Fprint(a.Streams.Err, s.CausesText())
+func printCauses(ctx context.Context, a *app, env *cluster.Env, s *logdump.Summary) {
+	if a.Quiet {
+		return
+	}
+	fmt.Fprint(a.Streams.Err, s.CausesText())
+	for _, image := range logs.Loadable(ctx, env.Provider, s.Causes) {
+		fmt.Fprintf(a.Streams.Err, "hint: the container engine has image %s; run: kluster load %[1]s --cluster %s\n", image, s.Cluster)
 	}
 }
 
@@ -182,7 +189,7 @@ func exportTar(ctx context.Context, a *app, env *cluster.Env, opt logs.ExportOpt
 	if err != nil {
 		return err
 	}
-	printCauses(a, s)
+	printCauses(ctx, a, env, s)
 	if target != "" {
 		_, err = fmt.Fprintln(a.Streams.Out, target)
 	}

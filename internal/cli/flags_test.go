@@ -82,6 +82,7 @@ func TestDeleteFlags(t *testing.T) {
 		"kind's syntax": {[]string{"cluster", "--name", "x"}, deleteOptions{name: "x"}},
 		"--cluster":     {[]string{"--cluster", "x", "--kubeconfig", "k"}, deleteOptions{name: "x", kubeconfig: "k"}},
 		"same twice":    {[]string{"--cluster", "x", "x"}, deleteOptions{name: "x"}},
+		"two names":     {[]string{"x", "y"}, deleteOptions{name: "x", more: []string{"y"}}},
 		"all":           {[]string{"--all"}, deleteOptions{all: true}},
 	}
 	for name, test := range tests {
@@ -91,11 +92,12 @@ func TestDeleteFlags(t *testing.T) {
 				got = *o
 				return nil
 			})
+			addAliases(cmd)
 			cmd.SetArgs(command.ListOf(test.args)) // with nil, cobra would use os.Args
 			if err := cmd.ExecuteContext(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(test.want, got, cmp.AllowUnexported(deleteOptions{})); diff != "" {
+			if diff := cmp.Diff(test.want, got, cmp.AllowUnexported(deleteOptions{}), cmpopts.IgnoreFields(deleteOptions{}, "output")); diff != "" {
 				t.Errorf("options (-want +got):\n%s", diff)
 			}
 		})

@@ -15,9 +15,10 @@ keep it in a terminal or a service, or with -v to debug it.`
 func newForwardCmd(a *app) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
-		Use:   apiaccess.ForwardVerb + " [NAME]",
-		Short: "Forward a local port to the API server of a cluster that runs as pods",
-		Long:  forwardLong,
+		Use:    apiaccess.ForwardVerb,
+		Short:  "Forward a local port to the API server of a cluster that runs as pods",
+		Long:   forwardLong,
+		Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			env, err := a.Existing(cmd.Context(), &name)
 			if err != nil {
@@ -26,6 +27,6 @@ func newForwardCmd(a *app) *cobra.Command {
 			return apiaccess.Forward(cmd.Context(), env, name)
 		},
 	}
-	addClusterArg(a, cmd, &name)
+	a.AddClusterArg(cmd, &name)
 	return cmd
 }

@@ -42,7 +42,7 @@ func newNodeListCmd(a *app, use string) *cobra.Command {
 
 func newStatusCmd(a *app) *cobra.Command {
 	var name string
-	cmd := command.NewListCmd(a.App, &cobra.Command{Use: "status [NAME]", Short: "Show the status of one cluster, or of all clusters"},
+	cmd := command.NewListCmd(a.App, &cobra.Command{Use: "status", Short: "Show the status of one cluster, or of all clusters"},
 		func(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
 			if name != "" {
 				if _, err := cluster.Only(ctx, env, name); err != nil {
@@ -52,7 +52,8 @@ func newStatusCmd(a *app) *cobra.Command {
 			infos, err := clusterstate.List(ctx, env)
 			return slices.DeleteFunc(infos, func(c cluster.Info) bool { return name != "" && c.Name != name }), err
 		}, clusterTable)
-	addClusterArg(a, cmd, &name)
+	a.AddClusterArg(cmd, &name)
+	cmd.Flag("cluster").Usage = "cluster name (default: all clusters)"
 	return cmd
 }
 

@@ -51,7 +51,6 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 		Short:   "Print a cluster's kubeconfig",
 		Long:    getKubeconfigLong,
 		Example: getKubeconfigExample,
-		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, flag := range []string{"group", "expires"} {
 				if cmd.Flags().Changed(flag) && !cmd.Flags().Changed("user") {
@@ -61,7 +60,7 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 			return runGetKubeconfig(cmd.Context(), a, opts, cmd.Flags().Changed("user"))
 		},
 	}
-	a.AddCluster(cmd, &opts.user.Cluster)
+	a.AddClusterArg(cmd, &opts.user.Cluster)
 	f := cmd.Flags()
 	f.BoolVar(&opts.user.Internal, "internal", false, "use the server address on the cluster's network")
 	f.StringVar(&opts.user.User, "user", "", "authenticate as user `NAME` instead of admin")

@@ -48,7 +48,7 @@ func newGetVersionsCmd(a *app) *cobra.Command {
 			return nil
 		},
 	}
-	command.AddOutput(cmd, &output)
+	command.AddListOutput(cmd, &output)
 	return cmd
 }
 

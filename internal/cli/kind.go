@@ -15,7 +15,7 @@ import (
 const kindLong = `Run a kind command with kluster. It supports kind's subcommands, flags, environment variables and
 exit codes, so scripts written for kind run unchanged. Progress output differs from kind's.
 
-"kluster kind install" creates a symlink named kind, which runs this command. See docs/kind.md.`
+"kluster kind install" creates a symlink named kind, which runs this command.`
 
 const kindExample = `  kluster kind create cluster --name dev --image kindest/node:v1.36.1
   kluster kind load docker-image app:dev --name dev

@@ -58,21 +58,21 @@ get no response. Run "kluster resume" to continue.`,
 func newLifecycleCmd(a *app, v lifecycleVerb) *cobra.Command {
 	opts := &lifecycleOptions{}
 	cmd := &cobra.Command{
-		Use:     string(v.verb) + " [NAME]",
+		Use:     string(v.verb),
 		Short:   v.short,
 		Long:    v.long + clusterArgHelp,
 		Example: fmt.Sprintf("  kluster %[1]s\n  kluster %[1]s mine --timeout 10m -o json", v.verb),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return runLifecycle(cmd, a, v, opts) },
 	}
-	addClusterArg(a, cmd, &opts.Cluster)
+	a.AddClusterArg(cmd, &opts.Cluster)
 	addLifecycleFlags(cmd, opts)
 	return cmd
 }
 
 // addLifecycleFlags adds the flags that the cluster and node lifecycle commands share.
 func addLifecycleFlags(cmd *cobra.Command, opts *lifecycleOptions) {
-	addTimeout(cmd, &opts.Timeout, "timeout", "time limit for the whole command")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	addTimeout(cmd, &opts.Timeout, "time limit for the whole command")
+	command.AddOutput(cmd, &opts.output, command.FormatName)
 }
 
 // runLifecycle runs a lifecycle command and prints the cluster name, or the node names if nodes were

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"regexp"
@@ -41,6 +42,7 @@ const loadExample = `  # Load an image from the container engine
   kluster load docker-image app:dev --name ci`
 
 func newLoadCmd(a *app) *cobra.Command {
+	var output command.Choice
 	opts := &load.Options{}
 	cmd := &cobra.Command{
 		Use:     "load IMAGE|FILE... | --archive FILE | --oci-layout DIR",
@@ -57,13 +59,15 @@ func newLoadCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			var loaded []string
 			for _, src := range sources {
 				src.Cluster, src.Nodes, src.Verify = opts.Cluster, opts.Nodes, opts.Verify
 				if err := runLoad(cmd.Context(), a, env, src); err != nil {
-					return err
+					return a.PrintNames(output.Value, loaded, err)
 				}
+				loaded = append(loaded, namesOf(src)...)
 			}
-			return nil
+			return a.PrintNames(output.Value, loaded, nil)
 		},
 	}
 	a.AddCluster(cmd, &opts.Cluster)
@@ -73,9 +77,11 @@ func newLoadCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.Name, "name", "", "cluster `NAME`; with --archive or --oci-layout, the name for an unnamed image")
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to load into (repeatable; default: all)")
 	f.Var(f.Lookup("node").Value, "nodes", "same as --node")
+	command.Hide(cmd, "nodes")
 	f.BoolVar(&opts.Verify, "verify", false, "verify the image digests on the nodes afterwards")
 	command.Complete(cmd, "node", a.Complete.AllNodeNames)
 	command.Complete(cmd, "nodes", a.Complete.AllNodeNames)
+	command.AddOutput(cmd, &output, command.FormatNone, command.FormatName)
 	return cmd
 }
 
@@ -146,4 +152,12 @@ func runLoad(ctx context.Context, a *app, env *cluster.Env, opts load.Options) e
 		}
 	}
 	return load.Run(ctx, env, opts)
+}
+
+// namesOf returns the images or the path that a source was given as.
+func namesOf(src load.Options) []string {
+	if len(src.Images) > 0 {
+		return src.Images
+	}
+	return []string{cmp.Or(src.Archive, src.Layout)}
 }

@@ -45,21 +45,21 @@ func newNodeAddCmd(a *app) *cobra.Command {
 		Short:   "Add nodes to a running cluster",
 		Long:    nodeAddLong,
 		Example: nodeAddExample,
-		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			opts.Role = nodespec.Role(opts.role.Value)
 			return runNodeAdd(cmd.Context(), a, opts)
 		},
 	}
-	a.AddCluster(cmd, &opts.Cluster)
+	a.AddClusterArg(cmd, &opts.Cluster)
 	command.AddChoice(cmd, &opts.role, "role", "", "role of the new nodes", string(nodespec.RoleWorker), string(nodespec.RoleControlPlane))
 	f := cmd.Flags()
 	f.IntVar(&opts.Count, "count", 1, "number of nodes to add")
 	f.StringVar(&opts.Runtime, "runtime", "", "container runtime: "+strings.Join(cri.Names(), ", ")+" (default: the first control plane's)")
 	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: the first control plane's, if --runtime matches)")
 	f.StringVar(&opts.Image, "image", "", "node image (default: from an existing node with that runtime)")
-	addTimeout(cmd, &opts.Wait, "wait", "time to wait for the nodes to be Ready")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	addTimeout(cmd, &opts.Wait, "time to wait for the nodes to be Ready")
+	command.AliasFlag(cmd, "wait", "timeout")
+	command.AddOutput(cmd, &opts.output, command.FormatName)
 	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	command.Complete(cmd, "image", a.imageNames)

@@ -55,8 +55,8 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.BoolVar(&opts.Force, "force", false, "proceed even if etcd quorum, volumes or unmanaged pods are lost")
-	addTimeout(cmd, &opts.Timeout, "timeout", "time limit per node, including the drain")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
+	command.AddOutput(cmd, &opts.output, command.FormatName)
 	return cmd
 }
 

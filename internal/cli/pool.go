@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"strconv"
 	"time"
 
@@ -19,7 +18,7 @@ creates a cluster. When a lease ends, the cluster is reset in the background for
 If only the content of a prepared image has changed, a lease loads it and restarts its pods.
 
 A cluster is paused after 30 idle seconds. After an idle hour, the next pool command deletes it.
-Go tests share the same pools through module klustertest/v2 (see docs/pool.md).`
+Go tests share the same pools through module klustertest/v2.`
 
 func newPoolCmd(a *app) *cobra.Command {
 	cmd := command.NewGroupCmd("pool", "Lease clean clusters to tests",
@@ -83,13 +82,13 @@ that the calling process holds.`,
 				return err
 			}
 			released, err := pools.Release(cmd.Context(), pool.ReleaseOptions{Names: names, Holder: holder, Force: force, Failed: failed})
-			return printPoolNames(a, output, released, err)
+			return a.PrintNames(output.Value, released, err)
 		},
 	}
 	addHolder(cmd, &pid)
 	cmd.Flags().BoolVar(&force, "force", false, "release NAME even if another process holds it")
 	cmd.Flags().BoolVar(&failed, "failed", false, "first save the diff and logs, if the lease has --artifacts")
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	command.AddOutput(cmd, &output, command.FormatName)
 	return cmd
 }
 
@@ -109,21 +108,13 @@ func newPoolDeleteCmd(a *app) *cobra.Command {
 				return err
 			}
 			deleted, err := pools.Delete(cmd.Context(), pool.DeleteOptions{Names: names, Force: force})
-			return printPoolNames(a, output, deleted, err)
+			return a.PrintNames(output.Value, deleted, err)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "delete the clusters of all pools, except leased ones")
 	cmd.Flags().BoolVar(&force, "force", false, "also delete leased clusters")
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	command.AddOutput(cmd, &output, command.FormatName)
 	return cmd
-}
-
-// printPoolNames prints the names of the changed clusters, even if the command partly failed.
-func printPoolNames(a *app, output command.Choice, names []string, err error) error {
-	if err != nil && len(names) == 0 {
-		return err
-	}
-	return errors.Join(err, a.Print(output.Value, command.ListOf(names), names...))
 }
 
 // newPoolMaintainCmd returns the hidden command that leases and releases run in the background.

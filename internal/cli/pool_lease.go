@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"reflect"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,29 +23,21 @@ type leaseOptions struct {
 	flags           clusterconfig.Flags
 	file            string
 	artifacts, test string
-	nodes, size     int
+	complete        func()
+	size            int
 	wait, timeout   time.Duration
 }
 
 func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
 	f := cmd.Flags()
-	f.StringVarP(&o.file, "config", "f", "", "configuration `FILE`, or - for standard input")
-	f.IntVar(&o.nodes, "nodes", 0, "total number of nodes (default 1)")
-	f.StringVar(&o.flags.Image, "image", "", "node image (default: based on the Kubernetes version)")
-	f.StringVar(&o.flags.KubernetesVersion, "kubernetes-version", "", "version, such as v1.36.1, v1.36, stable or ci/latest")
-	f.StringSliceVar(&o.flags.Addons, "addon", nil, "add-on to install (repeatable)")
-	f.StringArrayVar(&o.flags.Load, "load", nil, "`IMAGE` or image archive to load into the nodes (repeatable)")
-	f.StringArrayVar(&o.flags.Manifests, "manifest", nil, "`PATH` of a manifest, directory or kustomization to apply (repeatable)")
-	f.StringArrayVar(&o.flags.Charts, "chart", nil, "Helm chart to install, as `[RELEASE=]CHART` (repeatable)")
-	f.StringArrayVar(&o.flags.Set, "set", nil, "set `FIELD=VALUE`, such as networking.kubeProxyMode=nftables (repeatable)")
-	addFields(cmd, reflect.ValueOf(&o.flags.Fields).Elem())
+	o.complete = addClusterFlags(a, cmd, &o.flags, &o.file)
 	f.IntVar(&o.size, "size", pool.DefaultSize, "maximum number of clusters in the pool")
 	f.StringVar(&o.artifacts, "artifacts", "", "`DIR` for the diff and logs of a failed test (default: $"+pool.ArtifactsVariable+")")
 	f.StringVar(&o.test, "test-name", "", "`NAME` of the test, for its directory in --artifacts")
 	f.DurationVar(&o.timeout, "timeout", 0, "time to get a cluster, including the wait for a free one (default: no limit)")
-	addTimeout(cmd, &o.wait, "wait", "time to wait for a create or reset, excluding the image build")
-	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
-	command.Complete(cmd, "addon", a.Complete.AddonNames)
+	f.DurationVar(&o.wait, "wait", defaultTimeout, "time to wait for a create or reset, excluding the image build")
+	command.Hide(cmd, "wait")
+	command.Common(cmd, append(commonClusterFlags, "size", "artifacts", "timeout")...)
 }
 
 // lease takes a cluster from the pool on behalf of the holder process (by default, this process).
@@ -57,7 +48,13 @@ func lease(a *app, cmd *cobra.Command, o *leaseOptions, holder clusterlock.Creat
 	if o.timeout < 0 {
 		return nil, command.UsageError(cmd, "invalid --timeout %v: must not be negative", o.timeout)
 	}
-	o.flags.Nodes = command.Given(cmd, "nodes", &o.nodes)
+	if !cmd.Flags().Changed("wait") {
+		o.wait = max(o.wait, o.timeout)
+	}
+	if err := checkPositive(cmd, "wait", o.wait); err != nil {
+		return nil, err
+	}
+	o.complete()
 	cfg, err := a.LoadConfig(o.flags, o.file)
 	if err != nil {
 		return nil, err
@@ -151,7 +148,8 @@ func newPoolLeaseCmd(a *app) *cobra.Command {
 	}
 	opts.addTo(cmd, a)
 	addHolder(cmd, &pid)
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatText, command.FormatJSON, command.FormatName)
+	command.AddOutput(cmd, &output, command.FormatText, command.FormatName)
+	command.Common(cmd, "pid", "output")
 	return cmd
 }
 

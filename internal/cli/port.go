@@ -79,7 +79,7 @@ because it is in use on the host, none are added.`,
 	a.AddCluster(cmd, &name)
 	cmd.Flags().StringVarP(&namespace, "namespace", "n", "default", "`NAMESPACE` of the Services given as svc/NAME")
 	command.Complete(cmd, "namespace", cobra.NoFileCompletions)
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON, command.FormatTable)
+	command.AddOutput(cmd, &output, command.FormatName, command.FormatTable)
 	return cmd
 }
 
@@ -100,6 +100,7 @@ func portTable(ports []hostport.Info) command.Table {
 }
 
 func newPortRemoveCmd(a *app) *cobra.Command {
+	var output command.Choice
 	var name string
 	cmd := &cobra.Command{
 		Use:   "remove [ADDRESS:]HOSTPORT...",
@@ -118,10 +119,11 @@ all addresses. Ports published with "kluster create --port" cannot be removed.`,
 				return err
 			}
 			gone, err := hostport.Remove(cmd.Context(), env, name, ports)
-			return a.PrintNames(gone, err)
+			return a.PrintNames(output.Value, gone, err)
 		},
 	}
 	a.AddCluster(cmd, &name)
+	command.AddOutput(cmd, &output, command.FormatName)
 	return cmd
 }
 

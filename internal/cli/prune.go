@@ -52,7 +52,7 @@ func newPruneCmd(a *app) *cobra.Command {
 	f.BoolVar(&opts.all, "all", false, "remove everything that no cluster uses")
 	f.BoolVar(&opts.dryRun, "dry-run", false, "only show what would be removed")
 	f.BoolVarP(&opts.yes, "yes", "y", false, "do not ask for confirmation")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatText, command.FormatJSON)
+	command.AddOutput(cmd, &opts.output, command.FormatText)
 	return cmd
 }
 
@@ -114,8 +114,8 @@ func printPruned(a *app, format string, p *cleanup.Pruned, err error) error {
 	if p == nil || err != nil && len(p.Items) == 0 {
 		return err
 	}
-	if format == command.FormatJSON {
-		return errors.Join(err, command.PrintJSON(a.Streams.Out, p))
+	if command.IsData(format) {
+		return errors.Join(err, command.PrintData(a.Streams.Out, format, p))
 	}
 	_, printErr := io.WriteString(a.Streams.Out, prunedText(p))
 	return errors.Join(err, printErr)

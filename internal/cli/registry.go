@@ -63,7 +63,7 @@ are stored in a file that only root in the cache's container can read.`,
 	}
 	cmd.Flags().IntVar(&port, "port", registryserver.DefaultPort, "loopback `PORT` of the local registry on the host and nodes")
 	cmd.Flags().StringArrayVar(&caches, "cache", nil, cacheUsage)
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON, command.FormatTable)
+	command.AddOutput(cmd, &output, command.FormatName, command.FormatTable)
 	return cmd
 }
 
@@ -160,6 +160,7 @@ registries.credentials in the configuration file.`,
 // newRegistryUseCmd sets up a registry subcommand that acts on one cluster. The subcommand calls
 // do() with the cluster and registry names, and prints the result.
 func newRegistryUseCmd(a *app, cmd *cobra.Command, do func(context.Context, *cluster.Env, string, []string) ([]string, error)) *cobra.Command {
+	var output command.Choice
 	var name string
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		env, err := a.Existing(cmd.Context(), &name)
@@ -167,13 +168,15 @@ func newRegistryUseCmd(a *app, cmd *cobra.Command, do func(context.Context, *clu
 			return err
 		}
 		done, err := do(cmd.Context(), env, name, args)
-		return a.PrintNames(done, err)
+		return a.PrintNames(output.Value, done, err)
 	}
 	a.AddCluster(cmd, &name)
+	command.AddOutput(cmd, &output, command.FormatName)
 	return cmd
 }
 
 func newRegistryDeleteCmd(a *app) *cobra.Command {
+	var output command.Choice
 	var all, force bool
 	cmd := &cobra.Command{
 		Use:               "delete NAME... | --all",
@@ -190,11 +193,12 @@ func newRegistryDeleteCmd(a *app) *cobra.Command {
 				return err
 			}
 			deleted, err := registry.Delete(cmd.Context(), env, args, force)
-			return a.PrintNames(deleted, err)
+			return a.PrintNames(output.Value, deleted, err)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "delete all kluster registries")
 	cmd.Flags().BoolVar(&force, "force", false, "delete even if clusters use them")
+	command.AddOutput(cmd, &output, command.FormatName)
 	return cmd
 }
 

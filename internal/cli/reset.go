@@ -17,7 +17,7 @@ New objects, pods and volumes are deleted, changed and deleted objects come back
 cleared. Addresses, ports, the kubeconfig, loaded images and unchanged pods are kept.
 
 If the changes cannot be undone while the control plane runs, kluster restores etcd and restarts the
-control plane. The command succeeds only if the cluster equals the checkpoint (see docs/reset.md).
+control plane. The command succeeds only if the cluster equals the checkpoint.
 If it is interrupted, run it again.
 
 With --load, kluster then loads images, restarts the pods that use them, waits until they are ready
@@ -100,8 +100,8 @@ func newSnapshotRestoreCmd(a *app) *cobra.Command {
 func addResetFlags(cmd *cobra.Command, opt *checkpoint.ResetOptions, output *command.Choice) {
 	cmd.Flags().BoolVar(&opt.Hard, "hard", false, "always restore etcd and restart the control plane")
 	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "also reset the data in the saved volumes, and restart their pods")
-	addTimeout(cmd, &opt.Timeout, "timeout", "time limit for the whole command")
-	command.AddChoice(cmd, output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	addTimeout(cmd, &opt.Timeout, "time limit for the whole command")
+	command.AddOutput(cmd, output, command.FormatName)
 }
 
 // volumeMessages holds formats that take a volume's path and node.

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cli/e2ecmd"
 	"github.com/kluster-project/kluster/internal/cli/faultcmd"
@@ -19,7 +20,8 @@ import (
 const rootLong = `kluster runs multi-node Kubernetes clusters in Docker or Podman, for development and testing.
 Clusters use the standard kubeadm layout and can have a highly available control plane.
 
-With --provider kubernetes, nodes run as pods in an existing cluster instead.`
+If something goes wrong, start with "kluster doctor" or "kluster export logs".
+Documentation: ` + failure.Manual
 
 const rootExample = `  # Create a three-node cluster, list its nodes and delete it
   kluster create --nodes 3
@@ -50,7 +52,7 @@ func newRootCmd(a *app) *cobra.Command {
 				return err
 			}
 			if f := cmd.Flags().Lookup("cluster"); f != nil && f.Name == "cluster" && f.Changed && f.Value.String() == "" {
-				return emptyClusterName(cmd)
+				return command.EmptyClusterName(cmd)
 			}
 			if offline { // set the variable so that child processes inherit it
 				if err := os.Setenv(download.OfflineVariable, "1"); err != nil {
@@ -69,12 +71,14 @@ func newRootCmd(a *app) *cobra.Command {
 	cmd.PersistentFlags().BoolVar(&offline, "offline", false, "never download anything (or set $"+download.OfflineVariable+")")
 	cmd.PersistentFlags().StringVar(&a.Target.Provider, "provider", "", "node provider: "+strings.Join(setup.Providers, ", ")+" (default: $"+provider.Variable+", else the installed engine)")
 	cmd.PersistentFlags().StringVar(&a.Target.HostContext, "host-context", "", "run nodes as pods in this kubeconfig context's cluster")
+	command.Hide(cmd, "host-context")
 	command.Complete(cmd, "provider", cobra.FixedCompletions(setup.Providers, cobra.ShellCompDirectiveNoFileComp))
 	cmd.Flags().BoolVar(&showVersion, "version", false, "print the kluster version")
 	cmd.SetFlagErrorFunc(command.FlagError)
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	cmd.Flags().SetInterspersed(false) // report an unknown command rather than its unknown flags
 	addCommands(cmd, a)
+	addLimits(cmd)
 	addAliases(cmd)
 	command.WrapHelp(cmd)
 	cmd.SetIn(a.Streams.In)
@@ -94,15 +98,19 @@ func addCommands(root *cobra.Command, a *app) {
 		root.AddCommand(commands...)
 	}
 	group("Basic", newCreateCmd(a, runCreate), newDeleteCmd(a, runDelete), newClusterListCmd(a, "list"), newStatusCmd(a),
-		newGetCmd(a), newExportCmd(a), newKubectlCmd(a), newLoadCmd(a))
-	group("Lifecycle", newLifecycleCmd(a, stopCluster), newLifecycleCmd(a, startCluster), newLifecycleCmd(a, restartCluster), newLifecycleCmd(a, pauseCluster),
-		newLifecycleCmd(a, resumeCluster), newUpgradeCmd(a), newSnapshotCmd(a))
-	group("Cluster Management", newNodeCmd(a), newAddonCmd(a), newPortCmd(a), newRegistryCmd(a), newRuntimeCmd(a), newComponentCmd(a),
-		newCertsCmd(a), newForwardCmd(a))
-	group("Troubleshooting", newDoctorCmd(a), newExecCmd(a), newLogsCmd(a), topcmd.New(a.App), newDebugCmd(a))
-	group("Testing", newCheckpointCmd(a), newResetCmd(a), newDiffCmd(a), newPoolCmd(a), e2ecmd.New(a.App), faultcmd.New(a.App))
+		newKubectlCmd(a), newLoadCmd(a), newGetCmd(a))
+	group("Saved State", newResetCmd(a), newDiffCmd(a), newCheckpointCmd(a), newSnapshotCmd(a))
+	group("Testing", newPoolCmd(a), e2ecmd.New(a.App), faultcmd.New(a.App))
+	group("Troubleshooting", newDoctorCmd(a), newExportCmd(a), newLogsCmd(a), newExecCmd(a), topcmd.New(a.App))
+	group("Lifecycle", newLifecycleCmd(a, stopCluster), newLifecycleCmd(a, startCluster), newLifecycleCmd(a, restartCluster),
+		newLifecycleCmd(a, pauseCluster), newLifecycleCmd(a, resumeCluster), newUpgradeCmd(a))
+	group("Cluster Management", newNodeCmd(a), newAddonCmd(a), newPortCmd(a), newRegistryCmd(a), newRuntimeCmd(a), newComponentCmd(a), newCertsCmd(a))
 	group("Node Image", newBuildCmd(a), newBundleCmd(a), newPruneCmd(a))
 	root.AddCommand(newKindCmd(a), newVersionCmd(a))
+
+	debug := newDebugCmd(a) // the old spelling of "component debug"
+	debug.Hidden = true
+	root.AddCommand(debug, newForwardCmd(a))
 }
 
 // isCompletion reports whether cmd is one of cobra's hidden shell completion commands.

@@ -54,7 +54,6 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 		Short:   "Change the container runtime of nodes in a running cluster",
 		Long:    runtimeSwapLong,
 		Example: runtimeSwapExample,
-		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case opts.Runtime == "":
@@ -65,15 +64,15 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 			return runRuntimeSwap(cmd.Context(), a, opts)
 		},
 	}
-	a.AddCluster(cmd, &opts.Cluster)
+	a.AddClusterArg(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.StringVar(&opts.Runtime, "to", "", "container runtime: "+strings.Join(cri.Names(), ", "))
 	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: unchanged)")
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to swap (repeatable)")
 	f.BoolVar(&opts.all, "all", false, "swap all nodes")
 	f.BoolVar(&opts.Force, "force", false, "allow single-node clusters and delete pods without a controller")
-	addTimeout(cmd, &opts.Timeout, "timeout", "time limit per node, including the drain")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
+	command.AddOutput(cmd, &opts.output, command.FormatName)
 	command.Complete(cmd, "to", a.Complete.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	command.Complete(cmd, "node", a.Complete.AllNodeNames)

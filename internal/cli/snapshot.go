@@ -71,7 +71,7 @@ func newSnapshotSaveCmd(a *app) *cobra.Command {
 	cmd.Flags().StringVar(&opt.To, "to", "", "save to `FILE` or REGISTRY/REPOSITORY:TAG")
 	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "include the data of local PersistentVolumes")
 	command.AddEncrypt(cmd, &encrypt)
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	command.AddOutput(cmd, &output, command.FormatName)
 	return cmd
 }
 
@@ -137,13 +137,13 @@ func newSnapshotInspectCmd(a *app) *cobra.Command {
 		},
 	}
 	from.AddIdentity(cmd)
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatTable, command.FormatJSON, command.FormatWide)
+	command.AddOutput(cmd, &output, command.FormatTable, command.FormatWide)
 	return cmd
 }
 
 func printSnapshot(w io.Writer, format string, info snapshot.Info) error {
-	if format == command.FormatJSON {
-		return command.PrintJSON(w, info)
+	if command.IsData(format) {
+		return command.PrintData(w, format, info)
 	}
 	err := command.Show(w, format, []snapshot.Info{info}, snapshotTable)
 	fmt.Fprintln(w)
@@ -175,7 +175,8 @@ func partsTable(info snapshot.Info) command.Table {
 }
 
 func newSnapshotDeleteCmd(a *app) *cobra.Command {
-	return &cobra.Command{
+	var output command.Choice
+	cmd := &cobra.Command{
 		Use:               "delete NAME...",
 		Short:             "Delete stored snapshots; restored clusters keep running",
 		Example:           "  kluster snapshot delete base",
@@ -189,7 +190,9 @@ func newSnapshotDeleteCmd(a *app) *cobra.Command {
 			if err := snapshot.Delete(cmd.Context(), env, names); err != nil {
 				return err
 			}
-			return a.PrintNames(names, nil)
+			return a.PrintNames(output.Value, names, nil)
 		},
 	}
+	command.AddOutput(cmd, &output, command.FormatName)
+	return cmd
 }

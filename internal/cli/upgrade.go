@@ -34,7 +34,6 @@ func newUpgradeCmd(a *app) *cobra.Command {
 		Short:   "Upgrade Kubernetes in a running cluster",
 		Long:    upgradeLong,
 		Example: `  kluster upgrade --to v1.37.3`,
-		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.To == "" {
 				return command.UsageError(cmd, "--to is required: specify the Kubernetes version to upgrade to")
@@ -42,12 +41,12 @@ func newUpgradeCmd(a *app) *cobra.Command {
 			return runUpgrade(cmd.Context(), a, opts, output.Value)
 		},
 	}
-	a.AddCluster(cmd, &opts.Cluster)
+	a.AddClusterArg(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.StringVar(&opts.To, "to", "", "Kubernetes version, such as v1.37.3, v1.37 or stable")
 	f.BoolVar(&opts.Force, "force", false, "delete pods without a controller")
-	addTimeout(cmd, &opts.Timeout, "timeout", "time limit per node, including the drain")
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
+	command.AddOutput(cmd, &output, command.FormatName)
 	command.Complete(cmd, "to", a.Complete.KubernetesVersions)
 	return cmd
 }

@@ -30,8 +30,9 @@ type buildInfo struct {
 	Protocol int `json:"protocol"`
 	// Klustertest is the version of the commands and flags that module klustertest/v2 relies on.
 	Klustertest int `json:"klustertest"`
-	// Kubernetes lists the known Kubernetes versions, with the default first.
-	Kubernetes []string `json:"kubernetes"`
+	// KubernetesVersions lists the known versions, with the default first. Kubernetes is its former name.
+	KubernetesVersions []string `json:"kubernetesVersions"`
+	Kubernetes         []string `json:"kubernetes"`
 }
 
 func newVersionCmd(a *app) *cobra.Command {
@@ -42,7 +43,7 @@ func newVersionCmd(a *app) *cobra.Command {
 		Args:  command.NoArgs,
 		RunE:  func(*cobra.Command, []string) error { return runVersion(a, output.Value) },
 	}
-	command.AddChoice(cmd, &output, "output", "o", "output format", command.FormatText, command.FormatJSON)
+	command.AddOutput(cmd, &output, command.FormatText)
 	return cmd
 }
 
@@ -53,9 +54,10 @@ func runVersion(a *app, format string) error {
 	}
 	b := thisBuild()
 	b.Klustertest = klustertestVersion
+	b.KubernetesVersions = options.KubernetesVersions
 	b.Kubernetes = options.KubernetesVersions
-	if format == command.FormatJSON {
-		return command.PrintJSON(a.Streams.Out, b)
+	if command.IsData(format) {
+		return command.PrintData(a.Streams.Out, format, b)
 	}
 	_, err = fmt.Fprintf(a.Streams.Out, "kluster %s %s %s\n", b.Version, b.Go, b.Platform)
 	return err

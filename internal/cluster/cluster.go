@@ -100,7 +100,8 @@ type Info struct {
 	Name       string     `json:"name"`
 	Kubernetes string     `json:"kubernetesVersion"`
 	Runtime    string     `json:"runtime"` // comma-separated if the nodes differ
-	Status     string     `json:"status"`  // "running", "stopped", "paused", "degraded", "creating", "incomplete", "unknown"
+	State      string     `json:"state"`   // "running", "stopped", "paused", "degraded", "creating", "incomplete", "unknown"
+	Status     string     `json:"status"`  // the same as State, under its former name
 	Server     string     `json:"server"`
 	Created    time.Time  `json:"created"`
 	Ephemeral  bool       `json:"ephemeral"`     // may not survive a power failure of the host
@@ -117,7 +118,9 @@ type NodeInfo struct {
 	Addresses []string `json:"addresses"`
 	Image     string   `json:"image"`
 	Runtime   string   `json:"runtime,omitempty"` // container runtime
-	// Kubernetes is the version of the node's binaries, such as "v1.36.3".
+	// KubernetesVersion is the version of the node's binaries, such as "v1.36.3".
+	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
+	// Kubernetes is the same as KubernetesVersion, under its former name.
 	Kubernetes string `json:"kubernetes,omitempty"`
 	// Replaced names the components that were replaced with "kluster component set".
 	Replaced []string `json:"replaced,omitempty"`

@@ -40,7 +40,8 @@ func Describe(n provider.Node) NodeInfo {
 		State: string(n.State), Image: n.Image, Addresses: append([]string{}, xslices.Map(n.Addrs, netip.Addr.String)...),
 	}
 	if !IsLoadBalancer(n) {
-		info.Kubernetes = n.Labels[nodespec.LabelKubernetes]
+		info.KubernetesVersion = n.Labels[nodespec.LabelKubernetes]
+		info.Kubernetes = info.KubernetesVersion
 	}
 	if runtime, err := FirstRuntimeOf(n); err == nil && !IsLoadBalancer(n) {
 		info.Runtime = runtime.Name

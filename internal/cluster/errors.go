@@ -38,7 +38,7 @@ func StoppedError(n provider.Node) error {
 
 // ReadyTimeoutError returns the error for a cluster that did not become ready in time.
 func ReadyTimeoutError(after time.Duration) error {
-	return &steps.TimeoutError{Goal: "ready", After: after, Advice: "use --wait to allow more time"}
+	return &steps.TimeoutError{Goal: "ready", After: after, Advice: "use --timeout to allow more time"}
 }
 
 // ChangeTimeoutError returns the error for a command, such as an upgrade, that exceeded --timeout.

@@ -97,7 +97,8 @@ func DescribeLive(ctx context.Context, p provider.Provider, nodes []provider.Nod
 		if runtime, err := RuntimeOf(ctx, p, n); err == nil {
 			info.Runtime = runtime.Name
 		}
-		info.Kubernetes = versionOf(ctx, p, n)
+		info.KubernetesVersion = versionOf(ctx, p, n)
+		info.Kubernetes = info.KubernetesVersion
 		replaced, _ := Replacements(ctx, p, n) // the node may not respond
 		info.Replaced = ReplacedNames(replaced)
 		return info

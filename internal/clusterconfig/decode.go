@@ -78,7 +78,7 @@ func decodeStruct(n *yaml.Node, v reflect.Value, path string, p *problems) {
 		p.at[field] = at
 		i, ok := fields[key]
 		if !ok {
-			p.add(field, nearestOrAll(key, slices.Sorted(maps.Keys(fields))), "unknown field")
+			p.add(field, unknownFieldHint(field, key, fields), "unknown field")
 			return
 		}
 		decodeValue(value, v.Field(i), field, p)
@@ -192,3 +192,10 @@ func child(path, key string) string {
 func item[K int | string](path string, key K) string { return fmt.Sprintf("%s[%v]", path, key) }
 
 func quote(s string) string { return strconv.Quote(shorten(s)) }
+
+func unknownFieldHint(field, key string, known map[string]int) string {
+	if _, own := fieldsOf(reflect.TypeFor[v1alpha1.Cluster]())[field]; own {
+		return "only kluster's format has it; convert the file first: kluster create --config FILE --dry-run -o yaml"
+	}
+	return nearestOrAll(key, slices.Sorted(maps.Keys(known)))
+}

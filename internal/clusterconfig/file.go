@@ -3,11 +3,13 @@ package clusterconfig
 import (
 	"cmp"
 	"errors"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strconv"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
@@ -102,4 +104,32 @@ func (p Patches) file() v1alpha1.Patches {
 		out.Kubeadm = append(out.Kubeadm, v1alpha1.Document(text))
 	}
 	return out
+}
+
+// RelativeTo returns a copy of a prepare section whose paths inside dir are relative to dir, so that
+// a configuration file in dir works in any checkout.
+func RelativeTo(dir string, prepare v1alpha1.Prepare) v1alpha1.Prepare {
+	relative := func(path string) string {
+		rel, err := filepath.Rel(dir, path)
+		if !filepath.IsAbs(path) || err != nil || !filepath.IsLocal(rel) {
+			return path
+		}
+		return "./" + filepath.ToSlash(rel)
+	}
+	chart := func(c v1alpha1.Chart) v1alpha1.Chart {
+		c.Chart = relative(c.Chart)
+		c.ValuesFiles = xslices.Map(c.ValuesFiles, relative)
+		return c
+	}
+	prepare.Images = xslices.Map(prepare.Images, relative)
+	prepare.Manifests = xslices.Map(prepare.Manifests, relative)
+	prepare.Charts = xslices.Map(prepare.Charts, chart)
+	prepare.Steps = xslices.Map(prepare.Steps, func(step v1alpha1.PrepareStep) v1alpha1.PrepareStep {
+		step.Manifest = relative(step.Manifest)
+		if step.Chart != nil {
+			step.Chart = new(chart(*step.Chart))
+		}
+		return step
+	})
+	return prepare
 }

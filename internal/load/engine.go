@@ -31,7 +31,7 @@ func newEngineSource(ctx context.Context, env *cluster.Env, refs []string, want 
 		held, err := env.ImageStore().Image(ctx, ref)
 		if errors.Is(err, provider.ErrNotFound) {
 			return nil, failure.With(fmt.Errorf("looking up image %q in the container engine: %w", ref, provider.ErrNotFound),
-				failure.Hint("pull or build the image first, or load it from a file with --archive"))
+				failure.Hint("pull or build the image first, or give the path of an archive, such as ./app.tar"))
 		}
 		if err != nil {
 			return nil, err

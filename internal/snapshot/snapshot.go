@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -25,6 +26,10 @@ type Info struct {
 
 // Describe returns the Info for a snapshot's content.
 func Describe(c snapshotfmt.Content) Info {
+	c.Nodes = slices.Clone(c.Nodes)
+	for i := range c.Nodes {
+		c.Nodes[i].Addresses = c.Nodes[i].Addrs
+	}
 	return Info{Content: c, Bytes: snapshotfmt.Bytes(c.Blobs())}
 }
 

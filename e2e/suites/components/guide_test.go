@@ -198,7 +198,7 @@ var _ = Describe("the guide, in a Kubernetes checkout,", harness.Long, Ordered, 
 		l := create(ctx, "--nodes", "1")
 		t = l.terminal(l.kubernetes(ctx))
 		Expect(os.Symlink(delve.Build(ctx, "cmd/dlv"), filepath.Join(l.dir, "path/dlv"))).To(Succeed())
-		t.run(ctx, 4, "kluster debug kubelet") // the stock binary is stripped
+		t.run(ctx, 4, "kluster component debug kubelet") // the stock binary is stripped
 		t.run(ctx, 0, "kluster component set --debug kubelet=./cmd/kubelet kube-apiserver=./cmd/kube-apiserver")
 	}, NodeTimeout(time.Hour))
 
@@ -218,12 +218,12 @@ var _ = Describe("the guide, in a Kubernetes checkout,", harness.Long, Ordered, 
 		Expect(t.sh(ctx, "cat /etc/kubernetes/manifests/*; pidof dlv").Stdout).To(Equal(manifests))
 		t.isTidy(ctx)
 	},
-		Entry("in the kubelet", "kubelet", "kluster debug kubelet", inKubelet),
-		Entry("in the API server", "kube-apiserver", "kluster debug kube-apiserver", inAPIServer),
+		Entry("in the kubelet", "kubelet", "kluster component debug kubelet", inKubelet),
+		Entry("in the API server", "kube-apiserver", "kluster component debug kube-apiserver", inAPIServer),
 	)
 
 	It("continues a stopped process when kluster is killed", func(ctx SpecContext) {
-		debug := t.attach(ctx, "kluster debug kubelet")
+		debug := t.attach(ctx, "kluster component debug kubelet")
 		pid := t.pid(ctx, "kubelet")
 		t.stopAt(ctx, inKubelet)
 		debug.Signal(syscall.SIGKILL)

@@ -30,6 +30,9 @@ func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
+	if meant, ok := commandHabits[cmd.CommandPath()+" "+args[0]]; ok {
+		return UsageError(cmd, "unknown command %q for %q; did you mean %q?", args[0], cmd.CommandPath(), "kluster "+meant)
+	}
 	cmd.SuggestionsMinimumDistance = suggestionDistance
 	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 		return UsageError(cmd, "unknown command %q for %q; did you mean \"%s\"?", args[0], cmd.CommandPath(), strings.Join(near, `" or "`))
@@ -91,6 +94,9 @@ func nearestFlag(cmd *cobra.Command, written string) string {
 			names = append(names, f.Name)
 		}
 	})
+	if meant := flagHabits[written]; slices.Contains(names, meant) {
+		return "--" + meant
+	}
 	if near := suggest.Nearest(written, names); near != "" {
 		return "--" + near
 	}
@@ -181,15 +187,11 @@ func AliasFlag(cmd *cobra.Command, alias, name string) {
 	if cmd.Flags().Lookup(name) == nil || cmd.Flags().Lookup(alias) != nil {
 		return
 	}
-	cmd.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, written string) pflag.NormalizedName {
+	others := cmd.Flags().GetNormalizeFunc()
+	cmd.Flags().SetNormalizeFunc(func(flags *pflag.FlagSet, written string) pflag.NormalizedName {
 		if written == alias {
 			written = name
 		}
-		return pflag.NormalizedName(written)
+		return others(flags, written)
 	})
-}
-
-// WrapHelp wraps the flag descriptions of root and its subcommands at Width.
-func WrapHelp(root *cobra.Command) {
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", Width)))
 }

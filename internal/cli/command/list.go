@@ -13,7 +13,9 @@ import (
 // command prints any partial results, but never a misleading empty table.
 func NewListCmd[T any](a *App, cmd *cobra.Command, list func(context.Context, *cluster.Env) ([]T, error), table func([]T) Table) *cobra.Command {
 	var output Choice
-	cmd.Args = NoArgs
+	if cmd.Args == nil {
+		cmd.Args = NoArgs
+	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		env, err := a.Env(cmd.Context())
 		if err != nil {
@@ -26,14 +28,14 @@ func NewListCmd[T any](a *App, cmd *cobra.Command, list func(context.Context, *c
 		a.Close()
 		return errors.Join(err, Show(a.Streams.Out, output.Value, ListOf(items), table))
 	}
-	AddOutput(cmd, &output)
+	AddListOutput(cmd, &output)
 	return cmd
 }
 
-// NewClusterListCmd is like NewListCmd, but lists the items of the cluster that --cluster selects.
+// NewClusterListCmd is like NewListCmd, but lists the items of one cluster.
 func NewClusterListCmd[T any](a *App, cmd *cobra.Command, list func(context.Context, *cluster.Env, string) ([]T, error), table func([]T) Table) *cobra.Command {
 	var name string
-	a.AddCluster(cmd, &name)
+	a.AddClusterArg(cmd, &name)
 	return NewListCmd(a, cmd, func(ctx context.Context, _ *cluster.Env) ([]T, error) {
 		env, err := a.Existing(ctx, &name)
 		if err != nil {

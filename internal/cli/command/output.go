@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sigs.k8s.io/yaml"
 
 	"github.com/spf13/cobra"
 
@@ -20,19 +21,43 @@ const (
 	FormatName  = "name"
 	FormatYAML  = "yaml"
 	FormatText  = "text"
+	FormatNone  = "none"
 )
 
-// AddOutput adds the -o flag with the formats table, json, name and wide.
-func AddOutput(cmd *cobra.Command, c *Choice) {
-	AddChoice(cmd, c, "output", "o", "output format", FormatTable, FormatJSON, FormatName, FormatWide)
+// AddOutput adds the -o flag, with JSON, YAML and the given formats. The first of those is the default.
+func AddOutput(cmd *cobra.Command, c *Choice, formats ...string) {
+	AddChoice(cmd, c, "output", "o", "output format", append(formats, FormatJSON, FormatYAML)...)
 }
 
-// Show prints items in the given format. For all formats but JSON, the render function builds the
+// AddListOutput adds the -o flag of a command that prints a table.
+func AddListOutput(cmd *cobra.Command, c *Choice) {
+	AddOutput(cmd, c, FormatTable, FormatWide, FormatName)
+}
+
+// IsData reports whether a format prints all fields of a result.
+func IsData(format string) bool { return format == FormatJSON || format == FormatYAML }
+
+// PrintData prints a result as JSON or YAML. Both have the same keys.
+func PrintData(w io.Writer, format string, result any) error {
+	if format == FormatJSON {
+		return PrintJSON(w, result)
+	}
+	text, err := yaml.Marshal(result)
+	if err == nil {
+		_, err = w.Write(text)
+	}
+	if err != nil {
+		return fmt.Errorf("printing the result: %w", err)
+	}
+	return nil
+}
+
+// Show prints items in the given format. Except for JSON and YAML, the render function builds the
 // table.
 func Show[T any](w io.Writer, format string, items T, render func(T) Table) error {
 	switch format {
-	case FormatJSON:
-		return PrintJSON(w, items)
+	case FormatJSON, FormatYAML:
+		return PrintData(w, format, items)
 	case FormatName:
 		return printLines(w, render(items).Names())
 	case FormatWide:
@@ -73,22 +98,36 @@ func ListOf[T any](items []T) []T {
 // OrDash returns text, or "-" if it is empty, so that no table cell is blank.
 func OrDash(text string) string { return cmp.Or(text, "-") }
 
-// Print stops the progress display and prints the command's output. With -o json it prints the
-// result as JSON. Otherwise it prints the names, one per line.
+// Print stops the progress display and prints the command's output: the result with -o json or
+// -o yaml, and otherwise the names, one per line.
 func (a *App) Print(format string, result any, names ...string) error {
 	a.Close()
-	return a.Emit(format, result, names...)
-}
-
-// Emit is like Print, but leaves the progress display running.
-func (a *App) Emit(format string, result any, names ...string) error {
-	if format == FormatJSON {
-		return PrintJSON(a.Streams.Out, result)
+	if IsData(format) {
+		return PrintData(a.Streams.Out, format, result)
 	}
 	return printLines(a.Streams.Out, names)
 }
 
-// PrintNames prints names even if err is not nil, and returns err joined with any write error.
-func (a *App) PrintNames(names []string, err error) error {
-	return errors.Join(err, a.Print(FormatName, nil, names...))
+// Emit is like Print for one of several results, and leaves the progress display running.
+func (a *App) Emit(format string, result any, names ...string) error {
+	if format == FormatYAML {
+		if err := printLines(a.Streams.Out, []string{"---"}); err != nil {
+			return err
+		}
+	}
+	if IsData(format) {
+		return PrintData(a.Streams.Out, format, result)
+	}
+	return printLines(a.Streams.Out, names)
+}
+
+// PrintNames prints the names of what a command changed, even if it then failed with err.
+func (a *App) PrintNames(format string, names []string, err error) error {
+	if err != nil && len(names) == 0 {
+		return err
+	}
+	if format == FormatNone {
+		return err
+	}
+	return errors.Join(err, a.Print(format, ListOf(names), names...))
 }

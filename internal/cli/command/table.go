@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
-// Width is the number of terminal columns that tables and help must fit in.
+// Width is the number of terminal columns that help must fit in, and tables outside a terminal.
 const Width = 100
 
 const (
@@ -29,8 +29,8 @@ type Table struct {
 	Optional []string
 }
 
-// Print writes the table to w, fitted to Width.
-func (t Table) Print(w io.Writer) error { return printLines(w, t.Fit(Width).Lines()) }
+// Print writes the table to w, fitted to its width.
+func (t Table) Print(w io.Writer) error { return printLines(w, t.Fit(WidthOf(w)).Lines()) }
 
 // Names returns the first column.
 func (t Table) Names() []string {

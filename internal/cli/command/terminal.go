@@ -94,3 +94,12 @@ func TerminalSize(w io.Writer) (columns, rows int) {
 	}
 	return 80, 24
 }
+
+// WidthOf returns the number of columns of the terminal that w writes to, or Width if there is none.
+func WidthOf(w io.Writer) int {
+	if f, ok := w.(*os.File); !ok || !term.IsTerminal(int(f.Fd())) {
+		return Width
+	}
+	columns, _ := TerminalSize(w)
+	return columns
+}

@@ -1,6 +1,7 @@
 package e2ecmd
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -37,7 +38,7 @@ func newE2ECompareCmd(a *app) *cobra.Command {
 		},
 		RunE: func(_ *cobra.Command, args []string) error { return runE2ECompare(a, args, output.Value, html) },
 	}
-	command.AddChoice(cmd, &output, "output", "o", "output format", "text", command.FormatJSON)
+	command.AddOutput(cmd, &output, command.FormatText)
 	cmd.Flags().StringVar(&html.Path, "html", "", "write an HTML comparison to `FILE`")
 	command.AddForce(cmd, &html.Force, "the --html file")
 	return cmd
@@ -74,13 +75,16 @@ type document interface {
 }
 
 func printDocument(a *app, format string, d document) error {
-	if format != command.FormatJSON {
+	if !command.IsData(format) {
 		_, err := io.WriteString(a.Streams.Out, d.Text())
 		return err
 	}
 	text, err := d.JSON()
 	if err != nil {
 		return err
+	}
+	if format == command.FormatYAML {
+		return command.PrintData(a.Streams.Out, format, json.RawMessage(text))
 	}
 	_, err = a.Streams.Out.Write(append(text, '\n'))
 	return err

@@ -92,6 +92,7 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 	f.StringVar(&opts.flags.Name, "name", "e2e", "cluster name prefix")
 	f.StringVar(&opts.Dir, "report-dir", "", "report `DIR` (default: kluster-matrix-SUITE-TIME)")
 	f.StringArrayVar(&opts.expectations, "expectations", []string{expect.BuiltIn}, "known failures: `FILE`, builtin or none")
+	command.Common(cmd, "suite", "focus", "runtimes", "over", "report-dir", "dry-run", "timeout", "output")
 	command.Complete(cmd, "runtimes", a.Complete.RuntimeNames)
 	command.Complete(cmd, "oci-runtimes", a.Complete.OciRuntimeNames)
 	return cmd
@@ -171,8 +172,8 @@ func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrix
 	notePlan(a, planned)
 	a.Close()
 	combinations := xslices.Map(m.Combinations, plannedOf)
-	if opts.output.Value == command.FormatJSON {
-		return command.PrintJSON(a.Streams.Out, struct {
+	if command.IsData(opts.output.Value) {
+		return command.PrintData(a.Streams.Out, opts.output.Value, struct {
 			Combinations []plannedCombination `json:"combinations"`
 			Specs        []runner.Spec        `json:"specs"`
 		}{combinations, command.ListOf(planned.Specs)})
@@ -188,7 +189,7 @@ func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrix
 	if err := t.Print(a.Streams.Out); err != nil {
 		return err
 	}
-	return a.PrintNames(specNames(planned), nil)
+	return a.PrintNames(command.FormatName, specNames(planned), nil)
 }
 
 func plannedOf(c e2e.Combination) plannedCombination {

@@ -153,6 +153,7 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 	f.StringArrayVar(&opts.expectations, "expectations", nil, "known failures: a `FILE` or builtin (repeatable)")
 	f.StringVar(&opts.bundle, "certification-bundle", "", "write a Certified Kubernetes submission to `DIR`")
 	f.StringVar(&opts.product, "product", "", "PRODUCT.yaml `FILE` for --certification-bundle")
+	command.Common(cmd, "suite", "focus", "skip", "cluster", "create", "report-dir", "resume", "dry-run", "timeout", "output")
 	command.Complete(cmd, "cluster", a.Complete.ClusterNames)
 	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
@@ -174,7 +175,7 @@ func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 	f.IntVar(&o.RerunFailed, "rerun-failed", 0, "rerun failed specs serially, up to `N` times")
 	f.BoolVar(&o.allowFlaky, "allow-flaky", false, "succeed if failed specs pass on a rerun")
 	f.StringVar(&o.source, "source", nodeimage.SourceAuto, "test binary source: release, modules or auto")
-	command.AddChoice(cmd, &o.output, "output", "o", "output format", "text", command.FormatJSON)
+	command.AddOutput(cmd, &o.output, command.FormatText)
 	command.Complete(cmd, "suite", suiteNames)
 }
 
@@ -491,7 +492,7 @@ const stepSummary = "GITHUB_STEP_SUMMARY"
 // also appends the Markdown version to the job summary.
 func printOutcome(a *app, opts *e2eRunOptions, d document, page, markdown string) error {
 	err := printDocument(a, opts.output.Value, d)
-	if err == nil && opts.output.Value != command.FormatJSON {
+	if err == nil && !command.IsData(opts.output.Value) {
 		_, err = fmt.Fprintln(a.Streams.Out, page)
 	}
 	if file, ok := a.Deps.LookupEnv(stepSummary); ok && file != "" {

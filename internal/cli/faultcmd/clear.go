@@ -41,7 +41,7 @@ func newFaultClearCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.cluster)
 	cmd.Flags().BoolVar(&opts.all, "all", false, "clear all faults in the cluster")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	command.AddOutput(cmd, &opts.output, command.FormatName)
 	return cmd
 }
 

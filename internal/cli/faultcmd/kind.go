@@ -79,7 +79,7 @@ func newFaultKindCmd(a *app, info faultspec.Info) *cobra.Command {
 		f.StringVar(&value, p.Name, p.Default, paramHelp(p))
 		command.Complete(cmd, p.Name, paramValues(a, p))
 	}
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatName, command.FormatJSON)
+	command.AddOutput(cmd, &opts.output, command.FormatName)
 	return cmd
 }
 

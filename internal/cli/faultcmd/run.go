@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,8 +20,8 @@ type faultRunOptions struct {
 	output              command.Choice
 }
 
-const faultRunLong = `Run a scenario: a sequence of faults, waits and checks (see docs/faults.md). FILE is a path, - for
-stdin, or the name of a built-in scenario.
+const faultRunLong = `Run a scenario: a sequence of faults, waits and checks. FILE is a path, - for standard input, or
+the name of a built-in scenario.
 
 Prints the result and duration of each step, and exits with status 1 if a check fails. Faults are
 always undone when the scenario ends. Ctrl-C undoes them immediately.`
@@ -70,7 +71,7 @@ func newFaultRunCmd(a *app) *cobra.Command {
 	cmd.Flags().BoolVar(&opts.list, "list", false, "list the built-in scenarios")
 	cmd.Flags().BoolVar(&opts.print, "print", false, "print the scenario's YAML instead of running it")
 	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "validate the scenario and list its steps; needs no cluster")
-	command.AddOutput(cmd, &opts.output)
+	command.AddListOutput(cmd, &opts.output)
 	return cmd
 }
 
@@ -144,6 +145,10 @@ func runFaultRun(ctx context.Context, a *app, opts *faultRunOptions) error {
 	}
 	report, err := scenario.Run(ctx, s, target, scenario.DefaultTiming, a.Reporter())
 	a.Close()
+	ran := slices.ContainsFunc(report.Steps, func(s *scenario.StepReport) bool { return s.State != scenario.Skipped })
+	if err != nil && !ran && !command.IsData(opts.output.Value) {
+		return err
+	}
 	return errors.Join(err, command.Show(a.Streams.Out, opts.output.Value, report, scenarioTable))
 }
 

@@ -70,7 +70,7 @@ func printError(w io.Writer, err error) {
 }
 
 const rootLong = `Manage kluster clusters with kind's commands, flags, environment variables, output and exit codes.
-See docs/kind.md for the differences.`
+Differences: ` + failure.Manual + "/kind.md"
 
 func newRootCmd(a *app) *cobra.Command {
 	var showVersion bool

@@ -53,7 +53,6 @@ func New(all *command.App) *cobra.Command {
 
   # Print JSON every 5 seconds
   kluster top -o json --watch --every 5s`,
-		Args: command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case opts.once && opts.watch:
@@ -64,11 +63,11 @@ func New(all *command.App) *cobra.Command {
 			return runTop(cmd.Context(), a, opts)
 		},
 	}
-	a.AddCluster(cmd, &opts.cluster)
+	a.AddClusterArg(cmd, &opts.cluster)
 	cmd.Flags().BoolVar(&opts.once, "once", false, "print one table and exit")
 	cmd.Flags().BoolVarP(&opts.watch, "watch", "w", false, "keep printing, even without a terminal")
 	cmd.Flags().DurationVar(&opts.every, "every", 2*time.Second, "`TIME` between samples")
-	command.AddChoice(cmd, &opts.output, "output", "o", "output format", command.FormatTable, command.FormatJSON, command.FormatWide)
+	command.AddOutput(cmd, &opts.output, command.FormatTable, command.FormatWide)
 	return cmd
 }
 
@@ -102,7 +101,7 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	a.Close() // top takes over the screen
 	// Ctrl-C is the normal way to quit, so suppress the interrupt message.
 	defer a.RedirectMessages(func(string) {})()
-	live := opts.output.Value != command.FormatJSON && !opts.once && a.PrintsToTerminal()
+	live := !command.IsData(opts.output.Value) && !opts.once && a.PrintsToTerminal()
 	switch {
 	case live:
 		return topLive(ctx, a, sample, opts)
@@ -113,10 +112,10 @@ func runTop(ctx context.Context, a *app, opts *topOptions) error {
 	if err != nil {
 		return err
 	}
-	if opts.output.Value == command.FormatJSON {
-		return command.PrintJSON(a.Streams.Out, use)
+	if command.IsData(opts.output.Value) {
+		return command.PrintData(a.Streams.Out, opts.output.Value, use)
 	}
-	_, err = fmt.Fprintln(a.Streams.Out, strings.Join(opts.lines(use, command.Width), "\n"))
+	_, err = fmt.Fprintln(a.Streams.Out, strings.Join(opts.lines(use, command.WidthOf(a.Streams.Out)), "\n"))
 	return err
 }
 
@@ -142,10 +141,13 @@ func topWatch(ctx context.Context, a *app, sample sampleFunc, opts *topOptions) 
 		if err != nil {
 			return err
 		}
-		if opts.output.Value == command.FormatJSON {
+		switch opts.output.Value {
+		case command.FormatJSON:
 			err = json.NewEncoder(a.Streams.Out).Encode(use)
-		} else {
-			_, err = fmt.Fprintln(a.Streams.Out, strings.Join(opts.lines(use, command.Width), "\n")+"\n")
+		case command.FormatYAML:
+			err = a.Emit(command.FormatYAML, use)
+		default:
+			_, err = fmt.Fprintln(a.Streams.Out, strings.Join(opts.lines(use, command.WidthOf(a.Streams.Out)), "\n")+"\n")
 		}
 		if err != nil {
 			return fmt.Errorf("writing output: %w", err)

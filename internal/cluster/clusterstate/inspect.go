@@ -32,13 +32,14 @@ func List(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
 
 // Inspect describes one cluster. On error, it also returns the information gathered so far.
 func Inspect(ctx context.Context, p provider.Provider, name string) (cluster.Info, error) {
-	info := cluster.Info{Name: name, Status: "unknown", Nodes: []cluster.NodeInfo{}}
+	info := cluster.Info{Name: name, State: "unknown", Status: "unknown", Nodes: []cluster.NodeInfo{}}
 	nodes, err := cluster.Machines(ctx, p, name)
 	if err != nil {
 		return info, err
 	}
 	if len(nodes) == 0 {
-		info.Status = string(Incomplete)
+		info.State = string(Incomplete)
+		info.Status = info.State
 		return info, nil
 	}
 	if f, err := cluster.FactsOf(nodes); err == nil {
@@ -59,6 +60,7 @@ func Inspect(ctx context.Context, p provider.Provider, name string) (cluster.Inf
 	if err != nil {
 		return info, err
 	}
-	info.Status = string(statusOf(state, nodes))
+	info.State = string(statusOf(state, nodes))
+	info.Status = info.State
 	return info, nil
 }

@@ -82,5 +82,5 @@ func Build(ctx context.Context, env *cluster.Env, spec Options) (Info, error) {
 	if err != nil {
 		return Info{}, fmt.Errorf("image %s: %w", ref, err)
 	}
-	return Info{Ref: ref, ID: img.ID, Size: img.Size, Manifest: manifest}, nil
+	return Info{Ref: ref, ID: img.ID, Size: img.Size, KubernetesVersion: manifest.Kubernetes, Manifest: manifest}, nil
 }

@@ -60,10 +60,11 @@ func LayersOf(img provider.Image) (map[string]string, error) {
 
 // Info describes a node image in the container engine.
 type Info struct {
-	Ref      string            `json:"ref"`
-	ID       string            `json:"id"`
-	Size     int64             `json:"size"` // bytes
-	Manifest nodespec.Manifest `json:"manifest"`
+	Ref               string            `json:"ref"`
+	ID                string            `json:"id"`
+	Size              int64             `json:"size"` // bytes
+	KubernetesVersion string            `json:"kubernetesVersion"`
+	Manifest          nodespec.Manifest `json:"manifest"`
 }
 
 // List returns the node images in the container engine, with their manifests.
@@ -83,7 +84,7 @@ func List(ctx context.Context, env *cluster.Env) ([]Info, error) {
 				env.Reporter.Note("image %s: %v", ref, err)
 				continue
 			}
-			infos = append(infos, Info{Ref: ref, ID: img.ID, Size: img.Size, Manifest: manifest})
+			infos = append(infos, Info{Ref: ref, ID: img.ID, Size: img.Size, KubernetesVersion: manifest.Kubernetes, Manifest: manifest})
 		}
 	}
 	return infos, nil

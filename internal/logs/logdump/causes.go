@@ -41,6 +41,8 @@ type Cause struct {
 	Object string `json:"object,omitempty"`
 	// Text describes the problem in one sentence without a final period.
 	Text string `json:"text"`
+	// Image is set if the problem is a container whose image cannot be pulled.
+	Image string `json:"image,omitempty"`
 	// ExitCode is set if the problem is a container that exited.
 	ExitCode *int `json:"exitCode,omitempty"`
 	// Times is the number of matching log lines, or 0 if they are not counted.

@@ -101,6 +101,7 @@ func statusCause(pod *corev1.Pod, s *corev1.ContainerStatus, now time.Time) (Cau
 	case kind == KindCrashLoop:
 		c.Kind, c.Text = kind, fmt.Sprintf("container %s is in CrashLoopBackOff (restart count %d)", c.Object, s.RestartCount)
 	case kind == KindImagePull:
+		c.Image = s.Image
 		c.Kind, c.Text = kind, fmt.Sprintf("cannot pull image %s for container %s: %s", s.Image, c.Object, waiting(s))
 	case kind != "":
 		c.Kind, c.Text = kind, fmt.Sprintf("container %s cannot start: %s", c.Object, waiting(s))

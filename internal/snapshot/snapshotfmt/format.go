@@ -64,6 +64,8 @@ type Node struct {
 	Name  string        `json:"name"`
 	Role  nodespec.Role `json:"role"`
 	Addrs []netip.Addr  `json:"addrs"`
+	// Addresses repeats Addrs in the output of commands, which all use this key. It is not stored.
+	Addresses []netip.Addr `json:"addresses,omitempty"`
 	// Replaced lists the components that run user-supplied binaries. Snapshots omit those binaries.
 	Replaced []string `json:"replaced,omitempty"`
 	// Data is empty in snapshots that were saved before kluster recorded it.

@@ -1,0 +1,65 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// commonFlag is the annotation of the flags that help shows first.
+const commonFlag = "common"
+
+// Common marks flags that most users of a command need. Help lists its other flags after them.
+func Common(cmd *cobra.Command, names ...string) {
+	for _, name := range names {
+		cmd.Flag(name).Annotations = map[string][]string{commonFlag: nil}
+	}
+}
+
+// Hide leaves flags out of the help. They keep working.
+func Hide(cmd *cobra.Command, names ...string) {
+	for _, name := range names {
+		cmd.Flag(name).Hidden = true
+	}
+}
+
+// SplitFlags returns a command's common flags and the rest. If none is marked, all are common.
+func SplitFlags(cmd *cobra.Command) (common, more *pflag.FlagSet) {
+	common = pflag.NewFlagSet("common", pflag.ContinueOnError)
+	more = pflag.NewFlagSet("more", pflag.ContinueOnError)
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if _, marked := f.Annotations[commonFlag]; marked {
+			common.AddFlag(f)
+		} else {
+			more.AddFlag(f)
+		}
+	})
+	if !common.HasFlags() {
+		return more, common
+	}
+	return common, more
+}
+
+func flagHelp(cmd *cobra.Command) string {
+	common, more := SplitFlags(cmd)
+	text := common.FlagUsagesWrapped(Width)
+	if more.HasAvailableFlags() {
+		text += "\nMore Flags:\n" + more.FlagUsagesWrapped(Width)
+	}
+	return text
+}
+
+func init() {
+	cobra.EnableCommandSorting = false // commands are added with the common ones first
+	cobra.AddTemplateFunc("flagHelp", flagHelp)
+}
+
+// WrapHelp makes the help of root and its subcommands list common flags first, and wrap at Width.
+func WrapHelp(root *cobra.Command) {
+	root.SetUsageTemplate(strings.NewReplacer(
+		".LocalFlags.FlagUsages", "flagHelp .",
+		".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", Width),
+	).Replace(root.UsageTemplate()))
+}
