@@ -131,7 +131,7 @@ lint: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO) ## run the lint
 	done
 	bin/actionlint -shellcheck bin/shellcheck
 	hack/shellcheck.sh
-	$(QUICKGO) go test -tags lint ./internal/testing/archtest -run "OtherSystems|Released"
+	$(QUICKGO) go test -tags lint ./internal/testing/archtest -run "OtherSystems|Released|TypesAreSmall"
 
 .PHONY: vulncheck
 vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet access)

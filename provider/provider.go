@@ -8,6 +8,8 @@
 //
 // The providertest package contains an in-memory fake and the contract tests that every provider
 // must pass.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package provider
 
 import (

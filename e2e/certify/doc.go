@@ -1,6 +1,8 @@
 // Package certify turns a conformance run into a Certified Kubernetes submission, which is a
 // directory of exactly four files. It rejects runs that would fail the checks of the CNCF bot
 // (kubernetes-sigs/verify-conformance) or the CNCF's review of the log.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package certify
 
 import (

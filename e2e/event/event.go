@@ -1,5 +1,7 @@
 // Package event defines what the runner reports about a spec. The runner appends the events to
 // events.jsonl, so that an interrupted run can be reported and resumed.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package event
 
 import "time"

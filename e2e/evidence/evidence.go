@@ -5,6 +5,8 @@
 //   - a script that reruns the spec
 //
 // Secrets and tokens are redacted.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package evidence
 
 import (

@@ -1,6 +1,8 @@
 // Package expect tracks the specs that are known to fail on each container runtime, so that a
 // report can distinguish known failures from new ones and flag specs that now pass. It affects only
 // the report, never which specs run, and is not used for certification.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package expect
 
 import (

@@ -1,6 +1,8 @@
 // Package plan decides which specs a run includes. It loads the suite table, combines a suite with
 // the user's flags into a filter, and verifies that the filter selects the specs that the suite
 // defines.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package plan
 
 import (

@@ -1,6 +1,8 @@
 // Package progress displays the progress of a suite run. On a terminal it shows the running specs
 // with their elapsed time, the number of finished specs and the estimated time remaining. Otherwise
 // it prints a line every 30 seconds. Failures are printed immediately in both modes.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package progress
 
 import (

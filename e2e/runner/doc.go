@@ -5,4 +5,6 @@
 //
 // The runner reads each result from the suite's log as it appears. When the suite exits, Ginkgo's
 // JSON report completes and corrects those results.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package runner

@@ -1,4 +1,4 @@
-// Package suite keeps released names compiling.
+// Package suite keeps released names compiling. It is not meant for use outside kluster.
 //
 // Deprecated: kluster runs upstream's e2e.test and has no TestMain of its own.
 package suite

@@ -4,6 +4,8 @@
 //
 // It never calls a container engine directly: commands that need a container run in a Sandbox that
 // the caller provides.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package build
 
 import (

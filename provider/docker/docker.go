@@ -1,6 +1,8 @@
 // Package docker implements provider.Provider with containers as nodes. It supports Docker Engine 20.10
 // (API 1.41) and newer, and Podman 5.4 and newer through its Docker-compatible API. The rest of kluster
 // uses these engines only through this package.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package docker
 
 import (

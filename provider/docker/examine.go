@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -75,7 +76,7 @@ func firewall(ctx context.Context, host provider.Host) provider.Finding {
 	if !host.SharesFiles {
 		f.Found = notVisible
 	} else if rules := outputOf(ctx, "iptables", "-S", "FORWARD"); !host.Rootless && strings.Contains(rules, "-P FORWARD DROP") && !strings.Contains(rules, accept) {
-		f.Found, f.Advice = "iptables drops traffic between pods", "run: iptables "+accept+"; see docs/podman.md"
+		f.Found, f.Advice = "iptables drops traffic between pods", "run: iptables "+accept+"; see "+failure.Manual+"/podman.md"
 	}
 	return f
 }

@@ -4,6 +4,8 @@
 // A node consists of a single-replica StatefulSet, a PVC for its disk, a Secret for its files and a
 // ConfigMap (the "record") for its state. The load balancer is a Service. Inside the pod,
 // internal/nodeagent/podagent takes the place of a container engine.
+//
+// This package is not meant for use outside kluster, although its released names keep compiling.
 package kubernetes
 
 import (

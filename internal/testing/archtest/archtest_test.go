@@ -21,6 +21,7 @@ const module = "github.com/kluster-project/kluster"
 // listed is a package as "go list" describes it.
 type listed struct {
 	ImportPath string
+	Name       string
 	Dir        string
 	Doc        string
 	GoFiles    []string
@@ -30,7 +31,7 @@ type listed struct {
 // packages returns this module's packages by relative path.
 func packages(t *testing.T) map[string]listed {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-e", "-json=ImportPath,Dir,Doc,GoFiles,Imports", module+"/...")
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-e", "-json=ImportPath,Name,Dir,Doc,GoFiles,Imports", module+"/...")
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
@@ -111,6 +112,17 @@ func TestLayers(t *testing.T) {
 			if ours && layerOf(to) > at {
 				t.Errorf("%s (%s) imports %s (%s), which is above it", path, layers[at].name, to, layers[layerOf(to)].name)
 			}
+		}
+	}
+}
+
+// TestClusterImportsNoFeature keeps internal/cluster the base of all operations. The layers alone
+// would let it import the specifications and formats of features such as faults and logs.
+func TestClusterImportsNoFeature(t *testing.T) {
+	allowed := []string{"internal/base", "internal/cluster", "internal/clusterconfig", "internal/kube", "provider"}
+	for _, imported := range packages(t)["internal/cluster"].Imports {
+		if to, ours := strings.CutPrefix(imported, module+"/"); ours && !withinAny(to, allowed) {
+			t.Errorf("internal/cluster imports %s", to)
 		}
 	}
 }
@@ -214,11 +226,32 @@ func texts(t *testing.T, file string) []string {
 	return found
 }
 
-// TestPackageDocs checks that every package has a doc comment.
+// forUsers lists the packages that other modules are meant to import.
+var forUsers = []string{"", "klustertest", "configs/v1alpha1", "e2e/report"}
+
+// TestPackageDocs checks that every package has a doc comment, which warns of an importable package
+// that is not for users.
 func TestPackageDocs(t *testing.T) {
 	for path, p := range packages(t) {
 		if len(p.GoFiles) > 0 && p.Doc == "" {
 			t.Errorf("%s has no package comment", path)
 		}
+		importable := len(p.GoFiles) > 0 && p.Name != "main" && !slices.Contains(strings.Split(path, "/"), "internal")
+		if importable && !slices.Contains(forUsers, path) && !strings.Contains(packageComment(t, p), "not meant for use outside kluster") {
+			t.Errorf("the comment of %s does not say that it is not meant for use outside kluster", path)
+		}
 	}
+}
+
+func packageComment(t *testing.T, p listed) string {
+	t.Helper()
+	var text strings.Builder
+	for _, name := range p.GoFiles {
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.PackageClauseOnly|parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text.WriteString(file.Doc.Text())
+	}
+	return text.String()
 }

@@ -26,11 +26,11 @@ var root = flag.String("root", "../../..", "the `directory` of a checkout")
 // releasedFile lists everything that users of a release may rely on. Lines are never removed.
 const releasedFile = "testdata/released.txt"
 
-// TestNothingReleasedIsGone checks that every released command, flag, configuration field and
-// exported Go name still exists with the same type.
+// TestNothingReleasedIsGone checks that every released configuration field, JSON key and exported Go
+// name still exists with the same type. A test in internal/cli checks the commands and flags.
 func TestNothingReleasedIsGone(t *testing.T) {
 	now := map[string]bool{}
-	for _, line := range slices.Concat(commands(t), fields(t), goAPI(t)) {
+	for _, line := range slices.Concat(commands(t), fields(t), jsonKeys(t), goAPI(t)) {
 		now[line] = true
 	}
 	text, err := os.ReadFile(releasedFile)
@@ -38,10 +38,12 @@ func TestNothingReleasedIsGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); !now[line] {
+		line = strings.TrimSpace(line)
+		ofCommand := strings.HasPrefix(line, "command ") || strings.HasPrefix(line, "flag ")
+		if !now[line] && !ofCommand {
 			t.Errorf("released, but now missing or changed: %s", line)
-			now[line] = true
 		}
+		now[line] = true
 	}
 	if *update {
 		if err := os.WriteFile(releasedFile, []byte(strings.Join(slices.Sorted(maps.Keys(now)), "\n")+"\n"), 0o644); err != nil {
@@ -127,6 +129,9 @@ func goAPI(t *testing.T) []string {
 	t.Helper()
 	var lines []string
 	for _, dir := range []string{*root, filepath.Join(*root, "e2e/framework"), filepath.Join(*root, "klustertest/v2")} {
+		if _, err := os.Stat(dir); err != nil && *update {
+			continue // an earlier release
+		}
 		loaded, err := gopackages.Load(&gopackages.Config{
 			Context: t.Context(), Dir: dir, Env: append(os.Environ(), "CGO_ENABLED=0"),
 			Mode: gopackages.NeedName | gopackages.NeedTypes,
