@@ -79,5 +79,6 @@ nav:
   - Limitations: limits.md
 - Contribute:
   - Architecture: architecture.md
+  - Stored formats: formats.md
   - Testing: testing.md
   - Releasing: releasing.md
