@@ -139,7 +139,11 @@ func (t *target) notFound(ctx context.Context, name string) error {
 	case len(all) == 0:
 		return cluster.PreconditionError(fmt.Errorf("cluster %q has no checkpoint", t.name), "save one: kluster checkpoint --cluster %s", t.name)
 	}
-	return &cluster.NotFoundError{Kind: "checkpoint", Name: name, Known: xslices.Map(all, func(i Info) string { return i.Name })}
+	err = &cluster.NotFoundError{Kind: "checkpoint", Name: name, Known: xslices.Map(all, func(i Info) string { return i.Name })}
+	if name == t.name {
+		return failure.With(err, failure.Hint("to name the cluster, use --cluster %s", name))
+	}
+	return err
 }
 
 // Delete deletes a checkpoint and its copies of the volumes.

@@ -36,7 +36,7 @@ func newResetCmd(a *app) *cobra.Command {
 	var images []string
 	var output command.Choice
 	cmd := &cobra.Command{
-		Use:     "reset [NAME]",
+		Use:     "reset [CHECKPOINT]",
 		Short:   "Return a running cluster to a checkpoint",
 		Long:    resetLong,
 		Example: resetExample,

@@ -42,8 +42,12 @@ func hasRole(n provider.Node, role nodespec.Role) bool {
 	return n.Labels[nodespec.LabelRole] == string(role)
 }
 
-func isFault(n provider.Node) bool   { return hasRole(n, nodespec.RoleFault) }
-func IsLock(n provider.Node) bool    { return hasRole(n, nodespec.RoleLock) }
+func isFault(n provider.Node) bool { return hasRole(n, nodespec.RoleFault) }
+
+// IsLock reports whether a container is the lock of a cluster.
+func IsLock(n provider.Node) bool { return hasRole(n, nodespec.RoleLock) }
+
+// IsRunning reports whether a machine is running.
 func IsRunning(n provider.Node) bool { return n.State == provider.StateRunning }
 
 // IsLoadBalancer reports whether a machine is a load balancer.
@@ -83,6 +87,7 @@ func Machines(ctx context.Context, p provider.Provider, cluster string) ([]provi
 	return xslices.Filter(nodes, IsMachine), err
 }
 
+// IsMachine reports whether a container is a node or a load balancer.
 func IsMachine(n provider.Node) bool {
 	return !IsRegistry(n) && !IsLock(n) && !isFault(n) && !IsPort(n)
 }

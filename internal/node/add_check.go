@@ -196,7 +196,7 @@ func (a *addition) chooseNodes(context.Context) error {
 		a.batch.Addrs[n.Name], a.batch.Image[n.Name], a.batch.Runs[n.Name] = addrs[i], a.add.Image, a.batch.Runs[""]
 		a.batch.Cfg.Nodes = append(a.batch.Cfg.Nodes, n)
 	}
-	if note := evenNote(a.batch.Cfg.Name, len(apiservers.APIServersOf(a.existing))+a.add.Count); a.controlPlanesAdded() && note != "" {
+	if note := evenNote(a.batch.Cfg.Name, len(apiservers.Backends(a.existing))+a.add.Count); a.controlPlanesAdded() && note != "" {
 		a.batch.Note(note)
 	}
 	return nil

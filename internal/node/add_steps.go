@@ -117,7 +117,7 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	conf := a.source.NodeConf
 	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.batch.Addrs[n.Name]
-	conf.APIServers = apiservers.AddrsOf(apiservers.APIServersOf(a.existing))
+	conf.APIServers = apiservers.AddrsOf(apiservers.Backends(a.existing))
 	if n.Role == nodespec.RoleControlPlane {
 		conf.APIServers = append(conf.APIServers, netip.AddrPortFrom(conf.Addrs[0], nodespec.APIServerPort).String())
 	}
@@ -192,11 +192,11 @@ func (a *addition) announce(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return status.Skip("unchanged")
 	}
-	servers := apiservers.APIServersOf(a.existing)
+	servers := apiservers.Backends(a.existing)
 	for _, n := range a.batch.Cfg.Nodes {
 		node := a.batch.Nodes[n.Name]
 		node.Addrs = a.batch.Addrs[n.Name]
-		servers = append(servers, apiservers.APIServersOf([]apiservers.Member{{Node: node}})...)
+		servers = append(servers, apiservers.Backends([]apiservers.Member{{Node: node}})...)
 	}
 	machines, err := cluster.Existing(ctx, a.batch.Provider, a.batch.Cfg.Name) // includes the new nodes
 	if err != nil {

@@ -47,7 +47,7 @@ func (r *removal) leaveAPI(ctx context.Context) error {
 	if !r.isControl {
 		return status.Skip("not needed for workers")
 	}
-	return apiservers.Set(ctx, r.env.Provider, r.others(), apiservers.Balancers(r.machines), apiservers.APIServersOf(r.others()))
+	return apiservers.Set(ctx, r.env.Provider, r.others(), apiservers.Balancers(r.machines), apiservers.Backends(r.others()))
 }
 
 func (r *removal) returnToAPI(ctx context.Context) error {

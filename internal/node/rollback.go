@@ -33,5 +33,5 @@ func syncAPIServers(ctx context.Context, env *cluster.Env, machines []provider.N
 	if err != nil {
 		return err
 	}
-	return apiservers.Set(ctx, env.Provider, members, apiservers.Balancers(machines), apiservers.APIServersOf(members))
+	return apiservers.Set(ctx, env.Provider, members, apiservers.Balancers(machines), apiservers.Backends(members))
 }

@@ -124,7 +124,7 @@ func (n *node) balance(ctx context.Context, leftOut func(loadbalancer.Backend) b
 	if err != nil {
 		return err
 	}
-	return apiservers.SendClientsTo(ctx, n.drain.Provider, n.balancers, slices.DeleteFunc(apiservers.APIServersOf(members), leftOut))
+	return apiservers.SendClientsTo(ctx, n.drain.Provider, n.balancers, slices.DeleteFunc(apiservers.Backends(members), leftOut))
 }
 
 // useAnyAPIServer switches the kubelet from the local API server to the load-balanced endpoint.

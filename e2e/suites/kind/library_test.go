@@ -3,8 +3,7 @@ package kind_test
 import (
 	"context"
 	"fmt"
-	"io"
-	"log"
+	"log/slog"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -104,7 +103,7 @@ func (k *kind) usesLibrary(ctx context.Context, version string) {
 func (k *kind) runsKoImage(ctx context.Context) {
 	GinkgoHelper()
 	By("publishing to kind.local with ko")
-	bases := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
+	bases := httptest.NewServer(registry.New(registry.Logger(slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo))))
 	defer bases.Close()
 	base := bases.Listener.Addr().String() + "/base"
 	Expect(crane.Push(smallImage(), base)).To(Succeed())

@@ -198,6 +198,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 	It("rejects unknown and existing names without changing anything", func(ctx SpecContext) {
 		s.apply(ctx, stuck)
 		Expect(s.Run(ctx, "reset", "typo", "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("default, created"))))
+		Expect(s.Run(ctx, "reset", s.Name, "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("to name the cluster"))))
 		Expect(s.Run(ctx, "checkpoint", "created", "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("--force"))))
 		Expect(s.run(ctx, "diff").Lines()).To(Equal([]string{"added ConfigMap default/stuck"}))
 		By("deleting a damaged checkpoint")

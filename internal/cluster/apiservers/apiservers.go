@@ -53,8 +53,8 @@ func MachinesIn(members []Member) []provider.Node {
 	return xslices.Map(members, func(n Member) provider.Node { return n.Node })
 }
 
-// APIServersOf returns the API server endpoints of the control planes among members.
-func APIServersOf(members []Member) []loadbalancer.Backend {
+// Backends returns the API server endpoints of the control planes among members.
+func Backends(members []Member) []loadbalancer.Backend {
 	return xslices.Map(xslices.Filter(MachinesIn(members), cluster.IsControlPlane), func(n provider.Node) loadbalancer.Backend {
 		return loadbalancer.Backend{Name: n.Name, Addr: netip.AddrPortFrom(n.Addrs[0], nodespec.APIServerPort)}
 	})

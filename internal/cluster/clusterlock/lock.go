@@ -34,9 +34,12 @@ const (
 	olderLockTime  = time.Hour
 )
 
-// After a container name conflict, kluster polls for up to raceTime to find the other container.
+// After a container name conflict, kluster polls for up to RaceTime to find the other container.
 // The container engine reserves a name before the container appears in listings.
-const RaceTime, RacePoll = 5 * time.Second, 50 * time.Millisecond
+const (
+	RaceTime = 5 * time.Second
+	RacePoll = 50 * time.Millisecond
+)
 
 // Work describes an operation that locks the cluster, such as an upgrade or a reset.
 type Work struct {

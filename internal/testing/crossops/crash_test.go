@@ -120,7 +120,7 @@ func (w *world) life(verb lifecycle.Verb) clustertest.Command {
 func (w *world) running(t *testing.T, run clustertest.Command) clustertest.World {
 	t.Helper()
 	return clustertest.World{
-		Engine: w.Lab.Fake, Env: w.Env, Run: run, Delete: w.deletion, Done: func() { w.CheckComplete(t, "c") },
+		Engine: w.Fake, Env: w.Env, Run: run, Delete: w.deletion, Done: func() { w.CheckComplete(t, "c") },
 		Others: map[string]clustertest.Command{"stop": w.life(lifecycle.Stop)},
 	}
 }

@@ -151,7 +151,7 @@ func TestHelperAndFaultOfAnotherHostLastAsLongAsTheirLeases(t *testing.T) {
 
 		check := func(want bool) {
 			must(t, cleanup.Sweep(t.Context(), w.Env))
-			helpers, err := w.Lab.Nodes(t.Context(), provider.Selector{clusterlock.BuildLabel: ""})
+			helpers, err := w.Nodes(t.Context(), provider.Selector{clusterlock.BuildLabel: ""})
 			must(t, err)
 			worker, err = cluster.Machine(t.Context(), w.Env.Provider, "c", "c-worker-1")
 			if err != nil || (len(helpers) == 1) != want || (worker.State == provider.StatePaused) != want {
