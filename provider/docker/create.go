@@ -56,6 +56,8 @@ func (p *Provider) createNode(ctx context.Context, spec provider.NodeSpec) (id s
 // create creates the container. Docker may reject the request because CapDrop names an unknown
 // capability or a host directory is missing. In that case, create retries without that item.
 func (p *Provider) create(ctx context.Context, name string, req *request) (id string, err error) {
+	ctx, cancel := awaitingAnswer(ctx)
+	defer cancel()
 	for h := req.host; ; {
 		created, err := p.api.ContainerCreate(ctx, req.config, h, req.network, nil, name)
 		caps, mounts := knownCaps(h.CapDrop, err), validMounts(h.Mounts, err)

@@ -62,7 +62,9 @@ func (p *Provider) CreateNetwork(ctx context.Context, spec provider.NetworkSpec)
 	if err != nil {
 		return none, fmt.Errorf("creating network %q: %w", spec.Name, err)
 	}
-	created, err := p.api.NetworkCreate(ctx, spec.Name, options)
+	request, cancel := awaitingAnswer(ctx)
+	defer cancel()
+	created, err := p.api.NetworkCreate(request, spec.Name, options)
 	if err != nil {
 		return none, fmt.Errorf("creating network %q: %w", spec.Name, explain(err))
 	}
