@@ -5,13 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-	"sigs.k8s.io/yaml"
 
-	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
 )
 
@@ -57,6 +56,19 @@ done
 exec '%s' "$@"
 `
 
+const publishedChart = `  charts:
+  - chart: cilium
+    repo: https://helm.cilium.io
+    version: %s
+`
+
+// builtChart turns off Envoy, which is not written in Go.
+const builtChart = `  images: [%[2]q, %[3]q]
+  charts:
+  - chart: %[1]q
+    args: ["--set=image.override=%[2]s,operator.image.override=%[3]s,envoy.enabled=false,l7Proxy=false"]
+`
+
 // ciliumExample returns a copy of configs/examples/cilium.yaml that uses the module's chart, and
 // images that are built from the module.
 func ciliumExample(ctx context.Context) string {
@@ -64,22 +76,14 @@ func ciliumExample(ctx context.Context) string {
 	agent := ciliumAgent(ctx).build(ctx, "cilium")
 	operator := image{files: map[string]string{"/usr/bin/cilium-operator-generic": ciliumModule.Build(ctx, "operator")}}.build(ctx, "cilium-operator")
 
-	var config v1alpha1.Cluster
-	Expect(yaml.UnmarshalStrict([]byte(read("../../../configs/examples/cilium.yaml")), &config)).To(Succeed())
-	config.Prepare.Images = []string{agent, operator}
-	chart := &config.Prepare.Charts[0]
-	Expect("v" + chart.Version).To(Equal(ciliumModule.Version))
-	chart.Chart = ciliumModule.File(ctx, "install/kubernetes/cilium")
-	chart.Repo, chart.Version = "", ""
-	chart.Args = []string{
-		"--set=image.override=" + agent, "--set=operator.image.override=" + operator,
-		"--set=envoy.enabled=false,l7Proxy=false", // Envoy is not written in Go
-	}
+	example := read("../../../configs/examples/cilium.yaml")
+	published := fmt.Sprintf(publishedChart, strings.TrimPrefix(ciliumModule.Version, "v"))
+	Expect(example).To(ContainSubstring(published))
+	built := fmt.Sprintf(builtChart, ciliumModule.File(ctx, "install/kubernetes/cilium"), agent, operator)
+	text := strings.Replace(example, published, built, 1)
 
-	text, err := yaml.Marshal(config)
-	Expect(err).NotTo(HaveOccurred())
 	file := filepath.Join(GinkgoT().TempDir(), "cilium.yaml")
-	Expect(os.WriteFile(file, text, 0o600)).To(Succeed())
+	Expect(os.WriteFile(file, []byte(text), 0o600)).To(Succeed())
 	return file
 }
 
