@@ -57,7 +57,7 @@ func run(ctx context.Context, address string, faults []testbed.Fault, parts []st
 	}
 	defer bed.Close()
 	for _, fault := range faults {
-		bed.Server.Inject(fault)
+		bed.Inject(fault)
 	}
 	fmt.Println("export", strings.Join(bed.Env(listener.Addr()), " "))
 	server := &http.Server{Handler: bed.Server}
@@ -65,6 +65,6 @@ func run(ctx context.Context, address string, faults []testbed.Fault, parts []st
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
-	fmt.Fprintf(os.Stderr, "served %d bytes in %d requests\n", bed.Server.Served(), len(bed.Server.Requests()))
+	fmt.Fprintf(os.Stderr, "served %d bytes in %d requests\n", bed.Served(), len(bed.Requests()))
 	return nil
 }

@@ -22,11 +22,11 @@ var _ = Describe("a release binary without a toolchain", Serial, func() {
 		mapped.Spec.HostUsers = new(false)
 		c.FinishPod(ctx, "default", mapped)
 		h.delete(ctx, c)
-		Expect(h.bed.Server.Heal()).To(BeEmpty(), "every fault was injected")
+		Expect(h.bed.Heal()).To(BeEmpty(), "every fault was injected")
 
-		requests := len(h.bed.Server.Requests())
+		requests := len(h.bed.Requests())
 		h.delete(ctx, h.create(ctx))
-		Expect(h.bed.Server.Requests()[requests:]).To(BeEmpty())
+		Expect(h.bed.Requests()[requests:]).To(BeEmpty())
 	}, fillTimeout)
 })
 
@@ -103,7 +103,7 @@ var _ = Describe("a patch release that is not in the version table", Ordered, Co
 		c := h.create(ctx, flag, strings.ReplaceAll(value, "PATCH", h.bed.Patch))
 		Expect(c.Client.Discovery().ServerVersion()).To(HaveField("GitVersion", h.bed.Patch))
 		Expect(c.Nodes(ctx)).To(HaveEach(HaveField("Status.NodeInfo.KubeletVersion", h.bed.Patch)))
-		Expect(h.bed.Server.Requests()).To(ContainElement(And(ContainSubstring(h.bed.Patch), HaveSuffix("/kubelet.sha256"))))
+		Expect(h.bed.Requests()).To(ContainElement(And(ContainSubstring(h.bed.Patch), HaveSuffix("/kubelet.sha256"))))
 		h.delete(ctx, c)
 	},
 		Entry("by version", commandTimeout, "--kubernetes-version", "PATCH"),
@@ -119,7 +119,7 @@ var _ = Describe("a persistent download fault", Ordered, ContinueOnFailure, Seri
 
 	DescribeTable("fails with one clear error", func(ctx SpecContext, fault, message string) {
 		h.inject(fault)
-		defer h.bed.Server.Heal()
+		defer h.bed.Heal()
 		name := harness.Name("downloads")
 		r := h.run(ctx, "create", "--name", name)
 		GinkgoWriter.Println(r)

@@ -38,8 +38,8 @@ var _ = Describe("a host whose only route is Docker's proxy", Ordered, Serial, h
 	BeforeAll(func(ctx SpecContext) { h = newProxiedHost(ctx) }, fillTimeout)
 
 	It("stops with the cause if one host never answers", func(ctx SpecContext) {
-		h.bed.Server.Inject(testbed.HostFault(testbed.Refuse, testbed.Always, "github.com"))
-		defer h.bed.Server.Heal()
+		h.bed.Inject(testbed.HostFault(testbed.Refuse, testbed.Always, "github.com"))
+		defer h.bed.Heal()
 		Expect(h.run(ctx, "doctor").Stdout).To(MatchRegexp(`upstream hosts +warn +no answer from github.com\n`))
 		r := h.run(ctx, "create", "--name", harness.Name("downloads"))
 		Expect(r.Code).To(Equal(1), "%s", r)
@@ -49,13 +49,13 @@ var _ = Describe("a host whose only route is Docker's proxy", Ordered, Serial, h
 
 	It("creates a cluster despite failed connections and Docker Hub's pull limit", func(ctx SpecContext) {
 		for _, name := range createHosts {
-			h.bed.Server.Inject(testbed.HostFault(testbed.Refuse, 1, name))
-			h.bed.Server.Inject(testbed.HostFault(testbed.Handshake, 1, name))
+			h.bed.Inject(testbed.HostFault(testbed.Refuse, 1, name))
+			h.bed.Inject(testbed.HostFault(testbed.Handshake, 1, name))
 		}
-		h.bed.Server.LimitPulls(1)
+		h.bed.LimitPulls(1)
 		h.delete(ctx, h.create(ctx))
-		Expect(h.bed.Server.Heal()).To(BeEmpty(), "every fault was injected")
-		Expect(strings.Join(h.bed.Server.Requests(), "\n")).To(ContainSubstring("/v2/mirror.gcr.io/"))
+		Expect(h.bed.Heal()).To(BeEmpty(), "every fault was injected")
+		Expect(strings.Join(h.bed.Requests(), "\n")).To(ContainSubstring("/v2/mirror.gcr.io/"))
 		Expect(h.must(ctx, "doctor").Stdout).To(MatchRegexp(`upstream hosts +ok +all \d+ answer`))
 	}, commandTimeout)
 })

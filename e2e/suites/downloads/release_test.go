@@ -60,7 +60,7 @@ var _ = Describe("the release job for node images", Ordered, Serial, harness.Lon
 
 	It("fails, and pushes nothing, if a download is missing", func(ctx SpecContext) {
 		h.inject("404:always:/crictl-")
-		defer h.bed.Server.Heal()
+		defer h.bed.Heal()
 		out, err := releaseImages(ctx)
 		Expect(err).To(HaveOccurred(), "%s", out)
 		Expect(out).To(And(MatchRegexp("error: .*crictl.*404"), Not(ContainSubstring("compiling"))))

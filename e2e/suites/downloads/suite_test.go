@@ -83,12 +83,12 @@ func (h *host) kubeconfig() string { return h.Path("home/.kube/config") }
 // duration and downloads.
 func (h *host) must(ctx context.Context, args ...string) harness.Result {
 	GinkgoHelper()
-	before := h.bed.Server.Served()
+	before := h.bed.Served()
 	r := h.run(ctx, args...)
 	GinkgoWriter.Println(r)
 	Expect(r.Code).To(BeZero(), "%s", r)
 	Expect(r.Stderr).NotTo(ContainSubstring("compiling"))
-	AddReportEntry(fmt.Sprint(args), fmt.Sprintf("%s, %d bytes downloaded", r.Took.Round(100*time.Millisecond), h.bed.Server.Served()-before))
+	AddReportEntry(fmt.Sprint(args), fmt.Sprintf("%s, %d bytes downloaded", r.Took.Round(100*time.Millisecond), h.bed.Served()-before))
 	return r
 }
 
@@ -121,6 +121,6 @@ func (h *host) inject(faults ...string) {
 	for _, text := range faults {
 		fault, err := testbed.ParseFault(text)
 		Expect(err).NotTo(HaveOccurred())
-		h.bed.Server.Inject(fault)
+		h.bed.Inject(fault)
 	}
 }

@@ -32,7 +32,7 @@ var slim = []string{
 }
 
 // addBase publishes a substitute for the Debian base image that is used to assemble node images.
-func (b *Bed) addBase(ctx context.Context) error {
+func (b *filler) addBase(ctx context.Context) error {
 	x, err := beginRelease(ctx)
 	if err != nil {
 		return err

@@ -30,11 +30,18 @@ import (
 
 // Bed is a test bed server together with the content that it serves.
 type Bed struct {
-	Server *testbed.Server
+	*testbed.Server
 	// Patch is a made-up Kubernetes patch version, for testing versions that kluster does not know.
 	// It is served only if "patch" is passed to Open.
 	Patch string
 
+	release func()
+}
+
+// filler builds the content of a test bed and adds it to the server.
+type filler struct {
+	server  *testbed.Server
+	patch   string
 	log     io.Writer
 	cache   *cache.Store
 	options build.Options
@@ -51,7 +58,7 @@ func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err erro
 	if err != nil {
 		return nil, err
 	}
-	steps := []part{(*Bed).addBase, nodePart(nodeimage.Spec{})}
+	steps := []part{(*filler).addBase, nodePart(nodeimage.Spec{})}
 	for _, name := range names {
 		if table[name] == nil {
 			return nil, fmt.Errorf("unknown test bed content %q: must be one of %s", name, strings.Join(slices.Sorted(maps.Keys(table)), ", "))
@@ -62,22 +69,24 @@ func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err erro
 	if err != nil {
 		return nil, err
 	}
-	b, err := newBed(ctx, log)
+	b, err := newFiller(ctx, log)
 	if err != nil {
 		return nil, err
 	}
 	b.options = build.Options{CacheDir: b.cache.Dir, Sandbox: nodeimages.Sandbox{Provider: engine}, Source: nodeimage.SourceModules}
-	for _, step := range append(steps, (*Bed).addMarkers, (*Bed).addMirrors, (*Bed).writePins) {
+	bed := &Bed{Server: b.server, release: b.release}
+	for _, step := range append(steps, (*filler).addMarkers, (*filler).addMirrors, (*filler).writePins) {
 		if err := step(b, ctx); err != nil {
-			b.Close()
+			bed.Close()
 			return nil, err
 		}
 	}
-	return b, nil
+	bed.Patch = b.patch
+	return bed, nil
 }
 
-func newBed(ctx context.Context, log io.Writer) (*Bed, error) {
-	b := &Bed{log: log, pins: map[string]digest.Digest{}, served: map[string]bool{}}
+func newFiller(ctx context.Context, log io.Writer) (*filler, error) {
+	b := &filler{log: log, pins: map[string]digest.Digest{}, served: map[string]bool{}}
 	dir, err := setup.CacheDir()
 	if err != nil {
 		return nil, err
@@ -93,34 +102,36 @@ func newBed(ctx context.Context, log io.Writer) (*Bed, error) {
 		b.release()
 		return nil, err
 	}
-	b.Server = testbed.New(testbed.Store(store))
+	b.server = testbed.New(testbed.Store(store))
 	return b, nil
 }
 
 // Close removes the directory of served files. The cached copies are kept.
 func (b *Bed) Close() {
-	os.RemoveAll(string(b.Server.Store))
+	os.RemoveAll(string(b.Store))
 	b.release()
 }
 
 // PinsFile returns the path to set in KLUSTER_PINS. The file lists the checksums of the test bed's
 // files, which kluster then checks instead of the upstream checksums and signatures.
-func (b *Bed) PinsFile() string { return filepath.Join(string(b.Server.Store), "pins") }
+func (b *Bed) PinsFile() string { return pinsFile(b.Store) }
+
+func pinsFile(store testbed.Store) string { return filepath.Join(string(store), "pins") }
 
 // Env returns the environment variables that make kluster download from the test bed at address.
 func (b *Bed) Env(address net.Addr) []string {
 	return []string{download.UpstreamVariable + "=http://" + address.String(), nodeimages.PinsVariable + "=" + b.PinsFile()}
 }
 
-func (b *Bed) writePins(context.Context) error {
+func (b *filler) writePins(context.Context) error {
 	var text strings.Builder
 	for _, ref := range slices.Sorted(maps.Keys(b.pins)) {
 		fmt.Fprintf(&text, "%s  %s\n", b.pins[ref].Encoded(), ref)
 	}
-	return os.WriteFile(b.PinsFile(), []byte(text.String()), 0o644)
+	return os.WriteFile(pinsFile(b.server.Store), []byte(text.String()), 0o644)
 }
 
-func (b *Bed) tempDir() (string, error) {
+func (b *filler) tempDir() (string, error) {
 	parent, err := cache.TempDir(b.cache.Dir)
 	if err != nil {
 		return "", err
@@ -132,7 +143,7 @@ func (b *Bed) tempDir() (string, error) {
 const format = 1
 
 // publish serves the content that the fill function writes. The content is cached, keyed by inputs.
-func (b *Bed) publish(ctx context.Context, name string, inputs any, fill func(testbed.Store) error) error {
+func (b *filler) publish(ctx context.Context, name string, inputs any, fill func(testbed.Store) error) error {
 	dir, err := b.cache.Get(ctx, cache.OutputName("testbed-"+name, []any{format, inputs}), func(dir string) error {
 		fmt.Fprintln(b.log, "publishing", name)
 		return fill(testbed.Store(filepath.Join(dir, "store")))
@@ -145,7 +156,7 @@ func (b *Bed) publish(ctx context.Context, name string, inputs any, fill func(te
 		if err != nil {
 			return err
 		}
-		to := filepath.Join(string(b.Server.Store), file)
+		to := filepath.Join(string(b.server.Store), file)
 		if entry.IsDir() {
 			return os.MkdirAll(to, 0o755)
 		}

@@ -26,7 +26,7 @@ type binary struct {
 }
 
 // addBinaries publishes the release files that hold the binaries of a node image.
-func (b *Bed) addBinaries(ctx context.Context, components []nodeimage.Program, binaries map[string]binary, version stamp) error {
+func (b *filler) addBinaries(ctx context.Context, components []nodeimage.Program, binaries map[string]binary, version stamp) error {
 	for _, p := range components {
 		if p.Kind != nodeimage.KindRelease || b.served[p.URL] {
 			continue
@@ -76,12 +76,12 @@ func addFile(store testbed.Store, url string, members map[string]binary, version
 
 // addChecksum serves the checksum file for a binary. If kluster expects a hard-coded or signed
 // checksum, which the test bed cannot match, it adds an override to the KLUSTER_PINS file instead.
-func (b *Bed) addChecksum(p nodeimage.Program) error {
+func (b *filler) addChecksum(p nodeimage.Program) error {
 	pinned, algorithm := p.Sums == nil || p.Sums.Signature != "", digest.SHA256
 	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {
 		algorithm = digest.SHA512
 	}
-	file, err := b.Server.Path(p.URL)
+	file, err := b.server.Path(p.URL)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (b *Bed) addChecksum(p nodeimage.Program) error {
 	if !strings.HasSuffix(p.Sums.URL, ".sha256") { // .sha256 files hold only the checksum
 		text += "  " + path.Base(p.URL) + "\n"
 	}
-	_, err = b.Server.AddFile(p.Sums.URL, []byte(text))
+	_, err = b.server.AddFile(p.Sums.URL, []byte(text))
 	return err
 }
 

@@ -27,7 +27,7 @@ import (
 )
 
 // addImages serves locally built images from archive under their upstream names.
-func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, archive *build.Archive, version stamp) error {
+func (b *filler) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, archive *build.Archive, version stamp) error {
 	standIns := map[string]string{} // manifest digests, keyed by upstream image reference
 	var first string
 	for _, image := range wanted {
@@ -64,15 +64,15 @@ func (b *Bed) addImages(ctx context.Context, wanted []nodeimage.ContainerImage, 
 
 // pinImage records that the test bed serves an image. If kluster pins the image by digest, it also
 // records the digest of the test bed's copy, for kluster to use instead.
-func (b *Bed) pinImage(image nodeimage.ContainerImage) (err error) {
+func (b *filler) pinImage(image nodeimage.ContainerImage) (err error) {
 	b.served[image.Upstream] = true
 	if image.Digest != "" {
-		b.pins[image.Upstream], err = b.Server.Tagged(image.Upstream)
+		b.pins[image.Upstream], err = b.server.Tagged(image.Upstream)
 	}
 	return err
 }
 
-func (b *Bed) copyImages(store testbed.Store, archive *build.Archive, standIns map[string]string, version stamp) error {
+func (b *filler) copyImages(store testbed.Store, archive *build.Archive, standIns map[string]string, version stamp) error {
 	dir, err := b.tempDir()
 	if err != nil {
 		return err

@@ -19,19 +19,19 @@ import (
 
 // addMirrors serves Debian packages from the host's apt mirrors. It also serves Go modules from the
 // host's module cache.
-func (b *Bed) addMirrors(ctx context.Context) error {
+func (b *filler) addMirrors(ctx context.Context) error {
 	mirrors, err := debianMirrors(ctx)
 	if err != nil {
 		return err
 	}
 	for archive, mirror := range mirrors {
-		b.Server.Handle("deb.debian.org/"+archive, b.debian(mirror))
+		b.server.Handle("deb.debian.org/"+archive, b.debian(mirror))
 	}
 	modules, err := exec.CommandContext(ctx, "go", "env", "GOMODCACHE").Output()
 	if err != nil {
 		return fmt.Errorf("finding Go's module cache: %w", err)
 	}
-	b.Server.Handle("proxy.golang.org", http.FileServer(http.Dir(filepath.Join(strings.TrimSpace(string(modules)), "cache", "download"))))
+	b.server.Handle("proxy.golang.org", http.FileServer(http.Dir(filepath.Join(strings.TrimSpace(string(modules)), "cache", "download"))))
 	return nil
 }
 
@@ -52,7 +52,7 @@ func debianMirrors(ctx context.Context) (map[string]string, error) {
 }
 
 // debian returns a handler that proxies requests to a mirror.
-func (b *Bed) debian(mirror string) http.HandlerFunc {
+func (b *filler) debian(mirror string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		switch err := b.serveDebian(w, r, mirror+r.URL.EscapedPath()); {
 		case errors.Is(err, download.ErrNotFound):
@@ -64,7 +64,7 @@ func (b *Bed) debian(mirror string) http.HandlerFunc {
 	}
 }
 
-func (b *Bed) serveDebian(w http.ResponseWriter, r *http.Request, url string) (err error) {
+func (b *filler) serveDebian(w http.ResponseWriter, r *http.Request, url string) (err error) {
 	const name = "file"
 	fetch := func(dir string) error {
 		return new(download.Client).File(r.Context(), url, "", filepath.Join(dir, name), nil)

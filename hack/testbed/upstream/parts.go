@@ -17,7 +17,7 @@ import (
 )
 
 // part is a function that adds a set of files or images to a test bed.
-type part func(*Bed, context.Context) error
+type part func(*filler, context.Context) error
 
 // Parts lists the optional content that Open can serve besides the default node image: container
 // runtimes, add-on images, "registry", "e2e" and "patch".
@@ -29,8 +29,8 @@ func Parts() ([]string, error) {
 func parts() (map[string]part, error) {
 	table := map[string]part{
 		"registry": nodePart(nodeimage.Spec{Extra: []string{registryserver.Component}}),
-		"e2e":      (*Bed).addSuite,
-		"patch":    (*Bed).addPatch,
+		"e2e":      (*filler).addSuite,
+		"patch":    (*filler).addPatch,
 	}
 	for _, runtime := range cri.Known() {
 		table[runtime] = nodePart(nodeimage.Spec{Runtimes: []string{cri.Default, runtime}})
@@ -46,7 +46,7 @@ func parts() (map[string]part, error) {
 		}
 	}
 	for name, ref := range addons {
-		table[name] = func(b *Bed, ctx context.Context) error {
+		table[name] = func(b *filler, ctx context.Context) error {
 			archive, err := build.OnDemand(ctx, []string{ref}, b.options)
 			if err != nil {
 				return err
@@ -58,11 +58,11 @@ func parts() (map[string]part, error) {
 }
 
 func nodePart(spec nodeimage.Spec) part {
-	return func(b *Bed, ctx context.Context) error { return b.addNode(ctx, spec, stamp{}) }
+	return func(b *filler, ctx context.Context) error { return b.addNode(ctx, spec, stamp{}) }
 }
 
 // addNode publishes the binaries and images that kluster downloads to build a node image.
-func (b *Bed) addNode(ctx context.Context, spec nodeimage.Spec, version stamp) error {
+func (b *filler) addNode(ctx context.Context, spec nodeimage.Spec, version stamp) error {
 	spec.Source = nodeimage.SourceModules
 	source, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
 	if err != nil {
@@ -95,7 +95,7 @@ func (b *Bed) addNode(ctx context.Context, spec nodeimage.Spec, version stamp) e
 }
 
 // addSuite publishes Kubernetes' e2e tests and the images that they use.
-func (b *Bed) addSuite(ctx context.Context) error {
+func (b *filler) addSuite(ctx context.Context) error {
 	fmt.Fprintln(b.log, "building the e2e suite")
 	suite, err := build.MakeSuite(ctx, build.SuiteSpec{}, b.options)
 	if err != nil {
@@ -132,7 +132,7 @@ func (b *Bed) addSuite(ctx context.Context) error {
 }
 
 // addSelected publishes the images named in refs, taking their content from archive.
-func (b *Bed) addSelected(ctx context.Context, archive *build.Archive, refs []string) error {
+func (b *filler) addSelected(ctx context.Context, archive *build.Archive, refs []string) error {
 	x, err := beginRelease(ctx)
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func beginRelease(ctx context.Context) (*nodeimage.Resolver, error) {
 }
 
 // addPatch republishes the default Kubernetes release under a patch version unknown to kluster.
-func (b *Bed) addPatch(ctx context.Context) error {
+func (b *filler) addPatch(ctx context.Context) error {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
 		return err
@@ -161,22 +161,22 @@ func (b *Bed) addPatch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.Patch = version.New
-	fmt.Fprintln(b.log, "the patch release is", b.Patch)
+	b.patch = version.New
+	fmt.Fprintln(b.log, "the patch release is", b.patch)
 	return b.addNode(ctx, nodeimage.Spec{}, version)
 }
 
-// addMarkers publishes the Kubernetes version marker files. They point to b.Patch if it is set, and
+// addMarkers publishes the Kubernetes version marker files. They point to b.patch if it is set, and
 // otherwise to the default version.
-func (b *Bed) addMarkers(context.Context) error {
+func (b *filler) addMarkers(context.Context) error {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
 		return err
 	}
-	version := cmp.Or(b.Patch, catalog.Versions()[0])
+	version := cmp.Or(b.patch, catalog.Versions()[0])
 	minor := semver.MajorMinor(version)[1:]
 	for _, marker := range []string{"release/stable", "release/stable-" + minor, "release/latest", "release/latest-" + minor, "ci/latest"} {
-		if _, err := b.Server.AddFile("https://dl.k8s.io/"+marker+".txt", []byte(version)); err != nil {
+		if _, err := b.server.AddFile("https://dl.k8s.io/"+marker+".txt", []byte(version)); err != nil {
 			return err
 		}
 	}
