@@ -3,6 +3,7 @@ package ha_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -10,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/e2e/suites/internal/harness"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
 var _ = Describe("A cluster that goes down completely", Serial, func() {
@@ -93,14 +95,22 @@ var _ = Describe("A cluster that is paused", Serial, harness.Long, func() {
 // eachMachine applies a function to all of the cluster's containers concurrently.
 func eachMachine(ctx context.Context, e *harness.Engine, do func(ctx context.Context, name string) error) {
 	GinkgoHelper()
-	list, err := e.Containers(ctx, c.Name)
-	Expect(err).NotTo(HaveOccurred())
+	list := machines(ctx, e)
 	Expect(list).To(HaveLen(nodes + 1))
 	g, doing := errgroup.WithContext(ctx)
 	for _, found := range list {
 		g.Go(func() error { return do(doing, found.Name) })
 	}
 	Expect(g.Wait()).To(Succeed())
+}
+
+// machines returns the nodes and the load balancer. A leased cluster may also have the registry of
+// an earlier e2e run.
+func machines(ctx context.Context, e *harness.Engine) []harness.Container {
+	GinkgoHelper()
+	list, err := e.Containers(ctx, c.Name)
+	Expect(err).NotTo(HaveOccurred())
+	return slices.DeleteFunc(list, func(m harness.Container) bool { return m.Role == nodespec.RoleRegistry })
 }
 
 // statusOf returns the cluster status that kluster reports.
@@ -131,8 +141,7 @@ func serves(ctx context.Context, ns string) {
 // started returns the start time of each of the cluster's containers.
 func started(ctx context.Context, e *harness.Engine) map[string]time.Time {
 	GinkgoHelper()
-	list, err := e.Containers(ctx, c.Name)
-	Expect(err).NotTo(HaveOccurred())
+	list := machines(ctx, e)
 	out := map[string]time.Time{}
 	for _, found := range list {
 		out[found.Name] = found.Started
@@ -155,8 +164,7 @@ func containersOf(ctx context.Context, ns string) map[string]string {
 // places returns the fixed IP address and the published ports of every container.
 func places(ctx context.Context, e *harness.Engine) map[string]string {
 	GinkgoHelper()
-	list, err := e.Containers(ctx, c.Name)
-	Expect(err).NotTo(HaveOccurred())
+	list := machines(ctx, e)
 	out := map[string]string{}
 	for _, found := range list {
 		out[found.Name] = fmt.Sprintf("%s %v", found.Address, found.Ports)
