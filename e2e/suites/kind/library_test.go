@@ -107,7 +107,7 @@ func (k *kind) runsKoImage(ctx context.Context) {
 	defer bases.Close()
 	base := bases.Listener.Addr().String() + "/base"
 	Expect(crane.Push(smallImage(), base)).To(Succeed())
-	env := []string{"KO_DOCKER_REPO=kind.local", "KO_DEFAULTBASEIMAGE=" + base}
+	env := []string{"KO_DOCKER_REPO=kind.local", "KO_DEFAULTBASEIMAGE=" + base, "GOFLAGS="} // ko refuses -toolexec
 	ko := harness.Kluster{Bin: koModule.Build(ctx, "."), Env: append(env, k.toolEnv(ctx)...)}
 	ref := strings.TrimSpace(ko.Must(ctx, "build", "--sbom=none", "--platform=linux/"+runtime.GOARCH, "./testdata/hello").Stdout)
 
