@@ -108,7 +108,8 @@ func leaseOf(ctx context.Context, p provider.Provider, n provider.Node) (time.Ti
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return until, fmt.Errorf("reading the lease of %s: %w", n.Name, err)
 	}
-	if renewed, err := time.Parse(time.RFC3339, string(renewal)); err == nil {
+	// A file that is older than the label came with the container's image.
+	if renewed, err := time.Parse(time.RFC3339, string(renewal)); err == nil && renewed.After(until) {
 		return renewed, nil
 	}
 	return until, nil

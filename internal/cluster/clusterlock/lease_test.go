@@ -29,3 +29,38 @@ func TestHolderOnAnotherHost(t *testing.T) {
 		}
 	}
 }
+
+// The node images of earlier releases can contain the lease file of the container that built them.
+func TestLeaseEndsAtTheLaterOfLabelAndFile(t *testing.T) {
+	other, _ := clustertest.Creators(t)
+	other.Boot = "another"
+	past := time.Now().Add(-time.Hour).Format(time.RFC3339)
+	future := time.Now().Add(time.Hour).Format(time.RFC3339)
+	for name, tc := range map[string]struct {
+		label, file string
+		held        bool
+	}{
+		"file from the image": {label: future, file: past, held: true},
+		"renewed":             {label: past, file: future, held: true},
+		"expired":             {label: past, file: past, held: false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			engine := clustertest.Engine(t)
+			labels := map[string]string{nodespec.LabelCreator: other.String(), clusterlock.LeaseLabel: tc.label}
+			lock, err := engine.CreateNode(t.Context(), provider.NodeSpec{Name: "lock", Image: clustertest.Image, Labels: labels, NoNetwork: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := engine.WriteFile(lock.ID, "/.kluster-lease", []byte(tc.file)); err != nil {
+				t.Fatal(err)
+			}
+			holder, err := clusterlock.HolderOf(t.Context(), engine, lock)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if held := holder != nil; held != tc.held {
+				t.Errorf("held = %v, want %v", held, tc.held)
+			}
+		})
+	}
+}
