@@ -3,7 +3,7 @@
 # apt verifies them against the archive's signature. Usage: MODE PACKAGE...
 #   plan-install, plan-extract   print the URI and sha256 of each file that is needed
 #   install, extract             print the resulting root file system as a tar stream
-# $INPUT holds the package lists for a plan, and otherwise the packages.
+# $INPUT holds the package lists for a plan, and otherwise the packages. $ROOT is the root directory.
 mode=$1
 shift
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
@@ -16,7 +16,7 @@ apt() {
     -o APT::Update::Error-Mode=any -o Acquire::By-Hash=no -o Acquire::Languages=none -o Acquire::Max-FutureTime=31536000 \
     -o Acquire::GzipIndexes=false -o Acquire::ForceHash=SHA256 -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-unsafe-io "$@"
 }
-pack() { tar --create --sort=name --numeric-owner --xattrs --xattrs-include=security.capability "$@" .; }
+pack() { tar --create --sort=name --numeric-owner --xattrs --xattrs-include=security.capability "$@"; }
 
 case $mode in
 plan-install)
@@ -31,13 +31,16 @@ install)
   apt install "$INPUT"/*.deb >&2
   # Empty directories stand in for the mount points: tar fails if /sys changes while it runs.
   mkdir "$INPUT/dev" "$INPUT/proc" "$INPUT/sys"
+  cd "$ROOT" || exit
   # On fuse-overlayfs, a directory reports its old ctime after a copy-up until it is listed. tar
   # would take the new ctime for a change, and fail.
-  find / -xdev -type d >/dev/null
+  find . -xdev -type d >/dev/null
+  # Leave out the root directory itself and its hidden files: kluster renews the container's lease
+  # in one of them, which tar would take for a change.
   # On Fedora and RHEL, Podman mounts the host's subscription keys at /run/secrets.
   pack --anchored --exclude=./dev --exclude=./proc --exclude=./sys --exclude=".$INPUT" \
-    --exclude=./.dockerenv --exclude=./run/.containerenv --exclude=./run/secrets \
-    --exclude=./etc/hosts -C "$INPUT" dev proc sys -C /
+    --exclude=./run/.containerenv --exclude=./run/secrets \
+    --exclude=./etc/hosts -C "$INPUT" dev proc sys -C "$ROOT" ./*
   ;;
 extract)
   mkdir -p "$INPUT/root/var/lib/dpkg"
@@ -46,6 +49,6 @@ extract)
     # shellcheck disable=SC2016 # dpkg-deb expands the fields
     dpkg-deb --show --showformat='Package: ${Package}\nVersion: ${Version}\nStatus: install ok installed\n\n' "$deb" >> "$INPUT/root/var/lib/dpkg/status"
   done
-  pack -C "$INPUT/root"
+  pack -C "$INPUT/root" .
   ;;
 esac

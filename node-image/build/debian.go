@@ -83,4 +83,4 @@ const sourceDate = 0
 
 // rootFormat must be incremented whenever a code change produces a different root file system from
 // the same packages.
-const rootFormat = 5
+const rootFormat = 6
