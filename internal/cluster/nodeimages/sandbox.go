@@ -55,7 +55,8 @@ func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
 	spec := provider.NodeSpec{
 		Name: "kluster-build-" + r.Name + "-" + id[:8], Image: ref, Labels: labels,
 		Command: []string{"sleep", "infinity"}, System: r.System, Volumes: slices.AppendSeq(slices.Clone(r.Volumes), maps.Keys(r.Inputs)),
-		NoNetwork: true, // build steps download nothing
+		NoNetwork:  true,      // build steps download nothing
+		StopSignal: "SIGKILL", // sleep ignores SIGTERM as PID 1, and Podman would wait 10 seconds
 	}
 	for host, path := range r.Mounts {
 		spec.Mounts = append(spec.Mounts, provider.Mount{HostPath: host, Path: path, ReadOnly: true})
