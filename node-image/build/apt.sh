@@ -3,7 +3,8 @@
 # apt verifies them against the archive's signature. Usage: MODE PACKAGE...
 #   plan-install, plan-extract   print the URI and sha256 of each file that is needed
 #   install, extract             print the resulting root file system as a tar stream
-# $INPUT holds the package lists for a plan, and otherwise the packages. $ROOT is the root directory.
+# $INPUT holds the package lists for a plan, and otherwise the packages.
+# The working directory must be the root directory, as it is in a container by default.
 mode=$1
 shift
 export DEBIAN_FRONTEND=noninteractive LC_ALL=C
@@ -31,7 +32,6 @@ install)
   apt install "$INPUT"/*.deb >&2
   # Empty directories stand in for the mount points: tar fails if /sys changes while it runs.
   mkdir "$INPUT/dev" "$INPUT/proc" "$INPUT/sys"
-  cd "$ROOT" || exit
   # On fuse-overlayfs, a directory reports its old ctime after a copy-up until it is listed. tar
   # would take the new ctime for a change, and fail.
   find . -xdev -type d >/dev/null
@@ -40,7 +40,7 @@ install)
   # On Fedora and RHEL, Podman mounts the host's subscription keys at /run/secrets.
   pack --anchored --exclude=./dev --exclude=./proc --exclude=./sys --exclude=".$INPUT" \
     --exclude=./run/.containerenv --exclude=./run/secrets \
-    --exclude=./etc/hosts -C "$INPUT" dev proc sys -C "$ROOT" ./*
+    --exclude=./etc/hosts -C "$INPUT" dev proc sys -C "$PWD" ./*
   ;;
 extract)
   mkdir -p "$INPUT/root/var/lib/dpkg"

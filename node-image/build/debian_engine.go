@@ -46,7 +46,7 @@ func (d *fetcher) installInEngine(ctx context.Context, r nodeimage.Root, package
 		return d.runOn(ctx, base.layers, SandboxRun{
 			// Pass the script in an environment variable. As an argument, it would clutter error messages.
 			Name: "root-" + r.Name, Args: append([]string{"sh", "-euc", `eval "$KLUSTER_SCRIPT"`, "sh", mode}, packages...),
-			Env: []string{"KLUSTER_SCRIPT=" + aptScript, "ROOT=/", "INPUT=" + inputDir, "SOURCES=" + sources}, Inputs: inputFiles(files), Stdout: stdout,
+			Env: []string{"KLUSTER_SCRIPT=" + aptScript, "INPUT=" + inputDir, "SOURCES=" + sources}, Inputs: inputFiles(files), Stdout: stdout,
 		})
 	}
 	mode := "install"

@@ -21,7 +21,8 @@ func installCommand(t *testing.T, root string) *exec.Cmd {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), "sh", "-euc", aptScript, "sh", "install")
-	cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "ROOT=" + root, "INPUT=" + t.TempDir(), "SOURCES="}
+	cmd.Env = []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "INPUT=" + t.TempDir(), "SOURCES="}
+	cmd.Dir = root
 	return cmd
 }
 
