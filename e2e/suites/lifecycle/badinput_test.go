@@ -63,6 +63,7 @@ var _ = DescribeTable("Invalid input is rejected with a reason, and nothing is c
 	Entry("a name that is a path", input{args: []string{"--name", "../x"}, code: 2, says: []string{"../x"}}),
 	Entry("a name that is too long", input{args: []string{"--name", strings.Repeat("long", 20)}, code: 2, says: []string{"--name", "80"}}),
 	Entry("a negative --timeout", input{args: []string{"--timeout", "-1s"}, code: 2, says: []string{"--timeout"}}),
+	Entry("a negative --wait, the old name of --timeout", input{args: []string{"--wait", "-1s"}, code: 2, says: []string{"--timeout"}}),
 	Entry("an unknown output format", input{args: []string{"-o", "xml"}, code: 2, says: []string{"xml"}}),
 	Entry("a missing image", input{args: []string{"--image", "kluster.test/none:v0"}, code: 1, says: []string{"kluster.test/none:v0"}}),
 
