@@ -57,9 +57,14 @@ func (r *run) installChart(ctx context.Context, chart v1alpha1.Chart) error {
 	if err != nil {
 		return r.chartError(ctx, chart, waits, err)
 	}
-	if waits {
-		r.installed = append(r.installed, r.releaseObjects(ctx, chart, "manifest")...)
+	if !waits {
+		return nil
 	}
+	objects, err := r.releaseObjects(ctx, chart, "manifest")
+	if err != nil {
+		return fmt.Errorf("listing the objects of chart %s: %w", chart.Name, err)
+	}
+	r.installed = append(r.installed, objects...)
 	return nil
 }
 
@@ -112,8 +117,10 @@ func isPlainLoopbackRegistry(ctx context.Context, chart string) bool {
 func (r *run) chartError(ctx context.Context, chart v1alpha1.Chart, waited bool, helmErr error) error {
 	ctx, cancel := forExplaining(ctx)
 	defer cancel()
-	hooks := r.releaseObjects(ctx, chart, "hooks")
-	unready := r.explain(ctx, slices.Concat(hooks, r.releaseObjects(ctx, chart, "manifest")), r.stateOf)
+	// The release does not exist if Helm could not fetch or render the chart.
+	hooks, _ := r.releaseObjects(ctx, chart, "hooks")
+	manifest, _ := r.releaseObjects(ctx, chart, "manifest")
+	unready := r.explain(ctx, slices.Concat(hooks, manifest), r.stateOf)
 	err := errors.Join(fmt.Errorf("installing chart %s: %w", chart.Name, helmErr), unready)
 	if waited && unready != nil && slices.ContainsFunc(hooks, isPostInstallHook) {
 		return failure.With(err, failure.Hint("if the chart's pods wait for its post-install hook, set wait: false for the chart"))
@@ -125,17 +132,19 @@ func isPostInstallHook(o object) bool {
 	return strings.Contains(o.content.GetAnnotations()["helm.sh/hook"], "post-install")
 }
 
-// releaseObjects returns the "manifest" or the "hooks" of a release. It ignores errors, because the
-// release does not exist if Helm could not fetch or render the chart.
-func (r *run) releaseObjects(ctx context.Context, chart v1alpha1.Chart, part string) []object {
-	text, _ := r.runHelm(ctx, helmCall{args: []string{"get", part, "--namespace=" + chart.Namespace, chart.Name}, kubeconfig: r.Kubeconfig})
-	objects, _ := parseObjects(text, "chart "+chart.Name)
+// releaseObjects returns the "manifest" or the "hooks" of a release.
+func (r *run) releaseObjects(ctx context.Context, chart v1alpha1.Chart, part string) ([]object, error) {
+	text, err := r.runHelm(ctx, helmCall{args: []string{"get", part, "--namespace=" + chart.Namespace, chart.Name}, kubeconfig: r.Kubeconfig})
+	if err != nil {
+		return nil, err
+	}
+	objects, err := parseObjects(text, "chart "+chart.Name)
 	for _, o := range objects {
 		if awaited[o.groupKind()].namespaced || o.isAwaitedCustomResource() {
 			o.content.SetNamespace(cmp.Or(o.content.GetNamespace(), chart.Namespace))
 		}
 	}
-	return objects
+	return objects, err
 }
 
 type helmCall struct {

@@ -201,3 +201,11 @@ func TestKustomizationFollowsLinks(t *testing.T) {
 		t.Errorf("got %+v, %v", m, err)
 	}
 }
+
+func TestAChartWhoseObjectsAreUnknownFails(t *testing.T) {
+	fakeHelm(t, `[ "$1 $2" != "get manifest" ] || { echo no such release >&2; exit 1; }`)
+	err := newCluster(t).run(t, v1alpha1.Prepare{Charts: []v1alpha1.Chart{{Name: "web", Chart: "/web", Namespace: "default"}}})
+	if !strings.Contains(fmt.Sprint(err), "listing the objects of chart web") {
+		t.Errorf("got %v", err)
+	}
+}
