@@ -51,7 +51,8 @@ get no response. Run "kluster resume" to continue.`,
 	}
 	resumeCluster = lifecycleVerb{
 		lifecycle.Resume, "ready", "Resume a paused cluster and wait until it is ready",
-		`Resume the paused nodes of a cluster, and wait until they are Ready. Stopped nodes stay stopped.`,
+		`Resume the paused nodes of a cluster, and wait until they are Ready. Then wait up to a minute for
+leaders, pods and Service endpoints. Stopped nodes stay stopped.`,
 	}
 )
 

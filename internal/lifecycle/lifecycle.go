@@ -91,6 +91,8 @@ type machine struct {
 	// since is when Run started or resumed the machine, or zero if it did neither.
 	since   time.Time
 	resumed bool // unpaused, so its processes did not restart
+	// frozenAt is when a pause of the whole cluster froze the node's pods, or zero if that is not known.
+	frozenAt time.Time
 	// leaving is true if a killed "kluster node add" or "kluster node remove" left this node
 	// incomplete. It may never become Ready, so the user is asked to remove it.
 	leaving bool

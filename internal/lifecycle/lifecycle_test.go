@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -145,7 +146,10 @@ func (l *living) states(t *testing.T) string {
 	return strings.Join(out, ", ")
 }
 
-func TestClusterLifecycle(t *testing.T) {
+func TestClusterLifecycle(t *testing.T) { synctest.Test(t, testClusterLifecycle) }
+
+func testClusterLifecycle(t *testing.T) {
+	t.Helper()
 	l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane, "c-2": nodespec.RoleWorker})
 	const (
 		up     = "c-1 running, c-2 running, c-lb running"
@@ -527,7 +531,10 @@ func TestLifecycleUndoesFaults(t *testing.T) {
 
 // TestHostPortsLiveWithTheirCluster checks that a cluster's port forwarders stop and
 // start with it, and are not listed in the result.
-func TestHostPortsLiveWithTheirCluster(t *testing.T) {
+func TestHostPortsLiveWithTheirCluster(t *testing.T) { synctest.Test(t, testHostPortsLiveWithTheirCluster) }
+
+func testHostPortsLiveWithTheirCluster(t *testing.T) {
+	t.Helper()
 	l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane})
 	n, err := l.CreateNode(t.Context(), provider.NodeSpec{Name: "c-port-1", Image: clustertest.Image, Restart: true, Labels: map[string]string{
 		nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RolePort), nodespec.LabelNode: "c-port-1", cluster.PortLabel: "x",

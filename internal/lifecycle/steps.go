@@ -55,16 +55,18 @@ func verbPlans(target string) map[Verb]verbPlan {
 		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
 		readiness = steps.Step[*operation]{Name: "readiness", Title: "Waiting for nodes", Run: (*operation).waitReady}
 		workloads = steps.Step[*operation]{Name: "workloads", Title: "Waiting for pods", When: (*operation).bootedCluster, Run: (*operation).waitWorkloads}
+		recovery  = steps.Step[*operation]{Name: "recovery", Title: "Waiting for leaders and pods", When: (*operation).resumedCluster, Run: (*operation).waitRecovered}
+		freeze    = steps.Step[*operation]{Name: "freeze pods", When: (*operation).pausesCluster, Run: steps.Quiet((*operation).preparePause)}
 		reboot    = steps.Step[*operation]{Name: "reboot", Title: "Rebooting " + target, When: some(isUp), Run: (*operation).reboot}
 		pause     = steps.Step[*operation]{Name: "pause", Title: "Pausing " + target, When: some(isUp), Run: steps.Quiet((*operation).pause)}
 	)
 	return map[Verb]verbPlan{
 		Stop:    {"stopping", false, true, plan{resume, down}},
-		Start:   {"starting", false, false, plan{resume, settle, start, expiry, readiness, workloads}},
+		Start:   {"starting", false, false, plan{resume, settle, start, expiry, readiness, workloads, recovery}},
 		Restart: {"restarting", true, true, plan{resume, stop, start, expiry, readiness, workloads}},
 		Reboot:  {"rebooting", true, true, plan{resume, reboot, readiness}},
-		Pause:   {"pausing", false, true, plan{pause}},
-		Resume:  {"resuming", false, false, plan{resume, expiry, readiness}},
+		Pause:   {"pausing", false, true, plan{freeze, pause}},
+		Resume:  {"resuming", false, false, plan{resume, expiry, readiness, recovery}},
 	}
 }
 
@@ -90,7 +92,11 @@ func (n *machine) become(state provider.State, err error) error {
 func (l *operation) resume(ctx context.Context) error {
 	return l.each(isPaused, func(n *machine) error {
 		n.since, n.resumed = time.Now(), true
-		return n.become(provider.StateRunning, l.env.Provider.Abilities().Pauser.UnpauseNode(ctx, n.ID))
+		err := l.env.Provider.Abilities().Pauser.UnpauseNode(ctx, n.ID)
+		if err == nil && isNode(n) {
+			l.thawResumed(ctx, n)
+		}
+		return n.become(provider.StateRunning, err)
 	})
 }
 

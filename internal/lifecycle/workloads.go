@@ -14,8 +14,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 // workloadsTimeout limits the wait for pods, because a pod that was failing before the cluster
@@ -33,13 +33,10 @@ func (l *operation) waitWorkloads(ctx context.Context, step status.Step) error {
 	bounded, cancel := context.WithTimeoutCause(ctx, workloadsTimeout, fmt.Errorf("timed out after %v", workloadsTimeout))
 	defer cancel()
 	bootedAt := map[string]time.Time{}
-	batch := provision.New(l.env, &clusterconfig.Cluster{Name: l.opt.Cluster})
-	batch.Client = l.client
-	for _, n := range l.batch {
-		if booted(n) {
-			bootedAt[n.Name], batch.Nodes[n.Name] = n.since.Truncate(time.Second), n.Node // pod timestamps are in whole seconds
-		}
+	for _, n := range xslices.Filter(l.batch, booted) {
+		bootedAt[n.Name] = n.since.Truncate(time.Second) // pod timestamps are in whole seconds
 	}
+	batch := l.workloadBatch(booted)
 	serving := l.endpointPods(bounded)
 	err := batch.WaitWorkloads(bounded, step, provision.Workloads{
 		Expected: func(p *corev1.Pod) bool { return ranBefore(p, bootedAt[p.Spec.NodeName]) },

@@ -75,11 +75,13 @@ var _ = Describe("A cluster that is paused", Serial, harness.Long, func() {
 		c.Deploy(ctx, ns, harness.Deployment("web", nodes, harness.Web(c.Image(ctx, "agnhost"))))
 		before, pods := started(ctx, e), containersOf(ctx, ns)
 		w := harness.StartCounter(ctx, c)
+		history := transitions(ctx)
 
 		c.Must(ctx, "pause", c.Name)
 		Expect(statusOf(ctx)).To(Equal("paused"))
 		still := w.Acknowledged()
-		Consistently(ctx, w.Acknowledged).WithTimeout(3 * time.Second).Should(Equal(still))
+		// This outlasts every Lease, and the node controller's grace period of 50 seconds.
+		Consistently(ctx, w.Acknowledged).WithTimeout(time.Minute).Should(Equal(still))
 		began := time.Now()
 		c.Must(ctx, "resume", c.Name)
 		report("from resume to ready", time.Since(began))
@@ -89,8 +91,19 @@ var _ = Describe("A cluster that is paused", Serial, harness.Long, func() {
 		Expect(started(ctx, e)).To(Equal(before), "no node should restart")
 		Expect(containersOf(ctx, ns)).To(Equal(pods), "no container should restart")
 		serves(ctx, ns)
+		Consistently(ctx, transitions).WithTimeout(15 * time.Second).WithPolling(time.Second).Should(Equal(history))
 	})
 })
+
+// transitions returns the leaders of the control plane, and the events that mark a node as lost.
+func transitions(ctx context.Context) string {
+	GinkgoHelper()
+	get := func(args ...string) string {
+		return c.Must(ctx, append([]string{"kubectl", "--cluster", c.Name, "--", "get"}, args...)...).Stdout
+	}
+	return get("-n", "kube-system", "lease/kube-controller-manager", "lease/kube-scheduler", "-o", "jsonpath={..holderIdentity}") +
+		get("events", "-A", "--field-selector", "reason=NodeNotReady,source=node-controller", "-o", "name")
+}
 
 // eachMachine applies a function to all of the cluster's containers concurrently.
 func eachMachine(ctx context.Context, e *harness.Engine, do func(ctx context.Context, name string) error) {

@@ -1,0 +1,148 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/condition"
+)
+
+// This file waits for a resumed cluster. At first its objects look as healthy as before the pause,
+// and only then do its processes notice the time that has passed.
+
+const (
+	// noticeTime is how long a resumed kubelet or leader needs to report that it is in trouble.
+	noticeTime = time.Second
+	// monitorPeriod is how often the node controller checks the heartbeats.
+	monitorPeriod = 5 * time.Second
+	// maxElectionTime limits the wait for a Lease, which may have a long duration and no successor.
+	maxElectionTime = 30 * time.Second
+	recoveryPoll    = 250 * time.Millisecond
+)
+
+func wasResumed(n *machine) bool { return isNode(n) && n.resumed }
+
+func (l *operation) resumedCluster() bool { return len(l.opt.Nodes) == 0 && some(wasResumed)(l) }
+
+// waitRecovered waits until the nodes, leaders, pods and endpoints are back, and stay so. What does
+// not recover causes only a warning, because it may have been failing before the pause.
+func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
+	first, _ := xslices.Find(l.batch, wasResumed)
+	steady := noticeTime
+	if l.frozenAt().IsZero() { // the heartbeats were not renewed
+		steady += monitorPeriod
+	}
+	healthySince, wasUnhealthy := time.Now(), false
+	for deadline := time.Now().Add(workloadsTimeout); ; {
+		why := l.unrecovered(ctx, first.since)
+		switch {
+		case why == "" && time.Since(healthySince) >= steady && wasUnhealthy:
+			return l.workloadBatch(wasResumed).WaitProxies(ctx)
+		case why == "" && time.Since(healthySince) >= steady:
+			return nil
+		case why != "" && time.Now().After(deadline):
+			step.Note("warning: the cluster is running, but has not recovered from the pause: %s", why)
+			return status.Skip("some pods are not ready")
+		case why != "":
+			healthySince, wasUnhealthy = time.Now(), true
+			step.Detail(why)
+		}
+		if !wait.For(ctx, recoveryPoll) {
+			return fmt.Errorf("%w: %s", context.Cause(ctx), cmp.Or(why, "the cluster has just resumed"))
+		}
+	}
+}
+
+func (l *operation) workloadBatch(match func(*machine) bool) *provision.Batch {
+	batch := provision.New(l.env, &clusterconfig.Cluster{Name: l.opt.Cluster})
+	batch.Client = l.client
+	for _, n := range xslices.Filter(l.batch, match) {
+		batch.Nodes[n.Name] = n.Node
+	}
+	return batch
+}
+
+// unrecovered describes something that has not recovered since the cluster resumed, or returns "".
+func (l *operation) unrecovered(ctx context.Context, resumed time.Time) string {
+	for _, check := range []func(context.Context, time.Time) (string, error){l.unreadyNode, l.absentLeader, l.unreadyPod} {
+		why, err := check(ctx, resumed)
+		if err != nil {
+			return "the API is not responding: " + err.Error()
+		}
+		if why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+func (l *operation) unreadyNode(ctx context.Context, _ time.Time) (string, error) {
+	nodes, leases, err := l.listNodes(ctx)
+	if err != nil {
+		return "", err
+	}
+	for _, n := range xslices.Filter(l.batch, func(n *machine) bool { return n.result.Ready }) {
+		if why := l.whyNot(ctx, n, nodes[n.Name], leases[n.Name]); why != "" {
+			return n.Name + ": " + why, nil
+		}
+	}
+	return "", nil
+}
+
+// absentLeader waits until each leader has renewed its Lease. If another replica has taken over, it
+// waits for the Lease's duration, because the old leader exits only then.
+func (l *operation) absentLeader(ctx context.Context, resumed time.Time) (string, error) {
+	elections, err := l.elections(ctx, l.frozenAt())
+	for _, lease := range elections {
+		takenOver := lease.Spec.AcquireTime != nil && lease.Spec.AcquireTime.After(resumed)
+		mayChange := time.Since(resumed) < min(durationOf(&lease)+monitorPeriod, maxElectionTime)
+		if mayChange && durationOf(&lease) > 0 && (takenOver || !renewedSince(&lease, resumed)) {
+			return "Lease " + lease.Namespace + "/" + lease.Name + ": no steady leader yet", nil
+		}
+	}
+	return "", err
+}
+
+// unreadyPod describes a pod that has become unready, or is Ready but not served by its Service.
+func (l *operation) unreadyPod(ctx context.Context, resumed time.Time) (string, error) {
+	pods, err := l.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Running"})
+	if err != nil {
+		return "", err
+	}
+	ready := map[types.UID]bool{}
+	for _, pod := range xslices.Filter(pods.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp == nil }) {
+		ready[pod.UID] = condition.PodReady(&pod)
+		if slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return turnedUnready(c, resumed) }) {
+			return pod.Namespace + "/" + pod.Name + ": " + apicall.PodState(&pod), nil
+		}
+	}
+	endpoints, err := l.client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return "", err
+	}
+	for _, slice := range endpoints.Items {
+		for _, e := range slice.Endpoints {
+			if e.TargetRef != nil && ready[e.TargetRef.UID] && e.Conditions.Ready != nil && !*e.Conditions.Ready {
+				return slice.Namespace + "/" + e.TargetRef.Name + ": not yet an endpoint of its Service", nil
+			}
+		}
+	}
+	return "", nil
+}
+
+func turnedUnready(c corev1.PodCondition, since time.Time) bool {
+	return c.Type == corev1.PodReady && c.Status != corev1.ConditionTrue && !c.LastTransitionTime.Time.Before(since.Truncate(time.Second))
+}
