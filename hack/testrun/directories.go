@@ -112,6 +112,7 @@ var directories = map[string]string{
 	"internal/cluster/devices/...":     "devices",
 	"internal/cluster/drain/...":       "nodes runtimes upgrade",
 	"internal/cluster/localvolume/...": "pool reset snapshots",
+	"internal/cluster/nodeconfig/...":  "components pool reset",
 	"internal/cluster/nodeimages/...":  "downloads nodeimage",
 	"internal/cluster/nodeparts/...":   "components runtimes upgrade",
 	"internal/cluster/top/...":         "docs",

@@ -2,7 +2,8 @@
 // and returns the cluster to it.
 //
 // A reset writes to etcd directly. Objects therefore keep their UIDs, finalizers and webhooks cannot
-// interfere, and API clients still receive a watch event for every change.
+// interfere, and API clients still receive a watch event for every change. It runs in a straight line:
+// repair the nodes, stop whatever writes, restore the objects once, start the writers, and verify.
 package checkpoint
 
 import (
@@ -21,6 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
@@ -47,10 +49,19 @@ type Info struct {
 	Nodes      []Node    `json:"nodes"`
 	// Mounts are the container paths of the nodes' extraMounts. A reset never changes their content.
 	Mounts []string `json:"mounts,omitempty"`
+	// Finished lists the pods that ran to completion while the cluster was prepared. They may be gone.
+	Finished []FinishedPod `json:"finishedPods,omitempty"`
 	// Replaced is true if the user overwrote the automatic "created" checkpoint with this one.
 	Replaced bool `json:"replaced,omitempty"`
 	// Damaged is true if the checkpoint cannot be read. Only Name is then set.
 	Damaged bool `json:"damaged,omitempty"`
+}
+
+// FinishedPod is a pod that ran to completion, such as a Job's.
+type FinishedPod struct {
+	// Name is "NAMESPACE/NAME".
+	Name   string   `json:"name"`
+	Images []string `json:"images"`
 }
 
 func (i Info) hasVolumes() bool {
@@ -95,11 +106,15 @@ type source struct {
 	title   string // such as `checkpoint "base"`
 	db      *etcddb.DB
 	volumes savedVolumes
+	work    work
 	// restoreVolume replaces a volume's directory with the saved one.
 	restoreVolume func(context.Context, localvolume.Volume) error
 }
 
-func (s *source) goal() goal { return goal{newBaseline(stateOf(s.db)), s.volumes} }
+// goal returns the saved state, with the work of its pods.
+func (s *source) goal(with work) goal {
+	return goal{newBaseline(with.applyTo(stateOf(s.db))), s.volumes, s.ID}
+}
 
 // target is a running cluster.
 type target struct {
@@ -161,6 +176,14 @@ func (t *target) readConfigs(ctx context.Context, seen *observation) (err error)
 
 func (t *target) controlPlanes() []apiservers.Member {
 	return xslices.Filter(t.nodes, func(n apiservers.Member) bool { return cluster.IsControlPlane(n.Node) })
+}
+
+func (t *target) batch() *provision.Batch {
+	batch := provision.New(t.Env, &clusterconfig.Cluster{Name: t.name})
+	for _, n := range t.nodes {
+		batch.Nodes[n.Name] = n.Node
+	}
+	return batch
 }
 
 func (t *target) lock(ctx context.Context, w clusterlock.Work) (context.Context, func(), error) {

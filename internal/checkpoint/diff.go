@@ -3,12 +3,14 @@ package checkpoint
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -19,10 +21,14 @@ const (
 	Deleted = "deleted"
 )
 
-// volumeKind is the Change.Kind of a volume's directory, whose Name is "NODE:PATH".
-const volumeKind = "Volume"
+// Values of Change.Kind for the parts of a node. Their Name starts with "NODE:".
+const (
+	volumeKind = "Volume"
+	FileKind   = "File"
+	unitKind   = "Unit"
+)
 
-// Change is an object or a volume that differs from a checkpoint.
+// Change is an object or a part of a node that differs from a checkpoint.
 type Change struct {
 	Type       string `json:"type"`
 	APIVersion string `json:"apiVersion,omitempty"`
@@ -60,24 +66,25 @@ func describe(o *object) Change {
 
 func (d difference) change() Change {
 	c := describe(d.object())
-	c.Type, c.Fields = Changed, d.fields
-	switch {
-	case d.saved == nil:
-		c.Type = Added
-	case d.live == nil:
-		c.Type = Deleted
-	}
+	c.Type, c.Fields = changeType(d.saved != nil, d.live != nil), d.fields
 	return c
+}
+
+func changeType(wasSaved, exists bool) string {
+	switch {
+	case !wasSaved:
+		return Added
+	case !exists:
+		return Deleted
+	}
+	return Changed
 }
 
 // changesOf converts differences to the sorted list that users see.
 func changesOf(all []difference) []Change {
 	changes := []Change{}
 	addons := addonNamespaces(all)
-	for _, d := range all {
-		if d.quiet || d.object().is("ranges/") { // the allocation of node ports
-			continue
-		}
+	for _, d := range xslices.Filter(all, difference.isReported) {
 		c := d.change()
 		if c.Type == Added {
 			c.Addon = cmp.Or(addonOf(d.live), addons[c.Namespace])
@@ -95,11 +102,11 @@ func sorted(changes []Change) []Change {
 }
 
 func (g goal) changes(seen *observation) []Change {
-	return sorted(append(changesOf(g.compare(seen.live)), g.volumeChanges(seen)...))
+	return sorted(slices.Concat(changesOf(g.compare(seen.live)), g.volumeChanges(seen), g.nodeChanges(seen)))
 }
 
-// Diff returns the objects and volumes that changed since a checkpoint, or since the newest one if
-// name is empty. It skips the volumes of nodes that are not running.
+// Diff returns what has changed since a checkpoint, or since the newest one if name is empty. It
+// skips the nodes that are not running.
 func Diff(ctx context.Context, env *cluster.Env, clusterName, name string) ([]Change, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err
@@ -112,20 +119,14 @@ func Diff(ctx context.Context, env *cluster.Env, clusterName, name string) ([]Ch
 	if err != nil {
 		return nil, err
 	}
-	live, err := t.read(ctx)
+	isRunning := func(n apiservers.Member) bool { return n.State == provider.StateRunning }
+	t.nodes = slices.Concat(t.nodes[:1], xslices.Filter(t.nodes[1:], isRunning))
+	seen, err := t.look(ctx, "inspect")
 	if err != nil {
 		return nil, err
 	}
-	seen := &observation{live: live, nodes: map[string]nodeState{}}
-	for _, n := range t.nodes {
-		if n.State != provider.StateRunning {
-			continue
-		}
-		dirs, err := localvolume.List(ctx, env, n.Node)
-		if err != nil {
-			return nil, err
-		}
-		seen.nodes[n.Name] = nodeState{volumes: dirs}
+	if seen.live == nil {
+		return nil, fmt.Errorf("etcd on %s does not respond", t.nodes[0].Name)
 	}
-	return s.goal().changes(seen), nil
+	return s.goal(s.work).changes(seen), nil
 }

@@ -9,11 +9,13 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
 
@@ -30,42 +32,72 @@ var (
 // baseline holds the API objects saved in a checkpoint.
 type baseline struct {
 	state
-	// owners holds the UIDs that appear in owner references.
-	owners sets.Set[types.UID]
-	// expiring holds the UIDs of the pods and Jobs that disappear by themselves.
-	expiring sets.Set[types.UID]
+	// expiring holds the pods and Jobs that disappear by themselves. They are not in state.
+	expiring map[types.UID]*object
+	// byUID and bindings are filled on first use.
+	byUID    map[types.UID]*object
+	bindings []*rbacv1.RoleBinding
 }
 
-// newBaseline builds a baseline from the saved objects. It drops short-lived pods and Jobs, such as
-// those of a CronJob, because a controller would delete them again after a reset.
+// newBaseline builds a baseline from the saved objects. It sets short-lived pods and Jobs aside,
+// because a controller would delete them again if a reset brought them back.
 func newBaseline(saved state) *baseline {
-	expiring := sets.New[types.UID]()
-	for _, job := range saved.under("jobs/") {
-		_, hasTTL, _ := unstructured.NestedFieldNoCopy(job.fields().Object, "spec", "ttlSecondsAfterFinished")
-		if owner := metav1.GetControllerOf(job.fields()); hasTTL || owner != nil && owner.Kind == "CronJob" {
-			expiring.Insert(job.fields().GetUID())
+	b := &baseline{state: maps.Clone(saved), expiring: map[types.UID]*object{}}
+	for _, o := range saved.under(jobs, pods) { // sorted, so Jobs come first
+		if b.expires(o) {
+			b.expiring[o.fields().GetUID()] = o
+			delete(b.state, o.key)
 		}
 	}
-	for _, pod := range saved.under(pods) {
-		if owner := metav1.GetControllerOf(pod.fields()); pod.terminating() || owner != nil && expiring.Has(owner.UID) {
-			expiring.Insert(pod.fields().GetUID())
-		}
-	}
-	maps.DeleteFunc(saved, func(_ string, o *object) bool { return o.is(pods, "jobs/") && expiring.Has(o.fields().GetUID()) })
-	return &baseline{state: saved, expiring: expiring}
+	return b
 }
 
-// isOwner reports whether any object of the checkpoint is owned by o.
-func (b *baseline) isOwner(o *object) bool {
-	if b.owners == nil {
-		b.owners = sets.New[types.UID]()
-		for _, saved := range b.state {
-			for _, ref := range saved.fields().GetOwnerReferences() {
-				b.owners.Insert(ref.UID)
+func (b *baseline) expires(o *object) bool {
+	owner := metav1.GetControllerOf(o.fields())
+	if o.is(pods) {
+		return o.terminating() || owner != nil && b.expiring[owner.UID] != nil
+	}
+	_, hasTTL, _ := unstructured.NestedFieldNoCopy(o.fields().Object, "spec", "ttlSecondsAfterFinished")
+	return isScheduled(o) || hasTTL && (hasCondition(o, "Complete") || hasCondition(o, "Failed"))
+}
+
+func (b *baseline) isExpiring(o *object) bool {
+	return o.is(pods, jobs) && b.expiring[o.fields().GetUID()] != nil
+}
+
+// isScheduled reports whether o is the Job of a CronJob.
+func isScheduled(o *object) bool {
+	owner := metav1.GetControllerOf(o.fields())
+	return o.is(jobs) && owner != nil && owner.Kind == "CronJob"
+}
+
+// ownersOf returns the objects of the checkpoint that own o.
+func (b *baseline) ownersOf(o *object) (owners []*object) {
+	for _, ref := range o.fields().GetOwnerReferences() {
+		if b.byUID == nil {
+			b.byUID = map[types.UID]*object{}
+			for _, saved := range b.state {
+				b.byUID[saved.fields().GetUID()] = saved
 			}
 		}
+		if owner := b.byUID[ref.UID]; owner != nil {
+			owners = append(owners, owner)
+		}
 	}
-	return b.owners.Has(o.fields().GetUID())
+	return owners
+}
+
+// isRun reports whether a new object is a Job that a CronJob of the checkpoint has started, or a pod
+// of one. A reset deletes these, but the next ones can appear at any time.
+func (b *baseline) isRun(o *object, live state) bool {
+	if !o.is(pods, jobs) {
+		return false
+	}
+	if owner := metav1.GetControllerOf(o.fields()); owner != nil && owner.Kind == "Job" {
+		o = live[jobs+o.fields().GetNamespace()+"/"+owner.Name]
+	}
+	// "kubectl create job --from" sets an owner too.
+	return o != nil && isScheduled(o) && len(b.ownersOf(o)) > 0 && o.fields().GetAnnotations()["cronjob.kubernetes.io/instantiate"] == ""
 }
 
 // isDerived reports whether Kubernetes or the pod network keeps an object up to date by itself, as
@@ -74,8 +106,8 @@ func (b *baseline) isDerived(o *object) bool {
 	switch meta := o.fields; {
 	case o.is(heartbeats...), o.is("secrets/kube-system/bootstrap-token-") && b.state[o.key] != nil: // tokens expire
 		return true
-	case o.is(pods, "jobs/"):
-		return b.expiring.Has(meta().GetUID()) || meta().GetAnnotations()[corev1.MirrorPodAnnotationKey] != ""
+	case o.is(pods, jobs):
+		return b.isExpiring(o) || meta().GetAnnotations()[corev1.MirrorPodAnnotationKey] != ""
 	case o.is("services/endpoints/"):
 		return b.hasManagedEndpoints(meta().GetNamespace(), meta().GetName())
 	case o.is(endpointSlices):
@@ -96,11 +128,10 @@ type difference struct {
 	saved, live *object
 	// fields lists the paths of the changed fields. It is empty for an added or deleted object.
 	fields []string
-	// once is true if only a reset's first pass undoes the difference. If it returns, a controller
-	// computes it.
-	once bool
-	// quiet is true if the difference is not reported.
+	// quiet is true if the difference is undone, but not reported.
 	quiet bool
+	// computed is true if only a status that Kubernetes computes differs. It implies quiet.
+	computed bool
 }
 
 func (d difference) object() *object {
@@ -110,25 +141,50 @@ func (d difference) object() *object {
 	return d.live
 }
 
+// isReported excludes the allocation of node ports too, which follows from the Services.
+func (d difference) isReported() bool { return !d.quiet && !d.object().is(portRanges) }
+
+// changesOnly reports whether an object was changed, and only in matching fields.
+func (d difference) changesOnly(match func(field string) bool) bool {
+	return len(d.fields) > 0 && len(xslices.Filter(d.fields, match)) == len(d.fields)
+}
+
+func isSpec(field string) bool   { return strings.HasPrefix(field, "spec.") }
+func isStatus(field string) bool { return strings.HasPrefix(field, "status.") }
+
+// isGone reports whether an object of the checkpoint was deleted or replaced, or is being deleted.
+func isGone(d difference) bool {
+	return d.saved != nil && (d.live == nil || d.live.terminating() && !d.saved.terminating() || isReplaced(d))
+}
+
+func isReplaced(d difference) bool {
+	return d.live != nil && d.live.fields().GetUID() != d.saved.fields().GetUID()
+}
+
 // compare returns the differences from the live state, sorted by key.
 func (b *baseline) compare(live state) []difference {
 	var all []difference
 	for _, key := range sets.List(sets.KeySet(b.state).Union(sets.KeySet(live))) {
-		if d, differs := b.compareOne(b.state[key], live[key]); differs {
+		if d, differs := b.compareOne(key, live); differs {
 			all = append(all, d)
 		}
 	}
 	return all
 }
 
-func (b *baseline) compareOne(saved, live *object) (d difference, differs bool) {
+// reported returns the differences that "kluster diff" lists.
+func (b *baseline) reported(live state) []difference {
+	return xslices.Filter(b.compare(live), difference.isReported)
+}
+
+func (b *baseline) compareOne(key string, all state) (d difference, differs bool) {
+	saved, live := b.state[key], all[key]
 	d = difference{saved: saved, live: live}
 	switch {
 	case saved != nil && live != nil && bytes.Equal(saved.stored, live.stored), b.isDerived(d.object()):
 		return d, false
 	case saved == nil:
-		d.once = live.is(chatter...)
-		d.quiet = d.once
+		d.quiet = live.is(chatter...) || b.isRun(live, all)
 		return d, true
 	case saved.is(chatter...) && (!saved.is(leases) || b.isElection(saved.key)):
 		return d, false
@@ -147,14 +203,16 @@ func compareVersions(saved, live *object) (d difference, differs bool) {
 	if !maps.Equal(unknownFields(saved), unknownFields(live)) {
 		d.fields = append(d.fields, "fields that kluster does not know")
 	}
-	d.once = len(d.fields) == 0 || saved.is(leases)
 	d.fields = append(d.fields, changedStatus(saved, live)...)
 	if len(d.fields) > 0 {
 		return d, true
 	}
-	// Only timestamps, managedFields or a computed status differ.
-	d.quiet = true
-	return d, !saved.hasComputedStatus() && !saved.is(leases) && saved.key != clusterInfo
+	d.quiet, d.computed = true, saved.hasComputedStatus()
+	if d.computed {
+		return d, !saved.is(ongoingStatus...) && !reflect.DeepEqual(saved.status(), live.status())
+	}
+	// Only timestamps or managedFields differ.
+	return d, !saved.is(leases) && saved.key != clusterInfo
 }
 
 // unknownFields returns the fields outside the status that are newer than kluster's client-go.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,18 +27,11 @@ type (
 		Value []byte `json:"value"`
 	}
 	transaction struct {
-		Compare []comparison `json:"compare,omitempty"`
-		Success []operation  `json:"success"`
-	}
-	// comparison is a transaction condition: the key must have this version (0 if it is missing).
-	comparison struct {
-		Key     []byte `json:"key"`
-		Version int    `json:"version"`
+		Success []operation `json:"success"`
 	}
 	operation struct {
-		Put    *keyValue    `json:"request_put,omitempty"`
-		Delete *keyRange    `json:"request_delete_range,omitempty"`
-		Nested *transaction `json:"request_txn,omitempty"`
+		Put    *keyValue `json:"request_put,omitempty"`
+		Delete *keyRange `json:"request_delete_range,omitempty"`
 	}
 )
 
@@ -99,9 +93,8 @@ func parseRange(out []byte) (state, error) {
 type edit struct {
 	key   string
 	value []byte
-	// replace deletes and recreates the key instead of updating it, because the scheduler exits if an
-	// update changes a pod's UID or clears its nodeName. If a controller recreates the key first, the
-	// controller's value is kept.
+	// replace deletes and recreates the key instead of updating it, because watchers do not expect an
+	// update to change a UID or to clear a pod's nodeName.
 	replace bool
 }
 
@@ -116,12 +109,15 @@ func (t *target) write(ctx context.Context, edits []edit) error {
 	return t.onNode(ctx, t.nodes[0], provider.Command{Args: append([]string{"post_lines"}, t.etcdRequest("txn")...), Stdin: &lines})
 }
 
-// transactions packs edits into requests. CRDs are deleted last, so that watchers of their resources
-// see the deletions before the watch ends.
+// transactions packs edits into requests. Namespaces are deleted first, so that nothing can be created
+// in them. CRDs are deleted last, so that watchers of their resources see the deletions before the
+// watch ends.
 func transactions(edits []edit) (all []transaction) {
-	var main, last []edit
+	var first, main, last []edit
 	for _, e := range edits {
 		switch {
+		case e.value == nil && strings.HasPrefix(e.key, namespaces):
+			first = append(first, e)
 		case e.value == nil && strings.HasPrefix(e.key, crds):
 			last = append(last, e)
 		case e.replace:
@@ -130,7 +126,7 @@ func transactions(edits []edit) (all []transaction) {
 			main = append(main, e)
 		}
 	}
-	for _, rest := range append(rounds(main), rounds(last)...) {
+	for _, rest := range slices.Concat(rounds(first), rounds(main), rounds(last)) {
 		for len(rest) > 0 {
 			n := fitting(rest)
 			all, rest = append(all, transaction{Success: xslices.Map(rest[:n], edit.operation)}), rest[n:]
@@ -171,9 +167,5 @@ func (e edit) operation() operation {
 	if e.value == nil {
 		return operation{Delete: &keyRange{Key: key}}
 	}
-	put := operation{Put: &keyValue{Key: key, Value: e.value}}
-	if !e.replace {
-		return put
-	}
-	return operation{Nested: &transaction{Compare: []comparison{{Key: key}}, Success: []operation{put}}}
+	return operation{Put: &keyValue{Key: key, Value: e.value}}
 }

@@ -26,17 +26,10 @@ func peerOf(n apiservers.Member) string {
 
 // stageEtcd unpacks the checkpoint's etcd data next to the live data on every control plane.
 func (r *reset) stageEtcd(ctx context.Context) error {
-	seen, err := r.observe(ctx)
-	if err != nil {
+	if err := r.recordRestores(ctx); err != nil {
 		return err
 	}
-	// If etcd is unreadable, seen.live is nil, so all pods look deleted and are restarted.
-	r.done = r.done.beforeHardReset()
-	r.staged = r.goal.undo(seen, r.done, r.goal.compare(seen.live))
-	if err := r.editTodo(ctx, "add_todo", r.staged.todo); err != nil {
-		return err
-	}
-	data, err := r.database(r.goal.image(seen.live, r.staged.edits))
+	data, err := r.database(r.goal.image(r.seen.live, r.goal.edits(r.seen.live, r.plan)))
 	if err != nil {
 		return err
 	}
@@ -74,6 +67,7 @@ func (r *reset) swapEtcd(ctx context.Context) error {
 	// Ignore cancellation, because interrupting swap_etcd could leave a kubelet stopped.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
+	r.stopped.components.Delete(controllerManager, scheduler) // they restart with the rest
 	all := r.target.controlPlanes()
 	return xslices.Parallel(ctx, all, func(_ context.Context, n apiservers.Member) error {
 		args := []string{"swap_etcd"}
@@ -96,16 +90,4 @@ func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
 		}
 		return nil
 	})
-}
-
-// finishHard cleans up pods and volumes after an etcd restore, then undoes any remaining changes.
-func (r *reset) finishHard(ctx context.Context, step status.Step) error {
-	if err := r.finishPass(ctx, r.staged); err != nil {
-		return err
-	}
-	why, err := r.converge(ctx, step)
-	if why != "" {
-		return fmt.Errorf("the cluster still differs from %s: %s", r.from.title, why)
-	}
-	return err
 }

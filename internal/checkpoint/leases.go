@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -16,10 +17,10 @@ func (b *baseline) isElection(key string) bool {
 
 // releases returns the edits that release each election whose holder no longer runs. Its successor
 // would otherwise wait until the Lease expires.
-func (b *baseline) releases(live state) []edit {
+func (b *baseline) releases(live state, p plan) []edit {
 	var edits []edit
 	for _, lease := range live.under(leases) {
-		if !b.isElection(lease.key) || lease.text("spec", "holderIdentity") == "" || b.holderRuns(lease, live) {
+		if !b.isElection(lease.key) || lease.text("spec", "holderIdentity") == "" || b.holderRuns(lease, p) {
 			continue
 		}
 		released := lease.fields().DeepCopy()
@@ -30,14 +31,8 @@ func (b *baseline) releases(live state) []edit {
 }
 
 // holderRuns reports whether a Lease's holder is a pod of the checkpoint that keeps running.
-func (b *baseline) holderRuns(lease *object, live state) bool {
-	for _, saved := range b.holdersOf(lease) {
-		pod := difference{saved: saved, live: live[saved.key]}
-		if !isGone(pod) && !isParked(pod.live) {
-			return true
-		}
-	}
-	return false
+func (b *baseline) holderRuns(lease *object, p plan) bool {
+	return slices.ContainsFunc(b.holdersOf(lease), func(pod *object) bool { return !p.restarts.Has(pod.key) })
 }
 
 // identitySuffix matches what may follow the host name in a leader's identity, as in "HOST_UUID".

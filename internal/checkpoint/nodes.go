@@ -7,14 +7,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/provider"
@@ -25,29 +26,96 @@ var nodesScript string
 
 // onNode calls a function of nodes.sh.
 func (t *target) onNode(ctx context.Context, n apiservers.Member, cmd provider.Command) error {
-	functions := localvolume.ListFunction() + "etcdutl_restore() (" + kubeadm.RestoreScript + ")\n"
+	functions := localvolume.ListFunction() + nodeconfig.Functions() + "etcdutl_restore() (" + kubeadm.RestoreScript + ")\n"
 	if err := innode.Script(ctx, t.Provider, n.ID, functions+nodesScript, cmd); err != nil {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}
 	return nil
 }
 
+// onNodes calls a function of nodes.sh on each node for which call returns one, with its arguments.
+func (t *target) onNodes(ctx context.Context, call func(apiservers.Member) []string) error {
+	return xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
+		args := call(n)
+		if args == nil {
+			return nil
+		}
+		return t.onNode(ctx, n, provider.Command{Args: args})
+	})
+}
+
+func words(uids []types.UID) string {
+	return strings.Join(xslices.Map(uids, func(uid types.UID) string { return string(uid) }), " ")
+}
+
+// observation is the state of a cluster at one moment.
+type observation struct {
+	at    time.Time
+	live  state // nil if etcd is unreadable
+	nodes map[string]nodeState
+	todo  []string // see nodeState.todo
+	// broken says why the control plane does not work, or is empty if it does.
+	broken string
+}
+
+// down is like broken, but includes the nodes' units.
+func (o *observation) down() string {
+	for name, n := range o.nodes {
+		if len(n.config.StoppedUnits) > 0 {
+			return n.config.StoppedUnits[0] + " on " + name + " is not running"
+		}
+	}
+	return o.broken
+}
+
+func (o *observation) isKilled(pod types.UID) bool {
+	for _, n := range o.nodes {
+		if slices.Contains(n.killed, pod) {
+			return true
+		}
+	}
+	return false
+}
+
+// look observes the cluster with a function of nodes.sh.
+func (t *target) look(ctx context.Context, function ...string) (*observation, error) {
+	seen := &observation{at: time.Now()}
+	var err error
+	seen.nodes, err = t.inspectNodes(ctx, function)
+	if err != nil {
+		return nil, err
+	}
+	live, unreadable := parseRange(seen.nodes[t.nodes[0].Name].etcd)
+	seen.live = live
+	seen.todo = seen.nodes[t.nodes[0].Name].todo
+	for name, n := range seen.nodes {
+		if n.down != "" {
+			seen.broken = n.down + " on " + name + " is not ready"
+		}
+	}
+	if unreadable != nil {
+		seen.broken = "etcd does not respond"
+	}
+	return seen, context.Cause(ctx)
+}
+
 // nodeState is the state found by inspecting a node directly, rather than by reading etcd.
 type nodeState struct {
-	isControlPlane bool
-
-	conf    []byte      // the content of nodespec.NodeFile
+	conf    []byte // the content of nodespec.NodeFile
+	config  nodeconfig.State
 	pods    []types.UID // pods that have processes, except static pods
 	volumes []string
 	// down names a control plane component that is not working, if there is one.
 	down string
-	// halfRestored is true if a hard reset was killed before it replaced the node's etcd data.
-	halfRestored bool
-	// todo lists the volume restores and network agent restart that a reset has yet to do. It is
-	// set only for the first control plane.
+
+	// These show where a reset was killed: after it killed pods, after it stopped the controllers, and
+	// before it replaced the node's etcd data.
+	killed                           []types.UID
+	controllersStopped, halfRestored bool
+
+	// These are set only for the first control plane. todo names the volumes that a reset has yet to
+	// restore. etcd is etcd's response with all objects, or nil if there was none.
 	todo []string
-	// etcd is etcd's response with all objects, or nil if there was none. It is set only for the first
-	// control plane.
 	etcd []byte
 }
 
@@ -64,7 +132,6 @@ func (t *target) inspectNodes(ctx context.Context, function []string) (map[strin
 		var out strings.Builder
 		err := t.onNode(ctx, n, provider.Command{Args: args, Env: []string{"NODE_FILE=" + nodespec.NodeFile}, Stdout: &out})
 		found := parseNodeState(out.String())
-		found.isControlPlane = cluster.IsControlPlane(n.Node)
 		mu.Lock()
 		defer mu.Unlock()
 		all[n.Name] = found
@@ -74,53 +141,35 @@ func (t *target) inspectNodes(ctx context.Context, function []string) (map[strin
 }
 
 func parseNodeState(out string) nodeState {
-	s := nodeState{volumes: localvolume.ParseList(out)}
+	s := nodeState{volumes: localvolume.ParseList(out), config: nodeconfig.Parse(out)}
 	for line := range strings.Lines(out) {
-		switch line = strings.TrimSuffix(line, "\n"); {
-		case strings.HasPrefix(line, "down "):
-			s.down = line[len("down "):]
-		case strings.HasPrefix(line, "todo "):
-			s.todo = append(s.todo, line[len("todo "):])
-		case strings.HasPrefix(line, "conf "):
-			s.conf = []byte(line[len("conf "):])
-		case strings.HasPrefix(line, "etcd "):
-			s.etcd = []byte(line[len("etcd "):])
-		case line == "half-restored":
+		switch word, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " "); word {
+		case "conf":
+			s.conf = []byte(rest)
+		case "down":
+			s.down = rest
+		case "killed":
+			s.killed = append(s.killed, types.UID(rest))
+		case "controllers-stopped":
+			s.controllersStopped = true
+		case "half-restored":
 			s.halfRestored = true
-		case strings.HasPrefix(line, "pod"):
-			s.pods = append(s.pods, types.UID(line[len("pod"):]))
+		case "todo":
+			s.todo = append(s.todo, rest)
+		case "etcd":
+			s.etcd = []byte(rest)
+		default:
+			if uid, ok := strings.CutPrefix(word, "pod"); ok {
+				s.pods = append(s.pods, types.UID(strings.ReplaceAll(uid, "_", "-")))
+			}
 		}
 	}
 	return s
 }
-
-// todoRearm is the to-do list entry for restarting the network agent, which installs MetalLB. The
-// underscore distinguishes it from the other entries, which are names of volumes to restore.
-const todoRearm = "_rearm"
 
 func (r *reset) editTodo(ctx context.Context, function string, items []string) error {
 	if len(items) == 0 {
 		return nil
 	}
 	return r.target.onNode(ctx, r.target.nodes[0], provider.Command{Args: append([]string{function}, items...)})
-}
-
-// clean stops pods, and then removes and restores volumes.
-func (r *reset) clean(ctx context.Context, work map[string]cleanup) error {
-	return xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
-		c, ok := work[n.Name]
-		if !ok {
-			return nil
-		}
-		args := []string{"clean", strings.Join(c.stop, " "), strings.Join(c.forget, " "), fmt.Sprint(c.rearm)}
-		if err := r.target.onNode(ctx, n, provider.Command{Args: append(args, c.remove...)}); err != nil {
-			return err
-		}
-		for _, dir := range c.restore {
-			if err := r.from.restoreVolume(ctx, localvolume.Volume{Node: n.Node, Dir: dir}); err != nil {
-				return err
-			}
-		}
-		return r.editTodo(ctx, "drop_todo", xslices.Map(c.restore, volumeOf))
-	})
 }

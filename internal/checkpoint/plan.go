@@ -1,81 +1,103 @@
 package checkpoint
 
 import (
-	"bytes"
-	"maps"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/snapshot/relocate"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 )
 
-// parkedScheduler is the schedulerName that keeps a pod unscheduled ("parked") during a restart. To
-// restart a pod with the same UID, a reset clears its nodeName until the kubelet has cleaned it up.
-// The Pod object remains, so its controller does not create a replacement.
-const parkedScheduler = "kluster-reset"
+// This file decides what a reset stops and starts again. Nothing in it has side effects.
 
-func isParked(pod *object) bool {
-	return pod != nil && pod.text("spec", "schedulerName") == parkedScheduler
+// goal is the state that a reset returns to.
+type goal struct {
+	*baseline
+	savedVolumes
+	// configID names the saved copy of the nodes' configuration files.
+	configID string
 }
 
-// plan holds the changes that one pass makes to the API objects.
+// plan says what a reset restarts. It only grows while the reset stops the writers.
 type plan struct {
-	edits []edit
-	// These pods are being unbound from their nodes for a restart. All are stopped now, but the
-	// postponed ones are cleaned up later. The lists hold the pods as saved in the checkpoint.
-	parked, postponed []*corev1.Pod
-	// rebound holds the parked pods that start again.
-	rebound []*corev1.Pod
-	// rearm is true if the network agent must be restarted so that it can install MetalLB again.
-	rearm bool
+	path   resetPath
+	reason string
+	// rewinds is true if the reset does more than delete new objects.
+	rewinds bool
+	// restarts holds the keys of the checkpoint's pods to start again.
+	restarts sets.Set[string]
+	// restores holds the volume directories to restore, by node name.
+	restores map[string][]string
+	// restartsAgent is true if the network agent, which installs MetalLB once per start, has done so.
+	restartsAgent bool
+	// watches is true if something may still react after the cluster is ready.
+	watches bool
+
+	// allVolumes and images are what --volumes and --load request.
+	allVolumes bool
+	images     []string
 }
 
-func (p plan) editsPods() bool {
-	return slices.ContainsFunc(p.edits, func(e edit) bool { return strings.HasPrefix(e.key, pods) })
+// raise makes the plan take at least the given path.
+func (p *plan) raise(to resetPath, reason string) {
+	if to > p.path {
+		p.path, p.reason = to, reason
+	}
 }
 
-// restarts says which pods to restart, and when they may start again.
-type restarts struct {
-	// keys holds pods to restart even if their objects are unchanged.
-	keys sets.Set[string]
-	// forgotten holds the pods that the kubelet has cleaned up.
-	forgotten sets.Set[types.UID]
-	// holdsPods delays the start of pods with PVCs until the volumes are restored.
-	holdsPods bool
+// components returns what the plan suspends on the control plane nodes.
+func (p plan) components() sets.Set[string] {
+	names := sets.New[string]()
+	if p.path > livePath {
+		names.Insert(controllerManager, scheduler)
+	}
+	if p.restartsAgent {
+		names.Insert(networkAgent)
+	}
+	return names
 }
 
-// plan returns the etcd edits that undo the differences and restart pods.
-func (b *baseline) plan(live state, differences []difference, r restarts) plan {
-	next := plan{edits: b.releases(live), rearm: slices.ContainsFunc(differences, affectsMetalLB)}
-	restart := r.keys.Clone()
+// extend returns a plan that also covers what is seen now. If etcd is unreadable, every object counts
+// as deleted.
+func (g goal) extend(p plan, seen *observation) plan {
+	g.extendForNodes(&p, seen)
+	differences := g.compare(seen.live)
 	for _, d := range differences {
-		o := d.object()
-		switch {
-		case d.saved == nil:
-			next.edits = append(next.edits, edit{key: o.key})
-		case o.is(pods) && (restart.Has(o.key) || mustRestart(d)):
-			restart.Insert(o.key)
-		default:
-			next.edits = append(next.edits, edit{key: o.key, value: restored(d), replace: d.live == nil || isReplaced(d)})
+		if path := pathFor(d); path > p.path {
+			p.raise(path, d.change().String())
 		}
+		p.rewinds = p.rewinds || g.isRewind(d)
+		p.watches = p.watches || g.concernsOperator(d)
+		p.restartsAgent = p.restartsAgent || affectsMetalLB(d)
 	}
-	for _, key := range sets.List(restart) {
-		next.addRestart(b.state[key], live[key], r)
+	p.rewinds = p.rewinds || p.path == hardPath
+	p.restores = g.restores(seen, p)
+	p.restarts = g.toRestart(seen, p, differences)
+	if len(p.restarts) > 0 {
+		p.raise(restartPath, "pods start again")
 	}
-	// Postpone the cleanup of pods with PVCs, because their CSI driver may be restarting too.
-	withoutClaims := xslices.Filter(next.parked, func(pod *corev1.Pod) bool { return !usesClaim(pod) })
-	if len(withoutClaims) > 0 && len(b.under(csiDrivers)) > 0 {
-		next.postponed = xslices.Filter(next.parked, usesClaim)
-		next.parked = withoutClaims
+	return p
+}
+
+func (g goal) extendForNodes(p *plan, seen *observation) {
+	for name, n := range seen.nodes {
+		if n.halfRestored {
+			p.raise(hardPath, "an earlier reset was interrupted")
+		}
+		if n.controllersStopped {
+			p.raise(restartPath, "an earlier reset was interrupted")
+		}
+		for _, f := range g.changedFiles(n) {
+			if innode.Within(f.Path, nodeconfig.ManifestsDir) {
+				p.raise(hardPath, fileChange(name, f).String())
+			}
+		}
+		p.watches = p.watches || g.needsRepair(n) // a restarted kubelet reports its pods late
 	}
-	return next
 }
 
 func affectsMetalLB(d difference) bool {
@@ -85,91 +107,69 @@ func affectsMetalLB(d difference) bool {
 	return d.live != nil && d.live.is(services) && d.live.text("spec", "type") == string(corev1.ServiceTypeLoadBalancer)
 }
 
-// addRestart adds the next step of a pod's restart. The pod is first unbound from its node, and then
-// bound again once the kubelet has cleaned it up.
-func (p *plan) addRestart(saved, live *object, r restarts) {
-	pod := as[corev1.Pod](saved)
-	value := notStarted(saved)
-	forgotten := r.forgotten.Has(pod.UID)
-	held := r.holdsPods && usesClaim(pod)
-	switch {
-	case forgotten && !held:
-		p.rebound = append(p.rebound, pod)
-	case forgotten && isParked(live):
-		return
-	default:
-		p.parked = append(p.parked, pod)
-		unstructured.RemoveNestedField(value.Object, "spec", "nodeName")
-		_ = unstructured.SetNestedField(value.Object, parkedScheduler, "spec", "schedulerName") // spec is a map
+// toRestart returns the keys of the checkpoint's pods that must start again.
+func (g goal) toRestart(seen *observation, p plan, differences []difference) sets.Set[string] {
+	reported := xslices.Filter(differences, difference.isReported)
+	changed := sets.New(xslices.Map(xslices.Filter(reported, changesPod), func(d difference) string { return d.saved.key })...)
+	staleClaims := g.claimsOf(p.restores)
+	staleConfigs := changedConfigs(reported)
+	return g.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
+		key := keyOf(saved)
+		switch {
+		case p.restarts.Has(key), changed.Has(key), seen.isKilled(saved.UID):
+			return true
+		case hasFinished(now), hasRestarted(saved, now), p.reloads(saved):
+			return true
+		case p.allVolumes && usesClaim(saved), usesAny(saved, staleClaims), staleConfigs.HasAny(configsOf(saved)...):
+			return true
+		}
+		return p.rewinds && g.mayWrite(saved, reported)
+	})
+}
+
+// changesPod reports whether a pod of the checkpoint was deleted, or had its spec changed.
+func changesPod(d difference) bool {
+	return d.saved != nil && d.saved.is(pods) && (isGone(d) || slices.ContainsFunc(d.fields, isSpec))
+}
+
+// restarted returns the pods that a plan starts again, as saved in the checkpoint.
+func (b *baseline) restarted(p plan) []*corev1.Pod {
+	return xslices.Map(sets.List(p.restarts), func(key string) *corev1.Pod { return as[corev1.Pod](b.state[key]) })
+}
+
+// toKill returns the UIDs of the pods on a node that are new, or must start again.
+func (g goal) toKill(node string, seen *observation, p plan) []types.UID {
+	restarted := g.restarted(p)
+	keep := g.podUIDs().Difference(uidsOf(restarted))
+	// A pod may have started since the node was inspected.
+	all := sets.New(slices.Concat(seen.nodes[node].pods, g.podsOn(node, seen.live), uidsOn(node, restarted))...)
+	return sets.List(all.Difference(keep))
+}
+
+// waves returns the restarted pods in the order in which they start again. Volumes are restored before
+// the last wave. The kubelet cannot release a pod's CSI volumes while their driver is down.
+func (b *baseline) waves(p plan) [][]*corev1.Pod {
+	all := b.restarted(p)
+	users := xslices.Filter(all, usesClaim)
+	if len(b.under(csiDrivers)) == 0 || len(users) == 0 || len(users) == len(all) {
+		return [][]*corev1.Pod{all}
 	}
-	p.edits = append(p.edits, edit{key: saved.key, value: saved.edited(value), replace: !isParked(live)})
+	return [][]*corev1.Pod{slices.DeleteFunc(all, usesClaim), users}
 }
 
-// notStarted returns a saved pod with the status that it had before its first start.
-func notStarted(saved *object) *unstructured.Unstructured {
-	pod := as[corev1.Pod](saved)
-	relocate.ClearStatus(pod)
-	pod.Status.Conditions = nil
-	status, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(&pod.Status) // it was decoded the same way
-	value := saved.fields().DeepCopy()
-	value.Object["status"] = withWrittenStatus(status, saved)
-	setNetworkAnnotations(value, nil)
-	return value
+// toleratesParkedPods reports whether the controllers may start before the pods. Parked pods count as
+// replicas, but their volumes would be detached, and a pending pod could take their room.
+func (b *baseline) toleratesParkedPods() bool {
+	isPending := func(pod *object) bool { return pod.text("spec", "nodeName") == "" }
+	return len(b.under("volumeattachments/")) == 0 && !slices.ContainsFunc(b.under(pods), isPending)
 }
 
-// mustRestart reports whether a pod was deleted or had its spec changed since the checkpoint. Pods
-// that had already finished are never restarted.
-func mustRestart(d difference) bool {
-	if hasFinished(as[corev1.Pod](d.saved)) {
-		return false
-	}
-	return isGone(d) || slices.ContainsFunc(d.fields, func(f string) bool { return strings.HasPrefix(f, "spec.") })
-}
-
-// isGone reports whether an object of the checkpoint was deleted or replaced, or is being deleted.
-func isGone(d difference) bool {
-	return d.saved != nil && (d.live == nil || d.live.terminating() && !d.saved.terminating() || isReplaced(d))
-}
-
-func isReplaced(d difference) bool {
-	return d.live != nil && d.live.fields().GetUID() != d.saved.fields().GetUID()
-}
-
-// restored returns the value to store for an object of the checkpoint. Pods and nodes keep the status
-// that the kubelet reported. So do other kinds with a computed status, if only their status changed.
-func restored(d difference) []byte {
-	if d.live == nil || isReplaced(d) || bytes.Equal(d.saved.stored, d.live.stored) {
-		return d.saved.stored
-	}
-	keepsStatus := d.saved.is(pods, nodes) || d.once && d.saved.hasComputedStatus()
-	if !keepsStatus {
-		return d.saved.stored
-	}
-	computed, _ := d.live.splitStatus()
-	merged := d.saved.fields().DeepCopy()
-	merged.Object["status"] = withWrittenStatus(computed, d.saved)
-	if d.saved.is(pods) {
-		setNetworkAnnotations(merged, d.live.fields().GetAnnotations())
-	}
-	return d.saved.edited(merged)
-}
-
-// image returns the etcd keys and values for a hard reset to restore. It omits the control plane's
-// leases, so that the restarted components do not wait for them to expire.
-func (b *baseline) image(live state, edits []edit) map[string][]byte {
-	values := map[string][]byte{}
-	for key, saved := range b.state {
-		values[key] = restored(difference{saved: saved, live: live[key]})
-		if live[key] != nil && b.isElection(key) {
-			values[key] = live[key].stored
+// isIdle reports whether a plan leaves the cluster as it is.
+func (g goal) isIdle(p plan, seen *observation) bool {
+	for name, n := range seen.nodes {
+		if g.needsRepair(n) || len(g.toKill(name, seen, p)) > 0 {
+			return false
 		}
 	}
-	b.keepNetworkState(values, live)
-	for _, e := range edits {
-		values[e.key] = e.value
-	}
-	maps.DeleteFunc(values, func(key string, value []byte) bool {
-		return value == nil || hasPrefix(key, "masterleases/", "peerserverleases/", "leases/kube-system/", "events/")
-	})
-	return values
+	return p.path == livePath && len(p.restores)+len(g.volumeChanges(seen))+len(g.edits(seen.live, p)) == 0
 }

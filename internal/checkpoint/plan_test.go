@@ -7,262 +7,231 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"google.golang.org/protobuf/encoding/protowire"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"sigs.k8s.io/yaml"
-
-	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// objects maps keys to YAML. A value that starts with "k8s:enc:" is stored as it is.
-type objects map[string]string
-
-func (o objects) state(t *testing.T) state {
-	t.Helper()
-	s := state{}
-	for key, text := range o {
-		value, err := yaml.YAMLToJSON([]byte(text))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if strings.HasPrefix(text, "k8s:enc:") {
-			value = []byte(text)
-		}
-		s.add(root+key, value)
+func TestOnlyListedChangesTakeTheLivePath(t *testing.T) {
+	saved := objects{
+		"namespaces/ns":       manifest("Namespace", "ns", "uid: ns", ""),
+		"pods/ns/p":           podOnA("p", ""),
+		"configmaps/ns/c":     manifest("ConfigMap", "c", "", ""),
+		"deployments/ns/d":    manifest("Deployment", "d", "", "status: {replicas: 1}"),
+		"resourcequotas/ns/q": manifest("ResourceQuota", "q", "", "status: {used: {secrets: '1'}}"),
+		services + "ns/s":     manifest("Service", "s", "", ""),
+		crds + "w":            manifest("CustomResourceDefinition", "w", "", ""),
 	}
-	return s
-}
-
-// manifest returns an object in namespace ns, with extra metadata and other fields.
-func manifest(kind, name, metadata, fields string) string {
-	return fmt.Sprintf("{kind: %s, metadata: {name: %s, namespace: ns, %s}, %s}", kind, name, metadata, fields)
-}
-
-const (
-	ownedByJob = "ownerReferences: [{kind: Job, uid: j, controller: true}]"
-	withClaim  = "volumes: [{name: v, persistentVolumeClaim: {claimName: c}}]"
-)
-
-func TestCompare(t *testing.T) {
-	service := manifest("Service", "s", "", "spec: {selector: {a: b}}")
-	slice := manifest("EndpointSlice", "s-1", "labels: {kubernetes.io/service-name: s, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}", "")
-	for name, c := range map[string]struct {
-		saved, live objects
-		changes     []string
-		edits       int
+	for name, test := range map[string]struct {
+		changes objects
+		want    resetPath
 	}{
-		"added, changed and deleted": {
-			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "", "data: {k: x}"), "configmaps/ns/b": manifest("ConfigMap", "b", "", "")},
-			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "labels: {l: v}", "data: {k: z}"), "configmaps/ns/c": manifest("ConfigMap", "c", "", "")},
-			[]string{"changed ConfigMap ns/a (data.k, metadata.labels.l)", "deleted ConfigMap ns/b", "added ConfigMap ns/c"},
-			3,
-		},
-		"recreated": {
-			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "uid: a", "")},
-			objects{"configmaps/ns/a": manifest("ConfigMap", "a", "uid: b", "")},
-			[]string{"changed ConfigMap ns/a (metadata.uid)"},
-			1,
-		},
-		"encrypted": {objects{"secrets/ns/a": "k8s:enc:1"}, objects{"secrets/ns/a": "k8s:enc:2"}, []string{"changed Secret ns/a (encrypted content)"}, 1},
-		"the status of a custom resource": {
-			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {a: 1}")},
-			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {a: 2}")},
-			[]string{"changed W ns/a (status.a)"},
-			1,
-		},
-		"a timestamp in a status is restored, but not reported": {
-			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {c: [{at: '2026-01-01T00:00:00Z'}]}")},
-			objects{"example.com/w/ns/a": manifest("W", "a", "", "status: {c: [{at: '2026-01-01T00:00:09Z'}]}")},
-			nil, 1,
-		},
-		"the status of a pod is left alone": {
-			objects{"pods/ns/a": manifest("Pod", "a", "", "status: {phase: Pending}")}, objects{"pods/ns/a": manifest("Pod", "a", "", "status: {phase: Running}")}, nil, 0,
-		},
-		"new events and leases are removed, but not reported": {
-			nil, objects{"events/ns/a": "{}", "leases/ns/a": "{}", "leases/kube-node-lease/a": "{}"}, nil, 2,
-		},
-		"condition taints": {
-			objects{"minions/a": manifest("Node", "a", "", "spec: {}")},
-			objects{"minions/a": manifest("Node", "a", "", "spec: {taints: [{key: node.kubernetes.io/not-ready}]}")},
-			nil, 0,
-		},
-		"other taints": {
-			objects{"minions/a": manifest("Node", "a", "", "spec: {}")},
-			objects{"minions/a": manifest("Node", "a", "", "spec: {taints: [{key: mine}]}")},
-			[]string{"changed Node ns/a (spec.taints)"},
-			1,
-		},
-		"endpoints of a saved Service": {objects{"services/specs/ns/s": service}, objects{"services/specs/ns/s": service, "endpointslices/ns/s-1": slice}, nil, 0},
-		"endpoints of a new Service":   {nil, objects{"endpointslices/ns/s-1": slice}, []string{"added EndpointSlice ns/s-1"}, 1},
-		"expired Jobs and tokens": {
-			objects{
-				"jobs/ns/j": manifest("Job", "j", "uid: j", "spec: {ttlSecondsAfterFinished: 1}"), "pods/ns/p": manifest("Pod", "p", "uid: p, "+ownedByJob, ""),
-				"secrets/kube-system/bootstrap-token-a": "{}",
-			},
-			objects{"pods/ns/p": manifest("Pod", "p", "uid: p, "+ownedByJob, "")},
-			nil, 0,
-		},
+		"nothing":                 {nil, livePath},
+		"an Event":                {objects{"events/ns/e": "{}"}, livePath},
+		"new data":                {objects{"namespaces/n": "{}", "secrets/n/s": "{}", crds + "x": "{}", "example.com/x/n/x": "{}"}, livePath},
+		"a status that follows":   {objects{"deployments/ns/d": manifest("Deployment", "d", "", "status: {replicas: 2}")}, livePath},
+		"a quota's count":         {objects{"resourcequotas/ns/q": manifest("ResourceQuota", "q", "", "status: {used: {secrets: '3'}}")}, restartPath},
+		"a new autoscaler":        {objects{"horizontalpodautoscalers/ns/h": "{}"}, restartPath},
+		"a kind of the future":    {objects{"gizmos/ns/g": "{}"}, restartPath},
+		"a changed ConfigMap":     {objects{"configmaps/ns/c": manifest("ConfigMap", "c", "", "data: {a: b}")}, restartPath},
+		"a deleted pod":           {objects{"pods/ns/p": ""}, restartPath},
+		"a deleted owner":         {objects{"deployments/ns/d": ""}, restartPath},
+		"a terminating namespace": {objects{"namespaces/ns": manifest("Namespace", "ns", "uid: ns, "+terminating, "")}, hardPath},
+		"a deleted CRD":           {objects{crds + "w": ""}, hardPath},
+		"a deleted Service":       {objects{services + "ns/s": ""}, hardPath},
 	} {
-		t.Run(name, func(t *testing.T) {
-			p, live := newBaseline(c.saved.state(t)), c.live.state(t)
-			differences := p.compare(live)
-			if diff := cmp.Diff(c.changes, xslices.Map(changesOf(differences), Change.String)); diff != "" {
-				t.Error(diff)
-			}
-			if edits := p.plan(live, differences, restarts{}).edits; len(edits) != c.edits {
-				t.Errorf("got %d edits, want %d", len(edits), c.edits)
-			}
-		})
+		if got := newWorld(t, saved, test.changes).extend(); got.path != test.want {
+			t.Errorf("%s takes the %s path (%s), want %s", name, got.path, got.reason, test.want)
+		}
 	}
 }
 
-func TestDeletedPodIsParkedUntilTheKubeletForgetsIt(t *testing.T) {
-	saved := objects{"pods/ns/p": manifest("Pod", "p", "uid: p", "spec: {nodeName: a, containers: [], "+withClaim+"}, status: {phase: Running, podIP: 10.0.0.1}")}
-	live := objects{"pods/ns/p": manifest("Pod", "p", "uid: p, deletionTimestamp: '2026-01-01T00:00:00Z'", "spec: {nodeName: a}")}.state(t)
-	p, r := newBaseline(saved.state(t)), restarts{forgotten: sets.New[types.UID]()}
-	pass := func() (edit, *corev1.Pod) {
-		e := p.plan(live, p.compare(live), r).edits[0]
-		live.add(root+e.key, e.value)
-		return e, as[corev1.Pod](live[e.key])
+func TestNodesDecideThePathToo(t *testing.T) {
+	const saved = "begin-files ID\n1 1 etc/kubernetes/manifests/etcd.yaml\n1 1 etc/crictl.yaml\nend-files\nbegin-files -\n"
+	for output, want := range map[string]string{
+		"":                               "live, idle: []",
+		"half-restored\n":                "hard, busy: []",
+		"controllers-stopped\n":          "restart, busy: []",
+		"killed p\n":                     "restart, busy: []",
+		"podp\npodnew\n":                 "live, busy: []",
+		"stopped-unit kubelet.service\n": "live, busy: [changed Unit a:kubelet.service (not running)]",
+		saved + "1 1 etc/kubernetes/manifests/etcd.yaml\n":                                            "live, busy: [deleted File a:/etc/crictl.yaml]",
+		saved + "2 1 etc/kubernetes/manifests/etcd.yaml\n1 1 etc/crictl.yaml\n":                       "hard, busy: [changed File a:/etc/kubernetes/manifests/etcd.yaml]",
+		saved + "1 1 etc/kubernetes/manifests/etcd.yaml\n1 1 etc/crictl.yaml\n1 1 etc/mounted/file\n": "live, idle: []",
+	} {
+		w := newWorld(t, objects{"pods/ns/p": podOnA("p", "")}, nil)
+		w.goal.mounts = hostMounts{"/etc/mounted"}
+		w.seen.nodes["a"] = parseNodeState(output)
+		p := w.extend()
+		idle := map[bool]string{true: "idle", false: "busy"}[w.goal.isIdle(p, w.seen)]
+		if got := fmt.Sprintf("%s, %s: %v", p.path, idle, w.goal.changes(w.seen)); got != want {
+			t.Errorf("%q: got %q, want %q", output, got, want)
+		}
 	}
-	if e, pod := pass(); pod.Spec.NodeName != "" || pod.Spec.SchedulerName != parkedScheduler || !e.replace {
-		t.Fatalf("the first pass stored %s, replace=%v", e.value, e.replace)
+}
+
+func TestNewObjectsGoAndPodsStopBeforeAnythingIsRestored(t *testing.T) {
+	w := newWorld(t,
+		objects{"pods/ns/p": podOnA("p", ""), "pods/ns/stays": podOnA("stays", ""), "example.com/w/ns/w": manifest("W", "w", "", "")},
+		objects{"pods/ns/p": "", "pods/ns/new": podOnA("new", ""), "example.com/w/ns/w": manifest("W", "w", "", "status: {phase: Dirty}")})
+	if got := w.goal.toKill("a", w.seen, w.extend()); !slices.Equal(got, []types.UID{"new", "p"}) {
+		t.Errorf("kills %q", got)
 	}
-	if _, pod := pass(); pod.Spec.NodeName != "" {
-		t.Fatal("the pod was bound before the kubelet forgot it")
-	}
-	r.forgotten.Insert("p")
-	r.holdsPods = true
-	if edits := p.plan(live, p.compare(live), r).edits; len(edits) > 0 {
-		t.Fatal("the pod was bound before its volumes were restored")
-	}
-	r.holdsPods = false
-	if e, pod := pass(); pod.Spec.NodeName != "a" || pod.UID != "p" || pod.Status.Phase != corev1.PodPending || pod.Status.PodIP != "" || e.replace {
-		t.Fatalf("the last pass stored %s, replace=%v", e.value, e.replace)
-	}
-	if left := changesOf(p.compare(live)); len(left) > 0 {
+	expectWrites(t, w.reset(), "delete pods/ns/new, park pods/ns/p", "put example.com/w/ns/w", "put pods/ns/p")
+	if left := w.goal.changes(w.seen); len(left) > 0 {
 		t.Errorf("still differs: %v", left)
 	}
 }
 
-func TestWhyHard(t *testing.T) {
-	saved := objects{
-		"namespaces/ns": manifest("Namespace", "ns", "uid: ns", ""), "jobs/ns/j": manifest("Job", "j", "uid: j", ""),
-		"pods/ns/p": manifest("Pod", "p", "uid: p, "+ownedByJob, ""),
+func TestPodsThatMayHaveWrittenARestoredObjectRestart(t *testing.T) {
+	const key = "example.com/databases/ns/db"
+	database := func(fields string) objects {
+		return objects{key: typed("example.com/v1", "Database", "db", "uid: db", fields)}
 	}
-	for key, want := range map[string]bool{"namespaces/ns": true, "jobs/ns/j": true, "pods/ns/p": false} {
-		b, live := newBaseline(saved.state(t)), saved.state(t)
-		delete(live, key)
-		if why := b.whyHard(b.compare(live)); (why != "") != want {
-			t.Errorf("after deleting %s: %q", key, why)
-		}
+	secret := func(metadata string) objects {
+		return objects{"secrets/ns/s": typed("v1", "Secret", "s", metadata, "")}
 	}
-}
-
-func TestUnsettled(t *testing.T) {
-	for text, key := range map[string]string{
-		manifest("Deployment", "a", "generation: 2", "status: {observedGeneration: 1}"): "deployments/ns/a",
-		manifest("ReplicaSet", "a", "", "spec: {replicas: 2}, status: {replicas: 1}"):   "replicasets/ns/a",
-		manifest("Pod", "a", "", "spec: {schedulerName: default-scheduler}"):            "pods/ns/a",
-		manifest("Namespace", "a", "deletionTimestamp: '2026-01-01T00:00:00Z'", ""):     "namespaces/a",
+	saved := database("").
+		with(operator("admin", everything)).
+		with(operator("reader", "{apiGroups: ['*'], resources: ['*'], verbs: [get, list, watch]}")).
+		with(operator("events", "{apiGroups: ['*'], resources: [events, tokenreviews], verbs: [create]}")).
+		with(operator("status", "{apiGroups: [example.com], resources: [databases/status], verbs: [patch]}")).
+		with(operator("foreign", "{apiGroups: [example.org], resources: ['*'], verbs: ['*']}")).
+		with(operator("named", "{apiGroups: [''], resources: [secrets], resourceNames: [other], verbs: [update]}")).
+		with(operator("secrets", "{apiGroups: [''], resources: [secrets], verbs: [create]}"))
+	for _, namespace := range []string{"ns", "other"} {
+		saved[pods+namespace+"/in-"+namespace] = "{metadata: {name: in-" + namespace + ", namespace: " + namespace + "}}"
+		saved[roles+namespace+"/r"] = "{rules: [" + everything + "]}"
+		saved[roleBindings+namespace+"/r"] = "{metadata: {namespace: " + namespace + "}, roleRef: {kind: Role, name: r}, subjects: [{kind: ServiceAccount, name: default}]}"
+	}
+	for name, test := range map[string]struct {
+		changes objects
+		want    string
+	}{
+		"a new object":                       {secret(""), ""},
+		"a new object that a saved one owns": {secret("ownerReferences: [{uid: db}]"), "admin in-ns secrets"},
+		"a changed spec":                     {database("spec: {size: 2}"), "admin in-ns"},
+		"a changed status":                   {database("status: {size: 2}"), "admin in-ns status"},
+		"a change, and a new object":         {database("spec: {size: 2}").with(secret("")), "admin in-ns secrets"},
 	} {
-		if (objects{key: text}).state(t).unsettled() == "" {
-			t.Errorf("%s counts as settled", text)
+		if got := newWorld(t, saved, test.changes).restarts(); got != test.want {
+			t.Errorf("%s restarts %q, want %q", name, got, test.want)
 		}
-	}
-	blocked := objects{
-		"pods/ns/a":        manifest("Pod", "a", "", "spec: {schedulerName: default-scheduler}, status: {conditions: [{type: PodScheduled}]}"),
-		"replicasets/ns/a": manifest("ReplicaSet", "a", "", "spec: {replicas: 2}, status: {conditions: [{type: ReplicaFailure}]}"),
-	}
-	if why := blocked.state(t).unsettled(); why != "" {
-		t.Errorf("waits for an object that cannot progress: %s", why)
 	}
 }
 
-func TestCSIDriverRunsAgainBeforeItsUsersAreForgotten(t *testing.T) {
+func TestAPodWhoseContainerRestartedStartsAgain(t *testing.T) {
+	pod := func(id string, restarts int) objects {
+		status := fmt.Sprintf("{conditions: [{type: Ready, status: 'True'}], containerStatuses: [{containerID: %s, restartCount: %d}]}", id, restarts)
+		return objects{"pods/ns/p": podWith("p", "", "", status)}
+	}
+	for name, test := range map[string]struct {
+		live objects
+		want string
+	}{
+		"as saved":                    {pod("a", 2), ""},
+		"started by an earlier reset": {pod("b", 0), ""},
+		"restarted since that reset":  {pod("c", 1), "p"},
+	} {
+		if got := newWorld(t, pod("a", 2), test.live).restarts(); got != test.want {
+			t.Errorf("%s: restarts %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func TestAComputedStatusIsRestoredOnlyWhileItsControllerIsStopped(t *testing.T) {
+	job := func(status string) objects { return objects{"jobs/ns/j": manifest("Job", "j", "", "status: "+status)} }
+	expectWrites(t, newWorld(t, job("{}"), job("{failed: 1}")).reset())
+	expectWrites(t, newWorld(t, job("{}"), job("{failed: 1}").with(objects{"pods/ns/p": "{}"})).reset(), "delete pods/ns/p", "put jobs/ns/j")
+}
+
+func TestControllersStartLateIfAParkedPodCouldLoseSomething(t *testing.T) {
+	for key, text := range map[string]string{"pods/ns/pending": "{spec: {}}", "volumeattachments/v": "{}", "configmaps/ns/c": "{}"} {
+		b := newBaseline(objects{"pods/ns/p": podOnA("p", ""), key: text}.state(t))
+		if got := b.toleratesParkedPods(); got != strings.HasPrefix(key, configMaps) {
+			t.Errorf("with %s: %t", key, got)
+		}
+	}
+}
+
+func TestPodsThatUseRestoredConfigurationRestart(t *testing.T) {
+	const configMap, secret = "configmaps/ns/c", "secrets/ns/s"
 	saved := objects{
-		"csidrivers/d":   "{}",
-		"pods/ns/app":    manifest("Pod", "app", "uid: app", "spec: {nodeName: a, containers: [], "+withClaim+"}"),
-		"pods/ns/driver": manifest("Pod", "driver", "uid: driver", "spec: {nodeName: a, containers: []}"),
+		configMap: manifest("ConfigMap", "c", "", "data: {k: saved}"), secret: "k8s:enc:1",
+		"pods/ns/mount":     podOnA("mount", "volumes: [{configMap: {name: c}}]"),
+		"pods/ns/projected": podOnA("projected", "volumes: [{projected: {sources: [{secret: {name: s}}, {configMap: {name: optional}}]}}]"),
+		"pods/ns/env":       podOnA("env", "initContainers: [{env: [{valueFrom: {secretKeyRef: {name: s}}}]}]"),
+		"pods/ns/envfrom":   podOnA("envfrom", "containers: [{envFrom: [{configMapRef: {name: c}}]}]"),
+		"pods/other/mount":  "{kind: Pod, metadata: {name: mount, namespace: other}, spec: {volumes: [{configMap: {name: c}}]}}",
 	}
-	p, live := newBaseline(saved.state(t)), state{}
-	r := restarts{forgotten: sets.New[types.UID](), holdsPods: true}
-	for _, want := range []types.UID{"driver", "app"} {
-		next := p.plan(live, p.compare(live), r)
-		if len(next.parked) != 1 || next.parked[0].UID != want {
-			t.Fatalf("forgets %v, want %s", next.parked, want)
+	for name, test := range map[string]struct {
+		changes objects
+		want    []types.UID
+	}{
+		"changed data":        {objects{configMap: manifest("ConfigMap", "c", "", "data: {k: changed}")}, []types.UID{"envfrom", "mount"}},
+		"a deleted ConfigMap": {objects{configMap: ""}, []types.UID{"envfrom", "mount"}},
+		"an encrypted Secret": {objects{secret: "k8s:enc:2"}, []types.UID{"env", "projected"}},
+		"an optional one":     {objects{"configmaps/ns/optional": manifest("ConfigMap", "optional", "", "")}, []types.UID{"projected"}},
+		"only a label":        {objects{configMap: manifest("ConfigMap", "c", "labels: {a: b}", "data: {k: saved}")}, []types.UID{}},
+	} {
+		w := newWorld(t, saved, test.changes)
+		if got := sets.List(uidsOf(w.goal.restarted(w.extend()))); !slices.Equal(got, test.want) {
+			t.Errorf("%s restarts %q, want %q", name, got, test.want)
 		}
-		for _, e := range next.edits {
-			live.add(root+e.key, e.value)
-		}
-		r.forgotten.Insert(want)
-	}
-	if live["pods/ns/driver"].text("spec", "nodeName") != "a" {
-		t.Error("the driver is still parked")
 	}
 }
 
-func TestTransactions(t *testing.T) {
-	keys := func(txn transaction) []string {
-		return xslices.Map(txn.Success, func(op operation) string {
-			switch {
-			case op.Nested != nil:
-				return "create " + string(op.Nested.Compare[0].Key)
-			case op.Put != nil:
-				return "put " + string(op.Put.Key)
+func TestLeases(t *testing.T) {
+	const key = "leases/ns/l"
+	heldBy := func(holder, renewed string) string {
+		return manifest("Lease", "l", "", "spec: {holderIdentity: "+holder+", renewTime: '"+renewed+"'}")
+	}
+	for name, test := range map[string]struct {
+		holder  string
+		changes objects
+		want    []string
+	}{
+		"renewed":                               {"op-1_x", objects{key: heldBy("op-1_x", "2")}, nil},
+		"another replica leads":                 {"op-1_x", objects{key: heldBy("op-10_y", "2")}, nil},
+		"the test took it":                      {"op-1_x", objects{key: heldBy("test", "2")}, []string{"release " + key}},
+		"another replica restarts":              {"op-10_x", objects{"pods/ns/op-1": ""}, []string{"park pods/ns/op-1", "put pods/ns/op-1"}},
+		"the leader restarts":                   {"op-1_x", objects{"pods/ns/op-1": ""}, []string{"park pods/ns/op-1", "release " + key, "put pods/ns/op-1"}},
+		"a leader on the host network restarts": {"a_x", objects{"pods/ns/agent": ""}, []string{"park pods/ns/agent", "release " + key, "put pods/ns/agent"}},
+		"no pod holds it, and it is renewed":    {"cron", objects{key: heldBy("cron", "2")}, nil},
+		"no pod holds it, and it is changed":    {"cron", objects{key: heldBy("test", "2")}, []string{"put " + key}},
+		"no pod holds it, and it is deleted":    {"cron", objects{key: ""}, []string{"put " + key}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			saved := objects{
+				key: heldBy(test.holder, "1"), "pods/ns/op-1": podOnA("op-1", ""), "pods/ns/op-10": podOnA("op-10", ""),
+				"pods/ns/agent": podOnA("agent", "hostNetwork: true"),
 			}
-			return "delete " + string(op.Delete.Key)
+			expectWrites(t, newWorld(t, saved, test.changes).reset(), test.want...)
 		})
 	}
-	value := []byte("{}")
-	got := xslices.Map(transactions([]edit{{key: crds + "w"}, {key: "w/a"}, {key: "w/b", value: value}, {key: "pods/p", value: value, replace: true}}), keys)
-	want := [][]string{{"delete /registry/w/a", "delete /registry/pods/p"}, {"put /registry/w/b", "create /registry/pods/p"}, {"delete " + root + crds + "w"}}
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Error(diff)
+}
+
+func TestOnlyTheWrittenPartOfAStatusIsRestored(t *testing.T) {
+	node := func(ready, custom, capacity string) objects {
+		return objects{"minions/a": manifest("Node", "a", "",
+			"status: {conditions: [{type: Ready, status: '"+ready+"'}, {type: Mine, status: '"+custom+"'}], capacity: {"+capacity+"}}")}
 	}
-	for size, want := range map[int][]int{1: {64, 36}, 400 << 10: slices.Repeat([]int{2}, 50), 1200 << 10: slices.Repeat([]int{1}, 100)} {
-		edits, value := make([]edit, 100), make([]byte, size)
-		for i := range edits {
-			edits[i] = edit{key: fmt.Sprint("resource", i, "/a"), value: value}
-		}
-		if got := xslices.Map(transactions(edits), func(txn transaction) int { return len(txn.Success) }); !slices.Equal(got, want) {
-			t.Errorf("values of %d bytes: got %d requests, want %d", size, len(got), len(want))
-		}
+	w := newWorld(t, node("False", "False", "cpu: '1', example.com/a: '1'"), node("True", "True", "cpu: '2', example.com/b: '1'"))
+	const change = "changed Node ns/a (status.capacity.example.com/a, status.capacity.example.com/b, status.conditions)"
+	if got := fmt.Sprint(w.goal.changes(w.seen)); got != "["+change+"]" {
+		t.Errorf("changes: %s", got)
+	}
+	w.reset()
+	want := node("True", "False", "cpu: '2', example.com/a: '1'").state(t)["minions/a"].status()
+	if diff := cmp.Diff(want, w.seen.live["minions/a"].status()); diff != "" {
+		t.Errorf("status (-want +got):\n%s", diff)
 	}
 }
 
-// storedPod returns a pod in etcd's protobuf encoding, with a field that no Kubernetes version has.
-func storedPod(t *testing.T, unknown string) state {
-	t.Helper()
-	pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p", Namespace: "ns", UID: "p"}, Spec: corev1.PodSpec{NodeName: "a"}}
-	raw, err := pod.Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
-	raw = protowire.AppendString(protowire.AppendTag(raw, 999, protowire.BytesType), unknown)
-	envelope, err := (&runtime.Unknown{TypeMeta: runtime.TypeMeta{APIVersion: "v1", Kind: "Pod"}, Raw: raw}).Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := state{}
-	s.add(root+"pods/ns/p", append([]byte("k8s\x00"), envelope...))
-	return s
-}
-
-func TestUnknownFieldsAreComparedAndRestored(t *testing.T) {
-	for want, live := range map[string]state{"changed Pod ns/p (fields that kluster does not know)": storedPod(t, "changed"), "deleted Pod ns/p": {}} {
-		w := newWorld(t, objects{}, nil)
-		w.goal.baseline, w.seen.live = newBaseline(storedPod(t, "saved value")), live
-		if got := fmt.Sprint(w.goal.changes(w.seen)); got != "["+want+"]" {
-			t.Errorf("got %s, want %s", got, want)
-		}
-		passes := w.run(nil)
-		if stored := string(live["pods/ns/p"].stored); passes[len(passes)-1] != "finished" || !strings.Contains(stored, "saved value") {
-			t.Errorf("%s: after %q, etcd has %q", want, passes, stored)
-		}
+func TestRestartedPodKeepsTheConditionsThatClientsWrote(t *testing.T) {
+	saved := objects{"pods/ns/p": manifest("Pod", "p", "uid: p", "spec: {nodeName: a}, status: {conditions: [{type: Initialized}, {type: Mine}]}")}
+	w := newWorld(t, saved, objects{"pods/ns/p": ""})
+	w.reset()
+	if got := fmt.Sprint(w.seen.live["pods/ns/p"].status()["conditions"]); got != "[map[type:Mine]]" {
+		t.Errorf("conditions: %s", got)
 	}
 }

@@ -4,22 +4,22 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
-	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
+
+func nameOf(pod *corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
+func keyOf(pod *corev1.Pod) string  { return pods + nameOf(pod) }
 
 func uidsOf(all []*corev1.Pod) sets.Set[types.UID] {
 	return sets.New(xslices.Map(all, func(pod *corev1.Pod) types.UID { return pod.UID })...)
 }
 
 func hasFinished(p *corev1.Pod) bool {
-	return p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed
+	return p != nil && (p.Status.Phase == corev1.PodSucceeded || p.Status.Phase == corev1.PodFailed)
 }
 
 // podsWhere returns the keys of the checkpoint's unfinished pods for which match returns true. For
@@ -39,53 +39,32 @@ func (b *baseline) podsWhere(live state, match func(saved, live *corev1.Pod) boo
 	return keys
 }
 
-// hasExited reports whether a pod that was Ready has reached a final phase.
-func hasExited(saved, live *corev1.Pod) bool {
-	return condition.PodReady(saved) && live != nil && hasFinished(live)
+// hasRestarted reports whether the kubelet has restarted a container of a pod that was Ready. The new
+// process may have replaced what the old one wrote, and its next crash would meet a longer back-off.
+func hasRestarted(saved, live *corev1.Pod) bool {
+	if live == nil || !condition.PodReady(saved) {
+		return false
+	}
+	known := xslices.Map(statusesOf(saved), func(c corev1.ContainerStatus) string { return c.ContainerID })
+	return slices.ContainsFunc(statusesOf(live), func(c corev1.ContainerStatus) bool {
+		return c.RestartCount > 0 && !slices.Contains(known, c.ContainerID)
+	})
 }
 
-// backsOff reports whether a pod that was Ready is in CrashLoopBackOff, which can last five minutes.
-func backsOff(saved, live *corev1.Pod) bool {
-	return condition.PodReady(saved) && live != nil && slices.ContainsFunc(live.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
-		return c.State.Waiting != nil && c.State.Waiting.Reason == "CrashLoopBackOff"
-	})
+func statusesOf(pod *corev1.Pod) []corev1.ContainerStatus {
+	return slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
 }
 
 // podUIDs returns the UIDs of the checkpoint's pods.
 func (b *baseline) podUIDs() sets.Set[types.UID] {
-	return sets.New(xslices.Map(b.under(pods), func(o *object) types.UID { return o.fields().GetUID() })...).Union(b.expiring)
+	return uidsOf(xslices.Map(b.under(pods), as[corev1.Pod])).Union(sets.KeySet(b.expiring))
 }
 
-// unready describes a node, pod or endpoint that was ready in the checkpoint and is not ready now. It
-// returns "" if there is none.
-func (b *baseline) unready(live state) string {
-	for _, o := range b.under(nodes) {
-		if why := apicall.NotReady(as[corev1.Node](live[o.key])); why != "" && apicall.NotReady(as[corev1.Node](o)) == "" {
-			return describe(o).name() + ": " + why
-		}
-	}
-	notReady := b.podsWhere(live, func(saved, now *corev1.Pod) bool { return condition.PodReady(saved) && !condition.PodReady(now) })
-	if len(notReady) > 0 {
-		o := live[sets.List(notReady)[0]]
-		return describe(o).name() + ": " + apicall.PodState(as[corev1.Pod](o))
-	}
-	missing := servingIn(b.state).Difference(servingIn(live))
-	for _, o := range b.under(pods) {
-		if missing.Has(o.fields().GetUID()) {
-			return describe(o).name() + ": not yet an endpoint of its Service"
-		}
-	}
-	return ""
-}
-
-func servingIn(s state) sets.Set[types.UID] {
-	return sets.New(xslices.FlatMap(s.under(endpointSlices), func(o *object) []types.UID { return relocate.ServingIn(as[discoveryv1.EndpointSlice](o)) })...)
-}
-
-func uidsOn(node string, all []*corev1.Pod) (uids []string) {
+// uidsOn includes unscheduled pods, which a test may have let run on any node.
+func uidsOn(node string, all []*corev1.Pod) (uids []types.UID) {
 	for _, pod := range all {
 		if pod.Spec.NodeName == node || pod.Spec.NodeName == "" {
-			uids = append(uids, string(pod.UID))
+			uids = append(uids, pod.UID)
 		}
 	}
 	return uids
@@ -93,8 +72,8 @@ func uidsOn(node string, all []*corev1.Pod) (uids []string) {
 
 func (b *baseline) podsOn(node string, live state) (uids []types.UID) {
 	for _, o := range live.under(pods) {
-		if pod := as[corev1.Pod](o); pod.Spec.NodeName == node && !b.isDerived(o) {
-			uids = append(uids, pod.UID)
+		if o.text("spec", "nodeName") == node && !b.isDerived(o) {
+			uids = append(uids, o.fields().GetUID())
 		}
 	}
 	return uids

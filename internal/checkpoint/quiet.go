@@ -14,24 +14,23 @@ const (
 )
 
 // awaitQuiet waits for a period in which "kluster diff" would report no change, starting from the
-// state before. It returns the state at the end. If there is no such period within quietTimeout, it
-// also returns the last change.
-func awaitQuiet(ctx context.Context, before state, read func(context.Context) (state, error)) (after state, lastChange string, err error) {
+// state before. If there is no such period within quietTimeout, it returns the last change.
+func awaitQuiet(ctx context.Context, before state, read func(context.Context) (state, error)) (lastChange string, err error) {
 	deadline := time.Now().Add(quietTimeout)
 	for {
 		if !wait.For(ctx, quietPeriod) {
-			return nil, "", context.Cause(ctx)
+			return "", context.Cause(ctx)
 		}
-		after, err = read(ctx)
+		after, err := read(ctx)
 		if err != nil {
-			return nil, "", err
+			return "", err
 		}
 		changes := changesOf(newBaseline(before).compare(after))
 		if len(changes) == 0 {
-			return after, "", nil
+			return "", nil
 		}
 		if time.Now().After(deadline) {
-			return after, changes[0].String(), nil
+			return changes[0].String(), nil
 		}
 		before = after
 	}

@@ -20,7 +20,7 @@ func TestAwaitQuiet(t *testing.T) {
 				}.state(t), nil
 			}
 			first, _ := read(t.Context())
-			_, got, err := awaitQuiet(t.Context(), first, read)
+			got, err := awaitQuiet(t.Context(), first, read)
 			if earliest := min(busyFor, quietTimeout) + quietPeriod; got != want || err != nil || time.Since(began) < earliest || time.Since(began) > earliest+quietPeriod {
 				t.Errorf("busy for %s: got %q, %v after %s", busyFor, got, err, time.Since(began))
 			}

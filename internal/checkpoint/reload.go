@@ -3,28 +3,24 @@ package checkpoint
 import (
 	"context"
 	"fmt"
-	"time"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
-	"github.com/kluster-project/kluster/provider"
 )
 
-// This file has the steps that follow a reset with ResetOptions.Load. restart.go makes their
-// decisions.
+// This file adds ResetOptions.Load to a reset. The pods that use the images start again like any others.
 
-const (
-	// electionTime limits the wait for a restarted leader. Its new image may not hold elections.
-	electionTime = 10 * time.Second
-	// restartPoll leaves the CPU to the starting pods, because each poll reads all of etcd.
-	restartPoll = 200 * time.Millisecond
-)
+// maxRestarts is the restart count at which a pod's new image counts as broken.
+const maxRestarts = 3
 
 func openImages(ctx context.Context, env *cluster.Env, all []load.Options) ([]imagestream.Source, error) {
 	var sources []imagestream.Source
@@ -49,7 +45,7 @@ func (r *reset) checkReplaceable() error {
 
 func (r *reset) loads() bool { return len(r.images) > 0 }
 
-func (r *reset) hasRestarted() bool { return len(r.result.Restarted) > 0 }
+func (r *reset) runsNewImages() bool { return len(r.result.Restarted) > 0 }
 
 func (r *reset) loadImages(ctx context.Context, step status.Step) error {
 	for _, source := range r.images {
@@ -57,93 +53,73 @@ func (r *reset) loadImages(ctx context.Context, step status.Step) error {
 			return err
 		}
 		load.WarnOfLatest(step, source)
+		for _, image := range source.Images() {
+			r.plan.images = append(r.plan.images, image.Names...)
+		}
+	}
+	r.result.Finished = r.goal.finishedWith(r.plan.images, r.from.Finished)
+	return r.look(ctx)
+}
+
+// finishedWith returns the names of the pods that ran one of the images, and will not run again.
+func (b *baseline) finishedWith(images []string, recorded []FinishedPod) []string {
+	for _, o := range slices.Concat(b.under(pods), slices.Collect(maps.Values(b.expiring))) {
+		if o.is(pods) && hasFinished(as[corev1.Pod](o)) {
+			recorded = append(recorded, finishedPod(as[corev1.Pod](o)))
+		}
+	}
+	names := sets.New[string]()
+	for _, pod := range recorded {
+		if anyImage(pod.Images, images) {
+			names.Insert(pod.Name)
+		}
+	}
+	return sets.List(names)
+}
+
+func finishedPod(pod *corev1.Pod) FinishedPod {
+	return FinishedPod{Name: nameOf(pod), Images: imagesOf(pod)}
+}
+
+func imagesOf(pod *corev1.Pod) []string {
+	used := xslices.Map(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(c corev1.Container) string { return c.Image })
+	for _, v := range pod.Spec.Volumes {
+		if v.Image != nil {
+			used = append(used, v.Image.Reference)
+		}
+	}
+	return used
+}
+
+func anyImage(used, qualified []string) bool {
+	return slices.ContainsFunc(used, func(image string) bool {
+		name, err := imagestream.QualifiedName(image)
+		return err == nil && slices.Contains(qualified, name)
+	})
+}
+
+func (p plan) reloads(pod *corev1.Pod) bool {
+	return len(p.images) > 0 && anyImage(imagesOf(pod), p.images)
+}
+
+// crashLoop returns an error if a pod keeps crashing with its new image.
+func (p plan) crashLoop(live state) error {
+	for _, pod := range xslices.Filter(xslices.Map(live.under(pods), as[corev1.Pod]), p.reloads) {
+		for _, c := range statusesOf(pod) {
+			if c.RestartCount >= maxRestarts {
+				return fmt.Errorf("container %s of pod %s keeps crashing with the new image", c.Name, nameOf(pod))
+			}
+		}
 	}
 	return nil
-}
-
-// restartPods replaces the pods that use the loaded images, and waits until their successors have
-// finished their work.
-func (r *reset) restartPods(ctx context.Context, step status.Step) error {
-	live, err := r.target.read(ctx)
-	if err != nil {
-		return err
-	}
-	var names []string
-	for _, source := range r.images {
-		names = append(names, xslices.FlatMap(source.Images(), func(img *imagestream.Image) []string { return img.Names })...)
-	}
-	plan := r.goal.planRestart(live, names)
-	r.result.Restarted, r.result.Finished = namesOf(plan.running), namesOf(plan.finished)
-	if len(plan.running) == 0 {
-		return status.Skip("no running pod uses the images")
-	}
-	// Kill the pods first, or an old leader could take its released Lease again.
-	err = xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
-		return r.target.onNode(ctx, n, provider.Command{Args: append([]string{"kill_now"}, uidsOn(n.Name, plan.running)...)})
-	})
-	if err != nil {
-		return err
-	}
-	if err := r.target.write(ctx, plan.edits); err != nil {
-		return err
-	}
-	return r.awaitWork(ctx, plan, step)
-}
-
-// awaitWork waits until the new pods have done their work.
-func (r *reset) awaitWork(ctx context.Context, plan restartPlan, step status.Step) error {
-	live, err := r.awaitReady(ctx, plan, step)
-	if err != nil {
-		return err
-	}
-	if r.opt.AwaitLoad != nil {
-		if err := r.opt.AwaitLoad(ctx, step); err != nil {
-			return err
-		}
-	}
-	live, err = r.target.awaitOperators(ctx, live, r.from.Name)
-	if err != nil || plan.unready(live) == "" {
-		return err
-	}
-	// The new operator has found a custom resource not to be ready after all.
-	return r.awaitWork(ctx, plan, step)
-}
-
-// awaitReady returns a state in which the new pods and the custom resources are ready, and the leaders
-// are elected.
-func (r *reset) awaitReady(ctx context.Context, plan restartPlan, step status.Step) (state, error) {
-	why, lastUnready := "the new pods", time.Now()
-	for wait.For(ctx, restartPoll) {
-		live, err := r.target.read(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if err := plan.crashLoop(live); err != nil {
-			return nil, failure.With(err, failure.Hint("see why: kluster export logs --cluster %s", r.target.name))
-		}
-		why = plan.unready(live)
-		switch {
-		case why != "":
-			lastUnready = time.Now()
-		case time.Since(lastUnready) < electionTime:
-			why = plan.unelected(live)
-		}
-		if why == "" {
-			return live, nil
-		}
-		step.Detail(why)
-	}
-	return nil, fmt.Errorf("waiting for %s: %w", why, context.Cause(ctx))
 }
 
 // saveAgain replaces the checkpoint with the state that the new pods have reached.
 func (r *reset) saveAgain(ctx context.Context) error {
 	replaced := r.from.Name == Created && !r.opt.pooled
-	if _, err := r.target.saveWithMounts(ctx, Info{Name: r.from.Name, Replaced: replaced, Mounts: r.from.Mounts}); err != nil {
+	info := Info{Name: r.from.Name, Replaced: replaced, Mounts: r.from.Mounts, Finished: r.from.Finished}
+	if _, err := r.target.saveWithMounts(ctx, info); err != nil {
 		return err
-	}
-	if !r.from.hasVolumes() {
-		return nil
 	}
 	return r.target.collectGarbage(ctx)
 }

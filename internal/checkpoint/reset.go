@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -19,10 +21,8 @@ import (
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
-	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // ResetOptions configures Reset and Restore.
@@ -35,7 +35,7 @@ type ResetOptions struct {
 	Volumes bool
 	// Timeout limits the whole operation. It defaults to five minutes.
 	Timeout time.Duration
-	// Load holds images to load after the reset. The pods that use them restart, and the new state
+	// Load holds images to load during the reset. The pods that use them restart, and the new state
 	// replaces the checkpoint. AwaitLoad, if set, waits for more than those pods.
 	Load      []load.Options
 	AwaitLoad func(context.Context, status.Step) error
@@ -47,6 +47,8 @@ type ResetOptions struct {
 type Result struct {
 	Cluster    string `json:"cluster"`
 	Checkpoint string `json:"checkpoint"`
+	// Path is "live", "restart" or "hard". docs/reset.md explains them.
+	Path string `json:"path"`
 	// Hard is true if the reset did a full etcd restore. Reason says why that was needed.
 	Hard   bool   `json:"hard"`
 	Reason string `json:"reason,omitempty"`
@@ -56,7 +58,7 @@ type Result struct {
 	Volumes []VolumeResult `json:"volumes,omitempty"`
 	// NodesWithoutData lists the nodes that were not running when a snapshot was saved.
 	NodesWithoutData []string `json:"nodesWithoutData,omitempty"`
-	// Restarted lists the pods that were replaced because of a loaded image, as NAMESPACE/NAME. Finished
+	// Restarted lists the pods that started again because of a loaded image, as NAMESPACE/NAME. Finished
 	// lists those that ran the old image to completion, and did not run again.
 	Restarted []string `json:"restarted,omitempty"`
 	Finished  []string `json:"finished,omitempty"`
@@ -88,28 +90,37 @@ type reset struct {
 	opt    ResetOptions
 	images []imagestream.Source
 	from   *source
-	goal   goal
-	done   progress
-	result Result
+	// work is the part of goal that comes from from.work.
+	work work
+	goal goal
+	// found holds the objects before the reset, and seen is the last observation of the cluster.
+	found   state
+	seen    *observation
+	plan    plan
+	stopped stopped
+	result  Result
 
 	hasFaults bool
-	early     *observation // cluster state prefetched while the checkpoint loaded; nil once used
-	staged    pass         // the pass whose edits a hard reset writes to the new etcd data
 }
 
-var resetPlan = []steps.Step[*reset]{
-	{Name: "undo", Title: "Undoing changes", When: func(r *reset) bool { return !r.result.Hard }, Run: (*reset).undo},
+var resetSteps = []steps.Step[*reset]{
+	{Name: "repair", Title: "Repairing nodes", When: (*reset).hasBrokenNodes, Run: steps.Quiet((*reset).repairNodes)},
+	{Name: "load", Title: "Loading images", When: (*reset).loads, Run: (*reset).loadImages},
+	{Name: "stop", Title: "Removing new pods and objects", Run: (*reset).stopWriters},
+	{Name: "restore", When: func(r *reset) bool { return !r.isHard() }, Run: steps.Quiet((*reset).restoreObjects)},
 	{Name: "stage etcd", Title: "Restoring etcd", When: (*reset).isHard, Run: steps.Quiet((*reset).stageEtcd)},
 	{Name: "swap etcd", When: (*reset).isHard, Run: steps.Quiet((*reset).swapEtcd)},
 	{Name: "control plane", Title: "Restarting the control plane", When: (*reset).isHard, Run: (*reset).waitControlPlanes},
-	{Name: "compare", Title: "Comparing with the checkpoint", When: (*reset).isHard, Run: (*reset).finishHard},
-	{Name: "services", When: func(r *reset) bool { return r.done.newEndpoints }, Run: steps.Quiet((*reset).waitProxies)},
-	{Name: "load", Title: "Loading images", When: (*reset).loads, Run: (*reset).loadImages},
-	{Name: "restart", Title: "Restarting their pods", When: (*reset).loads, Run: (*reset).restartPods},
-	{Name: "save", Title: "Saving the checkpoint", When: (*reset).hasRestarted, Run: steps.Quiet((*reset).saveAgain)},
+	{Name: "clean", When: func(r *reset) bool { return !r.restarts() }, Run: steps.Quiet((*reset).startWriters)},
+	{Name: "start", Title: "Starting controllers and pods", When: (*reset).restarts, Run: steps.Quiet((*reset).startWriters)},
+	{Name: "compare", Title: "Waiting for the cluster", When: func(r *reset) bool { return !r.isVerified() }, Run: (*reset).verify},
+	{Name: "services", When: (*reset).changedEndpoints, Run: steps.Quiet((*reset).waitProxies)},
+	{Name: "save work", When: (*reset).hasWorkToSave, Run: steps.Quiet((*reset).saveWork)},
+	{Name: "save", Title: "Saving the checkpoint", When: (*reset).runsNewImages, Run: steps.Quiet((*reset).saveAgain)},
 }
 
-func (r *reset) isHard() bool { return r.result.Hard }
+func (r *reset) isHard() bool   { return r.plan.path == hardPath }
+func (r *reset) restarts() bool { return r.plan.path > livePath }
 
 // Reset returns a cluster to a checkpoint. It first clears faults and starts the nodes that are not
 // running. It succeeds only if the cluster then equals the checkpoint and its pods are Ready. A reset
@@ -146,6 +157,9 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 	if err != nil {
 		return nil, err
 	}
+	if err := r.startMachines(ctx, loadSource); err != nil {
+		return nil, err
+	}
 	if err := r.inspect(ctx, loadSource); err != nil {
 		return nil, err
 	}
@@ -158,12 +172,16 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 	if r.result.Changes == nil {
 		r.result.Changes = []Change{}
 	}
+	r.result.Path, r.result.Hard = r.plan.path.String(), r.isHard()
+	if r.isHard() {
+		r.result.Reason = r.plan.reason
+	}
 	r.result.Volumes = xslices.Distinct(r.result.Volumes)
 	r.result.Seconds = time.Since(began).Seconds()
 	return &r.result, nil
 }
 
-// newReset checks the options and the cluster, and starts the machines that are not running.
+// newReset checks the options and the cluster.
 func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, error) {
 	images, err := openImages(ctx, env, opt.Load)
 	if err != nil {
@@ -180,12 +198,9 @@ func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, 
 	if held != nil {
 		return nil, held
 	}
-	if err := t.startMachines(ctx); err != nil {
-		return nil, err
-	}
-	r := &reset{target: t, opt: opt, images: images, result: Result{Cluster: t.name, Hard: opt.Hard}}
+	r := &reset{target: t, opt: opt, images: images, result: Result{Cluster: t.name}}
 	if opt.Hard {
-		r.result.Reason = "requested"
+		r.plan.raise(hardPath, "requested")
 	}
 	return r, nil
 }
@@ -195,14 +210,14 @@ func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, 
 func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 	group, each := errgroup.WithContext(ctx)
 	group.Go(func() error {
-		// On error, faults are cleared and the reset loop looks again.
-		r.early, _ = r.target.look(each, "inspect_unless_faulty", faultspec.StateDir)
+		// On error, faults are cleared and the reset looks again.
+		r.seen, _ = r.target.look(each, "inspect_unless_faulty", faultspec.StateDir)
 		return nil
 	})
 	group.Go(func() (err error) {
 		r.from, err = loadSource(r.target, each)
 		if err == nil {
-			r.goal = r.from.goal()
+			r.work, r.goal = r.from.work, r.from.goal(r.from.work)
 		}
 		return err
 	})
@@ -210,11 +225,11 @@ func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	r.hasFaults = r.early == nil || guardedErr != nil || len(guarded) > 0
-	if err := r.target.readConfigs(ctx, r.early); err != nil {
+	r.hasFaults = r.seen == nil || guardedErr != nil || len(guarded) > 0
+	if err := r.target.readConfigs(ctx, r.seen); err != nil {
 		return err
 	}
-	r.done.allVolumesStale = r.opt.Volumes && r.from.hasVolumes()
+	r.plan.allVolumes = r.opt.Volumes && r.from.hasVolumes()
 	r.result.Checkpoint = r.from.Name
 	return r.checkSource()
 }
@@ -238,8 +253,7 @@ func (r *reset) hasWork() bool {
 	if r.hasFaults || r.opt.Hard || r.loads() {
 		return true
 	}
-	first := r.goal.decide(r.early, r.done, 0)
-	return first.phase != finished || len(first.edits)+len(first.todo)+len(r.goal.keptVolumes(r.early)) > 0
+	return !r.goal.isIdle(r.goal.extend(r.plan, r.seen), r.seen) || !r.isVerified() || len(r.goal.keptVolumes(r.seen)) > 0
 }
 
 func (r *reset) apply(ctx context.Context) error {
@@ -253,13 +267,62 @@ func (r *reset) apply(ctx context.Context) error {
 	}
 	defer unlock()
 	if r.hasFaults {
-		r.early = nil
 		if _, err := fault.Clear(ctx, r.target.Env, r.target.name); err != nil {
 			return err
 		}
+		if err := r.look(ctx); err != nil {
+			return err
+		}
 	}
-	return steps.Run(ctx, r, r.target.Reporter, steps.Back{}, resetPlan)
+	r.noteChanges()
+	return r.undo(ctx)
 }
+
+// undo runs the steps. If their path turns out not to be enough, it runs them once more on the hard path.
+func (r *reset) undo(ctx context.Context) error {
+	r.stopped = stopped{pods: map[string][]types.UID{}}
+	err := steps.Run(ctx, r, r.target.Reporter, steps.Back{}, resetSteps)
+	unfinished, isUnfinished := errors.AsType[*unfinishedError](err)
+	switch {
+	case !isUnfinished:
+		return errors.Join(err, r.startComponents(ctx, networkAgent, controllerManager, scheduler))
+	case !r.isHard():
+		r.plan.raise(hardPath, "the "+r.plan.path.String()+" path was not enough: "+unfinished.reason)
+		return r.undo(ctx)
+	}
+	return failure.With(fmt.Errorf("cannot reset cluster %q to %s: %w", r.target.name, r.from.title, unfinished),
+		failure.Hint("if a controller runs outside the cluster, stop it before the reset, or save its work: kluster checkpoint --cluster %s", r.target.name),
+		r.logsHint())
+}
+
+func (r *reset) logsHint() failure.Option {
+	return failure.Hint("see why: kluster export logs --cluster %s", r.target.name)
+}
+
+// look updates r.seen.
+func (r *reset) look(ctx context.Context) error {
+	seen, err := r.target.look(ctx, "inspect")
+	if err == nil {
+		r.seen = seen
+	}
+	return err
+}
+
+// noteChanges puts the differences into the result, the first time that etcd is readable.
+func (r *reset) noteChanges() {
+	if r.seen.live != nil && r.result.Changes == nil {
+		r.found, r.result.Changes = r.seen.live, r.goal.changes(r.seen)
+		r.result.Volumes = r.goal.keptVolumes(r.seen)
+	}
+}
+
+// changedEndpoints reports whether kube-proxy has anything to catch up with.
+func (r *reset) changedEndpoints() bool {
+	isSame := func(a, b *object) bool { return bytes.Equal(a.stored, b.stored) }
+	return r.isHard() || !slices.EqualFunc(r.found.under(services, endpointSlices), r.seen.live.under(services, endpointSlices), isSame)
+}
+
+func (r *reset) waitProxies(ctx context.Context) error { return r.target.batch().WaitProxies(ctx) }
 
 // checkReadable returns an error if the saved Pod or Node objects are encrypted in etcd. A reset
 // must read them to decide which running pods to keep.
@@ -270,29 +333,4 @@ func checkReadable(from *source) error {
 	}
 	return cluster.PreconditionError(fmt.Errorf("cannot reset to %s: %s is encrypted in etcd", from.title, o.key),
 		"leave pods and nodes out of the cluster's EncryptionConfiguration")
-}
-
-const startTimeout = time.Minute
-
-// startMachines starts or resumes the machines that are not running.
-func (t *target) startMachines(ctx context.Context) error {
-	if !slices.ContainsFunc(t.machines, func(n provider.Node) bool { return n.State != provider.StateRunning }) {
-		return nil
-	}
-	_, err := lifecycle.Run(ctx, t.Env, lifecycle.Options{Verb: lifecycle.Start, Cluster: t.name, Timeout: startTimeout})
-	if _, late := errors.AsType[*steps.TimeoutError](err); late && ctx.Err() == nil {
-		return nil // continue: the nodes may become Ready only after the reset
-	}
-	return err
-}
-
-// undo tries to reset the cluster by editing the live etcd. If that is not enough, it sets
-// r.result.Hard, so that the following steps do a full etcd restore.
-func (r *reset) undo(ctx context.Context, step status.Step) (err error) {
-	r.result.Reason, err = r.converge(ctx, step)
-	if r.result.Reason == "" {
-		return err
-	}
-	r.result.Hard = true
-	return status.Skip(r.result.Reason)
 }

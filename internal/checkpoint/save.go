@@ -12,6 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -20,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
@@ -71,7 +75,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 
 // SaveCreated saves the "created" checkpoint during cluster creation. It does not lock the cluster.
 // If the cluster may run operators, it first waits until they stop changing objects.
-func SaveCreated(ctx context.Context, env *cluster.Env, name string, mayRunOperators bool) error {
+func SaveCreated(ctx context.Context, env *cluster.Env, name string, mayRunOperators bool, finished []*corev1.Pod) error {
 	t, err := open(ctx, env, name)
 	if err != nil {
 		return err
@@ -81,21 +85,20 @@ func SaveCreated(ctx context.Context, env *cluster.Env, name string, mayRunOpera
 		if err != nil {
 			return err
 		}
-		if _, err := t.awaitOperators(ctx, live, Created); err != nil {
+		busy, err := awaitQuiet(ctx, live, t.read)
+		if err != nil {
 			return err
 		}
+		if busy != "" {
+			t.warnOfChanges(busy, Created)
+		}
 	}
-	_, err = t.save(ctx, Info{Name: Created})
+	_, err = t.save(ctx, Info{Name: Created, Finished: xslices.Map(finished, finishedPod)})
 	return err
 }
 
-// awaitOperators waits until objects stop changing, before the named checkpoint is saved.
-func (t *target) awaitOperators(ctx context.Context, live state, checkpoint string) (state, error) {
-	live, busy, err := awaitQuiet(ctx, live, t.read)
-	if busy != "" {
-		t.Reporter.Note("warning: objects are still changing after %s (%s); a reset to checkpoint %q may fail", quietTimeout, busy, checkpoint)
-	}
-	return live, err
+func (t *target) warnOfChanges(last, checkpoint string) {
+	t.Reporter.Note("warning: objects are still changing after %s (%s); the cluster will differ from checkpoint %q", quietTimeout, last, checkpoint)
 }
 
 // settleTimeout limits the wait for controllers before a checkpoint is saved.
@@ -111,26 +114,19 @@ func (t *target) save(ctx context.Context, info Info) (*Info, error) {
 }
 
 // saveWithMounts is like save, for an info that already has its Mounts.
-func (t *target) saveWithMounts(ctx context.Context, info Info) (_ *Info, err error) {
+func (t *target) saveWithMounts(ctx context.Context, info Info) (*Info, error) {
 	info.Version, info.ID, info.Kubernetes = Version, rand.Text(), t.kubernetes
-	// Retry until the controllers are idle. If the checkpoint captured unfinished work, they would
-	// redo it after every reset, and the cluster would never match the checkpoint.
 	var db *etcddb.DB
-	for began := time.Now(); ; {
-		if db, err = t.capture(ctx, &info); err != nil {
-			return nil, err
-		}
-		busy := stateOf(db).unsettled()
-		if busy == "" {
-			break
-		}
-		if time.Since(began) > settleTimeout {
-			t.Reporter.Note("warning: %s; a reset to checkpoint %q may fail", busy, info.Name)
-			break
-		}
-		if !wait.For(ctx, 2*apicall.PollEvery) {
-			return nil, context.Cause(ctx)
-		}
+	group, each := errgroup.WithContext(ctx)
+	group.Go(func() (err error) {
+		db, err = t.captureSettled(each, &info)
+		return err
+	})
+	for _, n := range t.nodes {
+		group.Go(func() error { return nodeconfig.Save(each, t.Provider, n.Node, info.ID) })
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
 	}
 	info.Created, info.Objects = time.Now().UTC().Truncate(time.Second), len(db.Entries)
 	data, err := db.Encode()
@@ -138,6 +134,28 @@ func (t *target) saveWithMounts(ctx context.Context, info Info) (_ *Info, err er
 		return nil, err
 	}
 	return &info, t.put(ctx, info, data)
+}
+
+// captureSettled retries until the controllers are idle. If the checkpoint captured unfinished work,
+// they would redo it after every reset, and the cluster would never match the checkpoint.
+func (t *target) captureSettled(ctx context.Context, info *Info) (*etcddb.DB, error) {
+	for began := time.Now(); ; {
+		db, err := t.capture(ctx, info)
+		if err != nil {
+			return nil, err
+		}
+		busy := stateOf(db).unsettled()
+		if busy == "" {
+			return db, nil
+		}
+		if time.Since(began) > settleTimeout {
+			t.Reporter.Note("warning: %s; a reset to checkpoint %q may fail", busy, info.Name)
+			return db, nil
+		}
+		if !wait.For(ctx, 2*apicall.PollEvery) {
+			return nil, context.Cause(ctx)
+		}
+	}
 }
 
 func (t *target) mounts(ctx context.Context) ([]string, error) {

@@ -16,21 +16,31 @@ import (
 
 // root is the prefix of the API server's keys in etcd. The other constants are relative to it.
 const (
-	root             = "/registry/"
-	claims           = "persistentvolumeclaims/"
-	configMaps       = "configmaps/"
-	crds             = "apiextensions.k8s.io/customresourcedefinitions/"
-	csiDrivers       = "csidrivers/"
-	endpointSlices   = "endpointslices/"
-	leases           = "leases/"
-	namespaces       = "namespaces/"
-	nodes            = "minions/"
-	pods             = "pods/"
-	secrets          = "secrets/"
-	services         = "services/specs/"
-	snapshotContents = "snapshot.storage.k8s.io/volumesnapshotcontents/"
-	volumes          = "persistentvolumes/"
+	root                = "/registry/"
+	apiServices         = "apiregistration.k8s.io/"
+	claims              = "persistentvolumeclaims/"
+	clusterRoleBindings = "clusterrolebindings/"
+	clusterRoles        = "clusterroles/"
+	configMaps          = "configmaps/"
+	crds                = "apiextensions.k8s.io/customresourcedefinitions/"
+	csiDrivers          = "csidrivers/"
+	endpointSlices      = "endpointslices/"
+	jobs                = "jobs/"
+	leases              = "leases/"
+	namespaces          = "namespaces/"
+	nodes               = "minions/"
+	pods                = "pods/"
+	portRanges          = "ranges/"
+	quotas              = "resourcequotas/"
+	roleBindings        = "rolebindings/"
+	roles               = "roles/"
+	secrets             = "secrets/"
+	services            = "services/specs/"
+	snapshotContents    = "snapshot.storage.k8s.io/volumesnapshotcontents/"
+	volumes             = "persistentvolumes/"
 )
+
+var workloads = []string{"daemonsets/", "deployments/", "replicasets/", "statefulsets/"}
 
 // state holds a cluster's objects by key, relative to root.
 type state map[string]*object
@@ -114,7 +124,7 @@ func (o *object) edited(fields *unstructured.Unstructured) []byte {
 
 // unsettled describes an object that a controller is about to act on, or returns "" if there is none.
 func (s state) unsettled() string {
-	for _, o := range s.under("daemonsets/", "deployments/", "replicasets/", "statefulsets/") {
+	for _, o := range s.under(workloads...) {
 		waitsForPods := o.is("replicasets/", "statefulsets/") && o.number("status", "replicas") != o.number("spec", "replicas") && !hasCondition(o, "ReplicaFailure") ||
 			o.is("daemonsets/") && o.number("status", "currentNumberScheduled") < o.number("status", "desiredNumberScheduled")
 		if waitsForPods || o.number("status", "observedGeneration") < o.fields().GetGeneration() {

@@ -20,19 +20,23 @@ var computedStatus = map[string][]string{
 		"PodResizeInProgress", "PodResizePending", "PodScheduled", "Ready",
 	},
 	nodes:                       {"DiskPressure", "MemoryPressure", "NetworkUnavailable", "PIDPressure", "Ready"},
-	"apiregistration.k8s.io/":   {"Available"},
+	apiServices:                 {"Available"},
 	"controllers/":              {"ReplicaFailure"},
 	"cronjobs/":                 nil,
 	"daemonsets/":               nil,
 	"deployments/":              {"Available", "Progressing", "ReplicaFailure"},
 	"flowschemas/":              {"Dangling"},
 	"horizontalpodautoscalers/": {"AbleToScale", "ScaledToZero", "ScalingActive", "ScalingLimited"},
-	"jobs/":                     {"Complete", "Failed", "FailureTarget", "SuccessCriteriaMet", "Suspended"},
+	jobs:                        {"Complete", "Failed", "FailureTarget", "SuccessCriteriaMet", "Suspended"},
 	"poddisruptionbudgets/":     {"DisruptionAllowed"},
 	"replicasets/":              {"ReplicaFailure"},
-	"resourcequotas/":           nil,
+	quotas:                      nil,
 	"statefulsets/":             nil,
 }
+
+// ongoingStatus lists those kinds whose computed status a reset never restores. It describes the
+// present, or in a CronJob prevents a second run.
+var ongoingStatus = []string{pods, nodes, apiServices, "cronjobs/", "flowschemas/"}
 
 // resourceLists are the fields of a node's status that can hold extended resources.
 var resourceLists = []string{"allocatable", "capacity"}

@@ -90,6 +90,9 @@ func (t *target) load(ctx context.Context, name string) (*source, error) {
 
 // loadWith reads a checkpoint by calling the named shell function in store.sh.
 func (t *target) loadWith(ctx context.Context, function, name string) (*source, error) {
+	if t.nodes[0].State != provider.StateRunning {
+		return t.loadInfo(ctx, name)
+	}
 	out, err := t.store(ctx, t.nodes[0], nil, function, name)
 	if err != nil {
 		return nil, fmt.Errorf("reading the checkpoint: %w", err)
@@ -97,16 +100,20 @@ func (t *target) loadWith(ctx context.Context, function, name string) (*source, 
 	if len(out) == 0 {
 		return nil, t.notFound(ctx, name)
 	}
-	s, err := decode(out, t.CacheDir)
+	workLine, file, _ := bytes.Cut(out, []byte("\n"))
+	s, err := decode(file, t.CacheDir)
 	if err != nil {
 		return nil, err
 	}
+	s.work = decodeWork(workLine, s.ID)
 	s.volumes = s.savedVolumes()
 	s.restoreVolume = func(ctx context.Context, v localvolume.Volume) error {
 		return v.RestoreInNode(ctx, t.Env, archiveOf(s.ID, v))
 	}
 	return s, nil
 }
+
+func titleOf(info Info) string { return fmt.Sprintf("checkpoint %q", info.Name) }
 
 // decode parses a checkpoint file: one line of JSON, followed by an etcd snapshot.
 func decode(file []byte, scratch string) (s *source, err error) {
@@ -115,7 +122,7 @@ func decode(file []byte, scratch string) (s *source, err error) {
 	if err := json.Unmarshal(head, &s.Info); err != nil {
 		return nil, failure.With(fmt.Errorf("the checkpoint is damaged: %w", err), failure.Hint("find it with kluster checkpoint list, and remove it with kluster checkpoint delete"))
 	}
-	s.title = fmt.Sprintf("checkpoint %q", s.Name)
+	s.title = titleOf(s.Info)
 	if s.Version != Version {
 		return nil, cluster.PreconditionError(fmt.Errorf("%s has the unknown format version %d", s.title, s.Version), "upgrade kluster")
 	}
@@ -127,19 +134,23 @@ func decode(file []byte, scratch string) (s *source, err error) {
 
 func (t *target) put(ctx context.Context, info Info, db []byte) error {
 	file := append(append(bytes.TrimSpace(encode.JSON(info)), '\n'), db...)
-	_, err := t.store(ctx, t.nodes[0], bytes.NewReader(file), "put", info.Name, fmt.Sprint(len(file)))
+	_, err := t.store(ctx, t.nodes[0], bytes.NewReader(file), "put", info.Name+".checkpoint", fmt.Sprint(len(file)))
 	return err
 }
 
 func (t *target) notFound(ctx context.Context, name string) error {
 	all, err := t.list(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case len(all) == 0:
+	}
+	return t.unknown(name, all)
+}
+
+func (t *target) unknown(name string, known []Info) error {
+	if len(known) == 0 {
 		return cluster.PreconditionError(fmt.Errorf("cluster %q has no checkpoint", t.name), "save one: kluster checkpoint --cluster %s", t.name)
 	}
-	err = &cluster.NotFoundError{Kind: "checkpoint", Name: name, Known: xslices.Map(all, func(i Info) string { return i.Name })}
+	err := &cluster.NotFoundError{Kind: "checkpoint", Name: name, Known: xslices.Map(known, func(i Info) string { return i.Name })}
 	if name == t.name {
 		return failure.With(err, failure.Hint("to name the cluster, use --cluster %s", name))
 	}
@@ -174,8 +185,8 @@ func (t *target) has(ctx context.Context, name string) (bool, error) {
 	return found, err
 }
 
-// collectGarbage removes the volume copies of checkpoints that were replaced, deleted or never
-// finished.
+// collectGarbage removes the copies of volumes and files of the checkpoints that were replaced,
+// deleted or never finished.
 func (t *target) collectGarbage(ctx context.Context) error {
 	all, err := t.list(ctx)
 	if err != nil {
@@ -183,7 +194,7 @@ func (t *target) collectGarbage(ctx context.Context) error {
 	}
 	ids := strings.Join(xslices.Map(all, func(i Info) string { return i.ID }), " ")
 	return xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
-		_, err := t.store(ctx, n, nil, "keep_volumes", ids)
+		_, err := t.store(ctx, n, nil, "keep_copies", ids)
 		return err
 	})
 }

@@ -63,32 +63,34 @@ func (b *baseline) refersTo(dir string) bool {
 	return false
 }
 
-// restores returns the volumes to restore, by node name. An existing volume is never replaced with an
-// empty one.
-func (g goal) restores(seen *observation, done progress) map[string]cleanup {
-	all := map[string]cleanup{}
+// restores returns the volume directories to restore, by node name. An existing volume is never
+// replaced with an empty one.
+func (g goal) restores(seen *observation, p plan) map[string][]string {
+	all := map[string][]string{}
 	stale := slices.Concat(g.deletedVolumes(seen.live), seen.todo)
 	for node, dirs := range g.dirs {
 		needed := xslices.Filter(dirs, func(dir string) bool {
 			isMissing := !slices.Contains(seen.nodes[node].volumes, dir)
-			isStale := done.allVolumesStale || slices.Contains(stale, volumeOf(dir))
+			isStale := p.allVolumes || slices.Contains(stale, volumeOf(dir))
 			return isMissing || isStale && g.hasData
 		})
 		if len(needed) > 0 {
-			all[node] = cleanup{restore: needed}
+			all[node] = needed
 		}
 	}
 	return all
+}
+
+func (g goal) newVolumes(node string, seen *observation) []string {
+	return xslices.Filter(seen.nodes[node].volumes, func(dir string) bool { return g.isNew(node, dir) })
 }
 
 // volumeChanges returns the volumes that were added or deleted on the nodes that were seen.
 func (g goal) volumeChanges(seen *observation) []Change {
 	var changes []Change
 	for node, n := range seen.nodes {
-		for _, dir := range n.volumes {
-			if g.isNew(node, dir) {
-				changes = append(changes, Change{Type: Added, Kind: volumeKind, Name: node + ":" + dir})
-			}
+		for _, dir := range g.newVolumes(node, seen) {
+			changes = append(changes, Change{Type: Added, Kind: volumeKind, Name: node + ":" + dir})
 		}
 		for _, dir := range g.dirs[node] {
 			if !slices.Contains(n.volumes, dir) {
@@ -112,27 +114,22 @@ func (g goal) keptVolumes(seen *observation) []VolumeResult {
 	return kept
 }
 
-// volumeActions returns the volumes that a pass deletes and restores.
-func (g goal) volumeActions(p pass) []VolumeResult {
+// volumeActions returns the volumes that a plan deletes and restores.
+func (g goal) volumeActions(seen *observation, p plan) []VolumeResult {
 	restoreAction := VolumeRestored
 	if !g.hasData {
 		restoreAction = VolumeRestoredEmpty
 	}
 	var actions []VolumeResult
-	for _, node := range slices.Sorted(maps.Keys(p.cleanups)) {
-		for _, dir := range p.cleanups[node].remove {
+	for _, node := range slices.Sorted(maps.Keys(seen.nodes)) {
+		for _, dir := range g.newVolumes(node, seen) {
 			actions = append(actions, VolumeResult{Action: VolumeDeleted, Node: node, Path: dir})
 		}
-		for _, dir := range p.cleanups[node].restore {
+		for _, dir := range p.restores[node] {
 			actions = append(actions, VolumeResult{Action: restoreAction, Node: node, Path: dir})
 		}
 	}
 	return actions
-}
-
-// isProvisioner reports whether a pod provisions kluster's local volumes.
-func isProvisioner(pod *corev1.Pod) bool {
-	return pod.Namespace == "local-path-storage" || pod.Namespace == "csi-local"
 }
 
 // volumeOf returns the name of the PersistentVolume whose data is in dir.
@@ -166,9 +163,9 @@ func (g goal) deletedVolumes(live state) []string {
 }
 
 // claimsOf returns the etcd keys of the PVCs whose volumes will be restored.
-func (b *baseline) claimsOf(restores map[string]cleanup) (keys []string) {
-	for _, c := range restores {
-		for _, dir := range c.restore {
+func (b *baseline) claimsOf(restores map[string][]string) (keys []string) {
+	for _, dirs := range restores {
+		for _, dir := range dirs {
 			if v := b.state[volumes+volumeOf(dir)]; v != nil {
 				keys = append(keys, claimKey(v))
 			}

@@ -5,9 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
@@ -50,13 +47,13 @@ func TestOnlyAVolumeThatIsProvenNewIsDeleted(t *testing.T) {
 			w.seen.nodes["a"] = parseNodeState("/etc\n" + test.dir + "\n")
 			isReported := len(w.goal.changes(w.seen)) > 0
 			results := w.goal.keptVolumes(w.seen)
-			results = append(results, w.goal.volumeActions(w.step())...)
+			results = append(results, w.goal.volumeActions(w.seen, w.extend())...)
 
 			var got VolumeAction
 			if i := slices.IndexFunc(results, func(r VolumeResult) bool { return r.Path == test.dir }); i >= 0 {
 				got = results[i].Action
 			}
-			exists := slices.Contains(w.seen.nodes["a"].volumes, test.dir)
+			exists := !slices.Contains(w.goal.newVolumes("a", w.seen), test.dir)
 			if got != test.want || exists == (test.want == VolumeDeleted) || !exists && !isReported {
 				t.Errorf("the result says %q, want %q; it still exists: %t; diff reports it: %t", got, test.want, exists, isReported)
 			}
@@ -64,56 +61,61 @@ func TestOnlyAVolumeThatIsProvenNewIsDeleted(t *testing.T) {
 	}
 }
 
-func TestVolumeIsRestoredOnlyAfterNewPodsHaveStopped(t *testing.T) {
-	w := newWorld(t, objects{"pods/ns/p": podOnA("p", "")}, nil, volumeRoot+"saved", volumeRoot+"lost")
-	w.seen.nodes["a"] = parseNodeState("podp\npodnew\n" + volumeRoot + "saved\n" + volumeRoot + "new\n")
+func TestMissingVolumesAreRestoredAndNewOnesDeleted(t *testing.T) {
+	w := newWorld(t, objects{}, nil, volumeRoot+"saved", volumeRoot+"lost")
+	w.seen.nodes["a"] = parseNodeState(volumeRoot + "saved\n" + volumeRoot + "new\n")
 	const changes = "[deleted Volume a:" + volumeRoot + "lost added Volume a:" + volumeRoot + "new]"
 	if got := fmt.Sprint(w.goal.changes(w.seen)); got != changes {
 		t.Errorf("changes: %s", got)
 	}
-	expectPasses(t, w.run(nil), "undoing: stop new, remove new", "restoring volumes: restore lost", "finished")
+	want := []VolumeResult{{VolumeDeleted, "a", volumeRoot + "new"}, {VolumeRestored, "a", volumeRoot + "lost"}}
+	if got := w.goal.volumeActions(w.seen, w.extend()); !slices.Equal(got, want) {
+		t.Errorf("got %v", got)
+	}
 }
 
-func TestPodsStayParkedWhileTheirVolumesAreRestored(t *testing.T) {
-	w := newWorld(t, objects{"pods/ns/p": podOnA("p", withClaim)}, nil, volumeRoot+"v")
-	w.done.allVolumesStale = true
-	expectPasses(t, w.run(nil), "undoing: park pods/ns/p", "restoring volumes: restore v", "undoing: put pods/ns/p", "finished")
+func TestRestoringAllVolumesRestartsThePodsWithClaims(t *testing.T) {
+	w := newWorld(t, objects{"pods/ns/p": podOnA("p", withClaim), "pods/ns/other": podOnA("other", "")}, nil, volumeRoot+"v")
+	w.plan.allVolumes = true
+	if got := w.restarts(); got != "p" || len(w.plan.restores["a"]) != 1 {
+		t.Errorf("restarts %q, and restores %v", got, w.plan.restores)
+	}
 }
 
 func TestDeletedVolumeIsReplacedAndItsPodsRestart(t *testing.T) {
 	const claim = claims + "ns/c"
 	terminatingClaim := objects{claim: manifest("PersistentVolumeClaim", "c", terminating, "")}
-	both := []types.UID{"provisioner", "user"}
+	volume := func(policy, status string) string {
+		return typed("v1", "PersistentVolume", "pvc-c", "", "spec: {claimRef: {namespace: ns, name: c}, persistentVolumeReclaimPolicy: "+policy+"}, status: "+status)
+	}
+	released := objects{claim: "", volumes + "pvc-c": volume("Delete", "{phase: Released}")}
 	for name, c := range map[string]struct {
 		policy   string
 		changes  objects
 		todo     []string
 		hasData  bool
-		restarts []types.UID
+		restarts string
 		restores bool
 	}{
-		"unchanged":               {"Delete", nil, nil, true, nil, false},
-		"left by an earlier pass": {"Delete", nil, []string{"pvc-c"}, true, []types.UID{"user"}, true},
-		"replaced claim":          {"Delete", objects{claim: manifest("PersistentVolumeClaim", "c", "uid: other", "")}, nil, true, both, true},
-		"terminating claim":       {"Delete", terminatingClaim, nil, true, both, true},
-		"terminating namespace":   {"Delete", objects{namespaces + "ns": manifest("Namespace", "ns", terminating, "")}, nil, true, both, true},
-		"retained volume":         {"Retain", terminatingClaim, nil, true, nil, false},
-		"a snapshot without data": {"Delete", terminatingClaim, nil, false, []types.UID{"provisioner"}, false},
+		"unchanged":               {"Delete", nil, nil, true, "", false},
+		"left by a killed reset":  {"Delete", nil, []string{"pvc-c"}, true, "user", true},
+		"replaced claim":          {"Delete", objects{claim: manifest("PersistentVolumeClaim", "c", "uid: other", "")}, nil, true, "user", true},
+		"terminating claim":       {"Delete", terminatingClaim, nil, true, "user", true},
+		"terminating namespace":   {"Delete", objects{namespaces + "ns": manifest("Namespace", "ns", terminating, "")}, nil, true, "user", true},
+		"released volume":         {"Delete", released, nil, true, "provisioner user", true},
+		"retained volume":         {"Retain", terminatingClaim, nil, true, "", false},
+		"a snapshot without data": {"Delete", released, nil, false, "provisioner", false},
 	} {
 		w := newWorld(t, objects{
-			namespaces + "ns":           manifest("Namespace", "ns", "", ""),
-			claim:                       manifest("PersistentVolumeClaim", "c", "", ""),
-			volumes + "pvc-c":           manifest("PersistentVolume", "pvc-c", "", "spec: {claimRef: {namespace: ns, name: c}, persistentVolumeReclaimPolicy: "+c.policy+"}"),
-			"pods/ns/user":              podOnA("user", withClaim),
-			"pods/ns/other":             podOnA("other", ""),
-			"pods/local-path-storage/p": "{kind: Pod, metadata: {namespace: local-path-storage, uid: provisioner}, spec: {}}",
-		}, c.changes, volumeRoot+"pvc-c_ns_c")
+			namespaces + "ns": manifest("Namespace", "ns", "", ""),
+			claim:             manifest("PersistentVolumeClaim", "c", "", ""),
+			volumes + "pvc-c": volume(c.policy, "{phase: Bound}"),
+			"pods/ns/user":    podOnA("user", withClaim),
+			"pods/ns/other":   podOnA("other", ""),
+		}.with(operator("provisioner", "{apiGroups: [''], resources: [persistentvolumes], verbs: [delete]}")), c.changes, volumeRoot+"pvc-c_ns_c")
 		w.seen.todo, w.goal.hasData = c.todo, c.hasData
-		p := w.goal.undo(w.seen, w.done, w.goal.compare(w.seen.live))
-		restores := len(w.goal.restores(w.seen, w.done)) > 0
-		recorded := slices.Contains(slices.Concat(p.todo, c.todo), "pvc-c")
-		if got := sets.List(uidsOf(p.parked)); !slices.Equal(got, c.restarts) || restores != c.restores || recorded != c.restores {
-			t.Errorf("%s: restores %t, records it %t, and restarts %q", name, restores, recorded, got)
+		if got := w.restarts(); got != c.restarts || (len(w.plan.restores) > 0) != c.restores {
+			t.Errorf("%s: restores %v, and restarts %q", name, w.plan.restores, got)
 		}
 	}
 }

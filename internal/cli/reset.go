@@ -13,14 +13,15 @@ import (
 const resetLong = `Return a running cluster to a checkpoint. NAME is the name of the checkpoint. It defaults to the
 newest one or, if you have saved none, to the state at the end of "kluster create".
 
-New objects, pods and volumes are deleted, changed and deleted objects come back, and faults are
-cleared. Addresses, ports, the kubeconfig, loaded images and unchanged pods are kept.
+New objects, pods and volumes are deleted, changed and deleted objects come back, faults are
+cleared, and the nodes' services and configuration files are repaired. Addresses, ports, the
+kubeconfig, loaded images and unchanged pods are kept.
 
-If the changes cannot be undone while the control plane runs, kluster restores etcd and restarts the
-control plane. The command succeeds only if the cluster equals the checkpoint.
-If it is interrupted, run it again.
+Unless all changes are harmless, kluster first stops the controllers and pods that could write to
+the changed objects, and starts them again afterwards. The command succeeds only if the cluster is
+ready and equals the checkpoint. If it is interrupted, run it again.
 
-With --load, kluster then loads images, restarts the pods that use them, waits until they are ready
+With --load, kluster also loads images, restarts the pods that use them, waits until they are ready
 and have finished their work, and replaces the checkpoint with that state.`
 
 const resetExample = `  kluster reset
@@ -116,6 +117,11 @@ func printReset(a *app, r *checkpoint.Result, format string) error {
 	for _, node := range r.NodesWithoutData {
 		a.Reporter().Note("warning: the snapshot has no volumes of %s, which was not running when it was saved", node)
 	}
+	for _, c := range r.Changes {
+		if c.Kind == checkpoint.FileKind && c.APIVersion == "" {
+			a.Reporter().Note("undid: %s", c)
+		}
+	}
 	for _, v := range r.Volumes {
 		a.Reporter().Note(volumeMessages[v.Action], v.Path, v.Node)
 	}
@@ -126,8 +132,11 @@ func printReset(a *app, r *checkpoint.Result, format string) error {
 		a.Reporter().Note("restarted %s, and replaced checkpoint %q", status.Count(len(r.Restarted), "pod"), r.Checkpoint)
 	}
 	how := "undid " + status.Count(len(r.Changes), "change")
-	if r.Hard {
+	switch {
+	case r.Hard:
 		how = "restored etcd: " + r.Reason
+	case r.Path == "restart":
+		how += ", and restarted the controllers"
 	}
 	a.Reporter().Note("cluster %q is reset to %q after %s (%s)", r.Cluster, r.Checkpoint, status.Short(time.Duration(r.Seconds*float64(time.Second))), how)
 	return a.Print(format, r, r.Cluster)

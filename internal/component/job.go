@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 )
 
@@ -83,6 +84,7 @@ func plan() []steps.Step[*job] {
 		{Name: "switch", Limit: (*job).limit, Run: steps.Quiet((*job).begin), Undo: (*job).rollBack},
 		{Name: "restart", Title: "Checking health", Run: steps.Quiet((*job).restartAll)},
 		{Name: "commit", Run: steps.Quiet((*job).commit), NoReturn: true},
+		{Name: "checkpoints", Run: steps.Quiet((*job).updateCheckpoints)},
 	}
 }
 
@@ -206,6 +208,17 @@ func (j *job) commit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout) // ignore Ctrl-C, so that the commit's outcome is known
 	defer cancel()
 	return j.change.commit(ctx)
+}
+
+// updateCheckpoints keeps "kluster reset" from undoing the change.
+func (j *job) updateCheckpoints(ctx context.Context) error {
+	var paths []string
+	for _, it := range j.items {
+		if it.static {
+			paths = append(paths, it.manifest())
+		}
+	}
+	return nodeconfig.Keep(ctx, j.env.Provider, j.Node, paths)
 }
 
 // rollBack restores the previous binaries and waits until they are healthy.

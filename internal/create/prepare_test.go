@@ -1,6 +1,8 @@
 package create
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
@@ -58,4 +61,28 @@ func TestHelmGetsAKubeconfigThatIsNotMerged(t *testing.T) {
 	if _, err := Run(t.Context(), l.Env(t, l), opt); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestInterruptAfterPrepareKeepsTheCluster(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "m.yaml")
+	if err := os.WriteFile(file, []byte("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		l := clustertest.NewLab(t)
+		opt := labCreate(t, l, "c")
+		opt.Config.Prepare.Manifests, opt.KeepReady = []string{file}, true
+		ctx, cancel := context.WithCancelCause(t.Context())
+		defer cancel(nil)
+		interrupt := func(_ context.Context, step string) {
+			if step == "checkpoint" {
+				cancel(failure.ErrInterrupted)
+			}
+		}
+		_, err := Run(steps.OnStep(ctx, interrupt), l.Env(t, l), opt)
+		if !errors.Is(err, failure.ErrInterrupted) || !strings.Contains(err.Error(), `is ready and was kept: checkpoint "created" was not saved`) {
+			t.Errorf("err = %v", err)
+		}
+		l.CheckComplete(t, "c")
+	})
 }

@@ -37,6 +37,7 @@ const (
 	keepRestored
 	keepWithoutAddons
 	keepUnprepared
+	keepComplete
 )
 
 func (u *undo) closeLater(closer func()) { u.closers = append(u.closers, closer) }
@@ -76,6 +77,8 @@ func (c *creation) fail(ctx context.Context, err error) error {
 	switch {
 	case deleted:
 		err = fmt.Errorf("cluster %q was deleted while it was being created: %w", b.Cfg.Name, err)
+	case c.undo.keep == keepComplete:
+		return fmt.Errorf("cluster %q is ready and was kept: %w", b.Cfg.Name, err)
 	case c.undo.keep == keepUnprepared:
 		return unprepared(b.Cfg, err)
 	case c.undo.keep == keepWithoutAddons:

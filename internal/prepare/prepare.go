@@ -28,6 +28,7 @@ type Job struct {
 	images    []imagestream.Source
 	manifests map[string]manifest // by path
 	helm      string              // path of the binary; set only if there are charts
+	history   history
 }
 
 // Target is the cluster to prepare.
@@ -108,7 +109,6 @@ type run struct {
 	*Job
 	Target
 	step status.Step
-	jobs deletedJobs
 	// installed holds the objects of the manifests, and of the charts that are waited for.
 	installed []object
 }
@@ -123,7 +123,7 @@ func (j *Job) Run(ctx context.Context, to Target, step status.Step) error {
 		}
 		load.WarnOfLatest(step, source)
 	}
-	stopWatching, err := r.jobs.watch(ctx, to.Dynamic)
+	stopWatching, err := j.history.watch(ctx, to.Dynamic)
 	if err != nil {
 		return err
 	}

@@ -135,7 +135,7 @@ func (r *run) stateOf(ctx context.Context, o object) state {
 }
 
 func (r *run) stateOfDeletedJob(o object, namespace string) state {
-	last := r.jobs.lastState(namespace, o.content.GetName())
+	last := r.history.lastState(namespace, o.content.GetName())
 	if last == nil {
 		return state{object: o, why: "it was deleted, and its result is not known"}
 	}

@@ -72,7 +72,7 @@ func versionsIn(ctx context.Context, c *harness.Cluster) []string {
 
 const (
 	barePod = "---\n{apiVersion: v1, kind: Pod, metadata: {name: bare, labels: {app: operator}}, spec: {containers: [{name: c, image: IMAGE, readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 1}}]}}"
-	oneJob  = "---\n{apiVersion: batch/v1, kind: Job, metadata: {name: migrate}, spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: IMAGE, args: [exit]}]}}}}"
+	oneJob  = "---\n{apiVersion: batch/v1, kind: Job, metadata: {name: migrate}, spec: {ttlSecondsAfterFinished: TTL, template: {spec: {restartPolicy: Never, containers: [{name: c, image: IMAGE, args: [exit]}]}}}}"
 )
 
 var _ = Describe("A rebuilt image", func() {
@@ -95,15 +95,19 @@ var _ = Describe("A rebuilt image", func() {
 		}
 	}, SpecTimeout(10*time.Minute))
 
-	It("replaces a pool's cluster if a Job ran the old image", harness.Long, func(ctx SpecContext) {
-		operator := newRebuilt(ctx, oneJob)
+	DescribeTable("replaces a pool's cluster if a Job ran the old image", func(ctx SpecContext, ttl string) {
+		operator := newRebuilt(ctx, strings.Replace(oneJob, "TTL", ttl, 1))
 		p := newCommandPool(harness.New(), operator.prepare())
 		p.lease(ctx)
 		p.release(ctx)
 		operator.build(ctx, "two")
 		_, r := p.lease(ctx)
 		Expect(r.Stderr).To(MatchRegexp(`replacing cluster .* pod default/migrate-\w+ must run again`))
-	}, SpecTimeout(10*time.Minute))
+	},
+		Entry("and is gone", SpecTimeout(10*time.Minute), "0"),
+		Entry("and has a TTL", SpecTimeout(10*time.Minute), harness.Long, "3600"),
+		Entry("and stays", SpecTimeout(10*time.Minute), harness.Long, "null"),
+	)
 
 	It("replaces the checkpoint of any cluster with reset --load", func(ctx SpecContext) {
 		k, name, operator := harness.New(), harness.Name("load"), newRebuilt(ctx, "")

@@ -3,7 +3,7 @@ package reset_test
 import (
 	"context"
 	"fmt"
-	"path/filepath"
+	"os"
 	"slices"
 	"time"
 
@@ -31,43 +31,67 @@ func (s *subject) runPods(ctx context.Context) {
 	s.kubectl(ctx, "rollout status deployment/sleeper --timeout 5m")
 }
 
-func median(times []time.Duration) time.Duration {
-	return slices.Sorted(slices.Values(times))[len(times)/2]
+// fourApps are part of the benchmark's checkpoint.
+var fourApps = repeat(4, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: app#, namespace: default}, spec: {selector: {matchLabels: {app: app#}},
+  template: {metadata: {labels: {app: app#}}, spec: {terminationGracePeriodSeconds: 1, containers: [{name: c, image: BUSYBOX, command: [sleep, "1000000"]}]}}}}`)
+
+func (s *subject) deletePods(ctx context.Context) {
+	GinkgoHelper()
+	s.kubectl(ctx, "delete pods --all")
+	s.kubectl(ctx, "wait --for condition=Available --timeout 5m --all deployment")
 }
 
-// This spec only reports: "make bench BENCH=reset" prints its table.
-var _ = It("benchmarks reset against delete and create --from", harness.Long, Label("bench"), func(ctx SpecContext) {
+func median(times []time.Duration) float64 {
+	return slices.Sorted(slices.Values(times))[len(times)/2].Seconds()
+}
+
+var benchRows = []struct {
+	name  string
+	test  func(*subject, context.Context)
+	flags []string
+}{
+	{"changed nothing", func(s *subject, ctx context.Context) { s.run(ctx, "reset") }, nil},
+	{"created 3 namespaces, 200 objects and a CRD with 50 resources", (*subject).makeObjects, nil},
+	{"also ran 10 pods with a PVC and a Service", (*subject).runPods, nil},
+	{"did the same, with `--hard`", (*subject).runPods, []string{"--hard"}},
+	{"deleted the pods of four Deployments", (*subject).deletePods, nil},
+}
+
+// This spec only reports: "make bench BENCH=reset" prints its table. BEFORE names another binary,
+// which takes turns on the same cluster.
+var _ = It("benchmarks resets against a create", harness.Long, Label("bench"), func(ctx SpecContext) {
 	const times = 5
-	rows := []struct {
-		name   string
-		target float64
-		test   func(*subject, context.Context)
-		flags  []string
-	}{
-		{"changed nothing", 0.05, func(*subject, context.Context) {}, nil},
-		{"made 3 namespaces, 200 objects and a CRD with 50 resources", 0.2, (*subject).makeObjects, nil},
-		{"also ran 10 pods with a claim and a Service", 0.5, (*subject).runPods, nil},
-		{"did the same, with `--hard`", 0.9, (*subject).runPods, []string{"--hard"}},
+	var creates []time.Duration
+	for range times {
+		k, name := harness.New(), harness.Name("reset")
+		DeferCleanup(k.Delete, name)
+		creates = append(creates, k.Must(ctx, "create", name).Took)
+		k.Delete(ctx, name)
 	}
 	s := create(ctx)
+	s.apply(ctx, fourApps)
 	s.prepare(ctx)
-	file := filepath.Join(GinkgoT().TempDir(), "base.kluster")
-	s.run(ctx, "snapshot", "save", "base", "--volumes", "--to", file)
-	resets := make([][]time.Duration, len(rows))
-	var recreates []time.Duration
-	for range times {
-		for i, row := range rows {
-			row.test(s, ctx)
-			resets[i] = append(resets[i], s.reset(ctx, append([]string{"reset"}, row.flags...)...).took)
+	binaries := []*harness.Kluster{s.Kluster}
+	if before := os.Getenv("BEFORE"); before != "" {
+		other := *s.Kluster
+		other.Bin = before
+		binaries = append(binaries, &other)
+	}
+	table := fmt.Sprintf("create: %.1f s\n| After a test that | Reset | Fraction of a create | Ratio to BEFORE |\n|---|---|---|---|\n", median(creates))
+	for _, row := range benchRows {
+		resets := make([][]time.Duration, len(binaries))
+		for range times {
+			for i, k := range binaries {
+				row.test(s, ctx)
+				resets[i] = append(resets[i], k.Must(ctx, append([]string{"reset", "--cluster", s.Name}, row.flags...)...).Took)
+				Expect(s.differences(ctx)).To(BeEmpty())
+			}
 		}
-	}
-	for range times {
-		recreates = append(recreates, s.Must(ctx, "delete", s.Name).Took+s.Must(ctx, "create", "--from", file).Took)
-	}
-	table := fmt.Sprintf("delete and create --from: %.1f s\n| After a test that | Reset | Share | Target |\n|---|---|---|---|\n", median(recreates).Seconds())
-	for i, row := range rows {
-		took := median(resets[i]).Seconds()
-		table += fmt.Sprintf("| %s | %.2f s | %.3f | %v |\n", row.name, took, took/median(recreates).Seconds(), row.target)
+		took, ratio := median(resets[0]), "-"
+		if len(binaries) > 1 {
+			ratio = fmt.Sprintf("%.2f", took/median(resets[1]))
+		}
+		table += fmt.Sprintf("| %s | %.2f s | %.2f | %s |\n", row.name, took, took/median(creates), ratio)
 	}
 	AddReportEntry("medians of five", table)
 }, NodeTimeout(time.Hour))

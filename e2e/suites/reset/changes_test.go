@@ -19,7 +19,7 @@ func (s *subject) try(ctx context.Context, c change) bool {
 		return s.tryKubectl(ctx, c.manifest, c.kubectl).Code == 0
 	}
 	for _, n := range s.Must(ctx, "get", "nodes", "--cluster", s.Name, "-o", "name").Lines() {
-		if !strings.HasSuffix(n, "-lb") && s.Exec(ctx, n, "bash", "-ec", scriptFunctions+c.script).Code != 0 {
+		if !strings.HasSuffix(n, "-lb") && s.Exec(ctx, n, "bash", "-ec", scriptFunctions+strings.ReplaceAll(c.script, "BUSYBOX", s.busybox)).Code != 0 {
 			return false
 		}
 	}
@@ -43,6 +43,15 @@ var (
 	changedDNS  = change{script: `kubectl -n kube-system get configmap coredns -o json |
 		jq '.data.Corefile |= sub("errors\n"; "errors # ours\n    rewrite name leaked.cluster.local kubernetes.default.svc.cluster.local\n")' | kubectl replace -f -
 	deliver kube-system k8s-app=kube-dns Corefile; pkill -USR1 -x coredns || true`}
+	// Kubernetes counts a create against the quota even if the object already exists.
+	usedUpQuota = change{script: `for i in 1 2; do ! kubectl -n base create secret generic password 2>/dev/null; done`}
+
+	stoppedKubelet = change{script: "systemctl stop kubelet"}
+	stoppedRuntime = change{script: "systemctl stop containerd"}
+	editedKubelet  = change{script: "echo 'maxPods: 1' >>/var/lib/kubelet/config.yaml; systemctl restart kubelet"}
+	removedNetwork = change{script: "rm /etc/cni/net.d/*; systemctl stop kluster-network"}
+	addedStaticPod = change{script: `echo '{apiVersion: v1, kind: Pod, metadata: {name: mine}, spec: {containers: [{name: c, image: BUSYBOX, command: [sleep, "9999"]}]}}' \
+		>/etc/kubernetes/manifests/mine.yaml`}
 )
 
 func namespace(name string) string {
@@ -119,4 +128,24 @@ var changes = []change{
 	{kubectl: "-n kube-system delete deployment coredns --wait=false"},
 	{kubectl: "delete namespace base --wait=false"},
 	{kubectl: "delete crd widgets.example.com --wait=false"},
+
+	{kubectl: "-n base delete pods --all --wait=false"},
+	{kubectl: "-n kube-system delete pods -l k8s-app --wait=false"},
+	{kubectl: "-n base delete deployment web"},
+	{script: "pkill -KILL -x httpd || true"},
+
+	{kubectl: "-n base autoscale deployment web --min 3 --max 5"},
+	{kubectl: `-n base patch hpa store -p {"spec":{"minReplicas":2}}`},
+	usedUpQuota,
+	{kubectl: `-n base patch quota small -p {"spec":{"hard":{"pods":"0"}}}`},
+
+	stoppedKubelet,
+	stoppedRuntime,
+	{script: "pkill -STOP -x kubelet"},
+	{script: "ln -sf /dev/null /etc/systemd/system/kubelet.service; systemctl daemon-reload; systemctl stop kubelet"},
+	editedKubelet,
+	removedNetwork,
+	addedStaticPod,
+	{script: "echo broken >>/etc/containerd/config.toml"},
+	{script: "rm /etc/kubernetes/manifests/kube-scheduler.yaml"},
 }

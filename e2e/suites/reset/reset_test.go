@@ -37,6 +37,12 @@ func (s *subject) follow() func() map[string]string {
 	}
 }
 
+// replicaSetWrites counts the pods that the ReplicaSet controller has created or deleted.
+func (s *subject) replicaSetWrites(ctx context.Context) string {
+	const count = `grep -rh --include '*.log' replicaset-controller /var/log/kubernetes | grep -E '"verb":"(create|delete)"' | grep -c '"resource":"pods"'`
+	return s.MustExec(ctx, s.firstNode(), "sh", "-c", count)
+}
+
 func (s *subject) volumes(ctx context.Context) []string {
 	return strings.Fields(s.MustExec(ctx, s.firstNode(), "ls", "-A", "/var/local-path-provisioner"))
 }
@@ -50,7 +56,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 
 	It("resets to its state right after create", harness.Gate, func(ctx SpecContext) {
 		s.apply(ctx, stuck)
-		Expect(s.reset(ctx, "reset")).To(And(HaveField("Checkpoint", "created"), HaveField("Hard", false)))
+		Expect(s.reset(ctx, "reset")).To(And(HaveField("Checkpoint", "created"), HaveField("Path", "live")))
 		s.prepare(ctx)
 		Expect(s.run(ctx, "checkpoint", "--list", "-o", "name").Lines()).To(Equal([]string{"default", "created"}))
 	}, inTime)
@@ -84,17 +90,59 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.reset(ctx, "reset")
 	}, inTime)
 
-	It("brings back a deleted pod without disturbing the control plane", func(ctx SpecContext) {
+	It("brings back a deleted pod, and no controller reacts to that", harness.Gate, func(ctx SpecContext) {
 		others := func() map[string]string {
 			all := s.containers(ctx)
 			maps.DeleteFunc(all, func(pod, _ string) bool { return strings.HasPrefix(pod, "web-") })
 			return all
 		}
-		before := others()
-		s.kubectl(ctx, "-n base delete pods -l app=web --wait=false")
-		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
+		s.kubectl(ctx, "-n base delete pods -l app=web --force")
+		s.kubectl(ctx, "-n base wait --for=create pods -l app=web")
+		before, writes := others(), s.replicaSetWrites(ctx)
+		Expect(s.reset(ctx, "reset").Path).To(Equal("restart"))
 		Expect(others()).To(Equal(before))
+		Expect(s.replicaSetWrites(ctx)).To(Equal(writes))
+		Expect(s.kubectl(ctx, "-n base get pods -l app=web -o jsonpath={..restartCount}")).To(Equal("0"))
 		s.works(ctx)
+		s.reset(ctx, "reset")
+	}, inTime)
+
+	It("brings back a deleted Deployment, which the garbage collector remembers", func(ctx SpecContext) {
+		s.kubectl(ctx, "-n base delete deployment store --cascade=foreground")
+		Expect(s.reset(ctx, "reset").Path).To(Equal("restart"))
+		Consistently(ctx, s.differences).WithTimeout(3 * time.Second).WithPolling(time.Second).Should(BeEmpty())
+	}, inTime)
+
+	It("gives back a quota that refused requests have used up", func(ctx SpecContext) {
+		const next = "-n base create secret generic mine"
+		Expect(s.try(ctx, usedUpQuota)).To(BeTrue())
+		Expect(s.tryKubectl(ctx, "", next).Stderr).To(ContainSubstring("exceeded quota"))
+		s.reset(ctx, "reset")
+		s.kubectl(ctx, next)
+		s.reset(ctx, "reset")
+	}, inTime)
+
+	DescribeTable("repairs a node", func(ctx SpecContext, broken change, reported, path string) {
+		want := s.nodeState(ctx)
+		Expect(s.try(ctx, broken)).To(BeTrue())
+		Expect(s.run(ctx, "diff").Lines()).To(ContainElement(MatchRegexp(reported)))
+		Expect(s.reset(ctx, "reset").Path).To(MatchRegexp(path))
+		Expect(s.nodeState(ctx)).To(Equal(want))
+		s.works(ctx)
+		s.reset(ctx, "reset")
+	},
+		Entry("whose kubelet is stopped", inTime, harness.Gate, stoppedKubelet, `^changed Unit \S+:kubelet.service \(not running\)$`, "live"),
+		Entry("whose runtime is stopped", inTime, stoppedRuntime, `^changed Unit \S+:containerd.service`, "live"),
+		Entry("whose kubelet has another configuration", inTime, editedKubelet, `^changed File \S+:/var/lib/kubelet/config.yaml$`, "live|restart"),
+		Entry("whose pod network is gone", inTime, removedNetwork, `^deleted File \S+:/etc/cni/net.d/`, "live"),
+		Entry("that has a new static pod", inTime, addedStaticPod, `^added File \S+/mine.yaml$`, "hard"),
+	)
+
+	It("fails if it cannot repair a node", func(ctx SpecContext) {
+		s.MustExec(ctx, s.firstNode(), "sh", "-c", "systemctl stop kubelet && mv /usr/bin/kubelet /usr/bin/kubelet.moved")
+		r := s.Run(ctx, "reset", "--cluster", s.Name)
+		s.MustExec(ctx, s.firstNode(), "mv", "/usr/bin/kubelet.moved", "/usr/bin/kubelet")
+		Expect(r).To(And(HaveField("Code", 1), HaveField("Stderr", ContainSubstring("cannot repair node "+s.firstNode()))))
 		s.reset(ctx, "reset")
 	}, inTime)
 
@@ -118,7 +166,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
 	}, inTime)
 
-	It("completes a reset that was killed on the fast path", func(ctx SpecContext) {
+	It("completes a reset that was killed on the restart path", func(ctx SpecContext) {
 		s.apply(ctx, stuck)
 		s.kubectl(ctx, "-n base delete pods -l app=web --wait=false")
 		parked := must(s.Client.CoreV1().Pods("base").Watch(ctx, metav1.ListOptions{FieldSelector: "spec.schedulerName=kluster-reset"}))
@@ -158,7 +206,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 				Expect(id).To(Equal(containers[pod]), "pod %s should not restart", pod)
 			}
 		}
-	}, Entry("on the fast path", "reset", inTime), Entry("with --hard", "reset", "--hard", inTime))
+	}, Entry("on the restart path", "reset", inTime), Entry("with --hard", "reset", "--hard", inTime))
 
 	It("gives each change its own resourceVersion, so that a resumed watch misses none", func(ctx SpecContext) {
 		const count = 20
@@ -210,7 +258,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 	}, inTime)
 })
 
-var _ = Describe("A hard reset", Ordered, ContinueOnFailure, harness.Long, func() {
+var _ = Describe("A reset", Ordered, ContinueOnFailure, harness.Long, func() {
 	var s *subject
 	BeforeAll(func(ctx SpecContext) {
 		s = lease(ctx)
@@ -218,11 +266,13 @@ var _ = Describe("A hard reset", Ordered, ContinueOnFailure, harness.Long, func(
 	}, inTime)
 
 	It("completes a reset that was killed at a late step", func(ctx SpecContext) {
-		for _, step := range []string{"stage etcd", "control plane", "compare"} {
-			s.kubectl(ctx, "-n kube-system delete deployment coredns")
-			Expect(s.KilledAt(step).Run(ctx, "reset", "--cluster", s.Name).Code).To(Equal(-1))
-			s.reset(ctx, "reset")
-			s.works(ctx)
+		for hard, steps := range map[string][]string{"false": {"restore", "start", "compare"}, "true": {"stage etcd", "control plane", "start"}} {
+			for _, step := range steps {
+				s.kubectl(ctx, "-n kube-system delete deployment coredns")
+				Expect(s.KilledAt(step).Run(ctx, "reset", "--hard="+hard, "--cluster", s.Name).Code).To(Equal(-1))
+				s.reset(ctx, "reset")
+				s.works(ctx)
+			}
 		}
 	}, NodeTimeout(15*time.Minute))
 

@@ -35,15 +35,19 @@ func (s *subject) expectSavedData(ctx context.Context) {
 
 var mayBuild = NodeTimeout(time.Hour)
 
-var _ = DescribeTable("Fast and hard resets work", harness.Long, func(ctx SpecContext, args ...string) {
+var _ = DescribeTable("All paths work", harness.Long, func(ctx SpecContext, args ...string) {
 	s := withDatabase(ctx, "standard", args...)
-	scheduler := s.containers(ctx)["kube-scheduler-"+s.firstNode()]
+	server := s.containers(ctx)["kube-apiserver-"+s.firstNode()]
 	s.kubectl(ctx, "-n base exec db-0 -- mv /data/saved /data/moved")
 	s.apply(ctx, fmt.Sprintf(sleepers, 2))
 	s.kubectl(ctx, "rollout status deployment/sleeper --timeout 3m")
 	Expect(s.reset(ctx, "reset", "--volumes").Hard).To(BeFalse())
 	s.expectSavedData(ctx)
-	Expect(s.containers(ctx)).To(HaveKeyWithValue("kube-scheduler-"+s.firstNode(), scheduler))
+	Expect(s.containers(ctx)).To(HaveKeyWithValue("kube-apiserver-"+s.firstNode(), server))
+	s.works(ctx)
+
+	Expect(s.try(ctx, editedKubelet)).To(BeTrue())
+	s.reset(ctx, "reset")
 	s.works(ctx)
 
 	s.kubectl(ctx, "delete namespace base --wait=false")
@@ -72,6 +76,15 @@ var _ = It("refuses a checkpoint of a node that was replaced", harness.Long, fun
 	Expect(s.Run(ctx, "reset", "--cluster", s.Name)).To(And(HaveField("Code", 4), HaveField("Stderr", ContainSubstring("cannot undo"))))
 }, inTime)
 
+var _ = It("does not start a stopped node if it refuses the reset", func(ctx SpecContext) {
+	s := create(ctx, "--workers", "1")
+	s.want = s.objects(ctx)
+	s.run(ctx, "node", "stop", "control-plane-1", "--force")
+	Expect(s.Run(ctx, "reset", "typo", "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("created"))))
+	Expect(s.run(ctx, "get", "nodes").Stdout).To(MatchRegexp(`(?i)control-plane-1\s.*stopped`))
+	s.reset(ctx, "reset")
+}, inTime)
+
 var _ = It("installs MetalLB again after a reset that was killed", harness.Long, func(ctx SpecContext) {
 	s := create(ctx)
 	s.want = s.objects(ctx)
@@ -79,5 +92,7 @@ var _ = It("installs MetalLB again after a reset that was killed", harness.Long,
 	s.Expose(ctx, "default", service)
 	Expect(s.KilledAt("control plane").Run(ctx, "reset", "--hard", "--cluster", s.Name).Code).To(Equal(-1))
 	s.reset(ctx, "reset")
+	s.Expose(ctx, "default", service)
+	Expect(s.reset(ctx, "reset").Path).To(Equal("restart"))
 	s.Expose(ctx, "default", service)
 }, mayBuild)

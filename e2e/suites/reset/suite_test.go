@@ -109,10 +109,10 @@ func (s *subject) apply(ctx context.Context, manifest string) {
 
 // result is the output of "kluster reset -o json".
 type result struct {
-	Checkpoint, Reason string
-	Hard               bool
-	Volumes            []struct{ Action, Node, Path string }
-	took               time.Duration
+	Checkpoint, Path, Reason string
+	Hard                     bool
+	Volumes                  []struct{ Action, Node, Path string }
+	took                     time.Duration
 }
 
 // reset runs a command that resets the cluster, and then checks the objects through the API.
@@ -121,9 +121,12 @@ func (s *subject) reset(ctx context.Context, args ...string) (r result) {
 	out := s.run(ctx, append(args, "-o", "json")...)
 	out.Decode(&r)
 	r.took = out.Took
-	Expect(cmp.Diff(s.want, s.objects(ctx))).To(BeEmpty(), "after %s", out.Stderr)
+	Expect(r.Reason).NotTo(ContainSubstring("path was not enough"), "the reset gave up on the path that it chose")
+	Expect(s.differences(ctx)).To(BeEmpty(), "after %s", out.Stderr)
 	return r
 }
+
+func (s *subject) differences(ctx context.Context) string { return cmp.Diff(s.want, s.objects(ctx)) }
 
 // noise matches the objects that docs/reset.md excludes from equality.
 var noise = regexp.MustCompile(`^(events|leases/kube-[^/]*|componentstatuses|endpointslices)/|^secrets/kube-system/bootstrap-token-|^configmaps/kube-public/cluster-info$`)
@@ -147,7 +150,7 @@ func (s *subject) objects(ctx context.Context) map[string]unstructured.Unstructu
 			o.SetResourceVersion("")
 			o.SetManagedFields(nil)
 			switch o.GetKind() {
-			case "Widget", "Service", "Namespace":
+			case "Widget", "Service", "Namespace", "ResourceQuota":
 			case "PersistentVolumeClaim": // Kubernetes computes its conditions
 				unstructured.RemoveNestedField(o.Object, "status", "conditions")
 			case "Node", "Pod":
@@ -173,24 +176,31 @@ func (s *subject) works(ctx context.Context) {
 	Expect(logs).To(And(HaveSuffix("hello"), Not(ContainSubstring("leaked"))))
 }
 
-// volumeFiles returns the path and checksum of every file in the nodes' volumes.
-func (s *subject) volumeFiles(ctx context.Context) map[string]string {
+// nodeState returns the checksums of the files in the nodes' volumes and of their configuration, and
+// the state of their units.
+func (s *subject) nodeState(ctx context.Context) map[string]string {
 	GinkgoHelper()
-	files := map[string]string{}
+	const script = `find /var/local-path-provisioner/* /etc/kubernetes/manifests /etc/containerd /etc/cni /var/lib/kubelet/config.yaml \
+			/etc/systemd/system/kubelet* -print -type f -exec cksum {} + 2>/dev/null | sort
+		systemctl is-active kubelet containerd kluster-network kluster-api-proxy; pgrep --runstates T --list-name . || true`
+	state := map[string]string{}
 	for _, n := range s.Nodes(ctx) {
-		files[n.Name] = s.MustExec(ctx, n.Name, "sh", "-c", `find /var/local-path-provisioner/* -print -type f -exec cksum {} + 2>/dev/null | sort`)
+		state[n.Name] = s.MustExec(ctx, n.Name, "sh", "-c", script)
 	}
-	return files
+	return state
 }
 
-// containers returns the IDs of the running containers, by pod name.
+// containers returns the IDs of the running containers, by pod name. It leaves out the controller
+// manager and the scheduler, which most resets restart.
 func (s *subject) containers(ctx context.Context) map[string]string {
 	GinkgoHelper()
 	const list = `crictl ps -o json | jq -r '.containers[] | .labels["io.kubernetes.pod.name"] + " " + .id'`
 	all := map[string]string{}
 	for line := range strings.Lines(s.MustExec(ctx, s.firstNode(), "sh", "-c", list)) {
 		pod, id, _ := strings.Cut(strings.TrimSpace(line), " ")
-		all[pod] = id
+		if !strings.HasPrefix(pod, "kube-controller-manager") && !strings.HasPrefix(pod, "kube-scheduler") {
+			all[pod] = id
+		}
 	}
 	return all
 }

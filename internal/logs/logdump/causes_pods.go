@@ -92,7 +92,9 @@ func statusCause(pod *corev1.Pod, s *corev1.ContainerStatus, now time.Time) (Cau
 		kind = waits[s.State.Waiting.Reason]
 	}
 	stable := s.Ready && (s.State.Running == nil || now.Sub(s.State.Running.StartedAt.Time) > justStarted)
-	loops := kind == KindCrashLoop || !stable && s.RestartCount >= crashLoopRestarts && ended != nil && ended.ExitCode != 0
+	// A reset removes the containers of the controllers, and the kubelet then makes up an exit code.
+	crashed := ended != nil && ended.ExitCode != 0 && ended.Reason != "ContainerStatusUnknown"
+	loops := kind == KindCrashLoop || !stable && s.RestartCount >= crashLoopRestarts && crashed
 	switch {
 	case ended != nil && ended.Reason == reasonOOM:
 		c.killed(int(s.RestartCount), int(ended.ExitCode))

@@ -45,6 +45,9 @@ func TestCauses(t *testing.T) {
 			pods: podWith(`{"name":"c","ready":true,"restartCount":3,"state":{"running":{"startedAt":"` + time.Now().UTC().Format(time.RFC3339) + `"}},"lastState":{"terminated":{"exitCode":7}}}`),
 			want: []string{"crash-loop a: container x/p/c is in CrashLoopBackOff (exit code 7, restart count 3)"},
 		},
+		"a controller that resets have replaced": {
+			pods: podWith(`{"name":"c","restartCount":2,"state":{"running":{}},"lastState":{"terminated":{"exitCode":137,"reason":"ContainerStatusUnknown"}}}`),
+		},
 		"a container that once ended": {pods: podWith(`{"name":"c","ready":true,"restartCount":9,"state":{"running":{}},"lastState":{"terminated":{"exitCode":7}}}`)},
 		"a job that is done":          {pods: podWith(`{"name":"c","restartCount":0,"state":{"terminated":{"exitCode":0,"reason":"Completed"}}}`)},
 		"killed for lack of memory": {

@@ -20,6 +20,11 @@ spec:
 ---
 {apiVersion: v1, kind: Secret, metadata: {name: password, namespace: base}, stringData: {value: saved}}
 ---
+{apiVersion: v1, kind: ResourceQuota, metadata: {name: small, namespace: base}, spec: {hard: {secrets: "3"}}}
+---
+{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: store, namespace: base},
+  spec: {maxReplicas: 3, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: store}}}
+---
 {apiVersion: v1, kind: Service, metadata: {name: web, namespace: base}, spec: {selector: {app: web}, ports: [{port: 80}]}}
 ---
 apiVersion: apps/v1

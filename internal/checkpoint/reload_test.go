@@ -1,0 +1,55 @@
+package checkpoint
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+var newImage = []string{"docker.io/library/op:dev"}
+
+func running(name, image, metadata, status string) string {
+	return podWith(name, metadata, "containers: [{name: c, image: '"+image+"'}]", status)
+}
+
+func TestOnlyThePodsOfANewImageStartAgain(t *testing.T) {
+	w := newWorld(t, objects{
+		"pods/ns/short": running("short", "op:dev", "", readyStatus),
+		"pods/ns/long":  running("long", "docker.io/library/op:dev", "", readyStatus),
+		"pods/ns/done":  running("done", "op:dev", "", "{phase: Succeeded}"),
+		"pods/ns/other": running("other", "op:v1", "", readyStatus),
+	}, nil)
+	w.plan.images = newImage
+	if got := w.restarts(); got != "long short" || len(w.goal.workers(w.plan)) != 2 {
+		t.Errorf("restarts %q, and waits for the work of %d", got, len(w.goal.workers(w.plan)))
+	}
+}
+
+func TestEveryPodThatFinishedWithTheImageCounts(t *testing.T) {
+	b := newBaseline(objects{
+		"pods/ns/plain":   running("plain", "op:dev", "", "{phase: Succeeded}"),
+		"pods/ns/expires": running("expires", "op:dev", ownedByJob, "{phase: Succeeded}"),
+		"jobs/ns/j":       manifest("Job", "j", "uid: j", "spec: {ttlSecondsAfterFinished: 1}, status: {conditions: [{type: Complete}]}"),
+		"pods/ns/runs":    running("runs", "op:dev", "", readyStatus),
+	}.state(t))
+	got := b.finishedWith(newImage, []FinishedPod{{"ns/gone", []string{"op:dev"}}, {"ns/other", []string{"op:v1"}}})
+	if want := []string{"ns/expires", "ns/gone", "ns/plain"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestANewImageMustWork(t *testing.T) {
+	crashing := objects{"pods/ns/op": running("op", "op:dev", "", "{containerStatuses: [{name: c, restartCount: 3}]}")}.state(t)
+	if err := (plan{images: newImage}).crashLoop(crashing); err == nil || !strings.Contains(err.Error(), "container c of pod ns/op keeps crashing") {
+		t.Errorf("got %v", err)
+	}
+	if err := (plan{}).crashLoop(crashing); err != nil {
+		t.Errorf("without a new image: %v", err)
+	}
+	widget := func(ready string) state {
+		return objects{"example.com/w/ns/w": manifest("Widget", "w", "", "status: {conditions: [{type: Ready, status: '"+ready+"', message: broken}]}")}.state(t)
+	}
+	if got := newBaseline(widget("True")).unreadyResource(widget("False")); got != "Widget ns/w: InProgress: broken" {
+		t.Errorf("waits for %q", got)
+	}
+}

@@ -1,0 +1,78 @@
+package checkpoint
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// This file handles clusters with stopped or paused machines.
+
+const startTimeout = time.Minute
+
+// errUnreadable means that a node's checkpoints can be read only after it has started.
+var errUnreadable = errors.New("the node does not run")
+
+// startMachines starts or resumes the machines that are not running, unless the reset will be refused.
+func (r *reset) startMachines(ctx context.Context, loadSource loader) error {
+	t := r.target
+	if !slices.ContainsFunc(t.machines, func(n provider.Node) bool { return n.State != provider.StateRunning }) {
+		return nil
+	}
+	if !r.opt.pooled { // a pool deletes a cluster that it cannot reset
+		if err := r.checkStopped(ctx, loadSource); err != nil && !errors.Is(err, errUnreadable) {
+			return err
+		}
+	}
+	_, err := lifecycle.Run(ctx, t.Env, lifecycle.Options{Verb: lifecycle.Start, Cluster: t.name, Timeout: startTimeout})
+	// After a timeout, continue: the nodes may become Ready only after the reset.
+	if _, late := errors.AsType[*steps.TimeoutError](err); err != nil && (!late || ctx.Err() != nil) {
+		return err
+	}
+	r.target, err = find(ctx, t.Env, t.name)
+	return err
+}
+
+func (r *reset) checkStopped(ctx context.Context, loadSource loader) (err error) {
+	if r.from, err = loadSource(r.target, ctx); err != nil {
+		return err
+	}
+	if err := r.target.readConfigs(ctx, nil); err != nil {
+		return err
+	}
+	return r.checkSource()
+}
+
+// loadInfo is like load, for a node that does not run. The result has no objects or volumes.
+func (t *target) loadInfo(ctx context.Context, name string) (*source, error) {
+	files, err := innode.ReadTree(ctx, t.Provider, t.nodes[0].ID, storeDir)
+	if err != nil {
+		return nil, errUnreadable
+	}
+	var all []Info
+	for _, f := range xslices.Filter(files, func(f nodespec.File) bool { return path.Ext(f.Path) == ".checkpoint" }) {
+		var info Info
+		if json.NewDecoder(bytes.NewReader(f.Data)).Decode(&info) != nil {
+			return nil, errUnreadable
+		}
+		all = append(all, info)
+	}
+	slices.SortFunc(all, func(a, b Info) int { return b.Created.Compare(a.Created) })
+	info, found := xslices.Find(all, func(i Info) bool { return name == "" || i.Name == name })
+	if !found {
+		return nil, t.unknown(name, all)
+	}
+	return &source{Info: info, title: titleOf(info), db: &etcddb.DB{}}, nil
+}

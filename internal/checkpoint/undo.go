@@ -1,0 +1,234 @@
+package checkpoint
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+)
+
+// This file has the steps that stop the writers, restore the objects and start the writers again.
+
+const (
+	// apiTimeout is how long the control plane gets to recover, for example from a fault.
+	apiTimeout = 15 * time.Second
+	// reactionTime is how long running controllers get to finish what they were writing.
+	reactionTime = 200 * time.Millisecond
+	// maxStops limits how often a reset looks for more writers. Only a client outside the cluster can
+	// keep starting them.
+	maxStops = 5
+)
+
+// The components that a reset can suspend on the control plane nodes.
+const (
+	controllerManager = "kube-controller-manager"
+	scheduler         = "kube-scheduler"
+	networkAgent      = "kluster-network"
+)
+
+// stopped records what a reset has stopped.
+type stopped struct {
+	components sets.Set[string]
+	// pods holds UIDs by node name.
+	pods map[string][]types.UID
+}
+
+// stopWriters returns when r.seen shows a cluster in which nothing that the plan restarts or removes
+// still runs. A writer can start another one just before it stops, so this looks again.
+func (r *reset) stopWriters(ctx context.Context, step status.Step) error {
+	if err := r.awaitControlPlane(ctx, step); err != nil {
+		return err
+	}
+	r.noteChanges()
+	for round := range maxStops {
+		r.extendPlan()
+		stoppedAny, err := r.stopProcesses(ctx)
+		if err != nil {
+			return err
+		}
+		if !stoppedAny && (round > 0 || len(r.goal.reported(r.seen.live)) == 0) {
+			return nil
+		}
+		if r.seen.live == nil {
+			return nil
+		}
+		r.edit(ctx, r.goal.removals(r.seen.live, r.plan))
+		if r.plan.path == livePath {
+			wait.For(ctx, reactionTime)
+		}
+		if err := r.look(ctx); err != nil {
+			return err
+		}
+	}
+	r.extendPlan()
+	_, err := r.stopProcesses(ctx)
+	return err
+}
+
+// awaitControlPlane chooses a hard reset if the control plane does not work, and does not recover.
+func (r *reset) awaitControlPlane(ctx context.Context, step status.Step) error {
+	for began := time.Now(); r.seen.broken != "" && r.plan.path != hardPath; {
+		if time.Since(began) > apiTimeout {
+			r.plan.raise(hardPath, r.seen.broken)
+			break
+		}
+		step.Detail(r.seen.broken)
+		wait.For(ctx, apicall.PollEvery)
+		if err := r.look(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// extendPlan makes the plan cover r.seen.
+func (r *reset) extendPlan() {
+	r.plan = r.goal.extend(r.plan, r.seen)
+	if len(r.work) > 0 && slices.ContainsFunc(r.goal.restarted(r.plan), r.goal.isWorker) {
+		// Adding their next work to the last one would let the cluster drift away from the checkpoint.
+		r.goal, r.work, r.plan.rewinds = r.from.goal(nil), nil, true
+		r.plan = r.goal.extend(r.plan, r.seen)
+	}
+	r.result.Restarted = xslices.Map(xslices.Filter(r.goal.restarted(r.plan), r.plan.reloads), nameOf)
+	slog.Debug("reset plan", "path", r.plan.path, "reason", r.plan.reason, "restarts", r.plan.restarts.UnsortedList())
+}
+
+// stopProcesses stops the controllers and pods of the plan, and reports whether any still ran.
+func (r *reset) stopProcesses(ctx context.Context) (bool, error) {
+	components := r.plan.components().Difference(r.stopped.components)
+	r.stopped.components = r.stopped.components.Union(components)
+	calls := map[string][]string{}
+	for _, n := range r.target.nodes {
+		known := r.stopped.pods[n.Name]
+		running := slices.DeleteFunc(r.goal.toKill(n.Name, r.seen, r.plan), func(uid types.UID) bool { return slices.Contains(known, uid) })
+		r.stopped.pods[n.Name] = append(known, running...)
+		args := []string{"stop_writers", words(running)}
+		if cluster.IsControlPlane(n.Node) {
+			args = append(args, sets.List(components)...)
+		}
+		if len(running) > 0 || len(args) > 2 {
+			calls[n.Name] = args
+		}
+	}
+	return len(calls) > 0, r.target.onNodes(ctx, func(n apiservers.Member) []string { return calls[n.Name] })
+}
+
+// edit writes to the live etcd. If that fails, for example because etcd is full, it chooses a hard reset.
+func (r *reset) edit(ctx context.Context, edits []edit) {
+	if err := r.target.write(ctx, edits); err != nil && ctx.Err() == nil {
+		r.plan.raise(hardPath, "etcd rejected the changes: "+err.Error())
+	}
+}
+
+// restoreObjects undoes all differences with one write.
+func (r *reset) restoreObjects(ctx context.Context) error {
+	if err := r.recordRestores(ctx); err != nil {
+		return err
+	}
+	r.edit(ctx, r.goal.edits(r.seen.live, r.plan))
+	if r.plan.path == livePath && len(r.goal.reported(r.seen.live)) > 0 {
+		wait.For(ctx, reactionTime)
+	}
+	return context.Cause(ctx)
+}
+
+// recordRestores lets the next reset complete this one, because restoring the objects removes the
+// evidence that a volume was being deleted.
+func (r *reset) recordRestores(ctx context.Context) error {
+	var names []string
+	for _, dirs := range r.plan.restores {
+		names = append(names, xslices.Map(dirs, volumeOf)...)
+	}
+	return r.editTodo(ctx, "add_todo", names)
+}
+
+// startWriters starts the checkpoint's pods and the controllers again, and removes the new volumes.
+func (r *reset) startWriters(ctx context.Context) error {
+	early := []string{networkAgent}
+	if r.goal.toleratesParkedPods() {
+		early = append(early, controllerManager, scheduler)
+	}
+	group, each := errgroup.WithContext(ctx)
+	group.Go(func() error { return r.startComponents(each, early...) })
+	group.Go(func() error { return r.restartPods(each) })
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	if err := r.startComponents(ctx, controllerManager, scheduler); err != nil {
+		return err
+	}
+	// The kubelet releases the test's pods while the rest starts.
+	restarted := uidsOf(r.goal.restarted(r.plan))
+	err := r.target.onNodes(ctx, func(n apiservers.Member) []string {
+		gone := slices.DeleteFunc(slices.Clone(r.stopped.pods[n.Name]), restarted.Has)
+		dirs := r.goal.newVolumes(n.Name, r.seen)
+		if len(gone)+len(dirs) == 0 {
+			return nil
+		}
+		return append([]string{"release", words(gone)}, dirs...)
+	})
+	r.result.Volumes = append(r.result.Volumes, r.goal.volumeActions(r.seen, r.plan)...)
+	return err
+}
+
+// restartPods starts the parked pods, once the kubelet has forgotten them.
+func (r *reset) restartPods(ctx context.Context) error {
+	waves := r.goal.waves(r.plan)
+	for i, wave := range waves {
+		err := r.target.onNodes(ctx, func(n apiservers.Member) []string {
+			if uids := uidsOn(n.Name, wave); len(uids) > 0 {
+				return []string{"forget", words(uids)}
+			}
+			return nil
+		})
+		if err == nil && i == len(waves)-1 {
+			err = r.restoreVolumes(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		if err := r.target.write(ctx, xslices.Map(wave, r.goal.unpark)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reset) restoreVolumes(ctx context.Context) error {
+	return xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
+		dirs := r.plan.restores[n.Name]
+		for _, dir := range dirs {
+			if err := r.from.restoreVolume(ctx, localvolume.Volume{Node: n.Node, Dir: dir}); err != nil {
+				return err
+			}
+		}
+		return r.editTodo(ctx, "drop_todo", xslices.Map(dirs, volumeOf))
+	})
+}
+
+// startComponents starts those of the named components that are stopped. It ignores cancellation, so
+// that an interrupted reset leaves a working control plane.
+func (r *reset) startComponents(ctx context.Context, names ...string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
+	defer cancel()
+	names = xslices.Filter(names, r.stopped.components.Has)
+	r.stopped.components.Delete(names...)
+	return r.target.onNodes(ctx, func(n apiservers.Member) []string {
+		if len(names) == 0 || !cluster.IsControlPlane(n.Node) {
+			return nil
+		}
+		return append([]string{"restart"}, names...)
+	})
+}

@@ -1,0 +1,222 @@
+package checkpoint
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/kube/condition"
+)
+
+// This file has the last step of a reset, which only watches.
+
+const (
+	// settleTime is how long a ready cluster may differ from the checkpoint. An operator may finish a
+	// reconcile that began before the reset, and then correct it.
+	settleTime = 10 * time.Second
+	// electionTime limits the wait for a restarted leader. Its new image may not hold elections.
+	electionTime = 10 * time.Second
+	// brokenTimeout is how long the control plane and the nodes' units get to start.
+	brokenTimeout = time.Minute
+	podStartTime  = 5 * time.Second
+	verifyPoll    = 200 * time.Millisecond
+
+	awaitsQuiet = "operators to finish"
+)
+
+// unfinishedError says why the cluster does not reach the checkpoint on the chosen path.
+type unfinishedError struct{ reason string }
+
+func (e *unfinishedError) Error() string { return e.reason }
+
+// verifier decides from a series of observations when a reset is done. It has no side effects.
+type verifier struct {
+	goal goal
+	plan plan
+	// workers are the restarted pods that may change objects.
+	workers []*corev1.Pod
+	// These are the last times at which the cluster was seen working, not ready, and not clean.
+	worked, unready, unclean time.Time
+	// before holds the objects at the time of the workers' last change.
+	before state
+	// busy is that change, if the workers did not stop changing objects.
+	busy string
+}
+
+func newVerifier(g goal, p plan, now time.Time) *verifier {
+	return &verifier{goal: g, plan: p, workers: g.workers(p), worked: now, unready: now, unclean: now}
+}
+
+// next returns what the reset still waits for, or "" if it is done.
+func (v *verifier) next(seen *observation) (string, error) {
+	if why := seen.down(); why != "" {
+		v.unready, v.unclean = seen.at, seen.at
+		return why, giveUpIf(seen.at.Sub(v.worked) > brokenTimeout, why)
+	}
+	v.worked = seen.at
+	why := v.goal.unready(seen.live)
+	if why == "" && len(v.workers) > 0 {
+		why = v.goal.unreadyResource(seen.live)
+	}
+	if why != "" {
+		v.unready, v.unclean = seen.at, seen.at
+		return why, nil
+	}
+	readyFor := seen.at.Sub(v.unready)
+	if why := v.goal.unelected(seen.live); why != "" && v.plan.path > livePath && readyFor < electionTime {
+		v.unclean = seen.at
+		return why, nil
+	}
+	return v.compare(seen, readyFor)
+}
+
+// compare is next for a cluster that has been ready for some time.
+func (v *verifier) compare(seen *observation, readyFor time.Duration) (string, error) {
+	left := xslices.Filter(v.goal.reported(seen.live), isLeftover)
+	if why := v.unexplained(seen.live, left); why != "" {
+		v.unclean = seen.at
+		return why, giveUpIf(readyFor > settleTime, why)
+	}
+	if change := v.latestWork(seen.live, left); change != "" {
+		v.unclean = seen.at
+		if readyFor > quietTimeout {
+			v.busy = change
+			return "", nil
+		}
+	}
+	if (v.plan.watches || len(v.workers) > 0) && seen.at.Sub(v.unclean) < quietPeriod {
+		return awaitsQuiet, nil
+	}
+	return "", nil
+}
+
+// isLeftover excludes the resources of nodes. A kubelet goes on reporting a removed device plugin.
+func isLeftover(d difference) bool {
+	isResource := func(field string) bool { return hasPrefix(field, "status.capacity", "status.allocatable") }
+	return !d.object().is(nodes) || !d.changesOnly(isResource)
+}
+
+// unexplained describes a difference that cannot be the work of the restarted pods, or returns "".
+func (v *verifier) unexplained(live state, left []difference) string {
+	evicted := v.goal.podsWhere(live, func(saved, now *corev1.Pod) bool {
+		return saved.Spec.RestartPolicy == corev1.RestartPolicyAlways && hasFinished(now)
+	})
+	for key := range evicted {
+		return describe(live[key]).name() + " does not run"
+	}
+	explains := func(pod *corev1.Pod) bool {
+		return belongsToJob(pod) || v.plan.reloads(pod) || v.goal.mayWrite(pod, left)
+	}
+	if len(left) == 0 || slices.ContainsFunc(v.workers, explains) {
+		return ""
+	}
+	for _, d := range left {
+		if manager := lastManager(d.live); manager != "" {
+			return fmt.Sprintf("the controller %q keeps making this change: %s", manager, d.change())
+		}
+	}
+	return "something keeps making this change: " + left[0].change().String()
+}
+
+// latestWork describes what the workers have changed since the last call, or returns "". A status
+// does not count, because some operators update it all the time.
+func (v *verifier) latestWork(live state, left []difference) string {
+	if v.before != nil {
+		left = newBaseline(v.before).reported(live)
+	}
+	d, changed := xslices.Find(left, func(d difference) bool { return !d.changesOnly(isStatus) })
+	if !changed {
+		return ""
+	}
+	v.before = live
+	return d.change().String()
+}
+
+func giveUpIf(late bool, reason string) error {
+	if !late {
+		return nil
+	}
+	return &unfinishedError{reason}
+}
+
+// lastManager returns the client that last wrote an object, or "".
+func lastManager(o *object) string {
+	if o == nil {
+		return ""
+	}
+	var last metav1.ManagedFieldsEntry
+	for _, entry := range o.fields().GetManagedFields() {
+		if !entry.Time.Before(last.Time) {
+			last = entry
+		}
+	}
+	return last.Manager
+}
+
+// verify waits until the cluster is ready, and equals the checkpoint apart from the work of the pods
+// that started again.
+func (r *reset) verify(ctx context.Context, step status.Step) error {
+	v := newVerifier(r.goal, r.plan, time.Now())
+	r.awaitPods(ctx)
+	awaitLoad := r.opt.AwaitLoad != nil && r.runsNewImages()
+	for why := "etcd"; ; wait.For(ctx, verifyPoll) {
+		if err := r.look(ctx); err != nil {
+			return fmt.Errorf("waiting for %s: %w", why, err)
+		}
+		if err := r.plan.crashLoop(r.seen.live); err != nil {
+			return failure.With(err, r.logsHint())
+		}
+		var err error
+		why, err = v.next(r.seen)
+		if v.busy != "" {
+			r.target.warnOfChanges(v.busy, r.from.Name)
+		}
+		if why == "" || err != nil {
+			return err
+		}
+		step.Detail(why)
+		if why == awaitsQuiet && awaitLoad {
+			if err := r.opt.AwaitLoad(ctx, step); err != nil {
+				return err
+			}
+			awaitLoad, v.unclean = false, time.Now()
+		}
+	}
+}
+
+// awaitPods watches the restarted pods for a moment, because polling etcd would slow down their start.
+func (r *reset) awaitPods(ctx context.Context) {
+	expected := xslices.Filter(r.goal.restarted(r.plan), condition.PodReady)
+	if len(expected) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, podStartTime)
+	defer cancel()
+	batch := r.target.batch()
+	var err error
+	if batch.Client, _, err = apiaccess.Clients(ctx, r.target.Env, r.target.name); err != nil {
+		return
+	}
+	_ = batch.FollowPods(ctx, metav1.NamespaceAll, metav1.ListOptions{}, func(now map[string]*corev1.Pod) (bool, error) {
+		isStarting := func(pod *corev1.Pod) bool { return now[nameOf(pod)] != nil && !condition.PodReady(now[nameOf(pod)]) }
+		return !slices.ContainsFunc(expected, isStarting), nil
+	})
+}
+
+// isVerified reports whether the last look came after the last change, and found nothing to wait for.
+func (r *reset) isVerified() bool {
+	if r.plan.path > livePath {
+		return false
+	}
+	why, err := newVerifier(r.goal, r.plan, r.seen.at).next(r.seen)
+	return why == "" && err == nil
+}
