@@ -115,7 +115,7 @@ func restored(d difference) []byte {
 
 // image returns the etcd keys and values for a hard reset to restore. It omits the control plane's
 // leases, so that the restarted components do not wait for them to expire.
-func (b *baseline) image(live state, edits []edit) map[string][]byte {
+func (b *baseline) image(live state, p plan) map[string][]byte {
 	values := map[string][]byte{}
 	for key, saved := range b.state {
 		values[key] = restored(difference{saved: saved, live: live[key]})
@@ -127,8 +127,11 @@ func (b *baseline) image(live state, edits []edit) map[string][]byte {
 		values[o.key] = o.stored
 	}
 	b.keepNetworkState(values, live)
-	for _, e := range edits {
+	for _, e := range b.edits(live, p) {
 		values[e.key] = e.value
+	}
+	for key := range p.restarts {
+		values[key] = parked(b.state[key])
 	}
 	maps.DeleteFunc(values, func(key string, value []byte) bool {
 		return value == nil || hasPrefix(key, "masterleases/", "peerserverleases/", "leases/kube-system/apiserver-", "events/")

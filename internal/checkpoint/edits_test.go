@@ -148,10 +148,19 @@ func TestDeletedPodIsParkedAndThenStartsAsNew(t *testing.T) {
 	}
 }
 
+func TestHardResetKeepsRestartedPodsParked(t *testing.T) {
+	const key = "pods/ns/p"
+	w := newWorld(t, objects{key: podOnA("p", "")}, objects{key: ""})
+	w.write(w.goal.removals(w.seen.live, w.extend()))
+	if value := w.goal.image(w.seen.live, w.extend())[key]; !isParked(&object{stored: value}) {
+		t.Errorf("the pod would start before its volumes are restored: %s", value)
+	}
+}
+
 func TestHardResetKeepsAFinishedJobUntilItExpires(t *testing.T) {
 	saved := objects{"jobs/ns/j": manifest("Job", "j", "uid: j", "spec: {ttlSecondsAfterFinished: 9}, status: {conditions: [{type: Complete}]}")}
 	b := newBaseline(saved.state(t))
-	if kept, expired := b.image(saved.state(t), nil), b.image(state{}, nil); len(kept) != 1 || len(expired) != 0 {
+	if kept, expired := b.image(saved.state(t), plan{}), b.image(state{}, plan{}); len(kept) != 1 || len(expired) != 0 {
 		t.Errorf("restores %d objects before the Job expires, and %d afterwards", len(kept), len(expired))
 	}
 }

@@ -205,8 +205,9 @@ swap_etcd() {
 	systemctl kill --signal KILL kubelet
 	systemctl stop kubelet
 	for pid in $(own_pids "etcd|kube-apiserver|$controllers"); do
-		grep -sqE 'pod[0-9a-f]{32}' "/proc/$pid/cgroup" && kill -KILL "$pid" || continue
-		while [ -d "/proc/$pid" ] && ((SECONDS < 20)); do sleep 0.01; done
+		if grep -sqE 'pod[0-9a-f]{32}' "/proc/$pid/cgroup" && kill -KILL "$pid"; then
+			while [ -d "/proc/$pid" ] && ((SECONDS < 20)); do sleep 0.01; done
+		fi
 	done
 	rm -rf "$dir/member" && mv "$dir/restored/member" "$dir/member" && rm -rf "$dir/restored" || exit
 	[ -z "${1-}" ] || timeout 30 kluster-node await tls "$1" >/dev/null 2>&1 || true

@@ -54,7 +54,7 @@ func TestNodesDecideThePathToo(t *testing.T) {
 		"killed p\n":                     "restart, busy: []",
 		"podp\npodnew\n":                 "live, busy: []",
 		"stopped-unit kubelet.service\n": "live, busy: [changed Unit a:kubelet.service (not running)]",
-		saved + "1 1 etc/kubernetes/manifests/etcd.yaml\n":                                            "live, busy: [deleted File a:/etc/crictl.yaml]",
+		saved + "1 1 etc/kubernetes/manifests/etcd.yaml\n":                                            "hard, busy: [deleted File a:/etc/crictl.yaml]",
 		saved + "2 1 etc/kubernetes/manifests/etcd.yaml\n1 1 etc/crictl.yaml\n":                       "hard, busy: [changed File a:/etc/kubernetes/manifests/etcd.yaml]",
 		saved + "1 1 etc/kubernetes/manifests/etcd.yaml\n1 1 etc/crictl.yaml\n1 1 etc/mounted/file\n": "live, idle: []",
 	} {
@@ -65,6 +65,9 @@ func TestNodesDecideThePathToo(t *testing.T) {
 		idle := map[bool]string{true: "idle", false: "busy"}[w.goal.isIdle(p, w.seen)]
 		if got := fmt.Sprintf("%s, %s: %v", p.path, idle, w.goal.changes(w.seen)); got != want {
 			t.Errorf("%q: got %q, want %q", output, got, want)
+		}
+		if restarts := strings.Contains(want, "File") || output == "killed p\n"; p.restarts.Has("pods/ns/p") != restarts {
+			t.Errorf("%q restarts %v", output, p.restarts)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestRecordsOfANewPodNetworkAreChanges(t *testing.T) {
 
 func TestHardResetKeepsTheAddressesInUse(t *testing.T) {
 	saved := newBaseline(withCalico(t, "10.0.0.1", "x"))
-	values := saved.image(withCalico(t, "10.0.0.2", "z"), nil)
+	values := saved.image(withCalico(t, "10.0.0.2", "z"), plan{})
 	if diff := cmp.Diff([]string{handlesCRD, handles + "10.0.0.2", "pods/ns/a"}, slices.Sorted(maps.Keys(values))); diff != "" {
 		t.Error(diff)
 	}

@@ -16,7 +16,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
-	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
@@ -41,7 +40,7 @@ const (
 	debugPatch = `{"spec": {"containers": [{"name": %q, "command": %s, "livenessProbe": null, "startupProbe": null}]}}`
 )
 
-func (c component) manifest() string { return path.Join(nodeconfig.ManifestsDir, c.name+".yaml") }
+func (c component) manifest() string { return path.Join("/etc/kubernetes/manifests", c.name+".yaml") }
 
 // patchManifest returns file edits that patch a static pod and append flags to its command. The new
 // manifest is hidden from the kubelet until restart_pod in health.sh moves it into place.

@@ -21,8 +21,9 @@ freeze() {
 		echo "kill -CONT $pid" >>$undo && kill -STOP "$pid"
 	done
 	for pod in "$root"/kubelet*/*/{,*/}*pod????????[-_0-9a-f]???????????????????????*; do
-		[[ $spared != *"${pod##*/}"* ]] && grep -sqx $off "$pod/$switch" || continue
-		echo "echo $off >'$pod/$switch'" >>$undo && echo $on >"$pod/$switch"
+		if [[ $spared != *"${pod##*/}"* ]] && grep -sqx $off "$pod/$switch"; then
+			echo "echo $off >'$pod/$switch'" >>$undo && echo $on >"$pod/$switch"
+		fi
 	done
 	date --utc +%FT%T.%NZ | tee "$1"
 }

@@ -126,15 +126,15 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		want := s.nodeState(ctx)
 		Expect(s.try(ctx, broken)).To(BeTrue())
 		Expect(s.run(ctx, "diff").Lines()).To(ContainElement(MatchRegexp(reported)))
-		Expect(s.reset(ctx, "reset").Path).To(MatchRegexp(path))
+		Expect(s.reset(ctx, "reset").Path).To(Equal(path))
 		Expect(s.nodeState(ctx)).To(Equal(want))
 		s.works(ctx)
 		s.reset(ctx, "reset")
 	},
 		Entry("whose kubelet is stopped", inTime, harness.Gate, stoppedKubelet, `^changed Unit \S+:kubelet.service \(not running\)$`, "live"),
 		Entry("whose runtime is stopped", inTime, stoppedRuntime, `^changed Unit \S+:containerd.service`, "live"),
-		Entry("whose kubelet has another configuration", inTime, editedKubelet, `^changed File \S+:/var/lib/kubelet/config.yaml$`, "live|restart"),
-		Entry("whose pod network is gone", inTime, removedNetwork, `^deleted File \S+:/etc/cni/net.d/`, "live"),
+		Entry("whose kubelet has another configuration", inTime, editedKubelet, `^changed File \S+:/var/lib/kubelet/config.yaml$`, "hard"),
+		Entry("whose pod network is gone", inTime, removedNetwork, `^deleted File \S+:/etc/cni/net.d/`, "hard"),
 		Entry("that has a new static pod", inTime, addedStaticPod, `^added File \S+/mine.yaml$`, "hard"),
 	)
 

@@ -15,10 +15,8 @@ import (
 )
 
 const (
-	// StoreDir holds a node's saved copies, in one directory for each ID.
-	StoreDir = "/var/lib/kubelet/kluster-checkpoints/config"
-	// ManifestsDir holds the static pod manifests.
-	ManifestsDir = "/etc/kubernetes/manifests"
+	// storeDir holds a node's saved copies, in one directory for each ID.
+	storeDir = "/var/lib/kubelet/kluster-checkpoints/config"
 
 	// currentID stands for the node's current files.
 	currentID = "-"
@@ -29,7 +27,7 @@ var script string
 
 // Functions defines the shell function inspect_config, for scripts that save an exec by inspecting
 // the node themselves. Parse reads its output.
-func Functions() string { return "CONFIG_STORE=" + StoreDir + "\n" + script }
+func Functions() string { return "CONFIG_STORE=" + storeDir + "\n" + script }
 
 // Save copies the configuration files of a running node.
 func Save(ctx context.Context, p provider.Provider, n provider.Node, id string) error {
