@@ -28,8 +28,8 @@ type plan struct {
 	rewinds bool
 	// restarts holds the keys of the checkpoint's pods to start again.
 	restarts sets.Set[string]
-	// reconfigured names the nodes whose configuration files differed.
-	reconfigured []string
+	// distrusted names the nodes whose pods all start again.
+	distrusted []string
 	// restores holds the volume directories to restore, by node name.
 	restores map[string][]string
 	// restartsAgent is true if the network agent, which installs MetalLB once per start, has done so.
@@ -94,7 +94,7 @@ func (g goal) extendForNodes(p *plan, seen *observation) {
 		// Under another configuration, the kubelet may have rejected or changed any pod, even etcd's.
 		if files := g.changedFiles(n); len(files) > 0 {
 			p.raise(hardPath, fileChange(name, files[0]).String())
-			p.reconfigured = append(p.reconfigured, name)
+			p.distrusted = append(p.distrusted, name)
 		}
 		p.watches = p.watches || g.needsRepair(n) // a restarted kubelet reports its pods late
 	}
@@ -116,7 +116,7 @@ func (g goal) toRestart(seen *observation, p plan, differences []difference) set
 	return g.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
 		key := keyOf(saved)
 		switch {
-		case p.restarts.Has(key), changed.Has(key), seen.isKilled(saved.UID), slices.Contains(p.reconfigured, saved.Spec.NodeName):
+		case p.restarts.Has(key), changed.Has(key), seen.isKilled(saved.UID), slices.Contains(p.distrusted, saved.Spec.NodeName):
 			return true
 		case hasFinished(now), hasRestarted(saved, now), p.reloads(saved):
 			return true

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -278,7 +279,8 @@ func (r *reset) apply(ctx context.Context) error {
 	return r.undo(ctx)
 }
 
-// undo runs the steps. If their path turns out not to be enough, it runs them once more on the hard path.
+// undo runs the steps. If their path turns out not to be enough, it runs them once more on the hard
+// path, and restarts all pods.
 func (r *reset) undo(ctx context.Context) error {
 	r.stopped = stopped{pods: map[string][]types.UID{}}
 	err := steps.Run(ctx, r, r.target.Reporter, steps.Back{}, resetSteps)
@@ -288,6 +290,7 @@ func (r *reset) undo(ctx context.Context) error {
 		return errors.Join(err, r.startComponents(ctx, networkAgent, controllerManager, scheduler))
 	case !r.isHard():
 		r.plan.raise(hardPath, "the "+r.plan.path.String()+" path was not enough: "+unfinished.reason)
+		r.plan.distrusted = slices.Collect(maps.Keys(r.seen.nodes))
 		return r.undo(ctx)
 	}
 	return failure.With(fmt.Errorf("cannot reset cluster %q to %s: %w", r.target.name, r.from.title, unfinished),

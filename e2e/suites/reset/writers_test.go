@@ -43,6 +43,22 @@ var _ = Describe("A cluster whose pods write to the API", Ordered, ContinueOnFai
 		}
 	}, inTime)
 
+	It("restarts all pods if one writes with credentials that are not its own", func(ctx SpecContext) {
+		s.MustExec(ctx, s.firstNode(), "systemd-run", "--unit", "test-proxy", "kubectl", "--kubeconfig", "/etc/kubernetes/admin.conf",
+			"proxy", "--address", "0.0.0.0", "--accept-hosts", ".*")
+		DeferCleanup(s.MustExec, s.firstNode(), "systemctl", "stop", "test-proxy")
+		pod := s.Pods(ctx, "base", "web")[0]
+		loop := fmt.Sprintf(`while sleep 0.2; do wget -q -O - --header 'Content-Type: application/json' --post-data '{"metadata": {"name": "ghost"}}' \
+			http://%s:8001/api/v1/namespaces/base/configmaps; done >/dev/null 2>&1 &`, harness.InternalIP(s.Nodes(ctx)[0]))
+		Expect(s.PodExec(ctx, "base", pod.Name, "sh", "-c", loop).Code).To(BeZero())
+		s.kubectl(ctx, "-n base wait --for=create configmap/ghost --timeout 3m")
+		s.kubectl(ctx, `-n base patch secret password -p {"stringData":{"value":"changed"}}`)
+		var r result
+		s.run(ctx, "reset", "-o", "json").Decode(&r)
+		Expect(r.Reason).To(And(HavePrefix("the restart path was not enough"), ContainSubstring("ConfigMap base/ghost")))
+		Expect(s.differences(ctx)).To(BeEmpty())
+	}, inTime)
+
 	It("keeps what a restarted pod writes, without drifting from the checkpoint", func(ctx SpecContext) {
 		s.apply(ctx, fmt.Sprintf(writer, "hook", ""))
 		s.kubectl(ctx, "-n base rollout status deployment/hook --timeout 3m")
