@@ -531,7 +531,9 @@ func TestLifecycleUndoesFaults(t *testing.T) {
 
 // TestHostPortsLiveWithTheirCluster checks that a cluster's port forwarders stop and
 // start with it, and are not listed in the result.
-func TestHostPortsLiveWithTheirCluster(t *testing.T) { synctest.Test(t, testHostPortsLiveWithTheirCluster) }
+func TestHostPortsLiveWithTheirCluster(t *testing.T) {
+	synctest.Test(t, testHostPortsLiveWithTheirCluster)
+}
 
 func testHostPortsLiveWithTheirCluster(t *testing.T) {
 	t.Helper()
