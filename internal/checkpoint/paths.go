@@ -40,7 +40,7 @@ func isAdded(prefixes ...string) func(difference) bool {
 	return func(d difference) bool { return d.saved == nil && d.live.is(prefixes...) }
 }
 
-// deletedByAPIServer lists the kinds whose deletion goes on inside the API server: it deletes their
+// deletedByAPIServer lists the kinds whose deletion continues inside the API server: it deletes their
 // content, or frees their addresses. Only a restart stops that.
 var deletedByAPIServer = []string{crds, namespaces, services, "ipaddresses/", "servicecidrs/"}
 
@@ -55,7 +55,7 @@ func pathFor(d difference) resetPath {
 }
 
 // isRewind reports whether undoing a difference turns back an object of the checkpoint, or something
-// that such an object owns. Unlike a deletion, that is nothing that an operator is written to expect.
+// that such an object owns. Unlike a deletion, operators are not written to expect that.
 func (b *baseline) isRewind(d difference) bool {
 	if d.quiet || d.object().is(portRanges) {
 		return false

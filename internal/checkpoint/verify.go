@@ -99,7 +99,7 @@ func (v *verifier) compare(seen *observation, readyFor time.Duration) (string, e
 	return "", nil
 }
 
-// isLeftover excludes the resources of nodes. A kubelet goes on reporting a removed device plugin.
+// isLeftover excludes the resources of nodes. A kubelet keeps reporting a removed device plugin.
 func isLeftover(d difference) bool {
 	isResource := func(field string) bool { return hasPrefix(field, "status.capacity", "status.allocatable") }
 	return !d.object().is(nodes) || !d.changesOnly(isResource)
