@@ -155,6 +155,10 @@ release() {
 	rm -rf --one-file-system -- $releasing "${@:2}"
 }
 
+remove_sandboxes() {
+	crictl pods --output json | jq -r '.items[] | select(.metadata.uid | IN($ARGS.positional[])) | .id' --args "$@" | xargs -r crictl --timeout 30s rmp --force
+}
+
 # discard UID... begins to make the kubelet treat released pods as new. It drops their final status
 # during its next housekeeping, which also removes unknown pod directories. Old containers would count
 # as restarts, and it caches them for a second.
@@ -163,7 +167,7 @@ discard() {
 	mkdir -p /var/lib/kubelet/pods/kluster-reset
 	exec 5>/run/kluster-discard.lock && flock --shared 5
 	{
-		crictl pods --output json | jq -r '.items[] | select(.metadata.uid | IN($ARGS.positional[])) | .id' --args "$@" | xargs -r crictl rmp --force
+		remove_sandboxes "$@"
 		sleep 1.2
 	} </dev/null &>/dev/null &
 	exec 5>&-
@@ -209,6 +213,9 @@ swap_etcd() {
 			while [ -d "/proc/$pid" ] && ((SECONDS < 20)); do sleep 0.01; done
 		fi
 	done
+	# A starting kubelet waits for seconds on each container that is only half removed.
+	local killed=("$releasing"/*)
+	[ ! -f "${killed[0]}" ] || remove_sandboxes "${killed[@]##*/}" &>/dev/null
 	rm -rf "$dir/member" && mv "$dir/restored/member" "$dir/member" && rm -rf "$dir/restored" || exit
 	[ -z "${1-}" ] || timeout 30 kluster-node await tls "$1" >/dev/null 2>&1 || true
 }
