@@ -72,15 +72,18 @@ var _ = Describe("The background reset", Ordered, func() {
 	}, SpecTimeout(10*time.Minute))
 
 	// A deleted Deployment makes the reset run every step.
-	for _, step := range []string{"undo", "stage etcd", "swap etcd", "control plane", "compare", "services"} {
+	for _, step := range []string{"stop", "restore", "stage etcd", "swap etcd", "control plane", "start", "compare", "services"} {
 		var labels Labels
-		if !slices.Contains([]string{"undo", "compare"}, step) {
+		if !slices.Contains([]string{"restore", "compare"}, step) {
 			labels = harness.Long
 		}
 		It("never hands out a dirty cluster if it is killed at "+step, labels, func(ctx SpecContext) {
 			c, _ := p.lease(ctx)
 			dirty(ctx, c)
 			Expect(c.Client.AppsV1().Deployments("kube-system").Delete(ctx, "coredns", metav1.DeleteOptions{})).To(Succeed())
+			if slices.Contains([]string{"stage etcd", "swap etcd", "control plane"}, step) { // these need the hard path
+				Expect(c.Client.CoreV1().Services("kube-system").Delete(ctx, "kube-dns", metav1.DeleteOptions{})).To(Succeed())
+			}
 			k.Must(ctx, "fault", "cpu", "control-plane-1", "--cpus=1", "--for=10m", "--detach", "--cluster", c.Name)
 			killMaintainers(ctx)
 
@@ -98,7 +101,7 @@ var _ = Describe("The background reset", Ordered, func() {
 		dirty(ctx, c)
 		killMaintainers(ctx)
 		held := filepath.Join(GinkgoT().TempDir(), "held")
-		k.HeldAt("undo", held).Must(ctx, "pool", "release", c.Name)
+		k.HeldAt("stop", held).Must(ctx, "pool", "release", c.Name)
 		Eventually(ctx, func() string { return held }).Should(BeAnExistingFile())
 		k.Must(ctx, "delete", c.Name)
 		Expect(os.Remove(held)).To(Succeed())
