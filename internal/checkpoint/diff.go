@@ -102,7 +102,7 @@ func sorted(changes []Change) []Change {
 }
 
 func (g goal) changes(seen *observation) []Change {
-	return sorted(slices.Concat(changesOf(g.compare(seen.live)), g.volumeChanges(seen), g.nodeChanges(seen)))
+	return sorted(slices.Concat(changesOf(g.saved.compare(seen.live)), g.volumeChanges(seen), g.nodeChanges(seen)))
 }
 
 // Diff returns what has changed since a checkpoint, or since the newest one if name is empty. It

@@ -136,7 +136,7 @@ func TestCompare(t *testing.T) {
 func TestDeletedPodIsParkedAndThenStartsAsNew(t *testing.T) {
 	const key = "pods/ns/p"
 	w := newWorld(t, objects{key: podWith("p", "", "", "{phase: Running, podIP: 10.0.0.1}")}, objects{key: podWith("p", terminating, "", "{}")})
-	park := w.goal.removals(w.seen.live, w.extend())
+	park := w.goal.saved.removals(w.seen.live, w.extend())
 	w.write(park)
 	if pod := as[corev1.Pod](w.seen.live[key]); pod.Spec.NodeName != "" || pod.DeletionTimestamp != nil || !park[0].replace {
 		t.Fatalf("stored %s, replace=%v", park[0].value, park[0].replace)
@@ -151,8 +151,8 @@ func TestDeletedPodIsParkedAndThenStartsAsNew(t *testing.T) {
 func TestHardResetKeepsRestartedPodsParked(t *testing.T) {
 	const key = "pods/ns/p"
 	w := newWorld(t, objects{key: podOnA("p", "")}, objects{key: ""})
-	w.write(w.goal.removals(w.seen.live, w.extend()))
-	if value := w.goal.image(w.seen.live, w.extend())[key]; !isParked(&object{stored: value}) {
+	w.write(w.goal.saved.removals(w.seen.live, w.extend()))
+	if value := w.goal.saved.image(w.seen.live, w.extend())[key]; !isParked(&object{stored: value}) {
 		t.Errorf("the pod would start before its volumes are restored: %s", value)
 	}
 }
@@ -242,7 +242,7 @@ func storedPod(t *testing.T, unknown string) state {
 func TestUnknownFieldsAreComparedAndRestored(t *testing.T) {
 	for want, live := range map[string]state{"changed Pod ns/p (fields that kluster does not know)": storedPod(t, "changed"), "deleted Pod ns/p": {}} {
 		w := newWorld(t, objects{}, nil)
-		w.goal.baseline, w.seen.live = newBaseline(storedPod(t, "saved value")), live
+		w.goal.saved, w.seen.live = newBaseline(storedPod(t, "saved value")), live
 		if got := fmt.Sprint(w.goal.changes(w.seen)); got != "["+want+"]" {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -29,7 +29,7 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 	if err := r.recordRestores(ctx); err != nil {
 		return err
 	}
-	data, err := r.database(r.goal.image(r.seen.live, r.plan))
+	data, err := r.database(r.goal.saved.image(r.seen.live, r.plan))
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 
 // goal is the state that a reset returns to.
 type goal struct {
-	*baseline
+	saved *baseline
 	savedVolumes
 	// configID names the saved copy of the nodes' configuration files.
 	configID string
@@ -65,13 +65,13 @@ func (p plan) components() sets.Set[string] {
 // as deleted.
 func (g goal) extend(p plan, seen *observation) plan {
 	g.extendForNodes(&p, seen)
-	differences := g.compare(seen.live)
+	differences := g.saved.compare(seen.live)
 	for _, d := range differences {
 		if path := pathFor(d); path > p.path {
 			p.raise(path, d.change().String())
 		}
-		p.rewinds = p.rewinds || g.isRewind(d)
-		p.watches = p.watches || g.concernsOperator(d)
+		p.rewinds = p.rewinds || g.saved.isRewind(d)
+		p.watches = p.watches || g.saved.concernsOperator(d)
 		p.restartsAgent = p.restartsAgent || affectsMetalLB(d)
 	}
 	p.rewinds = p.rewinds || p.path == hardPath
@@ -111,9 +111,9 @@ func affectsMetalLB(d difference) bool {
 func (g goal) toRestart(seen *observation, p plan, differences []difference) sets.Set[string] {
 	reported := xslices.Filter(differences, difference.isReported)
 	changed := sets.New(xslices.Map(xslices.Filter(reported, changesPod), func(d difference) string { return d.saved.key })...)
-	staleClaims := g.claimsOf(p.restores)
+	staleClaims := g.saved.claimsOf(p.restores)
 	staleConfigs := changedConfigs(reported)
-	return g.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
+	return g.saved.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
 		key := keyOf(saved)
 		switch {
 		case p.restarts.Has(key), changed.Has(key), seen.isKilled(saved.UID), slices.Contains(p.distrusted, saved.Spec.NodeName):
@@ -123,7 +123,7 @@ func (g goal) toRestart(seen *observation, p plan, differences []difference) set
 		case p.allVolumes && usesClaim(saved), usesAny(saved, staleClaims), staleConfigs.HasAny(configsOf(saved)...):
 			return true
 		}
-		return p.rewinds && g.mayWrite(saved, reported)
+		return p.rewinds && g.saved.mayWrite(saved, reported)
 	})
 }
 
@@ -139,10 +139,10 @@ func (b *baseline) restarted(p plan) []*corev1.Pod {
 
 // toKill returns the UIDs of the pods on a node that are new, or must start again.
 func (g goal) toKill(node string, seen *observation, p plan) []types.UID {
-	restarted := g.restarted(p)
-	keep := g.podUIDs().Difference(uidsOf(restarted))
+	restarted := g.saved.restarted(p)
+	keep := g.saved.podUIDs().Difference(uidsOf(restarted))
 	// A pod may have started since the node was inspected.
-	all := sets.New(slices.Concat(seen.nodes[node].pods, g.podsOn(node, seen.live), uidsOn(node, restarted))...)
+	all := sets.New(slices.Concat(seen.nodes[node].pods, g.saved.podsOn(node, seen.live), uidsOn(node, restarted))...)
 	return sets.List(all.Difference(keep))
 }
 
@@ -171,5 +171,5 @@ func (g goal) isIdle(p plan, seen *observation) bool {
 			return false
 		}
 	}
-	return p.path == livePath && len(p.restores)+len(g.volumeChanges(seen))+len(g.edits(seen.live, p)) == 0
+	return p.path == livePath && len(p.restores)+len(g.volumeChanges(seen))+len(g.saved.edits(seen.live, p)) == 0
 }

@@ -177,7 +177,7 @@ func TestPodsThatUseRestoredConfigurationRestart(t *testing.T) {
 		"only a label":        {objects{configMap: manifest("ConfigMap", "c", "labels: {a: b}", "data: {k: saved}")}, []types.UID{}},
 	} {
 		w := newWorld(t, saved, test.changes)
-		if got := sets.List(uidsOf(w.goal.restarted(w.extend()))); !slices.Equal(got, test.want) {
+		if got := sets.List(uidsOf(w.goal.saved.restarted(w.extend()))); !slices.Equal(got, test.want) {
 			t.Errorf("%s restarts %q, want %q", name, got, test.want)
 		}
 	}

@@ -16,10 +16,13 @@ import (
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
 
+// readiness compares what is ready now with what was ready in a checkpoint.
+type readiness struct{ saved *baseline }
+
 // unready describes something that was ready in the checkpoint and is not ready now, or returns "".
 // It skips what is gone or has finished, because waiting does not bring that back.
-func (b *baseline) unready(live state) string {
-	for _, check := range []func(state) string{b.unreadyNode, b.unreadyPod, b.unreadyWorkload, b.staleEndpoint} {
+func (r readiness) unready(live state) string {
+	for _, check := range []func(state) string{r.unreadyNode, r.unreadyPod, r.unreadyWorkload, r.staleEndpoint} {
 		if why := check(live); why != "" {
 			return why
 		}
@@ -27,8 +30,8 @@ func (b *baseline) unready(live state) string {
 	return ""
 }
 
-func (b *baseline) unreadyNode(live state) string {
-	for _, o := range b.under(nodes) {
+func (r readiness) unreadyNode(live state) string {
+	for _, o := range r.saved.under(nodes) {
 		if live[o.key] == nil || apicall.NotReady(as[corev1.Node](o)) != "" {
 			continue
 		}
@@ -39,8 +42,8 @@ func (b *baseline) unreadyNode(live state) string {
 	return ""
 }
 
-func (b *baseline) unreadyPod(live state) string {
-	notReady := b.podsWhere(live, func(saved, now *corev1.Pod) bool {
+func (r readiness) unreadyPod(live state) string {
+	notReady := r.saved.podsWhere(live, func(saved, now *corev1.Pod) bool {
 		return now != nil && !hasFinished(now) && condition.PodReady(saved) && !condition.PodReady(now)
 	})
 	if len(notReady) == 0 {
@@ -50,12 +53,12 @@ func (b *baseline) unreadyPod(live state) string {
 	return describe(o).name() + ": " + apicall.PodState(as[corev1.Pod](o))
 }
 
-func (b *baseline) unreadyWorkload(live state) string {
+func (r readiness) unreadyWorkload(live state) string {
 	for _, o := range live.under(workloads...) {
-		if b.wasCurrent(o) && o.number("status", "observedGeneration") == 0 {
+		if r.wasCurrent(o) && o.number("status", "observedGeneration") == 0 {
 			return "the controller manager has not started yet"
 		}
-		if why := b.noLongerCurrent(o); why != "" {
+		if why := r.noLongerCurrent(o); why != "" {
 			return why
 		}
 	}
@@ -63,9 +66,9 @@ func (b *baseline) unreadyWorkload(live state) string {
 }
 
 // unreadyResource is like unready, for custom resources.
-func (b *baseline) unreadyResource(live state) string {
+func (r readiness) unreadyResource(live state) string {
 	for _, o := range xslices.Filter(live.under(""), (*object).isCustom) {
-		if why := b.noLongerCurrent(o); why != "" {
+		if why := r.noLongerCurrent(o); why != "" {
 			return why
 		}
 	}
@@ -73,13 +76,13 @@ func (b *baseline) unreadyResource(live state) string {
 }
 
 // wasCurrent reports whether an object has changed, and was ready in the checkpoint.
-func (b *baseline) wasCurrent(o *object) bool {
-	saved := b.state[o.key]
+func (r readiness) wasCurrent(o *object) bool {
+	saved := r.saved.state[o.key]
 	return saved != nil && !bytes.Equal(saved.stored, o.stored) && notCurrent(saved) == ""
 }
 
-func (b *baseline) noLongerCurrent(o *object) string {
-	if !b.wasCurrent(o) || notCurrent(o) == "" {
+func (r readiness) noLongerCurrent(o *object) string {
+	if !r.wasCurrent(o) || notCurrent(o) == "" {
 		return ""
 	}
 	return describe(o).name() + ": " + notCurrent(o)
@@ -96,17 +99,17 @@ func notCurrent(o *object) string {
 
 // staleEndpoint describes a Service endpoint that is missing, or that forwards to a pod that is gone
 // or has a new address.
-func (b *baseline) staleEndpoint(live state) string {
+func (r readiness) staleEndpoint(live state) string {
 	running := map[types.UID]*corev1.Pod{}
 	for _, pod := range xslices.Map(live.under(pods), as[corev1.Pod]) {
 		running[pod.UID] = pod
 	}
-	for _, o := range xslices.Filter(live.under(endpointSlices), b.isDerived) {
+	for _, o := range xslices.Filter(live.under(endpointSlices), r.saved.isDerived) {
 		if slices.ContainsFunc(as[discoveryv1.EndpointSlice](o).Endpoints, func(e discoveryv1.Endpoint) bool { return isStale(e, running) }) {
 			return describe(o).name() + ": has an outdated endpoint"
 		}
 	}
-	for _, uid := range sets.List(servingIn(b.state).Difference(servingIn(live))) {
+	for _, uid := range sets.List(servingIn(r.saved.state).Difference(servingIn(live))) {
 		if pod := running[uid]; pod != nil && !hasFinished(pod) {
 			return "Pod " + nameOf(pod) + ": not yet an endpoint of its Service"
 		}
@@ -127,11 +130,11 @@ func servingIn(s state) sets.Set[types.UID] {
 }
 
 // unelected names a Lease that had a holder in the checkpoint and has none now, or returns "".
-func (b *baseline) unelected(live state) string {
-	for _, saved := range b.under(leases) {
+func (r readiness) unelected(live state) string {
+	for _, saved := range r.saved.under(leases) {
 		now := live[saved.key]
 		isHeld := now != nil && now.text("spec", "holderIdentity") != ""
-		if !isHeld && (saved.is(controllerLeases...) || b.isElection(saved.key)) {
+		if !isHeld && (saved.is(controllerLeases...) || r.saved.isElection(saved.key)) {
 			return describe(saved).name() + ": no holder yet"
 		}
 	}

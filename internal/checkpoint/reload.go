@@ -36,14 +36,12 @@ func openImages(ctx context.Context, env *cluster.Env, all []load.Options) ([]im
 
 // checkReplaceable refuses to replace a checkpoint's volume data with the current data.
 func (r *reset) checkReplaceable() error {
-	if !r.loads() || r.opt.Volumes || !r.from.hasVolumes() {
+	if len(r.images) == 0 || r.opt.Volumes || !r.from.hasVolumes() {
 		return nil
 	}
 	return failure.New(fmt.Sprintf("%s has volumes, and saving it again would replace their saved data", r.from.title),
 		failure.Exit(failure.CodeUsage), failure.Hint("add --volumes to restore that data first"))
 }
-
-func (r *reset) loads() bool { return len(r.images) > 0 }
 
 func (r *reset) runsNewImages() bool { return len(r.result.Restarted) > 0 }
 
@@ -57,7 +55,7 @@ func (r *reset) loadImages(ctx context.Context, step status.Step) error {
 			r.plan.images = append(r.plan.images, image.Names...)
 		}
 	}
-	r.result.Finished = r.goal.finishedWith(r.plan.images, r.from.Finished)
+	r.result.Finished = r.goal.saved.finishedWith(r.plan.images, r.from.Finished)
 	return r.look(ctx)
 }
 

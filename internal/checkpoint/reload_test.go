@@ -20,8 +20,8 @@ func TestOnlyThePodsOfANewImageStartAgain(t *testing.T) {
 		"pods/ns/other": running("other", "op:v1", "", readyStatus),
 	}, nil)
 	w.plan.images = newImage
-	if got := w.restarts(); got != "long short" || len(w.goal.workers(w.plan)) != 2 {
-		t.Errorf("restarts %q, and waits for the work of %d", got, len(w.goal.workers(w.plan)))
+	if got := w.restarts(); got != "long short" || len(w.goal.saved.workers(w.plan)) != 2 {
+		t.Errorf("restarts %q, and waits for the work of %d", got, len(w.goal.saved.workers(w.plan)))
 	}
 }
 
@@ -49,7 +49,7 @@ func TestANewImageMustWork(t *testing.T) {
 	widget := func(ready string) state {
 		return objects{"example.com/w/ns/w": manifest("Widget", "w", "", "status: {conditions: [{type: Ready, status: '"+ready+"', message: broken}]}")}.state(t)
 	}
-	if got := newBaseline(widget("True")).unreadyResource(widget("False")); got != "Widget ns/w: InProgress: broken" {
+	if got := (readiness{newBaseline(widget("True"))}).unreadyResource(widget("False")); got != "Widget ns/w: InProgress: broken" {
 		t.Errorf("waits for %q", got)
 	}
 }

@@ -53,7 +53,7 @@ func (r *reset) repairNodes(ctx context.Context) error {
 		return nodeconfig.Repair(ctx, r.target.Provider, n.Node, r.goal.configID, paths)
 	})
 	if err != nil {
-		return failure.With(err, r.logsHint())
+		return failure.With(err, logsHint(r.target.name))
 	}
 	return r.look(ctx)
 }

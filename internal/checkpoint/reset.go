@@ -106,7 +106,7 @@ type reset struct {
 
 var resetSteps = []steps.Step[*reset]{
 	{Name: "repair", Title: "Repairing nodes", When: (*reset).hasBrokenNodes, Run: steps.Quiet((*reset).repairNodes)},
-	{Name: "load", Title: "Loading images", When: (*reset).loads, Run: (*reset).loadImages},
+	{Name: "load", Title: "Loading images", When: func(r *reset) bool { return len(r.images) > 0 }, Run: (*reset).loadImages},
 	{Name: "stop", Title: "Removing new pods and objects", Run: (*reset).stopWriters},
 	{Name: "restore", When: func(r *reset) bool { return !r.isHard() }, Run: steps.Quiet((*reset).restoreObjects)},
 	{Name: "stage etcd", Title: "Restoring etcd", When: (*reset).isHard, Run: steps.Quiet((*reset).stageEtcd)},
@@ -251,7 +251,7 @@ func (r *reset) checkSource() error {
 
 // hasWork reports whether the reset has anything to change, wait for or report.
 func (r *reset) hasWork() bool {
-	if r.hasFaults || r.opt.Hard || r.loads() {
+	if r.hasFaults || r.opt.Hard || len(r.images) > 0 {
 		return true
 	}
 	return !r.goal.isIdle(r.goal.extend(r.plan, r.seen), r.seen) || !r.isVerified() || len(r.goal.keptVolumes(r.seen)) > 0
@@ -295,11 +295,11 @@ func (r *reset) undo(ctx context.Context) error {
 	}
 	return failure.With(fmt.Errorf("cannot reset cluster %q to %s: %w", r.target.name, r.from.title, unfinished),
 		failure.Hint("if a controller runs outside the cluster, stop it before the reset, or save its work: kluster checkpoint --cluster %s", r.target.name),
-		r.logsHint())
+		logsHint(r.target.name))
 }
 
-func (r *reset) logsHint() failure.Option {
-	return failure.Hint("see why: kluster export logs --cluster %s", r.target.name)
+func logsHint(cluster string) failure.Option {
+	return failure.Hint("see why: kluster export logs --cluster %s", cluster)
 }
 
 // look updates r.seen.

@@ -58,13 +58,13 @@ func (r *reset) stopWriters(ctx context.Context, step status.Step) error {
 		if err != nil {
 			return err
 		}
-		if !stoppedAny && (round > 0 || len(r.goal.reported(r.seen.live)) == 0) {
+		if !stoppedAny && (round > 0 || len(r.goal.saved.reported(r.seen.live)) == 0) {
 			return nil
 		}
 		if r.seen.live == nil {
 			return nil
 		}
-		r.edit(ctx, r.goal.removals(r.seen.live, r.plan))
+		r.edit(ctx, r.goal.saved.removals(r.seen.live, r.plan))
 		if r.plan.path == livePath {
 			wait.For(ctx, reactionTime)
 		}
@@ -96,12 +96,12 @@ func (r *reset) awaitControlPlane(ctx context.Context, step status.Step) error {
 // extendPlan makes the plan cover r.seen.
 func (r *reset) extendPlan() {
 	r.plan = r.goal.extend(r.plan, r.seen)
-	if len(r.work) > 0 && slices.ContainsFunc(r.goal.restarted(r.plan), r.goal.isWorker) {
+	if len(r.work) > 0 && slices.ContainsFunc(r.goal.saved.restarted(r.plan), r.goal.saved.isWorker) {
 		// Adding their next work to the last one would let the cluster drift away from the checkpoint.
 		r.goal, r.work, r.plan.rewinds = r.from.goal(nil), nil, true
 		r.plan = r.goal.extend(r.plan, r.seen)
 	}
-	r.result.Restarted = xslices.Map(xslices.Filter(r.goal.restarted(r.plan), r.plan.reloads), nameOf)
+	r.result.Restarted = xslices.Map(xslices.Filter(r.goal.saved.restarted(r.plan), r.plan.reloads), nameOf)
 	slog.Debug("reset plan", "path", r.plan.path, "reason", r.plan.reason, "restarts", r.plan.restarts.UnsortedList())
 }
 
@@ -137,8 +137,8 @@ func (r *reset) restoreObjects(ctx context.Context) error {
 	if err := r.recordRestores(ctx); err != nil {
 		return err
 	}
-	r.edit(ctx, r.goal.edits(r.seen.live, r.plan))
-	if r.plan.path == livePath && len(r.goal.reported(r.seen.live)) > 0 {
+	r.edit(ctx, r.goal.saved.edits(r.seen.live, r.plan))
+	if r.plan.path == livePath && len(r.goal.saved.reported(r.seen.live)) > 0 {
 		wait.For(ctx, reactionTime)
 	}
 	return context.Cause(ctx)
@@ -157,7 +157,7 @@ func (r *reset) recordRestores(ctx context.Context) error {
 // startWriters starts the checkpoint's pods and the controllers again, and removes the new volumes.
 func (r *reset) startWriters(ctx context.Context) error {
 	early := []string{networkAgent}
-	if r.goal.toleratesParkedPods() {
+	if r.goal.saved.toleratesParkedPods() {
 		early = append(early, controllerManager, scheduler)
 	}
 	group, each := errgroup.WithContext(ctx)
@@ -170,7 +170,7 @@ func (r *reset) startWriters(ctx context.Context) error {
 		return err
 	}
 	// The kubelet releases the test's pods while the rest starts.
-	restarted := uidsOf(r.goal.restarted(r.plan))
+	restarted := uidsOf(r.goal.saved.restarted(r.plan))
 	err := r.target.onNodes(ctx, func(n apiservers.Member) []string {
 		gone := slices.DeleteFunc(slices.Clone(r.stopped.pods[n.Name]), restarted.Has)
 		dirs := r.goal.newVolumes(n.Name, r.seen)
@@ -185,7 +185,7 @@ func (r *reset) startWriters(ctx context.Context) error {
 
 // restartPods starts the parked pods, once the kubelet has forgotten them.
 func (r *reset) restartPods(ctx context.Context) error {
-	waves := r.goal.waves(r.plan)
+	waves := r.goal.saved.waves(r.plan)
 	for i, wave := range waves {
 		err := r.target.onNodes(ctx, func(n apiservers.Member) []string {
 			if uids := uidsOn(n.Name, wave); len(uids) > 0 {
@@ -199,7 +199,7 @@ func (r *reset) restartPods(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := r.target.write(ctx, xslices.Map(wave, r.goal.unpark)); err != nil {
+		if err := r.target.write(ctx, xslices.Map(wave, r.goal.saved.unpark)); err != nil {
 			return err
 		}
 	}

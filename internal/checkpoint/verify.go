@@ -40,8 +40,9 @@ func (e *unfinishedError) Error() string { return e.reason }
 
 // verifier decides from a series of observations when a reset is done. It has no side effects.
 type verifier struct {
-	goal goal
-	plan plan
+	goal  goal
+	ready readiness
+	plan  plan
 	// workers are the restarted pods that may change objects.
 	workers []*corev1.Pod
 	// These are the last times at which the cluster was seen working, not ready, and not clean.
@@ -53,7 +54,7 @@ type verifier struct {
 }
 
 func newVerifier(g goal, p plan, now time.Time) *verifier {
-	return &verifier{goal: g, plan: p, workers: g.workers(p), worked: now, unready: now, unclean: now}
+	return &verifier{goal: g, ready: readiness{g.saved}, plan: p, workers: g.saved.workers(p), worked: now, unready: now, unclean: now}
 }
 
 // next returns what the reset still waits for, or "" if it is done.
@@ -63,16 +64,16 @@ func (v *verifier) next(seen *observation) (string, error) {
 		return why, giveUpIf(seen.at.Sub(v.worked) > brokenTimeout, why)
 	}
 	v.worked = seen.at
-	why := v.goal.unready(seen.live)
+	why := v.ready.unready(seen.live)
 	if why == "" && len(v.workers) > 0 {
-		why = v.goal.unreadyResource(seen.live)
+		why = v.ready.unreadyResource(seen.live)
 	}
 	if why != "" {
 		v.unready, v.unclean = seen.at, seen.at
 		return why, nil
 	}
 	readyFor := seen.at.Sub(v.unready)
-	if why := v.goal.unelected(seen.live); why != "" && v.plan.path > livePath && readyFor < electionTime {
+	if why := v.ready.unelected(seen.live); why != "" && v.plan.path > livePath && readyFor < electionTime {
 		v.unclean = seen.at
 		return why, nil
 	}
@@ -81,7 +82,7 @@ func (v *verifier) next(seen *observation) (string, error) {
 
 // compare is next for a cluster that has been ready for some time.
 func (v *verifier) compare(seen *observation, readyFor time.Duration) (string, error) {
-	left := xslices.Filter(v.goal.reported(seen.live), isLeftover)
+	left := xslices.Filter(v.goal.saved.reported(seen.live), isLeftover)
 	if why := v.unexplained(seen.live, left); why != "" {
 		v.unclean = seen.at
 		return why, giveUpIf(readyFor > settleTime, why)
@@ -107,14 +108,14 @@ func isLeftover(d difference) bool {
 
 // unexplained describes a difference that cannot be the work of the restarted pods, or returns "".
 func (v *verifier) unexplained(live state, left []difference) string {
-	evicted := v.goal.podsWhere(live, func(saved, now *corev1.Pod) bool {
+	evicted := v.goal.saved.podsWhere(live, func(saved, now *corev1.Pod) bool {
 		return saved.Spec.RestartPolicy == corev1.RestartPolicyAlways && hasFinished(now)
 	})
 	for key := range evicted {
 		return describe(live[key]).name() + " does not run"
 	}
 	explains := func(pod *corev1.Pod) bool {
-		return belongsToJob(pod) || v.plan.reloads(pod) || v.goal.mayWrite(pod, left)
+		return belongsToJob(pod) || v.plan.reloads(pod) || v.goal.saved.mayWrite(pod, left)
 	}
 	if len(left) == 0 || slices.ContainsFunc(v.workers, explains) {
 		return ""
@@ -173,7 +174,7 @@ func (r *reset) verify(ctx context.Context, step status.Step) error {
 			return fmt.Errorf("waiting for %s: %w", why, err)
 		}
 		if err := r.plan.crashLoop(r.seen.live); err != nil {
-			return failure.With(err, r.logsHint())
+			return failure.With(err, logsHint(r.target.name))
 		}
 		var err error
 		why, err = v.next(r.seen)
@@ -195,7 +196,7 @@ func (r *reset) verify(ctx context.Context, step status.Step) error {
 
 // awaitPods watches the restarted pods for a moment, because polling etcd would slow down their start.
 func (r *reset) awaitPods(ctx context.Context) {
-	expected := xslices.Filter(r.goal.restarted(r.plan), condition.PodReady)
+	expected := xslices.Filter(r.goal.saved.restarted(r.plan), condition.PodReady)
 	if len(expected) == 0 {
 		return
 	}

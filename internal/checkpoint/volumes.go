@@ -36,7 +36,7 @@ func (i Info) savedVolumes() savedVolumes {
 // isNew reports whether the saved state proves that a volume did not exist yet. Only such a volume
 // may be deleted.
 func (g goal) isNew(node, dir string) bool {
-	return g.isUnsaved(node, dir) && g.listed.Has(node) && !g.refersTo(dir)
+	return g.isUnsaved(node, dir) && g.listed.Has(node) && !g.saved.refersTo(dir)
 }
 
 func (g goal) isUnsaved(node, dir string) bool {
@@ -148,10 +148,10 @@ func (g goal) deletedVolumes(live state) []string {
 	if live == nil {
 		return nil
 	}
-	gone := func(key string) bool { return isGone(difference{saved: g.state[key], live: live[key]}) }
+	gone := func(key string) bool { return isGone(difference{saved: g.saved.state[key], live: live[key]}) }
 	var names []string
 	for _, dir := range slices.Concat(slices.Collect(maps.Values(g.dirs))...) {
-		v := g.state[volumes+volumeOf(dir)]
+		v := g.saved.state[volumes+volumeOf(dir)]
 		if v == nil || v.text("spec", "persistentVolumeReclaimPolicy") != string(corev1.PersistentVolumeReclaimDelete) {
 			continue
 		}

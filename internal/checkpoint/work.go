@@ -80,11 +80,11 @@ func (b *baseline) workIn(live state, p plan) work {
 
 // hasWorkToSave is false for a snapshot, and if the whole checkpoint is saved again.
 func (r *reset) hasWorkToSave() bool {
-	return r.from.ID != "" && !r.runsNewImages() && len(r.goal.workers(r.plan)) > 0
+	return r.from.ID != "" && !r.runsNewImages() && len(r.goal.saved.workers(r.plan)) > 0
 }
 
 func (r *reset) saveWork(ctx context.Context) error {
-	file := workFile{Version: Version, Checkpoint: r.from.ID, Objects: r.goal.workIn(r.seen.live, r.plan)}
+	file := workFile{Version: Version, Checkpoint: r.from.ID, Objects: r.goal.saved.workIn(r.seen.live, r.plan)}
 	if len(file.Objects)+len(r.from.work) == 0 {
 		return nil
 	}

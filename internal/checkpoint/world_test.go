@@ -53,11 +53,11 @@ func (w *world) restarts() string {
 // reset plans and writes as a reset does, and returns one line for each write that is not empty.
 func (w *world) reset() []string {
 	w.extend()
-	lines := []string{w.write(w.goal.removals(w.seen.live, w.plan))}
+	lines := []string{w.write(w.goal.saved.removals(w.seen.live, w.plan))}
 	w.extend()
-	lines = append(lines, w.write(w.goal.edits(w.seen.live, w.plan)))
-	for _, wave := range w.goal.waves(w.plan) {
-		lines = append(lines, w.write(xslices.Map(wave, w.goal.unpark)))
+	lines = append(lines, w.write(w.goal.saved.edits(w.seen.live, w.plan)))
+	for _, wave := range w.goal.saved.waves(w.plan) {
+		lines = append(lines, w.write(xslices.Map(wave, w.goal.saved.unpark)))
 	}
 	return slices.DeleteFunc(lines, func(line string) bool { return line == "" })
 }

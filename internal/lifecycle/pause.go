@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -40,7 +41,7 @@ const (
 )
 
 // pausesCluster is false for single nodes. The rest of the cluster keeps running, and must notice.
-func (l *operation) pausesCluster() bool {
+func pausesCluster(l *operation) bool {
 	return len(l.opt.Nodes) == 0 && !slices.ContainsFunc(l.machines, func(n *machine) bool { return !isUp(n) })
 }
 
@@ -48,44 +49,47 @@ func (l *operation) pausesCluster() bool {
 func (l *operation) preparePause(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	if err := l.renewAll(bounded); err != nil && ctx.Err() == nil {
+	if err := (renewer{l}).renewAll(bounded); err != nil && ctx.Err() == nil {
 		l.env.Reporter.Note("warning: leaders may change when the cluster resumes: %v", err)
 	}
 	return context.Cause(ctx)
 }
 
-func (l *operation) renewAll(ctx context.Context) error {
-	if err := l.connect(ctx); err != nil {
+// renewer renews the Leases and heartbeats of a cluster that is about to pause.
+type renewer struct{ op *operation }
+
+func (r renewer) renewAll(ctx context.Context) error {
+	if err := r.op.connect(ctx); err != nil {
 		return err
 	}
-	nodes, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+	nodes, err := r.op.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 	if err != nil {
 		return err
 	}
-	elections, err := l.freezeBetweenRenewals(ctx)
+	elections, err := r.freezeBetweenRenewals(ctx)
 	if err != nil {
 		return err
 	}
 	return errors.Join(
-		xslices.Parallel(ctx, elections, l.renewLease),
-		xslices.Parallel(ctx, nodes.Items, l.renewHeartbeat),
+		xslices.Parallel(ctx, elections, r.renewLease),
+		xslices.Parallel(ctx, nodes.Items, r.renewHeartbeat),
 	)
 }
 
 // freezeBetweenRenewals freezes the pods at a moment when no leader waits for the API, and returns
 // the Leases that they hold.
-func (l *operation) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1.Lease, error) {
+func (r renewer) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1.Lease, error) {
 	for attempt := 1; ; attempt++ {
-		frozenAt, err := l.freeze(ctx)
+		at, err := r.freeze(ctx)
 		if err != nil {
 			return nil, err
 		}
-		elections, err := l.elections(ctx, frozenAt)
-		isRenewing := func(lease coordinationv1.Lease) bool { return renewedSince(&lease, frozenAt.Add(-renewalTime)) }
+		elections, err := electionsAt(ctx, r.op.client, at)
+		isRenewing := func(lease coordinationv1.Lease) bool { return renewedSince(&lease, at.Add(-renewalTime)) }
 		if err != nil || attempt == maxFreezes || !slices.ContainsFunc(elections, isRenewing) {
 			return elections, err
 		}
-		if err := l.each(isNode, func(n *machine) error { return l.thaw(ctx, n) }); err != nil {
+		if err := r.op.each(isNode, func(n *machine) error { return thaw(ctx, r.op.env.Provider, n) }); err != nil {
 			return nil, err
 		}
 		wait.For(ctx, renewalTime)
@@ -93,10 +97,10 @@ func (l *operation) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1
 }
 
 // freeze returns the time at which the first node's pods were frozen.
-func (l *operation) freeze(ctx context.Context) (time.Time, error) {
-	err := l.each(isNode, func(n *machine) error {
+func (r renewer) freeze(ctx context.Context) (time.Time, error) {
+	err := r.op.each(isNode, func(n *machine) error {
 		var out strings.Builder
-		err := innode.Script(ctx, l.env.Provider, n.ID, pauseScript, provider.Command{Args: []string{"freeze", pausedFile}, Stdout: &out})
+		err := innode.Script(ctx, r.op.env.Provider, n.ID, pauseScript, provider.Command{Args: []string{"freeze", pausedFile}, Stdout: &out})
 		if err == nil {
 			n.frozenAt, err = time.Parse(time.RFC3339, strings.TrimSpace(out.String()))
 		}
@@ -105,37 +109,37 @@ func (l *operation) freeze(ctx context.Context) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, fmt.Errorf("freezing the pods: %w", err)
 	}
-	return l.frozenAt(), nil
+	return frozenAt(r.op.batch), nil
 }
 
 // frozenAt returns the earliest time at which a node's pods were frozen, or zero if none were.
-func (l *operation) frozenAt() time.Time {
-	times := xslices.Distinct(xslices.Map(l.batch, func(n *machine) time.Time { return n.frozenAt }))
+func frozenAt(machines []*machine) time.Time {
+	times := xslices.Distinct(xslices.Map(machines, func(n *machine) time.Time { return n.frozenAt }))
 	if len(times) == 0 {
 		return time.Time{}
 	}
 	return slices.MinFunc(times, time.Time.Compare)
 }
 
-func (l *operation) thaw(ctx context.Context, n *machine) error {
-	return innode.Script(ctx, l.env.Provider, n.ID, pauseScript, provider.Command{Args: []string{"thaw", pausedFile}})
+func thaw(ctx context.Context, p provider.Provider, n *machine) error {
+	return innode.Script(ctx, p, n.ID, pauseScript, provider.Command{Args: []string{"thaw", pausedFile}})
 }
 
 // thawResumed thaws a node's pods, if the pause had frozen them. A timer in the node does that too.
-func (l *operation) thawResumed(ctx context.Context, n *machine) {
-	text, err := innode.ReadFile(ctx, l.env.Provider, n.ID, pausedFile)
+func thawResumed(ctx context.Context, p provider.Provider, n *machine) {
+	text, err := innode.ReadFile(ctx, p, n.ID, pausedFile)
 	if err == nil {
 		n.frozenAt, _ = time.Parse(time.RFC3339, strings.TrimSpace(string(text))) // zero means unknown
-		err = l.thaw(ctx, n)
+		err = thaw(ctx, p, n)
 	}
 	if err != nil {
 		slog.Debug("thawing pods", "node", n.Name, "error", err)
 	}
 }
 
-// elections returns the Leases of the leaders that had not expired at the given time.
-func (l *operation) elections(ctx context.Context, at time.Time) ([]coordinationv1.Lease, error) {
-	list, err := l.client.CoordinationV1().Leases(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: "!apiserver.kubernetes.io/identity"})
+// electionsAt returns the Leases of the leaders that had not expired at the given time.
+func electionsAt(ctx context.Context, client kubernetes.Interface, at time.Time) ([]coordinationv1.Lease, error) {
+	list, err := client.CoordinationV1().Leases(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: "!apiserver.kubernetes.io/identity"})
 	if err != nil {
 		return nil, fmt.Errorf("listing Leases: %w", err)
 	}
@@ -152,20 +156,20 @@ func durationOf(lease *coordinationv1.Lease) time.Duration {
 }
 
 // renewLease adds a whole second, because client-go compares whole seconds.
-func (l *operation) renewLease(ctx context.Context, lease coordinationv1.Lease) error {
+func (r renewer) renewLease(ctx context.Context, lease coordinationv1.Lease) error {
 	patch := fmt.Appendf(nil, `{"spec": {"renewTime": %q}}`, lease.Spec.RenewTime.Add(time.Second).UTC().Format(metav1.RFC3339Micro))
-	_, err := l.client.CoordinationV1().Leases(lease.Namespace).Patch(ctx, lease.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+	_, err := r.op.client.CoordinationV1().Leases(lease.Namespace).Patch(ctx, lease.Name, types.MergePatchType, patch, metav1.PatchOptions{})
 	return err
 }
 
 // renewHeartbeat changes the Node rather than its Lease. If the node controller wakes up before its
 // cache, its attempt to mark the Node as not ready then fails with a conflict.
-func (l *operation) renewHeartbeat(ctx context.Context, node corev1.Node) error {
+func (r renewer) renewHeartbeat(ctx context.Context, node corev1.Node) error {
 	ready, ok := xslices.Find(node.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady })
 	if !ok {
 		return nil
 	}
 	patch := fmt.Appendf(nil, `{"status": {"conditions": [{"type": "Ready", "lastHeartbeatTime": %q}]}}`, ready.LastHeartbeatTime.Add(time.Second).UTC().Format(time.RFC3339))
-	_, err := l.client.CoreV1().Nodes().PatchStatus(ctx, node.Name, patch)
+	_, err := r.op.client.CoreV1().Nodes().PatchStatus(ctx, node.Name, patch)
 	return err
 }

@@ -35,19 +35,19 @@ const (
 
 func wasResumed(n *machine) bool { return isNode(n) && n.resumed }
 
-func (l *operation) resumedCluster() bool { return len(l.opt.Nodes) == 0 && some(wasResumed)(l) }
+func resumedCluster(l *operation) bool { return len(l.opt.Nodes) == 0 && some(wasResumed)(l) }
 
 // waitRecovered waits until the nodes, leaders, pods and endpoints are back, and stay so. What does
 // not recover causes only a warning, because it may have been failing before the pause.
 func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 	first, _ := xslices.Find(l.batch, wasResumed)
 	steady := noticeTime
-	if l.frozenAt().IsZero() { // the heartbeats were not renewed
+	if frozenAt(l.batch).IsZero() { // the heartbeats were not renewed
 		steady += monitorPeriod
 	}
 	healthySince, wasUnhealthy := time.Now(), false
 	for deadline := time.Now().Add(workloadsTimeout); ; {
-		why := l.unrecovered(ctx, first.since)
+		why := recoveryCheck{l}.unrecovered(ctx, first.since)
 		switch {
 		case why == "" && time.Since(healthySince) >= steady && wasUnhealthy:
 			return l.workloadBatch(wasResumed).WaitProxies(ctx)
@@ -75,9 +75,12 @@ func (l *operation) workloadBatch(match func(*machine) bool) *provision.Batch {
 	return batch
 }
 
+// recoveryCheck looks for the effects of a pause.
+type recoveryCheck struct{ op *operation }
+
 // unrecovered describes something that has not recovered since the cluster resumed, or returns "".
-func (l *operation) unrecovered(ctx context.Context, resumed time.Time) string {
-	for _, check := range []func(context.Context, time.Time) (string, error){l.unreadyNode, l.absentLeader, l.unreadyPod} {
+func (c recoveryCheck) unrecovered(ctx context.Context, resumed time.Time) string {
+	for _, check := range []func(context.Context, time.Time) (string, error){c.unreadyNode, c.absentLeader, c.unreadyPod} {
 		why, err := check(ctx, resumed)
 		if err != nil {
 			return "the API is not responding: " + err.Error()
@@ -89,13 +92,13 @@ func (l *operation) unrecovered(ctx context.Context, resumed time.Time) string {
 	return ""
 }
 
-func (l *operation) unreadyNode(ctx context.Context, _ time.Time) (string, error) {
-	nodes, leases, err := l.listNodes(ctx)
+func (c recoveryCheck) unreadyNode(ctx context.Context, _ time.Time) (string, error) {
+	nodes, leases, err := c.op.listNodes(ctx)
 	if err != nil {
 		return "", err
 	}
-	for _, n := range xslices.Filter(l.batch, func(n *machine) bool { return n.result.Ready }) {
-		if why := l.whyNot(ctx, n, nodes[n.Name], leases[n.Name]); why != "" {
+	for _, n := range xslices.Filter(c.op.batch, func(n *machine) bool { return n.result.Ready }) {
+		if why := c.op.whyNot(ctx, n, nodes[n.Name], leases[n.Name]); why != "" {
 			return n.Name + ": " + why, nil
 		}
 	}
@@ -104,8 +107,8 @@ func (l *operation) unreadyNode(ctx context.Context, _ time.Time) (string, error
 
 // absentLeader waits until each leader has renewed its Lease. If another replica has taken over, it
 // waits for the Lease's duration, because the old leader exits only then.
-func (l *operation) absentLeader(ctx context.Context, resumed time.Time) (string, error) {
-	elections, err := l.elections(ctx, l.frozenAt())
+func (c recoveryCheck) absentLeader(ctx context.Context, resumed time.Time) (string, error) {
+	elections, err := electionsAt(ctx, c.op.client, frozenAt(c.op.batch))
 	for _, lease := range elections {
 		takenOver := lease.Spec.AcquireTime != nil && lease.Spec.AcquireTime.After(resumed)
 		mayChange := time.Since(resumed) < min(durationOf(&lease)+monitorPeriod, maxElectionTime)
@@ -117,8 +120,8 @@ func (l *operation) absentLeader(ctx context.Context, resumed time.Time) (string
 }
 
 // unreadyPod describes a pod that has become unready, or is Ready but not served by its Service.
-func (l *operation) unreadyPod(ctx context.Context, resumed time.Time) (string, error) {
-	pods, err := l.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Running"})
+func (c recoveryCheck) unreadyPod(ctx context.Context, resumed time.Time) (string, error) {
+	pods, err := c.op.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Running"})
 	if err != nil {
 		return "", err
 	}
@@ -129,7 +132,7 @@ func (l *operation) unreadyPod(ctx context.Context, resumed time.Time) (string, 
 			return pod.Namespace + "/" + pod.Name + ": " + apicall.PodState(&pod), nil
 		}
 	}
-	endpoints, err := l.client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	endpoints, err := c.op.client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return "", err
 	}

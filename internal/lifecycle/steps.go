@@ -55,8 +55,8 @@ func verbPlans(target string) map[Verb]verbPlan {
 		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
 		readiness = steps.Step[*operation]{Name: "readiness", Title: "Waiting for nodes", Run: (*operation).waitReady}
 		workloads = steps.Step[*operation]{Name: "workloads", Title: "Waiting for pods", When: (*operation).bootedCluster, Run: (*operation).waitWorkloads}
-		recovery  = steps.Step[*operation]{Name: "recovery", Title: "Waiting for leaders and pods", When: (*operation).resumedCluster, Run: (*operation).waitRecovered}
-		freeze    = steps.Step[*operation]{Name: "freeze pods", When: (*operation).pausesCluster, Run: steps.Quiet((*operation).preparePause)}
+		recovery  = steps.Step[*operation]{Name: "recovery", Title: "Waiting for leaders and pods", When: resumedCluster, Run: (*operation).waitRecovered}
+		freeze    = steps.Step[*operation]{Name: "freeze pods", When: pausesCluster, Run: steps.Quiet((*operation).preparePause)}
 		reboot    = steps.Step[*operation]{Name: "reboot", Title: "Rebooting " + target, When: some(isUp), Run: (*operation).reboot}
 		pause     = steps.Step[*operation]{Name: "pause", Title: "Pausing " + target, When: some(isUp), Run: steps.Quiet((*operation).pause)}
 	)
@@ -94,7 +94,7 @@ func (l *operation) resume(ctx context.Context) error {
 		n.since, n.resumed = time.Now(), true
 		err := l.env.Provider.Abilities().Pauser.UnpauseNode(ctx, n.ID)
 		if err == nil && isNode(n) {
-			l.thawResumed(ctx, n)
+			thawResumed(ctx, l.env.Provider, n)
 		}
 		return n.become(provider.StateRunning, err)
 	})
