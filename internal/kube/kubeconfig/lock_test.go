@@ -3,6 +3,7 @@ package kubeconfig
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,7 +30,8 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	_, _ = os.Stdout.WriteString("held\n")
-	select {}
+	// Blocking on a channel would make the runtime report a deadlock and exit.
+	_, _ = io.Copy(io.Discard, os.Stdin)
 }
 
 // heldByAnother starts a process that holds the lock for path. The returned function kills that
@@ -40,6 +42,9 @@ func heldByAnother(t *testing.T, path string) (kill func()) {
 	cmd.Env = append(os.Environ(), holdVariable+"="+path)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := cmd.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
 	if err := cmd.Start(); err != nil {
