@@ -15,6 +15,7 @@ type Abilities struct {
 	Meter     Meter
 	Connector Connector
 	Volumes   Volumes
+	Records   Records
 	// Builder runs the temporary containers of image builds. It is nil if Images is unsupported.
 	Builder Provider
 	// HostCluster is nil unless the nodes are pods in a Kubernetes cluster.

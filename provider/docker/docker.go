@@ -69,7 +69,7 @@ func NewFor(ctx context.Context, engine string) (*Provider, error) {
 // Abilities implements provider.Provider.
 func (p *Provider) Abilities() provider.Abilities {
 	return provider.Abilities{
-		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Volumes: p, Builder: p,
+		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Volumes: p, Records: records{p}, Builder: p,
 		Credentials: p.credentials, Pull: p.pull, Examine: p.examine, Env: p.endpoint.env(),
 	}
 }

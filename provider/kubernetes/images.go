@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -130,7 +131,8 @@ func describe(img v1.Image) (provider.Image, error) {
 	}
 	id, err := img.Digest()
 	return provider.Image{
-		ID: id.String(), Labels: file.Config.Labels, Created: file.Created.Time, OS: file.OS, Arch: file.Architecture,
+		DiffIDs: xslices.Map(file.RootFS.DiffIDs, v1.Hash.String),
+		ID:      id.String(), Labels: file.Config.Labels, Created: file.Created.Time, OS: file.OS, Arch: file.Architecture,
 		Command: slices.Concat(file.Config.Entrypoint, file.Config.Cmd),
 	}, err
 }

@@ -164,10 +164,10 @@ func (p *Provider) loadConfig() (*rest.Config, error) {
 // Abilities implements provider.Provider.
 func (p *Provider) Abilities() provider.Abilities {
 	can := provider.Abilities{
-		Stopper: p, Meter: p, HostCluster: p, Builder: p.opt.Builder, Credentials: p.opt.Credentials,
+		Stopper: p, Meter: p, HostCluster: p, Records: sharedRecords{p}, Builder: p.opt.Builder, Credentials: p.opt.Credentials,
 		Images:    provider.Unable("building and storing images requires Docker, which is not available on this host"),
 		Pauser:    provider.Unable("nodes that run as pods cannot be paused; stop or kill them instead"),
-		Volumes:   provider.Unable("snapshots are not supported in a host cluster; use --provider docker"),
+		Volumes:   provider.Unable("a host cluster cannot store snapshots; use a file or a registry, such as ./base.kluster"),
 		Connector: provider.Unable("nodes that run as pods cannot use local registries or caches; pass --registry-mirror with a registry that they can reach"),
 	}
 	if can.Builder != nil {

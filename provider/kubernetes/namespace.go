@@ -56,6 +56,11 @@ func (p *Provider) ensureNamespace(ctx context.Context, r *record) error {
 	// These annotations identify the namespace's cluster, in case kluster is killed while the
 	// namespace is still empty.
 	want.Annotations = map[string]string{p.opt.ClusterLabel: r.Labels[p.opt.ClusterLabel], nodespec.LabelCreation: r.Labels[nodespec.LabelCreation]}
+	return p.awaitNamespace(ctx, want)
+}
+
+// awaitNamespace creates a namespace, unless it exists. If it is being deleted, that finishes first.
+func (p *Provider) awaitNamespace(ctx context.Context, want *corev1.Namespace) error {
 	return pollUntil(ctx, func() (bool, error) {
 		have, err := p.api.CoreV1().Namespaces().Get(ctx, want.Name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {

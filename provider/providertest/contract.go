@@ -76,6 +76,8 @@ var commonTests = []test{
 	{"ExecErrors", (*suite).TestExecErrors},
 	{"ExecCancel", (*suite).TestExecCancel},
 	{"Remove", (*suite).TestRemove},
+	{"StaleRecords", testStaleRecordsAreRefused},
+	{"ConcurrentRecords", testRecordWritesAreExclusive},
 	{"Cancelled", (*suite).TestCancelled},
 }
 

@@ -51,6 +51,7 @@ type Provider struct {
 	images   map[string]*fakeImage // by reference
 	networks []provider.Network
 	nodes    map[string]*fakeNode // by name
+	records  map[string]provider.Record
 }
 
 type fakeImage struct {
@@ -85,8 +86,9 @@ func New() *Provider {
 			Endpoint: "fake://", Kernel: "6.1.0", Arch: "amd64", CPUs: 4, Memory: 8 << 30,
 			CgroupVersion: 2, StorageDriver: "overlay2", DataRoot: "/var/lib/fake", DataFree: 100 << 30,
 		},
-		images: map[string]*fakeImage{},
-		nodes:  map[string]*fakeNode{},
+		images:  map[string]*fakeImage{},
+		nodes:   map[string]*fakeNode{},
+		records: map[string]provider.Record{},
 	}
 }
 
@@ -151,6 +153,7 @@ func (p *Provider) Abilities() provider.Abilities {
 	return provider.Abilities{
 		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, HostCluster: p.HostCluster, Credentials: p.Credentials,
 		Pull:    p.Pull,
+		Records: fakeRecords{p},
 		Volumes: provider.Unable("the in-memory provider does not support shared volumes"),
 	}
 }
