@@ -13,6 +13,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/network"
+
+	"github.com/kluster-project/kluster/provider"
 )
 
 const procDir = "/proc"
@@ -45,6 +47,7 @@ func (p *Provider) findMissingCaps(ctx context.Context) ([]string, error) {
 	if len(images) == 0 {
 		return nil, errors.New("no image available to probe Docker's capabilities")
 	}
+	p.removeOldProbes(ctx)
 	wanted := []string{oftenMissing}
 	for _, c := range capabilities[:oldCaps] {
 		if !c.withheld && "CAP_"+c.name != oftenMissing {
@@ -80,18 +83,28 @@ func refusedCaps(caps []string, canGrant func([]string) bool) []string {
 	return append(refusedCaps(caps[:half], canGrant), refusedCaps(caps[half:], canGrant)...)
 }
 
+// probeLabel marks the containers of canGrantCaps.
+const probeLabel = "io.kluster.probe"
+
+// removeOldProbes removes the probes of processes that were killed before they had started them. Docker
+// removes the others itself.
+func (p *Provider) removeOldProbes(ctx context.Context) {
+	sel := labelFilter(provider.Selector{probeLabel: ""})
+	sel.Add("until", "1m")
+	_, _ = p.api.ContainersPrune(ctx, sel) // a leftover is harmless, since it is not running
+}
+
 // canGrantCaps reports whether Docker can grant caps, by starting a container that requests them.
 // Its entrypoint need not exist, because runc applies capabilities before looking for it.
 func (p *Provider) canGrantCaps(ctx context.Context, id string, caps []string) bool {
-	created, err := p.api.ContainerCreate(ctx, &container.Config{Image: id, Entrypoint: []string{"/none"}},
-		&container.HostConfig{NetworkMode: network.NetworkNone, CapDrop: []string{"ALL"}, CapAdd: caps}, nil, nil, "")
+	created, err := p.api.ContainerCreate(ctx, &container.Config{Image: id, Entrypoint: []string{"/none"}, Labels: map[string]string{probeLabel: "1"}},
+		&container.HostConfig{NetworkMode: network.NetworkNone, CapDrop: []string{"ALL"}, CapAdd: caps, AutoRemove: true}, nil, nil, "")
 	if err != nil {
 		return true
 	}
 	err = p.api.ContainerStart(ctx, created.ID, container.StartOptions{})
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	// A leftover container is harmless, since it is not running.
 	_ = p.api.ContainerRemove(clean, created.ID, container.RemoveOptions{Force: true, RemoveVolumes: true})
 	return err == nil || !strings.Contains(err.Error(), "unable to apply caps")
 }
