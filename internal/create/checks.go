@@ -127,7 +127,7 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 
 // checkSupport checks that the host has what the configuration asks for.
 func checkSupport(ctx context.Context, b *provision.Batch, host provider.Host, from *snapshotfmt.Snapshot) error {
-	if err := checkSnapshot(b.Env, b.Cfg, host, from); err != nil {
+	if err := checkSnapshot(b.Cfg, host, from); err != nil {
 		return err
 	}
 	if err := checkRuntimes(ctx, b.Env, b.Cfg); err != nil {

@@ -90,7 +90,7 @@ func renderKubeadm(b *provision.Batch, site *site, from *snapshotfmt.Snapshot) (
 		Runtimes: runtimes, CgroupVersion: site.host.CgroupVersion, Rootless: site.host.Rootless,
 		RestrictOOM: site.host.Rootless || slices.Contains(site.host.MissingCaps, "CAP_SYS_RESOURCE"),
 		HostCPUs:    seen.CPUs, HostMemory: seen.Memory,
-		CA: b.CA.CACertificate(), EtcdToken: b.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: from != nil, AwaitsVolumes: restoresVolumes(from),
+		CA: b.CA.CACertificate(), EtcdToken: b.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: from != nil, AwaitsVolumes: restoresData(b, from),
 	})
 	if err != nil {
 		return nil, &cluster.InputError{Err: err}

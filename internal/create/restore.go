@@ -36,12 +36,9 @@ type relocated struct {
 }
 
 // checkSnapshot checks that the snapshot is compatible with the engine and the requested cluster.
-func checkSnapshot(env *cluster.Env, cfg *clusterconfig.Cluster, host provider.Host, from *snapshotfmt.Snapshot) error {
+func checkSnapshot(cfg *clusterconfig.Cluster, host provider.Host, from *snapshotfmt.Snapshot) error {
 	if from == nil {
 		return nil
-	}
-	if err := provider.Lacks(env.Provider.Abilities().Volumes); err != nil {
-		return err
 	}
 	if saved := from.Content; len(saved.Images) > 0 && saved.Arch != host.Arch {
 		return cluster.PreconditionError(fmt.Errorf("the snapshot's container images are for %s, but the container engine runs on %s", saved.Arch, host.Arch), "restore the snapshot on a host with the same architecture")

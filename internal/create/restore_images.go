@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"errors"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -16,12 +17,14 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/snapshot/imagevolume"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -30,19 +33,26 @@ import (
 
 // A snapshot's container images are unpacked once, into a volume. The volume has the same layout as
 // the store of preloaded images in a node image. Every cluster restored from the snapshot mounts
-// the volume read-only, so its nodes have the images at boot.
+// the volume read-only, so its nodes have the images at boot. Nodes that run as pods share no volumes,
+// so the images are loaded into each of them before etcd starts.
 
 //go:embed restore_images.sh
 var unpackScript string
 
-func restoresImages(from *snapshotfmt.Snapshot) bool {
-	return from != nil && len(from.Content.Images) > 0
+func hasImages(from *snapshotfmt.Snapshot) bool { return from != nil && len(from.Content.Images) > 0 }
+
+func sharesVolumes(b *provision.Batch) bool {
+	return provider.Lacks(b.Provider.Abilities().Volumes) == nil
+}
+
+func loadsImages(b *provision.Batch, from *snapshotfmt.Snapshot) bool {
+	return hasImages(from) && !sharesVolumes(b)
 }
 
 // nameUnpacked names the volumes into which the snapshot's container images will be unpacked. There
 // is one volume per combination of node image and container runtime.
 func nameUnpacked(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) ([]cluster.Unpacked, error) {
-	if !restoresImages(from) {
+	if !hasImages(from) || !sharesVolumes(b) {
 		return nil, nil
 	}
 	id, keptFor := from.Content.ImagesID(), imagevolume.NotStored
@@ -165,4 +175,54 @@ func writeLayout(ctx context.Context, w io.Writer, from *snapshotfmt.Snapshot, a
 	}
 	step.Detail("unpacking (once per snapshot)")
 	return stream.Close(all)
+}
+
+// loadImages loads the snapshot's images into the nodes, which must have booted.
+func loadImages(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, step status.Step) error {
+	nodes := map[string][]provider.Node{}
+	for _, n := range b.Cfg.Nodes {
+		nodes[n.Runtime] = append(nodes[n.Runtime], b.Nodes[n.Name])
+	}
+	for name, targets := range nodes {
+		runtime, err := cri.Get(name)
+		if err != nil {
+			return err
+		}
+		all, err := savedImages(ctx, from, runtime, step)
+		if err != nil {
+			return err
+		}
+		if len(all) == 0 {
+			continue
+		}
+		if err := load.Send(ctx, b.Env, targets, savedSource{from, all}, false, step); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// savedSource is an imagestream.Source for a snapshot's images.
+type savedSource struct {
+	from *snapshotfmt.Snapshot
+	all  []*imagestream.Image
+}
+
+func (s savedSource) Images() []*imagestream.Image { return s.all }
+
+func (s savedSource) Read(ctx context.Context, wanted map[v1.Hash]bool, put func(imagestream.Layer, io.Reader) error) error {
+	left := maps.Clone(wanted)
+	for _, l := range xslices.FlatMap(s.all, func(img *imagestream.Image) []imagestream.Layer { return img.Layers }) {
+		if !left[l.Digest] {
+			continue
+		}
+		delete(left, l.Digest)
+		err := snapshotfmt.Pipe(
+			func(w io.Writer) error { return s.from.Copy(ctx, snapshotfmt.Blob{Digest: l.Digest, Size: l.Size}, w) },
+			func(r io.Reader) error { return put(l, r) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -17,8 +18,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-func restoresVolumes(from *snapshotfmt.Snapshot) bool {
-	return from != nil && len(from.Content.Volumes) > 0
+// restoresData reports whether the nodes get data from a snapshot after they have booted.
+func restoresData(b *provision.Batch, from *snapshotfmt.Snapshot) bool {
+	return from != nil && len(from.Content.Volumes) > 0 || loadsImages(b, from)
 }
 
 // volumesOf returns the snapshot's volumes that are restored to the given node.
@@ -42,11 +44,16 @@ func checkVolumes(cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot, saved 
 	return nil
 }
 
-// restoreVolumes copies the snapshot's volume data to the nodes. It then writes a marker file that
-// etcd's startup waits for, so that no pod runs before its data is complete.
-func restoreVolumes(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, saved relocated) error {
+// restoreData copies the snapshot's volume data to the nodes, and its images unless they mount them. It
+// then writes a marker file that etcd's startup waits for, so that no pod runs before that is complete.
+func restoreData(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, saved relocated, step status.Step) error {
 	if err := xslices.Parallel(ctx, b.Cfg.Nodes, func(ctx context.Context, n clusterconfig.Node) error { return fillVolumes(ctx, b, from, saved, n) }); err != nil {
 		return err
+	}
+	if loadsImages(b, from) {
+		if err := loadImages(ctx, b, from, step); err != nil {
+			return err
+		}
 	}
 	return eachNode(ctx, b, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
 		return innode.PutFiles(ctx, b.Provider, n, nodespec.File{Path: kubeadm.VolumesRestoredFile, Mode: 0o644})
@@ -55,7 +62,7 @@ func restoreVolumes(ctx context.Context, b *provision.Batch, from *snapshotfmt.S
 
 func fillVolumes(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, saved relocated, config clusterconfig.Node) error {
 	n, volumes := b.Nodes[config.Name], volumesOf(from, saved, config)
-	if len(volumes) == 0 {
+	if len(volumes) == 0 && !loadsImages(b, from) {
 		return nil
 	}
 	if err := innode.WaitBooted(ctx, b.Provider, n); err != nil {

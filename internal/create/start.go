@@ -36,9 +36,9 @@ func (c *creation) startCluster(ctx context.Context, plan *blueprint, network *a
 	}
 	err = steps.Together(ctx, func(ctx context.Context, group *steps.Group) error {
 		controlPlane := c.awaitControlPlane(group, plan.site)
-		if restoresVolumes(plan.from) {
-			c.start(group, "saved volumes", "Restoring volumes", func(ctx context.Context, _ status.Step) error {
-				return restoreVolumes(ctx, b, plan.from, plan.saved)
+		if restoresData(b, plan.from) {
+			c.start(group, "saved volumes", "Restoring the snapshot's data", func(ctx context.Context, step status.Step) error {
+				return restoreData(ctx, b, plan.from, plan.saved, step)
 			})
 		}
 		if len(plan.kubelets) > 0 {
