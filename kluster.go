@@ -25,6 +25,7 @@ import (
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/pool"
 	"github.com/kluster-project/kluster/internal/setup"
 	"github.com/kluster-project/kluster/internal/setup/doctor"
 	"github.com/kluster-project/kluster/internal/snapshot"
@@ -245,9 +246,10 @@ func (e *Engine) Clusters(ctx context.Context) ([]string, error) {
 }
 
 // Delete removes a cluster, even a partially created one, along with its kubeconfig entries. It
-// returns nil if the cluster does not exist, and [ErrNotFound] if name is empty.
+// returns nil if the cluster does not exist, and [ErrNotFound] if name is empty. It refuses a cluster
+// that another process has leased from a pool.
 func (e *Engine) Delete(ctx context.Context, name string) error {
-	_, err := cleanup.Delete(ctx, e.env, name, "")
+	_, err := pool.DeleteCluster(ctx, e.env, name, "", false)
 	return markNotFound(err)
 }
 

@@ -55,8 +55,11 @@ type Options struct {
 	Nodes             int
 	KubernetesVersion string
 
-	// Size is the maximum number of clusters in the pool. It defaults to 2. If all of them are in use,
-	// the test waits.
+	// Pool names a pool that all clients of the container engine or host cluster share. By default, the
+	// pool is private to this host.
+	Pool string
+	// Size is the maximum number of clusters in the pool. It defaults to a named pool's current size, or
+	// else to 2. If all of them are in use, the test waits.
 	Size int
 	// Timeout limits the time to create or reset a cluster. It defaults to five minutes.
 	Timeout time.Duration
@@ -99,9 +102,9 @@ func lease(t T, opt Options) (*Lease, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := engine.Lease(ctx, kluster.CreateOptions{
+	l, err := engine.LeaseFrom(ctx, kluster.PoolOptions{Name: opt.Pool, Size: opt.Size}, kluster.CreateOptions{
 		Config: opt.Config, ConfigFile: opt.ConfigFile, Nodes: opt.Nodes, KubernetesVersion: opt.KubernetesVersion, Timeout: opt.Timeout,
-	}, opt.Size)
+	})
 	if err != nil {
 		return nil, err
 	}

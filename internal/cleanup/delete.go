@@ -108,9 +108,9 @@ func withCreation(sel provider.Selector, id string) provider.Selector {
 	return own
 }
 
-// DeleteAll removes every cluster and returns the names of those it removed. It continues after an
-// error.
-func DeleteAll(ctx context.Context, env *cluster.Env, kubeconfigPath string) ([]string, error) {
+// DeleteAll calls remove, which works like Delete, for every cluster. It returns the names of those it
+// removed, and continues after an error.
+func DeleteAll(ctx context.Context, env *cluster.Env, remove func(name string) (existed bool, err error)) ([]string, error) {
 	names, err := cluster.Names(ctx, env.Provider)
 	if err != nil {
 		return nil, err
@@ -118,7 +118,7 @@ func DeleteAll(ctx context.Context, env *cluster.Env, kubeconfigPath string) ([]
 	var gone []string
 	var errs []error
 	for _, name := range names {
-		if _, err := Delete(ctx, env, name, kubeconfigPath); err != nil {
+		if _, err := remove(name); err != nil {
 			errs = append(errs, err)
 			continue
 		}

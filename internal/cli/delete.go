@@ -15,13 +15,14 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/pool"
 )
 
 type deleteOptions struct {
 	name       string
 	more       []string // the names after the first
 	output     command.Choice
-	all        bool
+	all, force bool
 	kubeconfig string
 }
 
@@ -29,7 +30,7 @@ const deleteLong = `Delete a cluster, including its volumes, network and kubecon
 
 CLUSTER is required if more than one cluster exists. Deleting a cluster that does not exist is not
 an error. A cluster cannot be deleted while another command changes it, except during a stop, start,
-restart or pause.`
+restart or pause. A cluster that is leased from a pool needs --force.`
 
 func newDeleteCmd(a *app, run func(context.Context, *app, *deleteOptions) error) *cobra.Command {
 	opts := &deleteOptions{}
@@ -60,6 +61,7 @@ func newDeleteCmd(a *app, run func(context.Context, *app, *deleteOptions) error)
 	})
 	command.AddOutput(cmd, &opts.output, command.FormatName)
 	cmd.Flags().BoolVar(&opts.all, "all", false, "delete all clusters")
+	cmd.Flags().BoolVar(&opts.force, "force", false, "also delete a cluster that is leased from a pool")
 	command.AddKubeconfig(cmd, &opts.kubeconfig)
 	return cmd
 }
@@ -71,7 +73,9 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	}
 	if opts.all {
 		done := a.Reporter().Start("Deleting all clusters", 0)
-		names, err := cleanup.DeleteAll(ctx, env, opts.kubeconfig)
+		names, err := cleanup.DeleteAll(ctx, env, func(name string) (bool, error) {
+			return pool.DeleteCluster(ctx, env, name, opts.kubeconfig, opts.force)
+		})
 		done(err)
 		return a.PrintNames(opts.output.Value, names, err)
 	}
@@ -99,7 +103,7 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	}
 	var deleted []string
 	for _, name := range append([]string{name}, opts.more...) {
-		existed, err := deleteOne(ctx, env, name, names, opts.kubeconfig)
+		existed, err := deleteOne(ctx, env, name, names, opts)
 		if err != nil {
 			return a.PrintNames(opts.output.Value, deleted, err)
 		}
@@ -112,12 +116,12 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 
 // deleteOne deletes a cluster even if it is not among the known ones, to remove any leftover volumes
 // or kubeconfig context.
-func deleteOne(ctx context.Context, env *cluster.Env, name string, known []string, kubeconfig string) (existed bool, err error) {
+func deleteOne(ctx context.Context, env *cluster.Env, name string, known []string, opts *deleteOptions) (existed bool, err error) {
 	done := func(error) {}
 	if slices.Contains(known, name) {
 		done = env.Reporter.Start("Deleting cluster "+name, 0)
 	}
-	existed, err = cleanup.Delete(ctx, env, name, kubeconfig)
+	existed, err = pool.DeleteCluster(ctx, env, name, opts.kubeconfig, opts.force)
 	done(err)
 	if err == nil && !existed {
 		env.Reporter.Note("cluster %q not found%s", name, command.DidYouMean(suggest.Nearest(name, known)))

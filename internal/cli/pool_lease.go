@@ -6,73 +6,110 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/pool"
 )
 
-// leaseOptions holds the flags that "pool lease" and "pool run" share.
-type leaseOptions struct {
-	flags           clusterconfig.Flags
-	file            string
-	artifacts, test string
-	complete        func()
-	size            int
-	wait, timeout   time.Duration
+// poolOptions holds the flags that select a pool and its clusters.
+type poolOptions struct {
+	flags               clusterconfig.Flags
+	file, name          string
+	complete            func()
+	size                int
+	idle, wait, timeout time.Duration
 }
 
-func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
+func (o *poolOptions) addTo(cmd *cobra.Command, a *app, timeoutUsage string) {
 	f := cmd.Flags()
 	o.complete = addClusterFlags(a, cmd, &o.flags, &o.file)
-	f.IntVar(&o.size, "size", pool.DefaultSize, "maximum number of clusters in the pool")
-	f.StringVar(&o.artifacts, "artifacts", "", "`DIR` for the diff and logs of a failed test (default: $"+pool.ArtifactsVariable+")")
-	f.StringVar(&o.test, "test-name", "", "`NAME` of the test, for its directory in --artifacts")
-	f.DurationVar(&o.timeout, "timeout", 0, "time to get a cluster, including the wait for a free one (default: no limit)")
+	addPoolName(cmd, a, &o.name, "share the pool with all clients that use this `NAME` (default: a private pool)")
+	f.IntVar(&o.size, "size", pool.DefaultSize, "maximum number of clusters in the pool; a named pool remembers it")
+	f.DurationVar(&o.idle, "idle", pool.DefaultIdle, "time after which a named pool deletes unused clusters; it remembers it")
+	f.DurationVar(&o.timeout, "timeout", 0, timeoutUsage+" (default: no limit)")
 	f.DurationVar(&o.wait, "wait", defaultTimeout, "time to wait for a create or reset, excluding the image build")
 	command.Hide(cmd, "wait")
-	command.Common(cmd, append(commonClusterFlags, "size", "artifacts", "timeout")...)
+	command.Common(cmd, append(commonClusterFlags, "pool", "size", "timeout")...)
 }
 
-// lease takes a cluster from the pool on behalf of the holder process (by default, this process).
-func lease(a *app, cmd *cobra.Command, o *leaseOptions, holder clusterlock.Creator) (*pool.Lease, error) {
-	if o.size < 1 {
-		return nil, command.UsageError(cmd, "invalid --size %d: must be at least 1", o.size)
+func (o *poolOptions) check(cmd *cobra.Command) error {
+	switch {
+	case o.size < 1:
+		return command.UsageError(cmd, "invalid --size %d: must be at least 1", o.size)
+	case o.timeout < 0:
+		return command.UsageError(cmd, "invalid --timeout %v: must not be negative", o.timeout)
+	case cmd.Flags().Changed("idle") && o.name == "":
+		return command.UsageError(cmd, "--idle requires --pool")
 	}
-	if o.timeout < 0 {
-		return nil, command.UsageError(cmd, "invalid --timeout %v: must not be negative", o.timeout)
-	}
+	return cmp.Or(checkPoolName(cmd, o.name), checkPositive(cmd, "idle", o.idle), checkPositive(cmd, "wait", o.wait))
+}
+
+// resolve checks the flags and reads the configuration.
+func (o *poolOptions) resolve(a *app, cmd *cobra.Command) (opt pool.Options, err error) {
 	if !cmd.Flags().Changed("wait") {
 		o.wait = max(o.wait, o.timeout)
 	}
-	if err := checkPositive(cmd, "wait", o.wait); err != nil {
-		return nil, err
+	if err := o.check(cmd); err != nil {
+		return opt, err
 	}
 	o.complete()
-	cfg, err := a.LoadConfig(o.flags, o.file)
+	opt = pool.Options{Pool: o.name, Origin: pool.OriginOf(o.file, o.flags), Wait: o.wait}
+	if cmd.Flags().Changed("size") {
+		opt.Size = o.size
+	}
+	if cmd.Flags().Changed("idle") {
+		opt.Idle = o.idle
+	}
+	opt.Config, err = a.LoadConfig(o.flags, o.file)
+	return opt, err
+}
+
+// use calls do with the selected pool, and a context that ends after --timeout.
+func (o *poolOptions) use(a *app, cmd *cobra.Command, do func(context.Context, *pool.Pools, pool.Options) error) error {
+	opt, err := o.resolve(a, cmd)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	ctx := cmd.Context()
 	pools, err := pools(ctx, a)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := a.RaiseInotify(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	if o.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, o.timeout, fmt.Errorf("timed out after %v", o.timeout))
 		defer cancel()
 	}
-	l, err := pools.Lease(ctx, pool.LeaseOptions{Config: cfg, Size: o.size, Holder: holder, Wait: o.wait})
+	return do(ctx, pools, opt)
+}
+
+// leaseOptions holds the flags that "pool lease" and "pool run" share.
+type leaseOptions struct {
+	poolOptions
+	artifacts, test string
+}
+
+func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
+	cmd.Flags().StringVar(&o.artifacts, "artifacts", "", "`DIR` for the diff and logs of a failed test (default: $"+pool.ArtifactsVariable+")")
+	cmd.Flags().StringVar(&o.test, "test-name", "", "`NAME` of the test, for its directory in --artifacts")
+	o.poolOptions.addTo(cmd, a, "time to get a cluster, including the wait for a free one")
+	command.Common(cmd, "artifacts")
+}
+
+// lease takes a cluster from the pool on behalf of the holder process (by default, this process).
+func lease(a *app, cmd *cobra.Command, o *leaseOptions, holder clusterlock.Creator) (l *pool.Lease, err error) {
+	err = o.use(a, cmd, func(ctx context.Context, pools *pool.Pools, opt pool.Options) (err error) {
+		l, err = pools.Lease(ctx, opt, holder)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -81,8 +118,8 @@ func lease(a *app, cmd *cobra.Command, o *leaseOptions, holder clusterlock.Creat
 	if artifacts == "" {
 		return l, nil
 	}
-	if err := l.KeepEvidence(ctx, artifacts, o.test); err != nil {
-		return nil, errors.Join(err, l.Release(ctx))
+	if err := l.KeepEvidence(artifacts, o.test); err != nil {
+		return nil, errors.Join(err, l.Release(cmd.Context()))
 	}
 	return l, nil
 }
@@ -135,6 +172,7 @@ func newPoolLeaseCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer l.Detach()
 			a.Reporter().Note("leased cluster %q to process %d", l.Name, l.PID)
 			line := l.Kubeconfig
 			if output.Value == command.FormatName {
@@ -153,61 +191,27 @@ func newPoolLeaseCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-func newPoolRunCmd(a *app) *cobra.Command {
-	var opts leaseOptions
+const poolFillLong = `Create and reset clusters until the pool is full and its idle clusters are clean, so that no lease has
+to wait. Print the names of those clusters.`
+
+func newPoolFillCmd(a *app) *cobra.Command {
+	var opts poolOptions
+	var output command.Choice
 	cmd := &cobra.Command{
-		Use:   "run [flags] -- COMMAND [ARG...]",
-		Short: "Run a command with a clean cluster",
-		Long: `Lease a clean cluster, run a command with KUBECONFIG set to that cluster, and release the cluster.
-kluster exits with the command's status. If it fails, --artifacts saves the cluster's diff and logs.`,
-		Example: "  kluster pool run -- kubectl get nodes\n  kluster pool run --config cluster.yaml -- pytest tests/e2e",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return command.UsageError(cmd, "a command is required")
-			}
-			if _, err := exec.LookPath(args[0]); err != nil {
-				return command.BadInput("cannot run %q: %w", args[0], errors.Unwrap(err))
-			}
-			l, err := lease(a, cmd, &opts, clusterlock.Creator{})
-			if err != nil {
-				return err
-			}
-			a.Reporter().Note("leased cluster %q", l.Name)
-			a.Close()
-			err = runWithKubeconfig(cmd.Context(), a, l.Kubeconfig, args)
-			release := l.Release
-			if err != nil {
-				release = l.ReleaseFailed
-			}
-			if err != nil && l.Evidence != "" {
-				fmt.Fprintf(a.Streams.Err, "saving the diff and logs of cluster %q to %s\n", l.Name, l.Evidence)
-			}
-			if err := release(cmd.Context()); err != nil { // the lease ends with this process anyway
-				fmt.Fprintf(a.Streams.Err, "could not release cluster %q: %v\n", l.Name, err)
-			}
-			return err
+		Use:     "fill",
+		Short:   "Create a pool's clusters ahead of time",
+		Long:    poolFillLong,
+		Example: "  kluster pool fill --pool ci --config cluster.yaml --size 4 --idle 72h",
+		Args:    command.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return opts.use(a, cmd, func(ctx context.Context, pools *pool.Pools, opt pool.Options) error {
+				names, err := pools.Fill(ctx, opt)
+				return a.PrintNames(output.Value, names, err)
+			})
 		},
 	}
-	opts.addTo(cmd, a)
-	cmd.Flags().SetInterspersed(false) // later flags belong to the command
+	opts.addTo(cmd, a, "time to fill the pool")
+	command.AddOutput(cmd, &output, command.FormatName)
+	command.Common(cmd, "idle", "output")
 	return cmd
-}
-
-// cleanupTime is how long an interrupted command may clean up before it is killed.
-const cleanupTime = 30 * time.Second
-
-func runWithKubeconfig(ctx context.Context, a *app, kubeconfig string, args []string) error {
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.Streams.In, a.Streams.Out, a.Streams.Err
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	cmd.WaitDelay = cleanupTime
-	err := cmd.Run()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && ctx.Err() == nil {
-		return statusOf(exit)
-	}
-	if err != nil {
-		return fmt.Errorf("running %s: %w", args[0], wait.CauseOr(ctx, err))
-	}
-	return nil
 }

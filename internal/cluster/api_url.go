@@ -3,10 +3,14 @@ package cluster
 import (
 	"cmp"
 	"errors"
+	"hash/crc32"
 	"net"
 	"net/netip"
 	"strconv"
+	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -21,12 +25,29 @@ func APIPort(nodes []provider.Node) (provider.Node, provider.Port, error) {
 		for _, n := range nodes {
 			for _, p := range n.Ports {
 				if hasRole(n, role) && (p.NodePort == nodespec.APIPort || p.NodePort == nodespec.APIServerPort) {
-					return n, p, nil
+					return n, ownForward(n, p), nil
 				}
 			}
 		}
 	}
 	return provider.Node{}, provider.Port{}, errNoAPIPort
+}
+
+// The ports for ownForward are below those that systems give to outgoing connections.
+const firstForwardPort, forwardPorts = 20000, 12000
+
+// ownForward gives each PID namespace its own port for the forward to a pool's cluster in a host
+// cluster. CI jobs that share a network would otherwise use a forward that ends with another job.
+func ownForward(balancer provider.Node, port provider.Port) provider.Port {
+	if balancer.Service == "" || !naming.IsPooled(balancer.Labels[nodespec.LabelCluster]) {
+		return port
+	}
+	boot, _ := host.Boot() // without these, a pool cannot work anyway
+	namespace, _ := host.PIDNamespace()
+	if here := boot + "/" + namespace + "/"; !strings.HasPrefix(balancer.Labels[nodespec.LabelCreator], here) {
+		port.HostPort = firstForwardPort + int(crc32.ChecksumIEEE([]byte(here+balancer.ID))%forwardPorts)
+	}
+	return port
 }
 
 // PublishesAPI reports whether n is the machine that publishes the cluster's API port on the host.

@@ -15,9 +15,12 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
+// NameVariable holds the cluster's name for the commands that kluster runs.
+const NameVariable = "KLUSTER_CLUSTER"
+
 // Only returns the name of the cluster to act on. If a name is given, that cluster must exist.
 // Otherwise, the result is the single existing cluster. If several clusters exist, the current
-// kubeconfig context selects one.
+// kubeconfig context selects one, or else NameVariable.
 func Only(ctx context.Context, env *Env, name string) (string, error) {
 	names, err := Names(ctx, env.Provider)
 	if err != nil {
@@ -41,6 +44,9 @@ func Only(ctx context.Context, env *Env, name string) (string, error) {
 		if _, f, err := MachinesOf(ctx, env.Provider, n); err == nil && env.ContextOf(f.Naming, n) == current {
 			return n, nil
 		}
+	}
+	if name := os.Getenv(NameVariable); slices.Contains(names, name) {
+		return name, nil
 	}
 	return "", failure.New(fmt.Sprintf("no cluster specified, and %d clusters exist: %s", len(names), strings.Join(names, ", ")), failure.Exit(failure.CodeUsage),
 		failure.Hint("choose one with --cluster NAME, or set a default: kubectl config use-context %s", env.ContextOf(naming.Kluster, "NAME")))

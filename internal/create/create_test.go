@@ -371,7 +371,8 @@ func TestDeleteAll(t *testing.T) {
 	if _, err := p.CreateNode(t.Context(), provider.NodeSpec{Name: "foreign", Image: clustertest.Image}); err != nil {
 		t.Fatal(err)
 	}
-	gone, err := cleanup.DeleteAll(t.Context(), clustertest.Env(t, p), filepath.Join(t.TempDir(), "config"))
+	env, conf := clustertest.Env(t, p), filepath.Join(t.TempDir(), "config")
+	gone, err := cleanup.DeleteAll(t.Context(), env, func(name string) (bool, error) { return cleanup.Delete(t.Context(), env, name, conf) })
 	if err != nil {
 		t.Fatal(err)
 	}

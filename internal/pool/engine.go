@@ -8,10 +8,12 @@ import (
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/checkpoint"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
@@ -29,8 +31,7 @@ type clusters interface {
 	create(ctx context.Context, cfg *clusterconfig.Cluster, creation string, timeout time.Duration) error
 	reset(ctx context.Context, name string, opt resetOptions) error
 	saveEvidence(ctx context.Context, name, dir string) error
-	// kubeconfig may return known, which is an earlier result or nil.
-	kubeconfig(ctx context.Context, name string, known []byte) ([]byte, error)
+	kubeconfig(ctx context.Context, name string) ([]byte, error)
 	canPause() bool
 	pause(ctx context.Context, name string) error
 	// delete deletes a cluster, and removes its context from the given kubeconfig file only.
@@ -49,8 +50,8 @@ type resetOptions struct {
 
 // engine is the real implementation of the clusters interface.
 type engine struct {
-	env          *cluster.Env
-	cache, scope string
+	env           *cluster.Env
+	cache, client string
 }
 
 func (e *engine) creations(ctx context.Context, name string) ([]string, error) {
@@ -77,7 +78,13 @@ func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error
 		},
 	}
 	result, err := checkpoint.Recycle(ctx, e.env, reset)
+	_, locked := errors.AsType[*clusterlock.LockedError](err)
 	switch {
+	case locked:
+		if err := e.awaitUnlocked(ctx, name, opt.timeout); err != nil {
+			return err
+		}
+		return e.reset(ctx, name, opt)
 	case err != nil:
 		return err
 	case len(result.Finished) > 0:
@@ -88,15 +95,27 @@ func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error
 	return nil
 }
 
-func (e *engine) kubeconfig(ctx context.Context, name string, known []byte) ([]byte, error) {
-	access, err := e.env.Provider.Access(ctx)
-	if err != nil {
-		return nil, err
+// awaitUnlocked waits for a command of the last lease that is still running, or whose lock has yet to
+// expire.
+func (e *engine) awaitUnlocked(ctx context.Context, name string, timeout time.Duration) error {
+	for began, noted := time.Now(), false; ; noted = true {
+		held, err := clusterlock.Sweep(ctx, e.env, name)
+		if held == nil {
+			return err
+		}
+		if time.Since(began) > max(timeout, 2*clusterlock.LeaseTime) {
+			return held
+		}
+		if !noted {
+			e.env.Reporter.Note("waiting for the lock of cluster %q, which %s holds", name, held.By)
+		}
+		if !wait.For(ctx, checkEvery) {
+			return context.Cause(ctx)
+		}
 	}
-	// In a container or with nodes as pods, reading the kubeconfig also opens the way to its server.
-	if known != nil && access.Machine == "" && e.env.HostCluster() == nil {
-		return known, nil
-	}
+}
+
+func (e *engine) kubeconfig(ctx context.Context, name string) ([]byte, error) {
 	return apiaccess.Kubeconfig(ctx, e.env, name, false)
 }
 

@@ -29,42 +29,47 @@ var unsafeInFileName = regexp.MustCompile(`[^a-zA-Z0-9]+`)
 
 // KeepEvidence sets l.Evidence to a new directory in parent that is named after a test. It is
 // created only by ReleaseFailed, or if the holder exits without a release.
-func (l *Lease) KeepEvidence(ctx context.Context, parent, test string) error {
+func (l *Lease) KeepEvidence(parent, test string) error {
 	parent, err := filepath.Abs(parent)
 	if err != nil {
 		return fmt.Errorf("locating the artifact directory: %w", err)
 	}
+	if l.held.Err() != nil {
+		return fmt.Errorf("the lease of cluster %q has ended", l.Name)
+	}
 	test = unsafeInFileName.ReplaceAllString(cmp.Or(test, l.Name), "-")
-	l.Evidence = filepath.Join(parent, fmt.Sprintf("kluster-%.80s-%.10s", test, strings.ToLower(l.record.Claim)))
-	l.record.Evidence = l.Evidence
-	return l.pools.store.update(ctx, l.record, l.record)
+	l.Evidence = filepath.Join(parent, fmt.Sprintf("kluster-%.80s-%.10s", test, strings.ToLower(l.Lease)))
+	return l.pools.files.save(leaseFile{Name: l.Name, ID: l.Lease, Holder: l.holder.String(), Evidence: l.Evidence})
 }
 
-// savePendingEvidence saves the evidence of a reserved cluster's last lease, if any is due. Evidence
-// that cannot be saved is only reported, so that it does not block the pool.
-func (p *Pools) savePendingEvidence(ctx context.Context, r *record) error {
-	if r.Evidence == "" {
+// isSavingEvidence reports whether a background process of this client is saving a cluster's evidence.
+func (p *Pools) isSavingEvidence(r record) bool {
+	return r.State == resetting && p.files.of(r).Evidence != "" && time.Now().Before(r.Until)
+}
+
+// savePendingEvidence saves the evidence of a reserved cluster's last lease, if that lease was this
+// client's and any is due. Evidence that cannot be saved is only reported, so that it does not block
+// the pool.
+func (p *Pools) savePendingEvidence(ctx context.Context, r record) error {
+	file := p.files.of(r)
+	if file.Evidence == "" {
 		return nil
 	}
-	// A lease that has ended must not describe the next one's cluster.
-	if err := p.store.update(ctx, *r, *r); err != nil {
-		return err
-	}
-	found, err := p.presenceOf(ctx, *r)
+	found, err := p.presenceOf(ctx, r)
 	if err != nil {
 		return err
 	}
 	if found == owned {
-		err = p.clusters.saveEvidence(ctx, r.Name, r.Evidence)
+		err = p.clusters.saveEvidence(ctx, r.Name, file.Evidence)
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if err != nil {
-		p.reporter.Note("the diff and logs of cluster %q in %s are incomplete: %v", r.Name, r.Evidence, err)
+		p.reporter.Note("the diff and logs of cluster %q in %s are incomplete: %v", r.Name, file.Evidence, err)
 	}
-	r.Evidence = ""
-	return p.store.update(ctx, *r, *r)
+	file.Evidence = ""
+	return p.files.end(file)
 }
 
 func (e *engine) saveEvidence(ctx context.Context, name, dir string) error {

@@ -5,126 +5,130 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
-	"maps"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/prepare"
-	"github.com/kluster-project/kluster/provider"
 )
 
-// poolKey identifies the clusters that can serve a configuration.
+// poolKey identifies the clusters that can serve a configuration. It depends on the content of files
+// and images, and not on where a client keeps them.
 type poolKey struct {
-	// pool is equal for clusters that are interchangeable.
-	pool string
-	// base is equal for clusters that differ only in the content of their prepared images.
-	base string
+	// content is equal for clusters that differ at most in the content of their prepared images.
+	content string
 	// images holds a digest of that content for each entry of prepare.images.
-	images map[string]string
+	images []string
+	// inputs are what content covers besides the configuration.
+	inputs []input
+	former formerKey
 }
 
-// changedImages returns the prepared images that differ from those in r's cluster.
-func (k poolKey) changedImages(r record) []string {
-	if r.Pool == k.pool {
-		return nil
+func (k poolKey) inputDigests() []string {
+	return slices.Sorted(slices.Values(xslices.Map(k.inputs, func(in input) string { return in.digest })))
+}
+
+// changeSince says which of k's inputs an older cluster lacks.
+func (k poolKey) changeSince(old source) string {
+	if old.Key == "" {
+		return "its files or images have changed"
 	}
-	return xslices.Filter(slices.Sorted(maps.Keys(k.images)), func(image string) bool { return k.images[image] != r.Images[image] })
-}
-
-// input is a file, an image or a setting that shapes a cluster.
-type input struct {
-	// name is set for the files and images of the prepare section.
-	name    string
-	digests []string
+	const most = 3
+	var names []string
+	for _, in := range k.inputs {
+		if !slices.Contains(old.Inputs, in.digest) {
+			names = append(names, in.name)
+		}
+	}
+	switch {
+	case len(names) == 0:
+		return "the configuration has changed"
+	case len(names) == 1:
+		return names[0] + " has changed"
+	case len(names) > most:
+		names = append(names[:most], fmt.Sprintf("%d more", len(names)-most))
+	}
+	return strings.Join(names, ", ") + " have changed"
 }
 
 func (e *engine) key(ctx context.Context, cfg *clusterconfig.Cluster) (poolKey, error) {
-	inputs, err := e.inputs(ctx, cfg)
+	prepared, err := prepare.InputsOf(cfg.Prepare)
+	if err != nil {
+		return poolKey{}, &cluster.InputError{Err: err}
+	}
+	inputs, err := e.inputs(ctx, cfg, prepared)
 	if err != nil {
 		return poolKey{}, err
 	}
-	var all, withoutImages []string
-	images := map[string]string{}
+	byName := map[string]input{}
 	for _, in := range inputs {
-		all = append(all, in.digests...)
-		if slices.Contains(cfg.Prepare.Images, in.name) {
-			images[in.name] = hash(in.digests)
-		} else {
-			withoutImages = append(withoutImages, in.digests...)
-		}
+		byName[in.name] = in
 	}
-	anonymous := renamed(cfg, "pool")
-	return poolKey{pool: poolPrefix + hash(e.scope, anonymous, all), base: hash(e.scope, anonymous, withoutImages), images: images}, nil
+	digestOf := func(name string) string { return byName[name].digest }
+	isImage := func(in input) bool { return slices.Contains(cfg.Prepare.Images, in.name) }
+
+	key := poolKey{images: xslices.Map(cfg.Prepare.Images, digestOf), inputs: slices.DeleteFunc(slices.Clone(inputs), isImage)}
+	key.content = hash(portable(cfg, prepared, digestOf), key.inputDigests())
+
+	located := func(in input) []string { return in.located }
+	key.former = formerKey{
+		pool:   naming.PoolPrefix + hash(e.client, renamed(cfg, "pool"), xslices.FlatMap(inputs, located)),
+		base:   hash(e.client, renamed(cfg, "pool"), xslices.FlatMap(key.inputs, located)),
+		images: xslices.Map(cfg.Prepare.Images, func(name string) string { return hash(byName[name].located) }),
+	}
+	return key, nil
 }
 
-// inputs returns the files, settings and images that cfg refers to.
-func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster) ([]input, error) {
-	prepared, err := prepare.InputsOf(cfg.Prepare)
-	if err != nil {
-		return nil, &cluster.InputError{Err: err}
-	}
-	var inputs []input
-	for _, path := range prepared.Paths {
-		digests, err := digestFiles(ctx, []string{path})
-		if err != nil {
-			return nil, err
+// portable returns a copy of cfg that has digests in place of the paths of files that a create reads.
+// The paths of mounts stay, because nodes keep using them.
+func portable(cfg *clusterconfig.Cluster, in prepare.Inputs, digestOf func(path string) string) *clusterconfig.Cluster {
+	manifest := func(path string) string { return hash(xslices.Map(in.Manifests[path], digestOf)) }
+	chart := func(c v1alpha1.Chart) v1alpha1.Chart {
+		if filepath.IsAbs(c.Chart) {
+			c.Chart = digestOf(c.Chart)
 		}
-		inputs = append(inputs, input{path, digests})
+		c.ValuesFiles = xslices.Map(c.ValuesFiles, digestOf)
+		return c
 	}
-	mounts := xslices.FlatMap(cfg.Nodes, func(n clusterconfig.Node) []clusterconfig.Mount { return n.Mounts })
-	for _, path := range xslices.Distinct(xslices.Map(mounts, func(m clusterconfig.Mount) string { return m.HostPath })) {
-		inputs = append(inputs, input{digests: digestMount(path)})
-	}
-	if cfg.Proxy == nil {
-		proxy, err := e.hostProxy(ctx)
-		if err != nil {
-			return nil, err
+	c := renamed(cfg, "pool")
+	c.CertificateAuthorities = xslices.Map(c.CertificateAuthorities, func(ca clusterconfig.CAFile) clusterconfig.CAFile {
+		return clusterconfig.CAFile{PEM: ca.PEM}
+	})
+	c.Prepare.Manifests = xslices.Map(c.Prepare.Manifests, manifest)
+	c.Prepare.Charts = xslices.Map(c.Prepare.Charts, chart)
+	c.Prepare.Steps = xslices.Map(c.Prepare.Steps, func(s v1alpha1.PrepareStep) v1alpha1.PrepareStep {
+		s.Manifest = manifest(s.Manifest)
+		if s.Chart != nil {
+			s.Chart = new(chart(*s.Chart))
 		}
-		inputs = append(inputs, input{digests: []string{proxy}})
-	}
-	images, err := e.imageInputs(ctx, cfg, prepared.Images)
-	return append(inputs, images...), err
+		return s
+	})
+	c.Prepare.Images = xslices.Map(c.Prepare.Images, func(image string) string {
+		if filepath.IsAbs(image) {
+			return "file"
+		}
+		return image
+	})
+	return c
 }
 
-// hostProxy returns the proxy settings that nodes get if the configuration has none.
-func (e *engine) hostProxy(ctx context.Context) (string, error) {
-	host, err := e.env.Provider.Host(ctx)
-	var settings []string
-	for _, name := range slices.Sorted(maps.Keys(host.ProxyEnv)) {
-		settings = append(settings, name+"="+host.ProxyEnv[name])
+// OriginOf identifies a configuration file and the overrides for it. A private pool's cluster is
+// outdated if the same origin now gives another configuration. The result is "" unless file is a
+// regular file.
+func OriginOf[T any](file string, overrides T) string {
+	path, err := filepath.Abs(file)
+	if info, statErr := os.Stat(path); cmp.Or(err, statErr) != nil || !info.Mode().IsRegular() {
+		return ""
 	}
-	return strings.Join(settings, " "), err
-}
-
-// imageInputs returns the IDs of the node images and the prepared images.
-func (e *engine) imageInputs(ctx context.Context, cfg *clusterconfig.Cluster, prepared []string) ([]input, error) {
-	fallback, err := create.DefaultImage(ctx, e.env, cfg)
-	if err != nil {
-		return nil, err
-	}
-	var inputs []input
-	nodeImages := xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, fallback) })
-	for _, ref := range xslices.Distinct(slices.Concat(nodeImages, prepared)) {
-		name, lookUp := "", e.env.Provider.Image
-		if slices.Contains(prepared, ref) {
-			lookUp = e.env.ImageStore().Image
-		}
-		if !slices.Contains(nodeImages, ref) {
-			name = ref
-		}
-		img, err := lookUp(ctx, ref)
-		if err != nil && !errors.Is(err, provider.ErrNotFound) { // cluster creation reports a missing image later
-			return nil, err
-		}
-		inputs = append(inputs, input{name, []string{cmp.Or(img.ID, ref)}})
-	}
-	return inputs, nil
+	return hash(path, overrides)
 }
 
 // hash returns a digest of the values that is short enough for a cluster name.
@@ -143,11 +147,17 @@ func renamed(cfg *clusterconfig.Cluster, name string) *clusterconfig.Cluster {
 	return &c
 }
 
-// usesFixedAddresses reports whether cfg sets a host port or a node subnet, which only one cluster
-// can have.
-func usesFixedAddresses(cfg *clusterconfig.Cluster) bool {
+// fixedAddresses returns the host ports and node subnets that cfg sets, which only one cluster can have.
+func fixedAddresses(cfg *clusterconfig.Cluster) (addresses []string) {
 	net := cfg.Networking
 	ports := slices.Concat(net.LoadBalancerPorts, xslices.FlatMap(cfg.Nodes, func(n clusterconfig.Node) []clusterconfig.PortMapping { return n.Ports }))
-	return net.APIServerPort != 0 || len(net.NodeSubnets) > 0 ||
-		slices.ContainsFunc(ports, func(p clusterconfig.PortMapping) bool { return p.HostPort != 0 })
+	for _, p := range append(ports, clusterconfig.PortMapping{HostPort: net.APIServerPort}) {
+		if p.HostPort != 0 {
+			addresses = append(addresses, fmt.Sprint("port ", p.HostPort))
+		}
+	}
+	for _, subnet := range net.NodeSubnets {
+		addresses = append(addresses, subnet.String())
+	}
+	return addresses
 }

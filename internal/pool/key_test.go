@@ -4,11 +4,13 @@ import (
 	"crypto/rand"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -16,7 +18,8 @@ import (
 
 func keyOf(t *testing.T, env *cluster.Env, cfg *clusterconfig.Cluster) string {
 	t.Helper()
-	return wholeKeyOf(t, env, cfg).pool
+	key := wholeKeyOf(t, env, cfg)
+	return hash(key.content, key.images)
 }
 
 func wholeKeyOf(t *testing.T, env *cluster.Env, cfg *clusterconfig.Cluster) poolKey {
@@ -42,8 +45,8 @@ func TestKey(t *testing.T) {
 	if keyOf(t, env, clustertest.Config(t, "a", 2)) == key {
 		t.Error("the key ignores the configuration")
 	}
-	if keyOf(t, clustertest.Env(t, p), cfg) == key {
-		t.Error("the key ignores the cache directory")
+	if keyOf(t, clustertest.Env(t, p), cfg) != key {
+		t.Error("the key depends on the cache directory")
 	}
 	clustertest.Hold(t, p, clustertest.Image, "rebuilt", clustertest.Manifest("v1.36.3"))
 	if keyOf(t, env, cfg) == key {
@@ -79,13 +82,51 @@ func TestKeyCoversThePrepareSection(t *testing.T) {
 		before := wholeKeyOf(t, env, cfg)
 		change()
 		after := wholeKeyOf(t, env, cfg)
-		if after.pool == before.pool {
-			t.Errorf("the key ignores the content of the %s", what)
+		if sameImages := slices.Equal(after.images, before.images); sameImages == (what == "image") {
+			t.Errorf("after a change to the %s, the images are the same: %t", what, sameImages)
 		}
-		reusable := after.base == before.base && len(after.changedImages(record{Pool: before.pool, Images: before.images})) == 1
-		if reusable != (what == "image") {
+		if reusable := after.content == before.content; reusable != (what == "image") {
 			t.Errorf("after a change to the %s, loading an image is enough: %t", what, reusable)
 		}
+		if why := after.changeSince(source{Key: before.content, Inputs: before.inputDigests()}); what == "manifest" && why != manifest+" has changed" {
+			t.Errorf("after a change to the manifest, the reason is %q", why)
+		}
+	}
+}
+
+func TestKeyDependsOnContentAndOrderButNotOnPaths(t *testing.T) {
+	env := clustertest.Env(t, clustertest.Engine(t))
+	keyWith := func(names, contents [2]string) string {
+		dir, cfg := t.TempDir(), clustertest.Config(t, "a", 1)
+		var files []string
+		for i, name := range names {
+			files = append(files, filepath.Join(dir, name))
+			if err := os.WriteFile(files[i], []byte("apiVersion: v1\nkind: Namespace\nmetadata: {name: "+contents[i]+"}"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		chart := v1alpha1.Chart{Chart: "remote", ValuesFiles: files}
+		cfg.Prepare = v1alpha1.Prepare{
+			Images: files[:1], Manifests: files[1:], Charts: []v1alpha1.Chart{chart}, Steps: []v1alpha1.PrepareStep{{Manifest: files[1]}, {Chart: &chart}},
+		}
+		cfg.CertificateAuthorities = []clusterconfig.CAFile{{Path: files[0], PEM: []byte("CA")}}
+		return keyOf(t, env, cfg)
+	}
+	key := keyWith([2]string{"a.yaml", "b.yaml"}, [2]string{"one", "two"})
+	if keyWith([2]string{"z.yaml", "c.yaml"}, [2]string{"one", "two"}) != key {
+		t.Error("the key depends on paths")
+	}
+	if keyWith([2]string{"b.yaml", "a.yaml"}, [2]string{"two", "one"}) == key {
+		t.Error("the key ignores the order of files")
+	}
+}
+
+func TestMissingPreparedImageFailsAtOnce(t *testing.T) {
+	cfg := clustertest.Config(t, "a", 1)
+	cfg.Prepare.Images = []string{"missing:1"}
+	e := &engine{env: clustertest.Env(t, clustertest.Engine(t))}
+	if _, err := e.key(t.Context(), cfg); failure.Code(err) != failure.CodeUsage {
+		t.Errorf("error = %v", err)
 	}
 }
 

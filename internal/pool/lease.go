@@ -3,259 +3,174 @@ package pool
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
+	"sync"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
-// LeaseOptions configures Lease.
-type LeaseOptions struct {
-	// Config selects the pool. Its name is ignored.
+// Options selects a pool and its clusters.
+type Options struct {
+	// Config is the configuration of the clusters. Its name is ignored.
 	Config *clusterconfig.Cluster
-	// Size is the maximum number of clusters in the pool, or 0 for DefaultSize.
+	// Origin, if set, is the result of OriginOf for Config.
+	Origin string
+	// Pool names a shared pool. If it is empty, Config selects a private one.
+	Pool string
+	// Size is the maximum number of clusters in the pool. Idle is how long a shared pool keeps unused
+	// clusters. If they are 0, a shared pool keeps its settings, and a new one gets the defaults.
 	Size int
-	// Holder is the process whose exit ends the lease. It defaults to this process.
-	Holder clusterlock.Creator
+	Idle time.Duration
 	// Wait is the timeout for creating or resetting a cluster, not for waiting until one is free.
 	Wait time.Duration
+}
+
+func (o Options) isShared() bool { return o.Pool != "" }
+
+func (o Options) check() error {
+	switch {
+	case o.Size < 0:
+		return &cluster.InputError{Err: fmt.Errorf("invalid pool size %d: must not be negative", o.Size)}
+	case o.Idle < 0:
+		return &cluster.InputError{Err: fmt.Errorf("invalid idle time %v: must not be negative", o.Idle)}
+	case o.Idle > 0 && !o.isShared():
+		return &cluster.InputError{Err: errors.New("an idle time requires a pool name")}
+	case o.isShared():
+		return CheckName(o.Pool)
+	}
+	return nil
+}
+
+// request holds the state of one call to Lease or Fill.
+type request struct {
+	*Pools
+	Options
+	key poolKey
+	// These are the values for the records of the requested clusters.
+	pool     string
+	source   source
+	settings settings
+	// skipped names the clusters to leave alone, and filled those that Fill has visited.
+	skipped, filled []string
+	filling         bool
+}
+
+func (p *Pools) newRequest(ctx context.Context, opt Options) (*request, error) {
+	if err := opt.check(); err != nil {
+		return nil, err
+	}
+	key, err := p.clusters.key(ctx, opt.Config)
+	if err != nil {
+		return nil, err
+	}
+	q := &request{Pools: p, Options: opt, key: key, pool: cmp.Or(opt.Pool, naming.PoolPrefix+hash(p.store.me.client, key.content))}
+	q.source = source{
+		Key: key.content, Images: key.images, Inputs: key.inputDigests(),
+		Family: hash(renamed(opt.Config, "pool")), Origin: opt.Origin, Addresses: fixedAddresses(opt.Config),
+	}
+	if len(q.source.Addresses) > 0 {
+		q.Size = 1
+	}
+	q.settings = settings{Size: q.Size, Idle: q.Idle, Revision: 1}
+	p.expire(ctx)
+	return q, nil
 }
 
 // Lease is the exclusive use of a cluster.
 type Lease struct {
 	Info
 	pools  *Pools
-	record record
+	holder clusterlock.Creator
+	held   context.Context
+	stop   func()
 }
 
-const poolPrefix = "pool-"
-
-// request holds the state of one call to Lease.
-type request struct {
-	*Pools
-	LeaseOptions
-	poolKey
-	family string
-	// wasClean is true if the reserved cluster had been reset since its last lease.
-	wasClean bool
-	foreign  []string // names that are used by clusters that the pool did not create
-}
+// Context is canceled when the lease ends. If the lease is lost, the cause is ErrLost.
+func (l *Lease) Context() context.Context { return l.held }
 
 // Lease returns a cluster in its freshly created state. It takes an idle cluster or creates a new
-// one. If the pool is full, it waits until a cluster is free or ctx is done.
-func (p *Pools) Lease(ctx context.Context, opt LeaseOptions) (*Lease, error) {
-	if opt.Size < 0 {
-		return nil, &cluster.InputError{Err: fmt.Errorf("invalid pool size %d: must not be negative", opt.Size)}
+// one. If the pool is full, it waits until a cluster is free or ctx is done. The lease also ends when
+// holder exits, which defaults to this process.
+func (p *Pools) Lease(ctx context.Context, opt Options, holder clusterlock.Creator) (*Lease, error) {
+	holder = cmp.Or(holder, p.store.me.process)
+	waiting, stop := p.whileRunning(ctx, holder)
+	defer stop()
+	q, err := p.newRequest(waiting, opt)
+	if err != nil {
+		return nil, wait.CauseOr(waiting, err)
 	}
-	opt.Size, opt.Holder = cmp.Or(opt.Size, DefaultSize), cmp.Or(opt.Holder, p.store.self)
-	if usesFixedAddresses(opt.Config) {
-		opt.Size = 1
-	}
-	key, err := p.clusters.key(ctx, opt.Config)
+	r, err := q.acquire(waiting, func(ctx context.Context, r record, kubeconfig []byte) error {
+		return q.handOver(ctx, r, kubeconfig, holder)
+	})
 	if err != nil {
 		return nil, err
 	}
-	p.expire(ctx)
-	q := &request{Pools: p, LeaseOptions: opt, poolKey: key, family: hash(renamed(opt.Config, "pool"))}
+	r.Holder, r.Lease, r.Until = holder.String(), r.Claim, time.Now().Add(clusterlock.LeaseTime)
+	l := &Lease{Info: p.describe(r), pools: p, holder: holder}
+	l.held, l.stop = p.store.keep(context.WithoutCancel(ctx), r)
+	return l, nil
+}
+
+// whileRunning returns a context that is canceled when a process exits.
+func (p *Pools) whileRunning(ctx context.Context, process clusterlock.Creator) (running context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for p.store.me.runs(process) && wait.For(ctx, pollInterval) {
+			continue
+		}
+		cancel(fmt.Errorf("process %d, which was to hold the lease, has exited", process.PID))
+	})
+	return ctx, func() {
+		cancel(nil)
+		watching.Wait()
+	}
+}
+
+// handOver writes the lease's files, and passes the reservation to holder. That happens only now, so
+// that the holder's exit cannot free a half-prepared cluster.
+func (q *request) handOver(ctx context.Context, r record, kubeconfig []byte, holder clusterlock.Creator) error {
+	file := leaseFile{Name: r.Name, ID: r.Claim, Holder: holder.String()}
+	leased := r
+	leased.Holder, leased.Lease = file.Holder, file.ID
+	err := q.files.save(file)
+	if err == nil {
+		err = writeFile(q.files.kubeconfig(file.Name, file.ID), kubeconfig)
+	}
+	if err == nil {
+		err = q.store.update(ctx, r, leased)
+	}
+	if err != nil {
+		q.files.remove(file)
+	}
+	return err
+}
+
+// Fill creates and resets clusters until all that are not leased are clean, and the pool is full. It
+// returns their names.
+func (p *Pools) Fill(ctx context.Context, opt Options) ([]string, error) {
+	q, err := p.newRequest(ctx, opt)
+	if err != nil {
+		return nil, err
+	}
+	q.filling = true
 	for {
-		r, err := q.await(ctx)
-		if err != nil {
-			return nil, err
-		}
-		switch err := q.prepare(ctx, &r); {
-		case err == nil:
-			_ = p.startMaintainer() // it notices if the holder exits; a release reports the error
-			return &Lease{Info: p.describe(r), pools: p, record: r}, nil
-		case !errors.Is(err, errForeign):
-			return nil, errors.Join(err, q.abandon(ctx, r))
-		}
-		p.reporter.Note("skipping cluster %q, which the pool did not create", r.Name)
-		q.foreign = append(q.foreign, r.Name)
-		if err := p.store.forget(ctx, r); err != nil {
-			return nil, err
-		}
-	}
-}
-
-// await waits for a free slot in the pool and reserves it for this process. The lease passes to
-// q.Holder only after setup, so that the holder's exit cannot free a half-prepared cluster.
-func (q *request) await(ctx context.Context) (claimed record, err error) {
-	for noted := false; ; {
-		var members []record
-		err := q.store.locked(ctx, func(all []record) error {
-			members = xslices.Filter(all, func(r record) bool { return r.Pool == q.pool || r.Base == q.base })
-			r, ok := q.choose(members)
-			if !ok {
-				return nil
-			}
-			claimed = r.heldBy(q.store.self, Leased)
-			q.wasClean = r.Clean
-			claimed.Since, claimed.Clean = time.Now(), false
-			return q.store.save(claimed)
+		r, err := q.acquire(ctx, func(ctx context.Context, r record, _ []byte) error {
+			r.Clean, r.Lease = r.Complete, ""
+			return q.release(ctx, r)
 		})
-		if err != nil || !claimed.free() {
-			return claimed, err
+		if errors.Is(err, errFull) {
+			return q.filled, nil
 		}
-		if !noted && !slices.ContainsFunc(members, soonFree) {
-			q.reporter.Note("waiting for a free cluster: %s", holders(members))
-			noted = true
+		if err != nil {
+			return q.filled, err
 		}
-		if !wait.For(ctx, pollInterval) {
-			return record{}, failure.With(fmt.Errorf("waiting for a free cluster (%s): %w", holders(members), context.Cause(ctx)),
-				failure.Hint("increase the pool size, or release a cluster: kluster pool release NAME --force"))
-		}
+		q.filled = append(q.filled, r.Name)
 	}
-}
-
-func soonFree(r record) bool { return r.State == Pausing || r.State == resetting }
-
-// choose picks a free cluster, or returns a lease record for a new one if the pool has room. ok is
-// false if the caller must wait.
-func (q *request) choose(members []record) (r record, ok bool) {
-	if free := xslices.Filter(members, record.free); len(free) > 0 {
-		// Among equals, prefer the most recently used cluster. It is the least likely to be paused, and
-		// this lets surplus clusters expire.
-		return slices.MaxFunc(free, func(a, b record) int { return cmp.Or(q.readiness(a)-q.readiness(b), a.Since.Compare(b.Since)) }), true
-	}
-	if len(members) >= q.Size || slices.ContainsFunc(members, soonFree) {
-		return record{}, false
-	}
-	for n := 1; ; n++ {
-		if name := fmt.Sprintf("%s-%d", q.pool, n); !q.store.exists(name) && !slices.Contains(q.foreign, name) {
-			return record{Version: recordVersion, Name: name, Pool: q.pool, Family: q.family, Base: q.base, Creation: rand.Text()}, true
-		}
-	}
-}
-
-// readiness ranks a free cluster by how soon it can be leased.
-func (q *request) readiness(r record) int {
-	switch {
-	case !r.Complete:
-		return 0
-	case r.Pool != q.pool:
-		return 1
-	case !r.Clean:
-		return 2
-	}
-	return 3
-}
-
-func holders(members []record) string {
-	return strings.Join(xslices.Map(members, func(r record) string {
-		return fmt.Sprintf("%s is held by process %d", r.Name, r.holder().PID)
-	}), ", ")
-}
-
-var errForeign = errors.New("the pool did not create the cluster")
-
-// prepare resets or creates the reserved cluster, writes its kubeconfig and leases it to q.Holder.
-func (q *request) prepare(ctx context.Context, r *record) error {
-	if err := q.resetOrCreate(ctx, r); err != nil {
-		return err
-	}
-	conf, err := q.clusters.kubeconfig(ctx, r.Name, r.Kubeconfig)
-	if err != nil {
-		return err
-	}
-	r.Holder, r.Kubeconfig = q.Holder.String(), nil
-	return q.store.whileHeld(ctx, *r, func() error {
-		if err := writeFile(q.store.kubeconfig(*r), conf); err != nil {
-			return err
-		}
-		return q.store.save(*r)
-	})
-}
-
-func (q *request) resetOrCreate(ctx context.Context, r *record) error {
-	found, err := q.presenceOf(ctx, *r)
-	if err != nil {
-		return err
-	}
-	if found == foreign {
-		return errForeign
-	}
-	if err := q.savePendingEvidence(ctx, r); err != nil {
-		return err
-	}
-	if found == owned && r.Complete {
-		err := q.reuse(ctx, r)
-		if err == nil || ctx.Err() != nil {
-			return err
-		}
-		r.Problem = err.Error()
-	}
-	if found == owned && r.Problem != "" {
-		q.reporter.Note("replacing cluster %q, which could not be reset: %s", r.Name, r.Problem)
-	}
-	return q.recreate(ctx, r)
-}
-
-// reuse resets a cluster, and brings its prepared images up to date.
-func (q *request) reuse(ctx context.Context, r *record) error {
-	opt := resetOptions{timeout: q.Wait, clean: q.wasClean, images: q.changedImages(*r), waits: q.Config.Prepare.Wait}
-	if len(opt.images) == 0 {
-		r.Base, r.Images = q.base, q.images // the record may be older than these fields
-		return q.clusters.reset(ctx, r.Name, opt)
-	}
-	// Until the new checkpoint is saved, the cluster has neither the old images nor the new ones.
-	r.Complete = false
-	if err := q.store.update(ctx, *r, *r); err != nil {
-		return err
-	}
-	if err := q.clusters.reset(ctx, r.Name, opt); err != nil {
-		return err
-	}
-	q.complete(ctx, r)
-	return nil
-}
-
-func (q *request) recreate(ctx context.Context, r *record) error {
-	r.Complete, r.Problem, r.Kubeconfig = false, "", nil
-	if err := q.store.update(ctx, *r, *r); err != nil {
-		return err
-	}
-	if err := q.destroy(ctx, *r); err != nil {
-		return err
-	}
-	r.Creation = rand.Text()
-	if err := q.store.update(ctx, *r, *r); err != nil {
-		return err
-	}
-	// Free memory and host ports: delete idle clusters that have this configuration but were created
-	// from an older node image or older files.
-	q.sweep(ctx, "was created from outdated images or files", func(old record) bool {
-		return old.Family == q.family && old.Pool != q.pool && old.Base != q.base
-	})
-	if err := q.clusters.create(ctx, renamed(q.Config, r.Name), r.Creation, q.Wait); err != nil {
-		return err
-	}
-	q.complete(ctx, r)
-	return nil
-}
-
-// complete marks a cluster as reusable, unless its images or files changed while it was prepared.
-func (q *request) complete(ctx context.Context, r *record) {
-	key, err := q.clusters.key(ctx, q.Config)
-	r.Complete = err == nil && key.pool == q.pool
-	r.Pool, r.Base, r.Images = q.pool, q.base, q.images
-}
-
-// abandon releases the reserved cluster after Lease has failed. If the cluster was only partly
-// created, abandon deletes it instead.
-func (q *request) abandon(ctx context.Context, r record) error {
-	if r.Complete {
-		return q.release(ctx, r)
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
-	defer cancel()
-	return q.discard(ctx, r)
 }

@@ -8,23 +8,32 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
 func TestReleasedClusterIsResetInTheBackground(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		l := w.lease(LeaseOptions{})
+		l := w.lease(Options{})
 		stop := w.maintain()
 		w.must(l.Release(t.Context()))
 		w.pass(maintainerInterval)
 		stop()
 		w.wantCalls("create "+first, "reset "+first)
 
-		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
-		w.lease(LeaseOptions{})
+		w.must(w.lease(Options{}).Release(t.Context()))
+		w.lease(Options{})
 		w.wantCalls("confirm "+first, "reset "+first)
+	})
+}
+
+func TestBackgroundResetHasTheLeasesTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.must(w.lease(Options{Wait: 17 * time.Minute}).Release(t.Context()))
+		w.must(w.Maintain(t.Context()))
+		if w.timeout != 17*time.Minute {
+			t.Errorf("timeout = %v", w.timeout)
+		}
 	})
 }
 
@@ -36,9 +45,10 @@ func TestLeaseWaitsForTheBackgroundInsteadOfCreating(t *testing.T) {
 			w.hooks[verb+" "+first] = func() error { <-time.After(time.Second); return nil }
 			w.maintain()
 			w.pass(after)
-			w.lease(LeaseOptions{})
+			w.lease(Options{})
 			if verb == "reset" {
 				w.wantCalls("reset "+first, "confirm "+first)
+				w.wantNote(first + " is being reset")
 			} else {
 				w.wantCalls("reset "+first, "pause "+first, "confirm "+first)
 			}
@@ -49,13 +59,13 @@ func TestLeaseWaitsForTheBackgroundInsteadOfCreating(t *testing.T) {
 func TestLeasePrefersACleanCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		early, late := w.lease(LeaseOptions{}), w.lease(LeaseOptions{})
+		early, late := w.lease(Options{}), w.lease(Options{})
 		w.must(early.Release(t.Context()))
 		stop := w.maintain()
 		w.pass(time.Second)
 		stop()
 		w.must(late.Release(t.Context()))
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.wantCalls("create "+first, "create "+second, "reset "+first, "confirm "+first)
 	})
 }
@@ -68,18 +78,19 @@ func TestUnfinishedBackgroundResetLeavesTheClusterDirty(t *testing.T) {
 		defer cancel()
 		var whenKilled record
 		w.hooks["reset "+first] = func() error {
-			whenKilled, _ = w.store.read(first)
+			whenKilled = w.record(first)
 			cancel()
 			return ctx.Err()
 		}
 		_ = w.Maintain(ctx)
 		clear(w.hooks)
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.wantCalls("reset "+first, "reset "+first)
 
-		_, dead := clustertest.Creators(t)
-		w.must(w.store.save(whenKilled.heldBy(dead, whenKilled.State)))
-		w.lease(LeaseOptions{})
+		whenKilled.Holder = w.process(7).String()
+		w.must(w.store.update(t.Context(), w.record(first), whenKilled))
+		w.exit(w.process(7))
+		w.lease(Options{})
 		w.wantCalls("reset " + first)
 	})
 }
@@ -90,7 +101,7 @@ func TestFailedBackgroundResetIsNotRepeated(t *testing.T) {
 		w.idle()
 		w.hooks["reset "+first] = func() error { return errBroken }
 		w.must(w.Maintain(t.Context()))
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.wantCalls("reset "+first, "pause "+first, "delete "+first, "create "+first)
 	})
 }
@@ -101,7 +112,7 @@ func TestReplacedClusterGetsANewKubeconfig(t *testing.T) {
 		w.idle()
 		w.must(w.Maintain(t.Context()))
 		w.hooks["confirm "+first] = func() error { return errBroken }
-		conf, err := os.ReadFile(w.lease(LeaseOptions{}).Kubeconfig)
+		conf, err := os.ReadFile(w.lease(Options{}).Kubeconfig)
 		w.must(err)
 		if string(conf) != w.existing[first] {
 			t.Error("the kubeconfig is that of the deleted cluster")
@@ -112,17 +123,18 @@ func TestReplacedClusterGetsANewKubeconfig(t *testing.T) {
 func TestOneMaintainerPausesIdleClustersAndExits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		early := w.lease(LeaseOptions{})
+		early := w.lease(Options{})
+		w.maintainers = 0
 		exited := make(chan error)
 		go func() { exited <- w.Maintain(t.Context()) }()
 		synctest.Wait()
-		late := w.lease(LeaseOptions{})
+		late := w.lease(Options{})
 		w.must(early.Release(t.Context()))
 		w.pass(PauseAfter / 2)
 		w.must(late.Release(t.Context()))
 		w.must(w.Maintain(t.Context())) // returns immediately
-		if w.maintainers != 1 {
-			t.Errorf("%d background processes were started, want 1", w.maintainers)
+		if w.maintainers != 0 {
+			t.Errorf("%d further background processes were started", w.maintainers)
 		}
 		w.wantStates(map[string]State{first: Idle, second: Idle})
 		w.pass(PauseAfter / 2)
@@ -130,8 +142,8 @@ func TestOneMaintainerPausesIdleClustersAndExits(t *testing.T) {
 		w.must(<-exited)
 		w.wantStates(map[string]State{first: Paused, second: Paused})
 
-		w.lease(LeaseOptions{})
-		if w.maintainers != 2 {
+		w.lease(Options{})
+		if w.maintainers != 1 {
 			t.Error("no background process was started after the first one exited")
 		}
 	})
@@ -144,16 +156,17 @@ func TestEvidenceIsSavedBeforeTheClusterChanges(t *testing.T) {
 		want []string
 	}{
 		"background": {func(ctx context.Context, w world) error { return w.Maintain(ctx) }, []string{"reset", "pause"}},
-		"lease":      {func(ctx context.Context, w world) error { _, err := w.tryLease(ctx, LeaseOptions{}); return err }, []string{"reset"}},
+		"lease":      {func(ctx context.Context, w world) error { _, err := w.tryLease(ctx, Options{}); return err }, []string{"reset"}},
 		"delete":     {func(ctx context.Context, w world) error { _, err := w.Delete(ctx, DeleteOptions{}); return err }, []string{"delete"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				l := w.lease(LeaseOptions{})
-				w.must(l.KeepEvidence(t.Context(), t.TempDir(), "Test"))
-				_, dead := clustertest.Creators(t)
-				w.must(w.store.save(l.record.heldBy(dead, Leased)))
+				l, err := w.tryLeaseFor(t.Context(), Options{}, w.process(7))
+				w.must(err)
+				w.must(l.KeepEvidence(t.TempDir(), "Test"))
+				l.Detach()
+				w.exit(w.process(7))
 
 				w.must(test.do(t.Context(), w))
 				want := []string{"create " + first, "save " + first}
@@ -171,8 +184,8 @@ func TestOnlyAFailedReleaseSavesEvidence(t *testing.T) {
 		w, dir := newWorld(t), t.TempDir()
 		w.idle()
 		lease := func() *Lease {
-			l := w.lease(LeaseOptions{})
-			w.must(l.KeepEvidence(t.Context(), dir, "TestA/../b c"))
+			l := w.lease(Options{})
+			w.must(l.KeepEvidence(dir, "TestA/../b c"))
 			w.wantCalls("reset " + first)
 			return l
 		}
@@ -188,11 +201,11 @@ func TestOnlyAFailedReleaseSavesEvidence(t *testing.T) {
 
 		lease()
 		w.must(failed.ReleaseFailed(t.Context())) // its lease has ended
-		_, err := w.Release(t.Context(), ReleaseOptions{Holder: w.store.self})
+		_, err := w.Release(t.Context(), ReleaseOptions{Holder: w.store.me.process})
 		w.must(err)
 
 		lease()
-		_, err = w.Release(t.Context(), ReleaseOptions{Holder: w.store.self, Failed: true})
+		_, err = w.Release(t.Context(), ReleaseOptions{Holder: w.store.me.process, Failed: true})
 		w.must(err)
 		w.wantCalls("save " + first)
 	})

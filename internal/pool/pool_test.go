@@ -13,15 +13,15 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/provider"
 )
 
 func TestLeaseResetsAnIdleCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.idle()
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.wantCalls("reset " + first)
 		w.wantStates(map[string]State{first: Leased})
 	})
@@ -31,35 +31,36 @@ func TestPoolsAreSeparate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.idle()
-		w.lease(LeaseOptions{Config: clustertest.Config(t, "ignored", 2), Size: 1})
-		w.wantCalls("create pool-2n-1")
+		w.lease(Options{Config: clustertest.Config(t, "ignored", 2), Size: 1})
+		w.wantCalls("create " + privateName("2n", 1))
 	})
 }
 
 func TestNewInputsReplaceOnlyFreeClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.lease(LeaseOptions{})
-		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
+		w.lease(Options{})
+		w.must(w.lease(Options{}).Release(t.Context()))
 		w.inputs = "ew"
-		w.lease(LeaseOptions{})
-		w.wantCalls("create "+first, "create "+second, "delete "+second, "create pool-1new-1")
+		w.lease(Options{})
+		w.wantCalls("create "+first, "create "+second, "delete "+second, "create "+privateName("1new", 1))
+		w.wantNote("because app.yaml has changed")
 	})
 }
 
 func TestNewImageIsLoadedIntoEachClusterOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		held := w.lease(LeaseOptions{})
-		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
+		held := w.lease(Options{})
+		w.must(w.lease(Options{}).Release(t.Context()))
 		w.wantCalls("create "+first, "create "+second)
 
 		w.image = "rebuilt"
-		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
+		w.must(w.lease(Options{}).Release(t.Context()))
 		w.pass(time.Second)
 		w.must(held.Release(t.Context()))
-		w.lease(LeaseOptions{})
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
+		w.lease(Options{})
 		w.wantCalls("load op into "+second, "reset "+second, "load op into "+first)
 	})
 }
@@ -70,12 +71,12 @@ func TestClusterWithAHalfLoadedImageIsReplaced(t *testing.T) {
 		w.idle()
 		w.image = "rebuilt"
 		w.hooks["load op into "+first] = func() error {
-			if r, _ := w.store.read(first); r.Complete {
+			if w.record(first).Complete {
 				t.Error("after a kill, the cluster would pass for one with the old image")
 			}
 			return errBroken
 		}
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.wantCalls("load op into "+first, "delete "+first, "create "+first)
 	})
 }
@@ -87,7 +88,7 @@ func TestClusterIsNotReusedIfItsInputsChangedDuringTheCreate(t *testing.T) {
 		w.idle()
 		clear(w.hooks)
 		w.inputs = ""
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.wantCalls("delete "+first, "create "+first)
 	})
 }
@@ -95,7 +96,7 @@ func TestClusterIsNotReusedIfItsInputsChangedDuringTheCreate(t *testing.T) {
 func TestKubeconfigIsPrivateAndEndsWithTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		l := w.lease(LeaseOptions{})
+		l := w.lease(Options{})
 		info, err := os.Stat(l.Kubeconfig)
 		w.must(err)
 		if runtime.GOOS != "windows" && info.Mode() != 0o600 {
@@ -105,7 +106,7 @@ func TestKubeconfigIsPrivateAndEndsWithTheLease(t *testing.T) {
 		if _, err := os.Stat(l.Kubeconfig); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("the kubeconfig was not removed: %v", err)
 		}
-		if w.lease(LeaseOptions{}).Kubeconfig == l.Kubeconfig {
+		if w.lease(Options{}).Kubeconfig == l.Kubeconfig {
 			t.Error("the former holder can use the next lease's kubeconfig")
 		}
 	})
@@ -114,18 +115,18 @@ func TestKubeconfigIsPrivateAndEndsWithTheLease(t *testing.T) {
 func TestLeaseWaitsForAFullPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.lease(LeaseOptions{})
-		held := w.lease(LeaseOptions{})
+		w.lease(Options{})
+		held := w.lease(Options{})
 		w.wantCalls("create "+first, "create "+second)
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := w.tryLease(ctx, LeaseOptions{}); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), second+" is held by") {
+		if _, err := w.tryLease(ctx, Options{}); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), second+" is held by") {
 			t.Errorf("error = %v, want a timeout that names the holders", err)
 		}
 
 		time.AfterFunc(time.Second, func() { _ = held.Release(t.Context()) })
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.wantCalls("reset " + second)
 	})
 }
@@ -137,7 +138,7 @@ func TestConcurrentLeasesAreExclusiveAndBounded(t *testing.T) {
 		var tests sync.WaitGroup
 		for range 12 {
 			tests.Go(func() {
-				l, err := w.tryLease(t.Context(), LeaseOptions{Size: 3})
+				l, err := w.tryLease(t.Context(), Options{Size: 3})
 				if err != nil {
 					t.Error(err)
 					return
@@ -153,7 +154,7 @@ func TestConcurrentLeasesAreExclusiveAndBounded(t *testing.T) {
 			})
 		}
 		tests.Wait()
-		w.wantStates(map[string]State{first: Idle, second: Idle, "pool-1n-3": Idle})
+		w.wantStates(map[string]State{first: Idle, second: Idle, privateName("1n", 3): Idle})
 	})
 }
 
@@ -162,46 +163,71 @@ func TestFixedPortLimitsThePoolToOneCluster(t *testing.T) {
 		w := newWorld(t)
 		cfg := clustertest.Config(t, "ignored", 1)
 		cfg.Networking.APIServerPort = 6443
-		held := w.lease(LeaseOptions{Config: cfg})
+		held := w.lease(Options{Config: cfg})
 		time.AfterFunc(time.Second, func() { _ = held.Release(t.Context()) })
-		w.lease(LeaseOptions{Config: cfg})
+		w.lease(Options{Config: cfg})
 		w.wantCalls("create "+first, "reset "+first)
 	})
 }
 
-func TestHolders(t *testing.T) {
-	self, dead := clustertest.Creators(t)
-	rebooted, elsewhere := self, dead
-	rebooted.Boot, elsewhere.PIDNamespace = "earlier", "other"
+func TestExitOfTheHolderEndsTheLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.leaseFor(Options{}, w.process(7))
+		w.leaseFor(Options{}, w.process(8))
+		w.exit(w.process(8))
+		w.lease(Options{})
+		w.wantCalls("create "+first, "create "+second, "reset "+second)
+	})
+}
+
+func TestExitOfTheHolderRollsBackItsLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.hooks["create "+first] = func() error {
+			w.exit(w.process(7))
+			<-time.After(time.Second)
+			return errBroken
+		}
+		if _, err := w.tryLeaseFor(t.Context(), Options{}, w.process(7)); err == nil || !strings.Contains(err.Error(), "process 7, which was to hold") {
+			t.Errorf("during a create: error = %v", err)
+		}
+		w.wantCalls("create "+first, "delete "+first)
+
+		clear(w.hooks)
+		w.lease(Options{})
+		time.AfterFunc(time.Second, func() { w.exit(w.process(8)) })
+		if _, err := w.tryLeaseFor(t.Context(), Options{Size: 1}, w.process(8)); err == nil || !strings.Contains(err.Error(), "process 8, which was to hold") {
+			t.Errorf("during a wait: error = %v", err)
+		}
+	})
+}
+
+func TestClusterOfAKilledCreateIsDeleted(t *testing.T) {
 	for name, test := range map[string]struct {
-		holder clusterlock.Creator
-		want   string
+		do   func(world)
+		want []string
 	}{
-		"alive":                 {self, "create " + second},
-		"dead":                  {dead, "reset " + first},
-		"before a reboot":       {rebooted, "reset " + first},
-		"another PID namespace": {elsewhere, "create " + second},
+		"lease":      {func(w world) { w.lease(Options{}) }, []string{"delete " + first, "create " + first}},
+		"background": {func(w world) { w.maintain() }, []string{"delete " + first}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				w.lease(LeaseOptions{Holder: test.holder})
-				w.lease(LeaseOptions{})
-				w.wantCalls("create "+first, test.want)
+				var whenKilled record
+				w.hooks["create "+first] = func() error { whenKilled = w.record(first); return nil }
+				w.leaseFor(Options{}, w.process(7))
+				w.wantCalls("create " + first)
+				clear(w.hooks)
+				whenKilled.Holder = w.process(7).String()
+				w.must(w.store.update(t.Context(), whenKilled, whenKilled))
+				w.exit(w.process(7))
+
+				test.do(w)
+				w.wantCalls(test.want...)
 			})
 		})
 	}
-}
-
-func TestClusterOfAKilledCreateIsReplaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		_, dead := clustertest.Creators(t)
-		w.existing[first] = "killed"
-		w.must(w.store.save(record{Version: recordVersion, Name: first, Pool: "pool-1n", Creation: "killed"}.heldBy(dead, Leased)))
-		w.lease(LeaseOptions{})
-		w.wantCalls("delete "+first, "create "+first)
-	})
 }
 
 func TestClusterThatCannotBeResetIsReplaced(t *testing.T) {
@@ -209,7 +235,7 @@ func TestClusterThatCannotBeResetIsReplaced(t *testing.T) {
 		w := newWorld(t)
 		w.idle()
 		w.hooks["reset "+first] = func() error { return errBroken }
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.wantCalls("reset "+first, "delete "+first, "create "+first)
 	})
 }
@@ -221,7 +247,7 @@ func TestInterruptedResetKeepsTheCluster(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		w.hooks["reset "+first] = func() error { cancel(); return ctx.Err() }
-		if _, err := w.tryLease(ctx, LeaseOptions{}); !errors.Is(err, context.Canceled) {
+		if _, err := w.tryLease(ctx, Options{}); !errors.Is(err, context.Canceled) {
 			t.Errorf("error = %v", err)
 		}
 		w.wantCalls("reset " + first)
@@ -233,7 +259,7 @@ func TestFailedCreateLeavesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.hooks["create "+first] = func() error { return errBroken }
-		if _, err := w.tryLease(t.Context(), LeaseOptions{}); !errors.Is(err, errBroken) {
+		if _, err := w.tryLease(t.Context(), Options{}); !errors.Is(err, errBroken) {
 			t.Errorf("error = %v", err)
 		}
 		w.wantCalls("create "+first, "delete "+first)
@@ -257,13 +283,17 @@ func TestForeignClusterIsNeverTouched(t *testing.T) {
 		do   func(context.Context, world) error
 		want []string
 	}{
-		"lease": {func(ctx context.Context, w world) error { _, err := w.tryLease(ctx, LeaseOptions{Size: 1}); return err }, []string{"create " + second}},
+		"lease": {func(ctx context.Context, w world) error { _, err := w.tryLease(ctx, Options{Size: 1}); return err }, []string{"create " + second}},
 		"delete": {func(ctx context.Context, w world) error {
 			_, err := w.Delete(ctx, DeleteOptions{Force: true})
 			return err
 		}, nil},
-		"expire": {func(ctx context.Context, w world) error { w.pass(2 * ExpireAfter); _, err := w.List(ctx); return err }, nil},
-		"pause":  {func(ctx context.Context, w world) error { return w.Maintain(ctx) }, nil},
+		"expire": {func(ctx context.Context, w world) error {
+			w.pass(2 * DefaultIdle)
+			_, err := w.List(ctx, "")
+			return err
+		}, nil},
+		"pause": {func(ctx context.Context, w world) error { return w.Maintain(ctx) }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -278,26 +308,26 @@ func TestForeignClusterIsNeverTouched(t *testing.T) {
 }
 
 func TestUnreadableRecordsAreLeftAlone(t *testing.T) {
-	for _, text := range []string{"{", `{"version": 2, "name": "pool-1n-1", "pool": "pool-1n", "creation": "x"}`} {
+	for _, text := range []string{"{", `{"version": 3, "name": "` + first + `", "creation": "x"}`} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
-			w.must(os.WriteFile(w.store.file(first), []byte(text), 0o600))
-			w.lease(LeaseOptions{})
+			_, err := w.link.PutRecord(t.Context(), provider.Record{Name: first, Data: text})
+			w.must(err)
+			w.lease(Options{})
 			w.wantStates(map[string]State{second: Leased})
-			if got, _ := os.ReadFile(w.store.file(first)); string(got) != text {
-				t.Errorf("the record changed to %s", got)
+			if got, _ := w.link.Records(t.Context()); got[0].Data != text {
+				t.Errorf("the record changed to %s", got[0].Data)
 			}
 		})
 	}
 }
 
-func TestVersion1RecordIsReadable(t *testing.T) {
+func TestDeletedCacheOrphansNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		w.existing[first] = "ID"
-		w.must(os.WriteFile(w.store.file(first), []byte(`{"version": 1, "name": "pool-1n-1", "pool": "pool-1n", "creation": "ID",
-			"complete": true, "state": "leased", "since": "2000-01-01T00:00:00Z", "holder": "boot/pid:[1]/7/100", "claim": "C"}`), 0o600))
-		w.lease(LeaseOptions{})
+		w.idle()
+		w.must(os.RemoveAll(w.store.former.dir))
+		w.lease(Options{})
 		w.wantCalls("reset " + first)
 	})
 }
@@ -305,12 +335,12 @@ func TestVersion1RecordIsReadable(t *testing.T) {
 func TestOnlyIdleClustersExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		idle, held := w.lease(LeaseOptions{}), w.lease(LeaseOptions{})
+		idle, held := w.lease(Options{}), w.lease(Options{})
 		w.must(idle.Release(t.Context()))
 		stop := w.maintain()
 		w.pass(2 * PauseAfter)
 		stop()
-		w.pass(ExpireAfter - 2*PauseAfter)
+		w.pass(DefaultIdle - 2*PauseAfter)
 		w.wantStates(map[string]State{first: Paused, second: Leased})
 		w.pass(time.Second)
 		w.must(held.Release(t.Context()))
@@ -322,9 +352,9 @@ func TestOnlyIdleClustersExpire(t *testing.T) {
 func TestSecondReleaseDoesNotEndTheNextLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		old := w.lease(LeaseOptions{})
+		old := w.lease(Options{})
 		w.must(old.Release(t.Context()))
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.must(old.Release(t.Context()))
 		w.wantStates(map[string]State{first: Leased})
 	})
@@ -333,11 +363,9 @@ func TestSecondReleaseDoesNotEndTheNextLease(t *testing.T) {
 func TestReleaseChecksTheHolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		self := w.store.self
-		other := self
-		other.PIDNamespace = "other"
-		w.lease(LeaseOptions{})
-		w.lease(LeaseOptions{Holder: other})
+		self := w.store.me.process
+		w.lease(Options{})
+		w.leaseFor(Options{}, w.process(7))
 		if _, err := w.Release(t.Context(), ReleaseOptions{Names: []string{first, second}, Holder: self}); failure.Code(err) != failure.CodeHost {
 			t.Errorf("error = %v", err)
 		}
@@ -355,8 +383,8 @@ func TestReleaseChecksTheHolder(t *testing.T) {
 func TestDeleteKeepsLeasedClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
-		held := w.lease(LeaseOptions{})
-		w.must(w.lease(LeaseOptions{}).Release(t.Context()))
+		held := w.leaseFor(Options{}, w.process(7))
+		w.must(w.lease(Options{}).Release(t.Context()))
 		for name, code := range map[string]int{first: failure.CodeHost, "unknown": failure.CodeUsage} {
 			if _, err := w.Delete(t.Context(), DeleteOptions{Names: []string{second, name}}); failure.Code(err) != code {
 				t.Errorf("deleting %s: error = %v", name, err)
@@ -368,8 +396,63 @@ func TestDeleteKeepsLeasedClusters(t *testing.T) {
 		names, err = w.Delete(t.Context(), DeleteOptions{Force: true})
 		w.must(err)
 		w.wantNames(names, first)
-		w.must(held.Release(t.Context()))
 		w.wantStates(nil)
+		if _, err := w.Release(t.Context(), ReleaseOptions{Holder: held.holder}); !errors.Is(err, ErrLost) {
+			t.Errorf("release of the deleted cluster: error = %v", err)
+		}
+	})
+}
+
+func TestEvictRefusesTheLeaseOfAnotherProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		own := w.lease(Options{})
+		w.leaseFor(Options{}, w.process(7))
+		if err := w.evict(t.Context(), second, false, w.destroy); failure.Code(err) != failure.CodeHost {
+			t.Errorf("error = %v", err)
+		}
+		w.must(w.evict(t.Context(), first, false, w.destroy))
+		w.must(own.Release(t.Context()))
+		w.wantStates(map[string]State{second: Leased})
+		w.must(w.evict(t.Context(), second, true, w.destroy))
+		w.wantCalls("create "+first, "create "+second, "delete "+first, "delete "+second)
+		w.wantStates(nil)
+	})
+}
+
+func TestOutdatedClusterGoesDuringItsReset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.idle()
+		w.hooks["reset "+first] = func() error { <-time.After(time.Minute); return nil }
+		w.maintain()
+		w.inputs = "ew"
+		w.lease(Options{})
+		w.wantCalls("reset "+first, "delete "+first, "create "+privateName("1new", 1))
+		w.pass(time.Minute)
+		w.wantStates(map[string]State{privateName("1new", 1): Leased})
+	})
+}
+
+func TestEditedConfigurationFileReplacesItsClusters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.must(w.lease(Options{Origin: "file"}).Release(t.Context()))
+		w.lease(Options{Origin: "file", Config: clustertest.Config(t, "ignored", 2)})
+		w.wantCalls("create "+first, "delete "+first, "create "+privateName("2n", 1))
+		w.wantNote("because the configuration has changed")
+	})
+}
+
+func TestLeaseWaitsForAnOlderClusterWithItsPort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		old, edited := clustertest.Config(t, "ignored", 1), clustertest.Config(t, "ignored", 2)
+		old.Networking.APIServerPort, edited.Networking.APIServerPort = 6443, 6443
+		held := w.lease(Options{Config: old})
+		time.AfterFunc(time.Second, func() { _ = held.Release(t.Context()) })
+		w.lease(Options{Config: edited})
+		w.wantCalls("create "+first, "delete "+first, "create "+privateName("2n", 1))
 	})
 }
 
@@ -382,7 +465,7 @@ func TestHalfDeletedClusterIsNotReset(t *testing.T) {
 			t.Errorf("error = %v", err)
 		}
 		clear(w.hooks)
-		w.lease(LeaseOptions{})
+		w.lease(Options{})
 		w.wantCalls("delete "+first, "delete "+first, "create "+first)
 	})
 }

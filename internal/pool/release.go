@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -12,91 +13,159 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 )
 
-// Release returns the cluster to its pool, even if ctx is canceled. It does nothing if the lease has
-// already ended.
-func (l *Lease) Release(ctx context.Context) error {
-	defer l.pools.expire(ctx)
-	l.record.Evidence = ""
-	return l.pools.release(ctx, l.record)
-}
+// Release returns the cluster to its pool, even if ctx is canceled. It does nothing if the lease was
+// released before, and returns ErrLost if it was lost.
+func (l *Lease) Release(ctx context.Context) error { return l.release(ctx, false) }
 
 // ReleaseFailed is like Release, but first saves the evidence that KeepEvidence asked for.
-func (l *Lease) ReleaseFailed(ctx context.Context) error {
-	defer l.pools.expire(ctx)
-	return l.pools.releaseFailed(ctx, l.record)
+func (l *Lease) ReleaseFailed(ctx context.Context) error { return l.release(ctx, true) }
+
+func (l *Lease) release(ctx context.Context, failed bool) error {
+	l.stop()
+	_, err := l.pools.Release(ctx, ReleaseOptions{Holder: l.holder, Lease: l.Lease, Failed: failed})
+	return err
 }
+
+// Detach leaves the renewal of the lease to the background process.
+func (l *Lease) Detach() { l.stop() }
 
 // ReleaseOptions configures Release.
 type ReleaseOptions struct {
 	// Names are the clusters to release. If empty, all of Holder's leases are released.
 	Names  []string
 	Holder clusterlock.Creator
-	// Force releases the named clusters even if another process leased them.
+	// Lease, if set, selects only the lease with this ID.
+	Lease string
+	// Force frees the named clusters, whoever has reserved them.
 	Force bool
 	// Failed saves the evidence of each lease that has a directory for it.
 	Failed bool
 }
 
-// Release ends leases and returns the names of their clusters. It skips clusters that are not leased.
+func (o ReleaseOptions) selects(name, lease string) bool {
+	return (len(o.Names) == 0 || slices.Contains(o.Names, name)) && (o.Lease == "" || o.Lease == lease)
+}
+
+func (o ReleaseOptions) owns(r record) bool { return r.State == Leased && r.holder() == o.Holder }
+
+// Release ends leases, even if ctx is canceled, and returns the names of their clusters. It skips
+// clusters that are not leased. It returns ErrLost if the holder has lost a selected lease.
 func (p *Pools) Release(ctx context.Context, opt ReleaseOptions) (released []string, err error) {
-	records, err := p.named(ctx, opt.Names)
+	files := p.files.all() // first, because a file is written after its record
+	reading, cancel := writing(ctx)
+	defer cancel()
+	all, err := p.store.all(reading)
 	if err != nil {
 		return nil, err
 	}
-	records = xslices.Filter(records, func(r record) bool { return r.State == Leased })
-	others := func(r record) bool { return r.holder() != opt.Holder }
-	if len(opt.Names) == 0 {
-		records = slices.DeleteFunc(records, others)
-	} else if r, ok := xslices.Find(records, others); ok && !opt.Force {
-		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q is leased by process %d, not by process %d", r.Name, r.holder().PID, opt.Holder.PID),
-			"to release it anyway, run: kluster pool release %s --force", r.Name)
+	ending := xslices.Filter(all, func(r record) bool {
+		return opt.selects(r.Name, r.Claim) && (opt.owns(r) || opt.Force && !r.free())
+	})
+	lost := p.reportLost(files, ending, opt)
+	if lost == nil && opt.Lease == "" {
+		if err := opt.check(all); err != nil {
+			return nil, err
+		}
 	}
 	defer p.expire(ctx)
-	for _, r := range records {
-		if !opt.Failed {
-			r.Evidence = ""
-		}
-		if err := p.releaseFailed(ctx, r); err != nil {
-			return released, err
+	for _, r := range ending {
+		if err := p.endLease(ctx, r, opt); err != nil && (opt.owns(r) || !errors.Is(err, ErrLost)) {
+			return released, errors.Join(lost, err)
 		}
 		released = append(released, r.Name)
 	}
-	return released, nil
+	return released, lost
 }
 
-// releaseFailed leaves the evidence to the background process if it cannot save it.
-func (p *Pools) releaseFailed(ctx context.Context, r record) error {
-	err := p.savePendingEvidence(ctx, &r)
-	if errors.Is(err, errClaimLost) || ctx.Err() != nil {
-		return p.release(ctx, r)
+// check returns an error if a named cluster is not in a pool, or is leased by another process.
+func (o ReleaseOptions) check(all []record) error {
+	records, err := named(all, o.Names)
+	if r, ok := xslices.Find(records, func(r record) bool { return r.State == Leased && !o.owns(r) }); ok && !o.Force {
+		return cluster.PreconditionError(fmt.Errorf("cluster %s, not by process %d", r.activity(), o.Holder.PID),
+			"to release it anyway, run: kluster pool release %s --force", r.Name)
 	}
-	return errors.Join(err, p.release(ctx, r))
+	return err
+}
+
+// reportLost returns an error for each selected lease that the holder has lost, and forgets it. A lease
+// does not count if the holder has leased the same cluster again.
+func (p *Pools) reportLost(files []leaseFile, ending []record, opt ReleaseOptions) error {
+	var errs []error
+	for _, f := range files {
+		if f.Holder != opt.Holder.String() || !opt.selects(f.Name, f.ID) {
+			continue
+		}
+		r, held := xslices.Find(ending, func(r record) bool { return r.Name == f.Name })
+		if r.Claim != f.ID {
+			p.files.remove(f)
+		}
+		if !held && !opt.Force {
+			errs = append(errs, lostError(f.Name))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// endLease leaves the evidence to the background process if it is interrupted.
+func (p *Pools) endLease(ctx context.Context, r record, opt ReleaseOptions) error {
+	if opt.Failed {
+		held, stop := p.store.keep(ctx, r)
+		err := p.savePendingEvidence(held, r)
+		stop()
+		if err != nil && ctx.Err() == nil {
+			p.reporter.Note("could not save the diff and logs of cluster %q: %v", r.Name, err)
+		}
+	}
+	file := p.files.of(r)
+	if opt.owns(r) {
+		file.Holder = ""
+	}
+	if !opt.Failed {
+		file.Evidence = ""
+	}
+	return errors.Join(p.files.end(file), p.release(ctx, r))
 }
 
 func (p *Pools) release(ctx context.Context, r record) error {
 	err := p.store.update(ctx, r, r.freed(Idle))
 	if err == nil {
-		if err := p.startMaintainer(); err != nil {
-			p.reporter.Note("idle clusters will not be reset or paused: %v", err)
-		}
-	}
-	if errors.Is(err, errClaimLost) {
-		return nil
+		p.startMaintainer()
 	}
 	return err
 }
 
-// named returns the records of the named clusters, or all records if names is empty.
-func (p *Pools) named(ctx context.Context, names []string) ([]record, error) {
-	records, err := p.store.all(ctx)
-	if err != nil || len(names) == 0 {
-		return records, err
+// forgetAfter is how long a lost lease is remembered for a holder that this process cannot see.
+const forgetAfter = 24 * time.Hour
+
+// tidy removes the files of leases that have ended, as far as they are no longer needed. It returns
+// all records.
+func (p *Pools) tidy(ctx context.Context) ([]record, error) {
+	files := p.files.all() // first, because a file is written after its record
+	all, err := p.store.all(ctx)
+	if err != nil {
+		return nil, err
 	}
+	for _, f := range files {
+		r, _ := xslices.Find(all, func(r record) bool { return r.Name == f.Name })
+		holder := reservation{Holder: f.Holder, User: p.store.me.user, Until: f.written.Add(forgetAfter)}
+		switch {
+		case r.Claim == f.ID || r.former != nil:
+		case r.Lease == f.ID && f.Evidence != "", !holder.free() && p.store.me.isValid(holder):
+			p.files.removeKubeconfig(f)
+		default:
+			p.files.remove(f)
+		}
+	}
+	return all, nil
+}
+
+// named returns the records of the named clusters.
+func named(all []record, names []string) ([]record, error) {
 	for _, name := range names {
-		if !slices.ContainsFunc(records, func(r record) bool { return r.Name == name }) {
+		if !slices.ContainsFunc(all, func(r record) bool { return r.Name == name }) {
 			return nil, failure.New(fmt.Sprintf("cluster %q is not in a pool", name),
 				failure.Exit(failure.CodeUsage), failure.Hint("list the clusters in pools: kluster pool list"))
 		}
 	}
-	return xslices.Filter(records, func(r record) bool { return slices.Contains(names, r.Name) }), nil
+	return xslices.Filter(all, func(r record) bool { return slices.Contains(names, r.Name) }), nil
 }

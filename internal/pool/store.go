@@ -1,259 +1,203 @@
 package pool
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"log/slog"
-	"os"
-	"path/filepath"
-	"strings"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/provider"
 )
 
-const (
-	recordVersion    = 1
-	recordSuffix     = ".json"
-	kubeconfigSuffix = ".kubeconfig"
-)
-
-// record is the state of one pooled cluster, stored as a JSON file. For compatibility, fields may
-// be added but never changed.
-type record struct {
-	Version int    `json:"version"`
-	Name    string `json:"name"`
-	Pool    string `json:"pool"`
-	// Family is a hash of the cluster configuration only. The Pool field's hash also covers the images
-	// and files that the configuration refers to.
-	Family string `json:"family,omitempty"`
-	// Base is like the Pool field's hash, but omits the content of the prepared images. Images has a
-	// digest of that content for each entry of prepare.images.
-	Base   string            `json:"base,omitempty"`
-	Images map[string]string `json:"images,omitempty"`
-	// Creation is a unique ID that distinguishes the cluster from others of the same name. It is saved
-	// before the cluster is created, so that the pool also recognizes a half-created cluster.
-	Creation string `json:"creation"`
-	// Complete is true if the cluster is reusable: it was fully created and is not being deleted.
-	Complete bool      `json:"complete"`
-	State    State     `json:"state"`
-	Since    time.Time `json:"since"`
-	// Clean is true if a reset has succeeded since the last lease. Problem says why it has failed.
-	Clean   bool   `json:"clean,omitempty"`
-	Problem string `json:"problem,omitempty"`
-	// Kubeconfig is read along with that reset, so that the next lease need not.
-	Kubeconfig []byte `json:"kubeconfig,omitempty"`
-	// Evidence is the directory for the diff and logs of the last lease. It stays set if the holder
-	// exits without a release, until they are saved.
-	Evidence string `json:"evidence,omitempty"`
-	// Holder identifies the process that has reserved the cluster (see cluster.Creator). Claim is a
-	// random ID for that reservation. Both are empty if the cluster is free.
-	Holder string `json:"holder,omitempty"`
-	Claim  string `json:"claim,omitempty"`
-}
-
-func (r record) free() bool { return r.Holder == "" }
-
-func (r record) holder() clusterlock.Creator {
-	c, _ := clusterlock.ParseCreator(r.Holder) // an unparsable holder is treated as a dead process
-	return c
-}
-
-// heldBy returns a copy of r that is reserved for the given process, with a new reservation ID.
-func (r record) heldBy(holder clusterlock.Creator, state State) record {
-	r.Holder, r.Claim, r.State = holder.String(), rand.Text(), state
-	return r
-}
-
-// freed returns a copy of r that no process holds. If this ends a lease, the idle timer restarts.
-func (r record) freed(state State) record {
-	if r.State == Leased {
-		r.Since = time.Now()
-	}
-	r.Holder, r.Claim, r.State = "", "", state
-	return r
-}
-
-// store is the directory with each pooled cluster's lease record and kubeconfig.
+// store reads and writes the records in the provider. It takes no lock: a write fails with
+// provider.ErrConflict if the record has changed since it was read.
 type store struct {
-	dir  string
-	self clusterlock.Creator
+	records provider.Records
+	former  formerStore
+	me      identity
 }
 
-func (s store) file(name string) string { return filepath.Join(s.dir, name+recordSuffix) }
-
-// kubeconfig returns the path of a lease's kubeconfig. The path is unique to the lease, so that a
-// process cannot keep using it after the cluster is leased to someone else.
-func (s store) kubeconfig(r record) string {
-	return filepath.Join(s.dir, r.Name+"."+r.Claim+kubeconfigSuffix)
-}
-
-func (s store) removeKubeconfigs(name string) {
-	files, _ := fs.Glob(os.DirFS(s.dir), name+"*"+kubeconfigSuffix)
-	for _, file := range files {
-		if strings.HasPrefix(file, name+".") {
-			os.Remove(filepath.Join(s.dir, file))
+// load returns the records as they are stored, sorted by name.
+func (s store) load(ctx context.Context) ([]record, error) {
+	stored, err := s.records.Records(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("reading the records of pools: %w", err)
+	}
+	var all []record
+	for _, raw := range stored {
+		if r, ok := decode(raw); ok {
+			all = append(all, r)
 		}
 	}
+	all = s.former.addTo(all, s.me)
+	slices.SortFunc(all, func(a, b record) int { return cmp.Compare(a.Name, b.Name) })
+	return all, nil
 }
 
-// tryLock takes the named lock, or returns host.ErrLocked.
-func (s store) tryLock(name string) (unlock func(), err error) {
-	if err := os.MkdirAll(s.dir, 0o700); err != nil {
-		return nil, fmt.Errorf("creating the pool directory: %w", err)
-	}
-	f, err := os.OpenFile(filepath.Join(s.dir, name+".lock"), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("locking the pool: %w", err)
-	}
-	if err := (host.Lock{}).Take(f); err != nil {
-		f.Close()
-		return nil, fmt.Errorf("locking %s: %w", f.Name(), err)
-	}
-	return func() { f.Close() }, nil
+// decode returns false for a record that a newer kluster may have written.
+func decode(raw provider.Record) (r record, ok bool) {
+	r.stored = raw.Version
+	err := json.Unmarshal([]byte(raw.Data), &r)
+	return r, err == nil && r.Version == recordVersion && r.Name == raw.Name && r.Creation != ""
 }
 
-// locked takes the store's file lock and passes all lease records to the callback. The callback
-// blocks other processes, so it must not wait for a cluster.
-func (s store) locked(ctx context.Context, do func([]record) error) error {
-	unlock, err := s.tryLock("records")
-	for errors.Is(err, host.ErrLocked) {
-		if !wait.For(ctx, pollInterval/10) {
-			return context.Cause(ctx)
-		}
-		unlock, err = s.tryLock("records")
-	}
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	records, err := s.load()
-	if err != nil {
-		return err
-	}
-	return do(records)
+// isUnreadable reports whether a cluster has a record that load leaves out.
+func (s store) isUnreadable(ctx context.Context, name string) bool {
+	stored, _ := s.records.Records(ctx) // the next load reports the error
+	raw, exists := xslices.Find(stored, func(raw provider.Record) bool { return raw.Name == name })
+	_, ok := decode(raw)
+	return exists && !ok
 }
 
-// all returns all records, sorted by name.
-func (s store) all(ctx context.Context) (records []record, err error) {
-	err = s.locked(ctx, func(all []record) error { records = all; return nil })
-	return records, err
-}
-
-// load reads all lease records, and marks a cluster as idle if the process holding it has died.
-func (s store) load() ([]record, error) {
-	entries, err := os.ReadDir(s.dir)
-	if err != nil {
-		return nil, fmt.Errorf("reading the lease records: %w", err)
-	}
-	var records []record
-	for _, e := range entries {
-		name, ok := strings.CutSuffix(e.Name(), recordSuffix)
-		if !ok {
+// all is like load, but reports a cluster as idle if its reservation is no longer valid.
+func (s store) all(ctx context.Context) ([]record, error) {
+	all, err := s.load(ctx)
+	for i, r := range all {
+		if r.free() || s.me.isValid(r.reservation) {
 			continue
 		}
-		r, err := s.read(name)
-		if err != nil { // skip the file: a newer kluster may have written it
-			slog.Debug("ignoring a lease record", "file", s.file(name), "error", err)
-			continue
+		all[i] = r.freed(Idle)
+		if r.Until.Before(all[i].Since) {
+			all[i].Since = r.Until
 		}
-		if !r.free() && !s.alive(r.holder()) {
-			r = r.freed(Idle)
-			if err := s.save(r); err != nil {
-				return nil, err
-			}
-		}
-		records = append(records, r)
 	}
-	return records, nil
+	return all, err
 }
 
-func (s store) read(name string) (r record, err error) {
-	data, err := os.ReadFile(s.file(name))
-	if err == nil {
-		err = json.Unmarshal(data, &r)
+// writing returns a context that outlasts an interrupt, so that the outcome of a write is known.
+func writing(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), clusterlock.LeaseTime/2)
+}
+
+// put stores r, and renews its reservation.
+func (s store) put(ctx context.Context, r record) (record, error) {
+	ctx, cancel := writing(ctx)
+	defer cancel()
+	if !r.free() {
+		r.Until = time.Now().Add(clusterlock.LeaseTime)
 	}
-	if err == nil && (r.Version != recordVersion || r.Name != name || r.Creation == "") {
-		err = fmt.Errorf("invalid lease file: want format version %d, a matching cluster name and a creation ID", recordVersion)
+	write := func() (err error) {
+		r.stored, err = s.records.PutRecord(ctx, provider.Record{Name: r.Name, Version: r.stored, Data: string(encode.JSON(r))})
+		return err
 	}
+	if r.former == nil {
+		err := write()
+		return r, err
+	}
+	err := s.former.takeOver(ctx, r.former, write)
+	r.former = nil
 	return r, err
 }
 
-// alive reports whether a process is running. A process in another PID namespace cannot be checked,
-// so it is assumed to be running.
-func (s store) alive(holder clusterlock.Creator) bool {
-	if holder.Boot != s.self.Boot {
-		return false
+// reserve reserves r's cluster for this process, whoever holds it.
+func (s store) reserve(ctx context.Context, r record, state State) (record, error) {
+	r.reservation, r.State = s.me.newReservation(), state
+	if state == Leased {
+		r.Client, r.Since = s.me.client, time.Now()
 	}
-	if holder.PIDNamespace != s.self.PIDNamespace {
-		return true
+	return s.put(ctx, r)
+}
+
+// ErrLost means that a lease or another reservation has ended without its holder's consent.
+var ErrLost = failure.New("the lease was lost: it expired, or was ended with --force", failure.Exit(failure.CodeHost))
+
+func lostError(name string) error { return fmt.Errorf("cluster %q: %w", name, ErrLost) }
+
+// current returns the stored record that has r's reservation, or ErrLost.
+func (s store) current(ctx context.Context, r record) (record, error) {
+	all, err := s.load(ctx)
+	if err != nil {
+		return r, err
 	}
-	started, err := host.Started(holder.PID)
-	return err == nil && started == holder.Started
-}
-
-// save writes a lease record. If the cluster is not leased, save also deletes its kubeconfig.
-func (s store) save(r record) error {
-	if r.State != Leased {
-		s.removeKubeconfigs(r.Name)
+	now, held := xslices.Find(all, func(now record) bool { return now.Name == r.Name && now.Claim == r.Claim })
+	if !held {
+		return r, lostError(r.Name)
 	}
-	return writeFile(s.file(r.Name), encode.Indented(r))
+	return now, nil
 }
 
-func (s store) remove(name string) error {
-	s.removeKubeconfigs(name)
-	if err := os.Remove(s.file(name)); err != nil {
-		return fmt.Errorf("removing the lease record: %w", err)
-	}
-	return nil
-}
-
-// exists reports whether the named cluster has a lease record file, even an unreadable one.
-func (s store) exists(name string) bool {
-	_, err := os.Lstat(s.file(name))
-	return !errors.Is(err, fs.ErrNotExist)
-}
-
-// errClaimLost means that a cluster was released, possibly by another process.
-var errClaimLost = errors.New("the lease has ended")
-
-// whileHeld runs the callback under the store's lock. It fails if r's cluster was already released.
-// It ignores the cancellation of ctx, so that an interrupted command can still save its result.
-func (s store) whileHeld(ctx context.Context, r record, do func() error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
-	defer cancel()
-	return s.locked(ctx, func(records []record) error {
-		for _, now := range records {
-			if now.Claim == r.Claim {
-				return do()
-			}
-		}
-		return fmt.Errorf("cluster %q: %w", r.Name, errClaimLost)
-	})
-}
-
-// update replaces the lease record r with next. It fails if the cluster was already released.
+// update replaces the reserved record r with next, even if ctx is canceled.
 func (s store) update(ctx context.Context, r, next record) error {
-	return s.whileHeld(ctx, r, func() error { return s.save(next) })
+	ctx, cancel := writing(ctx)
+	defer cancel()
+	for retry := false; ; retry = true {
+		now, err := s.current(ctx, r)
+		if retry && next.free() && errors.Is(err, ErrLost) {
+			return nil // the write freed the cluster, and another process was quick to reserve it
+		}
+		if err != nil {
+			return err
+		}
+		next.stored, next.former = now.stored, now.former
+		if _, err := s.put(ctx, next); !errors.Is(err, provider.ErrConflict) {
+			return err
+		}
+	}
 }
 
-// forget deletes the lease record r. It fails if the cluster was already released.
+// forget removes the reserved record r, even if ctx is canceled. It does nothing if the reservation
+// is lost.
 func (s store) forget(ctx context.Context, r record) error {
-	return s.whileHeld(ctx, r, func() error { return s.remove(r.Name) })
+	ctx, cancel := writing(ctx)
+	defer cancel()
+	for {
+		now, err := s.current(ctx, r)
+		if errors.Is(err, ErrLost) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if err := s.records.RemoveRecord(ctx, provider.Record{Name: now.Name, Version: now.stored}); err != nil {
+			return err
+		}
+	}
 }
 
-func writeFile(path string, data []byte) error {
-	return host.WriteAtomic(path, 0o600, func(w io.Writer) error {
-		_, err := w.Write(data)
-		return err
+// checkEvery is how often a holder checks that it still has its reservation.
+const checkEvery = time.Second
+
+// keep renews r's reservation until stop is called, also after ctx is canceled. The returned context
+// is canceled with ErrLost if the reservation is lost.
+func (s store) keep(ctx context.Context, r record) (held context.Context, stop func()) {
+	held, lose := context.WithCancelCause(ctx)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		var err error
+		for err == nil && wait.For(ctx, checkEvery) {
+			r, err = s.renew(ctx, r)
+		}
+		lose(err)
 	})
+	return held, func() {
+		cancel()
+		renewing.Wait()
+	}
+}
+
+// renew renews r's reservation if that is due. It fails only if the reservation is lost.
+func (s store) renew(ctx context.Context, r record) (record, error) {
+	try, cancel := context.WithTimeout(ctx, clusterlock.RenewEvery)
+	defer cancel()
+	now, err := s.current(try, r)
+	if err == nil && now.renewalIsDue() {
+		now, err = s.put(try, now)
+	}
+	switch {
+	case err == nil || errors.Is(err, ErrLost):
+		return now, err
+	case r.Shared && time.Now().After(r.Until) && !errors.Is(err, provider.ErrConflict): // another client may hold it by now
+		return r, fmt.Errorf("%w; renewing it failed: %w", lostError(r.Name), err)
+	}
+	return r, nil
 }

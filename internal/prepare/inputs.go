@@ -14,6 +14,8 @@ type Inputs struct {
 	// Paths holds absolute paths, including every file that a kustomization refers to. A directory (a
 	// chart or an OCI layout) stands for all the files in it.
 	Paths []string
+	// Manifests holds the files of each manifest, by its path in the section.
+	Manifests map[string][]string
 	// Images are names of images in the container engine.
 	Images []string
 }
@@ -24,8 +26,9 @@ func InputsOf(spec v1alpha1.Prepare) (Inputs, error) {
 	if err != nil {
 		return Inputs{}, err
 	}
-	var in Inputs
-	for _, m := range manifests {
+	in := Inputs{Manifests: map[string][]string{}}
+	for path, m := range manifests {
+		in.Manifests[path] = m.files
 		in.Paths = append(in.Paths, m.files...)
 	}
 	for _, image := range spec.Images {
@@ -44,7 +47,8 @@ func InputsOf(spec v1alpha1.Prepare) (Inputs, error) {
 	}
 	slices.Sort(in.Paths)
 	slices.Sort(in.Images)
-	return Inputs{Paths: slices.Compact(in.Paths), Images: slices.Compact(in.Images)}, nil
+	in.Paths, in.Images = slices.Compact(in.Paths), slices.Compact(in.Images)
+	return in, nil
 }
 
 // filesIn returns the files that Helm flags name, as in "-f FILE" or "--set-file=KEY=FILE".

@@ -18,6 +18,8 @@ type Cluster struct {
 	EvidenceDir string
 	// Binary runs the commands that Cluster has no method for. Pass them "--cluster" and Name.
 	Binary Binary
+
+	lease string
 }
 
 // args returns a kluster command line that selects the cluster.

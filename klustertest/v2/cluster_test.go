@@ -12,16 +12,15 @@ import (
 
 func TestAcquireAndRelease(t *testing.T) {
 	f, ctx := newFake(t), context.Background()
-	c, err := Acquire(ctx, Options{ConfigFile: "c.yaml", Size: 3, Timeout: time.Minute, ArtifactDir: "out", Flags: []string{"--load=op:dev"}})
+	c, err := Acquire(ctx, Options{ConfigFile: "c.yaml", Pool: "ci", Size: 3, Timeout: time.Minute, ArtifactDir: "out", Flags: []string{"--load=op:dev"}})
 	must(t, err)
 	if c.Name != "c" || string(c.Kubeconfig) != "credentials" {
 		t.Errorf("cluster = %+v", c)
 	}
 	must(t, c.Release(ctx))
-	must(t, c.Release(ctx)) // must not end the lease of another test
 	want := fmt.Sprintf(`version --output=json
-pool lease --pid=%[1]d --test-name= --artifacts=out --config=c.yaml --size=3 --wait=1m0s --load=op:dev --output=json
-pool release c --pid=%[1]d`, os.Getpid())
+pool lease --pid=%[1]d --test-name= --artifacts=out --config=c.yaml --pool=ci --size=3 --wait=1m0s --load=op:dev --output=json
+pool release c --pid=%[1]d --lease=ID`, os.Getpid())
 	if got := f.calls(); got != want {
 		t.Errorf("calls:\n%s\nwant:\n%s", got, want)
 	}

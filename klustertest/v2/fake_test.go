@@ -31,9 +31,6 @@ type reply struct {
 func actAsKluster(dir string, args []string) int {
 	line := strings.Join(args, " ")
 	appendLine(filepath.Join(dir, "calls"), line)
-	if strings.HasPrefix(line, "pool release") {
-		os.Remove(filepath.Join(dir, "kubeconfig"))
-	}
 	var replies map[string]reply
 	text, _ := os.ReadFile(filepath.Join(dir, "replies"))
 	if err := json.Unmarshal(text, &replies); err != nil {
@@ -85,8 +82,8 @@ func newFake(t *testing.T) *fakeKluster {
 
 	kubeconfig := filepath.Join(f.dir, "kubeconfig")
 	must(t, os.WriteFile(kubeconfig, []byte("credentials"), 0o600))
-	f.on("version", reply{Stdout: `{"version": "v9", "klustertest": 1}`})
-	f.on("pool lease", reply{Stdout: fmt.Sprintf(`{"name": "c", "kubeconfig": %q, "evidence": %q}`, kubeconfig, f.dir), Stderr: "leased\n"})
+	f.on("version", reply{Stdout: `{"version": "v9", "klustertest": 2}`})
+	f.on("pool lease", reply{Stdout: fmt.Sprintf(`{"name": "c", "lease": "ID", "kubeconfig": %q, "evidence": %q}`, kubeconfig, f.dir), Stderr: "leased\n"})
 	return f
 }
 

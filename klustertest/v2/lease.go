@@ -22,8 +22,11 @@ type Options struct {
 	// Flags are further flags of "kluster pool lease", such as "--load=operator:dev".
 	Flags []string
 
-	// Size is the maximum number of clusters in the pool. It defaults to 2. If all of them are in use,
-	// the test waits.
+	// Pool names a pool that all clients of the container engine or host cluster share. By default, the
+	// pool is private to this host.
+	Pool string
+	// Size is the maximum number of clusters in the pool. It defaults to a named pool's current size, or
+	// else to 2. If all of them are in use, the test waits.
 	Size int
 	// Timeout limits the time to create or reset a cluster. It defaults to five minutes.
 	Timeout time.Duration
@@ -57,6 +60,7 @@ func (o Options) leaseArgs(test string) []string {
 	args = withFlag(args, "config", o.ConfigFile)
 	args = withFlag(args, "nodes", o.Nodes)
 	args = withFlag(args, "kubernetes-version", o.KubernetesVersion)
+	args = withFlag(args, "pool", o.Pool)
 	args = withFlag(args, "size", o.Size)
 	args = withFlag(args, "wait", o.Timeout)
 	return append(args, o.Flags...)
@@ -83,12 +87,12 @@ func acquire(ctx context.Context, opt Options, test string) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	type lease struct{ Name, Kubeconfig, Evidence string }
+	type lease struct{ Name, Kubeconfig, Evidence, Lease string }
 	leased, err := runJSON[lease](ctx, Binary{Path: binary.Path, Log: opt.Log}, opt.leaseArgs(test)...)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{Name: leased.Name, KubeconfigPath: leased.Kubeconfig, EvidenceDir: leased.Evidence, Binary: binary}
+	c := &Cluster{Name: leased.Name, KubeconfigPath: leased.Kubeconfig, EvidenceDir: leased.Evidence, Binary: binary, lease: leased.Lease}
 	c.Kubeconfig, err = os.ReadFile(c.KubeconfigPath)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("reading the kubeconfig of cluster %s: %w", c.Name, err), c.Release(ctx))
@@ -96,8 +100,8 @@ func acquire(ctx context.Context, opt Options, test string) (*Cluster, error) {
 	return c, nil
 }
 
-// Release returns the cluster to its pool, even if ctx is canceled. It does nothing if the lease has
-// already ended.
+// Release returns the cluster to its pool, even if ctx is canceled. It does nothing if the lease was
+// released before. It fails with [ErrRefused] if the lease has expired or was ended with --force.
 func (c *Cluster) Release(ctx context.Context) error { return c.release(ctx) }
 
 // ReleaseFailed is like Release, but first saves the cluster's diff and logs in c.EvidenceDir.
@@ -105,11 +109,8 @@ func (c *Cluster) ReleaseFailed(ctx context.Context) error { return c.release(ct
 
 func (c *Cluster) release(ctx context.Context, flags ...string) error {
 	disableTestCache()
-	// The kubeconfig ends with the lease. Another test of this process may hold the cluster by now.
-	if _, err := os.Stat(c.KubeconfigPath); errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	args := append([]string{"pool", "release", c.Name, "--pid=" + strconv.Itoa(os.Getpid())}, flags...)
+	// Another test of this process may hold the cluster by now.
+	args := append([]string{"pool", "release", c.Name, "--pid=" + strconv.Itoa(os.Getpid()), "--lease=" + c.lease}, flags...)
 	_, err := c.Binary.Run(context.WithoutCancel(ctx), args...)
 	return err
 }

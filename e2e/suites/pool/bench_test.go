@@ -1,7 +1,9 @@
 package pool_test
 
 import (
+	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -15,11 +17,22 @@ func median(times []time.Duration) float64 {
 	return slices.Sorted(slices.Values(times))[len(times)/2].Seconds()
 }
 
-// This spec only reports: "make bench BENCH=pool" prints its table.
+// leaseAgain returns how long a lease takes after the background reset.
+func (p *commandPool) leaseAgain(ctx context.Context) time.Duration {
+	GinkgoHelper()
+	p.k.Must(ctx, "kubectl", "--cluster", p.name, "--", "create", "namespace", "dirty")
+	p.release(ctx)
+	p.awaitClean(ctx)
+	_, r := p.lease(ctx)
+	return r.Took
+}
+
+// This spec only reports: "make bench BENCH=pool" prints its table. BEFORE names another binary, whose
+// leases alternate with those of the one under test.
 var _ = It("benchmarks leases against a create", harness.Long, Label("bench"), func(ctx SpecContext) {
 	const times = 5
 	k := harness.New()
-	var creates, leases, resets, reloads []time.Duration
+	var creates, leases, earlier, resets, reloads []time.Duration
 	for range times {
 		name := harness.Name("bench")
 		DeferCleanup(k.Delete, name)
@@ -30,18 +43,24 @@ var _ = It("benchmarks leases against a create", harness.Long, Label("bench"), f
 	operator := newRebuilt(ctx, "")
 	p := newCommandPool(k, operator.prepare())
 	c, _ := p.lease(ctx)
+	var before *commandPool
+	if bin := os.Getenv("BEFORE"); bin != "" {
+		before = newCommandPool(&harness.Kluster{Bin: bin, Kubeconfig: k.Kubeconfig}, operator.prepare())
+		before.lease(ctx)
+	}
 	for i := range times {
-		dirty(ctx, c)
-		p.release(ctx)
-		p.awaitClean(ctx)
-		_, r := p.lease(ctx)
-		leases = append(leases, r.Took)
+		for range 3 {
+			if before != nil {
+				earlier = append(earlier, before.leaseAgain(ctx))
+			}
+			leases = append(leases, p.leaseAgain(ctx))
+		}
 		resets = append(resets, k.Must(ctx, "reset", "--cluster", c.Name).Took)
 
 		p.release(ctx)
 		p.awaitClean(ctx)
 		operator.build(ctx, strconv.Itoa(i))
-		_, r = p.lease(ctx)
+		_, r := p.lease(ctx)
 		reloads = append(reloads, r.Took)
 		GinkgoWriter.Print(r.Stderr)
 	}
@@ -57,5 +76,8 @@ var _ = It("benchmarks leases against a create", harness.Long, Label("bench"), f
 	} {
 		table += fmt.Sprintf("| %s | %.2f s | 1/%.1f |\n", row.name, median(row.times), median(creates)/median(row.times))
 	}
-	AddReportEntry("medians of five", table)
+	if before != nil {
+		table += fmt.Sprintf("a lease takes %.2f of BEFORE's %.2f s\n", median(leases)/median(earlier), median(earlier))
+	}
+	AddReportEntry("medians of five, and of 15 clean leases", table)
 }, NodeTimeout(time.Hour))

@@ -116,6 +116,22 @@ var _ = Describe("A pool", Ordered, func() {
 		Expect(list(ctx)).To(ConsistOf(HaveField("PID", 0)))
 	}, SpecTimeout(5*time.Minute))
 
+	It("tells a command its cluster, and ends the processes that it leaves behind", func(ctx SpecContext) {
+		archive := must(harness.ProgramImage(ctx, GinkgoT().TempDir(), "kluster.test/empty:v1", "package main; func main() {}"))
+		script := `KUBECONFIG=/dev/null "$0" load "$1" && "$0" kind load image-archive "$1" && { sleep 86400 >/dev/null 2>&1 & echo $!; }`
+		pid := k.Must(ctx, poolArgs("run", "--", "sh", "-c", script, k.Bin, archive)...).Lines()[0]
+		command, _ := os.ReadFile("/proc/" + pid + "/cmdline") // empty for a zombie
+		Expect(command).To(BeEmpty())
+	}, SpecTimeout(5*time.Minute))
+
+	It("protects a leased cluster, and fails a command that loses it", func(ctx SpecContext) {
+		script := `"$0" delete "$KLUSTER_CLUSTER"; echo $?; "$0" pool release "$KLUSTER_CLUSTER" --force >/dev/null; sleep 86400`
+		r := k.Run(ctx, poolArgs("run", "--", "sh", "-c", script, k.Bin)...)
+		Expect(r.Stdout).To(Equal("4\n"))
+		Expect(r.Code).To(Equal(4), r.String())
+		Expect(r.Stderr).To(And(ContainSubstring("cannot delete a leased cluster"), ContainSubstring("the lease was lost")))
+	}, SpecTimeout(5*time.Minute))
+
 	It("saves the diff and logs of a command that fails", func(ctx SpecContext) {
 		dir := GinkgoT().TempDir()
 		r := k.Run(ctx, poolArgs("run", "--artifacts", dir, "--", "sh", "-c", `"$0" kubectl --cluster "$1" create namespace dirty; exit 7`, k.Bin, name)...)
@@ -180,7 +196,7 @@ var _ = Describe("A pool", Ordered, func() {
 		Expect(list(ctx)).To(BeEmpty())
 		name = ""
 		Expect(harness.SpecEngine(ctx).Leftovers(ctx, deleted)).To(BeEmpty())
-		Expect(filepath.Glob(filepath.Join(harness.CacheDir(), "pool", "*", deleted+".*"))).To(BeEmpty())
+		Expect(filepath.Glob(filepath.Join(harness.CacheDir(), "pool", "*", "leases", deleted+".*"))).To(BeEmpty())
 		Expect(k.Kubeconfig).NotTo(BeAnExistingFile(), "the user's kubeconfig must not be written")
 	}, SpecTimeout(5*time.Minute))
 })

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -43,6 +45,9 @@ func newLoad(a *app, use, short string, run func(context.Context, load.Options, 
 func loadTargets(ctx context.Context, a *app, opts *loadOptions) (load.Options, error) {
 	to := load.Options{Cluster: resolveName(a, opts.name), Nodes: opts.nodes}
 	nodes, err := nodesOf(ctx, a, to.Cluster)
+	if err == nil && len(nodes) == 0 && naming.IsPooled(to.Cluster) { // "kluster pool run" sets KIND_CLUSTER_NAME
+		nodes, err = a.engine.Nodes(ctx, provider.Selector{nodespec.LabelCluster: to.Cluster})
+	}
 	if err != nil {
 		return to, err
 	}

@@ -45,6 +45,17 @@ func (c Creator) String() string {
 	return fmt.Sprintf("%s/%s/%d/%s", c.Boot, c.PIDNamespace, c.PID, c.Started)
 }
 
+// Sees reports whether other belongs to c's boot and PID namespace.
+func (c Creator) Sees(other Creator) bool {
+	return c.Boot == other.Boot && c.PIDNamespace == other.PIDNamespace
+}
+
+// Runs reports whether a process that this one sees is still running.
+func (c Creator) Runs() bool {
+	started, err := host.Started(c.PID)
+	return err == nil && started == c.Started
+}
+
 // ParseCreator parses the output of Creator.String. ok is false for any other input.
 func ParseCreator(s string) (c Creator, ok bool) {
 	parts := strings.Split(s, "/")

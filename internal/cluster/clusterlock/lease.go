@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -28,8 +27,9 @@ const (
 	leaseFile  = "/.kluster-lease"
 
 	// LeaseTime is the lease duration. It allows for clock skew and two failed renewals.
-	LeaseTime  = time.Minute
-	renewEvery = 15 * time.Second
+	LeaseTime = time.Minute
+	// RenewEvery is how often a holder renews its lease.
+	RenewEvery = 15 * time.Second
 )
 
 // Holder is the running kluster process that owns a cluster lock or another leased container.
@@ -62,11 +62,16 @@ func HolderLabels() (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	name, _ := os.Hostname() // only shown in messages
+	return map[string]string{nodespec.LabelCreator: self.String(), HolderLabel: UserAtHost(), LeaseLabel: expiry()}, nil
+}
+
+// UserAtHost returns this process's Holder.Name.
+func UserAtHost() string {
+	name, _ := os.Hostname() // an unknown name is left out
 	if me, err := user.Current(); err == nil {
-		name = me.Username + "@" + name
+		return me.Username + "@" + name
 	}
-	return map[string]string{nodespec.LabelCreator: self.String(), HolderLabel: name, LeaseLabel: expiry()}, nil
+	return name
 }
 
 func expiry() string { return time.Now().Add(LeaseTime).UTC().Format(time.RFC3339) }
@@ -83,8 +88,8 @@ func HolderOf(ctx context.Context, p provider.Provider, n provider.Node) (*Holde
 		return nil, nil
 	}
 	h := &Holder{Name: n.Labels[HolderLabel], PID: by.PID}
-	if by.Boot == self.Boot && by.PIDNamespace == self.PIDNamespace {
-		if started, err := host.Started(by.PID); err != nil || started != by.Started {
+	if self.Sees(by) {
+		if !by.Runs() {
 			return nil, nil
 		}
 		return h, nil
@@ -133,7 +138,7 @@ func Hold(ctx context.Context, p provider.Provider, sel provider.Selector, lost 
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
-		for wait.For(ctx, renewEvery) {
+		for wait.For(ctx, RenewEvery) {
 			if renew(ctx, p, sel) && lost != nil {
 				lost()
 			}

@@ -73,6 +73,12 @@ func HostOf(context string) string {
 	return host
 }
 
+// PoolPrefix begins the name of every cluster in a pool.
+const PoolPrefix = "pool-"
+
+// IsPooled reports whether a pool may have created the named cluster.
+func IsPooled(cluster string) bool { return strings.HasPrefix(cluster, PoolPrefix) }
+
 // Node returns the name of a node and of its container. Numbers start at 1 for each role.
 func (s Scheme) Node(cluster string, role nodespec.Role, number int) string {
 	return schemes[s].node(cluster, role, number)

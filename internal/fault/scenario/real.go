@@ -256,7 +256,7 @@ func (r *Real) Command(ctx context.Context, args []string) (int, string, error) 
 	}
 	out := collect.End{Most: maxOutput}
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env = append(append(os.Environ(), r.env.ProviderEnv()...), "KUBECONFIG="+file, "KLUSTER_CLUSTER="+r.name)
+	cmd.Env = append(append(os.Environ(), r.env.ProviderEnv()...), "KUBECONFIG="+file, cluster.NameVariable+"="+r.name)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.WaitDelay = time.Second
 	err = cmd.Run()

@@ -67,7 +67,7 @@ func TestOneSwapOfAClusterAtATime(t *testing.T) {
 				refused(t, err)
 				_, err = cleanup.Delete(ctx, s.Env, "c", conf)
 				refused(t, err)
-				gone, err := cleanup.DeleteAll(ctx, s.Env, conf)
+				gone, err := cleanup.DeleteAll(ctx, s.Env, func(name string) (bool, error) { return cleanup.Delete(ctx, s.Env, name, conf) })
 				refused(t, err)
 				if diff := cmp.Diff([]string{"d"}, gone); diff != "" {
 					t.Errorf("deleted: %s", diff)

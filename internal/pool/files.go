@@ -1,0 +1,116 @@
+package pool
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/host"
+)
+
+const kubeconfigSuffix = ".kubeconfig"
+
+// leaseFiles is the directory in the cache with the parts of a client's leases that other clients must
+// neither read nor set.
+type leaseFiles struct{ dir string }
+
+// leaseFile describes a lease of this client. It stays until the holder has released the lease, so a
+// holder whose file has no matching record knows that it has lost the lease.
+type leaseFile struct {
+	Name   string `json:"name"`
+	ID     string `json:"id"`
+	Holder string `json:"holder,omitempty"`
+	// Evidence is the directory for the diff and logs. It stays set if the holder exits without a
+	// release, until they are saved.
+	Evidence string `json:"evidence,omitempty"`
+
+	written time.Time
+}
+
+// path drops any directory from its arguments, which may come from another client's record.
+func (d leaseFiles) path(name, id, suffix string) string {
+	return filepath.Join(d.dir, filepath.Base(name+"."+id+suffix))
+}
+
+// kubeconfig returns a path that is unique to the lease, so that a process cannot open it again after
+// the cluster is leased to someone else.
+func (d leaseFiles) kubeconfig(name, id string) string { return d.path(name, id, kubeconfigSuffix) }
+
+// of returns the file of r's last lease, or the zero value if that lease was not this client's.
+func (d leaseFiles) of(r record) leaseFile {
+	f, _ := d.read(d.path(r.Name, r.Lease, ".json"))
+	return f
+}
+
+func (d leaseFiles) read(path string) (f leaseFile, ok bool) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return f, false
+	}
+	f.written = info.ModTime()
+	text, err := os.ReadFile(path)
+	return f, err == nil && json.Unmarshal(text, &f) == nil
+}
+
+func (d leaseFiles) all() []leaseFile {
+	names, _ := fs.Glob(os.DirFS(d.dir), "*.json") // the pattern is valid
+	var all []leaseFile
+	for _, name := range names {
+		if f, ok := d.read(filepath.Join(d.dir, name)); ok {
+			all = append(all, f)
+		}
+	}
+	return all
+}
+
+func (d leaseFiles) save(f leaseFile) error {
+	return writeFile(d.path(f.Name, f.ID, ".json"), encode.JSON(f))
+}
+
+// end removes the kubeconfig of a lease that has ended, and keeps f only if it still has a purpose.
+func (d leaseFiles) end(f leaseFile) error {
+	if f.Holder == "" && f.Evidence == "" {
+		d.remove(f)
+		return nil
+	}
+	d.removeKubeconfig(f)
+	return d.save(f)
+}
+
+func (d leaseFiles) removeKubeconfig(f leaseFile) { os.Remove(d.kubeconfig(f.Name, f.ID)) }
+
+func (d leaseFiles) remove(f leaseFile) {
+	d.removeKubeconfig(f)
+	os.Remove(d.path(f.Name, f.ID, ".json"))
+}
+
+func writeFile(path string, data []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return fmt.Errorf("creating the pool directory: %w", err)
+	}
+	return host.WriteAtomic(path, 0o600, func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	})
+}
+
+// tryLock locks a file, or returns host.ErrLocked.
+func tryLock(path string) (unlock func(), err error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return nil, fmt.Errorf("creating the pool directory: %w", err)
+	}
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("locking the pool: %w", err)
+	}
+	if err := (host.Lock{}).Take(f); err != nil {
+		f.Close()
+		return nil, fmt.Errorf("locking %s: %w", path, err)
+	}
+	return func() { f.Close() }, nil
+}

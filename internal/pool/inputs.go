@@ -1,0 +1,109 @@
+package pool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/prepare"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// input is a file, an image or a setting that shapes a cluster.
+type input struct {
+	name, digest string
+	// located holds digests that include paths and local image IDs, for formerKey.
+	located []string
+}
+
+// fileInput describes a file or directory, given the digests of its files.
+func fileInput(path string, located []string) input {
+	relative := xslices.Map(located, func(digest string) string { return filepath.ToSlash(strings.TrimPrefix(digest, path)) })
+	return input{path, hash(relative), located}
+}
+
+// inputs returns the files, settings and images that cfg refers to.
+func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster, prepared prepare.Inputs) ([]input, error) {
+	var inputs []input
+	for _, path := range prepared.Paths {
+		digests, err := digestFiles(ctx, []string{path})
+		if err != nil {
+			return nil, err
+		}
+		inputs = append(inputs, fileInput(path, digests))
+	}
+	mounts := xslices.FlatMap(cfg.Nodes, func(n clusterconfig.Node) []clusterconfig.Mount { return n.Mounts })
+	for _, path := range xslices.Distinct(xslices.Map(mounts, func(m clusterconfig.Mount) string { return m.HostPath })) {
+		digests := digestMount(path)
+		inputs = append(inputs, input{"the mount " + path, hash(digests), digests})
+	}
+	if cfg.Proxy == nil {
+		proxy, err := e.hostProxy(ctx)
+		if err != nil {
+			return nil, err
+		}
+		inputs = append(inputs, input{"the host's proxy", hash(proxy), []string{proxy}})
+	}
+	nodeImages, err := e.nodeImages(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	images, err := e.preparedImages(ctx, prepared.Images)
+	return slices.Concat(inputs, nodeImages, images), err
+}
+
+// hostProxy returns the proxy settings that nodes get if the configuration has none.
+func (e *engine) hostProxy(ctx context.Context) (string, error) {
+	host, err := e.env.Provider.Host(ctx)
+	var settings []string
+	for _, name := range slices.Sorted(maps.Keys(host.ProxyEnv)) {
+		settings = append(settings, name+"="+host.ProxyEnv[name])
+	}
+	return strings.Join(settings, " "), err
+}
+
+// nodeImages does not use the images' IDs, because an image gets another ID when it is pushed.
+func (e *engine) nodeImages(ctx context.Context, cfg *clusterconfig.Cluster) ([]input, error) {
+	fallback, err := create.DefaultImage(ctx, e.env, cfg)
+	if err != nil {
+		return nil, err
+	}
+	var inputs []input
+	for _, ref := range xslices.Distinct(xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, fallback) })) {
+		img, err := e.env.Provider.Image(ctx, ref)
+		if errors.Is(err, provider.ErrNotFound) {
+			err = fmt.Errorf("image %q: %w", ref, cluster.ErrNoImage)
+		}
+		if err != nil {
+			return nil, err
+		}
+		inputs = append(inputs, input{"the node image " + ref, hash(img.DiffIDs, img.Labels, img.Command), []string{img.ID}})
+	}
+	return inputs, nil
+}
+
+// preparedImages fails if an image is missing, before a lease can delete a cluster that has it.
+func (e *engine) preparedImages(ctx context.Context, refs []string) ([]input, error) {
+	var inputs []input
+	for _, ref := range refs {
+		img, err := e.env.ImageStore().Image(ctx, ref)
+		if errors.Is(err, provider.ErrNotFound) {
+			err = failure.New(fmt.Sprintf("image %q in prepare.images not found", ref), failure.Exit(failure.CodeUsage), failure.Hint("build or pull it first"))
+		}
+		if err != nil {
+			return nil, err
+		}
+		inputs = append(inputs, input{ref, hash(cmp.Or(img.Config, img.ID)), []string{img.ID}})
+	}
+	return inputs, nil
+}

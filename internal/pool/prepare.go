@@ -1,0 +1,175 @@
+package pool
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+)
+
+// useFunc takes over a reserved cluster that is clean.
+type useFunc func(ctx context.Context, r record, kubeconfig []byte) error
+
+var errForeign = errors.New("the pool did not create the cluster")
+
+// acquire reserves a cluster, resets or creates it, and passes it to use. If that fails, it frees the
+// cluster again.
+func (q *request) acquire(ctx context.Context, use useFunc) (record, error) {
+	for {
+		r, before, err := q.await(ctx)
+		if err != nil {
+			return r, err
+		}
+		err = q.prepareAndUse(ctx, &r, before.Clean, use)
+		if !errors.Is(err, errForeign) {
+			return r, err
+		}
+		q.reporter.Note("skipping cluster %q, which the pool did not create", r.Name)
+		q.skipped = append(q.skipped, r.Name)
+		if err := q.store.forget(ctx, r); err != nil {
+			return r, err
+		}
+	}
+}
+
+func (q *request) prepareAndUse(ctx context.Context, r *record, wasClean bool, use useFunc) error {
+	ctx, stop := q.store.keep(ctx, *r)
+	defer stop()
+	if !r.Complete {
+		q.startMaintainer() // it deletes the new cluster if this process is killed
+	}
+	kubeconfig, err := q.prepare(ctx, r, wasClean)
+	if err == nil {
+		err = context.Cause(ctx)
+	}
+	if err == nil {
+		err = use(ctx, *r, kubeconfig)
+	}
+	switch {
+	case err == nil:
+		q.startMaintainer()
+		return nil
+	case errors.Is(err, errForeign):
+		return err
+	}
+	return errors.Join(wait.CauseOr(ctx, err), q.abandon(ctx, *r))
+}
+
+// prepare resets or creates the reserved cluster, and returns its kubeconfig.
+func (q *request) prepare(ctx context.Context, r *record, wasClean bool) ([]byte, error) {
+	found, err := q.presenceOf(ctx, *r)
+	if err != nil {
+		return nil, err
+	}
+	if found == foreign {
+		return nil, errForeign
+	}
+	if err := q.savePendingEvidence(ctx, *r); err != nil {
+		return nil, err
+	}
+	if found == owned && r.Complete {
+		kubeconfig, err := q.reuse(ctx, r, wasClean)
+		if err == nil || ctx.Err() != nil {
+			return kubeconfig, err
+		}
+		r.Problem = err.Error()
+	}
+	if found == owned && r.Problem != "" {
+		q.reporter.Note("replacing cluster %q, which could not be reset: %s", r.Name, r.Problem)
+	}
+	if err := q.recreate(ctx, r); err != nil {
+		return nil, err
+	}
+	return q.clusters.kubeconfig(ctx, r.Name)
+}
+
+// changedImages returns the prepared images that differ from those in r's cluster.
+func (q *request) changedImages(r record) (changed []string) {
+	for i, image := range q.Config.Prepare.Images {
+		if i >= len(r.Images) || r.Images[i] != q.key.images[i] {
+			changed = append(changed, image)
+		}
+	}
+	return changed
+}
+
+// reuse resets a cluster, brings its prepared images up to date, and returns its kubeconfig.
+func (q *request) reuse(ctx context.Context, r *record, wasClean bool) ([]byte, error) {
+	opt := resetOptions{timeout: q.Wait, clean: wasClean, images: q.changedImages(*r), waits: q.Config.Prepare.Wait}
+	var kubeconfig []byte
+	var reading errgroup.Group
+	if wasClean { // the reset only compares then, which takes no longer than this
+		reading.Go(func() (err error) {
+			kubeconfig, err = q.clusters.kubeconfig(ctx, r.Name)
+			return err
+		})
+	}
+	err := q.reset(ctx, r, opt)
+	if reading.Wait() == nil && wasClean || err != nil {
+		return kubeconfig, err
+	}
+	return q.clusters.kubeconfig(ctx, r.Name)
+}
+
+func (q *request) reset(ctx context.Context, r *record, opt resetOptions) error {
+	if len(opt.images) == 0 {
+		return q.clusters.reset(ctx, r.Name, opt)
+	}
+	// Until the new checkpoint is saved, the cluster has neither the old images nor the new ones.
+	r.Complete = false
+	if err := q.store.update(ctx, *r, *r); err != nil {
+		return err
+	}
+	if err := q.clusters.reset(ctx, r.Name, opt); err != nil {
+		return err
+	}
+	q.complete(ctx, r)
+	return nil
+}
+
+func (q *request) recreate(ctx context.Context, r *record) error {
+	r.Complete, r.Problem = false, ""
+	if err := q.store.update(ctx, *r, *r); err != nil {
+		return err
+	}
+	if err := q.destroy(ctx, *r); err != nil {
+		return err
+	}
+	r.Creation = rand.Text()
+	if err := q.store.update(ctx, *r, *r); err != nil {
+		return err
+	}
+	if err := q.clusters.create(ctx, renamed(q.Config, r.Name), r.Creation, q.Wait); err != nil {
+		return err
+	}
+	q.complete(ctx, r)
+	return nil
+}
+
+// complete marks a cluster as reusable, unless its images or files changed while it was prepared.
+func (q *request) complete(ctx context.Context, r *record) {
+	key, err := q.clusters.key(ctx, q.Config)
+	r.Complete = err == nil && key.content == q.key.content && slices.Equal(key.images, q.key.images)
+	r.source = q.source
+}
+
+// abandon releases the reserved cluster after a failure. If the cluster was only partly created,
+// abandon deletes it instead.
+func (q *request) abandon(ctx context.Context, r record) (err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
+	defer cancel()
+	if r.Complete {
+		err = q.release(ctx, r)
+	} else {
+		err = q.discard(ctx, r, q.destroy)
+	}
+	if errors.Is(err, ErrLost) {
+		return nil
+	}
+	return err
+}
