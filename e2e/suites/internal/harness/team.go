@@ -3,6 +3,7 @@ package harness
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -20,6 +21,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
 // Team is a group of CI runners that share a pool. Each has its own cache and host name. Each job has
@@ -39,13 +42,12 @@ func (t *Team) Work(ctx context.Context, leases, kills int) {
 	ginkgo.GinkgoHelper()
 	const runners = 4
 	random := rand.New(rand.NewPCG(uint64(ginkgo.GinkgoRandomSeed()), 0))
-	// For each job, how long it runs before it is killed, or 0.
-	plan := make([]time.Duration, leases+kills)
+	plan := make([]fate, leases+kills)
 	for i := range kills {
-		plan[i] = time.Duration(1 + random.Int64N(int64(8*time.Second)))
+		plan[i] = fate{killAfter: time.Duration(1 + random.Int64N(int64(4*time.Second))), fromLease: i%2 == 1}
 	}
 	random.Shuffle(len(plan), func(i, j int) { plan[i], plan[j] = plan[j], plan[i] })
-	jobs := make(chan time.Duration, len(plan))
+	jobs := make(chan fate, len(plan))
 	for _, job := range plan {
 		jobs <- job
 	}
@@ -56,14 +58,20 @@ func (t *Team) Work(ctx context.Context, leases, kills int) {
 		host, cache := fmt.Sprint("runner-", i), ginkgo.GinkgoT().TempDir()
 		running.Go(func() {
 			defer ginkgo.GinkgoRecover()
-			for killAfter := range jobs {
-				t.runJob(ctx, host, cache, killAfter)
+			for f := range jobs {
+				t.runJob(ctx, host, cache, f)
 			}
 		})
 	}
 	running.Wait()
 	gomega.Expect(t.done.Load()).To(gomega.BeEquivalentTo(leases))
 	ginkgo.AddReportEntry("jobs", fmt.Sprintf("%d finished, %d killed, %d of them with a lease", leases, kills, t.killed.Load()))
+}
+
+// fate says when a job is killed: never, or some time after its start or its lease.
+type fate struct {
+	killAfter time.Duration
+	fromLease bool
 }
 
 // job is a running "kluster pool run", whose command prints its cluster and waits for a line.
@@ -89,40 +97,44 @@ func (t *Team) startJob(ctx context.Context, host, cache string) *job {
 	return j
 }
 
-func (t *Team) runJob(ctx context.Context, host, cache string, killAfter time.Duration) {
-	if killAfter > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, killAfter)
-		defer cancel()
+func (t *Team) runJob(ctx context.Context, host, cache string, f fate) {
+	ctx, kill := context.WithCancel(ctx)
+	defer kill()
+	killed := f.killAfter > 0
+	if killed && !f.fromLease {
+		defer time.AfterFunc(f.killAfter, kill).Stop()
 	}
 	began, j := time.Now(), t.startJob(ctx, host, cache)
 	var name, kubeconfig string
 	_, err := fmt.Fscanln(j.out, &name, &kubeconfig)
-	leased, waited := err == nil, time.Since(began)
-	if leased {
-		_, taken := t.inUse.LoadOrStore(name, host)
-		gomega.Expect(taken).To(gomega.BeFalse(), "%s is held twice", name)
-		err = leaveMarker(ctx, kubeconfig)
-		if killAfter > 0 && err == nil {
-			<-ctx.Done()
-		}
-		t.inUse.Delete(name)
+	waited := time.Since(began)
+	if err == nil {
+		err = t.use(ctx, name, kubeconfig, f, kill)
 	}
-	if killAfter == 0 {
+	if !killed {
 		_, _ = fmt.Fprintln(j.in) // Wait reports a job that has failed
 	}
 	exit := j.cmd.Wait()
-	ginkgo.GinkgoWriter.Printf("%s got %q after %.1f s, kill after %v\n%s", host, name, waited.Seconds(), killAfter, &j.stderr)
-	if killAfter > 0 {
-		if leased {
-			t.killed.Add(1)
-		}
-		return
-	}
-	gomega.Expect(exit).NotTo(gomega.HaveOccurred(), j.stderr.String())
-	gomega.Expect(err).NotTo(gomega.HaveOccurred())
+	ginkgo.GinkgoWriter.Printf("%s got %q after %.1f s, %+v\n%s", host, name, waited.Seconds(), f, &j.stderr)
 	gomega.Expect(j.stderr.String()).NotTo(gomega.ContainSubstring("replacing cluster"))
-	t.done.Add(1)
+	if !killed {
+		gomega.Expect(errors.Join(exit, err)).NotTo(gomega.HaveOccurred(), j.stderr.String())
+		t.done.Add(1)
+	}
+}
+
+// use is a job's test. It returns when the job may release the cluster, or has been killed.
+func (t *Team) use(ctx context.Context, name, kubeconfig string, f fate, kill func()) error {
+	_, taken := t.inUse.LoadOrStore(name, true)
+	gomega.Expect(taken).To(gomega.BeFalse(), "%s is held twice", name)
+	defer t.inUse.Delete(name)
+	err := leaveMarker(ctx, kubeconfig)
+	if f.killAfter > 0 {
+		wait.For(ctx, f.killAfter)
+		kill()
+		t.killed.Add(1)
+	}
+	return err
 }
 
 // leaveMarker fails if the marker of another job exists.
