@@ -50,7 +50,7 @@ func (q *request) await(ctx context.Context) (reserved, before record, err error
 			if !errors.Is(err, provider.ErrConflict) {
 				return reserved, next.take, err
 			}
-			if q.store.isUnreadable(ctx, next.take.Name) {
+			if q.pools.store.isUnreadable(ctx, next.take.Name) {
 				q.skipped = append(q.skipped, next.take.Name)
 			}
 		}
@@ -59,7 +59,7 @@ func (q *request) await(ctx context.Context) (reserved, before record, err error
 
 // members returns the records that the request may use, and takes over a shared pool's settings.
 func (q *request) members(ctx context.Context) ([]record, error) {
-	all, err := q.store.all(ctx)
+	all, err := q.pools.store.all(ctx)
 	all = xslices.Map(all, q.adopt)
 	if stored := settingsOf(q.Pool, all); stored.Revision > 0 {
 		q.settings = settings{Size: cmp.Or(q.Size, stored.Size), Idle: cmp.Or(q.Idle, stored.Idle), Revision: stored.Revision}
@@ -73,7 +73,7 @@ func (q *request) members(ctx context.Context) ([]record, error) {
 func byLastUse(a, b record) int { return a.Since.Compare(b.Since) }
 
 func (q *request) choose(all []record) choice {
-	if outdated := xslices.Filter(all, func(r record) bool { return q.isOutdated(r) && q.mayDelete(r) }); len(outdated) > 0 {
+	if outdated := xslices.Filter(all, func(r record) bool { return q.isOutdated(r) && q.pools.mayDelete(r) }); len(outdated) > 0 {
 		return choice{remove: outdated}
 	}
 	fitting := xslices.Filter(all, q.fits)
@@ -85,7 +85,7 @@ func (q *request) choose(all []record) choice {
 		return choice{take: free[0]}
 	}
 	// A reset is faster than a create, unless its process was killed, which only expiry would show.
-	if soon := xslices.Filter(fitting, func(r record) bool { return r.inBackground() && q.store.me.sees(r.reservation) }); len(soon) > 0 {
+	if soon := xslices.Filter(fitting, func(r record) bool { return r.inBackground() && q.pools.store.me.sees(r.reservation) }); len(soon) > 0 {
 		return choice{waitFor: soon}
 	}
 	if blocking := xslices.Filter(all, q.isInTheWay); len(blocking) > 0 {
@@ -103,7 +103,7 @@ func (q *request) grow(all []record) choice {
 	if len(members) < cmp.Or(q.settings.Size, DefaultSize) {
 		return choice{take: q.newRecord(all)}
 	}
-	if others := xslices.Filter(members, func(r record) bool { return !q.fits(r) && q.mayDelete(r) }); len(others) > 0 {
+	if others := xslices.Filter(members, func(r record) bool { return !q.fits(r) && q.pools.mayDelete(r) }); len(others) > 0 {
 		return choice{remove: []record{slices.MinFunc(others, byLastUse)}}
 	}
 	return choice{waitFor: members, full: true}
@@ -127,7 +127,7 @@ func (q *request) isInPool(r record) bool { return r.Pool == q.pool && r.Shared 
 
 func (q *request) fits(r record) bool { return q.isInPool(r) && r.Key == q.source.Key }
 
-func (q *request) isPrivate(r record) bool { return !r.Shared && r.Client == q.store.me.client }
+func (q *request) isPrivate(r record) bool { return !r.Shared && r.Client == q.pools.store.me.client }
 
 // isOutdated reports whether the requested clusters replace r. A shared pool keeps other clusters
 // while it has room, because other clients may still ask for them.
@@ -158,17 +158,18 @@ func (q *request) readiness(r record) int {
 func (q *request) reserve(ctx context.Context, r record) (record, error) {
 	r.settings, r.Timeout = q.settings, q.Wait
 	r.Family, r.Origin, r.Clean = q.source.Family, q.Origin, false
-	return q.store.reserve(ctx, r, Leased)
+	return q.pools.store.reserve(ctx, r, Leased)
 }
 
 func (q *request) removeOutdated(ctx context.Context, outdated []record) {
 	for _, r := range outdated {
-		switch deleted, err := q.deleteIf(ctx, r, func(now record) bool { return now.Creation == r.Creation && q.mayDelete(now) }, q.destroy); {
+		stillUnused := func(now record) bool { return now.Creation == r.Creation && q.pools.mayDelete(now) }
+		switch deleted, err := q.pools.deleteIf(ctx, r, stillUnused, q.pools.destroy); {
 		case err != nil:
 			q.skipped = append(q.skipped, r.Name)
-			q.reporter.Note("could not delete the outdated cluster %q: %v", r.Name, err)
+			q.pools.reporter.Note("could not delete the outdated cluster %q: %v", r.Name, err)
 		case deleted:
-			q.reporter.Note("deleted the outdated cluster %q, because %s", r.Name, q.key.changeSince(r.source))
+			q.pools.reporter.Note("deleted the outdated cluster %q, because %s", r.Name, q.key.changeSince(r.source))
 		}
 	}
 }
@@ -177,7 +178,7 @@ func (q *request) removeOutdated(ctx context.Context, outdated []record) {
 func (q *request) pause(ctx context.Context, busy []record, noted string) (reason string) {
 	reason = strings.Join(xslices.Map(busy, record.activity), ", ")
 	if reason != noted {
-		q.reporter.Note("waiting for a free cluster: %s", reason)
+		q.pools.reporter.Note("waiting for a free cluster: %s", reason)
 	}
 	wait.For(ctx, pollInterval)
 	return reason

@@ -49,9 +49,9 @@ func (o Options) check() error {
 
 // request holds the state of one call to Lease or Fill.
 type request struct {
-	*Pools
 	Options
-	key poolKey
+	pools *Pools
+	key   poolKey
 	// These are the values for the records of the requested clusters.
 	pool     string
 	source   source
@@ -69,7 +69,7 @@ func (p *Pools) newRequest(ctx context.Context, opt Options) (*request, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := &request{Pools: p, Options: opt, key: key, pool: cmp.Or(opt.Pool, naming.PoolPrefix+hash(p.store.me.client, key.content))}
+	q := &request{pools: p, Options: opt, key: key, pool: cmp.Or(opt.Pool, naming.PoolPrefix+hash(p.store.me.client, key.content))}
 	q.source = source{
 		Key: key.content, Images: key.images, Inputs: key.inputDigests(),
 		Family: hash(renamed(opt.Config, "pool")), Origin: opt.Origin, Addresses: fixedAddresses(opt.Config),
@@ -139,15 +139,15 @@ func (q *request) handOver(ctx context.Context, r record, kubeconfig []byte, hol
 	file := leaseFile{Name: r.Name, ID: r.Claim, Holder: holder.String()}
 	leased := r
 	leased.Holder, leased.Lease = file.Holder, file.ID
-	err := q.files.save(file)
+	err := q.pools.files.save(file)
 	if err == nil {
-		err = writeFile(q.files.kubeconfig(file.Name, file.ID), kubeconfig)
+		err = writeFile(q.pools.files.kubeconfig(file.Name, file.ID), kubeconfig)
 	}
 	if err == nil {
-		err = q.store.update(ctx, r, leased)
+		err = q.pools.store.update(ctx, r, leased)
 	}
 	if err != nil {
-		q.files.remove(file)
+		q.pools.files.remove(file)
 	}
 	return err
 }
@@ -163,7 +163,7 @@ func (p *Pools) Fill(ctx context.Context, opt Options) ([]string, error) {
 	for {
 		r, err := q.acquire(ctx, func(ctx context.Context, r record, _ []byte) error {
 			r.Clean, r.Lease = r.Complete, ""
-			return q.release(ctx, r)
+			return q.pools.release(ctx, r)
 		})
 		if errors.Is(err, errFull) {
 			return q.filled, nil

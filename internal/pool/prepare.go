@@ -29,19 +29,19 @@ func (q *request) acquire(ctx context.Context, use useFunc) (record, error) {
 		if !errors.Is(err, errForeign) {
 			return r, err
 		}
-		q.reporter.Note("skipping cluster %q, which the pool did not create", r.Name)
+		q.pools.reporter.Note("skipping cluster %q, which the pool did not create", r.Name)
 		q.skipped = append(q.skipped, r.Name)
-		if err := q.store.forget(ctx, r); err != nil {
+		if err := q.pools.store.forget(ctx, r); err != nil {
 			return r, err
 		}
 	}
 }
 
 func (q *request) prepareAndUse(ctx context.Context, r *record, wasClean bool, use useFunc) error {
-	ctx, stop := q.store.keep(ctx, *r)
+	ctx, stop := q.pools.store.keep(ctx, *r)
 	defer stop()
 	if !r.Complete {
-		q.startMaintainer() // it deletes the new cluster if this process is killed
+		q.pools.startMaintainer() // it deletes the new cluster if this process is killed
 	}
 	kubeconfig, err := q.prepare(ctx, r, wasClean)
 	if err == nil {
@@ -52,7 +52,7 @@ func (q *request) prepareAndUse(ctx context.Context, r *record, wasClean bool, u
 	}
 	switch {
 	case err == nil:
-		q.startMaintainer()
+		q.pools.startMaintainer()
 		return nil
 	case errors.Is(err, errForeign):
 		return err
@@ -62,14 +62,14 @@ func (q *request) prepareAndUse(ctx context.Context, r *record, wasClean bool, u
 
 // prepare resets or creates the reserved cluster, and returns its kubeconfig.
 func (q *request) prepare(ctx context.Context, r *record, wasClean bool) ([]byte, error) {
-	found, err := q.presenceOf(ctx, *r)
+	found, err := q.pools.presenceOf(ctx, *r)
 	if err != nil {
 		return nil, err
 	}
 	if found == foreign {
 		return nil, errForeign
 	}
-	if err := q.savePendingEvidence(ctx, *r); err != nil {
+	if err := q.pools.savePendingEvidence(ctx, *r); err != nil {
 		return nil, err
 	}
 	if found == owned && r.Complete {
@@ -80,12 +80,12 @@ func (q *request) prepare(ctx context.Context, r *record, wasClean bool) ([]byte
 		r.Problem = err.Error()
 	}
 	if found == owned && r.Problem != "" {
-		q.reporter.Note("replacing cluster %q, which could not be reset: %s", r.Name, r.Problem)
+		q.pools.reporter.Note("replacing cluster %q, which could not be reset: %s", r.Name, r.Problem)
 	}
 	if err := q.recreate(ctx, r); err != nil {
 		return nil, err
 	}
-	return q.clusters.kubeconfig(ctx, r.Name)
+	return q.pools.clusters.kubeconfig(ctx, r.Name)
 }
 
 // changedImages returns the prepared images that differ from those in r's cluster.
@@ -105,7 +105,7 @@ func (q *request) reuse(ctx context.Context, r *record, wasClean bool) ([]byte, 
 	var reading errgroup.Group
 	if wasClean { // the reset only compares then, which takes no longer than this
 		reading.Go(func() (err error) {
-			kubeconfig, err = q.clusters.kubeconfig(ctx, r.Name)
+			kubeconfig, err = q.pools.clusters.kubeconfig(ctx, r.Name)
 			return err
 		})
 	}
@@ -113,19 +113,19 @@ func (q *request) reuse(ctx context.Context, r *record, wasClean bool) ([]byte, 
 	if reading.Wait() == nil && wasClean || err != nil {
 		return kubeconfig, err
 	}
-	return q.clusters.kubeconfig(ctx, r.Name)
+	return q.pools.clusters.kubeconfig(ctx, r.Name)
 }
 
 func (q *request) reset(ctx context.Context, r *record, opt resetOptions) error {
 	if len(opt.images) == 0 {
-		return q.clusters.reset(ctx, r.Name, opt)
+		return q.pools.clusters.reset(ctx, r.Name, opt)
 	}
 	// Until the new checkpoint is saved, the cluster has neither the old images nor the new ones.
 	r.Complete = false
-	if err := q.store.update(ctx, *r, *r); err != nil {
+	if err := q.pools.store.update(ctx, *r, *r); err != nil {
 		return err
 	}
-	if err := q.clusters.reset(ctx, r.Name, opt); err != nil {
+	if err := q.pools.clusters.reset(ctx, r.Name, opt); err != nil {
 		return err
 	}
 	q.complete(ctx, r)
@@ -134,17 +134,17 @@ func (q *request) reset(ctx context.Context, r *record, opt resetOptions) error 
 
 func (q *request) recreate(ctx context.Context, r *record) error {
 	r.Complete, r.Problem = false, ""
-	if err := q.store.update(ctx, *r, *r); err != nil {
+	if err := q.pools.store.update(ctx, *r, *r); err != nil {
 		return err
 	}
-	if err := q.destroy(ctx, *r); err != nil {
+	if err := q.pools.destroy(ctx, *r); err != nil {
 		return err
 	}
 	r.Creation = rand.Text()
-	if err := q.store.update(ctx, *r, *r); err != nil {
+	if err := q.pools.store.update(ctx, *r, *r); err != nil {
 		return err
 	}
-	if err := q.clusters.create(ctx, renamed(q.Config, r.Name), r.Creation, q.Wait); err != nil {
+	if err := q.pools.clusters.create(ctx, renamed(q.Config, r.Name), r.Creation, q.Wait); err != nil {
 		return err
 	}
 	q.complete(ctx, r)
@@ -153,7 +153,7 @@ func (q *request) recreate(ctx context.Context, r *record) error {
 
 // complete marks a cluster as reusable, unless its images or files changed while it was prepared.
 func (q *request) complete(ctx context.Context, r *record) {
-	key, err := q.clusters.key(ctx, q.Config)
+	key, err := q.pools.clusters.key(ctx, q.Config)
 	r.Complete = err == nil && key.content == q.key.content && slices.Equal(key.images, q.key.images)
 	r.source = q.source
 }
@@ -164,9 +164,9 @@ func (q *request) abandon(ctx context.Context, r record) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	if r.Complete {
-		err = q.release(ctx, r)
+		err = q.pools.release(ctx, r)
 	} else {
-		err = q.discard(ctx, r, q.destroy)
+		err = q.pools.discard(ctx, r, q.pools.destroy)
 	}
 	if errors.Is(err, ErrLost) {
 		return nil

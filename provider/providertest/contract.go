@@ -76,8 +76,8 @@ var commonTests = []test{
 	{"ExecErrors", (*suite).TestExecErrors},
 	{"ExecCancel", (*suite).TestExecCancel},
 	{"Remove", (*suite).TestRemove},
-	{"StaleRecords", testStaleRecordsAreRefused},
-	{"ConcurrentRecords", testRecordWritesAreExclusive},
+	{"StaleRecords", (*suite).TestStaleRecords},
+	{"ConcurrentRecords", (*suite).TestConcurrentRecords},
 	{"Cancelled", (*suite).TestCancelled},
 }
 

@@ -18,9 +18,9 @@ type testRecord struct {
 	name string
 }
 
-func newTestRecord(s *suite, t *testing.T) testRecord {
+func newTestRecord(t *testing.T, p provider.Provider) testRecord {
 	t.Helper()
-	r := testRecord{s.p.Abilities().Records, "t-" + randomText()}
+	r := testRecord{p.Abilities().Records, "t-" + randomText()}
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
 		wantIs(t, r.RemoveRecord(ctx, r.read(ctx, t)), nil)
@@ -38,8 +38,8 @@ func (r testRecord) read(ctx context.Context, t *testing.T) provider.Record {
 	return found
 }
 
-func testStaleRecordsAreRefused(s *suite, t *testing.T) {
-	r, ctx := newTestRecord(s, t), t.Context()
+func (s *suite) TestStaleRecords(t *testing.T) {
+	r, ctx := newTestRecord(t, s.p), t.Context()
 	var stale []provider.Record
 	for _, data := range []string{"a", "b", "c", `{"last": "ü"}`} {
 		now := r.read(ctx, t)
@@ -67,9 +67,9 @@ func testStaleRecordsAreRefused(s *suite, t *testing.T) {
 }
 
 // Several clients increment a counter. No two may succeed with the same value.
-func testRecordWritesAreExclusive(s *suite, t *testing.T) {
+func (s *suite) TestConcurrentRecords(t *testing.T) {
 	const clients, limit = 4, 40
-	r, ctx := newTestRecord(s, t), t.Context()
+	r, ctx := newTestRecord(t, s.p), t.Context()
 	var winners [limit + 1]atomic.Int32
 	var running sync.WaitGroup
 	for range clients {
