@@ -127,7 +127,7 @@ func (m maintainer) nextState(r record) (next State, expected bool) {
 		return "", false
 	case r.Problem == "" && !r.Complete:
 		return Deleting, true
-	case r.Problem == "" && !r.Clean && r.Shared && idle < exitDelay:
+	case r.Problem == "" && !r.Clean && r.Shared && !r.abandoned && idle < exitDelay:
 		return "", true
 	case r.Problem == "" && !r.Clean:
 		return resetting, true

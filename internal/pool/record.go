@@ -40,6 +40,8 @@ type record struct {
 	// stored is the provider's version of the record, and former is set if a file still holds it.
 	stored string
 	former *formerRecord
+	// abandoned is true if the cluster is free only because its reservation is no longer valid.
+	abandoned bool
 }
 
 // source says what a cluster was created from. See poolKey.

@@ -234,6 +234,19 @@ func TestSharedPoolStaysFilledWhileItIsUsed(t *testing.T) {
 	})
 }
 
+func TestEvidenceOfAKilledTestIsSavedBeforeItsLeaseExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		l, err := w.tryLeaseFor(t.Context(), ci, w.process(7))
+		w.must(err)
+		w.must(l.KeepEvidence(t.TempDir(), "Test"))
+		l.Detach()
+		w.exit(w.process(7))
+		w.maintain()
+		w.wantCalls("create "+shared1, "save "+shared1, "reset "+shared1)
+	})
+}
+
 func TestAnotherClientNeverWritesEvidence(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

@@ -66,6 +66,7 @@ func (s store) all(ctx context.Context) ([]record, error) {
 			continue
 		}
 		all[i] = r.freed(Idle)
+		all[i].abandoned = true
 		if r.Until.Before(all[i].Since) {
 			all[i].Since = r.Until
 		}
