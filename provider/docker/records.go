@@ -9,9 +9,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/volume"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -83,15 +86,19 @@ func (s records) PutRecord(ctx context.Context, r provider.Record) (string, erro
 	if r.Version != "" && !hasVersion(older, r.Version) { // the record was removed
 		return "", cmp.Or(s.remove(ctx, next), provider.ErrConflict)
 	}
-	return next.Version, s.remove(ctx, older...)
+	_ = s.remove(ctx, older...) // the write has succeeded, and the next one removes what is left
+	return next.Version, nil
 }
 
 func (s records) create(ctx context.Context, r provider.Record) error {
 	labels := map[string]string{recordLabel: r.Name, recordVersionLabel: r.Version, recordDataLabel: r.Data}
-	created, err := s.p.api.VolumeCreate(ctx, volume.CreateOptions{Name: recordVolume(r), Labels: labels})
+	options := volume.CreateOptions{Name: recordVolume(r), Labels: labels}
+	created, err := s.p.api.VolumeCreate(ctx, options)
+	// Podman fails while another client is creating or removing the same volume.
+	for pause := 10 * time.Millisecond; errdefs.IsInternal(err) && pause < 2*time.Second && wait.For(ctx, pause); pause *= 2 {
+		created, err = s.p.api.VolumeCreate(ctx, options)
+	}
 	switch {
-	case err != nil && strings.Contains(err.Error(), "already exists"): // Podman, if two clients race
-		return provider.ErrConflict
 	case err != nil:
 		return fmt.Errorf("creating volume %s: %w", recordVolume(r), explain(err))
 	case created.Labels[recordVersionLabel] != r.Version:

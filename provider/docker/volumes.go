@@ -33,10 +33,15 @@ func (p *Provider) Volumes(ctx context.Context, sel provider.Selector) ([]provid
 // RemoveUnused implements provider.Volumes.
 func (p *Provider) RemoveUnused(ctx context.Context, name string) error {
 	err := p.api.VolumeRemove(ctx, name, false)
-	if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsConflict(err) {
+	if err != nil && !isVolumeGone(err) && !errdefs.IsConflict(err) {
 		return fmt.Errorf("removing volume %s: %w", name, explain(err))
 	}
 	return nil
+}
+
+// isVolumeGone also recognizes Podman's server error for a volume that another client has just removed.
+func isVolumeGone(err error) bool {
+	return errdefs.IsNotFound(err) || err != nil && strings.Contains(err.Error(), "no such volume")
 }
 
 // nameVolumes replaces req's volume mounts with named volumes that it creates, as Podman requires.
