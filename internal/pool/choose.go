@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
@@ -44,7 +45,8 @@ func (q *request) await(ctx context.Context) (reserved, before record, err error
 		case next.full && q.filling:
 			return reserved, before, errFull
 		case len(next.waitFor) > 0:
-			waitingFor = q.pause(ctx, next.waitFor, waitingFor)
+			waitingFor = strings.Join(xslices.Map(next.waitFor, record.activity), ", ")
+			q.pause(ctx, waitingFor)
 		default:
 			reserved, err = q.reserve(ctx, next.take)
 			if !errors.Is(err, provider.ErrConflict) {
@@ -174,12 +176,13 @@ func (q *request) removeOutdated(ctx context.Context, outdated []record) {
 	}
 }
 
-// pause waits briefly. It first says what for, unless that was the last thing that it noted.
-func (q *request) pause(ctx context.Context, busy []record, noted string) (reason string) {
-	reason = strings.Join(xslices.Map(busy, record.activity), ", ")
-	if reason != noted {
+// noteEvery is how often a lease says what it is waiting for.
+const noteEvery = 30 * time.Second
+
+func (q *request) pause(ctx context.Context, reason string) {
+	if time.Since(q.noted) >= noteEvery {
 		q.pools.reporter.Note("waiting for a free cluster: %s", reason)
+		q.noted = time.Now()
 	}
 	wait.For(ctx, pollInterval)
-	return reason
 }

@@ -59,6 +59,8 @@ type request struct {
 	// skipped names the clusters to leave alone, and filled those that Fill has visited.
 	skipped, filled []string
 	filling         bool
+	// noted is when the request last said that it is waiting.
+	noted time.Time
 }
 
 func (p *Pools) newRequest(ctx context.Context, opt Options) (*request, error) {
