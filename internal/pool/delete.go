@@ -139,9 +139,11 @@ func DeleteCluster(ctx context.Context, env *cluster.Env, name, kubeconfig strin
 		return existed, err
 	}
 	p, err := Open(ctx, env)
-	if err == nil {
-		err = p.evict(ctx, name, force, remove)
+	if err != nil {
+		return false, err
 	}
+	err = p.evict(ctx, name, force, remove)
+	_, _ = p.tidy(ctx) // the next pool command tidies too
 	return existed, err
 }
 

@@ -31,7 +31,8 @@ type clusters interface {
 	create(ctx context.Context, cfg *clusterconfig.Cluster, creation string, timeout time.Duration) error
 	reset(ctx context.Context, name string, opt resetOptions) error
 	saveEvidence(ctx context.Context, name, dir string) error
-	kubeconfig(ctx context.Context, name string) ([]byte, error)
+	// kubeconfig may return known, which is an earlier result or nil.
+	kubeconfig(ctx context.Context, name string, known []byte) ([]byte, error)
 	canPause() bool
 	pause(ctx context.Context, name string) error
 	// delete deletes a cluster, and removes its context from the given kubeconfig file only.
@@ -115,7 +116,15 @@ func (e *engine) awaitUnlocked(ctx context.Context, name string, timeout time.Du
 	}
 }
 
-func (e *engine) kubeconfig(ctx context.Context, name string) ([]byte, error) {
+func (e *engine) kubeconfig(ctx context.Context, name string, known []byte) ([]byte, error) {
+	access, err := e.env.Provider.Access(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// In a container or with nodes as pods, reading the kubeconfig also opens the way to its server.
+	if known != nil && access.Machine == "" && e.env.HostCluster() == nil {
+		return known, nil
+	}
 	return apiaccess.Kubeconfig(ctx, e.env, name, false)
 }
 

@@ -114,7 +114,10 @@ func (f *fake) saveEvidence(_ context.Context, name, _ string) error {
 
 func (f *fake) canPause() bool { return true }
 
-func (f *fake) kubeconfig(_ context.Context, name string) ([]byte, error) {
+func (f *fake) kubeconfig(_ context.Context, name string, known []byte) ([]byte, error) {
+	if known != nil {
+		return known, nil
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return []byte(f.existing[name]), nil

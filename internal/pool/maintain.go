@@ -178,7 +178,7 @@ func (m maintainer) reset(ctx context.Context, r record) record {
 	err := m.saveAndReset(ctx, r)
 	switch {
 	case err == nil:
-		r.Clean, r.Lease = true, ""
+		r.Clean, r.Lease = true, r.Claim
 	case ctx.Err() == nil:
 		r.Complete, r.Problem = false, fmt.Sprintf("%.*s", maxProblem, err)
 	}
@@ -196,7 +196,13 @@ func (m maintainer) saveAndReset(ctx context.Context, r record) error {
 	if found != owned {
 		return errors.New("it was deleted")
 	}
-	return m.clusters.reset(ctx, r.Name, resetOptions{timeout: r.Timeout})
+	if err := m.clusters.reset(ctx, r.Name, resetOptions{timeout: r.Timeout}); err != nil {
+		return err
+	}
+	if kubeconfig, err := m.clusters.kubeconfig(ctx, r.Name, nil); err == nil {
+		_ = m.files.save(leaseFile{Name: r.Name, ID: r.Claim, Kubeconfig: kubeconfig}) // it only saves time
+	}
+	return nil
 }
 
 // pause marks a cluster as paused even on failure, to avoid endless retries. This is safe because a

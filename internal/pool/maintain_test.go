@@ -106,6 +106,22 @@ func TestFailedBackgroundResetIsNotRepeated(t *testing.T) {
 	})
 }
 
+func TestNoKubeconfigOutlivesItsCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.idle()
+		w.must(w.Maintain(t.Context()))
+		if files := w.files.all(); len(files) != 1 || files[0].Kubeconfig == nil {
+			t.Errorf("after the background reset, the files are %+v", files)
+		}
+		_, err := w.Delete(t.Context(), DeleteOptions{})
+		w.must(err)
+		if files := w.files.all(); len(files) > 0 {
+			t.Errorf("after the deletion, the files are %+v", files)
+		}
+	})
+}
+
 func TestReplacedClusterGetsANewKubeconfig(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 )
@@ -85,7 +83,7 @@ func (q *request) prepare(ctx context.Context, r *record, wasClean bool) ([]byte
 	if err := q.recreate(ctx, r); err != nil {
 		return nil, err
 	}
-	return q.pools.clusters.kubeconfig(ctx, r.Name)
+	return q.pools.clusters.kubeconfig(ctx, r.Name, nil)
 }
 
 // changedImages returns the prepared images that differ from those in r's cluster.
@@ -101,19 +99,14 @@ func (q *request) changedImages(r record) (changed []string) {
 // reuse resets a cluster, brings its prepared images up to date, and returns its kubeconfig.
 func (q *request) reuse(ctx context.Context, r *record, wasClean bool) ([]byte, error) {
 	opt := resetOptions{timeout: q.Wait, clean: wasClean, images: q.changedImages(*r), waits: q.Config.Prepare.Wait}
-	var kubeconfig []byte
-	var reading errgroup.Group
-	if wasClean { // the reset only compares then, which takes no longer than this
-		reading.Go(func() (err error) {
-			kubeconfig, err = q.pools.clusters.kubeconfig(ctx, r.Name)
-			return err
-		})
+	if err := q.reset(ctx, r, opt); err != nil {
+		return nil, err
 	}
-	err := q.reset(ctx, r, opt)
-	if reading.Wait() == nil && wasClean || err != nil {
-		return kubeconfig, err
+	var known []byte
+	if wasClean {
+		known = q.pools.files.of(*r).Kubeconfig
 	}
-	return q.pools.clusters.kubeconfig(ctx, r.Name)
+	return q.pools.clusters.kubeconfig(ctx, r.Name, known)
 }
 
 func (q *request) reset(ctx context.Context, r *record, opt resetOptions) error {

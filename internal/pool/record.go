@@ -18,9 +18,10 @@ type record struct {
 	// Pool is the name of a shared pool, or the ID of a private one.
 	Pool   string `json:"pool"`
 	Shared bool   `json:"shared,omitempty"`
-	// Client made the last lease, whose ID is Lease. A private pool has no other client.
+	// Client made the last lease. A private pool has no other client.
 	Client string `json:"client"`
-	Lease  string `json:"lease,omitempty"`
+	// Lease is the Claim of the last lease or background reset, which names its leaseFile.
+	Lease string `json:"lease,omitempty"`
 	source
 	settings
 	// Timeout is the last lease's limit for a reset.
