@@ -18,9 +18,9 @@ const poolLong = `Lease clean clusters to tests. The first lease creates a clust
 reset in the background for the next one. If only the content of a prepared image has changed, a
 lease loads it and restarts its pods.
 
-By default, a pool is private to this host, and has the clusters of one configuration. They are paused
-after 30 idle seconds. With --pool, all clients of the container engine or host cluster that use the
-same name share a pool. After an idle hour, the next pool command deletes a cluster.
+By default, a pool is private to this host, and has the clusters of one configuration. They are
+paused after 30 idle seconds. With --pool, all clients of the container engine or host cluster that
+use the same name share a pool. After an idle hour, the next pool command deletes a cluster.
 
 Go tests use the same pools through module klustertest/v2.`
 

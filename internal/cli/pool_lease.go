@@ -191,8 +191,8 @@ func newPoolLeaseCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-const poolFillLong = `Create and reset clusters until the pool is full and its idle clusters are clean, so that no lease has
-to wait. Print the names of those clusters.`
+const poolFillLong = `Create and reset clusters until the pool is full and its idle clusters are clean, so that no lease
+has to wait. Print the names of those clusters.`
 
 func newPoolFillCmd(a *app) *cobra.Command {
 	var opts poolOptions
