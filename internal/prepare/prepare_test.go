@@ -284,6 +284,10 @@ func TestInputsFollowKustomizations(t *testing.T) {
 	})
 	want := Inputs{Images: []string{"app:dev"}, Paths: in("app.tar", "base/a.yaml", "base/conf/app.ini", "base/kustomization.yaml", "chart",
 		"dev/kustomization.yml", "dev/patch.yaml", "dev/t-patch.yaml", "dev/t.yaml", "plain/list.json", "values.yaml")}
+	want.Manifests = map[string][]string{
+		in("dev")[0]:   in("base/a.yaml", "base/conf/app.ini", "base/kustomization.yaml", "dev/kustomization.yml", "dev/patch.yaml", "dev/t-patch.yaml", "dev/t.yaml"),
+		in("plain")[0]: in("plain/list.json"),
+	}
 	if diff := cmp.Diff(want, got); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
