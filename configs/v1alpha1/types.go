@@ -27,10 +27,9 @@ type Cluster struct {
 	// run in gVisor, and all other pods use runc. kata works the same way and requires /dev/kvm.
 	// Default: runc.
 	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata"`
-	// Trades durability for speed: etcd skips fsync, and container logs are kept small. The cluster
-	// may not survive a power failure or a host crash, but killing a node still loses no data.
-	// Default: false.
-	Ephemeral *bool `json:"ephemeral,omitempty" flag:"faster and lighter for CI: no etcd fsync, small container logs"`
+	// Trades durability for speed: etcd skips fsync. The cluster may not survive a power failure or a
+	// host crash, but killing a node still loses no data. Default: false.
+	Ephemeral *bool `json:"ephemeral,omitempty" flag:"faster and lighter for CI: no etcd fsync"`
 	// Enables stricter security settings: the Pod Security "baseline" level in namespaces that set
 	// no other level, encryption of Secrets in etcd, verification of kubelet certificates, and
 	// anonymous access to health endpoints only. Default: false.

@@ -66,7 +66,7 @@ func configMaps(ctx context.Context, c *harness.Cluster) ([]string, error) {
 }
 
 var _ = Describe("kluster create --ephemeral", func() {
-	It("marks the cluster as ephemeral, disables etcd fsync and limits log size", func(ctx SpecContext) {
+	It("marks the cluster as ephemeral, disables etcd fsync and keeps the kubelet's log limits", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "ephemeral")
 		c, node := k.Create(ctx, name, "--nodes", "1", "--ephemeral"), name+"-control-plane-1"
@@ -82,7 +82,7 @@ var _ = Describe("kluster create --ephemeral", func() {
 		// The mirror pod may appear only after "kluster create" has exited.
 		Eventually(ctx, etcdCommand).WithArguments(c, node).WithTimeout(time.Minute).
 			Should(ContainElement("--unsafe-no-fsync=true"))
-		Expect(logLimitsOf(ctx, c, node)).To(Equal(logLimits{"1Mi", 2}))
+		Expect(logLimitsOf(ctx, c, node)).To(Equal(logLimits{"10Mi", 5}))
 	})
 
 	It("loses nothing when its node is killed", harness.Long, func(ctx SpecContext) {

@@ -15,16 +15,12 @@ const featureGates = "feature-gates"
 // components are the control plane components whose flags are set in ClusterConfiguration.
 var components = []string{"apiServer", "controllerManager", "scheduler"}
 
-// Settings that reduce the disk I/O of an ephemeral cluster.
+// noFsync is the flag that reduces the disk I/O of an ephemeral cluster.
 //
 // etcd's data stays on the node's volume. Writes still reach the page cache before they are
 // acknowledged, so killing a node loses nothing; only a host crash does. A tmpfs would use memory
 // and lose the data when the container stops.
-const (
-	noFsync       = "unsafe-no-fsync" // supported by etcd 3.5 and 3.6
-	shortLogSize  = "1Mi"
-	shortLogFiles = 2 // the kubelet's minimum
-)
+const noFsync = "unsafe-no-fsync" // supported by etcd 3.5 and 3.6
 
 func (r *renderer) clusterConfiguration() object {
 	c := r.in.Cluster
@@ -139,9 +135,6 @@ func (r *renderer) kubeletConfiguration() object {
 	}
 	if r.in.RestrictOOM {
 		doc["oomScoreAdj"] = 0 // setting the default (-999) would fail, and the kubelet would retry for 0.2 s
-	}
-	if r.in.Cluster.Ephemeral {
-		doc["containerLogMaxSize"], doc["containerLogMaxFiles"] = shortLogSize, shortLogFiles
 	}
 	if r.in.Cluster.Hardened {
 		maps.Copy(doc, hardenedKubelet)

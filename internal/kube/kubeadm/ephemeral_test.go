@@ -49,10 +49,6 @@ func TestPatchesWinOverEphemeral(t *testing.T) {
 			"kind: ClusterConfiguration\netcd: {external: {endpoints: ['https://192.0.2.1:2379']}}",
 			"external:", "local:",
 		},
-		"long logs": {
-			"kind: KubeletConfiguration\ncontainerLogMaxSize: 50Mi",
-			"containerLogMaxSize: 50Mi", "containerLogMaxSize: 1Mi",
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := ephemeralConfig(t, ConfigFile, 1, test.patch)
