@@ -10,7 +10,7 @@ import (
 )
 
 //go:embed base/encode base/failure base/host base/limit base/suggest base/wait cluster/nodespec fault/faultspec
-//go:embed kube/cri kube/loadbalancer kube/pki load/imagestream load/splice nodeagent
+//go:embed kube/cri kube/loadbalancer kube/pki load/imagestream load/splice logs/history nodeagent
 var source embed.FS
 
 // NodeSource returns the source files of kluster-node, keyed by their path in the module.

@@ -6,10 +6,9 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/pki"
 )
-
-const etcdClientPort = 2379
 
 // EtcdRequest returns a command line that sends a request to the etcd member at the given address.
 // Run it on a control plane. It calls etcd's HTTP gateway with curl, so it works with any container
@@ -23,7 +22,7 @@ func EtcdRequest(at netip.Addr, path string, body any, limit time.Duration) []st
 	if body != nil {
 		args = append(args, "--data", string(encode.JSON(body)))
 	}
-	return append(args, "https://"+netip.AddrPortFrom(at, etcdClientPort).String()+path)
+	return append(args, "https://"+netip.AddrPortFrom(at, nodespec.EtcdPort).String()+path)
 }
 
 // Quorum returns the number of etcd members that must agree.

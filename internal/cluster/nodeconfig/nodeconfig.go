@@ -11,12 +11,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
 const (
 	// storeDir holds a node's saved copies, in one directory for each ID.
-	storeDir = "/var/lib/kubelet/kluster-checkpoints/config"
+	storeDir = nodespec.CheckpointDir + "/config"
 
 	// currentID stands for the node's current files.
 	currentID = "-"

@@ -70,6 +70,8 @@ const (
 	APIPort = 16443
 	// APIServerPort is the port of kube-apiserver itself.
 	APIServerPort = 6443
+	// EtcdPort is the port on which etcd serves clients.
+	EtcdPort = 2379
 	// MirrorsPort is the port of the registry mirror proxy, which listens on 127.0.0.1. The proxy
 	// serves container runtimes that have no mirror setting of their own.
 	MirrorsPort = 16444
@@ -153,6 +155,8 @@ const (
 	BalancerManifests = "/usr/local/share/kluster/metallb"
 	// AdminConf is kubeadm's admin kubeconfig, on control plane nodes.
 	AdminConf = "/etc/kubernetes/admin.conf"
+	// CheckpointDir is the directory in which a node stores checkpoints.
+	CheckpointDir = "/var/lib/kubelet/kluster-checkpoints"
 	// LoadBalancerConfig is the HAProxy configuration file in the load balancer.
 	LoadBalancerConfig = "/etc/haproxy/haproxy.cfg"
 )

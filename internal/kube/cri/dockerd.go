@@ -67,6 +67,8 @@ func engineFiles(s Settings) []nodespec.File {
 	}
 	text := encode.Indented(map[string]any{
 		"data-root": "/var/lib/docker", "storage-driver": "overlay2", "log-driver": "json-file",
+		// The kubelet cannot rotate Docker's logs. These limits are the kubelet's defaults.
+		"log-opts":   map[string]string{"max-size": "10m", "max-file": "5"},
 		"exec-opts":  []string{"native.cgroupdriver=" + drivers[s.CgroupVersion]},
 		"containerd": "/run/containerd/containerd.sock", "features": map[string]bool{"containerd-snapshotter": false},
 		// CNI manages the pod network, so Docker must not create networks or iptables rules.

@@ -72,6 +72,7 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	// To save memory, these tasks share the proxy's process, which runs on every node.
 	go warnAboutCapabilities(ctx, log, node)
 	go keepTimerSlack(ctx, log, node)
+	go recordHistory(ctx, log, node)
 	release := holdAPIClients(ctx, node, log)
 	defer release(context.WithoutCancel(ctx))
 	notifyReady(ctx, log)
@@ -98,12 +99,16 @@ func warnAboutCapabilities(ctx context.Context, log *slog.Logger, node nodespec.
 	}
 	warner := capwarn.Warner{
 		Node: node.Name, Missing: ocishim.MissingCapabilities(), Log: log,
-		Pods: cache.NewListWatchFromClient(client, "pods", "", fields.OneTermEqualSelector("spec.nodeName", node.Name)),
+		Pods: podsOf(client, node),
 		Post: func(ctx context.Context, event *corev1.Event) error {
 			return client.Post().Namespace(event.Namespace).Resource("events").Body(event).Do(ctx).Error()
 		},
 	}
 	warner.Run(ctx)
+}
+
+func podsOf(client cache.Getter, node nodespec.Node) cache.ListerWatcher {
+	return cache.NewListWatchFromClient(client, "pods", "", fields.OneTermEqualSelector("spec.nodeName", node.Name))
 }
 
 // holdAPIClients delays connections to this node's API server until release is called. If the
