@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -26,7 +27,8 @@ var nodesScript string
 
 // onNode calls a function of nodes.sh.
 func (t *target) onNode(ctx context.Context, n apiservers.Member, cmd provider.Command) error {
-	functions := localvolume.ListFunction() + nodeconfig.Functions() + "etcdutl_restore() (" + kubeadm.RestoreScript + ")\n"
+	functions := localvolume.ListFunction() + nodeconfig.Functions() + nodehistory.Functions() +
+		"etcdutl_restore() (" + kubeadm.RestoreScript + ")\n"
 	if err := innode.Script(ctx, t.Provider, n.ID, functions+nodesScript, cmd); err != nil {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The parts of a reset that run in a node. The first argument names the function to call. The caller
-# defines list_volumes, inspect_config and etcdutl_restore.
+# defines list_volumes, inspect_config, clear_history and etcdutl_restore.
 manifests=/etc/kubernetes/manifests
 # Each file in this directory names a volume that a reset has yet to restore.
 todo=/var/lib/kubelet/kluster-reset
@@ -42,6 +42,8 @@ inspect_unless_faulty() {
 	! compgen -G "$1/*.json" >/dev/null || fail "a fault is active"
 	inspect "${@:2}"
 }
+
+inspect_for_pool() { clear_history && inspect_unless_faulty "$@"; }
 
 read_etcd() {
 	local url

@@ -18,12 +18,14 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 )
 
 // ResetOptions configures Reset and Restore.
@@ -165,9 +167,16 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 		return nil, err
 	}
 	// Locking takes longer than comparing, so a reset that has nothing to change takes no lock.
-	if r.hasWork() {
-		if err := r.apply(ctx); err != nil {
-			return nil, err
+	hasWork := r.hasWork()
+	if hasWork {
+		err = r.apply(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if hasWork || !opt.pooled {
+		if err := r.target.onNodes(ctx, func(apiservers.Member) []string { return []string{"clear_history"} }); err != nil {
+			return nil, fmt.Errorf("clearing the logs of deleted pods: %w", err)
 		}
 	}
 	if r.result.Changes == nil {
@@ -211,8 +220,12 @@ func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, 
 func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 	group, each := errgroup.WithContext(ctx)
 	group.Go(func() error {
+		function := "inspect_unless_faulty"
+		if r.opt.pooled { // its evidence is saved, so this exec can clear the history too
+			function = "inspect_for_pool"
+		}
 		// On error, faults are cleared and the reset looks again.
-		r.seen, _ = r.target.look(each, "inspect_unless_faulty", faultspec.StateDir)
+		r.seen, _ = r.target.look(each, function, faultspec.StateDir)
 		return nil
 	})
 	group.Go(func() (err error) {
@@ -276,7 +289,12 @@ func (r *reset) apply(ctx context.Context) error {
 		}
 	}
 	r.noteChanges()
-	return r.undo(ctx)
+	began := time.Now()
+	err = r.undo(ctx)
+	if err != nil { // the history stays, and must not blame the pods that the reset has killed
+		nodehistory.NoteCommand(ctx, r.target.Provider, r.target.name, "reset", began)
+	}
+	return err
 }
 
 // undo runs the steps. If their path turns out not to be enough, it runs them once more on the hard

@@ -57,7 +57,7 @@ func (r *reset) checkStopped(ctx context.Context, loadSource loader) (err error)
 
 // loadInfo is like load, for a node that does not run. The result has no objects or volumes.
 func (t *target) loadInfo(ctx context.Context, name string) (*source, error) {
-	files, err := innode.ReadTree(ctx, t.Provider, t.nodes[0].ID, storeDir)
+	files, err := innode.ReadTree(ctx, t.Provider, t.nodes[0].ID, nodespec.CheckpointDir)
 	if err != nil {
 		return nil, errUnreadable
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -25,17 +26,14 @@ import (
 //go:embed store.sh
 var storeScript string
 
-// storeDir is the directory in which a node stores checkpoints.
-const storeDir = "/var/lib/kubelet/kluster-checkpoints"
-
 // archiveOf returns the file in a node that holds a checkpoint's copy of a volume.
 func archiveOf(checkpointID string, v localvolume.Volume) string {
-	return storeDir + "/volumes/" + checkpointID + v.Dir + ".tar"
+	return nodespec.CheckpointDir + "/volumes/" + checkpointID + v.Dir + ".tar"
 }
 
 // store calls a function of store.sh in a node.
 func (t *target) store(ctx context.Context, n apiservers.Member, stdin io.Reader, args ...string) ([]byte, error) {
-	args = append([]string{storeDir}, args...)
+	args = append([]string{nodespec.CheckpointDir}, args...)
 	var out bytes.Buffer
 	if err := innode.Script(ctx, t.Provider, n.ID, storeScript, provider.Command{Args: args, Stdin: stdin, Stdout: &out}); err != nil {
 		return nil, fmt.Errorf("%s: %w", n.Name, err)

@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -174,6 +175,9 @@ func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) e
 	// left stale RuntimeClasses or a patched kube-proxy DaemonSet.
 	if len(jobs) == 0 || slices.ContainsFunc(jobs, func(j *job) bool { return j.client != nil }) {
 		defer func() { err = errors.Join(err, syncAPI(ctx, env, opt.Cluster)) }()
+	}
+	if len(jobs) > 0 {
+		defer nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "component", time.Now())
 	}
 	for _, j := range jobs {
 		if err := j.run(ctx); err != nil {

@@ -38,6 +38,7 @@ type testCluster struct {
 
 	mu       sync.Mutex
 	commands []string                              // "NODE: ACT ID-or-kind"
+	notes    []string                              // "NODE ID TEXT REMAINING", for the history
 	orders   map[string]map[string]faultspec.Order // keyed by node name, then by fault ID
 	refuse   map[string]string                     // by "NODE: ACT"
 	guards   sync.WaitGroup
@@ -84,6 +85,10 @@ func (h *testCluster) agent(_ context.Context, n provider.Node, cmd provider.Com
 	have := h.orders[n.Name]
 	if cmd.Args[0] == "systemctl" {
 		return h.systemctl(n, cmd.Args[1:])
+	}
+	if note, ok := clustertest.NoteIn(cmd); ok {
+		h.notes = append(h.notes, fmt.Sprint(n.Name, " ", note.Fault, " ", note.Text, " ", note.After))
+		return 0
 	}
 	act := cmd.Args[2]
 	if have == nil {
@@ -847,6 +852,25 @@ func TestLifecycleCommandsEndFaults(t *testing.T) {
 			if got := h.state(t, name); got != want {
 				t.Errorf("%s is %s, want %s", name, got, want)
 			}
+		}
+	})
+}
+
+func TestFaultsAreNotedInTheHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestCluster(t)
+		active, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Kill, Nodes: []string{"worker-1"}, For: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Clear(t.Context(), h.env, "c"); err != nil {
+			t.Fatal(err)
+		}
+		h.guards.Wait()
+		note := "c-worker-1 " + active.ID + " kill of c-worker-1 "
+		ofTarget := slices.DeleteFunc(slices.Clone(h.notes), func(n string) bool { return !strings.HasPrefix(n, "c-worker-1 ") })
+		if len(h.notes) != 8 || !slices.Equal(ofTarget, []string{note + "1m0s", note + "0s"}) {
+			t.Errorf("notes = %q, want the start and the end in each of four nodes", h.notes)
 		}
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -126,6 +127,9 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 		n.result.State = string(n.State)
 		n.result.Changed = n.result.Changed || n.result.State != n.result.Before
 		result.Nodes = append(result.Nodes, n.result)
+	}
+	if slices.ContainsFunc(result.Nodes, func(n NodeResult) bool { return n.Changed }) {
+		nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, string(opt.Verb), began)
 	}
 	return result, err
 }

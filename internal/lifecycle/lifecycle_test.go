@@ -569,3 +569,15 @@ func testHostPortsLiveWithTheirCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyChangesAreNotedInTheHistory(t *testing.T) {
+	l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane})
+	for _, verb := range []Verb{Start, Restart} {
+		if _, err := l.do(t, Options{Verb: verb}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := []string{"c-1: kluster restart"}; !slices.Equal(l.Notes, want) {
+		t.Errorf("notes = %q, want %q", l.Notes, want)
+	}
+}

@@ -183,7 +183,7 @@ func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 	line := strings.Join(cmd.Args, " ")
 	g.mu.Lock()
 	broken := g.broken != "" && strings.Contains(line, g.broken)
-	if cmd.Args[0] != "curl" && cmd.Args[0] != "env" {
+	if _, isNote := clustertest.NoteIn(cmd); !isNote && cmd.Args[0] != "curl" && cmd.Args[0] != "env" {
 		g.commands = append(g.commands, n.Name+": "+line)
 	}
 	g.mu.Unlock()

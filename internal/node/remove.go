@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -110,6 +111,7 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 		if err := r.run(ctx); err != nil {
 			return done, fmt.Errorf("node %s: %w", name, err)
 		}
+		nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "node remove", began)
 		done = append(done, Removed{Node: name, Role: r.role(), Drained: r.drained, Seconds: time.Since(began).Seconds()})
 	}
 	return done, nil

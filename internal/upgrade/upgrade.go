@@ -9,6 +9,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 )
 
 // Options configures Run.
@@ -62,6 +63,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error)
 		if err := parts.distribute(ctx, nodes); err != nil {
 			return nil, fmt.Errorf("%w; running workloads were not affected", err)
 		}
+		defer nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "upgrade", time.Now())
 	}
 	var done []Upgraded
 	for _, n := range nodes {

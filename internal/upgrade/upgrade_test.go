@@ -195,6 +195,9 @@ func kubeletOf(version string) corev1.NodeStatus {
 
 // handle simulates a command in a node.
 func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	if _, isNote := clustertest.NoteIn(cmd); isNote {
+		return 0
+	}
 	if cmd.Stdin != nil { // read before locking, because all nodes receive input concurrently
 		if _, err := io.Copy(io.Discard, cmd.Stdin); err != nil {
 			return 1

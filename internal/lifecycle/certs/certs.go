@@ -21,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -76,9 +77,11 @@ func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error)
 	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
 	defer cancel()
 	r := &renewal{Env: env, opt: opt, result: Renewed{Cluster: opt.Cluster, Kubeconfigs: []string{}}}
+	began := time.Now()
 	if err := steps.Run(ctx, r, env.Reporter, steps.Back{}, plan); err != nil {
 		return nil, err
 	}
+	nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "certs renew", began)
 	r.result.Expires = certexpiry.First(ctx, env.Provider, apiservers.MachinesIn(r.nodes)).At
 	return &r.result, nil
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -152,6 +153,9 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, error) 
 		if err := installRuntime(locked, env, swaps, from, time.Duration(len(swaps))*opt.Timeout); err != nil {
 			return nil, err
 		}
+	}
+	if slices.ContainsFunc(swaps, func(s *swap) bool { return !s.from.same(s.to) }) {
+		defer nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "runtime swap", time.Now())
 	}
 	var done []Swapped
 	for _, s := range swaps {

@@ -89,6 +89,9 @@ func TestSwapOfANode(t *testing.T) {
 	}, s.Commands); diff != "" {
 		t.Error(diff)
 	}
+	if !slices.Contains(s.Notes, "c-2: kluster runtime swap") {
+		t.Errorf("the history has %q", s.Notes)
+	}
 	if diff := cmp.Diff([]string{"runc", "crun"}, s.Applied); diff != "" {
 		t.Errorf("classes: %s", diff)
 	}

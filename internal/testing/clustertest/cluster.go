@@ -27,6 +27,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/logs/history"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
 )
@@ -43,6 +44,7 @@ type Cluster struct {
 	Client *fake.Clientset
 
 	mu       sync.Mutex
+	Notes    []string          // "NODE: TEXT" for each disruption in a node's history
 	Commands []string          // "NODE: COMMAND"; reads are not recorded
 	Uses     map[string]string // node name to configured runtime
 	// Broken and Hung inject faults. A command fails if it contains the string in Broken, and
@@ -141,12 +143,28 @@ func (s *Cluster) status(name string) corev1.NodeStatus {
 	}
 }
 
+// NoteIn returns the disruption that a command adds to a node's history, if it does that.
+func NoteIn(cmd provider.Command) (note history.Disruption, ok bool) {
+	i := slices.Index(cmd.Args, "note_disruption")
+	if i < 0 {
+		return note, false
+	}
+	err := json.Unmarshal([]byte(cmd.Args[i+1]), &note)
+	return note, err == nil
+}
+
 // handle simulates a command in a node.
 func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
 	if cmd.Args[0] == "sh" { // a script that installs files in the node
 		if _, err := io.Copy(io.Discard, cmd.Stdin); err != nil {
 			return 1
 		}
+		return 0
+	}
+	if note, ok := NoteIn(cmd); ok {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.Notes = append(s.Notes, n.Name+": "+note.Text)
 		return 0
 	}
 	line := strings.TrimSpace(strings.Join(cmd.Args, " "))

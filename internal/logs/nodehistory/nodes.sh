@@ -1,0 +1,27 @@
+# shellcheck shell=bash
+# Reads and clears a node's history. The caller sets HISTORY and CHECKPOINTS to their directories.
+# Package history names the files.
+
+# clear_history marks the time first. From then on, the agent keeps no log that is older.
+clear_history() {
+	{ [ -d "$HISTORY" ] || mkdir -m 700 "$HISTORY"; } && echo >"$HISTORY/reset" || return
+	rm -rf "$HISTORY"/*.jsonl* "$HISTORY/logs" 2>/dev/null || rm -rf "$HISTORY/logs" # the agent may have added a log
+}
+
+# note_disruption JSON
+note_disruption() {
+	umask 077
+	mkdir -p "$HISTORY" && printf '{"time":%s,"disruption":%s}\n' "$EPOCHREALTIME" "$1" >>"$HISTORY/journal.jsonl"
+}
+
+# read_deleted SINCE relies on each line starting with {"time": and ten digits.
+read_deleted() { cat "$HISTORY"/deleted.jsonl{.1,} 2>/dev/null | awk -v since="$1" 'substr($0, 9, 10) + 0 >= since'; }
+
+# read_history prints the journal, and a last line about the node.
+read_history() {
+	local began recording=false
+	cat "$HISTORY"/journal.jsonl{.1,} 2>/dev/null
+	began=$(stat -c %.6Y "$HISTORY/reset" "$CHECKPOINTS"/*.checkpoint 2>/dev/null | sort -n | tail -n 1)
+	[ ! -f "$HISTORY/recording" ] || recording=true
+	printf '\n{"now":%s,"began":%s,"recording":%s}\n' "$EPOCHREALTIME" "${began:-0}" $recording
+}
