@@ -1,10 +1,5 @@
-// Package evidence collects diagnostics for a failed spec:
-//   - the objects, events and pod logs in the spec's namespaces
-//   - kube-system logs and node journals for the time the spec ran
-//   - node conditions
-//   - a script that reruns the spec
-//
-// Secrets and tokens are redacted.
+// Package evidence saves the evidence of a failed spec: what "kluster export logs" saves, limited to
+// the time and the namespaces of the spec, and a script that reruns the spec.
 //
 // This package is not meant for use outside kluster, although its released names keep compiling.
 package evidence
@@ -15,25 +10,24 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"sync"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/logs/collect"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
 )
 
-// The timeouts are short, because other failed specs may be queued.
 const (
-	collectTimeout = 25 * time.Second
+	// The timeouts are short, because other failed specs may be queued.
+	collectTimeout = 45 * time.Second
 	requestTimeout = 10 * time.Second
-	// maxConcurrent limits concurrent API requests (per Collect call) and concurrent commands in
-	// nodes (per Collector).
-	maxConcurrent = 8
+	// maxNodeSize limits each node's files, in bytes, because many specs may fail.
+	maxNodeSize = 48 << 20
+	// defaultLogAge is how far back logs are collected when the spec's start time is unknown.
+	defaultLogAge = 5 * time.Minute
 )
 
 // Options configures a Collector.
@@ -41,22 +35,25 @@ type Options struct {
 	Config *rest.Config
 	// Dir is the report directory.
 	Dir string
-	// Nodes lists the cluster's nodes. Units lists the systemd units whose journals are collected
-	// from each node.
-	Nodes []report.Node
-	Units []string
-	// Exec runs a command in a node and waits for it. It is nil if the nodes are not accessible.
-	Exec func(ctx context.Context, node string, argv []string, stdout io.Writer) error
+	// Cluster is the name of the cluster.
+	Cluster string
+	// AddNodes adds the cluster's nodes to an export. If it is nil, only the API is used.
+	AddNodes func(context.Context, *logdump.Options) error
 	// Again returns the command that reruns a single spec.
 	Again func(spec string) []string
+
+	// Deprecated: Nodes is ignored; see AddNodes.
+	Nodes []report.Node
+	// Deprecated: Units is ignored; see AddNodes.
+	Units []string
+	// Deprecated: Exec is ignored; see AddNodes.
+	Exec func(ctx context.Context, node string, argv []string, stdout io.Writer) error
 }
 
 // Collector collects evidence from one cluster. It is safe for concurrent use.
 type Collector struct {
 	Options
 	api *inventory.API
-	// execs is a semaphore that limits concurrent node commands.
-	execs chan struct{}
 }
 
 // New returns a Collector. It does not contact the cluster.
@@ -69,105 +66,44 @@ func New(o Options) (*Collector, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Collector{Options: o, api: api, execs: make(chan struct{}, maxConcurrent)}, nil
+	return &Collector{Options: o, api: api}, nil
 }
 
 // Collect writes the evidence for a failed spec to a new directory and returns its path relative to
 // the report directory. The start argument is the spec's start time, or zero if unknown. Collect
-// fails only if it cannot create the directory. It lists any items that it could not collect in
+// fails only if it cannot write the directory. It lists any items that it could not collect in
 // summary.txt.
 func (c *Collector) Collect(ctx context.Context, e event.Event, start time.Time) (string, error) {
 	dir, err := createDir(c.Dir, e.Spec)
 	if err != nil {
 		return "", fmt.Errorf("creating evidence directory: %w", err)
 	}
-	out, err := collect.Open(filepath.Join(c.Dir, dir), 0o644)
-	if err != nil {
-		return "", err
-	}
-	defer out.Close()
 	ctx, cancel := context.WithTimeoutCause(ctx, collectTimeout, fmt.Errorf("timed out after %s", collectTimeout))
 	defer cancel()
-	s := &collection{
-		Collector: c, event: e, start: start, now: time.Now(),
-		files:    out.Share(maxDirSize),
-		requests: make(chan struct{}, maxConcurrent),
+	export := c.exportOptions(ctx, e, start)
+	export.Dir = filepath.Join(c.Dir, dir)
+	summary, err := logdump.Export(ctx, export)
+	if err != nil && (summary == nil || summary.Complete) {
+		return dir, err
 	}
-	s.files.Must("again.sh", c.again(e.Spec), 0o755)
-	s.gather(ctx)
-	s.files.Must("summary.txt", s.summary(), 0o644)
-	return dir, nil
+	return dir, os.WriteFile(filepath.Join(export.Dir, "again.sh"), []byte(c.again(e.Spec)), 0o755)
 }
 
-// collection holds the state of one Collect call.
-type collection struct {
-	*Collector
-	event      event.Event
-	start, now time.Time
-	files      *collect.Share
-	requests   chan struct{} // semaphore for API requests
-
-	group   sync.WaitGroup
-	mu      sync.Mutex
-	missing []string
-
-	spaces []string // the spec's namespaces
-}
-
-// defaultLogAge is how far back logs are collected when the spec's start time is unknown.
-const defaultLogAge = 5 * time.Minute
-
-// since returns the start of the time range for journals and logs.
-func (s *collection) since() time.Time {
-	if s.start.IsZero() {
-		return s.now.Add(-defaultLogAge)
+func (c *Collector) exportOptions(ctx context.Context, e event.Event, start time.Time) logdump.Options {
+	o := logdump.Options{Cluster: c.Cluster, API: c.api, Since: start, Mode: 0o644, MaxNodeSize: maxNodeSize}
+	if start.IsZero() {
+		o.Since = time.Now().Add(-defaultLogAge)
 	}
-	return s.start
-}
-
-// gather collects all evidence. It starts with the journals, which do not depend on the API server.
-func (s *collection) gather(ctx context.Context) {
-	if s.Exec != nil {
-		for _, node := range s.Nodes {
-			s.try(ctx, s.execs, "journal of "+node.Name, func(ctx context.Context) error { return s.journal(ctx, node.Name) })
-		}
+	var own []string
+	own, o.Namespaces = c.namespaces(ctx, e, start)
+	o.Failure = describe(e, start, own)
+	if c.AddNodes == nil {
+		return o
 	}
-	s.tryAPI(ctx, "node conditions", s.conditions)
-	s.tryAPI(ctx, "node events", s.nodeEvents)
-	s.tryAPI(ctx, "spec namespaces", s.namespaces)
-	s.tryAPI(ctx, "pods in "+metav1.NamespaceSystem, func(ctx context.Context) error {
-		since := metav1.NewTime(s.since())
-		return s.pods(ctx, metav1.NamespaceSystem, &since)
-	})
-	s.group.Wait()
-}
-
-// tryAPI runs a collection step in the background, within the limit on concurrent API requests.
-func (s *collection) tryAPI(ctx context.Context, what string, part func(context.Context) error) {
-	s.try(ctx, s.requests, what, part)
-}
-
-// try runs one collection step in a goroutine once the semaphore has a free slot. A failed step is
-// listed in summary.txt.
-func (s *collection) try(ctx context.Context, slots chan struct{}, what string, part func(context.Context) error) {
-	s.group.Go(func() {
-		select {
-		case slots <- struct{}{}:
-			defer func() { <-slots }()
-		case <-ctx.Done():
-			s.miss(what, context.Cause(ctx))
-			return
-		}
-		if err := part(ctx); err != nil {
-			s.miss(what, err)
-		}
-	})
-}
-
-func (s *collection) miss(what string, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.missing = append(s.missing, fmt.Sprintf("%s: %v", what, err))
+	if err := c.AddNodes(ctx, &o); err != nil {
+		o.Failure += fmt.Sprintf("\nthe nodes were not found: %v\n", err)
+	}
+	return o
 }
 
 // createDir creates a directory for one attempt of a spec and returns its path relative to the

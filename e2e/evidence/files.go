@@ -7,13 +7,6 @@ import (
 	"strings"
 )
 
-// Evidence size limits, in bytes.
-const (
-	maxDirSize  = 24 << 20
-	maxFileSize = 2 << 20
-	maxLogSize  = 256 << 10
-)
-
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
 // dirName returns a portable directory name for a spec: a readable prefix plus a hash that makes

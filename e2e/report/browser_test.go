@@ -2,96 +2,37 @@ package report
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
-	htmlpkg "html"
-	"net/http"
-	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/kluster-project/kluster/internal/testing/browser"
 )
 
-// browsers lists the headless browser binaries to try.
-var browsers = []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"}
-
-func browser(t *testing.T) string {
-	t.Helper()
-	for _, name := range browsers {
-		if path, err := exec.LookPath(name); err == nil {
-			return path
-		}
-	}
-	t.Skip("no browser among " + strings.Join(browsers, ", ") + ": \"hack/test-tools.sh\" installs one")
-	return ""
-}
-
-var finding = regexp.MustCompile(`(?s)<pre id="finding">(.*?)</pre>`)
-
 // open loads a page from disk in a browser and runs a script that simulates a user. It decodes the
-// script's JSON result into found. A proxy catches network requests, which fail the test.
+// script's JSON result into found.
 func open(t *testing.T, page, script string, found any) {
 	t.Helper()
-	var mu sync.Mutex
-	var asked []string
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		mu.Lock()
-		defer mu.Unlock()
-		asked = append(asked, r.Method+" "+r.RequestURI)
-		http.Error(w, "no", http.StatusForbidden)
-	}))
-	defer proxy.Close()
-	dir := t.TempDir()
 	driver, err := os.ReadFile("testdata/driver.js")
 	must(t, driver, err)
 	page = strings.Replace(page, "<body>", "<body><script>"+string(driver)+"</script>", 1)
 	page = strings.Replace(page, "</body>", "<script>report(async () => {"+script+"})</script></body>", 1)
-	file := filepath.Join(dir, "a page.html")
+	file := filepath.Join(t.TempDir(), "a page.html")
 	if err := os.WriteFile(file, []byte(page), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	args := []string{
-		"--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update",
-		"--disable-dev-shm-usage", "--user-data-dir=" + filepath.Join(dir, "profile"),
-		"--proxy-server=" + proxy.URL, "--proxy-bypass-list=<-loopback>",
-		"--virtual-time-budget=10000", "--window-size=1280,1000", "--dump-dom", "file://" + file,
-	}
-	if os.Geteuid() == 0 {
-		args = append([]string{"--no-sandbox"}, args...)
-	}
-	cmd := exec.CommandContext(ctx, browser(t), args...)
-	cmd.WaitDelay = 10 * time.Second
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	dom, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, stderr.String())
-	}
-	m := finding.FindSubmatch(dom)
-	if m == nil {
-		t.Fatalf("the script did not end\n%s", stderr.String())
-	}
-	if err := json.Unmarshal([]byte(htmlpkg.UnescapeString(string(m[1]))), found); err != nil {
-		t.Fatalf("%v: %s", err, m[1])
-	}
-	mu.Lock()
-	defer mu.Unlock()
-	if len(asked) > 0 {
-		t.Errorf("the page asked the network: %q", asked)
+	result := browser.Open(t, file)
+	if err := json.Unmarshal(result, found); err != nil {
+		t.Fatalf("%v: %s", err, result)
 	}
 }
 
 func TestBrowserReport(t *testing.T) {
-	browser(t)
+	browser.Find(t)
 	type result struct {
 		Problems, Resources, Empty                         []string
 		Images, Scripts, All                               int
@@ -162,7 +103,7 @@ func TestBrowserReport(t *testing.T) {
 
 // TestBrowserIsQuick checks that a large report opens, and that searching and sorting are fast.
 func TestBrowserIsQuick(t *testing.T) {
-	browser(t)
+	browser.Find(t)
 	var got struct{ Rows, Search, Sort float64 }
 	open(t, html(t, many(1000, 5, 64<<10), nil), `
 		const took = (what) => { const at = performance.now(); what(); document.body.offsetHeight; return performance.now() - at; };
@@ -176,7 +117,7 @@ func TestBrowserIsQuick(t *testing.T) {
 }
 
 func TestBrowserCompare(t *testing.T) {
-	browser(t)
+	browser.Find(t)
 	c, err := Compare(compared()...)
 	var b bytes.Buffer
 	if err := must(t, c, err).WriteHTML(&b); err != nil {

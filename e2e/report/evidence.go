@@ -66,6 +66,10 @@ func readEvidence(root fs.FS, dir string, budget *int64) *evidence {
 	} else if len(files) == 0 {
 		e.Problem = "the directory is empty"
 	}
+	if page := path.Join(dir, "index.html"); slices.Contains(files, page) { // it lists the other files
+		e.Link = link(page)
+		files = xslices.Filter(files, func(name string) bool { return path.Dir(name) == dir && fileRank[path.Base(name)] < 0 })
+	}
 	slices.SortStableFunc(files, func(a, b string) int { return cmp.Compare(fileRank[path.Base(a)], fileRank[path.Base(b)]) })
 	e.More = max(0, len(files)-evidenceFiles)
 	e.Files = xslices.Map(files[:len(files)-e.More], func(name string) evidenceFile { return readFile(root, dir, name, budget) })

@@ -115,6 +115,7 @@ func TestEvidence(t *testing.T) {
 		{"gone", "gone", crowd, "could not be read", "gone/", 0, 0},
 		{"a script's address", "javascript:alert(1)", nil, "", "./javascript:alert%281%29/", 0, 0},
 		{"many", "e/", crowd, "", "e/", evidenceFiles, 5},
+		{"with a page", "e", fstest.MapFS{"e/index.html": {}, "e/summary.txt": {}, "e/api/pods.yaml": {}}, "", "e/index.html", 1, 0},
 		{"not asked for", "e", nil, "", "e/", 0, 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {

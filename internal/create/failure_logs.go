@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/logs"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 	"github.com/kluster-project/kluster/internal/logs/logdump"
 	"github.com/kluster-project/kluster/provider"
@@ -58,7 +59,7 @@ func withLogs(ctx context.Context, b *provision.Batch, err error) error {
 }
 
 // findings formats the first few problems found in the logs. Any of them may be the root cause.
-func findings(causes []logdump.Cause) string {
+func findings(causes []diagnose.Cause) string {
 	text := "found in the logs:\n"
 	for _, c := range causes[:min(len(causes), 3)] {
 		text += c.Said() + "\n"

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -165,13 +166,7 @@ func (r *run) compile(ctx context.Context, pkg string, display status.Step) erro
 		}
 		p.Env = append(r.suite.Handover("", report.Cluster{}), binaryEnv+"="+r.runner.Binary)
 	}
-	var hooked []string
-	if r.opt.KeepFailed {
-		if hooked, err = hookFlags(in, dir); err != nil {
-			return err
-		}
-	}
-	if err := goRun(ctx, in, append([]string{"test", "-c", "-o", p.Path}, hooked...)...); err != nil {
+	if err := r.compileTests(ctx, in, dir, p.Path); err != nil {
 		return err
 	}
 	if r.opt.Procs > 1 {
@@ -181,6 +176,27 @@ func (r *run) compile(ctx context.Context, pkg string, display status.Step) erro
 	}
 	r.binaries = append(r.binaries, p)
 	return nil
+}
+
+// compileTests builds the test binary of the package in dir. It may write other files to temp.
+func (r *run) compileTests(ctx context.Context, dir, temp, binary string) error {
+	flags := tagFlags(r.opt.Tags)
+	if r.opt.KeepFailed {
+		hooked, err := hookFlags(dir, temp, r.opt.Tags)
+		if err != nil {
+			return cmp.Or(noTestsError(dir, r.opt.Tags), err)
+		}
+		flags = append(flags, hooked...)
+	}
+	err := goRun(ctx, dir, append([]string{"test", "-c", "-o", binary}, flags...)...)
+	if _, statErr := os.Stat(binary); statErr == nil || ctx.Err() != nil {
+		return err
+	}
+	if err != nil && !strings.Contains(err.Error(), "build constraints exclude") {
+		return err
+	}
+	// Go succeeds without a binary if the package has no tests.
+	return cmp.Or(noTestsError(dir, r.opt.Tags), err, usageError(fmt.Errorf("%s has no test files", dir), "specify the directory of a Ginkgo suite"))
 }
 
 func goRun(ctx context.Context, dir string, args ...string) error {

@@ -12,6 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/e2e/testimages"
+	"github.com/kluster-project/kluster/internal/logs"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
 	"github.com/kluster-project/kluster/internal/snapshot"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -27,6 +29,8 @@ type Clusters interface {
 	Delete(ctx context.Context, name, kubeconfig string) (existed bool, err error)
 	Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error)
 	Exec(ctx context.Context, name, node string, cmd provider.Command) error
+	// AddNodes adds a cluster's nodes to an export of its logs.
+	AddNodes(ctx context.Context, export *logdump.Options) error
 	SaveSnapshot(ctx context.Context, opt snapshot.SaveOptions) (*snapshot.Info, error)
 	FindImage(ctx context.Context, spec nodeimage.Spec, from string, step status.Step) (string, error)
 	// PrepareConformance loads the conformance images into a cluster and starts a registry for the
@@ -63,6 +67,10 @@ type envClusters struct{ *cluster.Env }
 
 func (c envClusters) Create(ctx context.Context, opt create.Options) (*cluster.Summary, error) {
 	return create.Run(ctx, c.Env, opt)
+}
+
+func (c envClusters) AddNodes(ctx context.Context, export *logdump.Options) error {
+	return logs.AddNodes(ctx, c.Env, export)
 }
 
 func (c envClusters) Delete(ctx context.Context, name, kubeconfig string) (bool, error) {

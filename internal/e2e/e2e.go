@@ -21,6 +21,8 @@ type Options struct {
 	// Suite is a built-in suite name or the directory of a Go package.
 	Suite  string
 	Filter report.Filter
+	// Tags are the build tags for a Go package.
+	Tags []string
 	// Dir is the report directory. It is created if needed.
 	Dir string
 	Target

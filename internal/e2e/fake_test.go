@@ -22,6 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -58,6 +59,8 @@ contexts: [{name: c, context: {cluster: c}}]
 current-context: c
 `, f.api, base64.StdEncoding.EncodeToString(f.ca)), nil
 }
+
+func (*fakeClusters) AddNodes(context.Context, *logdump.Options) error { return nil }
 
 func (f *fakeClusters) Exec(context.Context, string, string, provider.Command) error {
 	return errors.New("no binaries in this node")

@@ -7,7 +7,6 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"go/build"
 	"net"
 	"os"
 	"path/filepath"
@@ -102,8 +101,8 @@ var hook string
 
 // hookFlags returns the "go test" flags that compile kluster's failure-reporting test file into a
 // package. It uses -overlay, so the package directory is not modified.
-func hookFlags(dir, temp string) ([]string, error) {
-	pkg, err := build.ImportDir(dir, build.IgnoreVendor)
+func hookFlags(dir, temp string, tags []string) ([]string, error) {
+	pkg, err := importDir(dir, tags)
 	if pkg.Name == "" {
 		return nil, fmt.Errorf("--keep-failed: finding the package name: %w", err)
 	}

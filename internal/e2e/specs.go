@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/e2e/timings"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // procsPerCPU is the number of parallel specs per CPU. Specs spend most of their time waiting. On
@@ -162,10 +161,11 @@ func attach(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, di
 			return deleteSpecNamespaces(ctx, t.client.CoreV1().Namespaces(), e.Namespaces)
 		}
 	}
-	collector, err := evidence.New(evidence.Options{
-		Config: t.config, Dir: part.Dir, Nodes: t.facts.Nodes, Units: logUnits(t.facts),
-		Exec: t.exec, Again: func(spec string) []string { return rerunCommand(opt, spec) },
-	})
+	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Again: func(spec string) []string { return rerunCommand(opt, spec) }}
+	if t.exec != nil {
+		collect.AddNodes = runs.Clusters.AddNodes
+	}
+	collector, err := evidence.New(collect)
 	if err != nil {
 		return err
 	}
@@ -176,16 +176,4 @@ func attach(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, di
 // rerunCommand returns the command line that reruns a single spec.
 func rerunCommand(opt Options, spec string) []string {
 	return append(slices.Clone(opt.Command), "--focus", regexp.QuoteMeta(spec)+"$")
-}
-
-// logUnits returns the systemd units whose logs are collected from a cluster's nodes.
-func logUnits(c report.Cluster) []string {
-	var runtimes []cri.Runtime
-	for _, n := range c.Nodes {
-		// External clusters may use runtimes that kluster does not know.
-		if known, ok := cri.Reported(n.Runtime); ok {
-			runtimes = append(runtimes, known)
-		}
-	}
-	return cri.LogUnits(runtimes...)
 }

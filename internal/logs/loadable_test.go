@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/logs"
-	"github.com/kluster-project/kluster/internal/logs/logdump"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
 func TestLoadable(t *testing.T) {
-	causes := []logdump.Cause{{}, {Image: clustertest.Image}, {Image: "elsewhere:dev"}, {Image: clustertest.Image}}
+	causes := []diagnose.Cause{{}, {Image: clustertest.Image}, {Image: "elsewhere:dev"}, {Image: clustertest.Image}}
 	if got := logs.Loadable(t.Context(), clustertest.Engine(t), causes); !slices.Equal(got, []string{clustertest.Image}) {
 		t.Errorf("got %q, want only the engine's image", got)
 	}

@@ -1,4 +1,4 @@
-// Package logs shows and exports the logs of a cluster's nodes.
+// Package logs shows and exports the logs of a cluster's nodes, and finds the crashes in them.
 package logs
 
 import (
@@ -7,6 +7,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 	"github.com/kluster-project/kluster/internal/logs/logdump"
 	"github.com/kluster-project/kluster/internal/registry"
@@ -24,17 +25,38 @@ type ExportOptions struct {
 // Export writes the logs of all nodes and the cluster's API objects to a directory; see
 // logdump.Export.
 func Export(ctx context.Context, env *cluster.Env, opt ExportOptions) (*logdump.Summary, error) {
-	nodes, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
-	if err != nil {
+	o := logdump.Options{Cluster: opt.Cluster, Since: opt.Since, Dir: opt.Dir, Reporter: env.Reporter}
+	if err := AddNodes(ctx, env, &o); err != nil {
 		return nil, err
-	}
-	registry.HideSecrets(ctx, env, nodes)
-	o := logdump.Options{
-		Cluster: opt.Cluster, Provider: env.Provider, Machines: Machines(ctx, env.Provider, nodes),
-		Since: opt.Since, Dir: opt.Dir, Reporter: env.Reporter,
 	}
 	o.API, o.APIError = connectAPI(ctx, env, opt.Cluster)
 	return logdump.Export(ctx, o)
+}
+
+// Crashes returns a cluster's crashes since its last reset or checkpoint, in the given namespaces or
+// in all if they are nil. It notes what it could not check.
+func Crashes(ctx context.Context, env *cluster.Env, name string, namespaces []string) ([]diagnose.Crash, error) {
+	o := logdump.Options{Cluster: name, Namespaces: namespaces}
+	if err := AddNodes(ctx, env, &o); err != nil {
+		return nil, err
+	}
+	o.API, o.APIError = connectAPI(ctx, env, name)
+	crashes, missing, err := logdump.Crashes(ctx, o)
+	for _, item := range missing {
+		env.Reporter.Note("warning: not checked for crashes: %s", item)
+	}
+	return crashes, err
+}
+
+// AddNodes adds the machines of the cluster o.Cluster to an export.
+func AddNodes(ctx context.Context, env *cluster.Env, o *logdump.Options) error {
+	nodes, err := cluster.Existing(ctx, env.Provider, o.Cluster)
+	if err != nil {
+		return err
+	}
+	registry.HideSecrets(ctx, env, nodes)
+	o.Provider, o.Machines = env.Provider, Machines(ctx, env.Provider, nodes)
+	return nil
 }
 
 // connectAPI returns clients for the cluster's API server.

@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/logs/logdump"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -50,7 +50,7 @@ func TestExportLogs(t *testing.T) {
 		}
 	}
 	// These nodes have no kubeconfig, so the API is unavailable.
-	if s.API || len(s.Causes) == 0 || s.Causes[0].Kind != logdump.KindAPI {
+	if s.API || len(s.Causes) == 0 || s.Causes[0].Kind != diagnose.KindAPI {
 		t.Errorf("causes %+v", s.Causes)
 	}
 	var missing *cluster.NotFoundError

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -99,10 +100,9 @@ var _ = Describe("the downloaded e2e suite", Ordered, ContinueOnFailure, Serial,
 		attempt := readReport(dir).Specs[0].Attempts[0]
 		Expect(attempt.Message).To(ContainSubstring("planted failure"))
 		evidence := filepath.Join(dir, attempt.Evidence)
-		Expect(os.ReadFile(filepath.Join(evidence, "summary.txt"))).To(And(ContainSubstring("planted failure"), Not(ContainSubstring("not collected"))))
-		configMaps, err := filepath.Glob(filepath.Join(evidence, "projected-*", "configmaps.yaml"))
-		Expect(configMaps, err).To(HaveLen(1))
-		Expect(os.ReadFile(configMaps[0])).To(ContainSubstring("configmap-projected-all-test-volume"))
+		summary, err := os.ReadFile(filepath.Join(evidence, "summary.txt"))
+		Expect(summary, err).To(And(ContainSubstring("planted failure"), Not(ContainSubstring("could not be collected"))))
+		Expect(os.ReadFile(filepath.Join(evidence, "api", "configmaps.yaml"))).To(ContainSubstring("configmap-projected-all-test-volume"))
 		expectNoSpecNamespaces(ctx, c)
 		h.delete(ctx, c)
 
@@ -110,7 +110,7 @@ var _ = Describe("the downloaded e2e suite", Ordered, ContinueOnFailure, Serial,
 		namespaces, err := saved.Client.CoreV1().Namespaces().List(ctx, projected)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(namespaces.Items).To(ContainElement(And(
-			HaveField("Name", filepath.Base(filepath.Dir(configMaps[0]))), HaveField("Status.Phase", corev1.NamespaceActive))))
+			HaveField("Name", regexp.MustCompile(`projected-\d+`).FindString(string(summary))), HaveField("Status.Phase", corev1.NamespaceActive))))
 		h.delete(ctx, saved)
 	}, commandTimeout)
 })

@@ -96,7 +96,7 @@ const e2eRunExample = `  # Run the smoke suite on the current cluster
   kluster e2e run --suite sig-network --focus 'Services should' --cluster kluster
 
   # Run your own specs on any cluster
-  kluster e2e run ./test/e2e --kubeconfig ~/.kube/config`
+  kluster e2e run ./test/e2e --tags e2e --kubeconfig ~/.kube/config`
 
 // smokeSuite is the default suite.
 const smokeSuite = "smoke"
@@ -137,6 +137,7 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 	opts.addSpecFlags(cmd)
 	opts.addClusterFlags(a, cmd, "with --create: ")
 	f := cmd.Flags()
+	f.StringSliceVar(&opts.Tags, "tags", nil, "with DIR: Go build `TAGS`, separated by commas")
 	f.StringVar(&opts.Cluster, "cluster", "", "cluster name (default: the only or current cluster)")
 	f.StringVar(&opts.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` of an external cluster")
 	f.BoolVar(&opts.create, "create", false, "run on a temporary cluster")
@@ -270,6 +271,8 @@ func (o *e2eRunOptions) check(cmd *cobra.Command) error {
 		return command.UsageError(cmd, "--config - cannot be used with multiple clusters")
 	case o.create && o.KeepNamespaces:
 		return command.UsageError(cmd, "--keep-namespace-on-failure cannot be used with --create, which deletes the cluster; run kluster create first")
+	case len(o.Tags) > 0 && o.Suite != dirOf(o.Suite):
+		return command.UsageError(cmd, "--tags requires the directory of a Go package")
 	case o.clusters < 1:
 		return command.UsageError(cmd, "--clusters %d: must be at least 1", o.clusters)
 	case (o.bundle == "") != (o.product == ""):

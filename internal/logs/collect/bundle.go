@@ -52,6 +52,9 @@ func (f *Dir) Files() []File {
 	return slices.SortedFunc(slices.Values(f.files), func(a, b File) int { return strings.Compare(a.Name, b.Name) })
 }
 
+// ReadFile returns the content of a file that was written.
+func (f *Dir) ReadFile(name string) ([]byte, error) { return f.root.ReadFile(name) }
+
 // Share returns a handle for writing files to the directory, up to limit bytes in total.
 func (f *Dir) Share(limit int) *Share { return &Share{out: f, left: limit} }
 
@@ -106,7 +109,7 @@ func (s *Share) Put(name string, data []byte, limit int, keep Part) []byte {
 }
 
 // maxRequiredFileSize limits the size of each file that is exempt from the quota (see Share.Must).
-const maxRequiredFileSize = 2 << 20
+const maxRequiredFileSize = 32 << 20
 
 // Must writes a file with its secrets redacted, even if the size quota is used up.
 func (s *Share) Must(name, text string, mode os.FileMode) {

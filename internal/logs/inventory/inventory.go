@@ -12,6 +12,7 @@ import (
 	apidiscoveryv2 "k8s.io/api/apidiscovery/v2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
@@ -45,8 +46,6 @@ type Kind struct {
 	Resource schema.GroupVersionResource
 	// Name is the group-qualified resource name, such as "pods" or "deployments.apps".
 	Name string
-	// Namespaced is set for a namespace-scoped resource.
-	Namespaced bool
 }
 
 // Kinds discovers the listable resources, including custom resources. Events are omitted, because
@@ -95,35 +94,42 @@ func kindsOf(g apidiscoveryv2.APIGroupDiscovery) []Kind {
 			seen[r.Resource] = true
 			kinds = append(kinds, Kind{
 				schema.GroupVersionResource{Group: g.Name, Version: v.Version, Resource: r.Resource},
-				strings.TrimSuffix(r.Resource+"."+g.Name, "."), r.Scope == apidiscoveryv2.ScopeNamespace,
+				strings.TrimSuffix(r.Resource+"."+g.Name, "."),
 			})
 		}
 	}
 	return kinds
 }
 
-// maxObjects limits the number of objects listed per resource.
-const maxObjects = 200
+// MaxObjects limits the number of objects exported per resource.
+const MaxObjects = 1000
 
-// Objects returns a resource's objects as redacted YAML, or nil if there are none. An empty
-// namespace means all namespaces. If the list is truncated, it returns both the YAML and an error.
-func (a *API) Objects(ctx context.Context, k Kind, namespace string) ([]byte, error) {
-	list, err := a.Dynamic.Resource(k.Resource).Namespace(namespace).List(ctx, metav1.ListOptions{Limit: maxObjects})
+// List returns a resource's objects in all namespaces. If the list is truncated, it returns both the
+// objects and an error.
+func (a *API) List(ctx context.Context, k Kind) ([]unstructured.Unstructured, error) {
+	list, err := a.Dynamic.Resource(k.Resource).List(ctx, metav1.ListOptions{Limit: MaxObjects})
 	if apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err) {
 		return nil, nil // the resource was removed or cannot be listed
 	}
-	if err != nil || len(list.Items) == 0 {
-		return nil, err
-	}
-	for i := range list.Items {
-		redact.Object(&list.Items[i])
-	}
-	text, err := yaml.Marshal(list.UnstructuredContent())
 	if err != nil {
 		return nil, err
 	}
 	if left := list.GetRemainingItemCount(); left != nil && *left > 0 {
-		return text, fmt.Errorf("%d objects omitted (the limit is %d)", *left, maxObjects)
+		return list.Items, fmt.Errorf("%d objects omitted (the limit is %d)", *left, MaxObjects)
 	}
-	return text, nil
+	return list.Items, nil
+}
+
+// YAML redacts objects in place and returns them as a list, or nil if there are none.
+func YAML(objects []unstructured.Unstructured) ([]byte, error) {
+	if len(objects) == 0 {
+		return nil, nil
+	}
+	for i := range objects {
+		redact.Object(&objects[i])
+	}
+	list := unstructured.UnstructuredList{Items: objects}
+	list.SetAPIVersion(objects[0].GetAPIVersion())
+	list.SetKind(objects[0].GetKind() + "List")
+	return yaml.Marshal(list.UnstructuredContent())
 }

@@ -48,20 +48,16 @@ func TestKinds(t *testing.T) {
 		kinds, err := api(t, a).Kinds(t.Context())
 		var all []string
 		for _, k := range kinds {
-			name := k.Name + " " + k.Resource.Version
-			if k.Namespaced {
-				name += " namespaced"
-			}
-			all = append(all, name)
+			all = append(all, k.Name+" "+k.Resource.Version)
 		}
 		return strings.Join(all, ", "), err
 	}
 	got, err := names(answers{"/api": `{"items":[` + core + `]}`, "/apis": `{"items":[` + apps + `]}`})
-	if want := "pods v1 namespaced, nodes v1, deployments.apps v1 namespaced"; got != want || err != nil {
+	if want := "pods v1, nodes v1, deployments.apps v1"; got != want || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
 	// Partial results are returned with the error.
-	if got, err := names(answers{"/api": `{"items":[` + core + `]}`}); got != "pods v1 namespaced, nodes v1" || err == nil {
+	if got, err := names(answers{"/api": `{"items":[` + core + `]}`}); got != "pods v1, nodes v1" || err == nil {
 		t.Errorf("%s, %v", got, err)
 	}
 }
@@ -69,19 +65,17 @@ func TestKinds(t *testing.T) {
 func TestObjects(t *testing.T) {
 	const secrets = `{"kind":"SecretList","apiVersion":"v1","metadata":{"remainingItemCount":3},
 		"items":[{"kind":"Secret","apiVersion":"v1","metadata":{"name":"s"},"data":{"k":"c2VjcmV0"}}]}`
-	a := api(t, answers{"/api/v1/secrets": secrets, "/api/v1/namespaces/n/secrets": `{"kind":"SecretList","apiVersion":"v1","items":[]}`})
-	k := Kind{Name: "secrets", Namespaced: true}
+	a := api(t, answers{"/api/v1/secrets": secrets})
+	k := Kind{Name: "secrets"}
 	k.Resource.Version, k.Resource.Resource = "v1", "secrets"
-	text, err := a.Objects(t.Context(), k, "")
-	if err == nil || err.Error() != "3 objects omitted (the limit is 200)" || !strings.Contains(string(text), "k: (redacted, 6 bytes)") {
-		t.Errorf("%s, %v", text, err)
-	}
-	if text, err := a.Objects(t.Context(), k, "n"); err != nil || text != nil {
-		t.Errorf("of an empty namespace: %s, %v", text, err)
+	objects, listErr := a.List(t.Context(), k)
+	text, err := YAML(objects)
+	if listErr == nil || listErr.Error() != "3 objects omitted (the limit is 1000)" || err != nil || !strings.Contains(string(text), "k: (redacted, 6 bytes)") {
+		t.Errorf("%s, %v, %v", text, listErr, err)
 	}
 	k.Resource.Resource = "gone"
-	if text, err := a.Objects(t.Context(), k, ""); err != nil || text != nil {
-		t.Errorf("of a kind that has gone: %s, %v", text, err)
+	if objects, err := a.List(t.Context(), k); err != nil || objects != nil {
+		t.Errorf("of a kind that has gone: %v, %v", objects, err)
 	}
 }
 
@@ -110,11 +104,11 @@ func TestEventTable(t *testing.T) {
 	event := func(name, reason string, last metav1.Time, count int32) corev1.Event {
 		return corev1.Event{
 			ObjectMeta: metav1.ObjectMeta{Name: name}, Type: "Warning", Reason: reason, Message: "two\nlines", LastTimestamp: last, Count: count,
-			InvolvedObject: corev1.ObjectReference{Kind: "Pod", Name: "p"},
+			InvolvedObject: corev1.ObjectReference{Kind: "Pod", Namespace: "x", Name: "p"},
 		}
 	}
 	got := string(EventTable([]corev1.Event{event("b", "Later", metav1.NewTime(at.Add(time.Second)), 3), event("a", "First", at, 1)}))
-	want := "2026-01-02 03:04:05.000 Warning First pod/p: two lines\n2026-01-02 03:04:06.000 Warning Later pod/p (3 times): two lines\n"
+	want := "2026-01-02 03:04:05.000 Warning First x pod/p: two lines\n2026-01-02 03:04:06.000 Warning Later x pod/p (3 times): two lines\n"
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("table (-want +got):\n%s", diff)
 	}

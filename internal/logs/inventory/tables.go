@@ -11,8 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// clock is the timestamp layout. Times are in UTC, like the nodes' journals.
-const clock = "2006-01-02 15:04:05.000"
+// Clock is the timestamp layout. Times are in UTC, like the nodes' journals.
+const Clock = "2006-01-02 15:04:05.000"
 
 // ConditionTable formats each node's conditions, taints and allocatable resources.
 func ConditionTable(nodes []corev1.Node) []byte {
@@ -21,7 +21,7 @@ func ConditionTable(nodes []corev1.Node) []byte {
 		fmt.Fprintf(&b, "%s (%s, %s)\n", n.Name, n.Status.NodeInfo.KubeletVersion, n.Status.NodeInfo.ContainerRuntimeVersion)
 		w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		for _, c := range n.Status.Conditions {
-			fmt.Fprintf(w, "  %s\t%s\tsince %s\t%s: %s\n", c.Type, c.Status, c.LastTransitionTime.UTC().Format(clock), c.Reason, c.Message)
+			fmt.Fprintf(w, "  %s\t%s\tsince %s\t%s: %s\n", c.Type, c.Status, c.LastTransitionTime.UTC().Format(Clock), c.Reason, c.Message)
 		}
 		_ = w.Flush() // writing to a strings.Builder cannot fail
 		for _, t := range n.Spec.Taints {
@@ -52,17 +52,28 @@ func EventTable(events []corev1.Event) []byte {
 	})
 	var b strings.Builder
 	for _, e := range events {
-		times, n := "", e.Count
-		if e.Series != nil {
-			n = max(n, e.Series.Count)
-		}
-		if n > 1 {
+		times := ""
+		if n := EventCount(&e); n > 1 {
 			times = fmt.Sprintf(" (%d times)", n)
 		}
-		fmt.Fprintf(&b, "%s %-7s %s %s/%s%s: %s\n", EventTime(&e).UTC().Format(clock), e.Type, e.Reason,
-			strings.ToLower(e.InvolvedObject.Kind), e.InvolvedObject.Name, times, strings.Join(strings.Fields(e.Message), " "))
+		fmt.Fprintf(&b, "%s%s: %s\n", EventHead(&e), times, strings.Join(strings.Fields(e.Message), " "))
 	}
 	return []byte(b.String())
+}
+
+// EventHead returns the start of an event's line in EventTable.
+func EventHead(e *corev1.Event) string {
+	about := e.InvolvedObject
+	return fmt.Sprintf("%s %-7s %s %s %s/%s", EventTime(e).UTC().Format(Clock), e.Type, e.Reason,
+		cmp.Or(about.Namespace, "-"), strings.ToLower(about.Kind), about.Name)
+}
+
+// EventCount returns how often an event has occurred.
+func EventCount(e *corev1.Event) int {
+	if e.Series != nil {
+		return int(max(1, e.Count, e.Series.Count))
+	}
+	return int(max(1, e.Count))
 }
 
 // EventTime returns the time at which an event last occurred.

@@ -10,8 +10,8 @@ import (
 type Query struct {
 	// Units limits the entries to these systemd units. Empty means all units.
 	Units []string
-	// Since and Until limit the time range, with one-second precision. A zero value means no limit.
-	Since, Until time.Time
+	// Since omits older entries, with one-second precision. The zero value means no limit.
+	Since time.Time
 	// Follow keeps streaming new entries.
 	Follow bool
 	// Lines, if not nil, is the number of most recent entries to print. Do not combine it with
@@ -24,9 +24,6 @@ func (q Query) Args() []string {
 	argv := []string{"journalctl", "--no-pager", "--quiet", "--utc", "--output=short-precise"}
 	if !q.Since.IsZero() {
 		argv = append(argv, fmt.Sprintf("--since=@%d", q.Since.Unix()))
-	}
-	if !q.Until.IsZero() {
-		argv = append(argv, fmt.Sprintf("--until=@%d", q.Until.Unix()+1))
 	}
 	if q.Follow {
 		argv = append(argv, "--follow")

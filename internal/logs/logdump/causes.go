@@ -1,122 +1,127 @@
 package logdump
 
 import (
-	"cmp"
+	"path"
 	"slices"
-	"strings"
+	"time"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
-// Kind is the category of a Cause.
-type Kind string
+// maxCauses limits the causes in a summary.
+const maxCauses = 50
 
-// Problem categories, root causes first: each can lead to those listed after it.
-const (
-	KindNodeStopped   Kind = "node-stopped"
-	KindDiskPressure  Kind = "disk-pressure"
-	KindUnit          Kind = "unit"
-	KindAPI           Kind = "api"
-	KindControlPlane  Kind = "control-plane"
-	KindNotReady      Kind = "node-not-ready"
-	KindPressure      Kind = "node-pressure"
-	KindOOM           Kind = "oom"
-	KindImagePull     Kind = "image-pull"
-	KindStart         Kind = "container-start"
-	KindCrashLoop     Kind = "crash-loop"
-	KindUnschedulable Kind = "unschedulable"
-)
-
-var kinds = []Kind{
-	KindNodeStopped, KindDiskPressure, KindUnit, KindAPI, KindControlPlane, KindNotReady, KindPressure, KindOOM, KindImagePull, KindStart,
-	KindCrashLoop, KindUnschedulable,
+// finding is a problem that a node shows.
+type finding struct {
+	diagnose.Cause
+	// logged has the times of the log lines that show the problem. A time is zero if it is unknown.
+	logged []time.Time
+	// redundantWithAPI omits the problem if the API server is up, as it has more detail.
+	redundantWithAPI bool
 }
 
-// Cause is a problem found in the cluster that may explain a failure.
-type Cause struct {
-	Kind Kind `json:"kind"`
-	// Node is the affected machine. Object is the affected systemd unit, image or
-	// NAMESPACE/POD/CONTAINER. Either is "" if unknown.
-	Node   string `json:"node,omitempty"`
-	Object string `json:"object,omitempty"`
-	// Text describes the problem in one sentence without a final period.
-	Text string `json:"text"`
-	// Image is set if the problem is a container whose image cannot be pulled.
-	Image string `json:"image,omitempty"`
-	// ExitCode is set if the problem is a container that exited.
-	ExitCode *int `json:"exitCode,omitempty"`
-	// Times is the number of matching log lines, or 0 if they are not counted.
-	Times int `json:"times,omitempty"`
-	// Line is the last relevant log line.
-	Line string `json:"line,omitempty"`
-	// File is the exported file that has the details.
-	File string `json:"file,omitempty"`
-
-	// These flags keep a problem from being listed twice:
-	//   - redundantWithAPI: omit the problem if the API server is up, as it has more detail.
-	//   - kernel: an OOM kill from dmesg. Omit it if the node has one from another source.
-	redundantWithAPI, kernel bool
-}
-
-// causes returns the problems that may explain a failure, most likely first.
-func (e *export) causes() []Cause {
-	all := append([]Cause{}, e.findings...) // non-nil, so that JSON shows [] instead of null
-	if e.api.answers {
-		all = append(all, nodeCauses(e.api.nodes)...)
-		all = append(all, podCauses(e.api.pods, e.taken)...)
-	} else {
-		for _, n := range e.nodes {
-			all = append(all, containerCauses(n.Name, n.file(containersFile), n.containers)...)
-			if n.asked && n.Role == string(nodespec.RoleControlPlane) {
-				all = append(all, controlPlaneCauses(n.Name, n.file(containersFile), n.containers)...)
+// facts returns what was collected. The test began at the last reset or checkpoint, or at e.Since if
+// that is later.
+func (e *export) facts() diagnose.Facts {
+	f := e.api.Facts
+	f.NodesFile, f.PodsFile, f.EventsFile, f.TimelineFile = conditions, podObjects, events, timelineFile
+	f.Since, f.Now = e.Since, e.api.listed
+	if n, ok := xslices.Find(e.nodes, func(n *nodeExport) bool { return n.hasHistory }); ok {
+		f.Since, f.Now = n.since, f.Now.Add(n.history.Ahead)
+	}
+	for _, n := range e.nodes {
+		if n.history.Began.After(f.Since) {
+			f.Since = n.history.Began
+		}
+		f.Logs = append(f.Logs, n.logs...)
+		f.Requests = append(f.Requests, xslices.Filter(n.requests, func(r diagnose.Request) bool { return e.covers(r.ObjectRef.Namespace) })...)
+		for _, entry := range n.history.Entries {
+			if entry.Disruption != nil || entry.Exit != nil && e.covers(entry.Exit.Namespace) {
+				f.Journal = append(f.Journal, entry)
 			}
 		}
 	}
-	oomIn := map[string]bool{}
+	return f
+}
+
+// causes returns the problems that may explain a failure, most likely first.
+func (e *export) causes(f diagnose.Facts) []diagnose.Cause {
+	all := diagnose.Causes(f, e.nodeCauses(f.Since))
+	isFromKernel := func(c diagnose.Cause) bool { return path.Base(c.File) == kernelFile }
+	knowsOOM := slices.ContainsFunc(all, func(c diagnose.Cause) bool { return c.Kind == diagnose.KindOOM && !isFromKernel(c) })
 	stopped := map[string]bool{}
 	for _, c := range all {
-		oomIn[c.Node] = oomIn[c.Node] || c.Kind == KindOOM && !c.kernel
-		stopped[c.Node] = stopped[c.Node] || c.Kind == KindNodeStopped
+		stopped[c.Node] = stopped[c.Node] || c.Kind == diagnose.KindNodeStopped
 	}
-	all = slices.DeleteFunc(all, func(c Cause) bool {
-		return c.redundantWithAPI && e.api.answers || c.kernel && oomIn[c.Node] || c.Kind == KindNotReady && stopped[c.Node]
+	all = slices.DeleteFunc(all, func(c diagnose.Cause) bool {
+		return isFromKernel(c) && knowsOOM || c.Kind == diagnose.KindNotReady && stopped[c.Node]
 	})
-	for i := range all {
-		e.addLine(&all[i])
-	}
-	return inOrder(all)
+	return all[:min(len(all), maxCauses)]
 }
 
-// addLine adds the affected container's last log line to c.
-func (e *export) addLine(c *Cause) {
-	if c.Line != "" || c.Object == "" {
-		return
-	}
-	for _, n := range e.nodes {
-		if last, ok := n.lastLines[c.Object]; ok && (c.Node == "" || c.Node == n.Name) {
-			c.Line, c.File = last.text, last.file
-			return
+// nodeCauses returns the problems that the nodes show since a time.
+func (e *export) nodeCauses(since time.Time) []diagnose.Cause {
+	var causes []diagnose.Cause
+	for _, f := range e.findings {
+		f.Times = len(xslices.Filter(f.logged, func(at time.Time) bool { return at.IsZero() || !at.Before(since) }))
+		isOld := len(f.logged) > 0 && f.Times == 0
+		isRedundant := f.redundantWithAPI && e.api.answers
+		if !isOld && !isRedundant {
+			causes = append(causes, f.Cause)
 		}
 	}
-}
-
-// inOrder sorts causes by kind, with kube-system pods first within each kind, and removes
-// duplicates.
-func inOrder(all []Cause) []Cause {
-	slices.SortStableFunc(all, func(a, b Cause) int {
-		return cmp.Or(
-			cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), inKubeSystem(b)-inKubeSystem(a),
-			strings.Compare(a.Node, b.Node), strings.Compare(a.Object, b.Object), strings.Compare(a.Text, b.Text),
-		)
-	})
-	return slices.CompactFunc(all, func(a, b Cause) bool {
-		return a.Kind == b.Kind && a.Node == b.Node && a.Object == b.Object && a.Text == b.Text
-	})
-}
-
-func inKubeSystem(c Cause) int {
-	if strings.HasPrefix(c.Object, "kube-system/") {
-		return 1
+	if e.api.answers {
+		return causes
 	}
-	return 0
+	for _, n := range e.nodes {
+		causes = append(causes, n.containerCauses()...)
+		if n.asked && n.Role == string(nodespec.RoleControlPlane) {
+			causes = append(causes, n.controlPlaneCauses()...)
+		}
+	}
+	return causes
+}
+
+// containerCauses returns the problems reported by a node's container runtime.
+func (n *nodeExport) containerCauses() []diagnose.Cause {
+	last := map[string]container{}
+	for _, c := range n.containers {
+		if before, ok := last[c.key()]; !ok || before.Attempt < c.Attempt {
+			last[c.key()] = c
+		}
+	}
+	var causes []diagnose.Cause
+	for _, s := range n.containers {
+		c := diagnose.Cause{Node: n.Name, Object: s.key(), Place: diagnose.Place{File: n.file(containersFile), Find: s.ID}}
+		switch {
+		case s.State != exited || s.ExitCode == 0:
+		case s.Reason == diagnose.ReasonOOM:
+			causes = append(causes, diagnose.OutOfMemory(c, last[s.key()].Attempt, s.ExitCode))
+		case s.ID == last[s.key()].ID && s.Attempt > 0:
+			causes = append(causes, diagnose.CrashLoop(c, s.Attempt, s.ExitCode))
+		}
+	}
+	return causes
+}
+
+// controlPlane lists the containers that must run for a control plane node to serve the API.
+var controlPlane = []string{"etcd", "kube-apiserver"}
+
+// controlPlaneCauses returns a cause for each container of controlPlane that is not running.
+func (n *nodeExport) controlPlaneCauses() []diagnose.Cause {
+	var causes []diagnose.Cause
+	for _, name := range controlPlane {
+		runs := slices.ContainsFunc(n.containers, func(c container) bool {
+			return c.Namespace == "kube-system" && c.Name == name && c.State == running
+		})
+		if !runs {
+			causes = append(causes, diagnose.Cause{
+				Kind: diagnose.KindControlPlane, Node: n.Name, Object: name, Text: name + " is not running",
+				Place: diagnose.Place{File: n.file(containersFile)},
+			})
+		}
+	}
+	return causes
 }

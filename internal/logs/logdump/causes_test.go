@@ -1,7 +1,6 @@
 package logdump
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +8,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
 // podWith returns a PodList response that contains one pod, x/p, with the given container status.
@@ -24,7 +24,12 @@ func inspect(name string, attempt int, state, reason string, code int) string {
 		name, attempt, name, attempt, state, reason, code)
 }
 
+func journalLine(at time.Time) string {
+	return at.Format("Jan 02 15:04:05.000000") + " a: no space left on device\n"
+}
+
 func TestCauses(t *testing.T) {
+	reset := time.Now().UTC().Add(-time.Hour).Truncate(time.Second)
 	for name, test := range map[string]struct {
 		say output
 		// pods and nodes are API responses; if both are "", the API server is unavailable.
@@ -33,7 +38,7 @@ func TestCauses(t *testing.T) {
 		line        string // expected Line of the first cause
 	}{
 		"a crash loop": {
-			say:  output{"a: cd /var/log/pods": podTar(t, plain("./x_p_uid/c/3.log", ""), plain("./x_p_uid/c/2.log", "2026-01-02T03:04:05Z stderr F panic: boom\n"), plain("./x_p_uid/c/1.log", "older\n"))},
+			say:  output{"a: nodes.sh pack_logs /var/log/pods": podTar(t, plain("./x_p_uid/c/3.log", ""), plain("./x_p_uid/c/2.log", "2026-01-02T03:04:05Z stderr F panic: boom\n"), plain("./x_p_uid/c/1.log", "older\n"))},
 			pods: podWith(`{"name":"c","restartCount":3,"state":{"waiting":{"reason":"CrashLoopBackOff"}},"lastState":{"terminated":{"exitCode":7,"reason":"Error"}}}`),
 			want: []string{"crash-loop a: container x/p/c is in CrashLoopBackOff (exit code 7, restart count 3)"}, line: "panic: boom",
 		},
@@ -91,7 +96,17 @@ func TestCauses(t *testing.T) {
 				"a: --unit=containerd": "one: no space left on device\ntwo: no space left on device\n",
 			},
 			nodes: `{"items":[]}`,
-			want:  []string{"disk-pressure a: no space left on device (logged 2 times)", "disk-pressure a: the filesystem at / is 99% full"}, line: "two: no space left on device",
+			want:  []string{"disk-pressure a: no space left on device (2 times)", "disk-pressure a: the filesystem at / is 99% full"}, line: "two: no space left on device",
+		},
+		"what the nodes logged before the reset": {
+			say: output{
+				"a: read_history":      fmt.Sprintf(`{"now":%d,"began":%d,"recording":true}`, time.Now().Unix(), reset.Unix()),
+				"a: --unit=containerd": journalLine(reset.Add(-time.Second)) + journalLine(reset) + journalLine(reset),
+				"a: --unit=kubelet":    journalLine(reset.Add(-time.Second)),
+				"a: dmesg":             reset.Add(-time.Second).Format("2006-01-02T15:04:05,000000-07:00") + " oom-kill:task_memcg=/ID-OF-a,task=hog,pid=1\n",
+			},
+			nodes: `{"items":[]}`,
+			want:  []string{"disk-pressure a: no space left on device (2 times)"},
 		},
 		"a stopped runtime and a kubelet that cannot start": {
 			say: output{"a: systemctl show": "Id=kubelet.service\nLoadState=loaded\nActiveState=activating\nSubState=auto-restart\nResult=exit-code\nExecMainStatus=1\nNRestarts=12\n\n" +
@@ -106,8 +121,8 @@ func TestCauses(t *testing.T) {
 			say: output{
 				"a: ps --all --quiet": "c2\n", "a: inspect": "[" + inspect("c", 1, exited, "Error", 1) + "," + inspect("c", 2, exited, "Error", 3) + "]\n" +
 					inspect("d", 0, exited, "OOMKilled", 137) + inspect("e", 4, "CONTAINER_RUNNING", "", 0) + inspect("e", 3, exited, "Error", 1) + inspect("f", 0, exited, "Completed", 0),
-				"a: --unit=kubelet":   `E Failed to pull image" err="x" image="example.com/none:1"` + "\n",
-				"a: cd /var/log/pods": podTar(t, plain("./x_p_uid/c/2.log", `{"log":"fatal: no\n","stream":"stderr","time":"2026-01-02T03:04:05Z"}`+"\n")),
+				"a: --unit=kubelet":                   `E Failed to pull image" err="x" image="example.com/none:1"` + "\n",
+				"a: nodes.sh pack_logs /var/log/pods": podTar(t, plain("./x_p_uid/c/2.log", `{"log":"fatal: no\n","stream":"stderr","time":"2026-01-02T03:04:05Z"}`+"\n")),
 			},
 			want: []string{
 				"api the API server is unavailable: connection refused",
@@ -154,30 +169,8 @@ func TestCauses(t *testing.T) {
 
 func TestEveryKindIsOrdered(t *testing.T) {
 	for _, p := range patterns {
-		if !slices.Contains(kinds, p.kind) {
+		if !slices.Contains(diagnose.Kinds, p.kind) {
 			t.Errorf("%v", p)
 		}
-	}
-	for _, k := range waits {
-		if !slices.Contains(kinds, k) {
-			t.Error(k)
-		}
-	}
-}
-
-// Causes in kube-system pods are listed before causes in other pods.
-func TestSystemFirst(t *testing.T) {
-	var pods []corev1.Pod
-	text := strings.Replace(podWith(`{"name":"c","restartCount":3,"state":{"terminated":{"exitCode":7}}}`), `"namespace":"x"`, `"namespace":"NS"`, 1)
-	for _, ns := range []string{"a", "kube-system"} {
-		var list corev1.PodList
-		if err := json.Unmarshal([]byte(strings.Replace(text, "NS", ns, 1)), &list); err != nil {
-			t.Fatal(err)
-		}
-		pods = append(pods, list.Items...)
-	}
-	causes := inOrder(podCauses(append(pods, pods...), time.Now()))
-	if len(causes) != 2 || causes[0].Object != "kube-system/p/c" {
-		t.Errorf("%+v", causes)
 	}
 }

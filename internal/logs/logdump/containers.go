@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
 // maxContainers limits the number of containers inspected per node.
@@ -30,7 +32,7 @@ type container struct {
 	Finished string `json:"finished,omitempty"`
 }
 
-func (c container) key() string { return podKey(c.Namespace, c.Pod, c.Name) }
+func (c container) key() string { return diagnose.ContainerKey(c.Namespace, c.Pod, c.Name) }
 
 // CRI container states.
 const (

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -32,7 +33,7 @@ func (n *nodeExport) engine() {
 	case provider.StateCreated:
 		text = n.Name + " was never started"
 	}
-	n.find(Cause{Kind: KindNodeStopped, Text: text, File: n.file(engineFile)})
+	n.find(finding{Cause: diagnose.Cause{Kind: diagnose.KindNodeStopped, Text: text, Place: n.place(engineFile, `"State"`)}})
 }
 
 // indented returns v as indented JSON without HTML escaping.

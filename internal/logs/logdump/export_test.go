@@ -23,6 +23,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/logs/history"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
@@ -66,6 +67,9 @@ func newLab(t *testing.T, say output) *lab {
 		if best != "" {
 			_, _ = io.WriteString(cmd.Stdout, say[best])
 			return 0
+		}
+		if slices.Contains(cmd.Args, "read_history") {
+			fmt.Fprintf(cmd.Stdout, `{"now":%f,"recording":true}`, history.SecondsOf(time.Now()))
 		}
 		if n.Name == "lb" {
 			t.Errorf("the load balancer was asked for %q", line)
@@ -188,7 +192,7 @@ func texts(s *Summary) []string {
 	return all
 }
 
-// podTar returns the output of podScript for the given files.
+// podTar returns the output of pack_logs for the given files.
 func podTar(t *testing.T, entries ...providertest.File) string {
 	t.Helper()
 	data, err := providertest.Tar(entries...)
@@ -211,13 +215,13 @@ const crashLog = "./x_p_uid/c/2.log"
 // The export of a healthy cluster contains all files and reports no causes.
 func TestExport(t *testing.T) {
 	l := newLab(t, output{
-		"a: systemctl show":       "Id=kubelet.service\nLoadState=loaded\nActiveState=active\nNRestarts=0\n",
-		"a: --unit=kubelet":       "Jan 01 kubelet says: " + secrets,
-		"a: --unit=containerd":    "the runtime says\n",
-		"a: journalctl":           "all say\n" + secrets,
-		"a: audit.log":            `{"kind":"Event","level":"Metadata"}` + "\n" + secrets,
-		"a: cd /var/log/pods":     podTar(t, plain(crashLog, "2026-01-02T03:04:05Z stdout F hello\n"+secrets)),
-		"a: containerd.sock ps -": "CONTAINER IMAGE\n",
+		"a: systemctl show":                   "Id=kubelet.service\nLoadState=loaded\nActiveState=active\nNRestarts=0\n",
+		"a: --unit=kubelet":                   "Jan 01 kubelet says: " + secrets,
+		"a: --unit=containerd":                "the runtime says\n",
+		"a: journalctl":                       "all say\n" + secrets,
+		"a: kubernetes/audit.log":             `{"kind":"Event","level":"Metadata"}` + "\n" + secrets,
+		"a: nodes.sh pack_logs /var/log/pods": podTar(t, plain(crashLog, "2026-01-02T03:04:05Z stdout F hello\n"+secrets)),
+		"a: containerd.sock ps -":             "CONTAINER IMAGE\n",
 	})
 	l.api = cluster()
 	l.write(t, "a", "/var/lib/kubelet/config.yaml", "kind: KubeletConfiguration\n")
@@ -359,7 +363,7 @@ func TestContainerRemovedDuringExport(t *testing.T) {
 // A tar archive from a node cannot write files outside that node's export directory.
 func TestHostileTar(t *testing.T) {
 	outside := filepath.Join(t.TempDir(), "outside")
-	l := newLab(t, output{"a: cd /var/log/pods": podTar(t,
+	l := newLab(t, output{"a: nodes.sh pack_logs /var/log/pods": podTar(t,
 		link(tar.TypeSymlink, "x_p_uid/c/0.log", outside), plain("x_p_uid/c/0.log", "through a link\n"),
 		link(tar.TypeSymlink, "up", "../../../.."), plain("up/evil.log", "through a folder\n"),
 		link(tar.TypeLink, "x_p_uid/c/1.log", "/etc/passwd"),
@@ -392,7 +396,7 @@ func TestHostileTar(t *testing.T) {
 // If a tar archive is truncated, the files before the truncation are still exported.
 func TestBrokenTar(t *testing.T) {
 	whole := podTar(t, plain("x_p_uid/c/0.log", "good\n"), plain("x_p_uid/c/1.log", strings.Repeat("line\n", 1000)))
-	l := newLab(t, output{"a: cd /var/log/pods": whole[:2000], "b: cd /var/log/pods": "this is no tar"})
+	l := newLab(t, output{"a: nodes.sh pack_logs /var/log/pods": whole[:2000], "b: nodes.sh pack_logs /var/log/pods": "this is no tar"})
 	s, got := l.export(t)
 	if got["nodes/a/pods/x_p_uid/c/0.log"] != "good\n" || !strings.HasPrefix(got["nodes/a/pods/x_p_uid/c/1.log"], "line\n") {
 		t.Errorf("%q", got["nodes/a/pods/x_p_uid/c/0.log"])
@@ -406,8 +410,8 @@ func TestBrokenTar(t *testing.T) {
 func TestSizeCap(t *testing.T) {
 	long := strings.Repeat("a line of the kubelet\n", 2000)
 	l := newLab(t, output{
-		"a: --unit=kubelet":   long,
-		"a: cd /var/log/pods": podTar(t, plain("x_p_uid/c/0.log", long), plain("x_p_uid/d/0.log", long)),
+		"a: --unit=kubelet":                   long,
+		"a: nodes.sh pack_logs /var/log/pods": podTar(t, plain("x_p_uid/c/0.log", long), plain("x_p_uid/d/0.log", long)),
 	})
 	s, got := l.export(t, func(o *Options) { o.MaxNodeSize = 30_000 })
 	sum := 0
@@ -432,7 +436,7 @@ func TestSince(t *testing.T) {
 	cri := "2026-01-02T03:04:04Z stdout F old\n2026-01-02T03:04:05Z stdout F new\nof many lines\n"
 	docker := `{"log":"old\n","time":"2026-01-02T03:04:04Z"}` + "\n" + `{"log":"new\n","time":"2026-01-02T03:04:06Z"}` + "\n"
 	l := newLab(t, output{
-		"a: cd /var/log/pods": podTar(t, plain("x_p_uid/c/0.log", cri), plain("x_p_uid/d/0.log", docker)),
+		"a: nodes.sh pack_logs /var/log/pods":                   podTar(t, plain("x_p_uid/c/0.log", cri), plain("x_p_uid/d/0.log", docker)),
 		fmt.Sprintf("a: --since=@%d --unit=kubelet", at.Unix()): "asked since\n",
 	})
 	s, got := l.export(t, func(o *Options) { o.Since = at })

@@ -7,11 +7,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
 // pattern matches systemd journal lines that indicate a known problem.
 type pattern struct {
-	kind Kind
+	kind diagnose.Kind
 	// line matches the log line. Its first group, if any, captures what is affected, such as a
 	// process name. Lines with the same captured text are reported as one problem.
 	line *regexp.Regexp
@@ -21,11 +24,11 @@ type pattern struct {
 }
 
 var patterns = []pattern{
-	{KindOOM, regexp.MustCompile(`System OOM encountered.*?victim process:? ?"?([^",]*)`), "SystemOOM: the kernel OOM-killed process %s", false},
-	{KindImagePull, regexp.MustCompile(`Failed to pull image.*?image="([^"]+)"`), "cannot pull image %s (ErrImagePull)", true},
-	{KindDiskPressure, regexp.MustCompile(`no space left on device`), "no space left on device", false},
-	{KindDiskPressure, regexp.MustCompile(`Eviction manager: attempting to reclaim.*?resourceName="?([a-z-]+)`), "the kubelet is evicting pods to reclaim %s", false},
-	{KindOOM, regexp.MustCompile(`Out of memory: Killed process \d+ \(([^)]*)\)`), "the kernel OOM-killed process %s", false},
+	{diagnose.KindOOM, regexp.MustCompile(`System OOM encountered.*?victim process:? ?"?([^",]*)`), "SystemOOM: the kernel OOM-killed process %s", false},
+	{diagnose.KindImagePull, regexp.MustCompile(`Failed to pull image.*?image="([^"]+)"`), "cannot pull image %s (ErrImagePull)", true},
+	{diagnose.KindDiskPressure, regexp.MustCompile(`no space left on device`), "no space left on device", false},
+	{diagnose.KindDiskPressure, regexp.MustCompile(`Eviction manager: attempting to reclaim.*?resourceName="?([a-z-]+)`), "the kubelet is evicting pods to reclaim %s", false},
+	{diagnose.KindOOM, regexp.MustCompile(`Out of memory: Killed process \d+ \(([^)]*)\)`), "the kernel OOM-killed process %s", false},
 }
 
 // readKubelet and readRuntime scan the kubelet and runtime journals for known problems.
@@ -35,7 +38,7 @@ func (n *nodeExport) readRuntime(text []byte) { n.findLines(runtimeFile, text) }
 // findLines scans a log file for known problems. It records each once, with its last matching line.
 func (n *nodeExport) findLines(file string, text []byte) {
 	for _, p := range patterns {
-		var found []Cause
+		var found []finding
 		for line := range bytes.Lines(text) {
 			match := p.line.FindSubmatch(line)
 			if match == nil {
@@ -45,18 +48,39 @@ func (n *nodeExport) findLines(file string, text []byte) {
 			if len(match) > 1 {
 				about = string(match[1])
 			}
-			i := slices.IndexFunc(found, func(c Cause) bool { return c.Object == about })
+			i := slices.IndexFunc(found, func(f finding) bool { return f.Object == about })
 			if i < 0 {
 				i = len(found)
-				found = append(found, Cause{Kind: p.kind, Object: about, Text: strings.Replace(p.text, "%s", about, 1), File: n.file(file), redundantWithAPI: p.redundantWithAPI})
+				cause := diagnose.Cause{Kind: p.kind, Object: about, Text: strings.Replace(p.text, "%s", about, 1)}
+				found = append(found, finding{Cause: cause, redundantWithAPI: p.redundantWithAPI})
 			}
-			found[i].Times++
-			found[i].Line = clip(strings.TrimSpace(string(line)), 300)
+			found[i].logged = append(found[i].logged, journalTime(line, n.export.taken))
+			found[i].Cause = n.showing(found[i].Cause, file, string(line))
 		}
-		for _, c := range found {
-			n.find(c)
+		for _, f := range found {
+			n.find(f)
 		}
 	}
+}
+
+// showing makes a cause show a line of one of the machine's files.
+func (n *nodeExport) showing(c diagnose.Cause, file, line string) diagnose.Cause {
+	c.Line, c.Place = diagnose.Clip(strings.TrimSpace(line), 300), n.place(file, line)
+	return c
+}
+
+// journalTime returns the time of a journal's line, which has no year, or the zero time.
+func journalTime(line []byte, now time.Time) time.Time {
+	const layout = "Jan 02 15:04:05.000000"
+	at, err := time.Parse(layout, string(line[:min(len(line), len(layout))]))
+	if err != nil {
+		return time.Time{}
+	}
+	at = at.AddDate(now.UTC().Year(), 0, 0)
+	if at.After(now.AddDate(0, 1, 0)) {
+		return at.AddDate(-1, 0, 0)
+	}
+	return at
 }
 
 // oomKill matches the kernel's OOM kill message. The first group is the cgroup, which contains the
@@ -71,10 +95,10 @@ func (n *nodeExport) readKernel(text []byte) {
 			continue
 		}
 		task := string(match[2])
-		n.find(Cause{
-			Kind: KindOOM, Object: task, Text: fmt.Sprintf("the kernel OOM-killed process %s", task),
-			Line: clip(strings.TrimSpace(string(line)), 300), File: n.file(kernelFile), kernel: true,
-		})
+		stamp, _, _ := strings.Cut(string(line), " ")
+		at, _ := time.Parse("2006-01-02T15:04:05,999999Z07:00", stamp) // zero counts as recent
+		cause := diagnose.Cause{Kind: diagnose.KindOOM, Object: task, Text: fmt.Sprintf("the kernel OOM-killed process %s", task)}
+		n.find(finding{Cause: n.showing(cause, kernelFile, string(line)), logged: []time.Time{at}})
 	}
 }
 
@@ -99,10 +123,8 @@ func (n *nodeExport) readDisks(text []byte) {
 				continue
 			}
 			seen[f[0]] = true
-			n.find(Cause{
-				Kind: KindDiskPressure, Object: mount, Text: fmt.Sprintf("the filesystem at %s is %d%% full", mount, used),
-				Line: strings.TrimSpace(line), File: n.file(disksFile),
-			})
+			cause := diagnose.Cause{Kind: diagnose.KindDiskPressure, Object: mount, Text: fmt.Sprintf("the filesystem at %s is %d%% full", mount, used)}
+			n.find(finding{Cause: n.showing(cause, disksFile, line)})
 		}
 	}
 }

@@ -1,6 +1,7 @@
 // Package logdump exports a cluster's diagnostics to a directory that is safe to share: console
-// output, journals, pod logs, configuration, container runtime state and API objects. It also lists
-// the likely causes of a failure in summary.txt, summary.json and index.html.
+// output, journals, pod logs, configuration, container runtime state and API objects, including
+// what was deleted. It also lists the likely causes of a failure in summary.txt, summary.json and
+// index.html. It is the one collector of "export logs", pools, e2e runs and failed creates.
 //
 // Collection is concurrent and best-effort: a stopped machine or an unavailable API server is
 // noted in the summary. Package collect redacts secrets and confines all writes to the directory.
@@ -13,23 +14,24 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // Total size limits, in bytes, for each machine's logs and for the exported API objects.
 const (
-	maxNodeSize = 64 << 20
+	maxNodeSize = 128 << 20
 	maxAPISize  = 64 << 20
 )
 
@@ -48,6 +50,7 @@ type Machine struct {
 type Options struct {
 	Cluster  string
 	Provider provider.Provider
+	// Machines is empty if only the API is accessible. The pod logs then come from the API.
 	Machines []Machine
 	// API is the cluster's API client. If API is nil, APIError holds the reason. Both are nil if
 	// the cluster never had an API server.
@@ -55,11 +58,17 @@ type Options struct {
 	APIError error
 	// Since excludes older journal and log entries. The zero value includes all of them.
 	Since time.Time
+	// Namespaces, if not nil, lists the only namespaces to export.
+	Namespaces []string
+	// Failure, if set, describes the failed test at the top of the summary.
+	Failure string
 	// Dir is the output directory. It must be empty or not exist.
 	Dir string
+	// Mode is the mode of the files. The default is 0600.
+	Mode os.FileMode
 	// Reporter, if not nil, shows a progress step for each machine.
 	Reporter status.Reporter
-	// MaxNodeSize is the size limit per machine, in bytes. The default is 64 MiB.
+	// MaxNodeSize is the size limit per machine, in bytes. The default is 128 MiB.
 	MaxNodeSize int
 }
 
@@ -67,29 +76,45 @@ type Options struct {
 // the summary. Export fails if the directory cannot be written or ctx is canceled. A canceled
 // export still returns a summary, marked as incomplete.
 func Export(ctx context.Context, o Options) (*Summary, error) {
-	if err := createOutputDir(o.Dir); err != nil {
-		return nil, err
-	}
-	out, err := collect.Open(o.Dir, 0o600)
+	e, err := open(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	defer out.Close()
-	if o.Reporter == nil {
-		o.Reporter = status.Discard
-	}
-	e := &export{Options: o, out: out, taken: time.Now(), ended: func() error { return context.Cause(ctx) }}
+	defer e.out.Close()
 	// Write a placeholder summary, in case the export is killed before it finishes.
-	e.out.Share(0).Must(summaryFile, "This export is still running or was killed. Files may be missing or truncated.\n", 0o600)
+	e.out.Share(0).Must(summaryFile, "This export is still running or was killed. Files may be missing or truncated.\n", e.Mode)
 	e.gather(ctx)
-	s := e.summary(ctx)
-	if err := e.writeSummary(s); err != nil {
+	s, err := e.summarize(ctx)
+	if err != nil {
 		return s, err
 	}
 	if ctx.Err() != nil {
 		return s, fmt.Errorf("exporting logs: %w", context.Cause(ctx))
 	}
 	return s, nil
+}
+
+// open starts an export. The caller closes e.out.
+func open(ctx context.Context, o Options) (*export, error) {
+	o.Mode, o.MaxNodeSize = cmp.Or(o.Mode, 0o600), cmp.Or(o.MaxNodeSize, maxNodeSize)
+	if o.Reporter == nil {
+		o.Reporter = status.Discard
+	}
+	if err := createOutputDir(o.Dir); err != nil {
+		return nil, err
+	}
+	out, err := collect.Open(o.Dir, o.Mode)
+	if err != nil {
+		return nil, err
+	}
+	e := &export{Options: o, out: out, taken: time.Now(), ended: func() error { return context.Cause(ctx) }}
+	e.api.share, e.api.listed = out.Share(maxAPISize), e.taken
+	for _, m := range o.Machines {
+		e.nodes = append(e.nodes, &nodeExport{
+			export: e, Machine: m, dir: path.Join(nodesDir, m.Name), share: out.Share(o.MaxNodeSize), since: o.Since, saved: map[string]int{},
+		})
+	}
+	return e, nil
 }
 
 // createOutputDir creates the output directory. An existing directory must be empty.
@@ -118,32 +143,31 @@ type export struct {
 
 	mu       sync.Mutex
 	missing  []string
-	findings []Cause
-	api      struct { // results from the API server
-		answers bool
-		nodes   []corev1.Node
-		pods    []corev1.Pod
-	}
-	nodes []*nodeExport // in the order of Machines
+	findings []finding
+	api      apiExport
+	nodes    []*nodeExport // in the order of Machines
+}
+
+// covers reports whether the export includes a namespace. It includes all that is in none.
+func (e *export) covers(namespace string) bool {
+	return e.Namespaces == nil || namespace == "" || slices.Contains(e.Namespaces, namespace)
 }
 
 // gather collects from all machines and the API server concurrently.
 func (e *export) gather(ctx context.Context) {
 	var all sync.WaitGroup
-	for _, m := range e.Machines {
-		n := &nodeExport{
-			export: e, Machine: m, dir: path.Join("nodes", m.Name),
-			share: e.out.Share(cmp.Or(e.MaxNodeSize, maxNodeSize)), lastLines: map[string]lastLine{},
-		}
-		e.nodes = append(e.nodes, n)
+	listed := make(chan struct{})
+	for _, n := range e.nodes {
 		all.Go(func() {
-			done := e.Reporter.Start("Collecting logs from "+m.Name, 0)
-			n.gather(ctx)
+			done := e.Reporter.Start("Collecting logs from "+n.Name, 0)
+			n.gather(ctx, listed)
 			done(nil)
 		})
 	}
-	all.Go(func() { e.objects(ctx) })
+	e.objects(ctx)
+	close(listed)
 	all.Wait()
+	e.finishObjects()
 }
 
 // maxReasonLength limits the length of an error message in Summary.Missing.
@@ -154,16 +178,30 @@ func (e *export) miss(what string, err error) {
 	if err == nil {
 		return
 	}
-	text := oneLine(err.Error())
+	text := diagnose.OneLine(err.Error())
 	if ended := e.ended(); ended != nil && isCancellation(err, ended) {
 		text = ended.Error() // report only the reason for the cancellation
 	} else if failed, ok := errors.AsType[*provider.ExecError](err); ok {
-		text = fmt.Sprintf("command exited with status %d: %s", failed.Code, oneLine(failed.Output))
+		text = fmt.Sprintf("command exited with status %d: %s", failed.Code, diagnose.OneLine(failed.Output))
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.missing = append(e.missing, what+": "+clip(text, maxReasonLength))
+	e.missing = append(e.missing, what+": "+diagnose.Clip(text, maxReasonLength))
 }
+
+// missed returns the items that could not be collected, sorted and redacted.
+func (e *export) missed() []string {
+	missing := append([]string{}, e.missing...) // not nil, so that JSON shows []
+	for i := range missing {
+		hide(&missing[i])
+	}
+	slices.Sort(missing)
+	return slices.Compact(missing)
+}
+
+// hide redacts text before it is encoded, because JSON or HTML escaping could hide its secrets from
+// the redaction rules.
+func hide(text *string) { *text = string(redact.Text([]byte(*text))) }
 
 // isCancellation reports whether err was caused by a canceled context.
 func isCancellation(err, cause error) bool {
@@ -171,8 +209,8 @@ func isCancellation(err, cause error) bool {
 }
 
 // find records a problem for the summary.
-func (e *export) find(c Cause) {
+func (e *export) find(f finding) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.findings = append(e.findings, c)
+	e.findings = append(e.findings, f)
 }

@@ -11,9 +11,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
+	"github.com/kluster-project/kluster/internal/logs/history"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
+
+const nodesDir = "nodes"
 
 // commandTimeout is the timeout for a command in a node, so that a hung container runtime does not
 // block the rest of the export.
@@ -21,57 +27,76 @@ const commandTimeout = 20 * time.Second
 
 // nodeExport is the state of one machine's export.
 type nodeExport struct {
-	*export
+	export *export
 	Machine
 	dir   string
 	share *collect.Share
 
-	mu sync.Mutex
-	// lastLines holds each container's last log line, keyed by podKey.
-	lastLines map[string]lastLine
+	// since is Since on the node's clock.
+	since time.Time
+
+	history    nodehistory.History
+	hasHistory bool
+	deleted    []history.Entry
+	logs       []*diagnose.Log
+	// saved has the sizes of the exported container logs, by file and by directory.
+	saved    map[string]int
+	requests []diagnose.Request
 	// containers holds the runtime's container statuses; asked is true if fetching them succeeded.
 	containers []container
 	asked      bool
 }
 
-func (n *nodeExport) gather(ctx context.Context) {
+// gather collects from the machine. listed is closed when the API's objects have been listed.
+func (n *nodeExport) gather(ctx context.Context, listed <-chan struct{}) {
 	// Report the files that exceeded the size limit or could not be written.
-	defer func() { n.miss(n.Name, n.share.Err()) }()
+	defer func() { n.export.miss(n.Name, n.share.Err()) }()
 	n.engine()
-	n.console(ctx)
 	if n.Runtime == nil {
+		n.console(ctx)
 		n.configuration(ctx, n.Config)
 		return
 	}
+	n.readHistory(ctx)
+	n.console(ctx)
 	var background sync.WaitGroup
 	if n.State == provider.StateRunning {
 		// Query the container runtime in the background, because it may hang.
 		background.Go(func() { n.containerStates(ctx) })
-		for _, s := range sources(n.ID, *n.Runtime, n.Since) {
+		for _, s := range n.sources() {
 			n.command(ctx, s)
 		}
 	}
 	runtimeConfig, err := n.Runtime.ConfigPaths()
-	n.miss(n.file("config"), err)
+	n.export.miss(n.file("config"), err)
 	n.configuration(ctx, slices.Concat(config, n.Config, runtimeConfig))
 	n.podLogs(ctx)
 	background.Wait()
+	if n.hasHistory && n.Role == string(nodespec.RoleControlPlane) {
+		<-listed // or an object that is deleted meanwhile would be in neither list
+		n.readDeleted(ctx)
+	}
 }
 
 func (n *nodeExport) file(name string) string { return path.Join(n.dir, name) }
 
 // find records a problem on this machine for the summary.
-func (n *nodeExport) find(c Cause) {
-	c.Node = n.Name
-	n.export.find(c)
+func (n *nodeExport) find(f finding) {
+	f.Node = n.Name
+	n.export.find(f)
+}
+
+// place returns where one of the machine's files has a text.
+func (n *nodeExport) place(file, text string) diagnose.Place {
+	return diagnose.Place{File: n.file(file), Find: text}
 }
 
 // console exports the output of the machine's init process.
 func (n *nodeExport) console(ctx context.Context) {
 	text := &collect.End{Most: maxJournalSize}
-	err := n.Provider.Logs(ctx, n.ID, provider.LogOptions{Since: n.Since}, text)
+	err := n.export.Provider.Logs(ctx, n.ID, provider.LogOptions{Since: n.since}, text)
 	n.share.Put(n.file(consoleFile), text.Bytes(), maxJournalSize, collect.Tail)
-	n.miss(n.file(consoleFile), err)
+	n.export.miss(n.file(consoleFile), err)
 }
 
 // command runs a command in the node and saves its output.
@@ -79,7 +104,7 @@ func (n *nodeExport) command(ctx context.Context, s source) {
 	text := &collect.End{Most: s.limit}
 	err := n.run(ctx, s.args, text)
 	kept := n.share.Put(n.file(s.file), text.Bytes(), s.limit, collect.Tail)
-	n.miss(n.file(s.file), err)
+	n.export.miss(n.file(s.file), err)
 	if s.read != nil && len(kept) > 0 {
 		s.read(n, kept)
 	}
@@ -89,84 +114,21 @@ func (n *nodeExport) command(ctx context.Context, s source) {
 func (n *nodeExport) run(ctx context.Context, args []string, stdout io.Writer) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf("%s timed out after %s", args[0], commandTimeout))
 	defer cancel()
-	return n.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: stdout})
+	return n.export.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: stdout})
 }
 
 // configuration copies files and directories from the machine, even if it is stopped.
 func (n *nodeExport) configuration(ctx context.Context, paths []string) {
 	for _, file := range paths {
-		err := n.unpackCopy(ctx, file, path.Join("config", path.Dir(file)), anyFile, 0)
-		n.miss(n.file(path.Join("config", file)), err)
+		err := n.unpackCopy(ctx, file, func(name string, content io.Reader) {
+			name = n.file(path.Join("config", path.Dir(file), name))
+			text := &collect.End{Most: maxFileSize}
+			_, err := io.Copy(text, content)
+			n.share.Put(name, text.Bytes(), maxFileSize, collect.Tail)
+			n.export.miss(name, err)
+		})
+		n.export.miss(n.file(path.Join("config", file)), err)
 	}
-}
-
-// podScript streams the logs in /var/log/pods as a tar archive, newest first. With Docker, these
-// logs are symlinks. The script follows a symlink only if it points into a runtime's log directory,
-// because a pod may be able to create its own symlinks in /var/log/pods.
-const podScript = `cd /var/log/pods 2>/dev/null || exit 0
-find . -name '*.log*' ! -name '*.gz' -printf '%T@ %p\n' | sort -rn | cut -d' ' -f2- | while IFS= read -r f; do
-	[ -f "$f" ] || continue
-	case "$(readlink -f "$f")" in
-	/var/log/pods/*|/var/lib/docker/containers/*-json.log) printf '%s\0' "$f" ;;
-	esac
-done | tar --create --dereference --ignore-failed-read --warning=none --null --no-recursion --files-from=- || [ $? -eq 1 ]`
-
-// maxStreamSize limits the bytes of pod logs read from a node.
-const maxStreamSize = 512 << 20
-
-// podLogsTimeout is the timeout for copying a node's pod logs.
-const podLogsTimeout = 2 * time.Minute
-
-// podLogs exports the tail of each container log.
-func (n *nodeExport) podLogs(ctx context.Context) {
-	ctx, cancel := context.WithTimeoutCause(ctx, podLogsTimeout, fmt.Errorf("timed out after %s", podLogsTimeout))
-	defer cancel()
-	var err error
-	if n.State == provider.StateRunning {
-		err = n.unpackRun(ctx, "pods", []string{"sh", "-c", podScript})
-	} else {
-		err = n.unpackCopy(ctx, "/var/log/pods", "", logsOnly, maxStreamSize)
-	}
-	n.miss(n.file("pods"), err)
-}
-
-// unpackRun runs a command in the node and extracts its output as a tar archive.
-func (n *nodeExport) unpackRun(ctx context.Context, below string, args []string) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, w := io.Pipe()
-	ended := make(chan error, 1)
-	go func() {
-		err := n.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: w})
-		w.CloseWithError(err)
-		ended <- err
-	}()
-	err := n.unpack(stream, below, logsOnly, maxStreamSize)
-	if err != nil {
-		cancel() // the output is no longer being read
-	} else {
-		_, err = io.Copy(io.Discard, stream) // drain the tar padding
-	}
-	stream.Close()
-	commandErr := <-ended
-	if err != nil {
-		return err
-	}
-	return commandErr
-}
-
-// unpackCopy copies a file or directory from the machine into the export, even if the machine is
-// stopped. A missing path is ignored.
-func (n *nodeExport) unpackCopy(ctx context.Context, file, below string, take wanted, limit int64) error {
-	stream, err := n.Provider.CopyFrom(ctx, n.ID, file)
-	if errors.Is(err, provider.ErrNotFound) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer stream.Close()
-	return n.unpack(stream, below, take, limit)
 }
 
 // inspectAttempts limits the attempts to inspect all containers. An attempt fails if a container is
@@ -184,10 +146,8 @@ func (n *nodeExport) containerStates(ctx context.Context) {
 	}
 	found, perr := parseContainers(states.Bytes())
 	err = errors.Join(err, perr)
-	n.miss(n.file(containersFile), err)
+	n.export.miss(n.file(containersFile), err)
 	n.share.Put(n.file(containersFile), indented(append([]container{}, found...)), maxFileSize, collect.Head)
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	n.containers, n.asked = found, err == nil
 }
 

@@ -1,25 +1,44 @@
 package logdump
 
 import (
+	"crypto/sha256"
 	_ "embed" // for the page template
+	"encoding/base64"
 	"fmt"
 	"html/template"
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
-//go:embed assets/index.html.tmpl
-var pageText string
+var (
+	//go:embed assets/index.html.tmpl
+	pageText string
+	//go:embed assets/filter.js
+	pageScript string
+)
 
-var pageTemplate = template.Must(template.New("index").Funcs(template.FuncMap{"size": size}).Parse(pageText))
+var pageTemplate = template.Must(template.New("index").Funcs(template.FuncMap{
+	"size":   size,
+	"script": func() template.JS { return template.JS(pageScript) },
+	// The page's Content-Security-Policy lets only this script run.
+	"scriptHash": func() string {
+		sum := sha256.Sum256([]byte(pageScript))
+		return base64.StdEncoding.EncodeToString(sum[:])
+	},
+}).Parse(pageText))
 
 // page is the data for the HTML template.
 type page struct {
 	*Summary
-	Pods   []*pagePod
-	Groups []pageGroup
+	// Excerpts has the lines around each cause.
+	Excerpts [][]excerptLine
+	Timeline []diagnose.Moment
+	Pods     []*pagePod
+	Groups   []pageGroup
 }
 
 // pageGroup is a section of the HTML page. It lists the files exported from one machine or from the
@@ -30,13 +49,22 @@ type pageGroup struct {
 	Files []collect.File
 }
 
-// page renders the summary as an HTML page with links to the exported files.
-func (s *Summary) page(e *export) (string, error) {
-	p := page{Summary: s, Pods: pagePods(e.api.pods, s.Files)}
+// Namespaces returns the choices of the page's filter.
+func (p *page) Namespaces() []string {
+	all := slices.Concat(
+		xslices.Map(p.Timeline, func(m diagnose.Moment) string { return m.Namespace }),
+		xslices.Map(p.Pods, func(pod *pagePod) string { return pod.Namespace }))
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), func(namespace string) bool { return namespace == "" })
+}
+
+// render renders the summary as an HTML page with links to the exported files.
+func (p *page) render(e *export) (string, error) {
+	p.Pods = pagePods(e.api.Pods, p.Files)
 	for i, n := range e.nodes {
-		p.Groups = append(p.Groups, pageGroup{n.Name, &s.Nodes[i], below(s.Files, n.dir)})
+		p.Groups = append(p.Groups, pageGroup{n.Name, &p.Nodes[i], below(p.Files, n.dir)})
 	}
-	if files := below(s.Files, apiDir); len(files) > 0 {
+	if files := below(p.Files, apiDir); len(files) > 0 {
 		p.Groups = append(p.Groups, pageGroup{"API objects", nil, files})
 	}
 	var b strings.Builder

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
 // pagePod is a row in the page's table of pods.
@@ -23,33 +24,34 @@ type pagePod struct {
 
 type pageLink struct{ Text, File string }
 
-// pagePods joins the pods of the API server with the exported container logs. The user's pods come
-// before those in kube-system.
+// pagePods joins the pods with the exported container logs. The user's pods come before those in
+// kube-system. Pods that have had the same name share a row, which shows the newest.
 func pagePods(pods []corev1.Pod, files []collect.File) []*pagePod {
 	rows := map[string]*pagePod{}
-	for _, pod := range pods {
+	oldestFirst := func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) }
+	for _, pod := range slices.SortedStableFunc(slices.Values(pods), oldestFirst) {
 		row := &pagePod{Namespace: pod.Namespace, Name: pod.Name, Node: pod.Spec.NodeName, Status: statusOf(pod)}
+		if pod.DeletionTimestamp != nil {
+			row.Status = "Deleted, was " + row.Status
+		}
 		for _, c := range pod.Status.ContainerStatuses {
 			row.Restarts += c.RestartCount
 		}
-		rows[pod.Namespace+"_"+pod.Name] = row
+		rows[pod.Namespace+"/"+pod.Name] = row
 	}
 	for _, f := range files {
 		// The name is "nodes/NODE/pods/NAMESPACE_POD_UID/CONTAINER/0.log".
-		parts := strings.SplitN(f.Name, "/", 3)
-		if len(parts) < 3 || !isPodLog(parts[2]) {
+		dir, name, _ := strings.Cut(f.Name, "/"+podsDir+"/")
+		who, ok := diagnose.ParseLogName(name)
+		if !ok {
 			continue
 		}
-		dir, log, _ := strings.Cut(strings.TrimPrefix(parts[2], "pods/"), "/")
-		who := strings.Split(dir, "_")
-		if len(who) != 3 {
-			continue
-		}
-		key := who[0] + "_" + who[1]
+		key := who.Namespace + "/" + who.Pod
 		if rows[key] == nil {
-			rows[key] = &pagePod{Namespace: who[0], Name: who[1], Node: parts[1]}
+			rows[key] = &pagePod{Namespace: who.Namespace, Name: who.Pod, Node: path.Base(dir)}
 		}
-		rows[key].Logs = append(rows[key].Logs, pageLink{Text: strings.TrimSuffix(log, path.Ext(log)), File: f.Name})
+		text := who.Container + "/" + strings.Replace(path.Base(name), ".log", "", 1)
+		rows[key].Logs = append(rows[key].Logs, pageLink{Text: text, File: f.Name})
 	}
 	return slices.SortedFunc(maps.Values(rows), func(a, b *pagePod) int {
 		return cmp.Or(a.rank()-b.rank(), strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))

@@ -23,13 +23,14 @@ func TestPagePods(t *testing.T) {
 		pod("system", "operator", corev1.ContainerStatus{State: crashing, RestartCount: 1}),
 		pod("system", "starting", corev1.ContainerStatus{}),
 	}
+	pods[2].DeletionTimestamp = &metav1.Time{}
 	const first, second, orphan = "nodes/a/pods/system_operator_1/manager/0.log", "nodes/a/pods/system_operator_1/manager/1.log", "nodes/b/pods/default_gone_2/c/0.log"
 	files := []collect.File{{Name: first}, {Name: second}, {Name: orphan}, {Name: "nodes/a/kubelet.log"}, {Name: "summary.txt"}}
 
 	want := []*pagePod{
 		{Namespace: "default", Name: "gone", Node: "b", Logs: []pageLink{{"c/0", orphan}}},
 		{Namespace: "system", Name: "operator", Node: "a", Status: "CrashLoopBackOff", Restarts: 1, Logs: []pageLink{{"manager/0", first}, {"manager/1", second}}},
-		{Namespace: "system", Name: "starting", Node: "a", Status: "Running, not Ready"},
+		{Namespace: "system", Name: "starting", Node: "a", Status: "Deleted, was Running, not Ready"},
 		{Namespace: "kube-system", Name: "dns", Node: "a", Status: "Running"},
 	}
 	if diff := cmp.Diff(want, pagePods(pods, files)); diff != "" {

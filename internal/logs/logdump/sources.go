@@ -8,13 +8,13 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/logs/journal"
 )
 
 // Size limits per file, in bytes.
 const (
 	maxJournalSize = 16 << 20
-	maxLogSize     = 2 << 20 // per container log
 	maxFileSize    = 2 << 20
 	maxAuditSize   = 8 << 20
 )
@@ -30,6 +30,7 @@ const (
 	containersFile = "containers.json"
 	disksFile      = "disks.txt"
 	auditFile      = "audit.log"
+	deniedFile     = "denied.log"
 )
 
 // source describes a file to export and the command that produces its content on a running node.
@@ -51,15 +52,18 @@ const auditScript = `[ ! -f "$1" ] || tail -c "$2" "$1"`
 
 // sources returns the files to export from a running node. The most useful files come first,
 // because later files are dropped once the size limit is reached.
-func sources(id string, runtime cri.Runtime, since time.Time) []source {
-	units := func(names ...string) []string { return journal.Query{Units: names, Since: since}.Args() }
+func (n *nodeExport) sources() []source {
+	runtime := n.Runtime
+	began := slices.MaxFunc([]time.Time{n.since, n.history.Began}, time.Time.Compare)
+	units := func(names ...string) []string { return journal.Query{Units: names, Since: n.since}.Args() }
 	states := append([]string{"systemctl", "show", "--property=" + unitProperties, cri.KubeletUnit}, runtime.Units...) // units that must be running
 	return []source{
 		{statesFile, states, maxFileSize, (*nodeExport).readStates},
 		{kubeletFile, units(cri.KubeletUnit), maxJournalSize, (*nodeExport).readKubelet},
 		{runtimeFile, units(runtime.LogUnits...), maxJournalSize, (*nodeExport).readRuntime},
-		{kernelFile, []string{"sh", "-c", kernelScript, "sh", id}, maxFileSize, (*nodeExport).readKernel},
+		{kernelFile, []string{"sh", "-c", kernelScript, "sh", n.ID}, maxFileSize, (*nodeExport).readKernel},
 		{disksFile, []string{"df", "-P", "-k"}, maxFileSize, (*nodeExport).readDisks},
+		{deniedFile, call("denied_requests", kubeadm.AuditDir, unixTime(began)), maxAuditSize, (*nodeExport).readDenied},
 		{"units.txt", []string{"systemctl", "--no-pager", "--all", "--plain", "--type=service", "list-units"}, maxFileSize, nil},
 		{"containers.txt", slices.Concat(runtime.Debug, []string{"ps", "--all"}), maxFileSize, nil},
 		{"sandboxes.txt", slices.Concat(runtime.Debug, []string{"pods"}), maxFileSize, nil},
@@ -73,6 +77,10 @@ func sources(id string, runtime cri.Runtime, since time.Time) []source {
 		{auditFile, []string{"sh", "-c", auditScript, "sh", kubeadm.AuditLog, strconv.Itoa(maxAuditSize)}, maxAuditSize, nil},
 		{"journal.log", units(), maxJournalSize, nil},
 	}
+}
+
+func (n *nodeExport) readDenied(text []byte) {
+	n.requests = diagnose.ParseRequests(n.file(deniedFile), text)
 }
 
 // config lists a node's configuration files and directories. Any key material in them is redacted.

@@ -2,13 +2,17 @@ package logdump
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -20,15 +24,35 @@ type Summary struct {
 	Taken   time.Time `json:"taken"`
 	// Since is the start time of the exported journals and logs, or nil if there is no limit.
 	Since *time.Time `json:"since,omitempty"`
+	// Began is the time from which the causes and the timeline count: that of the last lease, reset or
+	// checkpoint, or Since.
+	Began *time.Time `json:"began,omitempty"`
+	// Failure describes the failed spec of an e2e run.
+	Failure string `json:"failure,omitempty"`
 	// Complete is false if the export was interrupted.
 	Complete bool `json:"complete"`
 	// Causes are the problems found, most likely first.
-	Causes []Cause       `json:"causes"`
-	Nodes  []NodeSummary `json:"nodes"`
-	API    bool          `json:"api"` // whether the API server responded
+	Causes []diagnose.Cause `json:"causes"`
+	Nodes  []NodeSummary    `json:"nodes"`
+	API    bool             `json:"api"` // whether the API server responded
 	// Missing lists the items that could not be collected, with the reasons.
 	Missing []string       `json:"missing"`
 	Files   []collect.File `json:"files"`
+}
+
+// PageFile is the page of an export.
+const PageFile = "index.html"
+
+const summaryJSON = "summary.json"
+
+// ReadSummary reads the summary of the export in dir.
+func ReadSummary(dir string) (*Summary, error) {
+	text, err := os.ReadFile(filepath.Join(dir, summaryJSON))
+	if err != nil {
+		return nil, err
+	}
+	s := &Summary{}
+	return s, json.Unmarshal(text, s)
 }
 
 // NodeSummary describes one exported machine.
@@ -42,22 +66,43 @@ type NodeSummary struct {
 	Cut   int `json:"cut,omitempty"`
 }
 
-// summary builds the Summary after collection has finished.
-func (e *export) summary(ctx context.Context) *Summary {
+// summarize writes the summary and the page after collection has finished.
+func (e *export) summarize(ctx context.Context) (*Summary, error) {
+	facts := e.facts()
+	p := &page{Timeline: e.timeline(facts)}
+	p.Summary = e.summary(ctx, facts)
+	p.Excerpts = e.locate(p.Causes)
+	html, err := p.render(e)
+	if err != nil {
+		return p.Summary, err
+	}
+	share := e.out.Share(0)
+	share.Must(summaryFile, p.Text(), e.Mode)
+	share.Must(summaryJSON, string(indented(p.Summary)), e.Mode)
+	share.Must(PageFile, html, e.Mode)
+	return p.Summary, share.Err()
+}
+
+func (e *export) summary(ctx context.Context, facts diagnose.Facts) *Summary {
 	s := &Summary{
-		Cluster: e.Cluster, Dir: e.Dir, Taken: e.taken.UTC(), Complete: ctx.Err() == nil, API: e.api.answers,
-		Causes: e.causes(),
-		Files:  slices.DeleteFunc(e.out.Files(), func(f collect.File) bool { return f.Name == summaryFile }),
+		Cluster: e.Cluster, Dir: e.Dir, Taken: e.taken.UTC(), Failure: e.Failure, Complete: ctx.Err() == nil, API: e.api.answers,
+		Causes: e.causes(facts), Missing: e.missed(),
+		Files: slices.DeleteFunc(e.out.Files(), func(f collect.File) bool { return f.Name == summaryFile }),
 	}
 	if !e.Since.IsZero() {
 		s.Since = new(e.Since.UTC())
 	}
-	slices.Sort(e.missing)
-	s.Missing = append([]string{}, slices.Compact(e.missing)...)
+	if !facts.Since.IsZero() {
+		s.Began = new(facts.Since.UTC())
+	}
 	for _, n := range e.nodes {
 		s.Nodes = append(s.Nodes, nodeSummary(n, s.Files))
 	}
-	s.redact()
+	hide(&s.Failure)
+	for i := range s.Causes {
+		hide(&s.Causes[i].Text)
+		hide(&s.Causes[i].Line)
+	}
 	return s
 }
 
@@ -75,18 +120,6 @@ func nodeSummary(n *nodeExport, files []collect.File) NodeSummary {
 	return s
 }
 
-func (e *export) writeSummary(s *Summary) error {
-	page, err := s.page(e)
-	if err != nil {
-		return err
-	}
-	share := e.out.Share(0)
-	share.Must(summaryFile, s.Text(), 0o600)
-	share.Must("summary.json", string(indented(s)), 0o600)
-	share.Must("index.html", page, 0o600)
-	return share.Err()
-}
-
 // Text returns the summary as plain text.
 func (s *Summary) Text() string {
 	var b strings.Builder
@@ -96,7 +129,13 @@ func (s *Summary) Text() string {
 			running++
 		}
 	}
-	fmt.Fprintf(&b, "cluster:  %s\nexported: %s\nmachines: %d of %d running\n", s.Cluster, s.Taken.Format(time.RFC3339), running, len(s.Nodes))
+	if s.Failure != "" {
+		b.WriteString(encode.Terminal(s.Failure) + "\n")
+	}
+	fmt.Fprintf(&b, "cluster:  %s\nexported: %s\n", s.Cluster, s.Taken.Format(time.RFC3339))
+	if len(s.Nodes) > 0 {
+		fmt.Fprintf(&b, "machines: %d of %d running\n", running, len(s.Nodes))
+	}
 	if s.Since != nil {
 		fmt.Fprintf(&b, "since:    %s\n", s.Since.Format(time.RFC3339))
 	}
@@ -125,24 +164,13 @@ func (s *Summary) CausesText() string {
 		if c.Line != "" {
 			fmt.Fprintf(&b, "     last line: %s\n", c.Line)
 		}
-		if c.File != "" {
+		if c.LineNumber > 0 {
+			fmt.Fprintf(&b, "     see %s:%d\n", c.File, c.LineNumber)
+		} else if c.File != "" {
 			fmt.Fprintf(&b, "     see %s\n", c.File)
 		}
 	}
 	return encode.Terminal(b.String())
-}
-
-// Said formats the cause as one line. It prepends the node name unless the text already includes
-// it.
-func (c Cause) Said() string {
-	text := c.Text
-	if c.Node != "" && !slices.Contains(strings.Fields(text), c.Node) {
-		text = c.Node + ": " + text
-	}
-	if c.Times > 1 {
-		text += fmt.Sprintf(" (logged %d times)", c.Times)
-	}
-	return text
 }
 
 // cut returns the names of the truncated files.

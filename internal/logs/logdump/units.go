@@ -3,6 +3,8 @@ package logdump
 import (
 	"fmt"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
 // unitProperties are the properties requested from "systemctl show".
@@ -15,7 +17,7 @@ const manyRestarts = 5
 func (n *nodeExport) readStates(text []byte) {
 	for _, unit := range parseUnits(string(text)) {
 		if output := unit.problem(); output != "" {
-			n.find(Cause{Kind: KindUnit, Object: unit["Id"], Text: output, File: n.file(statesFile)})
+			n.find(finding{Cause: diagnose.Cause{Kind: diagnose.KindUnit, Object: unit["Id"], Text: output, Place: n.place(statesFile, "Id="+unit["Id"])}})
 		}
 	}
 }

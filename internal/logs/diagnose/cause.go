@@ -1,0 +1,170 @@
+// Package diagnose finds the likely causes of a failure, the crashes and the timeline in what was
+// collected from a cluster. It reads nothing itself.
+//
+// A healthy cluster has no causes. So only what happened since Facts.Since counts, and three kinds of
+// noise do not: what a deletion brought about, what has recovered, and what kluster itself disrupted.
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Kind is the category of a Cause.
+type Kind string
+
+// These kinds concern the cluster itself.
+const (
+	KindNodeStopped  Kind = "node-stopped"
+	KindDiskPressure Kind = "disk-pressure"
+	KindUnit         Kind = "unit"
+	KindAPI          Kind = "api"
+	KindControlPlane Kind = "control-plane"
+	KindNotReady     Kind = "node-not-ready"
+	KindPressure     Kind = "node-pressure"
+)
+
+// These kinds concern a workload.
+const (
+	KindOOM           Kind = "oom"
+	KindPanic         Kind = "panic"
+	KindDataRace      Kind = "data-race"
+	KindDenied        Kind = "denied"
+	KindImagePull     Kind = "image-pull"
+	KindStart         Kind = "container-start"
+	KindCrashLoop     Kind = "crash-loop"
+	KindExit          Kind = "exit"
+	KindUnschedulable Kind = "unschedulable"
+	KindWaiting       Kind = "waiting"
+	KindLogErrors     Kind = "log-errors"
+	KindWarning       Kind = "warning"
+)
+
+// In these lists, each kind can lead to those after it.
+var (
+	clusterKinds  = []Kind{KindNodeStopped, KindDiskPressure, KindUnit, KindAPI, KindControlPlane, KindNotReady, KindPressure}
+	workloadKinds = []Kind{
+		KindOOM, KindPanic, KindDataRace, KindDenied, KindImagePull, KindStart, KindCrashLoop, KindExit, KindUnschedulable,
+		KindWaiting, KindLogErrors, KindWarning,
+	}
+	// Kinds lists all kinds in order.
+	Kinds = slices.Concat(clusterKinds, workloadKinds)
+)
+
+// Cause is a problem found in the cluster that may explain a failure.
+type Cause struct {
+	Kind Kind `json:"kind"`
+	// Node is the affected machine. Object is the affected systemd unit, image, user, NAMESPACE/NAME
+	// or NAMESPACE/POD/CONTAINER. Either is "" if unknown.
+	Node   string `json:"node,omitempty"`
+	Object string `json:"object,omitempty"`
+	// Text describes the problem in one sentence without a final period.
+	Text string `json:"text"`
+	// Image is set if the problem is a container whose image cannot be pulled.
+	Image string `json:"image,omitempty"`
+	// ExitCode is set if the problem is a container that exited.
+	ExitCode *int `json:"exitCode,omitempty"`
+	// Times is how often the problem occurred, or 0 if that is not counted.
+	Times int `json:"times,omitempty"`
+	// Similar is the number of other objects that have the same problem.
+	Similar int `json:"similar,omitempty"`
+	// Line is the last relevant log line.
+	Line string `json:"line,omitempty"`
+	Place
+	// LineNumber is the line of File that shows the problem, or 0 if it is unknown.
+	LineNumber int `json:"lineNumber,omitempty"`
+
+	// tier is 0 if it follows from Object.
+	tier tier
+}
+
+// Place is where an export shows something.
+type Place struct {
+	// File is the exported file that has the details.
+	File string `json:"file,omitempty"`
+	// Find is text in File that starts on the relevant line.
+	Find string `json:"-"`
+}
+
+// Said formats the cause as one line. It prepends the node name unless the text already includes
+// it.
+func (c Cause) Said() string {
+	text := c.Text
+	if c.Node != "" && !slices.Contains(strings.Fields(text), c.Node) {
+		text = c.Node + ": " + text
+	}
+	if c.Times > 1 {
+		text += fmt.Sprintf(" (%d times)", c.Times)
+	}
+	if c.Similar > 0 {
+		text += fmt.Sprintf(" (and %d similar)", c.Similar)
+	}
+	return text
+}
+
+// Causes returns the problems that may explain a failure, most likely first. They include those that
+// the caller has found in the nodes.
+func Causes(f Facts, found []Cause) []Cause {
+	v := newView(f)
+	states := append(v.podCauses(), found...)
+	all := slices.Concat(v.nodeCauses(), v.withCrashes(states), v.stuckDeletions(), v.denials(), v.logErrors(), v.warnings())
+	for i := range all {
+		if all[i].tier == 0 {
+			all[i].tier = v.tierOf(all[i])
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Cause) int {
+		return cmp.Or(
+			cmp.Compare(a.tier, b.tier), slices.Index(Kinds, a.Kind)-slices.Index(Kinds, b.Kind), b.Times-a.Times,
+			strings.Compare(a.Node, b.Node), strings.Compare(a.Object, b.Object), strings.Compare(a.Text, b.Text),
+		)
+	})
+	return grouped(all)
+}
+
+func (v *view) tierOf(c Cause) tier {
+	if slices.Contains(clusterKinds, c.Kind) {
+		return clusterTier
+	}
+	namespace, rest, isNamespaced := strings.Cut(c.Object, "/")
+	if !isNamespaced {
+		return preparedTier // the nodes found it, and cannot say which pod it concerns
+	}
+	name, _, _ := strings.Cut(rest, "/")
+	return v.tierOfName(namespace, name)
+}
+
+// grouped merges the causes that differ only in generated names into the first of them.
+func grouped(all []Cause) []Cause {
+	groups := []Cause{} // not nil, so that JSON shows []
+	index, objects := map[string]int{}, map[string]bool{}
+	for _, c := range all {
+		key := c.groupKey()
+		i, exists := index[key]
+		isNewObject := !objects[key+c.Object]
+		objects[key+c.Object] = true
+		if !exists {
+			index[key] = len(groups)
+			groups = append(groups, c)
+			continue
+		}
+		groups[i].Times += c.Times
+		if isNewObject {
+			groups[i].Similar++
+		}
+	}
+	return groups
+}
+
+func (c Cause) groupKey() string {
+	if c.tier == clusterTier {
+		return strings.Join([]string{string(c.Kind), c.Node, c.Object, c.Text}, "\n")
+	}
+	namespace, _, isNamespaced := strings.Cut(c.Object, "/")
+	if !isNamespaced {
+		namespace = ""
+	}
+	return strings.Join([]string{string(c.Kind), c.Image, shape(c.Text, namespace)}, "\n")
+}

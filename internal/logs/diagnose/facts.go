@@ -1,0 +1,208 @@
+package diagnose
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/internal/logs/history"
+)
+
+// Facts is what was collected from a cluster. All times are on the nodes' clock.
+type Facts struct {
+	// Since is when the test began, or zero. Now is when the facts were collected.
+	Since, Now time.Time
+	Nodes      []corev1.Node
+	// Objects, Pods and Events include the deleted ones. Objects also has the pods. A deleted pod is as
+	// it was before its deletion, but has a deletion timestamp.
+	Objects  []Object
+	Pods     []corev1.Pod
+	Events   []corev1.Event
+	Requests []Request
+	Logs     []*Log
+	// Journal has the entries of all nodes.
+	Journal []history.Entry
+	// These are the exported files that show the nodes, the existing pods, the events and the timeline.
+	NodesFile, PodsFile, EventsFile, TimelineFile string
+}
+
+// Object is what matters of an API object's metadata.
+type Object struct {
+	Kind, Namespace, Name string
+	UID                   types.UID
+	// Deleted is when the deletion began, and Gone is when it ended. Each may be zero.
+	Created, Deleted, Gone time.Time
+	Finalizers             []string
+	// Controller is the kind of the object's controller, or "". Managers are its field managers.
+	Controller string
+	Managers   []string
+	File       string
+}
+
+// ObjectOf describes an object that an exported file shows.
+func ObjectOf(o *unstructured.Unstructured, file string) Object {
+	object := Object{
+		Kind: o.GetKind(), Namespace: o.GetNamespace(), Name: o.GetName(), UID: o.GetUID(), File: file,
+		Created: o.GetCreationTimestamp().Time, Deleted: history.DeletionRequested(o), Finalizers: o.GetFinalizers(),
+	}
+	if owner := metav1.GetControllerOf(o); owner != nil {
+		object.Controller = owner.Kind
+	}
+	for _, fields := range o.GetManagedFields() {
+		object.Managers = append(object.Managers, fields.Manager)
+	}
+	return object
+}
+
+// placeOf returns where an exported YAML list shows an object.
+func placeOf(file, namespace, name string) Place {
+	find := "name: " + name + "\n"
+	if namespace != "" {
+		find += "    namespace: " + namespace + "\n"
+	}
+	return Place{File: file, Find: find}
+}
+
+// tier orders causes by whose they are.
+type tier int
+
+const (
+	clusterTier tier = iota + 1
+	// preparedTier is for the user's workloads that existed before the test, such as an operator.
+	preparedTier
+	// systemTier is for the workloads of Kubernetes and of kluster's add-ons.
+	systemTier
+	testTier
+)
+
+// view is Facts with indexes.
+type view struct {
+	Facts
+	// from is Since with the precision of the API's timestamps.
+	from        time.Time
+	disruptions []disruption
+	exits       []exit
+	pods        map[types.UID]*corev1.Pod
+	// deleted has the objects whose deletion has begun, by name.
+	deleted map[string][]Object
+	// standing has the tiers of the workloads that do not belong to the test, by NAMESPACE/NAME.
+	standing map[string]tier
+	// podWarnings has the warnings of the kubelet and the scheduler about each pod, oldest first.
+	podWarnings map[types.UID][]*corev1.Event
+}
+
+func newView(f Facts) *view {
+	v := &view{
+		Facts: f, from: f.Since.Truncate(time.Second), disruptions: disruptionsOf(f.Journal),
+		pods: map[types.UID]*corev1.Pod{}, deleted: map[string][]Object{}, standing: map[string]tier{},
+	}
+	for i := range f.Pods {
+		v.pods[f.Pods[i].UID] = &f.Pods[i]
+	}
+	for _, o := range f.Objects {
+		if !o.Deleted.IsZero() {
+			v.deleted[o.Name] = append(v.deleted[o.Name], o)
+		}
+		switch {
+		case !o.isWorkload():
+		case o.isSystem():
+			v.standing[o.Namespace+"/"+o.Name] = systemTier
+		case v.isOld(o):
+			v.standing[o.Namespace+"/"+o.Name] = preparedTier
+		}
+	}
+	v.podWarnings = v.warningsByPod()
+	v.exits = v.exitsOfTest()
+	return v
+}
+
+// isOld reports whether an object existed before the test.
+func (v *view) isOld(o Object) bool { return o.Created.Before(v.from) }
+
+// isWorkload reports whether the names of o's pods start with its own.
+func (o Object) isWorkload() bool {
+	if o.Kind == "Pod" {
+		return o.Controller == "" || o.Controller == "Node"
+	}
+	return slices.Contains([]string{"Deployment", "DaemonSet", "StatefulSet", "Job", "CronJob"}, o.Kind)
+}
+
+// isSystem goes by who created a workload, because users install theirs in kube-system too.
+func (o Object) isSystem() bool {
+	isManagedBy := func(prefix string) bool {
+		return slices.ContainsFunc(o.Managers, func(manager string) bool { return strings.HasPrefix(manager, prefix) })
+	}
+	if isManagedBy("kluster") || isManagedBy("kubeadm") {
+		return true
+	}
+	return o.Namespace == metav1.NamespaceSystem && !isManagedBy("kubectl") && !isManagedBy("helm")
+}
+
+// tierOfName returns the tier of a workload, or of an object that is named after one, such as its pod.
+func (v *view) tierOfName(namespace, name string) tier {
+	for {
+		if t, ok := v.standing[namespace+"/"+name]; ok {
+			return t
+		}
+		end := strings.LastIndexByte(name, '-')
+		if end < 0 {
+			break
+		}
+		name = name[:end]
+	}
+	if namespace == metav1.NamespaceSystem {
+		return systemTier
+	}
+	return testTier
+}
+
+// aftermath is how long controllers keep acting on an object that is gone.
+const aftermath = 10 * time.Second
+
+// isBeingDeleted reports whether an object's deletion was certainly under way at a time, or had ended
+// within slack. The deletion began within the second after its timestamp.
+func (o Object) isBeingDeleted(at time.Time, slack time.Duration) bool {
+	return !at.Before(o.Deleted.Add(time.Second)) && (o.Gone.IsZero() || at.Before(o.Gone.Add(slack)))
+}
+
+// isTerminating reports whether a namespace was being deleted at a time. The slack is short, because
+// the next spec may create it again.
+func (v *view) isTerminating(namespace string, at time.Time) bool {
+	return slices.ContainsFunc(v.deleted[namespace], func(o Object) bool { return o.Kind == "Namespace" && o.isBeingDeleted(at, 2*time.Second) })
+}
+
+// isTeardown reports whether a message is about the removal of the test's own objects: it names a
+// terminating namespace, or misses an object that was just deleted.
+func (v *view) isTeardown(message string, at time.Time) bool {
+	if strings.Contains(message, "because it is being terminated") {
+		return true
+	}
+	isMissing := strings.Contains(message, "not found")
+	wasJustDeleted := func(o Object) bool { return !v.isOld(o) && o.isBeingDeleted(at.Add(time.Second), aftermath) }
+	for word := range strings.FieldsFuncSeq(message, isNotInName) {
+		if v.isTerminating(word, at) || isMissing && slices.ContainsFunc(v.deleted[word], wasJustDeleted) {
+			return true
+		}
+	}
+	return false
+}
+
+func isNotInName(r rune) bool {
+	return (r < 'a' || r > 'z') && (r < '0' || r > '9') && r != '-' && r != '.'
+}
+
+// isRace reports whether a message is one that correct controllers get and retry, because their caches
+// lag behind the API server.
+func isRace(message string) bool {
+	return containsAny(message, "Operation cannot be fulfilled", "the object has been modified", "already exists",
+		"informer cache is out of date", `serviceaccount "default" not found`,
+		"wrong reference; cleaning up", "leaked: cleaning up", "not allocated; repairing") // the API server's address checks
+}
+
+// persistent is how often a race must repeat for one object before it counts.
+const persistent = 10

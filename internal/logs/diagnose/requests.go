@@ -1,0 +1,149 @@
+package diagnose
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Request is an event of the API server's audit log.
+type Request struct {
+	AuditID                string
+	Verb                   string
+	RequestURI             string
+	User, ImpersonatedUser struct{ Username string }
+	ObjectRef              struct{ APIGroup, Resource, Subresource, Namespace, Name string }
+	ResponseStatus         struct {
+		Code    int
+		Message string
+	}
+	StageTimestamp time.Time
+	Annotations    map[string]string
+
+	file string
+}
+
+// ParseRequests returns the requests in an exported audit log.
+func ParseRequests(file string, text []byte) []Request {
+	var requests []Request
+	for line := range bytes.Lines(text) {
+		r := Request{file: file}
+		if json.Unmarshal(line, &r) == nil {
+			requests = append(requests, r)
+		}
+	}
+	return requests
+}
+
+func (r Request) user() string { return cmp.Or(r.ImpersonatedUser.Username, r.User.Username) }
+
+func (r Request) isForbiddenByRBAC() bool {
+	return r.Annotations["authorization.k8s.io/decision"] == "forbid"
+}
+
+// isDenied reports whether RBAC, an admission plugin, a webhook or validation refused a request.
+// Kubernetes' own components are refused routinely, and report it in events if it matters.
+func (r Request) isDenied() bool {
+	code := r.ResponseStatus.Code
+	switch {
+	case code < http.StatusBadRequest:
+		return false
+	case containsAny(r.ResponseStatus.Message, "admission webhook", "calling webhook", "conversion webhook", "denied request"):
+		return true
+	}
+	return (code == http.StatusForbidden || code == http.StatusUnprocessableEntity) && !r.isFromKubernetes()
+}
+
+func (r Request) isFromKubernetes() bool {
+	account, isAccount := strings.CutPrefix(r.user(), "system:serviceaccount:")
+	if isAccount {
+		return strings.HasPrefix(account, "kube-system:") && !r.isForbiddenByRBAC()
+	}
+	return strings.HasPrefix(r.user(), "system:")
+}
+
+// isRetryOf reports whether r is a later request that is known to be the same as a denied one. RBAC
+// looks at no content, and an object is created only once.
+func (r Request) isRetryOf(denied Request) bool {
+	if r.user() != denied.user() || r.Verb != denied.Verb || r.path() != denied.path() || r.StageTimestamp.Before(denied.StageTimestamp) {
+		return false
+	}
+	return denied.isForbiddenByRBAC() || r.Verb == "create" && r.ObjectRef.Name == denied.ObjectRef.Name
+}
+
+func (r Request) path() string {
+	path, _, _ := strings.Cut(r.RequestURI, "?")
+	return path
+}
+
+func (r Request) String() string {
+	ref := r.ObjectRef
+	what := cmp.Or(path.Join(strings.TrimSuffix(ref.Resource+"."+ref.APIGroup, "."), ref.Subresource), r.path())
+	if ref.Namespace != "" && ref.Resource != "namespaces" {
+		what += " in namespace " + ref.Namespace
+	}
+	if r.isForbiddenByRBAC() {
+		return fmt.Sprintf("RBAC has forbidden %s to %s %s", r.user(), r.Verb, what)
+	}
+	return fmt.Sprintf("%s could not %s %s: %s", r.user(), r.Verb, what, quote(r.ResponseStatus.Message))
+}
+
+// denied returns the requests of the test that were refused for good.
+func (v *view) denied() []Request {
+	succeeded := map[string][]Request{}
+	for _, r := range v.Requests {
+		if r.ResponseStatus.Code < http.StatusBadRequest {
+			succeeded[r.path()] = append(succeeded[r.path()], r)
+		}
+	}
+	var denied []Request
+	for _, r := range v.Requests {
+		at := r.StageTimestamp
+		if !r.isDenied() || at.Before(v.Since) || !v.counts(at) || isRace(r.ResponseStatus.Message) {
+			continue
+		}
+		if v.isTeardown(r.ObjectRef.Namespace+" "+r.user()+" "+r.ResponseStatus.Message, at) {
+			continue
+		}
+		if !slices.ContainsFunc(succeeded[r.path()], func(later Request) bool { return later.isRetryOf(r) }) {
+			denied = append(denied, r)
+		}
+	}
+	return denied
+}
+
+// denials returns one cause for each kind of denied request, whatever its namespace.
+func (v *view) denials() []Cause {
+	var causes []Cause
+	index := map[string]int{}
+	for _, r := range v.denied() {
+		key := shape(r.String(), r.ObjectRef.Namespace)
+		if i, exists := index[key]; exists {
+			causes[i].Times++
+			continue
+		}
+		index[key] = len(causes)
+		causes = append(causes, Cause{
+			Kind: KindDenied, Object: r.user(), Text: r.String(), Times: 1,
+			Place: Place{File: r.file, Find: r.AuditID}, tier: v.tierOfUser(r.user()),
+		})
+	}
+	return causes
+}
+
+// tierOfUser returns the tier of the workload that runs as a user, or else testTier.
+func (v *view) tierOfUser(user string) tier {
+	best := testTier
+	for _, pod := range v.Pods {
+		if user == "system:serviceaccount:"+pod.Namespace+":"+pod.Spec.ServiceAccountName {
+			best = min(best, v.tierOfName(pod.Namespace, pod.Name))
+		}
+	}
+	return best
+}

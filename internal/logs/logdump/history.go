@@ -1,0 +1,67 @@
+package logdump
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/logs/history"
+	"github.com/kluster-project/kluster/internal/logs/nodehistory"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// lost says what an export lacks without a node's history.
+const lost = "logs of deleted pods, deleted objects and earlier crashes"
+
+// readHistory reads the node's history without the deleted objects, and converts n.since to the node's
+// clock.
+func (n *nodeExport) readHistory(ctx context.Context) {
+	if n.State != provider.StateRunning {
+		n.export.miss(n.Name, errors.New("its deleted objects and crashes can be read only while it runs"))
+		return
+	}
+	err := within(ctx, commandTimeout, func(ctx context.Context) (err error) {
+		n.history, err = nodehistory.Read(ctx, n.export.Provider, n.ID)
+		return err
+	})
+	if err != nil {
+		n.export.miss(n.Name+"'s history", err)
+		return
+	}
+	n.hasHistory = true
+	if !n.since.IsZero() {
+		n.since = n.since.Add(n.history.Ahead)
+	}
+	if !n.history.Recording {
+		n.export.miss(lost, errors.New("the node image is from an older kluster, which does not keep them; create the cluster again"))
+	}
+	n.reportDropped()
+}
+
+func (n *nodeExport) readDeleted(ctx context.Context) {
+	n.export.miss(deletedDir, within(ctx, commandTimeout, func(ctx context.Context) (err error) {
+		n.deleted, err = nodehistory.Deleted(ctx, n.export.Provider, n.ID, n.since)
+		return err
+	}))
+}
+
+// reportDropped says what the node's size limits have cost.
+func (n *nodeExport) reportDropped() {
+	var containers []string
+	for _, e := range n.history.Entries {
+		switch {
+		case e.Dropped == "" || e.Time.Time().Before(n.since):
+		case e.Dropped == history.DeletedFile:
+			n.export.miss(deletedDir, fmt.Errorf("the oldest objects were dropped at the limit of %d MiB", history.MaxDeleted>>20))
+		case e.Dropped == history.JournalFile:
+			n.export.miss(timelineFile, fmt.Errorf("the oldest crashes and faults were dropped at the limit of %d MiB", history.MaxJournal>>20))
+		default:
+			containers = append(containers, e.Dropped)
+		}
+	}
+	if containers = xslices.Distinct(containers); len(containers) > 0 {
+		n.export.miss(n.file(podsDir), fmt.Errorf("the node dropped the oldest logs of %d container(s), including %s, at the limit of %d MiB each and %d MiB in all",
+			len(containers), containers[0], history.MaxContainerLogs>>20, history.MaxLogs>>20))
+	}
+}
