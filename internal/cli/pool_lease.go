@@ -95,10 +95,16 @@ func (o *poolOptions) use(a *app, cmd *cobra.Command, do func(context.Context, *
 type leaseOptions struct {
 	poolOptions
 	artifacts, test string
+	// defaultArtifacts is "" if no evidence is saved by default.
+	defaultArtifacts string
 }
 
 func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
-	cmd.Flags().StringVar(&o.artifacts, "artifacts", "", "`DIR` for the diff and logs of a failed test (default: $"+pool.ArtifactsVariable+")")
+	fallback := ""
+	if o.defaultArtifacts != "" {
+		fallback = ", else a temporary one"
+	}
+	cmd.Flags().StringVar(&o.artifacts, "artifacts", "", "`DIR` for the diff and logs of a failed test (default: $"+pool.ArtifactsVariable+fallback+")")
 	cmd.Flags().StringVar(&o.test, "test-name", "", "`NAME` of the test, for its directory in --artifacts")
 	o.poolOptions.addTo(cmd, a, "time to get a cluster, including the wait for a free one")
 	command.Common(cmd, "artifacts")
@@ -114,7 +120,7 @@ func lease(a *app, cmd *cobra.Command, o *leaseOptions, holder clusterlock.Creat
 		return nil, err
 	}
 	fromEnv, _ := a.Deps.LookupEnv(pool.ArtifactsVariable)
-	artifacts := cmp.Or(o.artifacts, fromEnv)
+	artifacts := cmp.Or(o.artifacts, fromEnv, o.defaultArtifacts)
 	if artifacts == "" {
 		return l, nil
 	}

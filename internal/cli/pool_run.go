@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -16,18 +17,22 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
 	"github.com/kluster-project/kluster/internal/pool"
 )
 
 const poolRunLong = `Lease a clean cluster, run a command, and release the cluster. The command gets the cluster's
 kubeconfig in KUBECONFIG, and its name in KLUSTER_CLUSTER and KIND_CLUSTER_NAME. kluster exits with
-the command's status. If it fails, --artifacts saves the cluster's diff and logs.
+the command's status. If it fails, kluster saves the cluster's diff and logs, and prints where they
+are and the likely causes. With --fail-on-crash, a crash fails a command that has succeeded; see
+"kluster crashes".
 
 Signals are forwarded to the command's process group. Processes that the command leaves behind are
 terminated before the cluster is released.`
 
 func newPoolRunCmd(a *app) *cobra.Command {
-	var opts leaseOptions
+	opts := leaseOptions{defaultArtifacts: os.TempDir()}
+	var failOnCrash bool
 	cmd := &cobra.Command{
 		Use:     "run [flags] -- COMMAND [ARG...]",
 		Short:   "Run a command with a clean cluster",
@@ -46,10 +51,16 @@ func newPoolRunCmd(a *app) *cobra.Command {
 			}
 			a.Reporter().Note("leased cluster %q", l.Name)
 			a.Close()
-			return releaseAfter(cmd.Context(), a, l, runLeased(cmd.Context(), a, l, args))
+			err = runLeased(cmd.Context(), a, l, args)
+			if err == nil && failOnCrash {
+				err = checkCrashes(cmd.Context(), a, l.Name)
+			}
+			return releaseAfter(cmd.Context(), a, l, err)
 		},
 	}
 	opts.addTo(cmd, a)
+	cmd.Flags().BoolVar(&failOnCrash, "fail-on-crash", false, "exit with status 3 if a container crashed")
+	command.Common(cmd, "fail-on-crash")
 	cmd.Flags().SetInterspersed(false) // later flags belong to the command
 	return cmd
 }
@@ -109,8 +120,9 @@ func releaseAfter(ctx context.Context, a *app, l *pool.Lease, result error) erro
 	if result != nil {
 		release = l.ReleaseFailed
 	}
-	if result != nil && l.Evidence != "" && !errors.Is(result, pool.ErrLost) {
+	if result != nil && !errors.Is(result, pool.ErrLost) {
 		fmt.Fprintf(a.Streams.Err, "saving the diff and logs of cluster %q to %s\n", l.Name, l.Evidence)
+		defer printEvidence(a, l.Evidence)
 	}
 	switch err := release(ctx); {
 	case errors.Is(result, pool.ErrLost):
@@ -120,4 +132,22 @@ func releaseAfter(ctx context.Context, a *app, l *pool.Lease, result error) erro
 		fmt.Fprintf(a.Streams.Err, "could not release cluster %q: %v\n", l.Name, err)
 	}
 	return result
+}
+
+// causesShown is the number of likely causes that a failed run prints.
+const causesShown = 3
+
+// printEvidence prints the first likely causes, unless the evidence is still being saved.
+func printEvidence(a *app, dir string) {
+	dir = filepath.Join(dir, pool.LogsDir)
+	summary, err := logdump.ReadSummary(dir)
+	if err != nil {
+		return
+	}
+	a.Close()
+	summary.Causes = summary.Causes[:min(len(summary.Causes), causesShown)]
+	if !a.Quiet {
+		fmt.Fprint(a.Streams.Err, summary.CausesText())
+	}
+	fmt.Fprintf(a.Streams.Err, "evidence: %s\n", filepath.Join(dir, logdump.PageFile))
 }

@@ -100,7 +100,7 @@ func addCommands(root *cobra.Command, a *app) {
 	group("Basic", newCreateCmd(a, runCreate), newDeleteCmd(a, runDelete), newClusterListCmd(a, "list"), newStatusCmd(a),
 		newKubectlCmd(a), newLoadCmd(a), newGetCmd(a))
 	group("Saved State", newResetCmd(a), newDiffCmd(a), newCheckpointCmd(a), newSnapshotCmd(a))
-	group("Testing", newPoolCmd(a), e2ecmd.New(a.App), faultcmd.New(a.App))
+	group("Testing", newPoolCmd(a), e2ecmd.New(a.App), faultcmd.New(a.App), newCrashesCmd(a))
 	group("Troubleshooting", newDoctorCmd(a), newExportCmd(a), newLogsCmd(a), newExecCmd(a), topcmd.New(a.App))
 	group("Lifecycle", newLifecycleCmd(a, stopCluster), newLifecycleCmd(a, startCluster), newLifecycleCmd(a, restartCluster),
 		newLifecycleCmd(a, pauseCluster), newLifecycleCmd(a, resumeCluster), newUpgradeCmd(a))

@@ -45,6 +45,7 @@ var accepted = map[string][]clusterstate.State{
 	"checkpoint":   {clusterstate.Running, clusterstate.Degraded, clusterstate.Locked}, // --list needs no lock
 	"checkpoint *": changes, "checkpoint list": {clusterstate.Running, clusterstate.Degraded, clusterstate.Locked},
 	"diff": usesAPI, "reset": repairs,
+	"crashes":        someNode,
 	"component list": filesOnly, "component *": repairs,
 	"debug":       repairs,
 	"create":      anyState, // create itself rejects a name that is in use

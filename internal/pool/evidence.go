@@ -20,6 +20,8 @@ const (
 	ArtifactsVariable = "KLUSTER_ARTIFACTS"
 	// DiffFile is the file in an evidence directory that lists what the test left changed.
 	DiffFile = "diff.txt"
+	// LogsDir is the directory in an evidence directory that has the exported logs.
+	LogsDir = "logs"
 
 	// The timeouts are separate, so that logs are still collected if the API server hangs.
 	diffTimeout, logsTimeout = 30 * time.Second, 2 * time.Minute
@@ -86,7 +88,7 @@ func (e *engine) saveEvidence(ctx context.Context, name, dir string) error {
 	diffErr := os.WriteFile(filepath.Join(dir, DiffFile), []byte(e.diff(ctx, name)), 0o600)
 	ctx, cancel := context.WithTimeout(ctx, logsTimeout)
 	defer cancel()
-	_, logsErr := logs.Export(ctx, e.env, logs.ExportOptions{Cluster: name, Dir: filepath.Join(dir, "logs")})
+	_, logsErr := logs.Export(ctx, e.env, logs.ExportOptions{Cluster: name, Dir: filepath.Join(dir, LogsDir)})
 	return errors.Join(diffErr, logsErr)
 }
 

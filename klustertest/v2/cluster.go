@@ -19,7 +19,8 @@ type Cluster struct {
 	// Binary runs the commands that Cluster has no method for. Pass them "--cluster" and Name.
 	Binary Binary
 
-	lease string
+	lease   string
+	crashes crashCheck
 }
 
 // args returns a kluster command line that selects the cluster.
@@ -57,6 +58,9 @@ func (c *Cluster) ExportLogs(ctx context.Context, dir string) error {
 // Checkpoint records the cluster's state, so that [Cluster.Reset] can return to it during this lease.
 // It replaces a checkpoint of the same name. An empty name means "default".
 func (c *Cluster) Checkpoint(ctx context.Context, name string) error {
+	if err := c.rememberCrashes(ctx); err != nil {
+		return err
+	}
 	return c.run(ctx, withName(c.args("checkpoint", "save", "--force"), name)...)
 }
 
@@ -81,6 +85,9 @@ type ResetOptions struct {
 
 // Reset returns the cluster to a checkpoint, and clears its faults. Existing clients keep working.
 func (c *Cluster) Reset(ctx context.Context, opt ResetOptions) error {
+	if err := c.rememberCrashes(ctx); err != nil {
+		return err
+	}
 	args := c.args("reset")
 	args = withFlag(args, "hard", opt.Hard)
 	args = withFlag(args, "volumes", opt.Volumes)

@@ -33,6 +33,8 @@ type Options struct {
 	// ArtifactDir is where a failed test's diff and logs are saved. It defaults to $KLUSTER_ARTIFACTS
 	// or, if that is unset, the system's temporary directory.
 	ArtifactDir string
+	// FailOnCrash fails a test that has passed if [Cluster.Crashes] finds any during its lease.
+	FailOnCrash bool
 
 	// Binary is the path of the kluster binary. It defaults to the result of [FindBinary].
 	Binary string
@@ -93,6 +95,7 @@ func acquire(ctx context.Context, opt Options, test string) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{Name: leased.Name, KubeconfigPath: leased.Kubeconfig, EvidenceDir: leased.Evidence, Binary: binary, lease: leased.Lease}
+	c.crashes.check = opt.FailOnCrash
 	c.Kubeconfig, err = os.ReadFile(c.KubeconfigPath)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("reading the kubeconfig of cluster %s: %w", c.Name, err), c.Release(ctx))
@@ -102,13 +105,21 @@ func acquire(ctx context.Context, opt Options, test string) (*Cluster, error) {
 
 // Release returns the cluster to its pool, even if ctx is canceled. It does nothing if the lease was
 // released before. It fails with [ErrRefused] if the lease has expired or was ended with --force.
-func (c *Cluster) Release(ctx context.Context) error { return c.release(ctx) }
+//
+// With FailOnCrash, it returns a [*CrashError] and saves the evidence if a container has crashed.
+func (c *Cluster) Release(ctx context.Context) error {
+	if err := c.finalCrashes(context.WithoutCancel(ctx)); err != nil {
+		return errors.Join(err, c.ReleaseFailed(ctx))
+	}
+	return c.release(ctx)
+}
 
 // ReleaseFailed is like Release, but first saves the cluster's diff and logs in c.EvidenceDir.
 func (c *Cluster) ReleaseFailed(ctx context.Context) error { return c.release(ctx, "--failed") }
 
 func (c *Cluster) release(ctx context.Context, flags ...string) error {
 	disableTestCache()
+	c.crashes.stop()
 	// Another test of this process may hold the cluster by now.
 	args := append([]string{"pool", "release", c.Name, "--pid=" + strconv.Itoa(os.Getpid()), "--lease=" + c.lease}, flags...)
 	_, err := c.Binary.Run(context.WithoutCancel(ctx), args...)

@@ -3,6 +3,7 @@ package klustertest
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -56,11 +57,26 @@ func (c *Cluster) endTest(t T) {
 		release = c.ReleaseFailed
 	}
 	if err := release(context.Background()); err != nil {
-		t.Errorf("releasing cluster %s: %v", c.Name, err)
+		t.Errorf("ending the lease of cluster %s: %v", c.Name, err)
 	}
 	if diff, err := os.ReadFile(filepath.Join(c.EvidenceDir, "diff.txt")); err == nil {
-		t.Logf("%sthe diff and logs are in %s", diff, c.EvidenceDir)
+		t.Logf("%s%sthe diff and logs are in %s", diff, c.likelyCauses(), c.EvidenceDir)
 	}
+}
+
+// likelyCauses returns a line for each of the first likely causes in the evidence.
+func (c *Cluster) likelyCauses() string {
+	const shown = 3
+	var summary struct{ Causes []struct{ Text string } }
+	text, err := os.ReadFile(filepath.Join(c.EvidenceDir, "logs", "summary.json"))
+	if err != nil || json.Unmarshal(text, &summary) != nil {
+		return ""
+	}
+	lines := ""
+	for _, cause := range summary.Causes[:min(len(summary.Causes), shown)] {
+		lines += "likely cause: " + cause.Text + "\n"
+	}
+	return lines
 }
 
 // isPanicking is needed because a test that panics is marked as failed only after its cleanup.
