@@ -64,6 +64,7 @@ var suites = []suite{
 	{name: "e2erun"},
 	{name: "ecosystem"},
 	{name: "environments"},
+	{name: "evidence"},
 	{name: "faults"},
 	{name: "goapi"},
 	{name: "hardened"},
