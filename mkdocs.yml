@@ -46,6 +46,7 @@ nav:
   - Compare container runtimes: compare-runtimes.md
   - Run your own components: components.md
   - Debugging: debugging.md
+  - Evidence of a failed test: evidence.md
 - Go tests:
   - Test an operator: operators.md
   - Cluster pools: pool.md
