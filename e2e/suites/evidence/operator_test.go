@@ -148,7 +148,8 @@ var _ = Describe("The evidence of an operator's suite", Ordered, ContinueOnFailu
 	It("does not count faults, restarts and resets as crashes", harness.Long, func(ctx SpecContext) {
 		pool.fail(ctx, func(c *harness.Cluster) {
 			for _, args := range [][]string{
-				{"fault", "kill-process", "control-plane-1", "--process", "etcd", "--for", "15s"},
+				{"fault", "kill-process", "control-plane-1", "--process", "etcd"},
+				{"fault", "kill-process", "control-plane-1", "--process", "apiserver", "--for", "15s"},
 				{"fault", "kill", "control-plane-1", "--for", "3s"},
 				{"reset"},
 				{"restart"},

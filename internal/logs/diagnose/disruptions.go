@@ -50,6 +50,11 @@ func (d disruption) covers(at time.Time) bool {
 	return !at.Before(d.began.Truncate(time.Second)) && at.Before(d.ended.Add(recovery))
 }
 
+// IsDisrupted reports whether a fault or a kluster command may still affect the cluster.
+func IsDisrupted(f Facts) bool {
+	return slices.ContainsFunc(disruptionsOf(f.Journal), func(d disruption) bool { return d.covers(f.Now) })
+}
+
 // counts reports whether an error or a warning belongs to the test. Those during a fault do, because
 // they show how the workload coped with it.
 func (v *view) counts(at time.Time) bool {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/logs/diagnose"
@@ -37,7 +38,8 @@ func Crashes(ctx context.Context, o Options) (crashes []diagnose.Crash, missing 
 		return nil, nil, err
 	}
 	defer e.out.Close()
-	e.miss("the pods' current status", e.awaitReports(ctx))
+	apiErr := e.awaitReports(ctx)
+	e.miss("the pods' current status", apiErr)
 	var all sync.WaitGroup
 	for _, n := range e.nodes {
 		all.Go(func() { n.gatherCrashes(ctx) })
@@ -50,7 +52,12 @@ func Crashes(ctx context.Context, o Options) (crashes []diagnose.Crash, missing 
 	if !slices.ContainsFunc(e.nodes, func(n *nodeExport) bool { return n.hasHistory }) {
 		return nil, nil, errors.New("no node could be checked for crashes: " + strings.Join(missing, "; "))
 	}
-	crashes = diagnose.Crashes(e.facts())
+	facts := e.facts()
+	crashes = diagnose.Crashes(facts)
+	if len(crashes) == 0 && apiErr != nil && !diagnose.IsDisrupted(facts) { // its own crash would go unreported
+		return nil, nil, failure.With(fmt.Errorf("cannot check for crashes, because the API server is unavailable: %w", apiErr),
+			failure.Hint("see why: kluster export logs --cluster %s", o.Cluster))
+	}
 	for i := range crashes {
 		hide(&crashes[i].Text)
 	}

@@ -188,3 +188,13 @@ func TestCrashesWaitForTheKubeletsReport(t *testing.T) {
 		t.Errorf("a stopped cluster has the crashes %+v, want an error", crashes)
 	}
 }
+
+func TestCrashesNeedTheAPIUnlessAFaultIsActive(t *testing.T) {
+	for after, wantErr := range map[time.Duration]bool{time.Hour: false, -time.Hour: true} {
+		fault := history.Entry{Disruption: &history.Disruption{Fault: "id", After: after}}
+		l := newLab(t, output{"a: kluster read_history": historyOf(t, fault)})
+		if _, _, err := Crashes(t.Context(), l.options(t)); (err != nil) != wantErr {
+			t.Errorf("with a fault that ends after %v, the error is %v", after, err)
+		}
+	}
+}
