@@ -94,7 +94,8 @@ var _ = Describe("Container logs with each runtime", Ordered, ContinueOnFailure,
 		for _, n := range c.Nodes(ctx) {
 			text := e.text("nodes/" + n.Name + "/pods/gone_*/*/*")
 			Expect(strings.Count(text, "run ")).To(Equal(4), n.Name)
-			Expect(strings.Count(text, "\n")).To(Equal(15004), n.Name)
+			// CRI-O splits a line into partial records where its buffer ends.
+			Expect(strings.Count(text, "\n")-strings.Count(text, " stdout P ")).To(Equal(15004), n.Name)
 			Expect(crashes).To(ContainElement(And(HaveField("Node", n.Name), HaveField("ExitCode", 2), HaveField("Line", "run 2"))))
 		}
 		c.Must(ctx, "crashes", c.Name, "--namespace", "default")

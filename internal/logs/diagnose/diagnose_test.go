@@ -404,6 +404,21 @@ func TestSplitLine(t *testing.T) {
 	}
 }
 
+func TestPartialLinesAreJoined(t *testing.T) {
+	var text strings.Builder
+	for _, line := range []string{"stderr P pan", "stdout F other", "stderr P ic: ", "stderr F no x", "stdout P no newline"} {
+		text.WriteString("2026-01-02T03:00:05Z " + line + "\n")
+	}
+	var l Log
+	l.Scan([]byte(text.String()))
+	if len(l.crashes) != 1 || l.crashes[0].message != "panic: no x" || !strings.HasSuffix(l.crashes[0].place.Find, "P pan\n") {
+		t.Errorf("crashes: %+v", l.crashes)
+	}
+	if l.last.message != "no newline" {
+		t.Errorf("last line: %+v", l.last)
+	}
+}
+
 func FuzzScan(f *testing.F) {
 	f.Add("2026-01-02T03:00:05Z stderr F panic: x\nmain.f()\n{\"log\":1}\n2026-01-02T03:00:05Z stdout ")
 	f.Fuzz(func(t *testing.T, text string) {

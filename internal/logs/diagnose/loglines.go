@@ -3,7 +3,10 @@ package diagnose
 import (
 	"bytes"
 	"encoding/json"
+	"iter"
+	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -33,6 +36,47 @@ func SplitLine(line []byte) (time.Time, string) {
 		_, message, _ = strings.Cut(message[len("stdout "):], " ")
 	}
 	return at, message
+}
+
+// messages yields each message of a log with its first line. It joins partial lines, because CRI-O
+// splits even a short message where its buffer ends.
+func messages(text []byte) iter.Seq[logLine] {
+	return func(yield func(logLine) bool) {
+		started := map[string]logLine{} // by stream
+		for raw := range bytes.Lines(text) {
+			stream, partial := criTags(raw)
+			at, part := SplitLine(raw)
+			line, continues := started[stream]
+			if !continues {
+				line = logLine{at: at, place: Place{Find: string(raw[:min(len(raw), maxQuote)])}}
+			}
+			line.message += part[:min(len(part), maxLineLength-len(line.message))]
+			if partial {
+				started[stream] = line
+				continue
+			}
+			delete(started, stream)
+			if !yield(line) {
+				return
+			}
+		}
+		for _, stream := range slices.Sorted(maps.Keys(started)) { // output that does not end with a newline
+			if !yield(started[stream]) {
+				return
+			}
+		}
+	}
+}
+
+// criTags returns the stream of a line in CRI's format, and whether its message continues.
+func criTags(line []byte) (stream string, partial bool) {
+	_, tags, _ := bytes.Cut(line, []byte(" "))
+	for _, stream := range []string{"stdout ", "stderr "} {
+		if rest, ok := bytes.CutPrefix(tags, []byte(stream)); ok {
+			return stream, bytes.HasPrefix(rest, []byte("P "))
+		}
+	}
+	return "", false
 }
 
 // crashMarks are what Go, Kubernetes' libraries and Rust print for a panic or a data race.

@@ -1,7 +1,6 @@
 package diagnose
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
@@ -74,14 +73,13 @@ const (
 // Scan reads the content of l.File.
 func (l *Log) Scan(text []byte) {
 	inStack := 0
-	for raw := range bytes.Lines(text) {
-		at, message := SplitLine(raw)
-		message = message[:min(len(message), maxLineLength)]
+	for line := range messages(text) {
+		message := line.message
 		if strings.TrimSpace(message) == "" {
 			continue
 		}
-		line := logLine{at: at, message: message, kind: crashKind(message)}
-		line.place = Place{File: l.File, Find: string(raw[:min(len(raw), maxQuote)])}
+		line.kind = crashKind(message)
+		line.place.File = l.File
 		l.last = line
 		switch {
 		case line.kind != "":
