@@ -28,6 +28,9 @@ type fileID struct{ device, inode uint64 }
 type openLog struct {
 	file *os.File
 	name string // relative to LogDirs.Pods
+	// rotated is true for a file that Docker has moved out of the symlink's reach.
+	rotated bool
+	kept    bool
 }
 
 // logKeeper holds the state of KeepLogs.
@@ -36,6 +39,8 @@ type logKeeper struct {
 	dirs    LogDirs
 	inotify int
 	open    map[fileID]*openLog
+	// grown is true if a log was kept since the history was last pruned.
+	grown bool
 }
 
 // KeepLogs copies each container log into the history when the kubelet or the runtime deletes it,
@@ -76,30 +81,45 @@ func (k *logKeeper) close() {
 func (k *logKeeper) scan() {
 	present := map[fileID]bool{}
 	k.walk(present)
-	if len(present) == len(k.open) {
-		return
+	if len(present) < len(k.open) {
+		k.walk(present) // a file that was renamed during the first walk is not gone
 	}
-	k.walk(present) // a file that was renamed during the first walk is not gone
 	for id, log := range k.open {
 		if present[id] {
 			continue
 		}
-		if err := k.store.keep(log.file, k.keptName(log)); err != nil {
-			k.store.log.Warn("cannot keep a container log", "log", log.name, "error", err)
-		}
+		k.keep(log)
 		log.file.Close()
 		delete(k.open, id)
 	}
-	k.store.pruneLogs()
+	if k.grown {
+		k.store.pruneLogs()
+		k.grown = false
+	}
+}
+
+// keep copies a log into the history, once.
+func (k *logKeeper) keep(log *openLog) {
+	if log.kept {
+		return
+	}
+	log.kept, k.grown = true, true
+	if err := k.store.keep(log.file, k.keptName(log)); err != nil {
+		k.store.log.Warn("cannot keep a container log", "log", log.name, "error", err)
+	}
 }
 
 // keptName returns the name of a log in the history. Docker rotates a log behind its symlink, so the
 // name may be in use again. It then gets a suffix like those of the kubelet's rotation.
 func (k *logKeeper) keptName(log *openLog) string {
-	if _, err := os.Stat(filepath.Join(k.dirs.Pods, log.name)); err != nil {
+	info, err := log.file.Stat()
+	if err != nil {
 		return log.name
 	}
-	return log.name + time.Now().UTC().Format(".20060102-150405.000000")
+	if _, err := os.Stat(filepath.Join(k.dirs.Pods, log.name)); err != nil && !log.rotated {
+		return log.name
+	}
+	return log.name + info.ModTime().UTC().Format(".20060102-150405.000000")
 }
 
 func (k *logKeeper) walk(present map[fileID]bool) {
@@ -110,7 +130,7 @@ func (k *logKeeper) walk(present map[fileID]bool) {
 		case entry.IsDir():
 			k.watch(path)
 		case isLog(entry.Name()):
-			k.hold(path, entry, present)
+			k.visit(path, entry, present)
 		}
 		return nil
 	})
@@ -126,35 +146,50 @@ func (k *logKeeper) watch(dir string) {
 	_, _ = unix.InotifyAddWatch(k.inotify, dir, unix.IN_CREATE|unix.IN_DELETE|unix.IN_MOVE|unix.IN_ONLYDIR)
 }
 
-// hold opens a log unless it is open already, and adds it to present.
-func (k *logKeeper) hold(path string, entry fs.DirEntry, present map[fileID]bool) {
+// visit holds the files of a log, and adds them to present.
+func (k *logKeeper) visit(path string, entry fs.DirEntry, present map[fileID]bool) {
 	name := strings.TrimPrefix(path, k.dirs.Pods+"/")
-	if entry.Type() == fs.ModeSymlink {
-		target, isDockerLog := k.dockerLog(path)
-		if !isDockerLog {
-			return
-		}
-		path = target
-		k.watch(filepath.Dir(path))
+	if entry.Type() != fs.ModeSymlink {
+		k.hold(path, name, present)
+		return
 	}
+	target, isDockerLog := k.dockerLog(path)
+	if !isDockerLog {
+		return
+	}
+	k.watch(filepath.Dir(target))
+	k.hold(target, name, present)
+	// Docker may rotate a log even before its symlink exists.
+	rotated, _ := filepath.Glob(target + ".[0-9]") // the pattern is valid
+	for _, file := range rotated {
+		if log := k.hold(file, name, present); log != nil {
+			log.rotated = true
+			k.keep(log)
+		}
+	}
+}
+
+// hold opens a file unless it is open already, and adds it to present. It returns nil if the file is gone.
+func (k *logKeeper) hold(path, name string, present map[fileID]bool) *openLog {
 	file, err := os.OpenFile(path, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
 	if err != nil {
-		return
+		return nil
 	}
 	info, err := file.Stat()
 	if err != nil || !info.Mode().IsRegular() {
 		file.Close()
-		return
+		return nil
 	}
 	stat := info.Sys().(*syscall.Stat_t)
 	id := fileID{stat.Dev, stat.Ino}
 	present[id] = true
-	if known := k.open[id]; known != nil {
-		known.name = name
+	if k.open[id] == nil {
+		k.open[id] = &openLog{file: file}
+	} else {
 		file.Close()
-		return
 	}
-	k.open[id] = &openLog{file: file, name: name}
+	k.open[id].name = name
+	return k.open[id]
 }
 
 // dockerLog returns the target of a symlink, if that is a log of Docker's. No other symlink is

@@ -169,6 +169,24 @@ func TestOnlyDockersSymlinksAreFollowed(t *testing.T) {
 	}
 }
 
+func TestDockerRotatesBeforeTheSymlinkExists(t *testing.T) {
+	k := newKeeper(t, DefaultLimits)
+	target, dir := filepath.Join(k.dirs.Docker, "containers/id/id-json.log"), filepath.Join(k.dirs.Pods, "x_p_1/c")
+	write(t, target+".1", "first\n")
+	must(t, os.Chtimes(target+".1", time.Unix(1, 0), time.Unix(1, 0)))
+	write(t, target, "second\n")
+	must(t, os.MkdirAll(dir, 0o755))
+	must(t, os.Symlink(target, filepath.Join(dir, "0.log")))
+	k.scan()
+	must(t, os.Rename(target+".1", target+".2"))
+	k.scan()
+	must(t, os.RemoveAll(dir))
+	k.scan()
+	if diff := cmp.Diff(map[string]string{"x_p_1/c/0.log.19700101-000001.000000": "first\n", "x_p_1/c/0.log": "second\n"}, k.store.kept()); diff != "" {
+		t.Errorf("kept (-want +got):\n%s", diff)
+	}
+}
+
 // delete writes a log that was last modified at a Unix time, and deletes it.
 func (k *logKeeper) delete(t *testing.T, name, text string, modified int64) {
 	t.Helper()
