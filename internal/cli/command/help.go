@@ -2,7 +2,9 @@ package command
 
 import (
 	"fmt"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -62,4 +64,10 @@ func WrapHelp(root *cobra.Command) {
 		".LocalFlags.FlagUsages", "flagHelp .",
 		".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", Width),
 	).Replace(root.UsageTemplate()))
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		// Scripts test for a flag with "--help | grep -q", which stops reading at the first match.
+		signal.Ignore(syscall.SIGPIPE)
+		help(cmd, args)
+	})
 }
