@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/google/go-containerregistry/pkg/authn"
 
@@ -46,10 +47,11 @@ type Client struct {
 	timing      timing
 	once        sync.Once
 	slots       chan struct{}
-	unreachable sync.Map // scheme://host -> *ConnectError
-	routes      sync.Map // scheme://host -> http.RoundTripper, if it needs one of Proxies
-	logins      sync.Map // registry -> func() authn.Authenticator
-	sessions    sync.Map // repository URL -> http.RoundTripper
+	unreachable sync.Map     // scheme://host -> *ConnectError
+	wasOnline   *atomic.Bool // whether a server on the internet has answered
+	routes      sync.Map     // scheme://host -> http.RoundTripper, if it needs one of Proxies
+	logins      sync.Map     // registry -> func() authn.Authenticator
+	sessions    sync.Map     // repository URL -> http.RoundTripper
 }
 
 // FromEnv returns a Client that is configured by KLUSTER_OFFLINE, KLUSTER_UPSTREAM and GOPROXY.
@@ -84,6 +86,10 @@ func (c *Client) Disabled() string {
 func (c *Client) init() {
 	c.once.Do(func() {
 		c.slots = make(chan struct{}, parallel)
+		c.wasOnline = &processWasOnline
+		if c.HTTP != nil { // its network may be another one
+			c.wasOnline = new(atomic.Bool)
+		}
 		if c.timing == (timing{}) {
 			c.timing = defaultTiming
 		}

@@ -22,6 +22,8 @@ const (
 	connectTimeout = 10 * time.Second
 	// connectAttempts is small, because a host without a network waits for all attempts.
 	connectAttempts = 4
+	// outageAttempts applies once the network has worked. It outlasts an outage of half a minute.
+	outageAttempts = 7
 )
 
 // defaultTransport uses HTTP/1.1, so that a retry after a stall gets a new connection.
@@ -69,11 +71,14 @@ func (t connector) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		resp, err := t.tryRoutes(req)
 		failed, ok := errors.AsType[*ConnectError](err)
+		if err == nil && isOnInternet(req.URL.Host) {
+			t.c.wasOnline.Store(true)
+		}
 		if !ok {
 			return resp, err
 		}
-		pause := t.c.timing.backoff << (attempt - 1)
-		if attempt == connectAttempts || failed.answered() || time.Since(started) > t.c.timing.timeout/2 {
+		pause := min(t.c.timing.backoff<<(attempt-1), t.c.timing.maxPause)
+		if attempt >= t.c.attempts() || failed.answered() || time.Since(started) > t.c.timing.timeout/2 {
 			t.c.unreachable.Store(server, failed)
 			return nil, failed
 		}
@@ -81,6 +86,13 @@ func (t connector) RoundTrip(req *http.Request) (*http.Response, error) {
 			return nil, context.Cause(req.Context())
 		}
 	}
+}
+
+func (c *Client) attempts() int {
+	if c.wasOnline.Load() {
+		return outageAttempts
+	}
+	return connectAttempts
 }
 
 // tryRoutes sends a request by the route that last worked for its server, or else by the first
@@ -103,7 +115,7 @@ func (t connector) tryRoutes(req *http.Request) (*http.Response, error) {
 			t.c.routes.Store(server, route)
 			return resp, err
 		}
-		failed.Err = fmt.Errorf("%w; through the container engine's proxy %s: %w", failed.Err, proxy.Host, other.Err)
+		failed.Err = fmt.Errorf("%w; through the proxy %s: %w", failed.Err, proxy.Host, other.Err)
 	}
 	return nil, failed
 }
@@ -149,16 +161,16 @@ func (t connector) through(proxy *url.URL) http.RoundTripper {
 	return route
 }
 
-// proxiesFor returns the container engine's proxies that apply to a request.
+// proxiesFor returns the proxies of the container engine and of the system that apply to a request.
 func (t connector) proxiesFor(req *http.Request) []*url.URL {
 	if t.c.Proxies == nil {
 		return nil
 	}
 	var proxies []*url.URL
-	for _, env := range t.c.Proxies(req.Context()) {
+	for _, env := range append(t.c.Proxies(req.Context()), systemProxy(req.Context())) {
 		config := httpproxy.Config{HTTPProxy: env["HTTP_PROXY"], HTTPSProxy: env["HTTPS_PROXY"], NoProxy: env["NO_PROXY"]}
 		proxy, err := config.ProxyFunc()(req.URL)
-		if proxy == nil || err != nil {
+		if proxy == nil || err != nil || isOfDesktopVM(proxy.Hostname()) {
 			continue
 		}
 		if !slices.ContainsFunc(proxies, func(other *url.URL) bool { return other.Host == proxy.Host }) {

@@ -107,6 +107,23 @@ func TestNoAnswerFromAnyHostMeansOffline(t *testing.T) {
 	}
 }
 
+func TestAnOutageDoesNotMeanOffline(t *testing.T) {
+	n := newNetwork(t)
+	c := n.connected()
+	if err := errors.Join(c.Reach(t.Context(), Hosts[:1])...); err != nil {
+		t.Fatal(err)
+	}
+	n.bed.Inject(testbed.HostFault(testbed.Refuse, outageAttempts-1, fileHost))
+	if _, err := c.Text(t.Context(), fileURL); err != nil {
+		t.Errorf("after a short outage: %v", err)
+	}
+	for _, host := range append([]string{fileHost}, Hosts...) {
+		n.bed.Inject(testbed.HostFault(testbed.Refuse, testbed.Always, host))
+	}
+	_, err := c.Text(t.Context(), fileURL)
+	wantError(t, err, "cannot connect to "+fileHost, false)
+}
+
 func TestAnUnreachableMirrorDoesNotMeanOffline(t *testing.T) {
 	c := newNetwork(t).client()
 	c.Upstream = must(ParseUpstream("https://mirror.example"))
@@ -147,7 +164,7 @@ func TestTheEnginesProxies(t *testing.T) {
 	wantError(t, err, "cannot connect to "+fileHost, false)
 
 	_, err = clientWith(inVM).Text(t.Context(), fileURL)
-	wantError(t, err, "through the container engine's proxy proxy.example:3128", true)
+	wantError(t, err, "through the proxy proxy.example:3128", true)
 	if strings.Contains(err.Error(), "secret") {
 		t.Errorf("the error has the password: %v", err)
 	}

@@ -6,11 +6,21 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // Hosts are the servers that the default node image is assembled from, except for the Debian
 // archive and the Go module proxy, which a source build needs too.
 var Hosts = []string{"dl.k8s.io", "registry.k8s.io", "github.com", "registry-1.docker.io", "quay.io"}
+
+// imagesHost serves the published node images.
+const imagesHost = "ghcr.io"
+
+// isOnInternet leaves out mirrors and private registries, which a host without internet access reaches too.
+func isOnInternet(host string) bool { return host == imagesHost || slices.Contains(Hosts, host) }
+
+// processWasOnline is shared, because a create pulls and builds with separate clients.
+var processWasOnline atomic.Bool
 
 // Reach connects to each host, or to its mirror, and returns one result per host. Any HTTP response
 // counts as a success.
@@ -44,9 +54,10 @@ func (c *Client) reach(ctx context.Context, host string) error {
 }
 
 // isOffline reports whether a failed connection means that no upstream host answers. A user who
-// set a mirror wants downloads from it, so its failure never counts.
+// set a mirror wants downloads from it, so its failure never counts. Nor does an outage that began
+// after an upstream host had answered.
 func (c *Client) isOffline(ctx context.Context, failed *ConnectError) bool {
-	if failed.answered() || len(c.Upstream.mirrors) > 0 {
+	if failed.answered() || c.wasOnline.Load() || len(c.Upstream.mirrors) > 0 {
 		return false
 	}
 	answered := func(err error) bool {
