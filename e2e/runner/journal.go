@@ -144,10 +144,11 @@ func (j *journal) history() history {
 
 // close closes the journal and removes the file if it has no entries.
 func (j *journal) close() error {
+	err := j.file.Close()
 	if len(j.history()) == 0 {
 		os.Remove(j.file.Name())
 	}
-	return j.file.Close()
+	return err
 }
 
 func readJournal(dir string) (history, error) {

@@ -207,16 +207,16 @@ func newBundlePushCmd(a *app) *cobra.Command {
 
 // withBundle opens the bundle file, calls the use function with it, and prints the result.
 func withBundle(ctx context.Context, a *app, opts *bundleOptions, use func(*cluster.Env, *os.File, int64) (*bundle.Info, error)) error {
-	// The bundle must be verified before it is used, and a pipe can be read only once. Piped input
-	// is therefore copied to an unlinked temporary file.
-	f, temporary, err := a.KeepStream(ctx, opts.file, "the bundle")
-	if err == nil && temporary {
-		err = os.Remove(f.Name())
-	}
+	// The bundle must be verified before it is used, and a pipe can be read only once.
+	in, err := a.KeepStream(ctx, opts.file, "the bundle")
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer in.Close()
+	f := in.File
+	if in.Temporary {
+		os.Remove(f.Name()) // so that not even a killed process leaves it; on Windows, only Close can
+	}
 	info, err := f.Stat()
 	if err != nil {
 		return fmt.Errorf("reading the bundle: %w", err)

@@ -141,15 +141,12 @@ func sourcesOfArgs(args []string) []load.Options {
 
 func runLoad(ctx context.Context, a *app, env *cluster.Env, opts load.Options) error {
 	if opts.Archive != "" {
-		f, kept, err := a.KeepStream(ctx, opts.Archive, "the archive")
+		f, err := a.KeepStream(ctx, opts.Archive, "the archive")
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		if kept {
-			opts.Archive = f.Name()
-			defer os.Remove(f.Name())
-		}
+		opts.Archive = f.Name()
 	}
 	return load.Run(ctx, env, opts)
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -127,9 +128,19 @@ func (c *Cluster) release(ctx context.Context, flags ...string) error {
 }
 
 // disableTestCache keeps "go test" from reusing this run's result, which depends on images that it
-// cannot see. Go has no API for that, but caches nothing without its log of the test's inputs.
+// cannot see. Go has no API for that, but caches nothing if its log of the test's inputs lacks the
+// header. The log is open, so Windows would refuse to remove it.
 func disableTestCache() {
-	if log := flag.Lookup("test.testlogfile"); log != nil {
-		_ = os.Remove(log.Value.String()) // with -count=1, there is none
+	name := flag.Lookup("test.testlogfile")
+	if name == nil {
+		return
 	}
+	log, err := os.OpenFile(name.Value.String(), os.O_WRONLY, 0)
+	if err != nil {
+		return // with -count=1, there is none
+	}
+	defer log.Close()
+	// The log's buffer may still hold the header. Reading a variable with a long name flushes it.
+	_ = os.Getenv(strings.Repeat("_", 64<<10))
+	_, _ = log.WriteString("x")
 }

@@ -36,6 +36,9 @@ func (l Lock) Take(f *os.File) error {
 // OpenDir opens a directory for locking.
 func OpenDir(dir string) (*os.File, error) { return os.Open(dir) }
 
+// CloseDir closes the result of OpenDir.
+func CloseDir(f *os.File) { f.Close() }
+
 func lead(cmd *exec.Cmd) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}

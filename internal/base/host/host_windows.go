@@ -36,6 +36,12 @@ func OpenDir(dir string) (*os.File, error) {
 	return os.OpenFile(filepath.Join(dir, ".kluster.lock"), os.O_CREATE|os.O_RDWR, 0o600)
 }
 
+// CloseDir closes the result of OpenDir. Removing the lock file fails while another process uses it.
+func CloseDir(f *os.File) {
+	f.Close()
+	os.Remove(f.Name())
+}
+
 func lead(cmd *exec.Cmd) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = &syscall.SysProcAttr{}

@@ -12,40 +12,53 @@ import (
 // StandardStream is the file name that means standard input or output.
 const StandardStream = "-"
 
-// KeepStream opens the named input as a seekable file. A pipe or standard input ("-") is first
-// copied to a temporary file. The boolean result is then true, and the caller must remove the file.
-func (a *App) KeepStream(ctx context.Context, name, what string) (_ *os.File, kept bool, err error) {
+// Input is a seekable file that the user named, or a temporary copy of a stream.
+type Input struct {
+	*os.File
+	Temporary bool
+}
+
+// Close closes the file, and removes a temporary one. Windows requires this order.
+func (in *Input) Close() {
+	in.File.Close()
+	if in.Temporary {
+		os.Remove(in.Name())
+	}
+}
+
+// KeepStream opens the named input. A pipe or standard input ("-") is first copied to a temporary file.
+func (a *App) KeepStream(ctx context.Context, name, what string) (*Input, error) {
 	in := a.Streams.In
 	if name != StandardStream {
 		f, err := os.Open(name)
 		if err != nil {
-			return nil, false, BadInput("%w", err)
+			return nil, BadInput("%w", err)
 		}
 		if info, err := f.Stat(); err != nil || info.Mode()&(os.ModeNamedPipe|os.ModeCharDevice|os.ModeSocket) == 0 {
-			return f, false, err
+			return &Input{File: f}, err
 		}
 		defer f.Close()
 		in = f
 	}
 	dir, err := a.Deps.CacheDir()
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	dir = filepath.Join(dir, "tmp") // files left here are removed after a day
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, false, fmt.Errorf("creating the cache directory: %w", err)
+		return nil, fmt.Errorf("creating the cache directory: %w", err)
 	}
 	f, err := os.CreateTemp(dir, "stream-")
 	if err != nil {
-		return nil, false, fmt.Errorf("copying %s to a temporary file: %w", what, err)
+		return nil, fmt.Errorf("copying %s to a temporary file: %w", what, err)
 	}
 	done := a.Reporter().Start("Reading "+what, 0)
 	err = copyContext(ctx, f, in)
 	done(err)
 	if err != nil {
-		return nil, false, errors.Join(fmt.Errorf("copying %s to a temporary file: %w", what, err), f.Close(), os.Remove(f.Name()))
+		return nil, errors.Join(fmt.Errorf("copying %s to a temporary file: %w", what, err), f.Close(), os.Remove(f.Name()))
 	}
-	return f, true, nil
+	return &Input{File: f, Temporary: true}, nil
 }
 
 // copyContext copies r to w until EOF or until ctx is done.

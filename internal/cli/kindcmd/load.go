@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -86,14 +85,11 @@ func newLoadArchivesCmd(a *app) *cobra.Command {
 }
 
 func loadArchive(ctx context.Context, a *app, to load.Options, file string) error {
-	f, kept, err := a.KeepStream(ctx, file, "the archive")
+	f, err := a.KeepStream(ctx, file, "the archive")
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	if kept {
-		defer os.Remove(f.Name())
-	}
 	to.Archive = f.Name()
 	return loadImages(ctx, a, to)
 }

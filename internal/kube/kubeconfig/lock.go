@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/rogpeppe/go-internal/robustio"
+
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
@@ -59,9 +61,11 @@ func lock(ctx context.Context, path string) (unlock func(), notes []string, err 
 		f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 		if err == nil {
 			sign(f)
-			return func() { _ = errors.Join(os.Remove(name), f.Close()) }, notes, nil
+			return func() { release(f) }, notes, nil
 		}
-		if !errors.Is(err, fs.ErrExist) {
+		// Windows also denies access to a file that is being removed.
+		mayPass := robustio.IsEphemeralError(err) && pause < maxPause
+		if !errors.Is(err, fs.ErrExist) && !mayPass {
 			return nil, notes, fmt.Errorf("creating lock file: %w", err)
 		}
 		age, broken, err := breakStale(name)
@@ -87,6 +91,14 @@ func sign(f *os.File) {
 	}
 }
 
+// release removes a lock file. Windows removes only closed files, so the signature goes first.
+// Otherwise, the closed file would look like that of a dead process.
+func release(f *os.File) {
+	_ = f.Truncate(0)
+	_ = f.Close()
+	_ = robustio.RemoveAll(f.Name()) // on Windows, this retries while a waiting process reads the file
+}
+
 // breakStale removes the named lock file if it is stale, and returns the file's age. It holds an
 // advisory lock on the directory, so that it cannot remove a lock file that another process has
 // just created.
@@ -95,10 +107,13 @@ func breakStale(name string) (age time.Duration, broken bool, err error) {
 		return 0, false, nil
 	}
 	dir, err := host.OpenDir(filepath.Dir(name))
+	if robustio.IsEphemeralError(err) { // another process is in CloseDir
+		return 0, false, nil
+	}
 	if err != nil {
 		return 0, false, fmt.Errorf("removing stale lock: %w", err)
 	}
-	defer dir.Close()
+	defer host.CloseDir(dir)
 	if err := (host.Lock{Wait: true}).Take(dir); err != nil {
 		return 0, false, fmt.Errorf("removing stale lock: locking %s: %w", dir.Name(), err)
 	}
@@ -106,7 +121,11 @@ func breakStale(name string) (age time.Duration, broken bool, err error) {
 	if !stale {
 		return 0, false, nil
 	}
-	if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	err = os.Remove(name)
+	if robustio.IsEphemeralError(err) { // a waiting process reads it
+		return 0, false, nil
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, false, fmt.Errorf("removing stale lock: %w", err)
 	}
 	return age, true, nil

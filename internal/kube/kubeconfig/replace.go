@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/rogpeppe/go-internal/robustio"
+
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/host"
 )
@@ -33,7 +35,7 @@ func read(path string) (content, error) {
 	if !info.Mode().IsRegular() {
 		return content{}, errors.New("not a regular file")
 	}
-	data, err := os.ReadFile(path)
+	data, err := robustio.ReadFile(path)
 	if err != nil {
 		return content{}, err
 	}
@@ -87,17 +89,17 @@ func replace(path string, c content) (err error) {
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, tmp.Close(), os.Remove(tmp.Name()))
+			err = errors.Join(err, os.Remove(name))
 		}
 	}()
-	if err := fill(tmp, c); err != nil {
+	if err := errors.Join(fill(tmp, c), tmp.Close()); err != nil {
 		return noSpace(fmt.Errorf("writing temporary file: %w", err), dir, len(c.data))
 	}
-	if err := os.Rename(tmp.Name(), path); err != nil {
+	// On Windows, this retries while another process reads the file.
+	if err := robustio.Rename(name, path); err != nil {
 		return err
 	}
 	// The new file is in place, so ignore further errors.
-	_ = tmp.Close()
 	if d, err := os.Open(dir); err == nil {
 		_ = d.Sync()
 		_ = d.Close()

@@ -483,6 +483,7 @@ func TestOpenedLayerWithWrongSize(t *testing.T) {
 			t.Fatal(err)
 		}
 		text, err := io.ReadAll(splice.NewReader(t.Context(), Pieces(t.Context(), s.Images(), all(s), o), nil))
+		o.Close()
 		if !errors.Is(err, errDigest) || !strings.Contains(err.Error(), l.Digest.String()) || bytes.Contains(text, []byte(ManifestFile)) {
 			t.Errorf("%s: %d bytes, err = %v", name, len(text), err)
 		}
