@@ -7,21 +7,26 @@ on:
 permissions:
   contents: read
 
-env:
-  IMAGES: ghcr.io/${{ github.repository_owner }}/node
-
 jobs:
   binaries:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     outputs:
+      images: ${{ steps.publisher.outputs.images }}
       kubernetes: ${{ steps.versions.outputs.kubernetes }}
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with: {persist-credentials: false}
       - uses: actions/setup-go@4a3601121dd01d1626a1e23e37211e3254c1c06c # v6.4.0
         with: {go-version: "1.26", check-latest: true, cache: false}
+      - name: Check who publishes the release
+        id: publisher
+        run: |
+          images=$(hack/release/publisher.sh "$GITHUB_REPOSITORY")
+          echo "images=$images" >>"$GITHUB_OUTPUT"
       - run: make release
+        env:
+          IMAGES: ${{ steps.publisher.outputs.images }}
       - name: List the Kubernetes versions
         id: versions
         shell: bash
@@ -56,6 +61,7 @@ jobs:
           TOKEN: ${{ github.token }}
       - run: make release-images
         env:
+          IMAGES: ${{ needs.binaries.outputs.images }}
           VERSIONS: ${{ matrix.kubernetes }}
 
   index:
@@ -77,6 +83,7 @@ jobs:
           TOKEN: ${{ github.token }}
       - run: make release-index
         env:
+          IMAGES: ${{ needs.binaries.outputs.images }}
           VERSIONS: ${{ join(fromJSON(needs.binaries.outputs.kubernetes), ' ') }}
 
   publish:
