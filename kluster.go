@@ -27,7 +27,6 @@ import (
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/pool"
 	"github.com/kluster-project/kluster/internal/setup"
-	"github.com/kluster-project/kluster/internal/setup/doctor"
 	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -162,9 +161,6 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 	if err != nil {
 		return nil, err
 	}
-	if err := e.raiseInotify(ctx); err != nil {
-		return nil, err
-	}
 	_, err = create.Run(ctx, e.env, create.Options{
 		Config: cfg, Wait: cmp.Or(opt.Timeout, defaultTimeout), Retain: opt.Retain, Kubeconfig: opt.Kubeconfig, NoKubeconfig: opt.Kubeconfig == "",
 		From: from, NewCA: opt.NewCA,
@@ -173,15 +169,6 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 		return nil, err
 	}
 	return &Cluster{engine: e, name: cfg.Name}, nil
-}
-
-// raiseInotify raises the host's inotify limits if the nodes share the host's kernel.
-func (e *Engine) raiseInotify(ctx context.Context) error {
-	host, err := e.env.Provider.Host(ctx)
-	if err != nil || !host.SharesKernel {
-		return err
-	}
-	return doctor.RaiseInotify(e.log)
 }
 
 // resolve returns the validated cluster configuration, or all validation errors together.

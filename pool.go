@@ -52,9 +52,6 @@ func (e *Engine) LeaseFrom(ctx context.Context, from PoolOptions, opt CreateOpti
 	if err != nil {
 		return nil, err
 	}
-	if err := e.raiseInotify(ctx); err != nil {
-		return nil, err
-	}
 	pools, err := pool.Open(ctx, e.env)
 	if err != nil {
 		return nil, err

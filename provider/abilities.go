@@ -27,6 +27,8 @@ type Abilities struct {
 	Pull func(ctx context.Context, ref string) error
 	// Examine, if not nil, runs the host checks that are specific to this container engine.
 	Examine func(ctx context.Context, host Host) []Finding
+	// ClockAhead, if not nil, implements the function of the same name.
+	ClockAhead func(ctx context.Context) time.Duration
 	// Env holds the variables ("K=V") that make another kluster process use the same container engine.
 	Env []string
 }

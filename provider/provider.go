@@ -152,6 +152,8 @@ type Host struct {
 	Arch     string // a GOARCH value: amd64, arm64
 	CPUs     int
 	Memory   int64 // bytes
+	// MoreMemory tells the user how to give the engine more memory. It may be empty.
+	MoreMemory string
 	// CgroupVersion is 1 or 2, or 0 if each node detects the version at boot.
 	CgroupVersion int
 	StorageDriver string

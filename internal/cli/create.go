@@ -137,12 +137,6 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if opts.dryRun {
 		return dryRun(ctx, a, env, options, opts.output.Value)
 	}
-	step = traceStep(ctx, "inotify")
-	err = a.RaiseInotify(ctx)
-	step.EndWith(err)
-	if err != nil {
-		return err
-	}
 	summary, err := create.Run(ctx, env, options)
 	if err != nil {
 		return err

@@ -19,7 +19,6 @@ import (
 func offlineDeps() command.Deps {
 	deps := RealDeps()
 	deps.Connect = func(context.Context, string) (provider.Provider, error) { return nil, provider.ErrUnavailable }
-	deps.RaiseInotify = nil
 	deps.Reach = nil
 	return deps
 }

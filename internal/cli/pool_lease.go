@@ -80,9 +80,6 @@ func (o *poolOptions) use(a *app, cmd *cobra.Command, do func(context.Context, *
 	if err != nil {
 		return err
 	}
-	if err := a.RaiseInotify(ctx); err != nil {
-		return err
-	}
 	if o.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, o.timeout, fmt.Errorf("timed out after %v", o.timeout))

@@ -10,20 +10,18 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/setup"
-	"github.com/kluster-project/kluster/internal/setup/doctor"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // RealDeps returns the production dependencies, which use the host and its container engine.
 func RealDeps() command.Deps {
 	return command.Deps{
-		Connect:      setup.Connect,
-		Env:          realEnv,
-		FreeSubnets:  addrplan.FreeSubnets,
-		Config:       setup.Config,
-		Reach:        (*download.Client).Reach,
-		RaiseInotify: doctor.RaiseInotify,
-		CacheDir:     setup.CacheDir,
+		Connect:     setup.Connect,
+		Env:         realEnv,
+		FreeSubnets: addrplan.FreeSubnets,
+		Config:      setup.Config,
+		Reach:       (*download.Client).Reach,
+		CacheDir:    setup.CacheDir,
 	}
 }
 

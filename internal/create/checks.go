@@ -105,7 +105,7 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 	if s.access, err = checkAccess(ctx, b.Env, b.Cfg); err != nil {
 		return nil, err
 	}
-	if b.CA, err = createCAs(b.Cfg, s.access, savedKeys(opt)); err != nil {
+	if b.CA, err = createCAs(b.Cfg, s.access, savedKeys(opt), provider.SigningTime(ctx, b.Provider)); err != nil {
 		return nil, err
 	}
 	if s.host, err = checkEngine(ctx, b.Env, b.Cfg); err != nil {
@@ -145,6 +145,10 @@ func checkSupport(ctx context.Context, b *provision.Batch, host provider.Host, f
 		}
 	}
 	if err := checkDisk(b.Cfg, host); err != nil {
+		return err
+	}
+	hostcheck.Inotify(b.Reporter, host, os.DirFS("/"))
+	if err := checkMemory(ctx, b, host); err != nil {
 		return err
 	}
 	return registry.Servers(b.Env).CheckConflicts(ctx, registry.Specs(b.Cfg.Registries))

@@ -5,6 +5,7 @@ import (
 	"encoding/pem"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -14,7 +15,7 @@ import (
 
 func TestKubeadmDefaultsHaveRSAKeys(t *testing.T) {
 	for defaults, want := range map[bool]x509.PublicKeyAlgorithm{false: x509.ECDSA, true: x509.RSA} {
-		cas, err := createCAs(&clusterconfig.Cluster{KubeadmDefaults: defaults}, provider.Access{}, savedKeys(Options{}))
+		cas, err := createCAs(&clusterconfig.Cluster{KubeadmDefaults: defaults}, provider.Access{}, savedKeys(Options{}), time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

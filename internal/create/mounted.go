@@ -96,7 +96,7 @@ func remoteMountError(n clusterconfig.Node, m clusterconfig.Mount) error {
 
 // createCAs generates the cluster's CAs and keys in memory, except those in keys. Files that the user mounts into
 // kubeadm's PKI directory take precedence.
-func createCAs(cfg *clusterconfig.Cluster, access provider.Access, keys map[string][]byte) (*pki.CAs, error) {
+func createCAs(cfg *clusterconfig.Cluster, access provider.Access, keys map[string][]byte, now time.Time) (*pki.CAs, error) {
 	given := map[string][]byte{}
 	for _, n := range cfg.Nodes {
 		for _, name := range pki.Shared {
@@ -117,7 +117,7 @@ func createCAs(cfg *clusterconfig.Cluster, access provider.Access, keys map[stri
 	if cfg.KubeadmDefaults {
 		caKeys = pki.RSA
 	}
-	ca, err := pki.New(time.Now(), keys, caKeys)
+	ca, err := pki.New(now, keys, caKeys)
 	if err != nil && len(given) > 0 {
 		return nil, &cluster.InputError{Err: err}
 	}

@@ -71,7 +71,7 @@ func TestKeysOfTheUser(t *testing.T) {
 		},
 	} {
 		with, without := controlPlaneWith(mounts...), controlPlaneWith()
-		cas, err := createCAs(&clusterconfig.Cluster{Nodes: []clusterconfig.Node{with, without}}, provider.Access{}, savedKeys(Options{}))
+		cas, err := createCAs(&clusterconfig.Cluster{Nodes: []clusterconfig.Node{with, without}}, provider.Access{}, savedKeys(Options{}), time.Now())
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -116,7 +116,7 @@ func TestKeysThatCannotBeUsed(t *testing.T) {
 		"the public half":   {controlPlaneWith(at(a+"/sa.pub", "sa.pub"))},
 		"nodes that differ": {controlPlaneWith(at(a, "")), controlPlaneWith(at(b, ""))},
 	} {
-		_, err := createCAs(&clusterconfig.Cluster{Nodes: nodes}, provider.Access{}, savedKeys(Options{}))
+		_, err := createCAs(&clusterconfig.Cluster{Nodes: nodes}, provider.Access{}, savedKeys(Options{}), time.Now())
 		if err == nil {
 			t.Errorf("%s: no error", name)
 		}
@@ -137,7 +137,7 @@ func TestForeignKeys(t *testing.T) {
 	if err := os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cas, err := createCAs(&clusterconfig.Cluster{Nodes: []clusterconfig.Node{controlPlaneWith(clusterconfig.Mount{HostPath: key, ContainerPath: pki.Dir + "/sa.key"})}}, provider.Access{}, savedKeys(Options{}))
+	cas, err := createCAs(&clusterconfig.Cluster{Nodes: []clusterconfig.Node{controlPlaneWith(clusterconfig.Mount{HostPath: key, ContainerPath: pki.Dir + "/sa.key"})}}, provider.Access{}, savedKeys(Options{}), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -52,11 +53,19 @@ func checkExitCode(err error) int {
 func (h *injection) sendOrders(ctx context.Context, act string, orders []faultspec.Order) error {
 	errs := make([]error, len(orders))
 	var group sync.WaitGroup
+	ahead := provider.ClockAhead(ctx, h.env.Provider)
 	for i, o := range orders {
+		o.Active = shifted(o.Active, ahead)
 		group.Go(func() { errs[i] = runAgent(ctx, h.env, h.node(o.Node), encode.JSON(o), nil, act) })
 	}
 	group.Wait()
 	return errors.Join(errs...)
+}
+
+// shifted converts a fault's times between the clocks of this host and of the nodes.
+func shifted(a faultspec.Active, by time.Duration) faultspec.Active {
+	a.Since, a.Until = a.Since.Add(by), a.Until.Add(by)
+	return a
 }
 
 func (h *injection) node(name string) provider.Node {
@@ -235,7 +244,7 @@ func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]f
 	var all []faultspec.Active
 	for _, a := range slices.Concat(found...) {
 		if !slices.ContainsFunc(all, hasID(a.ID)) { // several nodes may report the same fault
-			all = append(all, a)
+			all = append(all, shifted(a, -provider.ClockAhead(ctx, env.Provider)))
 		}
 	}
 	return all, err

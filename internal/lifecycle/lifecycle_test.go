@@ -89,7 +89,7 @@ func (l *living) boot(name string) {
 	if err != nil || mute {
 		return
 	}
-	n.Status.Conditions[0].LastHeartbeatTime = metav1.NewTime(time.Now().Add(time.Second))
+	n.Status.Conditions[0].LastHeartbeatTime = metav1.NewTime(time.Now().Add(l.Fake.ClockAhead + time.Second))
 	_, _ = l.Client.CoreV1().Nodes().Update(context.Background(), n, metav1.UpdateOptions{})
 }
 
@@ -100,7 +100,7 @@ func (l *living) renew(name string) error {
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
-	now := metav1.NewMicroTime(time.Now().Add(time.Second))
+	now := metav1.NewMicroTime(time.Now().Add(l.Fake.ClockAhead + time.Second))
 	lease.Spec.RenewTime = &now
 	_, err = leases.Update(context.Background(), lease, metav1.UpdateOptions{})
 	return err
@@ -146,11 +146,18 @@ func (l *living) states(t *testing.T) string {
 	return strings.Join(out, ", ")
 }
 
-func TestClusterLifecycle(t *testing.T) { synctest.Test(t, testClusterLifecycle) }
+func TestClusterLifecycle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { testClusterLifecycle(t, 0) })
+}
 
-func testClusterLifecycle(t *testing.T) {
+func TestClusterLifecycleWithTheNodesClockBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { testClusterLifecycle(t, -2*time.Hour) })
+}
+
+func testClusterLifecycle(t *testing.T, clockAhead time.Duration) {
 	t.Helper()
 	l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane, "c-2": nodespec.RoleWorker})
+	l.Fake.ClockAhead = clockAhead
 	const (
 		up     = "c-1 running, c-2 running, c-lb running"
 		down   = "c-1 stopped, c-2 stopped, c-lb stopped"

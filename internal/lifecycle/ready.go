@@ -166,10 +166,11 @@ func (l *operation) listNodes(ctx context.Context) (map[string]*corev1.Node, map
 
 // whyNot returns the reason why a node is not ready yet, or "" if it is.
 func (l *operation) whyNot(ctx context.Context, m *machine, n *corev1.Node, lease *coordinationv1.Lease) string {
+	since := provider.NodeTime(ctx, l.env.Provider, m.since)
 	switch {
 	case n == nil:
 		return "not registered"
-	case m.resumed && !renewedSince(lease, m.since), !m.resumed && !reportedSince(n, m.since):
+	case m.resumed && !renewedSince(lease, since), !m.resumed && !reportedSince(n, since):
 		return "the kubelet has not reported yet"
 	}
 	why := apicall.NotReady(n)

@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // This file waits for a resumed cluster. At first its objects look as healthy as before the pause,
@@ -109,10 +110,11 @@ func (c recoveryCheck) unreadyNode(ctx context.Context, _ time.Time) (string, er
 // waits for the Lease's duration, because the old leader exits only then.
 func (c recoveryCheck) absentLeader(ctx context.Context, resumed time.Time) (string, error) {
 	elections, err := electionsAt(ctx, c.op.client, frozenAt(c.op.batch))
+	onNodes := provider.NodeTime(ctx, c.op.env.Provider, resumed)
 	for _, lease := range elections {
-		takenOver := lease.Spec.AcquireTime != nil && lease.Spec.AcquireTime.After(resumed)
+		takenOver := lease.Spec.AcquireTime != nil && lease.Spec.AcquireTime.After(onNodes)
 		mayChange := time.Since(resumed) < min(durationOf(&lease)+monitorPeriod, maxElectionTime)
-		if mayChange && durationOf(&lease) > 0 && (takenOver || !renewedSince(&lease, resumed)) {
+		if mayChange && durationOf(&lease) > 0 && (takenOver || !renewedSince(&lease, onNodes)) {
 			return "Lease " + lease.Namespace + "/" + lease.Name + ": no steady leader yet", nil
 		}
 	}
@@ -125,6 +127,7 @@ func (c recoveryCheck) unreadyPod(ctx context.Context, resumed time.Time) (strin
 	if err != nil {
 		return "", err
 	}
+	resumed = provider.NodeTime(ctx, c.op.env.Provider, resumed)
 	ready := map[types.UID]bool{}
 	for _, pod := range xslices.Filter(pods.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp == nil }) {
 		ready[pod.UID] = condition.PodReady(&pod)

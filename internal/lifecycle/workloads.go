@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // workloadsTimeout limits the wait for pods, because a pod that was failing before the cluster
@@ -34,7 +35,7 @@ func (l *operation) waitWorkloads(ctx context.Context, step status.Step) error {
 	defer cancel()
 	bootedAt := map[string]time.Time{}
 	for _, n := range xslices.Filter(l.batch, booted) {
-		bootedAt[n.Name] = n.since.Truncate(time.Second) // pod timestamps are in whole seconds
+		bootedAt[n.Name] = provider.NodeTime(ctx, l.env.Provider, n.since).Truncate(time.Second) // pod timestamps are in whole seconds
 	}
 	batch := l.workloadBatch(booted)
 	serving := l.endpointPods(bounded)

@@ -35,6 +35,7 @@ func Show(ctx context.Context, env *cluster.Env, name, node string, opt LogOptio
 	if err != nil {
 		return err
 	}
+	opt.Since = provider.NodeTime(ctx, env.Provider, opt.Since)
 	if cluster.IsLoadBalancer(n) {
 		if len(opt.Units) > 0 {
 			return &cluster.InputError{Err: fmt.Errorf("cannot use --unit with %s: the load balancer has no systemd units", node)}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,6 +43,10 @@ func (p *Provider) createNode(ctx context.Context, spec provider.NodeSpec) (id s
 	req.host.Binds = append(req.host.Binds, direct...)
 	if spec.System {
 		req.system(spec, p.systemFacts(ctx))
+	}
+	// The snap's AppArmor profile forbids the first exec of a container without new privileges.
+	if spec.Confined && p.isSnap(ctx) {
+		req.host.SecurityOpt = nil
 	}
 	own, err := p.nameVolumes(ctx, spec.Name, req)
 	if err == nil {
@@ -197,7 +202,7 @@ func tmpfs(paths []string) map[string]string {
 func hostBinds(mounts []provider.Mount) ([]string, error) {
 	var binds []string
 	for _, m := range mounts {
-		if strings.Contains(m.HostPath+m.Path, ":") {
+		if strings.Contains(strings.TrimPrefix(m.HostPath, filepath.VolumeName(m.HostPath))+m.Path, ":") { // except that of "C:"
 			return nil, fmt.Errorf("cannot mount %q at %q: Docker does not allow colons in mount paths", m.HostPath, m.Path)
 		}
 		var options []string

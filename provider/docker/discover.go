@@ -39,6 +39,9 @@ func (d discovery) find(ctx context.Context, file *configfile.ConfigFile, engine
 		return d.podman(ctx)
 	}
 	docker, err := resolveEndpoint(file)
+	if strings.HasSuffix(docker.host, "/podman.sock") { // the podman-docker package sets DOCKER_HOST to this
+		docker.startPodman = d.startCommand()
+	}
 	if err != nil || engine == Docker || !docker.isDefault || d.hasDocker() {
 		return docker, err
 	}

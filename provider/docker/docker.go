@@ -31,6 +31,8 @@ type Provider struct {
 	info    func(context.Context) (system.Info, error)
 	missing func(context.Context) ([]string, error)
 	shared  func(context.Context) (sharing, error)
+
+	clock clock
 }
 
 var _ provider.Provider = (*Provider)(nil)
@@ -57,7 +59,7 @@ func NewFor(ctx context.Context, engine string) (*Provider, error) {
 		return nil, fmt.Errorf("creating a client for %s: %w", end.address(), err)
 	}
 	p := &Provider{api: api, endpoint: end, proxies: proxyEnv(file, end.host)}
-	p.info, p.details, p.missing = provider.Once(api.Info), provider.Once(p.findDetails), provider.Once(p.findMissingCaps)
+	p.info, p.details, p.missing = provider.Once(p.fetchInfo), provider.Once(p.findDetails), provider.Once(p.findMissingCaps)
 	p.shared = provider.Once(p.findSharing)
 	if err := p.negotiate(ctx); err != nil {
 		api.Close()
@@ -70,7 +72,7 @@ func NewFor(ctx context.Context, engine string) (*Provider, error) {
 func (p *Provider) Abilities() provider.Abilities {
 	return provider.Abilities{
 		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Volumes: p, Records: records{p}, Builder: p,
-		Credentials: p.credentials, Pull: p.pull, Examine: p.examine, Env: p.endpoint.env(),
+		Credentials: p.credentials, Pull: p.pull, Examine: p.examine, ClockAhead: p.clockAhead, Env: p.endpoint.env(),
 	}
 }
 

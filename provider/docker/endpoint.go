@@ -32,8 +32,8 @@ type endpoint struct {
 	tls  *tls.Config
 	// isDefault is true if the user configured no address, so host is Docker's default.
 	isDefault bool
-	// startPodman is the command that starts Podman's socket. It is empty if the address comes from
-	// Docker's settings.
+	// startPodman is the command that starts Podman's socket. It is empty unless the address is
+	// known to be Podman's.
 	startPodman string
 }
 

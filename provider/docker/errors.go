@@ -54,6 +54,8 @@ var phrases = []struct {
 	{regexp.MustCompile("Pool overlaps with other one|networks have overlapping|subnet .* is already used"), provider.ErrSubnetTaken},
 	{regexp.MustCompile("is already in use by (container|[0-9a-f]{64})|network (already exists|is already connected)|(network|endpoint) with name .* already exists"), provider.ErrNameTaken},
 	{regexp.MustCompile("port is already allocated|address already in use"), provider.ErrPortTaken},
+	// Docker Desktop says this about a port that Windows has reserved.
+	{regexp.MustCompile("(?i)ports are not available"), provider.ErrPortTaken},
 	{regexp.MustCompile("no space left on device|disk quota exceeded"), provider.ErrNoSpace},
 	// Podman answers with status 500 if a container is removed during the request.
 	{regexp.MustCompile("no such container$|container has already been removed"), provider.ErrNotFound},

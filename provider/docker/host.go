@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,6 +50,7 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 		Arch:           goArch(cmp.Or(engine.arch, info.Architecture)),
 		CPUs:           info.NCPU,
 		Memory:         info.MemTotal,
+		MoreMemory:     moreMemory(runtime.GOOS, p.traits.product, info),
 		CgroupVersion:  cgroups,
 		StorageDriver:  info.Driver,
 		DataRoot:       info.DockerRootDir,

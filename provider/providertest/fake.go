@@ -42,6 +42,8 @@ type Provider struct {
 
 	// Pull is returned as Abilities.Pull.
 	Pull func(ctx context.Context, ref string) error
+	// ClockAhead is how far the provider says that the nodes' clock is ahead.
+	ClockAhead time.Duration
 	// Auth holds the values that Credentials returns, keyed by registry.
 	Auth map[string]provider.Credentials
 
@@ -152,9 +154,10 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 func (p *Provider) Abilities() provider.Abilities {
 	return provider.Abilities{
 		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Builder: p, HostCluster: p.HostCluster, Credentials: p.Credentials,
-		Pull:    p.Pull,
-		Records: fakeRecords{p},
-		Volumes: provider.Unable("the in-memory provider does not support shared volumes"),
+		Pull:       p.Pull,
+		ClockAhead: func(context.Context) time.Duration { return p.ClockAhead },
+		Records:    fakeRecords{p},
+		Volumes:    provider.Unable("the in-memory provider does not support shared volumes"),
 	}
 }
 

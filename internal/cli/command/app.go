@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cleanup"
@@ -152,24 +151,6 @@ func (a *App) sweep(ctx context.Context) {
 	if err := cleanup.Sweep(ctx, a.env); err != nil && ctx.Err() == nil {
 		a.Reporter().Note("%v", err)
 	}
-}
-
-// RaiseInotify raises the host's inotify limits and reports any change. It does nothing unless the
-// nodes share the host's kernel.
-func (a *App) RaiseInotify(ctx context.Context) error {
-	if _, err := a.Env(ctx); err != nil || a.Deps.RaiseInotify == nil {
-		return err
-	}
-	host, err := a.env.Provider.Host(ctx)
-	if err != nil || !host.SharesKernel {
-		return err
-	}
-	var report strings.Builder
-	err = a.Deps.RaiseInotify(&report)
-	if report.Len() > 0 {
-		a.Reporter().Note("%s", report.String())
-	}
-	return err
 }
 
 // ResolveVersion resolves a version, minor version or label such as "stable" to a full Kubernetes

@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"io"
 	"net/netip"
 
 	"github.com/kluster-project/kluster/internal/base/download"
@@ -23,9 +22,6 @@ type Deps struct {
 	FreeSubnets func(pools, taken []netip.Prefix) ([]netip.Prefix, error)
 	// Config returns the supported Kubernetes versions, runtimes and add-ons.
 	Config func() (clusterconfig.Options, error)
-	// RaiseInotify raises the host's inotify limits if they are too low, and reports the change to
-	// w. If nil, the limits are left unchanged.
-	RaiseInotify func(w io.Writer) error
 	// Reach tests the connections to upstream's hosts. If nil, doctor contacts none.
 	Reach func(c *download.Client, ctx context.Context, hosts []string) []error
 	// CacheDir returns kluster's cache directory.

@@ -134,9 +134,6 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if opts.dryRun {
 		return printMatrixPlan(ctx, a, r, opts, m)
 	}
-	if err := a.RaiseInotify(ctx); err != nil {
-		return err
-	}
 	m.Show = func(seconds map[string]float64) e2e.Shown { return showSpecs(a, seconds) }
 	kill, done := command.Killed(ctx)
 	defer done()

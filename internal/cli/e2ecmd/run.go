@@ -340,11 +340,6 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	if err != nil {
 		return err
 	}
-	if opts.create && !opts.dryRun {
-		if err := a.RaiseInotify(ctx); err != nil {
-			return err
-		}
-	}
 	if opts.dryRun {
 		return printPlan(ctx, a, r, opts)
 	}

@@ -69,9 +69,6 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := a.RaiseInotify(ctx); err != nil {
-		return err
-	}
 	summary, err := create.Run(ctx, env, create.Options{
 		Config: cfg, Wait: opts.timeout(), ReadyLimit: opts.wait, Retain: opts.retain, Kubeconfig: opts.kubeconfig,
 	})

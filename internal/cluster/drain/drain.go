@@ -122,7 +122,7 @@ func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, d
 			return false // the API server may be restarting
 		}
 		if why = differs(n.Status.NodeInfo); why == "" {
-			why = notReadySince(n, started)
+			why = notReadySince(n, provider.NodeTime(ctx, d.Provider, started))
 		}
 		step.Detail(why)
 		return why == ""

@@ -55,7 +55,7 @@ func stillRuns(ctx context.Context, p provider.Provider, n provider.Node) error 
 // minute of the machine's console output.
 func ExitedError(ctx context.Context, p provider.Provider, n provider.Node) error {
 	var console bytes.Buffer
-	_ = p.Logs(ctx, n.ID, provider.LogOptions{Since: time.Now().Add(-time.Minute)}, &console) // the console output is optional
+	_ = p.Logs(ctx, n.ID, provider.LogOptions{Since: provider.NodeTime(ctx, p, time.Now()).Add(-time.Minute)}, &console) // the console output is optional
 	err := fmt.Errorf("%s is %s: its init process exited with status %d", n.Name, n.State, n.ExitCode)
 	return failure.With(err, failure.Output(string(redact.Text(console.Bytes()))))
 }

@@ -7,7 +7,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -67,7 +66,7 @@ func ReadShared(ctx context.Context, p provider.Provider, from provider.Node, mo
 			s.CAFiles = append(s.CAFiles, f)
 		}
 	}
-	if s.CA, err = pki.Read(byName["ca.crt"].Data, byName["ca.key"].Data, time.Now()); err != nil {
+	if s.CA, err = pki.Read(byName["ca.crt"].Data, byName["ca.key"].Data, provider.SigningTime(ctx, p)); err != nil {
 		return nil, fmt.Errorf("%s: %w", from.Name, err)
 	}
 	for _, common := range commonFiles {

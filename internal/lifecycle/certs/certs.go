@@ -121,7 +121,7 @@ func (r *renewal) readCA(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.ca, err = pki.Read(keys["ca.crt"].Data, keys["ca.key"].Data, time.Now()); err != nil {
+	if r.ca, err = pki.Read(keys["ca.crt"].Data, keys["ca.key"].Data, provider.SigningTime(ctx, r.Provider)); err != nil {
 		return err
 	}
 	if at := r.ca.NotAfter(); time.Now().After(at) {

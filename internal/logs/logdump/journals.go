@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
@@ -23,9 +24,13 @@ type pattern struct {
 	redundantWithAPI bool
 }
 
+var inotifyAdvice = "the kernel's inotify limits are used up; on the container engine's host, run: sysctl -w " +
+	nodespec.InotifyInstances.Setting() + " " + nodespec.InotifyWatches.Setting()
+
 var patterns = []pattern{
 	{diagnose.KindOOM, regexp.MustCompile(`System OOM encountered.*?victim process:? ?"?([^",]*)`), "SystemOOM: the kernel OOM-killed process %s", false},
 	{diagnose.KindImagePull, regexp.MustCompile(`Failed to pull image.*?image="([^"]+)"`), "cannot pull image %s (ErrImagePull)", true},
+	{diagnose.KindPressure, regexp.MustCompile(`(?i)inotify.*(?:too many open files|no space left on device)|(?:watcher|fsnotify).*too many open files`), inotifyAdvice, false},
 	{diagnose.KindDiskPressure, regexp.MustCompile(`no space left on device`), "no space left on device", false},
 	{diagnose.KindDiskPressure, regexp.MustCompile(`Eviction manager: attempting to reclaim.*?resourceName="?([a-z-]+)`), "the kubelet is evicting pods to reclaim %s", false},
 	{diagnose.KindOOM, regexp.MustCompile(`Out of memory: Killed process \d+ \(([^)]*)\)`), "the kernel OOM-killed process %s", false},

@@ -78,6 +78,10 @@ var Steps = []Step{
 		Run: setKernelParameters,
 	},
 	{
+		Name: "inotify", Why: `with a few nodes on one kernel, systemd and the kubelet fail with "too many open files"`,
+		Run: raiseInotifyLimits,
+	},
+	{
 		Name: "addresses",
 		Why:  "the container engine may assign a new address on restart, which breaks certificates and etcd membership",
 		Run:  keepAddresses,

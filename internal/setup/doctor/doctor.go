@@ -1,5 +1,5 @@
-// Package doctor checks whether the host can run clusters and suggests a fix for each problem. Only
-// [RaiseInotify] changes the host.
+// Package doctor checks whether the host can run clusters and suggests a fix for each problem. It
+// changes nothing.
 package doctor
 
 import (
@@ -9,9 +9,11 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
+	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/provider"
@@ -21,11 +23,12 @@ import (
 type Level string
 
 // Levels. Warn means that clusters work but may run into problems. Fail means that no cluster can
-// be created.
+// be created. Skipped means that the check cannot be made from this host.
 const (
-	OK   Level = "ok"
-	Warn Level = "warn"
-	Fail Level = "fail"
+	OK      Level = "ok"
+	Skipped Level = "skipped"
+	Warn    Level = "warn"
+	Fail    Level = "fail"
 )
 
 // Check is the result of one check.
@@ -95,8 +98,9 @@ var checks = []struct {
 	{"disk", true, (*examination).disk},
 	{"memory", true, (*examination).memory},
 	{"cpus", true, (*examination).cpus},
-	{"inotify instances", true, instances.run},
-	{"inotify watches", true, watches.run},
+	{"clock", true, (*examination).clock},
+	{"inotify instances", true, inotify(nodespec.InotifyInstances)},
+	{"inotify watches", true, inotify(nodespec.InotifyWatches)},
 	{"subnets", true, (*examination).subnets},
 	{"downloads", false, (*examination).downloadSettings},
 	{"proxy", false, (*examination).proxy},
@@ -132,11 +136,17 @@ func checkOf(f provider.Finding) Check {
 		level = Fail
 	} else if f.Advice != "" {
 		level = Warn
+	} else if strings.HasPrefix(f.Found, notChecked) {
+		level = Skipped
 	}
 	return finding{level, firstLine(f.Found), f.Advice}.named(f.Name)
 }
 
 func ok(format string, args ...any) finding { return finding{OK, fmt.Sprintf(format, args...), ""} }
+
+const notChecked = "not checked: "
+
+func skipped(why string) finding { return finding{Skipped, notChecked + why, ""} }
 
 // unknown is the result of a check that cannot run because the container engine is unreachable. The
 // "engine" check reports the connection failure itself.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -26,12 +27,16 @@ type engine struct {
 	host     provider.Host
 	err      error
 	findings []provider.Finding
+	ahead    time.Duration
 }
 
 func (e engine) Host(context.Context) (provider.Host, error) { return e.host, e.err }
 
 func (e engine) Abilities() provider.Abilities {
-	return provider.Abilities{Examine: func(context.Context, provider.Host) []provider.Finding { return e.findings }}
+	return provider.Abilities{
+		Examine:    func(context.Context, provider.Host) []provider.Finding { return e.findings },
+		ClockAhead: func(context.Context) time.Duration { return e.ahead },
+	}
 }
 
 func (e engine) Networks(context.Context, provider.Selector) ([]provider.Network, error) {
@@ -161,7 +166,7 @@ func TestExamine(t *testing.T) {
 			want: []string{
 				"fail engine: cannot connect", "warn engine location: unknown", "warn capabilities: unknown",
 				"warn cgroups: unknown", "warn storage driver: unknown", "warn disk: unknown",
-				"warn memory: unknown", "warn cpus: unknown", "warn inotify instances: unknown",
+				"warn memory: unknown", "warn cpus: unknown", "warn clock: unknown", "warn inotify instances: unknown",
 				"warn inotify watches: unknown", "warn subnets: unknown",
 			},
 			unfit: true,
@@ -185,9 +190,18 @@ func TestExamine(t *testing.T) {
 		"unknown disk":         {change: func(m *machine) { m.engine.host.DataFree = 0 }, want: []string{"warn disk: free space in /data is unknown"}},
 		"little memory":        {change: func(m *machine) { m.engine.host.Memory = 3 << 30 }, want: []string{"warn memory: 3.0 GiB"}},
 		"one cpu":              {change: func(m *machine) { m.engine.host.CPUs = 1 }, want: []string{"warn cpus: 1"}},
-		"few inotify instances": {
+		"a VM that has slept": {
+			change: func(m *machine) { m.engine.ahead = -2 * time.Hour },
+			want:   []string{"warn clock: the container engine is 2h0m0s behind this host"},
+		},
+		"few inotify instances, which nodes raise": {
 			change: func(m *machine) { m.files["proc/sys/fs/inotify/max_user_instances"].Data = []byte("128\n") },
-			want:   []string{"warn inotify instances: 128"},
+		},
+		"few inotify instances for a rootless engine": {
+			change: func(m *machine) {
+				m.files["proc/sys/fs/inotify/max_user_instances"].Data, m.engine.host.Rootless = []byte("128\n"), true
+			},
+			want: []string{"warn inotify instances: 128"},
 		},
 		"no inotify": {
 			change: func(m *machine) { delete(m.files, "proc/sys/fs/inotify/max_user_watches") },
@@ -214,6 +228,12 @@ func TestExamine(t *testing.T) {
 			m.noTools()
 			m.release, m.files = true, nil
 			m.engine.host.SharesKernel, m.engine.host.SharesFiles, m.engine.host.DataFree = false, false, 0
+			m.engine.findings = []provider.Finding{{Name: "process limit", Found: "not checked: not visible"}}
+		}, want: []string{
+			"skipped disk: not checked: the container engine's disk is not visible from the host",
+			"skipped inotify instances: not checked: the container engine does not share the host's kernel",
+			"skipped inotify watches: not checked: the container engine does not share the host's kernel",
+			"skipped process limit: not checked: not visible",
 		}},
 		"an invalid setting": {
 			change: func(m *machine) { m.env = map[string]string{"KLUSTER_OFFLINE": "maybe"} },
@@ -236,7 +256,7 @@ func TestExamine(t *testing.T) {
 				t.Errorf("unfit = %v", got)
 			}
 			for _, c := range checks {
-				if (c.Level == doctor.OK) != (c.Advice == "") {
+				if (c.Level == doctor.OK || c.Level == doctor.Skipped) != (c.Advice == "") {
 					t.Errorf("%s is %s with advice %q", c.Name, c.Level, c.Advice)
 				}
 			}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
@@ -16,8 +17,11 @@ const (
 	gib = 1 << 30
 	// The disk must hold a node image, its build cache and a cluster's data.
 	diskFail, diskWarn = 5 * gib, 20 * gib
-	// Three idle control plane nodes use 1.3 GiB, not counting workloads.
-	memoryFail, memoryWarn = 2 * gib, 4 * gib
+	// One node fits in the first, and three control plane nodes with some workloads in the second. A VM
+	// of 2 or 4 GiB reports a little less than that.
+	memoryFail, memoryWarn = 1 * gib, 3.5 * gib
+	// maxClockDifference is small enough for tokens, Leases and log times.
+	maxClockDifference = 10 * time.Second
 )
 
 func (e *examination) connection(context.Context) finding {
@@ -68,7 +72,7 @@ func (e *examination) storage(context.Context) finding {
 
 func (e *examination) disk(context.Context) finding {
 	if e.info.DataFree == 0 && !e.info.SharesFiles {
-		return ok("not checked: the container engine's disk is not visible from the host")
+		return skipped("the container engine's disk is not visible from the host")
 	}
 	if e.info.DataFree == 0 {
 		return finding{Warn, "free space in " + e.info.DataRoot + " is unknown", fmt.Sprintf("make sure that at least %s is free", size(diskWarn))}
@@ -79,7 +83,21 @@ func (e *examination) disk(context.Context) finding {
 }
 
 func (e *examination) memory(context.Context) finding {
-	return atLeast(e.info.Memory, memoryFail, memoryWarn, "add memory or create fewer nodes")
+	return atLeast(e.info.Memory, memoryFail, memoryWarn, cmp.Or(e.info.MoreMemory, "add memory")+"; or create fewer nodes")
+}
+
+func (e *examination) clock(ctx context.Context) finding {
+	if e.engine.Abilities().ClockAhead == nil {
+		return skipped("the container engine does not report its time")
+	}
+	const advice = "restart the container engine or its VM, or synchronize both clocks; kluster copes, but your tests may not"
+	switch ahead := provider.ClockAhead(ctx, e.engine).Round(time.Second); {
+	case ahead > maxClockDifference:
+		return finding{Warn, fmt.Sprintf("the container engine is %v ahead of this host", ahead), advice}
+	case ahead < -maxClockDifference:
+		return finding{Warn, fmt.Sprintf("the container engine is %v behind this host", -ahead), advice}
+	}
+	return ok("the same as this host's")
 }
 
 func (e *examination) cpus(context.Context) finding {
