@@ -59,6 +59,22 @@ jobs:
           name: times-${{ matrix.runner }}-${{ matrix.shard }}
           path: bin/test-results/times.tsv
 
+  client:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, windows-2025]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    steps:
+      - run: git config --global core.autocrlf false
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with: {persist-credentials: false}
+      - uses: actions/setup-go@4a3601121dd01d1626a1e23e37211e3254c1c06c # v6.4.0
+        with: {go-version: "1.26", check-latest: true, cache: false}
+      - run: hack/client-test.sh
+        shell: bash
+
   long-suites:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04

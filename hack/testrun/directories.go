@@ -66,6 +66,8 @@ var directories = map[string]string{
 	"hack":                   "",
 	"hack/bench/...":         "",
 	"hack/carry":             "downloads release",
+	"hack/client-test.sh":    "windows",
+	"hack/wine.sh":           "windows",
 	"hack/crashable":         "crashes lifecycle",
 	"hack/podman.sh":         "podman",
 	"hack/quickgo":           "",

@@ -81,6 +81,7 @@ var suites = []suite{
 	{name: "services"},
 	{name: "upgrade"},
 	{name: "versions"},
+	{name: "windows", tools: []string{"mmdebstrap=mmdebstrap"}, byNameOnly: true},
 	{name: "podman", wrapper: "hack/podman.sh", tools: podmanTools, byNameOnly: true},
 
 	{name: "docker-provider", packages: []string{"./provider/docker"}},

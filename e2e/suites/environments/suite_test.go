@@ -9,9 +9,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"net/url"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -103,16 +101,6 @@ func app(ctx SpecContext, e *harness.Engine) string {
 	return ref
 }
 
-// socket returns the path of the engine's Unix socket.
-func socket(e *harness.Engine) string {
-	GinkgoHelper()
-	path, ok := strings.CutPrefix(e.API.DaemonHost(), "unix://")
-	if !ok {
-		Skip("Docker is not on a Unix socket: " + e.API.DaemonHost())
-	}
-	return path
-}
-
 // onDefaultNetwork listens on the gateway address of the engine's default network.
 func onDefaultNetwork(ctx SpecContext, e *harness.Engine) net.Listener {
 	GinkgoHelper()
@@ -126,42 +114,10 @@ func onDefaultNetwork(ctx SpecContext, e *harness.Engine) net.Listener {
 	return listener
 }
 
-// elsewhere proxies the engine's socket over TCP on the default network until the spec ends. It
-// returns the proxy's URL.
+// elsewhere serves the engine's API on the default network until the spec ends, and returns its URL.
 func elsewhere(ctx SpecContext, e *harness.Engine) string {
 	GinkgoHelper()
-	path := socket(e)
-	listener := onDefaultNetwork(ctx, e)
-	var sessions sync.WaitGroup
-	sessions.Go(func() {
-		for {
-			client, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			sessions.Go(func() { join(client, path) })
-		}
-	})
-	DeferCleanup(func() { listener.Close(); sessions.Wait() })
-	return (&url.URL{Scheme: "tcp", Host: listener.Addr().String()}).String()
-}
-
-// join copies data in both directions between a client and a Unix socket until either side closes.
-func join(client net.Conn, path string) {
-	defer client.Close()
-	server, err := net.Dial("unix", path) //nolint:noctx // it ends with the client
-	if err != nil {
-		return
-	}
-	defer server.Close()
-	var one sync.WaitGroup
-	one.Go(func() {
-		_, _ = io.Copy(server, client)
-		_ = server.(*net.UnixConn).CloseWrite()
-	})
-	_, _ = io.Copy(client, server)
-	client.Close()
-	one.Wait()
+	return e.ServeOn(onDefaultNetwork(ctx, e))
 }
 
 var _ = Describe("kluster", func() {
@@ -178,7 +134,7 @@ var _ = Describe("kluster", func() {
 		Expect(e.Leftovers(ctx, name)).To(BeEmpty())
 	},
 		Entry("from a container with the Docker socket", limit, func(ctx SpecContext, e *harness.Engine) place {
-			return open(ctx, e, nil, socket(e)+":/var/run/docker.sock")
+			return open(ctx, e, nil, e.Socket()+":/var/run/docker.sock")
 		}, `https://NAME-lb:\d+`),
 		Entry("as a non-root user", limit, newUser, `https://127.0.0.1:\d+`),
 		Entry("with a remote DOCKER_HOST", harness.Long, limit, func(ctx SpecContext, e *harness.Engine) place {
@@ -189,7 +145,7 @@ var _ = Describe("kluster", func() {
 
 	It("finds free subnets behind a VPN", limit, func(ctx SpecContext) {
 		e := harness.SpecEngine(ctx)
-		b := open(ctx, e, nil, socket(e)+":/var/run/docker.sock")
+		b := open(ctx, e, nil, e.Socket()+":/var/run/docker.sock")
 		b.behindVPN(ctx)
 		Expect(b.kluster(ctx, "doctor")).To(MatchRegexp(`subnets +ok`))
 	})

@@ -23,7 +23,7 @@ func makeUser(ctx SpecContext, e *harness.Engine) user {
 	if os.Geteuid() != 0 {
 		Skip("only root can create a user")
 	}
-	group, err := exec.CommandContext(ctx, "stat", "--dereference", "--format=%g", socket(e)).Output()
+	group, err := exec.CommandContext(ctx, "stat", "--dereference", "--format=%g", e.Socket()).Output()
 	Expect(err).NotTo(HaveOccurred())
 	u := user{name: harness.Name("u"), engine: e.API.DaemonHost()}
 	u.home = filepath.Join("/home", u.name)
