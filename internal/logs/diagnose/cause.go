@@ -42,7 +42,7 @@ const (
 	KindWarning       Kind = "warning"
 )
 
-// In these lists, each kind can lead to those after it.
+// In these lists, each kind can cause those after it.
 var (
 	clusterKinds  = []Kind{KindNodeStopped, KindDiskPressure, KindUnit, KindAPI, KindControlPlane, KindNotReady, KindPressure}
 	workloadKinds = []Kind{

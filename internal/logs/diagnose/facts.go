@@ -75,7 +75,7 @@ const (
 	clusterTier tier = iota + 1
 	// preparedTier is for the user's workloads that existed before the test, such as an operator.
 	preparedTier
-	// systemTier is for the workloads of Kubernetes and of kluster's add-ons.
+	// systemTier is for the workloads of Kubernetes and the add-ons.
 	systemTier
 	testTier
 )
