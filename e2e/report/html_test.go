@@ -130,7 +130,7 @@ func TestEvidence(t *testing.T) {
 			if len(e.Files) != test.files || e.More != test.more {
 				t.Errorf("%d files and %d more, not %d and %d", len(e.Files), e.More, test.files, test.more)
 			}
-			if test.files > 0 && (!e.Files[49].Inline || e.Files[50].Inline) {
+			if test.files == evidenceFiles && (!e.Files[49].Inline || e.Files[50].Inline) {
 				t.Error("the budget of 50 bytes was not kept")
 			}
 		})
