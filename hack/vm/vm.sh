@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kluster=${KLUSTER:-bin/kluster}
-kinds=(root user rootless userns pods ha newest podman podman-rootless podman-features)
+kinds=(root user privileged desktop rootless userns pods ha newest podman podman-rootless podman-features)
 bed_address=127.0.0.1:2280 # of the test bed, on the host and in the VM
 
 for kind in "$@"; do
@@ -18,6 +18,7 @@ done
 
 image=$("$kluster" build node-image)
 machine='' bed=''
+isolated=() # a command that enters the VM's network namespace, if it has its own
 
 # stop ends the VM and the test bed. The VM's disk stays intact, so that a failed step can be repeated.
 stop() {
@@ -30,7 +31,8 @@ stop() {
 		kill "$bed"
 		wait "$bed"
 	fi
-	machine='' bed=''
+	[[ ${#isolated[@]} == 0 ]] || kill "$namespace"
+	machine='' bed='' isolated=()
 }
 trap stop EXIT
 
@@ -83,14 +85,29 @@ pack() {
 in_vm() {
 	local options=(-o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o ConnectTimeout=60)
 	[[ -z $bed ]] || options+=(-R "$bed_address:$bed_address")
-	ssh -q -i "$vm/key" -p 2222 "${options[@]}" "$1@127.0.0.1" "${@:2}"
+	"${isolated[@]}" ssh -q -i "$vm/key" -p 2222 "${options[@]}" "$1@127.0.0.1" "${@:2}"
+}
+
+# isolate makes the VM and its clients use a network namespace that has no routes.
+isolate() {
+	read -r namespace < <(unshare --net sh -c 'ip link set lo up && echo $$ && exec sleep infinity')
+	isolated=(nsenter --net --target "$namespace")
+}
+
+# use_from_outside runs desktop.sh on this host, with the VM's clock two hours behind.
+use_from_outside() {
+	in_vm root "docker image inspect $image >/dev/null 2>&1 || docker load -q -i /mnt/node.tar"
+	in_vm root "date --set '2 hours ago'"
+	KEY=$vm/key PATH=$(dirname "$(realpath "$kluster")"):$PATH KLUSTER_PROVIDER=docker \
+		"${isolated[@]}" bash -c "$(cd hack/vm && cat lib.sh desktop.sh)"
 }
 
 # boot KIND starts the VM and installs kluster.
 boot() {
-	local began=$SECONDS icount=${ICOUNT:-}
+	local began=$SECONDS icount=${ICOUNT:-} memory=${MEMORY:-8G}
+	[[ $1 != desktop ]] || memory=2G
 	[[ $1 != ha && $1 != podman-features ]] || icount=1
-	ICOUNT=$icount hack/vm/run.sh "$vm" "$vm/tools.raw" &
+	ICOUNT=$icount MEMORY=$memory "${isolated[@]}" hack/vm/run.sh "$vm" "$vm/tools.raw" &
 	machine=$!
 	until in_vm root true; do
 		kill -0 "$machine" 2>/dev/null || { echo "error: the VM exited; see $vm/console.log" >&2; exit 1; }
@@ -120,7 +137,7 @@ for kind in "$@"; do
 	user=dev host=unix:///var/run/docker.sock scripts=(use.sh) provider=docker began=$SECONDS
 	vm=$PWD/bin/vm
 	[[ $kind != newest ]] || vm+=/newest # an older Docker could not use its disk
-	[[ $kind != pods && $kind != ha && $kind != newest ]] || scripts=("$kind.sh")
+	[[ $kind != pods && $kind != ha && $kind != newest && $kind != privileged ]] || scripts=("$kind.sh")
 	[[ $kind != podman* ]] || scripts=(contract.sh use.sh) provider=podman
 	[[ $kind != podman-features ]] || scripts=(features.sh)
 	[[ $kind != root && $kind != podman ]] || user=root
@@ -128,11 +145,16 @@ for kind in "$@"; do
 	echo "vm: as $kind"
 	hack/vm/disk.sh "$vm"
 	pack "$kind"
+	[[ $kind != desktop ]] || isolate
 	boot "$kind"
 	engine "$kind"
-	# Read the whole script first, so that none of its commands can consume the rest from stdin.
-	# shellcheck disable=SC2016 # the VM's shell expands it
-	in_vm "$user" "KLUSTER_PROVIDER=$provider DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1} STEPS='${STEPS:-}' BED=$bed_address" 'bash -c "$(cat)"' < <(cd hack/vm && cat lib.sh "${scripts[@]}")
+	if [[ $kind == desktop ]]; then
+		use_from_outside
+	else
+		# Read the whole script first, so that none of its commands can consume the rest from stdin.
+		# shellcheck disable=SC2016 # the VM's shell expands it
+		in_vm "$user" "KLUSTER_PROVIDER=$provider DOCKER_HOST=$host IMAGE=$image NODES=${NODES:-1} STEPS='${STEPS:-}' BED=$bed_address" 'bash -c "$(cat)"' < <(cd hack/vm && cat lib.sh "${scripts[@]}")
+	fi
 	stop
 	echo "vm: $kind passed in $((SECONDS - began)) s"
 done
