@@ -505,6 +505,22 @@ func TestFaultsInNodes(t *testing.T) {
 	}
 }
 
+func TestNodesGetTheTimesOfTheirOwnClock(t *testing.T) {
+	h := newTestCluster(t)
+	h.ClockAhead = -2 * time.Hour
+	a, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.CPU, Nodes: []string{"worker-1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if inNode := h.orders["c-worker-1"][a.ID].Until; inNode.Sub(a.Until) != h.ClockAhead {
+		t.Errorf("the fault ends at %v here, and at %v in the node", a.Until, inNode)
+	}
+	all, err := List(t.Context(), h.env, "c")
+	if diff := cmp.Diff([]faultspec.Active{*a}, all, cmpopts.EquateEmpty()); diff != "" || err != nil {
+		t.Errorf("%v %s", err, diff)
+	}
+}
+
 // TestPausedNodeKeepsItsFaults checks that a fault in a paused node is not considered undone.
 func TestPausedNodeKeepsItsFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
