@@ -141,12 +141,12 @@ func sourcesOfArgs(args []string) []load.Options {
 
 func runLoad(ctx context.Context, a *app, env *cluster.Env, opts load.Options) error {
 	if opts.Archive != "" {
-		f, err := a.KeepStream(ctx, opts.Archive, "the archive")
+		in, err := a.KeepStream(ctx, opts.Archive, "the archive")
 		if err != nil {
 			return err
 		}
-		defer f.Close()
-		opts.Archive = f.Name()
+		defer in.Close()
+		opts.Archive = in.File.Name()
 	}
 	return load.Run(ctx, env, opts)
 }

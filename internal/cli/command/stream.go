@@ -14,7 +14,7 @@ const StandardStream = "-"
 
 // Input is a seekable file that the user named, or a temporary copy of a stream.
 type Input struct {
-	*os.File
+	File      *os.File
 	Temporary bool
 }
 
@@ -22,7 +22,7 @@ type Input struct {
 func (in *Input) Close() {
 	in.File.Close()
 	if in.Temporary {
-		os.Remove(in.Name())
+		os.Remove(in.File.Name())
 	}
 }
 

@@ -85,12 +85,12 @@ func newLoadArchivesCmd(a *app) *cobra.Command {
 }
 
 func loadArchive(ctx context.Context, a *app, to load.Options, file string) error {
-	f, err := a.KeepStream(ctx, file, "the archive")
+	in, err := a.KeepStream(ctx, file, "the archive")
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	to.Archive = f.Name()
+	defer in.Close()
+	to.Archive = in.File.Name()
 	return loadImages(ctx, a, to)
 }
 
