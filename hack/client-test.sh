@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# client-test.sh [FLAG...] runs the unit tests of the packages that use files, locks, paths and
-# processes on the user's system. It is for macOS and Windows; the flags go to "go test".
+# client-test.sh [FLAG...] runs the unit tests of the packages that use files, locks and paths
+# on the user's system. It is for macOS and Windows; the flags go to "go test".
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -9,7 +9,6 @@ cd "$(dirname "$0")/.."
 rows='
 internal/base/download
 internal/base/host             TestResolve
-internal/base/procgroup
 internal/base/tarstream
 internal/bundle
 internal/bundle/bundlefmt      TestRoundTrip

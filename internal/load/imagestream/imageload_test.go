@@ -482,7 +482,9 @@ func TestOpenedLayerWithWrongSize(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		text, err := io.ReadAll(splice.NewReader(t.Context(), Pieces(t.Context(), s.Images(), all(s), o), nil))
+		stream := splice.NewReader(t.Context(), Pieces(t.Context(), s.Images(), all(s), o), nil)
+		text, err := io.ReadAll(stream)
+		stream.Close()
 		o.Close()
 		if !errors.Is(err, errDigest) || !strings.Contains(err.Error(), l.Digest.String()) || bytes.Contains(text, []byte(ManifestFile)) {
 			t.Errorf("%s: %d bytes, err = %v", name, len(text), err)
