@@ -145,10 +145,10 @@ upstream: ## test upstream's downloads, Calico and Kata; fails if anything is co
 	KLUSTER=$(KLUSTER) hack/upstream.sh
 
 .PHONY: vm
-vm: build ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user privileged desktop ha newest rootless userns pods podman podman-rootless podman-features')
+vm: build $(QUICKGO) ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user privileged desktop ha newest arm64 rootless userns pods podman podman-rootless podman-features')
 	$(ENGINE)
 	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs /bin/busybox=busybox-static
-	KLUSTER=$(KLUSTER) hack/vm/vm.sh $(VM)
+	KLUSTER=$(KLUSTER) $(QUICKGO) hack/vm/vm.sh $(VM)
 
 .PHONY: bench
 bench: $(TEST_TOOLS) ## benchmark create, delete and reset (BENCH=limits SHAPES='1 3 10x1' ROUNDS=5 BEFORE=path KIND=path KIND_IMAGE=name)

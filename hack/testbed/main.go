@@ -1,7 +1,7 @@
 // Command testbed runs a local fake of the servers that kluster downloads from, until interrupted.
 // It serves binaries and images that were compiled from source:
 //
-//	go run ./hack/testbed [-listen ADDRESS] [-fault KIND:COUNT:REGEXP]... [PART...]
+//	go run ./hack/testbed [-listen ADDRESS] [-arch GOARCH] [-fault KIND:COUNT:REGEXP]... [PART...]
 //
 // It prints the environment variables that point kluster at it. See docs/testing.md.
 package main
@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"runtime"
 	"strings"
 	"syscall"
 
@@ -24,6 +25,7 @@ import (
 
 func main() {
 	listen := flag.String("listen", "127.0.0.1:0", "`address` to listen on")
+	arch := flag.String("arch", runtime.GOARCH, "`architecture` of the nodes")
 	var faults []testbed.Fault
 	flag.Func("fault", fmt.Sprintf("inject `KIND:COUNT:REGEXP` into requests whose path matches; KIND is one of %v, COUNT a number or \"always\"", testbed.Kinds), func(text string) error {
 		fault, err := testbed.ParseFault(text)
@@ -37,7 +39,7 @@ func main() {
 	}
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, *listen, faults, flag.Args())
+	err := run(ctx, *listen, *arch, faults, flag.Args())
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testbed:", err)
@@ -45,13 +47,13 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, address string, faults []testbed.Fault, parts []string) error {
+func run(ctx context.Context, address, arch string, faults []testbed.Fault, parts []string) error {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
 		return err
 	}
 	defer listener.Close()
-	bed, err := upstream.Open(ctx, os.Stderr, parts...)
+	bed, err := upstream.OpenFor(ctx, os.Stderr, arch, parts...)
 	if err != nil {
 		return err
 	}

@@ -23,8 +23,6 @@ tunnel -M -f -N -L "$dir/docker.sock:/var/run/docker.sock"
 trap 'tunnel -O exit; rm -rf "$dir"' EXIT # the events end with the tunnel
 engine events --filter event=start --format '{{.Actor.ID}}' 2>/dev/null | forward_ports &
 
-answers() { curl --silent --max-time 30 http://127.0.0.1:8080 | grep "served by a pod"; }
-
 # reset_cluster checks that a reset deletes what was added.
 reset_cluster() {
 	kluster checkpoint save served --timeout 20m

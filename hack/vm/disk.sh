@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
 # disk.sh DIR builds the VM image that run.sh boots: Debian 13 with cgroup v2, systemd, AppArmor,
-# Docker Engine and Podman. The SSH key DIR/key logs in as root or "dev".
+# Docker Engine and Podman. The SSH key DIR/key logs in as root or "dev". ARCH is amd64 or arm64.
 set -euo pipefail
 mkdir -p "$1"
 cd "$1"
 dir=$PWD
 trap 'rm -rf root root.tar disk.new' EXIT
 
-packages=systemd-sysv,linux-image-cloud-amd64,docker.io,docker-cli,openssh-server,iproute2,iptables,nftables,ca-certificates
+packages=systemd-sysv,linux-image-cloud-$ARCH,docker.io,docker-cli,openssh-server,iproute2,iptables,nftables,ca-certificates
 packages+=,kmod,udev,dbus,dbus-user-session,curl,procps,netbase,apparmor,systemd-resolved,busybox-static,uidmap,rootlesskit,slirp4netns
-packages+=,podman,crun,netavark,aardvark-dns,passt
+[[ $ARCH != amd64 ]] || packages+=,podman,crun,netavark,aardvark-dns,passt
 if [[ -e disk.raw && $(cat packages 2>/dev/null) == "$packages" ]]; then
 	exit
 fi
@@ -31,7 +31,7 @@ set_up() {
 }
 
 [[ -e key ]] || ssh-keygen -q -t ed25519 -N '' -f key
-mmdebstrap --variant=minbase --mode=root --include="$packages" trixie root.tar
+mmdebstrap --variant=minbase --mode=root --architectures="$ARCH" --include="$packages" trixie root.tar
 mkdir root
 tar -xf root.tar -C root
 set_up root

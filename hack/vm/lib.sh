@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Functions for the scripts that run in the VM.
 
 # timed WHAT COMMAND... reports how long a step took by the VM's clock.
@@ -45,4 +46,22 @@ reach() {
 	kubectl wait pod client --for=jsonpath='{.status.phase}'=Succeeded --timeout=20m
 	kubectl logs client | grep "served by a pod"
 	kubectl delete pod client
+}
+
+# answers requests the web server through host port 8080.
+answers() { curl --silent --max-time 30 http://127.0.0.1:8080 | grep "served by a pod"; }
+
+step_delete() {
+	kluster delete
+	[[ -z $(engine ps --all --quiet; engine volume ls --quiet) ]]
+}
+
+# run_steps NAME... calls step_NAME for each name. To repeat steps on the cluster that a failed run
+# left, list them in STEPS.
+run_steps() {
+	local step
+	[[ -z $STEPS || $STEPS == *create* ]] || kluster start --timeout 20m
+	for step in ${STEPS:-$*}; do
+		timed "$step" "step_$step"
+	done
 }

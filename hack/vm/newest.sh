@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # newest.sh runs in the VM, on a host like the users': cgroup v2, DMI files, Docker 29 with the
-# containerd image store, and no Go. It downloads from the test bed at BED. To repeat steps on the
-# cluster that a failed run left, list them in STEPS.
+# containerd image store, and no Go. It downloads from the test bed at BED.
 set -euo pipefail
 
 export KLUSTER_UPSTREAM=http://$BED KLUSTER_PINS=/mnt/pins
@@ -88,12 +87,4 @@ step_swap() {
 	reach
 }
 
-step_delete() {
-	kluster delete
-	[[ -z $(docker ps --all --quiet; docker volume ls --quiet) ]]
-}
-
-[[ -z $STEPS || $STEPS == *create* ]] || kluster start --timeout 20m
-for step in ${STEPS:-host create users reset component snapshot swap delete}; do
-	timed "$step" "step_$step"
-done
+run_steps host create users reset component snapshot swap delete

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # vm.sh KIND... boots a Debian VM and creates, uses and deletes a cluster there, once for each kind.
 # docs/testing.md describes the kinds. The VM's disk stays in bin/vm, so that node images are loaded
-# once. NODES is the number of nodes for use.sh, and STEPS selects steps of newest.sh. KLUSTER is the
-# kluster binary. ICOUNT=1 prevents timeouts on a busy host (see run.sh).
+# once. NODES is the number of nodes for use.sh, and STEPS selects steps of newest.sh and arm64.sh.
+# KLUSTER is the kluster binary. ICOUNT=1 prevents timeouts on a busy host (see run.sh).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kluster=${KLUSTER:-bin/kluster}
-kinds=(root user privileged desktop rootless userns pods ha newest podman podman-rootless podman-features)
+kinds=(root user privileged desktop rootless userns pods ha newest arm64 podman podman-rootless podman-features)
 bed_address=127.0.0.1:2280 # of the test bed, on the host and in the VM
 
 for kind in "$@"; do
@@ -45,13 +45,19 @@ pack_docker() {
 	done
 }
 
-# serve_bed starts the test bed, and builds kluster as for a release, because the VM has no Go.
+# emulate_arm64 lets the host run arm64 binaries, which installing Debian's packages requires.
+emulate_arm64() {
+	hack/need.sh qemu-system-aarch64=qemu-system-arm qemu-aarch64-static=qemu-user-static update-binfmts=binfmt-support arch-test=arch-test
+	arch-test arm64 >/dev/null || update-binfmts --enable qemu-aarch64
+}
+
+# serve_bed [PART...] starts the test bed, and builds kluster as for a release, because the VM has no Go.
 serve_bed() {
 	local pins
 	go build -o "$vm/" ./hack/testbed
-	go run ./hack/carry -o "$vm/carry" -arch amd64 kluster-node kluster-oci kluster-containerd
-	go build -overlay "$vm/carry/overlay.json" -o "$vm/tools/" ./cmd/kluster
-	coproc BED { exec "$vm/testbed" -listen "$bed_address" cri-dockerd; }
+	go run ./hack/carry -o "$vm/carry" -arch "$ARCH" kluster-node kluster-oci kluster-containerd
+	GOARCH=$ARCH go build -overlay "$vm/carry/overlay.json" -o "$vm/tools/" ./cmd/kluster
+	coproc BED { exec "$vm/testbed" -listen "$bed_address" -arch "$ARCH" "$@"; }
 	bed=$BED_PID
 	read -r _ _ pins <&"${BED[0]}"
 	cp "${pins#*=}" "$vm/tools/pins"
@@ -66,6 +72,8 @@ pack() {
 		"$kluster" bundle save "$vm/tools/bundle.tar"
 	elif [[ $1 == newest ]]; then
 		pack_docker
+		serve_bed cri-dockerd
+	elif [[ $1 == arm64 ]]; then
 		serve_bed
 	elif [[ $1 == podman-features ]]; then
 		"$kluster" bundle save "$vm/tools/bundle.tar" --no-e2e
@@ -114,7 +122,7 @@ boot() {
 		sleep 2
 	done
 	echo "vm: boot: $((SECONDS - began)) s"
-	if [[ $1 == newest ]]; then
+	if [[ -n $bed ]]; then
 		in_vm root install /mnt/kluster /usr/local/bin/
 		return
 	fi
@@ -137,6 +145,11 @@ for kind in "$@"; do
 	user=dev host=unix:///var/run/docker.sock scripts=(use.sh) provider=docker began=$SECONDS
 	vm=$PWD/bin/vm
 	[[ $kind != newest ]] || vm+=/newest # an older Docker could not use its disk
+	export ARCH=amd64
+	if [[ $kind == arm64 ]]; then
+		ARCH=arm64 vm+=/arm64 scripts=(arm64.sh)
+		emulate_arm64
+	fi
 	[[ $kind != pods && $kind != ha && $kind != newest && $kind != privileged ]] || scripts=("$kind.sh")
 	[[ $kind != podman* ]] || scripts=(contract.sh use.sh) provider=podman
 	[[ $kind != podman-features ]] || scripts=(features.sh)

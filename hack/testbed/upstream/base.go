@@ -33,7 +33,7 @@ var slim = []string{
 
 // addBase publishes a substitute for the Debian base image that is used to assemble node images.
 func (b *filler) addBase(ctx context.Context) error {
-	x, err := beginRelease(ctx)
+	x, err := b.beginRelease(ctx)
 	if err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func (b *filler) addBase(ctx context.Context) error {
 		}
 		defer os.RemoveAll(dir)
 		root := filepath.Join(dir, "root.tar")
-		if err := bootstrap(ctx, x.R.Env, suite, root); err != nil {
+		if err := bootstrap(ctx, x.R.Env, suite, x.R.Arch, root); err != nil {
 			return err
 		}
 		layer, err := compress(root, stamp{})
@@ -62,7 +62,7 @@ func (b *filler) addBase(ctx context.Context) error {
 
 // bootstrap writes a Debian root file system to a tar file. Like the source build, it uses
 // kluster's copy of the Debian signing keys, because the host's keys may be too old.
-func bootstrap(ctx context.Context, env nodeimage.Env, suite, out string) error {
+func bootstrap(ctx context.Context, env nodeimage.Env, suite, arch, out string) error {
 	armored, err := fs.ReadFile(env.Keys, "debian.asc")
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func bootstrap(ctx context.Context, env nodeimage.Env, suite, out string) error 
 	if err != nil {
 		return err
 	}
-	args := append(slices.Clone(slim), "--keyring="+keyring.Name(), "--skip=check/signed-by")
+	args := append(slices.Clone(slim), "--architectures="+arch, "--keyring="+keyring.Name(), "--skip=check/signed-by")
 	for _, option := range nodeimage.AptOptions(ctx) {
 		args = append(args, "--aptopt="+option)
 	}

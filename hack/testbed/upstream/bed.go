@@ -14,6 +14,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -53,7 +54,12 @@ type filler struct {
 // Open returns a test bed that serves the downloads for the default node image. The names select
 // additional content; see Parts. Open builds any content that is not cached and logs its progress.
 // Building requires a container engine.
-func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err error) {
+func Open(ctx context.Context, log io.Writer, names ...string) (*Bed, error) {
+	return OpenFor(ctx, log, runtime.GOARCH, names...)
+}
+
+// OpenFor is like Open, for nodes of the given architecture. The host must be able to emulate it.
+func OpenFor(ctx context.Context, log io.Writer, arch string, names ...string) (*Bed, error) {
 	table, err := parts()
 	if err != nil {
 		return nil, err
@@ -73,7 +79,7 @@ func Open(ctx context.Context, log io.Writer, names ...string) (_ *Bed, err erro
 	if err != nil {
 		return nil, err
 	}
-	b.options = build.Options{CacheDir: b.cache.Dir, Sandbox: nodeimages.Sandbox{Provider: engine}, Source: nodeimage.SourceModules}
+	b.options = build.Options{CacheDir: b.cache.Dir, Sandbox: nodeimages.Sandbox{Provider: engine}, Source: nodeimage.SourceModules, Arch: arch}
 	bed := &Bed{Server: b.server, release: b.release}
 	for _, step := range append(steps, (*filler).addMarkers, (*filler).addMirrors, (*filler).writePins) {
 		if err := step(b, ctx); err != nil {

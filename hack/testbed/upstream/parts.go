@@ -63,7 +63,7 @@ func nodePart(spec nodeimage.Spec) part {
 
 // addNode publishes the binaries and images that kluster downloads to build a node image.
 func (b *filler) addNode(ctx context.Context, spec nodeimage.Spec, version stamp) error {
-	spec.Source = nodeimage.SourceModules
+	spec.Source, spec.Arch = nodeimage.SourceModules, b.options.Arch
 	source, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func (b *filler) addSuite(ctx context.Context) error {
 	for _, p := range suite.Parts {
 		binaries[p.Name] = binary{p.Digest, func() ([]byte, error) { return os.ReadFile(suite.Path(p.Name)) }}
 	}
-	x, err := beginRelease(ctx)
+	x, err := b.beginRelease(ctx)
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (b *filler) addSuite(ctx context.Context) error {
 
 // addSelected publishes the images named in refs, taking their content from archive.
 func (b *filler) addSelected(ctx context.Context, archive *build.Archive, refs []string) error {
-	x, err := beginRelease(ctx)
+	x, err := b.beginRelease(ctx)
 	if err != nil {
 		return err
 	}
@@ -147,8 +147,8 @@ func (b *filler) addSelected(ctx context.Context, archive *build.Archive, refs [
 	return b.addImages(ctx, release.Images, archive, stamp{})
 }
 
-func beginRelease(ctx context.Context) (*nodeimage.Resolver, error) {
-	return nodeimage.Begin(ctx, nodeimage.Spec{Source: nodeimage.SourceRelease}, nodeimage.Env{})
+func (b *filler) beginRelease(ctx context.Context) (*nodeimage.Resolver, error) {
+	return nodeimage.Begin(ctx, nodeimage.Spec{Source: nodeimage.SourceRelease, Arch: b.options.Arch}, nodeimage.Env{})
 }
 
 // addPatch republishes the default Kubernetes release under a patch version unknown to kluster.
