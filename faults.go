@@ -107,6 +107,13 @@ func (f *Fault) Kind() FaultKind { return FaultKind(f.active.Kind) }
 // Nodes returns the names of the target nodes, or of the nodes that run the target pods.
 func (f *Fault) Nodes() []string { return f.active.Nodes }
 
+// Pods returns the target pods, as "namespace/name". The fault follows its selector, so call
+// [Cluster.Faults] for the current ones.
+func (f *Fault) Pods() []string { return f.active.TargetPods }
+
+// Unaffected describes what a fault of pods selects but cannot affect, such as pods on the host network.
+func (f *Fault) Unaffected() []string { return f.active.Unaffected }
+
 // Until returns the time at which the fault expires.
 func (f *Fault) Until() time.Time { return f.active.Until }
 

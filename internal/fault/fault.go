@@ -39,7 +39,7 @@ type injection struct {
 	faultspec.Active
 	targets  []provider.Node
 	machines []provider.Node // all machines in the cluster
-	pods     podTraffic      // nil if the targets are nodes
+	pods     *podSides       // nil if the targets are nodes
 }
 
 // Inject injects a fault and returns once it is in effect. The fault is undone when it expires,
@@ -64,13 +64,13 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 	if err != nil {
 		return nil, err
 	}
-	var pods podTraffic
+	var pods *podSides
 	if spec.TargetsPods() {
-		pods, err = findPodTraffic(ctx, env, name, nodes, spec.Params)
+		pods, err = findPods(ctx, env, name, spec.Params)
 		if err != nil {
 			return nil, err
 		}
-		spec.Nodes = pods.nodes()
+		spec.Nodes = pods.targetNodes()
 	}
 	targets, err := pick(name, nodes, spec.Nodes)
 	if err != nil {
@@ -88,6 +88,8 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 	apply := h.inNodes // blocks until the fault is in effect, and rolls back on failure
 	if info.Undo == faultspec.ByGuard {
 		apply = h.underGuard
+	} else if pods != nil {
+		apply = h.inPods
 	}
 	if err := apply(ctx); err != nil {
 		noteEnd(ctx, env, h.Active, 0)
@@ -318,7 +320,9 @@ func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, er
 		return false, err
 	}
 	// Query only the nodes that may have this fault, so that an unrelated hung node causes no delay.
-	nodes = slices.DeleteFunc(nodes, func(n provider.Node) bool { return !mayHaveFault(n, a) })
+	if a.Params[faultspec.ParamPods] == "" {
+		nodes = slices.DeleteFunc(nodes, func(n provider.Node) bool { return !mayHaveFault(n, a) })
+	}
 	inside, err := faultsIn(ctx, env, nodes)
 	if slices.ContainsFunc(inside, hasID(a.ID)) {
 		return true, nil

@@ -15,29 +15,40 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// inNodes injects a fault that the nodes will undo themselves. No node applies the fault until all
-// nodes have passed a preflight check.
+// inNodes injects a fault that the nodes will undo themselves.
 func (h *injection) inNodes(ctx context.Context) error {
 	orders, err := h.orders(ctx)
 	if err != nil {
 		return err
 	}
-	if err := h.sendOrders(ctx, "check", orders); err != nil {
+	return h.start(ctx, orders)
+}
+
+// start sends groups of requests to their nodes, one group after another. No node applies the fault
+// until all nodes have passed a preflight check.
+func (h *injection) start(ctx context.Context, groups ...[]faultspec.Order) error {
+	if err := h.sendOrders(ctx, "check", slices.Concat(groups...)); err != nil {
 		return failure.With(fmt.Errorf("%w; nothing was changed", err), failure.Exit(checkExitCode(err)))
 	}
-	err = h.sendOrders(ctx, "start", orders)
-	if err == nil {
-		return nil
+	for _, orders := range groups {
+		if err := h.sendOrders(ctx, "start", orders); err != nil {
+			return errors.Join(err, h.rollBack(ctx))
+		}
 	}
+	return nil
+}
+
+func (h *injection) rollBack(ctx context.Context) error {
 	undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), UndoTimeout(h.Kind))
 	defer cancel()
-	return errors.Join(err, undoInNodes(undo, h.env, h.Active))
+	return undoInNodes(undo, h.env, h.Active)
 }
 
 // checkExitCode returns failure.CodeHost if a node rejected the fault, and err's own exit code
@@ -131,12 +142,12 @@ func logMessage(output string) string {
 
 // orders returns one request for each node that must apply the fault.
 func (h *injection) orders(ctx context.Context) ([]faultspec.Order, error) {
-	if h.info.Between && h.pods == nil {
+	if h.info.Between {
 		return h.ordersBetween(ctx)
 	}
 	var orders []faultspec.Order
 	for _, n := range h.targets {
-		orders = append(orders, faultspec.Order{Active: h.Active, Node: n.Name, Pods: h.pods[n.Name]})
+		orders = append(orders, faultspec.Order{Active: h.Active, Node: n.Name})
 	}
 	return orders, nil
 }
@@ -236,18 +247,29 @@ func nodeFaults(ctx context.Context, env *cluster.Env, clusterName string) ([]fa
 
 // faultsIn asks the given nodes for their active faults and removes duplicates.
 func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]faultspec.Active, error) {
-	found := make([][]faultspec.Active, len(nodes))
+	found := make([][]faultspec.Order, len(nodes))
 	err := inEach(ctx, env, nodes, func(i int, n provider.Node) (err error) {
 		found[i], err = faultsOf(ctx, env, n)
 		return err
 	})
 	var all []faultspec.Active
-	for _, a := range slices.Concat(found...) {
-		if !slices.ContainsFunc(all, hasID(a.ID)) { // several nodes may report the same fault
+	records := slices.Concat(found...)
+	for _, o := range records {
+		if !slices.ContainsFunc(all, hasID(o.ID)) { // several nodes may report the same fault
+			a := describe(xslices.Filter(records, isRecordOf(o.ID)), nodes)
 			all = append(all, shifted(a, -provider.ClockAhead(ctx, env.Provider)))
 		}
 	}
 	return all, err
+}
+
+func isRecordOf(id string) func(faultspec.Order) bool {
+	return func(o faultspec.Order) bool { return o.ID == id }
+}
+
+// runsFaults reports whether n is a running node.
+func runsFaults(n provider.Node) bool {
+	return !cluster.IsLoadBalancer(n) && n.State == provider.StateRunning
 }
 
 // inEach calls a function in parallel for each running node. It skips load balancers.
@@ -255,7 +277,7 @@ func inEach(ctx context.Context, env *cluster.Env, machines []provider.Node, do 
 	errs := make([]error, len(machines))
 	var group sync.WaitGroup
 	for i, n := range machines {
-		if !cluster.IsLoadBalancer(n) && n.State == provider.StateRunning {
+		if runsFaults(n) {
 			group.Go(func() { errs[i] = do(i, n) })
 		}
 	}
@@ -264,10 +286,10 @@ func inEach(ctx context.Context, env *cluster.Env, machines []provider.Node, do 
 }
 
 // faultsOf asks a node for the faults that are active inside it.
-func faultsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]faultspec.Active, error) {
+func faultsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]faultspec.Order, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("timed out after %v", listTimeout))
 	defer cancel()
-	var found []faultspec.Active
+	var found []faultspec.Order
 	err := runAgent(ctx, env, n, nil, &found, "list")
 	if err == nil {
 		return found, nil

@@ -21,105 +21,180 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// podTraffic holds the traffic that a fault affects, by the name of each node that has target pods.
-type podTraffic map[string]*faultspec.PodTraffic
+// podSides holds the pods of a fault when it starts.
+type podSides struct {
+	all    faultspec.Sides
+	byNode map[string]faultspec.Sides
+}
 
-func (t podTraffic) nodes() []string { return slices.Sorted(maps.Keys(t)) }
+// targetNodes returns the names of the nodes that run target pods.
+func (p *podSides) targetNodes() []string {
+	return xslices.Filter(slices.Sorted(maps.Keys(p.byNode)), func(node string) bool { return len(p.byNode[node].Targets.Addrs) > 0 })
+}
 
-// findPodTraffic looks up the current addresses of a fault's target pods and their peers.
-func findPodTraffic(ctx context.Context, env *cluster.Env, name string, machines []provider.Node, params map[string]string) (podTraffic, error) {
+func findPods(ctx context.Context, env *cluster.Env, name string, params map[string]string) (*podSides, error) {
 	client, _, err := apiaccess.Clients(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
-	members, err := apiservers.Members(ctx, env.Provider, xslices.Filter(machines, cluster.IsControlPlane))
-	if err != nil {
-		return nil, err
-	}
-	apiServers := xslices.FlatMap(members, func(m apiservers.Member) []netip.Addr { return m.Addrs })
-	return trafficOf(ctx, client, apiServers, params)
+	return sidesOf(ctx, client, params)
 }
 
-func trafficOf(ctx context.Context, client kubernetes.Interface, apiServers []netip.Addr, params map[string]string) (podTraffic, error) {
-	targets, err := selectPods(ctx, client, params[faultspec.ParamPods])
-	if err != nil {
-		return nil, err
-	}
-	var peers []corev1.Pod
-	fromAPI := params[faultspec.ParamFrom] == faultspec.APIServer
-	switch fromPods := params[faultspec.ParamFromPods]; {
-	case fromPods != "":
-		peers, err = selectPods(ctx, client, fromPods)
-	case !fromAPI: // no peers were given
-		peers, err = listPods(ctx, client, faultspec.Pods{})
-		fromAPI = true
-	}
-	if err != nil {
-		return nil, err
-	}
-	if !fromAPI {
-		apiServers = nil
-	}
-	peerAddrs := addrsOfOthers(peers, targets)
-	if len(peerAddrs)+len(apiServers) == 0 {
-		return nil, &cluster.InputError{Err: errors.New("a network fault needs at least one peer besides its target pods")}
-	}
-
-	traffic := podTraffic{}
-	for _, pod := range targets {
-		node := pod.Spec.NodeName
-		if traffic[node] == nil {
-			traffic[node] = &faultspec.PodTraffic{Peers: peerAddrs, APIServers: apiServers}
-		}
-		traffic[node].Targets = append(traffic[node].Targets, addrsOfPod(pod)...)
-	}
-	return traffic, nil
-}
-
-// selectPods returns the pods that a parameter selects. It fails if there are none.
-func selectPods(ctx context.Context, client kubernetes.Interface, param string) ([]corev1.Pod, error) {
-	selected, err := faultspec.ParsePods(param)
-	if err != nil {
-		return nil, err
-	}
-	pods, err := listPods(ctx, client, selected)
-	if err != nil {
-		return nil, err
-	}
-	if len(pods) == 0 {
-		return nil, failure.New(fmt.Sprintf("no running pod with its own IP address matches %s", param), failure.Exit(failure.CodeUsage),
-			failure.Hint("list the pods: kubectl get pods --namespace %s --show-labels -o wide", selected.Namespace))
-	}
-	return pods, nil
-}
-
-// listPods skips pods on the host network, because a fault would affect their whole node.
-func listPods(ctx context.Context, client kubernetes.Interface, selected faultspec.Pods) ([]corev1.Pod, error) {
+// sidesOf fails if either side is empty.
+func sidesOf(ctx context.Context, client kubernetes.Interface, params map[string]string) (*podSides, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	list, err := client.CoreV1().Pods(selected.Namespace).List(ctx, metav1.ListOptions{LabelSelector: selected.Selector})
+	list, err := client.CoreV1().Pods("").List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("listing pods: %w", err)
 	}
-	return xslices.Filter(list.Items, func(pod corev1.Pod) bool {
-		finished := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
-		hasAddress := len(pod.Status.PodIPs) > 0 && !pod.Spec.HostNetwork && !finished
-		return hasAddress && (selected.Name == "" || selected.Name == pod.Name)
-	}), nil
+	var all []*corev1.Pod
+	byNode := map[string][]*corev1.Pod{}
+	for _, pod := range list.Items {
+		all = append(all, &pod)
+		byNode[pod.Spec.NodeName] = append(byNode[pod.Spec.NodeName], &pod)
+	}
+	if err := errors.Join(checkSelected(all, params[faultspec.ParamPods]), checkSelected(all, params[faultspec.ParamFromPods])); err != nil {
+		return nil, err
+	}
+	sides := &podSides{all: faultspec.SidesOf(all, params), byNode: map[string]faultspec.Sides{}}
+	if len(sides.all.Peers.Addrs) == 0 && !faultspec.HasPeerAPI(params) {
+		return nil, &cluster.InputError{Err: errors.New("a network fault needs at least one peer besides its target pods")}
+	}
+	for node, pods := range byNode {
+		sides.byNode[node] = faultspec.SidesOf(pods, params)
+	}
+	return sides, nil
 }
 
-// addrsOfOthers returns the addresses of the pods that are not targets.
-func addrsOfOthers(pods, targets []corev1.Pod) []netip.Addr {
-	targetAddrs := xslices.FlatMap(targets, addrsOfPod)
-	return xslices.Filter(xslices.FlatMap(pods, addrsOfPod), func(a netip.Addr) bool { return !slices.Contains(targetAddrs, a) })
+// checkSelected fails if a parameter is set, but selects no pod that a fault can affect.
+func checkSelected(pods []*corev1.Pod, param string) error {
+	selected := faultspec.SidesOf(pods, map[string]string{faultspec.ParamPods: param}).Targets
+	if param == "" || len(selected.Addrs) > 0 {
+		return nil
+	}
+	parsed, err := faultspec.ParsePods(param)
+	if err != nil {
+		return err
+	}
+	return failure.New(fmt.Sprintf("no running pod with its own IP address matches %s", param), failure.Exit(failure.CodeUsage),
+		failure.Hint("list the pods: kubectl get pods --namespace %s --show-labels -o wide", parsed.Namespace))
 }
 
-func addrsOfPod(pod corev1.Pod) []netip.Addr {
-	var addrs []netip.Addr
-	for _, ip := range pod.Status.PodIPs {
-		if addr, err := netip.ParseAddr(ip.IP); err == nil {
-			addrs = append(addrs, addr)
+// inPods injects a fault of pods into every running node, because its pods may start on any of them.
+func (h *injection) inPods(ctx context.Context) error {
+	traffic, err := h.podTraffic(ctx)
+	if err != nil {
+		return err
+	}
+	used, err := h.usedTags(ctx)
+	if errors.Is(err, errNoTags) {
+		return h.startInPods(ctx, h.ordersByAddress(traffic))
+	}
+	for err == nil {
+		if traffic.Tags, err = freeTags(h.Active, used); err != nil {
+			return err
+		}
+		failed := h.startInPods(ctx, h.ordersByTags(traffic))
+		if failed == nil {
+			return nil
+		}
+		// Try other tags if a concurrent fault has taken these.
+		if used, err = h.usedTags(ctx); used&traffic.Tags.Bits() == 0 {
+			return failed
 		}
 	}
-	return addrs
+	return err
+}
+
+// podTraffic returns the part of a request that is the same for all nodes.
+func (h *injection) podTraffic(ctx context.Context) (faultspec.PodTraffic, error) {
+	var traffic faultspec.PodTraffic
+	members, err := apiservers.Members(ctx, h.env.Provider, h.machines)
+	if err != nil {
+		return traffic, err
+	}
+	for _, m := range members {
+		traffic.Nodes = append(traffic.Nodes, m.Addrs...)
+		if cluster.IsControlPlane(m.Node) && faultspec.HasPeerAPI(h.Params) {
+			traffic.APIServers = append(traffic.APIServers, m.Addrs...)
+		}
+	}
+	if cluster.NetworkOf(h.machines) == h.Cluster {
+		return traffic, nil
+	}
+	// On a shared network, a node may also send from an address that the engine assigned.
+	assigned := make([][]netip.Addr, len(h.machines))
+	err = inEach(ctx, h.env, h.machines, func(i int, n provider.Node) error { return runAgent(ctx, h.env, n, nil, &assigned[i], "addresses") })
+	traffic.Nodes = append(traffic.Nodes, slices.Concat(assigned...)...)
+	return traffic, err
+}
+
+func (h *injection) ordersByTags(traffic faultspec.PodTraffic) []faultspec.Order {
+	return xslices.Map(xslices.Filter(h.machines, runsFaults), func(n provider.Node) faultspec.Order {
+		traffic.Local = new(h.pods.byNode[n.Name])
+		return faultspec.Order{Active: h.Active, Node: n.Name, Pods: new(traffic)}
+	})
+}
+
+// ordersByAddress returns the requests for older node images.
+func (h *injection) ordersByAddress(traffic faultspec.PodTraffic) []faultspec.Order {
+	traffic.Peers = h.pods.all.Peers.Addrs
+	return xslices.Map(h.targets, func(n provider.Node) faultspec.Order {
+		traffic.Targets = h.pods.byNode[n.Name].Targets.Addrs
+		return faultspec.Order{Active: h.Active, Node: n.Name, Pods: new(traffic)}
+	})
+}
+
+// startInPods starts with one node, which decides between faults that chose the same tags.
+func (h *injection) startInPods(ctx context.Context, orders []faultspec.Order) error {
+	if err := h.start(ctx, orders[:1], orders[1:]); err != nil {
+		return err
+	}
+	h.Active = describe(orders, h.machines)
+	WarnUnaffected(h.env, h.Active)
+	return nil
+}
+
+// WarnUnaffected reports what a fault selects but cannot affect.
+func WarnUnaffected(env *cluster.Env, a faultspec.Active) {
+	for _, missed := range a.Unaffected {
+		env.Reporter.Note("warning: fault %s does not affect %s", a.ID, missed)
+	}
+}
+
+// describe combines the nodes' records of one fault.
+func describe(records []faultspec.Order, machines []provider.Node) faultspec.Active {
+	a := records[0].Active
+	if records[0].Pods == nil {
+		return a
+	}
+	if records[0].Pods.Local == nil {
+		a.Unaffected = []string{"new pods, NodePorts and LoadBalancers (the node image is too old; recreate the cluster)"}
+		return a
+	}
+	a.Nodes = []string{}
+	for _, n := range machines {
+		record, found := xslices.Find(records, func(o faultspec.Order) bool { return o.Node == n.Name })
+		if found {
+			addPods(&a, n.Name, record.Pods.Local)
+		} else if !cluster.IsLoadBalancer(n) {
+			a.Unaffected = append(a.Unaffected, fmt.Sprintf("pods on %s (not running for the whole fault)", n.Name))
+		}
+	}
+	slices.Sort(a.TargetPods)
+	slices.Sort(a.PeerPods)
+	slices.Sort(a.Unaffected)
+	return a
+}
+
+func addPods(a *faultspec.Active, node string, local *faultspec.Sides) {
+	if len(local.Targets.Names) > 0 {
+		a.Nodes = append(a.Nodes, node)
+	}
+	a.TargetPods = append(a.TargetPods, local.Targets.Names...)
+	a.PeerPods = append(a.PeerPods, local.Peers.Names...)
+	for _, pod := range local.OnHost {
+		a.Unaffected = append(a.Unaffected, fmt.Sprintf("pod %s (host network)", pod))
+	}
 }

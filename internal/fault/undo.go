@@ -60,7 +60,7 @@ func awaitUndoIn(ctx context.Context, env *cluster.Env, n provider.Node, a fault
 	defer cancel()
 	for {
 		found, err := faultsOf(ctx, env, n)
-		if err == nil && !slices.ContainsFunc(found, hasID(a.ID)) {
+		if err == nil && !slices.ContainsFunc(found, isRecordOf(a.ID)) {
 			return nil
 		}
 		if errors.Is(err, provider.ErrNotRunning) || errors.Is(err, provider.ErrNotFound) {

@@ -17,7 +17,9 @@ import (
 
 // The pods "local" and "neighbor" share the API server's node.
 var _ = Describe("A network fault of pods", Ordered, Serial, func() {
+	const hostPort = 18080
 	var ns, api string
+	var ways []string // every URL of the pod "remote"
 	pods := map[string]*corev1.Pod{}
 	services := map[string]string{}
 
@@ -44,6 +46,9 @@ var _ = Describe("A network fault of pods", Ordered, Serial, func() {
 		for name, node := range map[string]string{"local": controlPlane(), "neighbor": controlPlane(), "remote": worker(1)} {
 			pod := harness.Pod(name, node, harness.Web(c.Image(ctx, "agnhost")))
 			pod.Labels = map[string]string{"app": name}
+			if name == "remote" {
+				pod.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: harness.WebPort, HostPort: hostPort}}
+			}
 			pods[name] = c.RunPod(ctx, ns, pod)
 			service, err := c.Client.CoreV1().Services(ns).Create(ctx, harness.Service(name, name, corev1.ServiceTypeClusterIP), metav1.CreateOptions{})
 			Expect(err).NotTo(HaveOccurred())
@@ -56,6 +61,14 @@ var _ = Describe("A network fault of pods", Ordered, Serial, func() {
 			for _, url := range services {
 				Eventually(ctx, inPod).WithArguments(from, "curl", "-s", "--noproxy", "*", "-m", "2", url).WithTimeout(late).Should(HaveField("Code", 0))
 			}
+		}
+		service = c.Expose(ctx, ns, harness.Service("exposed", "remote", corev1.ServiceTypeLoadBalancer))
+		ways = []string{direct("remote"), services["remote"], "http://" + harness.BalancerIP(service), "http://" + at(address(worker(1)), hostPort)}
+		for _, node := range []string{controlPlane(), worker(1), worker(2)} {
+			ways = append(ways, "http://"+at(address(node), int(service.Spec.Ports[0].NodePort)))
+		}
+		for _, url := range ways {
+			Eventually(ctx, inPod).WithArguments("local", "curl", "-s", "--noproxy", "*", "-m", "2", url).WithTimeout(late).Should(HaveField("Code", 0))
 		}
 	})
 
@@ -92,10 +105,68 @@ var _ = Describe("A network fault of pods", Ordered, Serial, func() {
 		Eventually(ctx, count).WithTimeout(late).ShouldNot(Equal(before), "the connection resumes")
 	})
 
+	DescribeTable("cuts every way between two pods, and no other pod's", func(ctx SpecContext, target, peer, direction string) {
+		begin(ctx, "partition", "--pods", ns+"/"+target, "--from-pods", ns+"/"+peer, "--direction", direction, "--for", "5m")
+		for _, url := range ways {
+			Expect(reaches(ctx, "local", url)).To(BeFalse(), url)
+			Expect(reaches(ctx, "neighbor", url)).To(BeTrue(), url)
+		}
+		ownDSCP := []string{"ping", "-c", "1", "-Q", "0xfc", pods["remote"].Status.PodIP}
+		Expect(inPod(ctx, "neighbor", ownDSCP...).Code).To(BeZero(), "a pod that sets DSCP bits")
+		Expect(c.Exec(ctx, worker(2), ownDSCP...).Code).To(BeZero(), "a node that sets DSCP bits")
+	}, Entry("requests", "local", "remote", "out"), Entry("replies", "local", "remote", "in"))
+
+	It("follows its selector, from a new pod's first packet", func(ctx SpecContext) {
+		begin(ctx, "partition", "--pods", ns+"/app in (local,later)", "--for", "5m")
+		script := fmt.Sprintf("timeout 3 wget -qO- %s/hostname || echo cut off; exec sleep 600", direct("remote"))
+		pods["later"] = c.RunPod(ctx, ns, harness.Pod("later", worker(2), harness.Command(c.Image(ctx, "busybox"), "sh", "-c", script)))
+		Eventually(ctx, c.Logs).WithArguments(ns, "later").WithTimeout(late).Should(ContainSubstring("cut off"))
+		Expect(reaches(ctx, "later", api)).To(BeFalse())
+		Expect(reaches(ctx, "later", direct("local"))).To(BeTrue(), "a pod on the same side")
+		Expect(list(ctx)).To(ConsistOf(HaveField("TargetPods", ConsistOf(ns+"/later", ns+"/local"))))
+
+		c.Must(ctx, "kubectl", "--cluster", c.Name, "--", "label", "-n", ns, "pod", "later", "app-")
+		Eventually(ctx, list).WithTimeout(late).Should(ConsistOf(HaveField("TargetPods", ConsistOf(ns+"/local"))))
+		Expect(reaches(ctx, "later", api)).To(BeTrue())
+		Expect(reaches(ctx, "later", direct("local"))).To(BeFalse())
+	})
+
+	It("names the pods that it cannot affect", func(ctx SpecContext) {
+		a := begin(ctx, "partition", "--pods", ns+"/local", "--from-pods", "kube-system", "--for", "5m")
+		etcd := "pod kube-system/etcd-" + controlPlane() + " (host network)"
+		Expect(a.Unaffected).To(ContainElement(etcd))
+		Expect(c.Must(ctx, "fault", "list", "--cluster", c.Name).Stderr).To(ContainSubstring(etcd))
+	})
+
+	It("keeps concurrent faults apart", func(ctx SpecContext) {
+		DeferCleanup(clearAll)
+		var started []*harness.Process
+		for _, target := range []string{"local", "remote"} {
+			p, err := c.Start(ctx, nil, "fault", "partition", "--cluster", c.Name, "--pods", ns+"/"+target, "--from-pods", ns+"/neighbor", "--for", "5m", "--detach")
+			Expect(err).NotTo(HaveOccurred())
+			started = append(started, p)
+		}
+		for _, p := range started {
+			Expect(p.Wait()).To(HaveField("Code", 0))
+		}
+		Expect(reaches(ctx, "neighbor", direct("local"))).To(BeFalse())
+		Expect(reaches(ctx, "neighbor", direct("remote"))).To(BeFalse())
+		Expect(reaches(ctx, "local", direct("remote"))).To(BeTrue())
+	})
+
+	It("drops its share of packets once in each direction", func(ctx SpecContext) {
+		begin(ctx, "loss", "--pods", ns+"/local", "--percent", "50", "--for", "5m")
+		for _, peer := range []string{"neighbor", "remote"} {
+			pings := inPod(ctx, "local", "ping", "-c", "400", "-i", "0.002", "-W", "1", pods[peer].Status.PodIP)
+			// The tolerance is more than five standard deviations.
+			Expect(strings.Count(pings.Stdout, "bytes from")).To(BeNumerically("~", 100, 50), peer)
+		}
+	})
+
 	It("delays packets from the API server and from pods", func(ctx SpecContext) {
 		const delay = 400 * time.Millisecond
 		begin(ctx, "latency", "--pods", ns+"/local", "--delay", delay.String(), "--for", "5m")
-		for _, url := range []string{api, services["neighbor"], services["remote"]} {
+		for _, url := range append([]string{api, services["neighbor"]}, ways...) {
 			Expect(connectTime(ctx, "local", url)).To(BeNumerically(">=", delay), url)
 		}
 		clearAll(ctx)

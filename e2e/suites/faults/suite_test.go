@@ -37,9 +37,9 @@ func loadBalancer() string { return c.Name + "-lb" }
 
 // active is a fault in kluster's JSON output.
 type active struct {
-	ID, Kind, Undo string
-	Nodes          []string
-	Since, Until   time.Time
+	ID, Kind, Undo                string
+	Nodes, TargetPods, Unaffected []string
+	Since, Until                  time.Time
 }
 
 // begin injects a fault and returns once it is in effect. The fault is cleared after the spec.

@@ -33,7 +33,7 @@ const faultOnceLong = `%s.
 By default the fault happens once. With --for, the command waits until the time is up and %s.
 Ctrl-C ends the fault immediately.`
 
-const faultPodsLong = `With --pods, the targets are the pods that match now. Their peers are the API server with
+const faultPodsLong = `With --pods, the targets are the pods that match, including those that start later. Their peers are the API server with
 "--from apiserver", other pods with --from-pods, or by default both.`
 
 // newFaultKindCmd returns the subcommand for one kind of fault.

@@ -1,6 +1,7 @@
 package faultcmd
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
@@ -19,14 +21,23 @@ func newFaultListCmd(a *app) *cobra.Command {
 		Use:     "list",
 		Short:   "List active faults",
 		Example: "  kluster fault list\n  kluster fault list -o json",
-	}, fault.List, faultTable)
+	}, listFaults, faultTable)
+}
+
+func listFaults(ctx context.Context, env *cluster.Env, name string) ([]faultspec.Active, error) {
+	all, err := fault.List(ctx, env, name)
+	for _, a := range all {
+		fault.WarnUnaffected(env, a)
+	}
+	return all, err
 }
 
 func faultTable(all []faultspec.Active) command.Table {
-	t := command.Table{Head: []string{"ID", "KIND", "NODES", "LEFT", "UNDO", "PARAMETERS"}}
+	t := command.Table{Head: []string{"ID", "KIND", "NODES", "LEFT", "UNDO", "PARAMETERS", "PODS"}}
 	for _, f := range all {
 		t.Rows = append(t.Rows, []string{
-			f.ID, string(f.Kind), strings.Join(f.Nodes, ","), status.Short(max(0, time.Until(f.Until))), "by " + string(f.Undo), command.OrDash(formatParams(f.Params)),
+			f.ID, string(f.Kind), command.OrDash(strings.Join(f.Nodes, ",")), status.Short(max(0, time.Until(f.Until))), "by " + string(f.Undo),
+			command.OrDash(formatParams(f.Params)), command.OrDash(strings.Join(f.TargetPods, ",")),
 		})
 	}
 	return t

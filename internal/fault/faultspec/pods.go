@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -100,14 +99,4 @@ func (s Spec) checkTargets() error {
 		return fmt.Errorf("%s %q: must be %q if the targets are pods", ParamFrom, s.Params[ParamFrom], APIServer)
 	}
 	return nil
-}
-
-// PodTraffic is the traffic that a fault affects on a node with target pods.
-type PodTraffic struct {
-	// Targets are the addresses of the target pods on the node.
-	Targets []netip.Addr `json:"targets"`
-	// Peers are the addresses of the peer pods, on any node.
-	Peers []netip.Addr `json:"peers,omitempty"`
-	// APIServers are the addresses of the control plane nodes, if the API server is a peer.
-	APIServers []netip.Addr `json:"apiServers,omitempty"`
 }

@@ -1,6 +1,8 @@
 package faultspec
 
 import (
+	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -48,5 +50,14 @@ func TestInvalidFaultsOfPods(t *testing.T) {
 		if _, err := spec.Complete(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: error = %v, want %q", spec, err, want)
 		}
+	}
+}
+
+func TestDeletedPodsStayAffected(t *testing.T) {
+	deleted, reused := netip.MustParseAddr("10.0.0.1"), netip.MustParseAddr("10.0.0.2")
+	now := Sides{Known: []netip.Addr{reused}}
+	now.KeepDeleted(Sides{Targets: Side{Addrs: []netip.Addr{deleted, reused}}})
+	if !slices.Equal(now.Targets.Addrs, []netip.Addr{deleted}) {
+		t.Errorf("got %v, want only %v", now.Targets.Addrs, deleted)
 	}
 }

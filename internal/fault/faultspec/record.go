@@ -20,6 +20,11 @@ type Active struct {
 	// Until is the time at which the fault expires. It equals Since if there is nothing to undo.
 	Until time.Time `json:"until"`
 	Undo  Undo      `json:"undo"`
+	// TargetPods and PeerPods name the pods that a fault of pods affects now.
+	TargetPods []string `json:"targetPods,omitempty"`
+	PeerPods   []string `json:"peerPods,omitempty"`
+	// Unaffected describes what a fault of pods selects but cannot affect.
+	Unaffected []string `json:"unaffected,omitempty"`
 }
 
 // Lasts reports whether the fault needs to be undone.

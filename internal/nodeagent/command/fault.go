@@ -12,15 +12,18 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/tools/cache"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 	"github.com/kluster-project/kluster/internal/nodeagent/inject"
+	"github.com/kluster-project/kluster/internal/nodeagent/kube"
 )
 
-var errFaultUsage = errors.New("usage: kluster-node fault check | start | undo ID | work ID | list | addresses")
+var errFaultUsage = errors.New("usage: kluster-node fault check | start | undo ID | work ID | list | tags | addresses")
 
 // maxOrderSize limits the size of a fault request, in bytes. Real requests are far smaller.
 const maxOrderSize = 1 << 20
@@ -31,6 +34,7 @@ func runFault(ctx context.Context, log *slog.Logger, args []string) error {
 		Self: nodespec.NodeBinary, Output: boot.Linux{}.Output, Log: log,
 		Kill:  func(pid int) error { return unix.Kill(pid, unix.SIGKILL) },
 		Ready: func() { notifyReady(ctx, log) },
+		Pods:  func(ctx context.Context) (cache.ListerWatcher, error) { return ownPods(ctx, log) },
 	}
 	switch {
 	case len(args) == 0:
@@ -44,11 +48,25 @@ func runFault(ctx context.Context, log *slog.Logger, args []string) error {
 		return m.Work(ctx, args[1])
 	case args[0] == "list":
 		return printJSON(m.List())
+	case args[0] == "tags":
+		return printJSON(m.UsedTags())
 	case args[0] == "addresses": // the addresses at which other nodes reach this one
 		all, err := hostnet.Addresses()
 		return printJSON(slices.DeleteFunc(all, func(a netip.Addr) bool { return !a.IsGlobalUnicast() }), err)
 	}
 	return errFaultUsage
+}
+
+func ownPods(ctx context.Context, log *slog.Logger) (cache.ListerWatcher, error) {
+	node, err := boot.ReadNode("")
+	if err != nil {
+		return nil, err
+	}
+	client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, log)
+	if err != nil {
+		return nil, err
+	}
+	return podsOf(client, node), nil
 }
 
 func printJSON(v any, err error) error {

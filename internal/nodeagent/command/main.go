@@ -32,7 +32,7 @@ func commands() []command {
 		{"cgroups", "create the kubelet's cgroups; run before the runtime and the kubelet start", noArgs(runCgroups)},
 		{"store", "link the preloaded container images; run before the runtime starts: [RUNTIME]", runStore},
 		{"runtime", "change the container runtime: stop R | use R [OCI] | start R | record R [OCI] | restore", runRuntime},
-		{"fault", "inject and undo faults: check | start (request on stdin) | undo ID | work ID | list | addresses", runFault},
+		{"fault", "inject and undo faults: check | start (request on stdin) | undo ID | work ID | list | tags | addresses", runFault},
 		{"api-proxy", "run the node-local API server proxy", onNode(runAPIProxy)},
 		{"api-servers", "update the node's API server addresses: ADDRESS...", runAPIServers},
 		{"balancer", "apply the load balancer's config file: [cut] (also close connections to removed backends)", runBalancer},

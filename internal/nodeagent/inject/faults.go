@@ -11,6 +11,8 @@ import (
 	"math"
 	"time"
 
+	"k8s.io/client-go/tools/cache"
+
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 )
 
@@ -27,7 +29,9 @@ type Machine struct {
 	Kill func(pid int) error
 	// Ready is called by a worker process once its fault is in effect.
 	Ready func()
-	Log   *slog.Logger
+	// Pods lists and watches the node's pods.
+	Pods func(context.Context) (cache.ListerWatcher, error)
+	Log  *slog.Logger
 }
 
 func (m *Machine) run(ctx context.Context, name string, args ...string) error {
@@ -47,16 +51,18 @@ func refuse(format string, args ...any) error {
 	return &RefusedError{Why: fmt.Sprintf(format, args...)}
 }
 
+type action func(ctx context.Context, m *Machine, o faultspec.Order) error
+
 // kind implements one kind of fault.
 type kind struct {
 	// check returns an error if the node cannot apply the fault. It runs before any change.
-	check func(ctx context.Context, m *Machine, o faultspec.Order) error
+	check action
 	// The apply function injects the fault. The optional work function runs in a separate process
 	// until the fault is undone, and calls m.Ready once the fault is in effect.
-	apply func(ctx context.Context, m *Machine, o faultspec.Order) error
-	work  func(ctx context.Context, m *Machine, o faultspec.Order) error
+	apply action
+	work  action
 	// undo reverts the fault. It must handle a partially applied or already reverted fault.
-	undo func(ctx context.Context, m *Machine, o faultspec.Order) error
+	undo action
 }
 
 // kinds lists the faults that are injected from inside a node.
@@ -97,7 +103,7 @@ func (m *Machine) Check(ctx context.Context, o faultspec.Order) error {
 		return err
 	}
 	for _, other := range have {
-		if other.Kind == o.Kind {
+		if other.Kind == o.Kind && targetsNode(other) && targetsNode(o) {
 			return refuse("fault %s of the same kind is already active until %s", other.ID, other.Until.Local().Format(time.TimeOnly))
 		}
 	}
@@ -105,6 +111,11 @@ func (m *Machine) Check(ctx context.Context, o faultspec.Order) error {
 		return nil
 	}
 	return k.check(ctx, m, o)
+}
+
+// targetsNode is false for a fault of pods that has no targets on the node.
+func targetsNode(o faultspec.Order) bool {
+	return o.Pods == nil || o.Pods.Local == nil || len(o.Pods.Local.Targets.Names) > 0
 }
 
 // Start creates the timer that reverts a fault, and then injects the fault. If the injection fails,

@@ -17,20 +17,29 @@ import (
 // netem is not used, because fewer kernels have it, it affects a whole interface, and it delays
 // only outgoing packets.
 
-// delayQueue is the NFQUEUE number. A node has at most one latency fault at a time.
-const delayQueue = 27641
+// delayQueue returns a fault's NFQUEUE number. A node is the target of one latency fault at most.
+func delayQueue(o faultspec.Order) uint16 { return 27700 + uint16(delayMark(o)) }
+
+// delayMark returns the low byte of the mark on the packets that a fault of pods delays. It is 0 for
+// a fault of nodes.
+func delayMark(o faultspec.Order) uint8 {
+	if o.Pods == nil {
+		return 0
+	}
+	return o.Pods.Tags.Peers
+}
 
 // delayChain returns the name of a fault's iptables chain.
 func delayChain(id string) string { return "KLUSTER-LATENCY-" + short(id) }
 
-// delayHooks returns the iptables table of a fault's chain, and the chains that jump to it. Packets
+// delayHook returns the iptables table of a fault's chain, and the chain that jumps to it. Packets
 // from nodes are queued ahead of conntrack, which would otherwise treat them as lost. Packets to pods
-// have their real addresses only later, and come from the node itself if it runs the API server.
-func delayHooks(o faultspec.Order) (table string, hooks []string) {
+// are marked only when they leave the node.
+func delayHook(o faultspec.Order) (table, hook string) {
 	if o.Pods != nil {
-		return "mangle", []string{"FORWARD", "OUTPUT"}
+		return "mangle", "POSTROUTING"
 	}
-	return "raw", []string{"PREROUTING"}
+	return "raw", "PREROUTING"
 }
 
 // short truncates an ID to fit in chain and link names.
@@ -77,7 +86,10 @@ func applyLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
 // delayMatches returns iptables matches for the packets to delay in an IP family.
 func delayMatches(o faultspec.Order, family string) ([]string, error) {
 	if o.Pods != nil {
-		return podDelayMatches(o.Pods, family), nil
+		if nft.Set(family, hosts(o.Pods.Nodes)) == "" {
+			return nil, nil
+		}
+		return []string{fmt.Sprintf("-m mark --mark %#x/0xff", delayMark(o))}, nil
 	}
 	from, _, err := peerPrefixes(o)
 	if err != nil {
@@ -95,15 +107,13 @@ func delayMatches(o faultspec.Order, family string) ([]string, error) {
 // delayRules returns iptables-restore input that queues the matching packets. Packets bypass the
 // queue while it has no listener.
 func delayRules(o faultspec.Order, matches []string) string {
-	table, hooks := delayHooks(o)
+	table, hook := delayHook(o)
 	chain := delayChain(o.ID)
 	var b strings.Builder
 	fmt.Fprintf(&b, "*%s\n:%s - [0:0]\n", table, chain)
-	for _, hook := range hooks {
-		fmt.Fprintf(&b, "-A %s -j %s\n", hook, chain)
-	}
+	fmt.Fprintf(&b, "-A %s -j %s\n", hook, chain)
 	for _, match := range matches {
-		fmt.Fprintf(&b, "-A %s %s -j NFQUEUE --queue-num %d --queue-bypass\n", chain, match, delayQueue)
+		fmt.Fprintf(&b, "-A %s %s -j NFQUEUE --queue-num %d --queue-bypass\n", chain, match, delayQueue(o))
 	}
 	b.WriteString("COMMIT\n")
 	return b.String()
@@ -111,13 +121,11 @@ func delayRules(o faultspec.Order, matches []string) string {
 
 // undoLatency removes the latency rules from each IP family that has them.
 func undoLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
-	table, hooks := delayHooks(o)
+	table, hook := delayHook(o)
 	chain := delayChain(o.ID)
 	for _, f := range families {
-		for _, hook := range hooks {
-			for m.run(ctx, f.name, "--wait", "-t", table, "-D", hook, "-j", chain) == nil {
-				// Repeat until no matching rule is left.
-			}
+		for m.run(ctx, f.name, "--wait", "-t", table, "-D", hook, "-j", chain) == nil {
+			// Repeat until no matching rule is left.
 		}
 		have, err := m.Output(ctx, "", f.name, "--wait", "-t", table, "-S")
 		if err != nil || !strings.Contains(have, "-N "+chain+"\n") {
@@ -133,7 +141,7 @@ func undoLatency(ctx context.Context, m *Machine, o faultspec.Order) error {
 }
 
 func delayOf(o faultspec.Order) (delay.Config, error) {
-	c := delay.Config{Queue: delayQueue}
+	c := delay.Config{Queue: delayQueue(o)}
 	for name, to := range map[string]*time.Duration{faultspec.ParamDelay: &c.Delay, faultspec.ParamJitter: &c.Jitter} {
 		var err error
 		if *to, err = time.ParseDuration(o.Params[name]); err != nil {

@@ -21,9 +21,7 @@ func peerPrefixes(o faultspec.Order) (from, to []netip.Prefix, err error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		for _, a := range p.Addrs {
-			all = append(all, netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()))
-		}
+		all = append(all, hosts(p.Addrs)...)
 		if p.In {
 			from = append(from, all...)
 		}

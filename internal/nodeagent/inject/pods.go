@@ -2,137 +2,194 @@ package inject
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
+	"path"
 	"slices"
-	"strings"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/vishvananda/netlink"
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
-	"github.com/kluster-project/kluster/internal/nodeagent/nft"
+	"github.com/kluster-project/kluster/internal/nodeagent/boot"
+	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
+	"github.com/kluster-project/kluster/internal/nodeagent/kube"
 )
-
-// Faults of pods filter in the input, forward and output hooks. There, a packet has the addresses of
-// its real sender and receiver, even if the connection goes through a Service. The rules ignore
-// conntrack, so they also affect established connections.
 
 // podKinds replaces kinds if the targets are pods.
 var podKinds = map[faultspec.Kind]kind{
-	faultspec.Partition: {check: checkPodDrops, apply: applyPodDrops, undo: removeFaultTable},
-	faultspec.Loss:      {check: checkPodDrops, apply: applyPodDrops, undo: removeFaultTable},
-	faultspec.Latency:   kinds[faultspec.Latency],
+	faultspec.Partition: {check: checkPods, apply: applyPodRules, work: dropForPods, undo: removeFaultTable},
+	faultspec.Loss:      {check: checkPods, apply: applyPodRules, work: dropForPods, undo: removeFaultTable},
+	faultspec.Latency: {
+		check: both(checkPods, checkLatency), apply: both(applyPodRules, applyLatency),
+		work: delayForPods, undo: both(removeFaultTable, undoLatency),
+	},
 }
 
-// flow is the traffic from some addresses to others.
-type flow struct {
-	from, to []netip.Addr
-	// apiPort is "sport" or "dport" if that TCP port must be the API server's.
-	apiPort string
-}
-
-func incomingFlows(t *faultspec.PodTraffic) []flow {
-	return []flow{{from: t.Peers, to: t.Targets}, {from: t.APIServers, to: t.Targets, apiPort: "sport"}}
-}
-
-func outgoingFlows(t *faultspec.PodTraffic) []flow {
-	return []flow{{from: t.Targets, to: t.Peers}, {from: t.Targets, to: t.APIServers, apiPort: "dport"}}
-}
-
-func flowsOf(o faultspec.Order) []flow {
-	switch o.Params[faultspec.ParamDirection] {
-	case faultspec.In:
-		return incomingFlows(o.Pods)
-	case faultspec.Out:
-		return outgoingFlows(o.Pods)
-	}
-	return slices.Concat(incomingFlows(o.Pods), outgoingFlows(o.Pods))
-}
-
-// addrs returns the flow's addresses in an IP family, separated by commas. ok is false if the flow
-// has no traffic in that family.
-func (f flow) addrs(family string) (from, to string, ok bool) {
-	join := func(addrs []netip.Addr) string {
-		var words []string
-		for _, a := range addrs {
-			if nft.Family(a) == family {
-				words = append(words, a.String())
-			}
+func both(first, second action) action {
+	return func(ctx context.Context, m *Machine, o faultspec.Order) error {
+		if err := first(ctx, m, o); err != nil {
+			return err
 		}
-		return strings.Join(words, ",")
+		return second(ctx, m, o)
 	}
-	from, to = join(f.from), join(f.to)
-	return from, to, from != "" && to != ""
 }
 
-// podMatches returns nftables expressions for the affected traffic.
-func podMatches(o faultspec.Order) []string {
-	var matches []string
-	for _, f := range flowsOf(o) {
-		for _, family := range []string{nft.IPv4, nft.IPv6} {
-			from, to, ok := f.addrs(family)
-			if !ok {
-				continue
-			}
-			match := fmt.Sprintf("%[1]s saddr { %[2]s } %[1]s daddr { %[3]s }", family, from, to)
-			if f.apiPort != "" {
-				match += fmt.Sprintf(" tcp %s %d", f.apiPort, nodespec.APIServerPort)
-			}
-			matches = append(matches, match)
+// UsedTags returns the tags of the node's active faults.
+func (m *Machine) UsedTags() (uint8, error) {
+	active, err := m.List()
+	var used uint8
+	for _, o := range active {
+		if o.Pods != nil {
+			used |= o.Pods.Tags.Bits()
 		}
 	}
-	return matches
+	return used, err
 }
 
-// podDelayMatches returns iptables matches for the packets that the target pods receive from their
-// peers.
-func podDelayMatches(t *faultspec.PodTraffic, family string) []string {
-	var matches []string
-	for _, f := range incomingFlows(t) {
-		from, to, ok := f.addrs(family)
-		if !ok {
-			continue
-		}
-		match := fmt.Sprintf("-s %s -d %s", from, to)
-		if f.apiPort != "" {
-			match += fmt.Sprintf(" -p tcp --%s %d", f.apiPort, nodespec.APIServerPort)
-		}
-		matches = append(matches, match)
+func checkPods(ctx context.Context, m *Machine, o faultspec.Order) error {
+	if o.Pods.Local == nil {
+		return refuse("faults of pods on this node image require a newer kluster")
 	}
-	return matches
+	used, err := m.UsedTags()
+	if err != nil {
+		return err
+	}
+	if used&o.Pods.Tags.Bits() != 0 {
+		return refuse("another fault of pods started at the same time")
+	}
+	rules, err := m.podRules(o)
+	if err != nil {
+		return err
+	}
+	if err := checkPodNetwork(o.Pods.Local.Known, rules.cluster); err != nil {
+		return refuse("faults of pods require the default pod network, Flannel, or Calico without eBPF: %v", err)
+	}
+	return m.checkRules(ctx, rules.render())
 }
 
-// podDropRules returns the nftables rules of a partition or of packet loss.
-func podDropRules(o faultspec.Order) (string, error) {
-	verdict := "counter drop"
-	if o.Kind == faultspec.Loss {
+// eBPFLinks are the interfaces of Cilium and of Calico's eBPF data plane, which bypass netfilter.
+var eBPFLinks = []string{"cilium_host", "bpfin.cali"}
+
+// checkPodNetwork checks that the node routes each of its pods through an interface in podLinks.
+func checkPodNetwork(pods []netip.Addr, cluster []netip.Prefix) error {
+	for _, name := range eBPFLinks {
+		if _, err := netlink.LinkByName(name); err == nil {
+			return fmt.Errorf("interface %s bypasses netfilter", name)
+		}
+	}
+	for _, pod := range pods {
+		if !slices.ContainsFunc(cluster, func(p netip.Prefix) bool { return p.Contains(pod) }) {
+			return fmt.Errorf("pod address %s is outside the cluster's pod subnets", pod)
+		}
+		routes, err := netlink.RouteGet(pod.AsSlice())
+		if err != nil || len(routes) == 0 || routes[0].Gw != nil {
+			continue // the pod has stopped
+		}
+		link, err := netlink.LinkByIndex(routes[0].LinkIndex)
+		if err == nil && !isPodLink(link.Attrs().Name) {
+			return fmt.Errorf("pods are attached to %s %s", link.Type(), link.Attrs().Name)
+		}
+	}
+	return nil
+}
+
+func isPodLink(name string) bool {
+	return slices.ContainsFunc(podLinks, func(pattern string) bool {
+		matches, _ := path.Match(pattern, name) // the patterns are valid
+		return matches
+	})
+}
+
+func (m *Machine) podRules(o faultspec.Order) (*podRules, error) {
+	node, err := boot.ReadNode(m.Root)
+	if err != nil {
+		return nil, err
+	}
+	own, err := hostnet.Addresses()
+	if err != nil {
+		return nil, err
+	}
+	verdict, err := podVerdict(o)
+	return &podRules{Order: o, cluster: append(hosts(o.Pods.Nodes), node.PodSubnets...), own: hosts(own), verdict: verdict}, err
+}
+
+// podVerdict returns the nft statement for the affected packets.
+func podVerdict(o faultspec.Order) (string, error) {
+	switch o.Kind {
+	case faultspec.Latency:
+		return fmt.Sprintf("meta mark set meta mark & 0xffffff00 | %#x", delayMark(o)), nil
+	case faultspec.Loss:
 		chance, err := lossChance(o)
-		if err != nil {
-			return "", err
+		return chance + " drop", err
+	}
+	return "counter drop", nil
+}
+
+func applyPodRules(ctx context.Context, m *Machine, o faultspec.Order) error {
+	rules, err := m.podRules(o)
+	if err != nil {
+		return err
+	}
+	return m.setRules(ctx, rules.render())
+}
+
+func dropForPods(ctx context.Context, m *Machine, o faultspec.Order) error {
+	m.Ready()
+	return followPods(ctx, m, o)
+}
+
+func delayForPods(ctx context.Context, m *Machine, o faultspec.Order) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return delayPackets(ctx, m, o) })
+	group.Go(func() error { return followPods(ctx, m, o) })
+	return group.Wait()
+}
+
+// followPods updates a fault's rules and its state file whenever the node's pods change.
+func followPods(ctx context.Context, m *Machine, o faultspec.Order) error {
+	source, err := m.Pods(ctx)
+	if err != nil {
+		return err
+	}
+	changed := make(chan struct{}, 1)
+	watch := kube.Follow[*corev1.Pod](ctx, source, stripPod, changed, m.Log)
+	defer watch.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
 		}
-		verdict = chance + " drop"
+		pods, _ := watch.All()
+		sides := faultspec.SidesOf(pods, o.Params)
+		sides.KeepDeleted(*o.Pods.Local)
+		o.Pods.Local = &sides
+		if err := m.locked(func() error { return m.updatePods(ctx, o) }); err != nil {
+			m.Log.Error("cannot apply the fault to the current pods", "error", err)
+		}
 	}
-	table := "inet " + faultTable(o.ID)
-	var b strings.Builder
-	fmt.Fprintf(&b, "%stable %s {\n", nft.Without(table), table)
-	for _, hook := range []string{"input", "forward", "output"} {
-		rules(&b, "pods-"+hook, hook+" priority filter", podMatches(o), verdict)
-	}
-	b.WriteString("}\n")
-	return b.String(), nil
 }
 
-func checkPodDrops(ctx context.Context, m *Machine, o faultspec.Order) error {
-	text, err := podDropRules(o)
-	if err != nil {
+func (m *Machine) updatePods(ctx context.Context, o faultspec.Order) error {
+	if err := applyPodRules(ctx, m, o); err != nil {
 		return err
 	}
-	return m.checkRules(ctx, text)
+	return m.record(o)
 }
 
-func applyPodDrops(ctx context.Context, m *Machine, o faultspec.Order) error {
-	text, err := podDropRules(o)
-	if err != nil {
-		return err
+// stripPod drops the fields that do not decide a pod's side, so that changes to them are ignored.
+func stripPod(object any) (any, error) {
+	pod, ok := object.(*corev1.Pod)
+	if !ok {
+		return nil, errors.New("the watch returned an object that is not a pod")
 	}
-	return m.setRules(ctx, text)
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, Labels: pod.Labels},
+		Spec:       corev1.PodSpec{HostNetwork: pod.Spec.HostNetwork},
+		Status:     corev1.PodStatus{Phase: pod.Status.Phase, PodIPs: pod.Status.PodIPs},
+	}, nil
 }
