@@ -2,8 +2,6 @@ package cli
 
 import (
 	"context"
-	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +13,7 @@ import (
 const kindLong = `Run a kind command with kluster. It supports kind's subcommands, flags, environment variables and
 exit codes, so scripts written for kind run unchanged. Progress output differs from kind's.
 
-"kluster kind install" creates a symlink named kind, which runs this command.`
+"kluster kind install" installs a binary named kind, which runs this command.`
 
 const kindExample = `  kluster kind create cluster --name dev --image kindest/node:v1.36.1
   kluster kind load docker-image app:dev --name dev
@@ -42,7 +40,11 @@ func newKindCmd(a *app) *cobra.Command {
 
 // MainOf is like Main, but runs the kind command if the binary was invoked as kind.
 func MainOf(ctx context.Context, argv0 string, args []string, streams command.Streams, deps command.Deps) int {
-	if name := filepath.Base(argv0); strings.TrimSuffix(name, filepath.Ext(name)) == kindcmd.Name {
+	if kindcmd.IsKind(argv0) {
+		if err := kindcmd.RunOriginal(args); err != nil {
+			failure.Print(streams.Err, err)
+			return failure.Code(err)
+		}
 		return kindcmd.Main(ctx, args, streams, deps)
 	}
 	return Main(ctx, args, streams, deps)

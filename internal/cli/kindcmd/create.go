@@ -64,7 +64,7 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if err != nil {
 		return err
 	}
-	cfg.SharedNetwork = sharedNetwork(a)
+	cfg.SharedNetwork = cmp.Or(cfg.SharedNetwork, sharedNetwork(a))
 	env, err := a.Env(ctx)
 	if err != nil {
 		return err
@@ -99,16 +99,16 @@ func sharedNetwork(a *app) string {
 func newInstallCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "install [DIR]",
-		Short: "Install a kind symlink to kluster",
-		Long: `Create a symlink named kind in DIR (default: the directory of the kluster binary), so that scripts
+		Short: "Install a kind binary that runs kluster",
+		Long: `Install a binary named kind in DIR (default: the directory of the kluster binary), so that scripts
 that call kind run kluster instead. An existing kind binary is never replaced.`,
 		Args: command.AtMost(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			link, err := install(args)
+			path, err := install(args)
 			if err != nil {
 				return err
 			}
-			return a.print("%s\n", link)
+			return a.print("%s\n", path)
 		},
 	}
 }

@@ -222,10 +222,22 @@ func TestForeignClusters(t *testing.T) {
 
 func TestInstall(t *testing.T) {
 	dir := t.TempDir()
-	for range 2 { // the second run must accept the existing symlink
-		if link, err := install([]string{dir}); err != nil || link != filepath.Join(dir, "kind") {
-			t.Fatal(link, err)
+	kind := filepath.Join(dir, "kind")
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(self, kind); err != nil { // as earlier releases did
+		t.Fatal(err)
+	}
+	for range 2 {
+		if path, err := install([]string{dir}); err != nil || path != kind {
+			t.Fatal(path, err)
 		}
+	}
+	original, _ := os.Stat(self)
+	if installed, err := os.Stat(kind); err != nil || os.SameFile(installed, original) || !isKluster(kind) {
+		t.Errorf("kind is not a separate copy of kluster: %v", err)
 	}
 	other := t.TempDir()
 	if err := os.WriteFile(filepath.Join(other, "kind"), []byte("mine"), 0o600); err != nil {
