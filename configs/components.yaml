@@ -127,7 +127,7 @@ graphs:
   stamp: {sigs.k8s.io/cri-tools/pkg/version.Version: "{version}"}
   estimate: 30s
 - name: critest # separate, so that crictl does not depend on ginkgo
-  version: v1.36.0
+  version: v1.37.0
   modules: [sigs.k8s.io/cri-tools]
   stamp: {sigs.k8s.io/cri-tools/pkg/version.Version: "{version}"}
   estimate: 40s

@@ -120,6 +120,9 @@ func wrapForNode(runs *Runner, binaries []binary, cleanups *cleanups, cluster, n
 	p := &binaries[0]
 	p.Path = filepath.Join(dir, build.PartCRI)
 	p.Args = []string{"--runtime-endpoint=" + runtime.Socket, "--image-endpoint=" + runtime.Socket}
+	if runtime.NRISocket != "" {
+		p.Args = append(p.Args, "--nri-socket="+runtime.NRISocket)
+	}
 	if err := os.WriteFile(p.Path, []byte(script), 0o755); err != nil {
 		return fmt.Errorf("writing critest wrapper script: %w", err)
 	}

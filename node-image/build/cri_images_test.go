@@ -16,7 +16,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// critestPulls lists the images that cri-tools v1.36.0 refers to, except the one that it pulls by
+// critestPulls lists the images that cri-tools v1.37.0 refers to, except the one that it pulls by
 // digest.
 var critestPulls = []string{
 	"registry.k8s.io/e2e-test-images/busybox:1.29-2",

@@ -24,7 +24,7 @@ func TestBuildCRITests(t *testing.T) {
 		t.Errorf("it was made of %s", got)
 	}
 	p := s.Parts[0]
-	if len(s.Parts) != 1 || p.Name != PartCRI || p.Version != "v1.36.0" || p.Source != "module sigs.k8s.io/cri-tools@v1.36.0" || p.Digest != nodeimage.DigestOf(text) {
+	if len(s.Parts) != 1 || p.Name != PartCRI || p.Version != "v1.37.0" || p.Source != "module sigs.k8s.io/cri-tools@v1.37.0" || p.Digest != nodeimage.DigestOf(text) {
 		t.Errorf("%+v", s.Parts)
 	}
 	compiled := m.calls("go", "test")

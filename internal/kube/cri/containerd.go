@@ -13,6 +13,7 @@ var containerd = Runtime{
 	Name:         "containerd",
 	Reports:      "containerd",
 	Socket:       containerdSocket,
+	NRISocket:    nriSocket,
 	Units:        []string{"containerd.service"},
 	LogUnits:     []string{"containerd.service"},
 	Configure:    configureContainerd,

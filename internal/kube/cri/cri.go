@@ -18,6 +18,8 @@ import (
 // Default is the name of the default container runtime.
 const Default = "containerd"
 
+const nriSocket = "/var/run/nri/nri.sock"
+
 // Runtime describes a container runtime.
 type Runtime struct {
 	// Name identifies the runtime in configuration files and in node.json.
@@ -27,6 +29,8 @@ type Runtime struct {
 	Reports string
 	// Socket is the CRI endpoint as a URL ("unix:///run/...").
 	Socket string
+	// NRISocket is the path at which NRI plugins connect, or "" if the runtime lacks NRI.
+	NRISocket string
 	// Units are the runtime's systemd units in start order. Socket is ready once the last unit is
 	// up. LogUnits are the units whose journals help with debugging.
 	Units, LogUnits []string

@@ -14,6 +14,7 @@ var crio = Runtime{
 	Name:      "cri-o",
 	Reports:   "cri-o",
 	Socket:    crioSocket,
+	NRISocket: nriSocket,
 	Units:     []string{"crio.service"},
 	LogUnits:  []string{"crio.service"},
 	Configure: configureCRIO,
