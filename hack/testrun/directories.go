@@ -157,6 +157,7 @@ var directories = map[string]string{
 	"internal/nodeagent/dockerload/...":   "runtimes",
 	"internal/nodeagent/etcddisk/...":     "faults",
 	"internal/nodeagent/files/...":        "cluster",
+	"internal/nodeagent/hostname/...":     "cluster configs",
 	"internal/nodeagent/hostnet/...":      "cluster kind",
 	"internal/nodeagent/inject/...":       "chaos faults",
 	"internal/nodeagent/ipam/...":         "cluster",

@@ -27,6 +27,7 @@ func (p *blueprint) nodeConf(n clusterconfig.Node) nodespec.Node {
 		RuntimeJSONPatches: slices.Concat(p.batch.Cfg.Patches.ContainerdJSON6902, n.Patches.ContainerdJSON6902),
 	}
 	conf.KubeadmDefaults, conf.SelfSignedKubelet = p.batch.Cfg.KubeadmDefaults, selfSignedKubelets(p.batch.Cfg)
+	conf.HostAddr = hostAddr(p.site.host)
 	conf.BalancerYields = p.batch.Cfg.Naming == naming.Kind
 	if net.DNSSearch != nil {
 		conf.DNSSearch = *net.DNSSearch

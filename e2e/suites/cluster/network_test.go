@@ -128,3 +128,5 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, func() {
 		}
 	})
 })
+
+var _ = It("nodes and pods reach the host by name", func(ctx SpecContext) { harness.ExpectHostByName(ctx, c) })

@@ -20,7 +20,7 @@ var _ = DescribeTable("A CNI add-on", harness.Long,
 		a.check(ctx, createText(ctx, pair+a.text))
 	},
 	Entry("Flannel", ofNetwork, asks{"networking: {cni: flannel}\n", row{
-		nodes: pairNodes, checks: []check{hasNetwork("flannel"), carries(v4), grows, carries(v4), keepsNetwork("flannel")},
+		nodes: pairNodes, checks: []check{hasNetwork("flannel"), carries(v4), reachesHost, grows, carries(v4), keepsNetwork("flannel")},
 	}}),
 	Entry("Flannel, dual-stack", ofNetwork, asks{"networking: {cni: flannel, ipFamily: dual}\n", row{
 		nodes: pairNodes, needs: []need{ipv6}, checks: []check{carries(v4, v6)},
@@ -32,6 +32,8 @@ var _ = DescribeTable("A CNI add-on", harness.Long,
 		nodes: pairNodes, unready: true, checks: []check{gets("flannel"), carries(v4), grows, carries(v4)},
 	}}),
 )
+
+var reachesHost = check{"pods reach the host by name", func(ctx SpecContext, c *made) { harness.ExpectHostByName(ctx, c.Cluster) }}
 
 // hasNetwork checks that a cluster reports the named pod network and runs no other.
 func hasNetwork(name string) check {

@@ -75,6 +75,8 @@ const (
 	// MirrorsPort is the port of the registry mirror proxy, which listens on 127.0.0.1. The proxy
 	// serves container runtimes that have no mirror setting of their own.
 	MirrorsPort = 16444
+	// HostNamePort is the first UDP port on which a node answers queries for HostName.
+	HostNamePort = 16445
 	// FirstServicePort is the start of the load balancer's port range for LoadBalancer Services.
 	FirstServicePort = 20000
 )
@@ -82,6 +84,9 @@ const (
 // InternalDomain is the DNS suffix of services that are shared between clusters. Requests to these
 // names bypass HTTP proxies.
 const InternalDomain = ".kluster.internal"
+
+// HostName resolves to the host in nodes and pods.
+const HostName = "host" + InternalDomain
 
 // Paths in a node.
 const (
@@ -218,6 +223,8 @@ type Node struct {
 	// VirtualAddr is the virtual IP of the API server, which moves between control plane nodes. It
 	// is the zero value if there is none.
 	VirtualAddr netip.Addr `json:"virtualAddr,omitzero"`
+	// HostAddr is the host's address, if the node's gateway does not belong to the host.
+	HostAddr netip.Addr `json:"hostAddr,omitzero"`
 	// CNIFile is the name of the CNI configuration file, or "" for the default.
 	CNIFile string `json:"cniFile,omitempty"`
 	// BalancerAddrs are the address pools for Services of type LoadBalancer. The list is empty if

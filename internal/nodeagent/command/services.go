@@ -73,6 +73,11 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	go warnAboutCapabilities(ctx, log, node)
 	go keepTimerSlack(ctx, log, node)
 	go recordHistory(ctx, log, node)
+	go func() {
+		if err := resolveHostName(ctx, node); err != nil {
+			log.Error("cannot resolve "+nodespec.HostName, "error", err)
+		}
+	}()
 	release := holdAPIClients(ctx, node, log)
 	defer release(context.WithoutCancel(ctx))
 	notifyReady(ctx, log)
