@@ -124,6 +124,8 @@ type CreateOptions struct {
 	// KubeadmDefaults disables kluster's tuning; see docs/differences.md.
 	KubeadmDefaults bool
 	Addons          []string
+	// Network names a network of the container engine to share with other clusters.
+	Network string
 
 	// From is a snapshot to restore: a name, a file or REGISTRY/REPOSITORY:TAG. Create uses the
 	// snapshot's configuration unless Config or ConfigFile is set, and waits for the restored pods. An
@@ -183,6 +185,7 @@ func (o CreateOptions) resolve(ctx context.Context, engine provider.Provider, fr
 		Nodes: ptrIfSet(o.Nodes), ControlPlanes: ptrIfSet(o.ControlPlanes), Workers: ptrIfSet(o.Workers),
 		Fields: v1alpha1.Cluster{Ephemeral: ptrIfSet(o.Ephemeral), KubeadmDefaults: ptrIfSet(o.KubeadmDefaults)}, Addons: o.Addons,
 	}
+	flags.Fields.Networking.Network = o.Network
 	switch {
 	case o.Config != nil && o.ConfigFile != "":
 		return nil, errors.New("only one of Config and ConfigFile may be set")
@@ -290,6 +293,11 @@ func (c *Cluster) RESTConfig(ctx context.Context) (*rest.Config, error) {
 // are named. Each node receives only the layers it is missing.
 func (c *Cluster) LoadImages(ctx context.Context, images []string, nodes ...string) error {
 	return markNotFound(load.Run(ctx, c.engine.env, load.Options{Cluster: c.name, Nodes: nodes, Images: images}))
+}
+
+// PullImages is like [Cluster.LoadImages], but first pulls the images that the container engine lacks.
+func (c *Cluster) PullImages(ctx context.Context, images []string, nodes ...string) error {
+	return markNotFound(load.Run(ctx, c.engine.env, load.Options{Cluster: c.name, Nodes: nodes, Images: images, Pull: true}))
 }
 
 // LoadArchive is like [Cluster.LoadImages] but reads the images from a Docker or OCI archive.

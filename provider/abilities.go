@@ -23,7 +23,8 @@ type Abilities struct {
 	// Credentials returns the local user's credentials for a registry such as "docker.io" or
 	// "registry.example:5000". It returns the zero value if there are none.
 	Credentials func(ctx context.Context, registry string) (Credentials, error)
-	// Pull, if not nil, makes the container engine pull a public image with its own network settings.
+	// Pull, if not nil, makes the container engine pull an image, with its own network settings and
+	// the user's credentials.
 	Pull func(ctx context.Context, ref string) error
 	// Examine, if not nil, runs the host checks that are specific to this container engine.
 	Examine func(ctx context.Context, host Host) []Finding

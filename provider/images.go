@@ -53,6 +53,8 @@ type Image struct {
 	// GOOS and GOARCH values. ImageStore.Images may leave these three fields unset.
 	DiffIDs  []string
 	OS, Arch string
+	// Digests are the image's names of the form REPOSITORY@DIGEST. ImageStore.Images may omit them.
+	Digests []string
 	// Command is the image's entrypoint followed by its default arguments.
 	Command []string
 }

@@ -11,6 +11,9 @@ type Networking struct {
 	ServiceSubnet string `json:"serviceSubnet,omitempty"`
 	// Subnet for node IPs. Default: a subnet that is not in use on the host.
 	NodeSubnet string `json:"nodeSubnet,omitempty"`
+	// Name of a Docker or Podman network to share with other clusters and containers. kluster creates
+	// it if needed, and never removes it. Default: a network for this cluster alone.
+	Network string `json:"network,omitempty" flag:"container network to share with other clusters (default: from --config, or the cluster's own)"`
 	// IP family of nodes, pods and Services. Default: ipv4.
 	IPFamily string `json:"ipFamily,omitempty" jsonschema:"enum=ipv4,enum=ipv6,enum=dual"`
 	// Mode of kube-proxy; none disables kube-proxy. ipvs requires the ip_vs kernel module on the

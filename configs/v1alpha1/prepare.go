@@ -7,6 +7,8 @@ type Prepare struct {
 	// archives or OCI layout directories. A path is absolute, starts with "./" or "../", or ends
 	// with .tar, .tar.gz or .tgz. Default: none.
 	Images []string `json:"images,omitempty" jsonschema:"example=app:dev"`
+	// Pull the images that the container engine lacks. Default: false.
+	Pull *bool `json:"pull,omitempty" flag:"pull the images to load that the container engine lacks"`
 	// Manifests, charts and conditions, in the order of your choice. They come before the lists
 	// below. Default: none.
 	Steps []PrepareStep `json:"steps,omitempty"`

@@ -31,6 +31,9 @@ const loadExample = `  # Load an image from the container engine
   # Load two images into the cluster "ci" and verify their digests
   kluster load app:dev db:dev --cluster ci --verify
 
+  # Pull an image once for all nodes, unless the container engine has it
+  kluster load --pull postgres:17
+
   # Load an archive into one node, or from standard input
   kluster load ./app.tar --node kluster-worker-1
   kluster load --archive - < app.tar
@@ -61,7 +64,7 @@ func newLoadCmd(a *app) *cobra.Command {
 			}
 			var loaded []string
 			for _, src := range sources {
-				src.Cluster, src.Nodes, src.Verify = opts.Cluster, opts.Nodes, opts.Verify
+				src.Cluster, src.Nodes, src.Verify, src.Pull = opts.Cluster, opts.Nodes, opts.Verify, opts.Pull
 				if err := runLoad(cmd.Context(), a, env, src); err != nil {
 					return a.PrintNames(output.Value, loaded, err)
 				}
@@ -78,6 +81,7 @@ func newLoadCmd(a *app) *cobra.Command {
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to load into (repeatable; default: all)")
 	f.Var(f.Lookup("node").Value, "nodes", "same as --node")
 	command.Hide(cmd, "nodes")
+	f.BoolVar(&opts.Pull, "pull", false, "pull the images that the container engine lacks")
 	f.BoolVar(&opts.Verify, "verify", false, "verify the image digests on the nodes afterwards")
 	command.Complete(cmd, "node", a.Complete.AllNodeNames)
 	command.Complete(cmd, "nodes", a.Complete.AllNodeNames)
@@ -92,6 +96,8 @@ func loadSources(cmd *cobra.Command, opts *load.Options, args []string) ([]load.
 	switch {
 	case hasFlag && len(args) > 0, opts.Archive != "" && opts.Layout != "":
 		return nil, command.UsageError(cmd, "specify only one of image names, --archive and --oci-layout")
+	case hasFlag && opts.Pull:
+		return nil, command.UsageError(cmd, "--pull requires image names")
 	case hasFlag:
 		return []load.Options{*opts}, nil
 	case opts.Name != "" && opts.Cluster != "" && opts.Name != opts.Cluster:

@@ -59,7 +59,7 @@ type Cluster struct {
 	Addons []string `json:",omitempty"`
 	// Prepare lists the images, manifests and charts to install after the add-ons. Local paths are
 	// always absolute, so filepath.IsAbs distinguishes them from image and chart names. Every chart
-	// has a name and a namespace.
+	// has a name and a namespace. Pull is nil unless it is true.
 	Prepare v1alpha1.Prepare `json:",omitzero"`
 	// Notes are messages for the user about how the configuration was interpreted.
 	Notes []string `json:"-"`

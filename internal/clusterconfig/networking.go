@@ -2,6 +2,7 @@ package clusterconfig
 
 import (
 	"net/netip"
+	"regexp"
 	"slices"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
@@ -33,12 +34,33 @@ func resolveNetworking(w *rawConfig, c *Cluster, o Options, p *problems) {
 	}
 	net.LoadBalancerPorts = balancerPorts(w, net.LoadBalancer, p)
 	net.KubeProxyMode = choice(spec.KubeProxyMode, proxyModes, "networking.kubeProxyMode", p)
+	c.SharedNetwork = sharedNetwork(spec, p)
 	net.DNSSearch = dnsSearch(spec.DNSSearch, p)
 	net.APIServerPort = hostPort(w, spec.APIServerPort, "networking.apiServerPort", p)
 	net.APIServerAddress = apiServerAddress(spec, net.IPFamily, p)
 	if slices.Contains(families, net.IPFamily) {
 		resolveSubnets(spec, c, p)
 	}
+}
+
+var (
+	networkName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]*$`)
+	// builtInNetworks lack DNS for container names, or are not bridges.
+	builtInNetworks = []string{"bridge", "default", "host", "none", "podman"}
+)
+
+func sharedNetwork(spec v1alpha1.Networking, p *problems) string {
+	const field = "networking.network"
+	switch {
+	case spec.Network == "":
+	case !networkName.MatchString(spec.Network):
+		p.add(field, "use letters, digits, hyphens, underscores and dots", "%s is not a valid network name", quote(spec.Network))
+	case slices.Contains(builtInNetworks, spec.Network):
+		p.add(field, "choose another name; kluster creates the network", "%s is a built-in network, which nodes cannot use", quote(spec.Network))
+	case spec.NodeSubnet != "":
+		p.add(field, "omit nodeSubnet, and create the network with the subnet that you want", "cannot be combined with networking.nodeSubnet")
+	}
+	return spec.Network
 }
 
 func dnsSearch(domains *[]string, p *problems) *[]string {

@@ -59,6 +59,9 @@ func (r prepareResolver) resolve(in v1alpha1.Prepare) (out v1alpha1.Prepare) {
 		}
 		out.Images = append(out.Images, image)
 	}
+	if in.Pull != nil && *in.Pull {
+		out.Pull = in.Pull
+	}
 	var releases []v1alpha1.Chart
 	release := func(c v1alpha1.Chart, field string) v1alpha1.Chart {
 		c = r.chart(c, field)

@@ -101,6 +101,11 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	podNetwork := c.fetchPodNetwork(background)
 	savedEtcd := c.readSnapshot(background)
 
+	if site.preparation != nil {
+		if err := site.preparation.PullImages(ctx); err != nil {
+			return nil, err
+		}
+	}
 	plan, err := c.prepareImages(ctx, site)
 	if err != nil {
 		return nil, err

@@ -118,6 +118,7 @@ func effects(t *testing.T) map[string][2]string {
 		"networking.podSubnet":                       {"networking: {podSubnet: 10.77.0.0/16}", "podSubnet: 10.77.0.0/16"},
 		"networking.serviceSubnet":                   {"networking: {serviceSubnet: 10.78.0.0/16}", "- 10.78.0.10"},
 		"networking.nodeSubnet":                      {"networking: {nodeSubnet: 10.79.0.0/24}", "Addrs:[10.79.0."},
+		"networking.network":                         {"networking: {network: mesh}", "Network:mesh"},
 		"networking.ipFamily":                        {"networking: {ipFamily: dual}", "10.244.0.0/16,fd00:10:244::/56"},
 		"networking.kubeProxyMode":                   {"networking: {kubeProxyMode: nftables}", "mode: nftables"},
 		"networking.cni":                             {"networking: {cni: none}", `"cni": "none"`},
@@ -172,7 +173,7 @@ const prepareSuite, helmTest = "e2e/suites/prepare/prepare_test.go", "internal/p
 var shownElsewhere = map[string]string{
 	"kubernetesVersion": "e2e/suites/versions/versions_test.go", "imageFrom": "e2e/suites/downloads/downloads_test.go",
 	"simulatedNodes": "e2e/suites/configs/simulated_test.go", "addons": "internal/create/addons_install_test.go",
-	"prepare.images": prepareSuite, "prepare.manifests": prepareSuite,
+	"prepare.images": prepareSuite, "prepare.manifests": prepareSuite, "prepare.pull": "e2e/suites/cluster/pull_test.go",
 	"prepare.charts.name": helmTest, "prepare.charts.chart": helmTest, "prepare.charts.repo": helmTest, "prepare.charts.version": helmTest,
 	"prepare.charts.namespace": helmTest, "prepare.charts.valuesFiles": helmTest, "prepare.charts.values": helmTest,
 	"prepare.charts.wait": helmTest, "prepare.charts.args": helmTest, "prepare.steps": helmTest, "prepare.wait": prepareSuite,

@@ -33,6 +33,7 @@ var unsupportedInPods = []struct {
 	{"choosing the API load balancer", "omit apiBalancer; a Service in the host cluster routes to the API", func(c *clusterconfig.Cluster) bool {
 		return loadbalancer.Get(c.Networking.APIBalancer).Name != loadbalancer.Get("").Name
 	}},
+	{"shared networks", "omit networking.network", func(c *clusterconfig.Cluster) bool { return c.Asked.Networking.Network != "" }},
 	{"IPv6", "omit ipFamily", func(c *clusterconfig.Cluster) bool { return c.Networking.IPFamily != "ipv4" }},
 }
 

@@ -100,13 +100,23 @@ func sharedNetwork(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Clu
 			return provider.Network{}, err
 		}
 		if i := slices.IndexFunc(nets, func(n provider.Network) bool { return n.Name == cfg.SharedNetwork }); i >= 0 {
-			return nets[i], nil
+			return nets[i], checkShareable(nets[i])
 		}
 		net, err := createSharedNetwork(ctx, env, cfg, site)
 		if !errors.Is(err, provider.ErrNameTaken) { // ErrNameTaken means that another process has just created the network
 			return net, err
 		}
 	}
+}
+
+// checkShareable refuses a cluster's own network, which is deleted with that cluster.
+func checkShareable(net provider.Network) error {
+	owner := net.Labels[nodespec.LabelCluster]
+	if owner == "" {
+		return nil
+	}
+	return cluster.PreconditionError(fmt.Errorf("network %s belongs to cluster %q and cannot be shared", net.Name, owner),
+		"create both clusters with another name in --network")
 }
 
 func createSharedNetwork(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, site *site) (provider.Network, error) {

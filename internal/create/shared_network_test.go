@@ -135,3 +135,14 @@ func TestWhoPublishesTheAPI(t *testing.T) {
 		}
 	}
 }
+
+func TestOwnNetworkOfAnotherClusterIsNotShared(t *testing.T) {
+	p := clustertest.Engine(t)
+	spec := provider.NetworkSpec{Name: "kind", Labels: map[string]string{nodespec.LabelCluster: "kind"}, Subnets: []netip.Prefix{netip.MustParsePrefix("172.19.0.0/16")}}
+	if _, err := p.CreateNetwork(t.Context(), spec); err != nil {
+		t.Fatal(err)
+	}
+	if err := onShared(t, p, "c", 1).reserveName(t.Context(), &site{}); err == nil || !strings.Contains(err.Error(), `belongs to cluster "kind"`) {
+		t.Errorf("got %v", err)
+	}
+}

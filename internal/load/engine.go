@@ -31,7 +31,7 @@ func newEngineSource(ctx context.Context, env *cluster.Env, refs []string, want 
 		held, err := env.ImageStore().Image(ctx, ref)
 		if errors.Is(err, provider.ErrNotFound) {
 			return nil, failure.With(fmt.Errorf("looking up image %q in the container engine: %w", ref, provider.ErrNotFound),
-				failure.Hint("pull or build the image first, or give the path of an archive, such as ./app.tar"))
+				failure.Hint("build the image first, add --pull to get it from its registry, or give the path of an archive, such as ./app.tar"))
 		}
 		if err != nil {
 			return nil, err
@@ -46,6 +46,11 @@ func newEngineSource(ctx context.Context, env *cluster.Env, refs []string, want 
 		// Podman stores "podman build -t app:1" as localhost/app:1. Pods may use either name.
 		if local, err := imagestream.QualifiedName("localhost/" + ref); err == nil && slices.Contains(held.Refs, local) {
 			img.Names = append(img.Names, local)
+		}
+		for _, name := range held.Digests {
+			if qualified, err := imagestream.QualifiedName(name); err == nil {
+				img.Digests = append(img.Digests, qualified)
+			}
 		}
 		s.refs, s.images = append(s.refs, ref), append(s.images, img)
 	}

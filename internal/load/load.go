@@ -36,6 +36,8 @@ type Options struct {
 	// untagged image in the archive or layout.
 	Images                []string
 	Archive, Layout, Name string
+	// Pull gets the Images that the container engine lacks from their registries.
+	Pull bool
 	// Verify enables a final check that the nodes have the images.
 	Verify bool
 }
@@ -63,8 +65,9 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 func WarnOfLatest(reporter status.Reporter, src imagestream.Source) {
 	for _, img := range src.Images() {
 		// Warn about the "latest" tag only if the image has no other tag that pods could use.
-		if len(img.Names) > 0 && !slices.ContainsFunc(img.Names, func(name string) bool { return !strings.HasSuffix(name, ":latest") }) {
-			reporter.Note(latestWarning, img.Names[0])
+		tags := slices.DeleteFunc(slices.Clone(img.Names), isDigestName)
+		if len(tags) > 0 && !slices.ContainsFunc(tags, func(name string) bool { return !strings.HasSuffix(name, ":latest") }) {
+			reporter.Note(latestWarning, tags[0])
 		}
 	}
 }
@@ -172,6 +175,11 @@ func Open(ctx context.Context, env *cluster.Env, opt Options) (imagestream.Sourc
 	if err != nil {
 		return nil, err
 	}
+	if opt.Pull {
+		if err := PullMissing(ctx, env, opt.Images); err != nil {
+			return nil, err
+		}
+	}
 	want := v1.Platform{OS: "linux", Architecture: host.Arch}
 	var src imagestream.Source
 	switch {
@@ -182,7 +190,9 @@ func Open(ctx context.Context, env *cluster.Env, opt Options) (imagestream.Sourc
 	default:
 		src, err = newEngineSource(ctx, env, opt.Images, want)
 	}
-	if err != nil && ctx.Err() == nil && !errors.Is(err, provider.ErrUnavailable) {
+	if err == nil {
+		addDigestNames(src)
+	} else if ctx.Err() == nil && !errors.Is(err, provider.ErrUnavailable) {
 		err = &cluster.InputError{Err: err}
 	}
 	return src, err
@@ -248,8 +258,6 @@ func (l *loader) inspectNodes(ctx context.Context, nodes []provider.Node) error 
 			if t.held, err = l.held(ctx, t); err != nil {
 				return err
 			}
-			t.missing = t.held.Missing(all)
-			t.upToDate = !slices.ContainsFunc(all, func(img *imagestream.Image) bool { return !t.held.Has(img) })
 			l.targets[i] = t
 			return nil
 		})
@@ -257,7 +265,12 @@ func (l *loader) inspectNodes(ctx context.Context, nodes []provider.Node) error 
 	if err := g.Wait(); err != nil {
 		return err
 	}
+	if err := l.dropDigestNames(); err != nil {
+		return err
+	}
 	for _, t := range l.targets {
+		t.missing = t.held.Missing(all)
+		t.upToDate = !slices.ContainsFunc(all, func(img *imagestream.Image) bool { return !t.held.Has(img) })
 		t.step = l.reporter.Step("Loading images into "+t.node.Name, 0)
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/prepare"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -58,6 +59,11 @@ func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster, prepare
 	if err != nil {
 		return nil, err
 	}
+	if cfg.Prepare.Pull != nil {
+		if err := load.PullMissing(ctx, e.env, prepared.Images); err != nil {
+			return nil, err
+		}
+	}
 	images, err := e.preparedImages(ctx, prepared.Images)
 	return slices.Concat(inputs, nodeImages, images), err
 }
@@ -98,7 +104,7 @@ func (e *engine) preparedImages(ctx context.Context, refs []string) ([]input, er
 	for _, ref := range refs {
 		img, err := e.env.ImageStore().Image(ctx, ref)
 		if errors.Is(err, provider.ErrNotFound) {
-			err = failure.New(fmt.Sprintf("image %q in prepare.images not found", ref), failure.Exit(failure.CodeUsage), failure.Hint("build or pull it first"))
+			err = failure.New(fmt.Sprintf("image %q in prepare.images not found", ref), failure.Exit(failure.CodeUsage), failure.Hint("build it first, or set prepare.pull"))
 		}
 		if err != nil {
 			return nil, err

@@ -26,6 +26,7 @@ type Job struct {
 	env       *cluster.Env
 	spec      v1alpha1.Prepare
 	images    []imagestream.Source
+	toPull    []string            // images that PullImages opens
 	manifests map[string]manifest // by path
 	helm      string              // path of the binary; set only if there are charts
 	history   history
@@ -57,6 +58,10 @@ func NewJob(ctx context.Context, env *cluster.Env, spec v1alpha1.Prepare) (_ *Jo
 		}
 	}
 	for _, source := range ImageSources(spec.Images) {
+		if spec.Pull != nil && len(source.Images) > 0 {
+			j.toPull = source.Images
+			continue
+		}
 		opened, err := load.Open(ctx, env, source)
 		if err != nil {
 			return nil, err
@@ -64,6 +69,19 @@ func NewJob(ctx context.Context, env *cluster.Env, spec v1alpha1.Prepare) (_ *Jo
 		j.images = append(j.images, opened)
 	}
 	return j, nil
+}
+
+// PullImages pulls the missing images if the section asks for that. Call it before Run.
+func (j *Job) PullImages(ctx context.Context) error {
+	if len(j.toPull) == 0 {
+		return nil
+	}
+	opened, err := load.Open(ctx, j.env, load.Options{Images: j.toPull, Pull: true})
+	if err != nil {
+		return err
+	}
+	j.images = append(j.images, opened)
+	return nil
 }
 
 // InstallsObjects reports whether the job does more than load images.

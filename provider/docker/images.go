@@ -2,6 +2,7 @@ package docker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/registry"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
@@ -41,7 +43,7 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 	}
 	img := provider.Image{
 		ID: held.ID, Refs: realTags(held.RepoTags), Size: held.Size,
-		DiffIDs: held.RootFS.Layers, OS: held.Os, Arch: held.Architecture,
+		DiffIDs: held.RootFS.Layers, OS: held.Os, Arch: held.Architecture, Digests: held.RepoDigests,
 	}
 	if !byManifest(held) {
 		img.Config = held.ID
@@ -62,15 +64,30 @@ func byManifest(held image.InspectResponse) bool {
 
 // pull implements provider.Abilities.Pull.
 func (p *Provider) pull(ctx context.Context, ref string) error {
-	answer, err := p.api.ImagePull(ctx, ref, image.PullOptions{})
+	named, err := reference.ParseDockerRef(ref)
 	if err != nil {
-		return fmt.Errorf("pulling image %q: %w", ref, explain(err))
-	}
-	defer answer.Close()
-	if err := loadError(answer); err != nil {
 		return fmt.Errorf("pulling image %q: %w", ref, err)
 	}
-	return nil
+	user, loginErr := p.credentials(ctx, reference.Domain(named))
+	err = p.pullAs(ctx, named, user)
+	// An expired login must not block a public image.
+	if err == nil || user != (provider.Credentials{}) && p.pullAs(ctx, named, provider.Credentials{}) == nil {
+		return nil
+	}
+	return fmt.Errorf("pulling image %q: %w", ref, errors.Join(err, loginErr))
+}
+
+func (p *Provider) pullAs(ctx context.Context, ref reference.Named, user provider.Credentials) error {
+	auth, err := registry.EncodeAuthConfig(registry.AuthConfig{Username: user.Username, Password: user.Password, IdentityToken: user.IdentityToken})
+	if err != nil {
+		return err
+	}
+	answer, err := p.api.ImagePull(ctx, ref.String(), image.PullOptions{RegistryAuth: auth})
+	if err != nil {
+		return explain(err)
+	}
+	defer answer.Close()
+	return loadError(answer)
 }
 
 // TagImage implements provider.ImageStore.

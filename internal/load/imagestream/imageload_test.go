@@ -535,7 +535,7 @@ func TestSparse(t *testing.T) {
 func TestWholeName(t *testing.T) {
 	for name, want := range map[string]string{
 		"app": "docker.io/library/app:latest", "a/b:1": "docker.io/a/b:1", "r.example:5000/a:1": "r.example:5000/a:1",
-		"app@" + sha("x"): "", "": "", "App": "", sha("x"): "",
+		"app:1@" + sha("x"): "docker.io/library/app@" + sha("x"), "": "", "App": "", sha("x"): "",
 	} {
 		if got, err := QualifiedName(name); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q is %q, %v", name, got, err)

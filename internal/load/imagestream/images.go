@@ -22,6 +22,8 @@ import (
 type Image struct {
 	// Names are fully qualified ("docker.io/library/app:dev").
 	Names []string
+	// Digests are the image's other names, of the form REPOSITORY@DIGEST. A Stream omits them.
+	Digests []string `json:"-"`
 	// ID is the digest of Config. Runtimes identify the image by this digest.
 	ID     v1.Hash
 	Config []byte
@@ -137,8 +139,7 @@ func formatPlatform(p v1.Platform) string {
 }
 
 // QualifiedName returns the fully qualified form of an image name ("app" becomes
-// "docker.io/library/app:latest"). It rejects digests and image IDs, because nodes look up loaded
-// images by tag.
+// "docker.io/library/app:latest"). As in container runtimes, a digest replaces the tag.
 func QualifiedName(name string) (string, error) {
 	named, err := reference.ParseDockerRef(name)
 	if err == nil && digest.Digest(name).Validate() == nil {
@@ -147,11 +148,7 @@ func QualifiedName(name string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("invalid image name %q: %w", name, err)
 	}
-	tagged, ok := named.(reference.NamedTagged)
-	if !ok {
-		return "", fmt.Errorf("%q refers to an image by digest; tag the image so that pods can refer to it", name)
-	}
-	return tagged.String(), nil
+	return named.String(), nil
 }
 
 // qualifiedNames qualifies names and removes duplicates.

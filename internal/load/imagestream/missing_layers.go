@@ -97,6 +97,7 @@ func (h *Held) parseNames(text string) error {
 		for _, name := range img.RepoDigests {
 			if whole, err := reference.ParseDockerRef(name); err == nil && !strings.HasPrefix(whole.String(), importName) {
 				listed.Digests = append(listed.Digests, whole.String())
+				h.Names[whole.String()] = id
 			}
 		}
 		h.Images = append(h.Images, listed)

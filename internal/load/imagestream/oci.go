@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/distribution/reference"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 	"github.com/opencontainers/go-digest"
@@ -36,7 +37,7 @@ func (s *files) readIndex(want v1.Platform) error {
 		if picked == nil {
 			continue // an attestation
 		}
-		if err := s.readManifest(*picked, names, want); err != nil {
+		if err := s.readManifest(*picked, names, d.Digest, want); err != nil {
 			return fmt.Errorf("image %s: %w", picked.Digest, err)
 		}
 	}
@@ -122,7 +123,8 @@ func valid(d v1.Descriptor) error {
 	return nil
 }
 
-func (s *files) readManifest(d v1.Descriptor, names []string, want v1.Platform) error {
+// readManifest adds an image. top is the digest of its index, if it has one, or else of d.
+func (s *files) readManifest(d v1.Descriptor, names []string, top v1.Hash, want v1.Platform) error {
 	text, err := s.blobText(d)
 	if err != nil {
 		return fmt.Errorf("reading manifest: %w", err)
@@ -136,6 +138,11 @@ func (s *files) readManifest(d v1.Descriptor, names []string, want v1.Platform) 
 		return fmt.Errorf("reading config: %w", err)
 	}
 	img := &Image{Names: names, ID: m.Config.Digest, Manifest: text, Media: d.MediaType, Layers: make([]Layer, len(m.Layers))}
+	for _, name := range names {
+		if named, err := reference.ParseNamed(name); err == nil {
+			img.Digests = append(img.Digests, named.Name()+"@"+top.String())
+		}
+	}
 	if err := img.setConfig(config, &want); err != nil {
 		return err
 	}

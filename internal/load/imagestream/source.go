@@ -130,6 +130,7 @@ func (s *files) add(img *Image) {
 		s.images = append(s.images, img)
 		return
 	}
+	s.images[i].Digests = append(s.images[i].Digests, img.Digests...)
 	for _, n := range img.Names {
 		if !slices.Contains(s.images[i].Names, n) {
 			s.images[i].Names = append(s.images[i].Names, n)
