@@ -73,14 +73,28 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	return info, garbageErr
 }
 
+// Creation is what a create knows about its cluster, and need not be read from the nodes.
+type Creation struct {
+	Config *clusterconfig.Cluster
+	// NodeConfs is keyed by node name.
+	NodeConfs map[string]nodespec.Node
+	// MayRunOperators makes SaveCreated wait until objects stop changing.
+	MayRunOperators bool
+	Finished        []*corev1.Pod
+}
+
 // SaveCreated saves the "created" checkpoint during cluster creation. It does not lock the cluster.
-// If the cluster may run operators, it first waits until they stop changing objects.
-func SaveCreated(ctx context.Context, env *cluster.Env, name string, mayRunOperators bool, finished []*corev1.Pod) error {
-	t, err := open(ctx, env, name)
+func SaveCreated(ctx context.Context, env *cluster.Env, c Creation) error {
+	t, err := find(ctx, env, c.Config.Name)
 	if err != nil {
 		return err
 	}
-	if mayRunOperators {
+	for i := range t.nodes {
+		n := &t.nodes[i]
+		n.NodeConf = c.NodeConfs[n.Name]
+		n.Addrs = n.NodeConf.Addrs
+	}
+	if c.MayRunOperators {
 		live, err := t.read(ctx)
 		if err != nil {
 			return err
@@ -93,7 +107,7 @@ func SaveCreated(ctx context.Context, env *cluster.Env, name string, mayRunOpera
 			t.warnOfChanges(busy, Created)
 		}
 	}
-	_, err = t.save(ctx, Info{Name: Created, Finished: xslices.Map(finished, finishedPod)})
+	_, err = t.saveWithMounts(ctx, Info{Name: Created, Mounts: mountsOf(c.Config.Record()), Finished: xslices.Map(c.Finished, finishedPod)})
 	return err
 }
 

@@ -24,9 +24,6 @@ import (
 // use "kubeadm join". Each starts with the full etcd member list, so they can start in any order.
 func waitControlPlanes(ctx context.Context, b *provision.Batch) error {
 	return eachNode(ctx, b, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
-		if err := innode.WaitBooted(ctx, b.Provider, n); err != nil {
-			return err
-		}
 		return innode.Run(ctx, b.Provider, n, "kluster-node", "await", "bootstrap")
 	})
 }

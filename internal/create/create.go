@@ -159,7 +159,7 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	if err := c.prepareCluster(ctx, site, api); err != nil {
 		return nil, err
 	}
-	if err := c.saveCheckpoint(ctx, site); err != nil {
+	if err := c.saveCheckpoint(ctx, plan); err != nil {
 		return nil, err
 	}
 	summary, err := summarize(ctx, c.batch, site, c.opt.From, api.server)

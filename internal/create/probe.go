@@ -25,8 +25,12 @@ const (
 )
 
 // probeScript loops until it has resolved kubernetes.default and connected to it. It needs only
-// busybox, whose nc differs from build to build: all of them have -w.
-const probeScript = `until nc -w 1 kubernetes.default 443 </dev/null >/dev/null 2>&1; do sleep 0.1; done; echo resolved`
+// busybox, whose nc differs from build to build: all of them have -w. The attempts overlap, because
+// the kernel rejects only one query per second while DNS has no endpoints, and the others time out.
+const probeScript = `until [ -e /dev/shm/resolved ]; do
+  { nc -w 1 kubernetes.default 443 </dev/null >/dev/null && echo resolved && : >/dev/shm/resolved; } &
+  sleep 0.1
+done 2>/dev/null`
 
 // dnsProbe proves that a new cluster's DNS and Services work.
 type dnsProbe struct {

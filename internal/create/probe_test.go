@@ -1,6 +1,10 @@
 package create
 
 import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -18,5 +22,21 @@ func TestTheDNSProbeRunsInBusybox(t *testing.T) {
 	}
 	if got := (dnsProbe{image: images.busybox}).probe().Spec.Containers[0].Image; got != "example.com/busybox:1" {
 		t.Errorf("the probe runs in %s", got)
+	}
+}
+
+func TestTheDNSProbeDoesNotWaitForALostQuery(t *testing.T) {
+	dir := t.TempDir()
+	// The first attempt fails, but only after another one has started.
+	const nc = `#!/bin/sh
+if mkdir first; then read -r _ <lost; exit 1; fi
+if mkdir second; then echo >lost; fi`
+	if err := os.WriteFile(filepath.Join(dir, "nc"), []byte(nc), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", "mkfifo lost; PATH=$PWD:$PATH\n"+strings.ReplaceAll(probeScript, "/dev/shm", "."))
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.HasPrefix(string(out), "resolved\n") {
+		t.Errorf("got %q, %v", out, err)
 	}
 }

@@ -19,9 +19,13 @@ import (
 )
 
 // createNodes creates each container, copies its files into it and starts it. The load balancer
-// starts last, because it is not needed until the API servers come up several seconds later.
+// starts once the control plane nodes have booted: they need the CPUs until then, and it is not needed
+// until the API servers come up several seconds later.
 func (p *blueprint) createNodes(ctx context.Context) (server string, err error) {
 	if err := p.batch.CreateNodes(ctx, p.createNode); err != nil {
+		return "", err
+	}
+	if err := waitBooted(ctx, p.batch, nodespec.RoleControlPlane); err != nil {
 		return "", err
 	}
 	if err := p.startLoadBalancer(ctx); err != nil {
