@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
@@ -202,12 +203,12 @@ func (r *reset) awaitPods(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, podStartTime)
 	defer cancel()
-	batch := r.target.batch()
-	var err error
-	if batch.Client, _, err = apiaccess.Clients(ctx, r.target.Env, r.target.name); err != nil {
+	client, _, err := apiaccess.Clients(ctx, r.target.Env, r.target.name)
+	if err != nil {
 		return
 	}
-	_ = batch.FollowPods(ctx, metav1.NamespaceAll, metav1.ListOptions{}, func(now map[string]*corev1.Pod) (bool, error) {
+	api := provision.API{Batch: r.target.batch(), Client: client}
+	_ = api.FollowPods(ctx, metav1.NamespaceAll, metav1.ListOptions{}, func(now map[string]*corev1.Pod) (bool, error) {
 		isStarting := func(pod *corev1.Pod) bool { return now[nameOf(pod)] != nil && !condition.PodReady(now[nameOf(pod)]) }
 		return !slices.ContainsFunc(expected, isStarting), nil
 	})

@@ -16,17 +16,16 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
 // installLate applies the built-in add-ons that are not required for node readiness. It first waits
 // for the DNS pods to run, so that the add-ons do not slow them down, and so that the storage
 // provisioner can reach the API server at startup.
-func installLate(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, values addonspec.Values, dnsRuns <-chan struct{}) error {
-	if from != nil { // the snapshot already contains the add-ons, including the user's changes to them
+func installLate(ctx context.Context, b *provision.API, plan *blueprint, values addonspec.Values, dnsRuns <-chan struct{}) error {
+	if plan.from != nil { // the snapshot already contains the add-ons, including the user's changes to them
 		return announceRegistry(ctx, b)
 	}
-	if expectsDNS(b) {
+	if expectsDNS(plan.batch) {
 		select {
 		case <-dnsRuns:
 		case <-ctx.Done():
@@ -39,7 +38,7 @@ func installLate(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snap
 	return announceRegistry(ctx, b)
 }
 
-func installBuiltIn(ctx context.Context, b *provision.Batch, values addonspec.Values, part addonspec.Part) error {
+func installBuiltIn(ctx context.Context, b *provision.API, values addonspec.Values, part addonspec.Part) error {
 	table, err := addonspec.Load()
 	if err != nil {
 		return err
@@ -57,7 +56,7 @@ func installBuiltIn(ctx context.Context, b *provision.Batch, values addonspec.Va
 }
 
 // addonValues returns the template values for add-on manifests.
-func addonValues(b *provision.Batch, preloaded preloaded) addonspec.Values {
+func addonValues(b *provision.Placed, preloaded preloaded) addonspec.Values {
 	return addonspec.Values{
 		Images:     map[string]string{"local-path-provisioner": preloaded.provisioner, "busybox": preloaded.busybox},
 		PodNetwork: b.Cfg.Networking.CNI == nodespec.OwnNetwork, OCIRuntimes: b.Classes(),
@@ -103,16 +102,15 @@ func (c *creation) fetchAddons(background *steps.Group) *steps.Task[*addon.Job] 
 
 // installChosen installs the add-ons that the user requested. It restarts the Options.Wait timeout,
 // which may have expired while the add-ons' images were being built.
-func (c *creation) installChosen(ctx context.Context, plan *blueprint, addons *steps.Task[*addon.Job]) error {
+func (c *creation) installChosen(ctx context.Context, plan *blueprint, b *provision.API, addons *steps.Task[*addon.Job]) error {
 	job, err := addons.Wait()
 	if err != nil || job == nil {
 		return err
 	}
-	b := c.batch
 	return c.do(ctx, "chosen add-ons", "Installing add-ons", func(ctx context.Context, step status.Step) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 		defer cancel()
-		values := addonValues(b, plan.preloaded)
+		values := addonValues(plan.batch.Placed, plan.preloaded)
 		if err := install(ctx, b, job, values, step); err != nil {
 			return err
 		}
@@ -124,7 +122,7 @@ func (c *creation) installChosen(ctx context.Context, plan *blueprint, addons *s
 }
 
 // install loads a job's images into the nodes and installs its add-ons.
-func install(ctx context.Context, b *provision.Batch, j *addon.Job, values addonspec.Values, step status.Step) error {
+func install(ctx context.Context, b *provision.API, j *addon.Job, values addonspec.Values, step status.Step) error {
 	j.Client = b.Dynamic
 	j.Nodes = slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
 	if err := j.Load(ctx, step); err != nil {

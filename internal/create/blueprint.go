@@ -14,20 +14,34 @@ import (
 // blueprint holds all that the nodes' containers and files are made from. It does not change once
 // the nodes start.
 type blueprint struct {
-	batch     *provision.Batch
-	site      *site
+	batch *provision.Rendered
+	site  *site
+	software
+	from  *snapshotfmt.Snapshot // nil unless the cluster is restored
+	saved relocated
+}
+
+// software is what nodes run besides their images' binaries.
+type software struct {
 	preloaded preloaded
 	kubelets  map[string]*nodeimages.Parts // kubelets that are older than the cluster, by version
-	from      *snapshotfmt.Snapshot        // nil unless the cluster is restored
-	saved     relocated
+}
+
+// newBlueprint renders the nodes' kubeadm files.
+func newBlueprint(b *provision.Placed, site *site, from *snapshotfmt.Snapshot) (*blueprint, error) {
+	nodes, err := renderKubeadm(b, site, from)
+	if err != nil {
+		return nil, err
+	}
+	return &blueprint{batch: &provision.Rendered{Placed: b, CA: site.ca, Kubeadm: nodes, Devices: site.devices}, site: site, from: from}, nil
 }
 
 // prepareImages finds or builds the node images and any older kubelets.
-func (c *creation) prepareImages(ctx context.Context, site *site) (*blueprint, error) {
-	b := c.batch
-	plan := &blueprint{batch: b, site: site, from: c.opt.From, kubelets: map[string]*nodeimages.Parts{}}
+func (c *creation) prepareImages(ctx context.Context, site *site) (*provision.Imaged, software, error) {
+	b := provision.NewImaged(c.batch)
+	var found software
 	err := c.do(ctx, "node image", "Preparing the node image", func(ctx context.Context, step status.Step) (err error) {
-		plan.preloaded, err = ensureImage(ctx, b, c.opt.From, step)
+		found.preloaded, err = ensureImage(ctx, b, c.opt.From, step)
 		if err != nil || site.access.SeesFiles() {
 			return err
 		}
@@ -36,35 +50,37 @@ func (c *creation) prepareImages(ctx context.Context, site *site) (*blueprint, e
 		return err
 	})
 	if err != nil || !hasOlderKubelets(b.Cfg) {
-		return plan, err
+		return b, found, err
 	}
 	err = c.do(ctx, "older kubelets", "Preparing older kubelets", func(ctx context.Context, step status.Step) (err error) {
-		plan.kubelets, err = findKubelets(ctx, b, step)
+		found.kubelets, err = findKubelets(ctx, b.Batch, step)
 		return err
 	})
-	for _, parts := range plan.kubelets {
+	for _, parts := range found.kubelets {
 		c.undo.closeLater(parts.Close)
 	}
-	return plan, err
+	return b, found, err
 }
 
 // renderNodes generates all certificates and kubeadm files up front, so that no node has to wait for
 // another. For a restore, it also rewrites the saved objects.
-func (c *creation) renderNodes(ctx context.Context, plan *blueprint, savedEtcd *steps.Task[*etcddb.DB]) error {
-	b := c.batch
-	err := c.do(ctx, "certificates", "", func(context.Context, status.Step) (err error) {
-		b.Kubeadm, err = renderKubeadm(b, plan.site, plan.from)
-		return err
+func (c *creation) renderNodes(ctx context.Context, b *provision.Placed, site *site, found software, savedEtcd *steps.Task[*etcddb.DB]) (*blueprint, error) {
+	plan, err := steps.Get(ctx, b.Reporter, "certificates", "", func(context.Context, status.Step) (*blueprint, error) {
+		return newBlueprint(b, site, c.opt.From)
 	})
-	if err != nil || plan.from == nil {
-		return err
+	if err != nil {
+		return nil, err
+	}
+	plan.software = found
+	if plan.from == nil {
+		return plan, nil
 	}
 	db, err := savedEtcd.Wait()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return c.do(ctx, "saved objects", "", func(context.Context, status.Step) (err error) {
-		plan.saved, err = relocateObjects(b, plan.from, db)
+	return plan, c.do(ctx, "saved objects", "", func(context.Context, status.Step) (err error) {
+		plan.saved, err = relocateObjects(plan.batch, plan.from, db)
 		return err
 	})
 }

@@ -29,13 +29,13 @@ func waitControlPlanes(ctx context.Context, b *provision.Batch) error {
 }
 
 // adminClients returns API clients with a newly issued admin certificate.
-func adminClients(b *provision.Batch, server string) (kubernetes.Interface, dynamic.Interface, error) {
+func adminClients(b *provision.Rendered, server string) (kubernetes.Interface, dynamic.Interface, error) {
 	admin, err := b.CA.SuperAdmin()
 	if err != nil {
 		return nil, nil, err
 	}
 	conf, err := kubeconfig.Render(kubeconfig.Entry{
-		Name: kubeContext(b), Server: server, CA: b.CA.CACertificate(),
+		Name: kubeContext(b.Batch), Server: server, CA: b.CA.CACertificate(),
 		ClientCertificate: admin.Certificate, ClientKey: admin.Key,
 	})
 	if err != nil {
@@ -45,7 +45,7 @@ func adminClients(b *provision.Batch, server string) (kubernetes.Interface, dyna
 }
 
 // waitAPI waits until the API is ready behind the load balancer.
-func waitAPI(ctx context.Context, b *provision.Batch, server string) error {
+func waitAPI(ctx context.Context, b *provision.Rendered, server string) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait until it is ready behind the load balancer").End()
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(b.CA.CACertificate())

@@ -14,11 +14,13 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/devices"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/kube/pki"
 	"github.com/kluster-project/kluster/internal/prepare"
 	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -29,6 +31,8 @@ import (
 type site struct {
 	host        provider.Host
 	access      provider.Access
+	ca          *pki.CAs
+	devices     map[string]devices.Set       // by node name
 	hostRanges  []netip.Prefix               // address ranges of the cluster in which the nodes run as pods
 	kubeconfig  string                       // absolute path of the file to add the cluster to
 	mirrors     map[string][]nodespec.Mirror // by source, such as nodespec.MirrorsOfUser
@@ -93,9 +97,9 @@ func checkFree(ctx context.Context, b *provision.Batch, site *site) error {
 }
 
 // preflight checks that the engine is reachable and supports the configuration, and that the user's
-// files are valid. It gives the batch its CAs and devices.
+// files are valid.
 func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, err error) {
-	s := &site{mirrors: mirrorsOf(b.Cfg)}
+	s := &site{mirrors: mirrorsOf(b.Cfg), devices: map[string]devices.Set{}}
 	if s.kubeconfig, err = checkKubeconfig(b, opt); err != nil {
 		return nil, err
 	}
@@ -105,13 +109,13 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 	if s.access, err = checkAccess(ctx, b.Env, b.Cfg); err != nil {
 		return nil, err
 	}
-	if b.CA, err = createCAs(b.Cfg, s.access, savedKeys(opt), provider.SigningTime(ctx, b.Provider)); err != nil {
+	if s.ca, err = createCAs(b.Cfg, s.access, savedKeys(opt), provider.SigningTime(ctx, b.Provider)); err != nil {
 		return nil, err
 	}
 	if s.host, err = checkEngine(ctx, b.Env, b.Cfg); err != nil {
 		return nil, err
 	}
-	if err := checkSupport(ctx, b, s.host, opt.From); err != nil {
+	if err := checkSupport(ctx, b, s, opt.From); err != nil {
 		return nil, err
 	}
 	if s.secrets, err = readCredentials(ctx, b.Env, b.Cfg); err != nil {
@@ -126,29 +130,29 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 }
 
 // checkSupport checks that the host has what the configuration asks for.
-func checkSupport(ctx context.Context, b *provision.Batch, host provider.Host, from *snapshotfmt.Snapshot) error {
-	if err := checkSnapshot(b.Cfg, host, from); err != nil {
+func checkSupport(ctx context.Context, b *provision.Batch, s *site, from *snapshotfmt.Snapshot) error {
+	if err := checkSnapshot(b.Cfg, s.host, from); err != nil {
 		return err
 	}
 	if err := checkRuntimes(ctx, b.Env, b.Cfg); err != nil {
 		return err
 	}
-	if err := findDevices(b, host); err != nil {
+	if err := findDevices(b, s); err != nil {
 		return err
 	}
 	if err := checkLowPorts(ctx, b.Env, b.Cfg); err != nil {
 		return err
 	}
 	if b.Cfg.Networking.KubeProxyMode == "ipvs" {
-		if err := hostcheck.IPVS(b.Reporter, host); err != nil {
+		if err := hostcheck.IPVS(b.Reporter, s.host); err != nil {
 			return err
 		}
 	}
-	if err := checkDisk(b.Cfg, host); err != nil {
+	if err := checkDisk(b.Cfg, s.host); err != nil {
 		return err
 	}
-	hostcheck.Inotify(b.Reporter, host, os.DirFS("/"))
-	if err := checkMemory(ctx, b, host); err != nil {
+	hostcheck.Inotify(b.Reporter, s.host, os.DirFS("/"))
+	if err := checkMemory(ctx, b, s.host); err != nil {
 		return err
 	}
 	return registry.Servers(b.Env).CheckConflicts(ctx, registry.Specs(b.Cfg.Registries))

@@ -19,8 +19,8 @@ func removeNode(ctx context.Context, b *provision.Batch, name string) error {
 
 // moveLoadBalancer recreates the load balancer with new host ports. Removing the old container
 // frees the cluster name, so the call fails if another process takes the name meanwhile.
-func moveLoadBalancer(ctx context.Context, b *provision.Batch) error {
-	if err := removeNode(ctx, b, b.Balancer()); err != nil {
+func moveLoadBalancer(ctx context.Context, b *provision.Placed) error {
+	if err := removeNode(ctx, b.Batch, b.Balancer()); err != nil {
 		return err
 	}
 	delete(b.Nodes, b.Balancer())

@@ -106,19 +106,21 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 			return nil, err
 		}
 	}
-	plan, err := c.prepareImages(ctx, site)
+	imaged, found, err := c.prepareImages(ctx, site)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.reserveName(ctx, site); err != nil {
+	placed, err := c.reserveName(ctx, imaged, site)
+	if err != nil {
 		return nil, err
 	}
-	savedImages := c.unpackImages(background)
-	if err := c.createNetwork(ctx, site); err != nil {
+	savedImages := c.unpackImages(background, placed)
+	if err := c.createNetwork(ctx, placed, site); err != nil {
 		return nil, err
 	}
-	registries := c.startRegistries(background)
-	if err := c.renderNodes(ctx, plan, savedEtcd); err != nil {
+	registries := c.startRegistries(background, placed)
+	plan, err := c.renderNodes(ctx, placed, site, found, savedEtcd)
+	if err != nil {
 		return nil, err
 	}
 
@@ -150,10 +152,10 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	if err := c.publish(ctx, site, api); err != nil {
 		return nil, err
 	}
-	if err := c.awaitWorkloads(limited, plan); err != nil {
+	if err := c.awaitWorkloads(limited, plan, api.API); err != nil {
 		return nil, err
 	}
-	if err := c.installChosen(ctx, plan, addons); err != nil {
+	if err := c.installChosen(ctx, plan, api.API, addons); err != nil {
 		return nil, err
 	}
 	if err := c.prepareCluster(ctx, site, api); err != nil {
@@ -162,7 +164,7 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	if err := c.saveCheckpoint(ctx, plan); err != nil {
 		return nil, err
 	}
-	summary, err := summarize(ctx, c.batch, site, c.opt.From, api.server)
+	summary, err := summarize(ctx, placed, site, c.opt.From, api.server)
 	return summary, steps.WithCause(ctx, err)
 }
 

@@ -25,7 +25,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -411,7 +410,7 @@ func TestSweepOfDeadBuilds(t *testing.T) {
 
 func TestNodeEnvironment(t *testing.T) {
 	var host provider.Host
-	b := provision.New(nil, wanted(t, "c", 2).Config)
+	b := placed(nil, wanted(t, "c", 2).Config)
 	node := b.Cfg.Nodes[0]
 	if env := nodeEnv(b, host, node); !maps.Equal(env, map[string]string{"KUBECONFIG": cluster.AdminConf}) {
 		t.Errorf("without a proxy: %v", env)

@@ -20,16 +20,16 @@ import (
 func hasDevices(n clusterconfig.Node) bool { return len(n.Devices) > 0 }
 
 // findDevices looks up the nodes' devices on the host.
-func findDevices(b *provision.Batch, host provider.Host) (err error) {
+func findDevices(b *provision.Batch, s *site) (err error) {
 	var names []string
 	for _, n := range xslices.Filter(b.Cfg.Nodes, hasDevices) {
-		if err := checkDevices(host, n); err != nil {
+		if err := checkDevices(s.host, n); err != nil {
 			return err
 		}
-		if b.Devices[n.Name], err = devices.Resolve(n.Devices, devices.CDIDirs()); err != nil {
+		if s.devices[n.Name], err = devices.Resolve(n.Devices, devices.CDIDirs()); err != nil {
 			return err
 		}
-		for _, r := range b.Devices[n.Name].Resources {
+		for _, r := range s.devices[n.Name].Resources {
 			names = append(names, r.Name)
 		}
 	}
@@ -52,7 +52,7 @@ func checkDevices(host provider.Host, n clusterconfig.Node) error {
 }
 
 // checkDevicePlugin returns an error if a node has devices but its image lacks the device plugin.
-func checkDevicePlugin(ctx context.Context, b *provision.Batch, node provider.Node) error {
+func checkDevicePlugin(ctx context.Context, b *provision.Rendered, node provider.Node) error {
 	if _, has := b.Devices[node.Name]; !has {
 		return nil
 	}

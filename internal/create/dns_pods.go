@@ -16,7 +16,7 @@ const dnsPods = "k8s-app=kube-dns"
 func (p dnsProbe) awaitDNSPods(ctx context.Context) {
 	defer p.dnsRuns()
 	// The error can be ignored, because waitProbe hits the same error and reports it.
-	_ = p.batch.FollowPods(ctx, metav1.NamespaceSystem, metav1.ListOptions{LabelSelector: dnsPods}, func(pods map[string]*corev1.Pod) (bool, error) {
+	_ = p.api.FollowPods(ctx, metav1.NamespaceSystem, metav1.ListOptions{LabelSelector: dnsPods}, func(pods map[string]*corev1.Pod) (bool, error) {
 		return len(pods) > 0 && !slices.ContainsFunc(slices.Collect(maps.Values(pods)), notRunning), nil
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
@@ -28,7 +27,7 @@ func TestSummaryNotesEphemeralCluster(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "c")
 	for _, ephemeral := range []bool{true, false} {
-		b := provision.New(clustertest.Env(t, p), wanted(t, "c", 1).Config)
+		b := placed(clustertest.Env(t, p), wanted(t, "c", 1).Config)
 		b.Cfg.Ephemeral = ephemeral
 		s, err := summarize(t.Context(), b, &site{}, nil, "")
 		if err != nil || slices.Contains(s.Notes, ephemeralNote) != ephemeral {

@@ -26,7 +26,7 @@ const logDirsKept = 10
 
 // withLogs exports the nodes' logs before the rollback, and attaches the log directory and the
 // problems found in the logs to err.
-func withLogs(ctx context.Context, b *provision.Batch, err error) error {
+func withLogs(ctx context.Context, b *provision.Batch, api *inventory.API, err error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, logTimeout, fmt.Errorf("timed out after %s", logTimeout))
 	defer cancel()
 	nodes, lerr := b.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
@@ -36,10 +36,7 @@ func withLogs(ctx context.Context, b *provision.Batch, err error) error {
 	all := filepath.Join(b.CacheDir, "logs")
 	dir := filepath.Join(all, b.Cfg.Name+"-"+b.Began.UTC().Format(logs.LogDirTimeLayout))
 	done := b.Reporter.Start("Collecting logs", 0)
-	opt := logdump.Options{Cluster: b.Cfg.Name, Provider: b.Provider, Machines: logs.Machines(ctx, b.Provider, nodes), Dir: dir}
-	if b.Client != nil {
-		opt.API = &inventory.API{Client: b.Client, Dynamic: b.Dynamic}
-	}
+	opt := logdump.Options{Cluster: b.Cfg.Name, Provider: b.Provider, Machines: logs.Machines(ctx, b.Provider, nodes), Dir: dir, API: api}
 	s, lerr := logdump.Export(ctx, opt)
 	done(nil)
 	if lerr != nil {

@@ -25,8 +25,8 @@ type preloaded struct{ pause, busybox, provisioner string }
 
 // ensureImage gives each node of the batch its image. It builds the image for the cluster's
 // Kubernetes version if none exists.
-func ensureImage(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, step status.Step) (preloaded, error) {
-	forgetSavedImage(ctx, b, from)
+func ensureImage(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot, step status.Step) (preloaded, error) {
+	forgetSavedImage(ctx, b.Batch, from)
 	fallback := b.Cfg.Image
 	if fallback == "" {
 		var err error
@@ -75,7 +75,7 @@ func findImage(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster
 
 // checkImages checks that all node images exist and are compatible with this kluster. The first
 // node's image determines the Kubernetes version and the preloaded images.
-func checkImages(ctx context.Context, b *provision.Batch) (preloaded, error) {
+func checkImages(ctx context.Context, b *provision.Imaged) (preloaded, error) {
 	var images preloaded
 	for i, n := range b.Cfg.Nodes {
 		ref := b.Image[n.Name]

@@ -91,13 +91,13 @@ func settleKubelet(env *cluster.Env, cfg *clusterconfig.Cluster, n clusterconfig
 }
 
 // startKubelets installs and starts the kubelet on nodes that use an older kubelet version.
-func startKubelets(ctx context.Context, b *provision.Batch, kubelets map[string]*nodeimages.Parts) error {
+func startKubelets(ctx context.Context, b *provision.Rendered, kubelets map[string]*nodeimages.Parts) error {
 	return xslices.Parallel(ctx, slices.Collect(maps.Keys(kubelets)), func(ctx context.Context, version string) error {
 		return startKubeletsOf(ctx, b, version, kubelets[version])
 	})
 }
 
-func startKubeletsOf(ctx context.Context, b *provision.Batch, version string, parts *nodeimages.Parts) error {
+func startKubeletsOf(ctx context.Context, b *provision.Rendered, version string, parts *nodeimages.Parts) error {
 	var nodes []provider.Node
 	for _, n := range b.Cfg.Nodes {
 		if n.KubernetesVersion == version {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/addrplan"
@@ -25,27 +26,28 @@ import (
 // reserveName claims the cluster name by creating the load balancer's container without starting
 // it. Container names are unique, so if two processes create the same cluster concurrently, one
 // fails here and has nothing to clean up.
-func (c *creation) reserveName(ctx context.Context, site *site) error {
-	b, cfg := c.batch, c.batch.Cfg
-	return c.do(ctx, "name", "", func(ctx context.Context, _ status.Step) error {
-		unpacked, err := nameUnpacked(ctx, b, c.opt.From)
+func (c *creation) reserveName(ctx context.Context, imaged *provision.Imaged, site *site) (*provision.Placed, error) {
+	cfg := imaged.Cfg
+	return steps.Get(ctx, imaged.Reporter, "name", "", func(ctx context.Context, _ status.Step) (*provision.Placed, error) {
+		unpacked, err := nameUnpacked(ctx, imaged, c.opt.From)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		b.Facts = cluster.Facts{
+		b := provision.NewPlaced(imaged, cluster.Facts{
 			Naming: cfg.Naming, Network: cfg.SharedNetwork,
 			Kubernetes: cfg.KubernetesVersion, Runtime: cfg.Runtime, Ephemeral: cfg.Ephemeral, Hardened: cfg.Hardened, Privileged: cfg.Privileged,
 			CNI: cfg.Networking.CNI, APIBalancer: cfg.Networking.APIBalancer, Kubeconfig: site.kubeconfig, Unpacked: unpacked,
-		}
+		})
+		c.undo.facts = b.Facts
 		err = reserveSubnets(ctx, b, site, func(ctx context.Context) error {
 			c.undo.created = true // the container may be created even if the call is interrupted
 			return createLoadBalancer(ctx, b)
 		})
 		if errors.Is(err, provider.ErrNameTaken) {
 			c.undo.created = false
-			return clusterstate.LostName(ctx, b.Provider, cfg.Name, err)
+			return nil, clusterstate.LostName(ctx, b.Provider, cfg.Name, err)
 		}
-		return err
+		return b, err
 	})
 }
 
@@ -55,7 +57,7 @@ func publishesOnNode(cfg *clusterconfig.Cluster) bool {
 }
 
 // createLoadBalancer chooses the load balancer's host ports and creates its container.
-func createLoadBalancer(ctx context.Context, b *provision.Batch) error {
+func createLoadBalancer(ctx context.Context, b *provision.Placed) error {
 	ports, err := balancerPorts(ctx, b.Env, b.Cfg)
 	if err != nil {
 		return err
@@ -78,11 +80,10 @@ func createLoadBalancer(ctx context.Context, b *provision.Batch) error {
 }
 
 // createNetwork creates the cluster's network and assigns each node a static address.
-func (c *creation) createNetwork(ctx context.Context, site *site) error {
-	b := c.batch
+func (c *creation) createNetwork(ctx context.Context, b *provision.Placed, site *site) error {
 	return c.do(ctx, "network", "", func(ctx context.Context, _ status.Step) error {
 		if b.Cfg.SharedNetwork == "" {
-			net, err := allocateNetwork(ctx, b, site)
+			net, err := allocateNetwork(ctx, b.Batch, site)
 			if err != nil {
 				return err
 			}
@@ -93,7 +94,7 @@ func (c *creation) createNetwork(ctx context.Context, site *site) error {
 	})
 }
 
-func assignAddrs(b *provision.Batch) {
+func assignAddrs(b *provision.Placed) {
 	for i, n := range b.Cfg.Nodes {
 		for _, p := range b.Facts.Subnets {
 			b.Addrs[n.Name] = append(b.Addrs[n.Name], addrplan.NodeAddr(p, i))

@@ -20,8 +20,8 @@ func (p *blueprint) nodeConf(n clusterconfig.Node) nodespec.Node {
 	net := p.batch.Cfg.Networking
 	conf := nodespec.Node{
 		Protocol: nodespec.Protocol, Cluster: p.batch.Cfg.Name, Name: n.Name, Role: n.Role, Runtime: n.Runtime, OCIRuntime: n.OCIRuntime,
-		Addrs: p.batch.Addrs[n.Name], APIHost: cluster.APIHost(p.batch.Cfg.Name), APIServers: apiservers.AddrsOf(apiServers(p.batch)),
-		PodSubnets: net.PodSubnets, ServiceSubnets: net.ServiceSubnets, CNI: net.CNI, CNIFile: p.batch.Cfg.Naming.CNIFile(), BalancerAddrs: balancerAddrs(p.batch), VirtualAddr: p.batch.Facts.VirtualAddr(),
+		Addrs: p.batch.Addrs[n.Name], APIHost: cluster.APIHost(p.batch.Cfg.Name), APIServers: apiservers.AddrsOf(apiServers(p.batch.Placed)),
+		PodSubnets: net.PodSubnets, ServiceSubnets: net.ServiceSubnets, CNI: net.CNI, CNIFile: p.batch.Cfg.Naming.CNIFile(), BalancerAddrs: balancerAddrs(p.batch.Placed), VirtualAddr: p.batch.Facts.VirtualAddr(),
 		KeepDNSSearch: net.DNSSearch == nil, MissingCaps: p.site.host.MissingCaps, PauseImage: p.preloaded.pause,
 		RuntimePatches:     slices.Concat(p.batch.Cfg.Patches.Containerd, n.Patches.Containerd),
 		RuntimeJSONPatches: slices.Concat(p.batch.Cfg.Patches.ContainerdJSON6902, n.Patches.ContainerdJSON6902),
@@ -40,7 +40,7 @@ func (p *blueprint) nodeConf(n clusterconfig.Node) nodespec.Node {
 func selfSignedKubelets(cfg *clusterconfig.Cluster) bool { return cfg.KubeadmDefaults && !cfg.Hardened }
 
 // balancerAddrs returns the address pool for LoadBalancer Services.
-func balancerAddrs(b *provision.Batch) []nodespec.AddrRange {
+func balancerAddrs(b *provision.Placed) []nodespec.AddrRange {
 	if b.Cfg.Networking.LoadBalancer == "none" {
 		return nil
 	}

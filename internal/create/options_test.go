@@ -28,3 +28,7 @@ func labCreate(t *testing.T, l *clustertest.Lab, name string) Options {
 	opt.Kubeconfig = l.Config
 	return opt
 }
+
+func placed(env *cluster.Env, cfg *clusterconfig.Cluster) *provision.Placed {
+	return provision.NewPlaced(provision.NewImaged(provision.New(env, cfg)), cluster.Facts{})
+}

@@ -36,9 +36,9 @@ func (c *creation) fetchPodNetwork(background *steps.Group) *steps.Task[*addon.J
 
 // installNetwork installs the pod network add-on. It loads the images first, because nodes may not
 // be able to pull them.
-func installNetwork(ctx context.Context, b *provision.Batch, network *addon.Job, values addonspec.Values, step status.Step) error {
+func installNetwork(ctx context.Context, b *provision.API, network *addon.Job, values addonspec.Values, step status.Step) error {
 	for _, role := range []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker} {
-		if err := waitBooted(ctx, b, role); err != nil {
+		if err := waitBooted(ctx, b.Batch, role); err != nil {
 			return err
 		}
 	}

@@ -25,7 +25,7 @@ func (c *creation) prepareCluster(ctx context.Context, site *site, api endpoint)
 		ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 		defer cancel()
 		nodes := slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
-		err := site.preparation.Run(ctx, prepare.Target{Nodes: nodes, Client: b.Client, Dynamic: b.Dynamic, Kubeconfig: api.kubeconfig}, step)
+		err := site.preparation.Run(ctx, prepare.Target{Nodes: nodes, Client: api.Client, Dynamic: api.Dynamic, Kubeconfig: api.kubeconfig}, step)
 		if err != nil && c.opt.KeepReady {
 			c.undo.keep = keepUnprepared
 		}

@@ -34,7 +34,7 @@ done 2>/dev/null`
 
 // dnsProbe proves that a new cluster's DNS and Services work.
 type dnsProbe struct {
-	batch *provision.Batch
+	api   *provision.API
 	image string
 	// dnsRuns is called when the cluster DNS pods run, or the probe stops watching them.
 	dnsRuns func()
@@ -50,15 +50,15 @@ func (p dnsProbe) verifyDNS(ctx context.Context, step status.Step) error {
 func (p dnsProbe) startProbe(ctx context.Context) error {
 	defer trace.Start(ctx, trace.Act, "API", "create the pod that proves DNS").End()
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: probeName}}
-	err := p.batch.Persist(ctx, "creating service account "+probeName, func(ctx context.Context) error {
-		_, err := p.batch.Client.CoreV1().ServiceAccounts(probeNamespace).Create(ctx, account, metav1.CreateOptions{})
+	err := p.api.Persist(ctx, "creating service account "+probeName, func(ctx context.Context) error {
+		_, err := p.api.Client.CoreV1().ServiceAccounts(probeNamespace).Create(ctx, account, metav1.CreateOptions{})
 		return apicall.Ignore(err, apierrors.IsAlreadyExists)
 	})
 	if err != nil {
 		return err
 	}
-	return p.batch.Persist(ctx, "creating pod "+probeName, func(ctx context.Context) error {
-		_, err := p.batch.Client.CoreV1().Pods(probeNamespace).Create(ctx, p.probe(), metav1.CreateOptions{})
+	return p.api.Persist(ctx, "creating pod "+probeName, func(ctx context.Context) error {
+		_, err := p.api.Client.CoreV1().Pods(probeNamespace).Create(ctx, p.probe(), metav1.CreateOptions{})
 		return apicall.Ignore(err, apierrors.IsAlreadyExists)
 	})
 }
@@ -100,7 +100,7 @@ func (p dnsProbe) waitProbe(ctx context.Context, step status.Step) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait for the pod that proves DNS").End()
 	var last string
 	which := metav1.ListOptions{FieldSelector: "metadata.name=" + probeName}
-	err := p.batch.FollowPods(ctx, probeNamespace, which, func(pods map[string]*corev1.Pod) (bool, error) {
+	err := p.api.FollowPods(ctx, probeNamespace, which, func(pods map[string]*corev1.Pod) (bool, error) {
 		pod := pods[probeNamespace+"/"+probeName]
 		if pod == nil {
 			return false, nil
@@ -124,7 +124,7 @@ func (p dnsProbe) waitProbe(ctx context.Context, step status.Step) error {
 // probeResolved follows the probe pod's log and reports whether the success line appeared. This is
 // up to a second faster than waiting for the kubelet to notice that the pod has exited.
 func (p dnsProbe) probeResolved(ctx context.Context) bool {
-	log, err := p.batch.Client.CoreV1().Pods(probeNamespace).GetLogs(probeName, &corev1.PodLogOptions{Follow: true}).Stream(ctx)
+	log, err := p.api.Client.CoreV1().Pods(probeNamespace).GetLogs(probeName, &corev1.PodLogOptions{Follow: true}).Stream(ctx)
 	if err != nil {
 		return false
 	}
@@ -134,15 +134,15 @@ func (p dnsProbe) probeResolved(ctx context.Context) bool {
 }
 
 func (p dnsProbe) removeProbe(ctx context.Context) error {
-	err := p.batch.Persist(ctx, "removing pod "+probeName, func(ctx context.Context) error {
-		err := p.batch.Client.CoreV1().Pods(probeNamespace).Delete(ctx, probeName, *metav1.NewDeleteOptions(0))
+	err := p.api.Persist(ctx, "removing pod "+probeName, func(ctx context.Context) error {
+		err := p.api.Client.CoreV1().Pods(probeNamespace).Delete(ctx, probeName, *metav1.NewDeleteOptions(0))
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	})
 	if err != nil {
 		return err
 	}
-	return p.batch.Persist(ctx, "removing service account "+probeName, func(ctx context.Context) error {
-		err := p.batch.Client.CoreV1().ServiceAccounts(probeNamespace).Delete(ctx, probeName, metav1.DeleteOptions{})
+	return p.api.Persist(ctx, "removing service account "+probeName, func(ctx context.Context) error {
+		err := p.api.Client.CoreV1().ServiceAccounts(probeNamespace).Delete(ctx, probeName, metav1.DeleteOptions{})
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	})
 }

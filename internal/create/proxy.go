@@ -19,7 +19,7 @@ import (
 
 // nodeEnv returns a node's environment variables: the proxy settings and the user's variables. It
 // adds the cluster's own addresses to NO_PROXY.
-func nodeEnv(b *provision.Batch, host provider.Host, n clusterconfig.Node) map[string]string {
+func nodeEnv(b *provision.Placed, host provider.Host, n clusterconfig.Node) map[string]string {
 	env := map[string]string{}
 	for k, v := range proxyEnv(b.Cfg, host) {
 		env[k], env[strings.ToLower(k)] = v, v
@@ -62,7 +62,7 @@ func warnOfProxies(b *provision.Batch, host provider.Host) {
 	}
 }
 
-func noProxy(b *provision.Batch, given string) string {
+func noProxy(b *provision.Placed, given string) string {
 	var all []string
 	if given != "" {
 		all = strings.Split(given, ",")

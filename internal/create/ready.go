@@ -16,7 +16,7 @@ import (
 )
 
 // waitReady waits until the cluster is usable.
-func waitReady(ctx context.Context, b *provision.Batch, opt Options, probe dnsProbe, step status.Step) error {
+func waitReady(ctx context.Context, b *provision.Rendered, opt Options, probe dnsProbe, step status.Step) error {
 	defer probe.dnsRuns()
 	if opt.ReadyLimit > 0 {
 		var cancel context.CancelFunc
@@ -24,9 +24,9 @@ func waitReady(ctx context.Context, b *provision.Batch, opt Options, probe dnsPr
 		defer cancel()
 	}
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return b.WaitNodes(groupCtx, step, reachesServices(b.Cfg)) })
+	group.Go(func() error { return probe.api.WaitNodes(groupCtx, step, reachesServices(b.Cfg)) })
 	group.Go(func() error { // fail fast if a worker does not boot
-		return waitBooted(groupCtx, b, nodespec.RoleWorker)
+		return waitBooted(groupCtx, b.Batch, nodespec.RoleWorker)
 	})
 	switch {
 	case opt.From != nil: // no probe pod is needed, because awaitWorkloads checks the restored pods
@@ -49,7 +49,7 @@ func waitReady(ctx context.Context, b *provision.Batch, opt Options, probe dnsPr
 var errStoppedWaiting = errors.New("not ready yet")
 
 // expectsDNS reports whether pods should be able to resolve names.
-func expectsDNS(b *provision.Batch) bool {
+func expectsDNS(b *provision.Rendered) bool {
 	for _, n := range b.Kubeadm {
 		if n.WithoutDNS {
 			return false

@@ -32,15 +32,13 @@ func rehearse(ctx context.Context, b *provision.Batch, site *site, from *snapsho
 		}
 		cfg.KubernetesVersion = manifest.Kubernetes
 	}
-	trial := provision.New(b.Env, &cfg)
-	trial.CA = b.CA
-	trial.Facts = cluster.Facts{Kubernetes: cfg.KubernetesVersion, APIBalancer: cfg.Networking.APIBalancer, Subnets: withFamilies(&cfg, exampleV4, exampleV6)}
+	facts := cluster.Facts{Kubernetes: cfg.KubernetesVersion, APIBalancer: cfg.Networking.APIBalancer, Subnets: withFamilies(&cfg, exampleV4, exampleV6)}
+	trial := provision.NewPlaced(provision.NewImaged(provision.New(b.Env, &cfg)), facts)
 	assignAddrs(trial)
-	trial.Kubeadm, err = renderKubeadm(trial, site, from)
+	plan, err := newBlueprint(trial, site, from)
 	if err != nil {
 		return nil, err
 	}
-	plan := &blueprint{batch: trial, site: site, from: from}
 	for _, n := range cfg.Nodes {
 		if err := plan.renderRuntime(n); err != nil {
 			return nil, &cluster.InputError{Err: fmt.Errorf("container runtime of node %s: %w", n.Name, err)}
@@ -74,11 +72,12 @@ func (p *blueprint) renderRuntime(n clusterconfig.Node) error {
 // It also checks the configured node images and, for a restore, the snapshot's etcd data.
 func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot) error {
 	forgetSavedImage(ctx, b, from)
+	imaged := provision.NewImaged(b)
 	for _, n := range b.Cfg.Nodes {
-		b.Image[n.Name] = cmp.Or(n.Image, b.Cfg.Image)
+		imaged.Image[n.Name] = cmp.Or(n.Image, b.Cfg.Image)
 	}
-	if named := !slices.Contains(slices.Collect(maps.Values(b.Image)), ""); named && b.HostCluster() == nil {
-		if _, err := checkImages(ctx, b); err != nil {
+	if named := !slices.Contains(slices.Collect(maps.Values(imaged.Image)), ""); named && b.HostCluster() == nil {
+		if _, err := checkImages(ctx, imaged); err != nil {
 			return err
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -15,7 +14,7 @@ func TestSummaryNotesUnroutedAddresses(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "c")
 	for _, unrouted := range []bool{true, false} {
-		b := provision.New(clustertest.Env(t, p), wanted(t, "c", 1).Config)
+		b := placed(clustertest.Env(t, p), wanted(t, "c", 1).Config)
 		s, err := summarize(t.Context(), b, &site{access: provider.Access{Unrouted: unrouted}}, nil, "")
 		const want = "LoadBalancer and node addresses are not reachable from the host; " +
 			"forward a host port to a LoadBalancer Service with: kluster port add 8080:80 --cluster c"

@@ -19,7 +19,7 @@ import (
 )
 
 // apiNames returns the extra SANs for the API server certificate.
-func apiNames(b *provision.Batch, access provider.Access) []string {
+func apiNames(b *provision.Placed, access provider.Access) []string {
 	names := []string{cmp.Or(b.Nodes[b.Balancer()].Service, b.Balancer())}
 	if a := b.Cfg.Networking.APIServerAddress; !a.IsUnspecified() {
 		names = append(names, a.String())
@@ -66,7 +66,7 @@ func trustedCAFiles(cfg *clusterconfig.Cluster) []nodespec.File {
 	return files
 }
 
-func renderKubeadm(b *provision.Batch, site *site, from *snapshotfmt.Snapshot) (_ map[string]kubeadm.Node, err error) {
+func renderKubeadm(b *provision.Placed, site *site, from *snapshotfmt.Snapshot) (_ map[string]kubeadm.Node, err error) {
 	runtimes := map[string]kubeadm.Runtime{}
 	providerIDs := map[string]string{}
 	for _, n := range b.Cfg.Nodes {
@@ -90,7 +90,7 @@ func renderKubeadm(b *provision.Batch, site *site, from *snapshotfmt.Snapshot) (
 		Runtimes: runtimes, CgroupVersion: site.host.CgroupVersion, Rootless: site.host.Rootless,
 		RestrictOOM: site.host.Rootless || slices.Contains(site.host.MissingCaps, "CAP_SYS_RESOURCE"),
 		HostCPUs:    seen.CPUs, HostMemory: seen.Memory,
-		CA: b.CA.CACertificate(), EtcdToken: b.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: from != nil, AwaitsVolumes: restoresData(b, from),
+		CA: site.ca.CACertificate(), EtcdToken: b.Cfg.Name + "-" + rand.Text(), EncryptionKey: key, Restored: from != nil, AwaitsVolumes: restoresData(b.Batch, from),
 	})
 	if err != nil {
 		return nil, &cluster.InputError{Err: err}

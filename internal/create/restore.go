@@ -94,7 +94,7 @@ func readEtcd(ctx context.Context, from *snapshotfmt.Snapshot, cacheDir string) 
 }
 
 // relocateObjects rewrites the saved objects for the new nodes' names and addresses.
-func relocateObjects(b *provision.Batch, from *snapshotfmt.Snapshot, db *etcddb.DB) (saved relocated, err error) {
+func relocateObjects(b *provision.Rendered, from *snapshotfmt.Snapshot, db *etcddb.DB) (saved relocated, err error) {
 	saved.move = relocate.New(oldPlace(from), newPlace(b))
 	if err := checkVolumes(b.Cfg, from, saved); err != nil {
 		return saved, err
@@ -115,8 +115,8 @@ func oldPlace(from *snapshotfmt.Snapshot) relocate.Place {
 	return p
 }
 
-func newPlace(b *provision.Batch) relocate.Place {
-	p := relocate.Place{Subnets: b.Facts.Subnets, APIHost: cluster.APIHost(b.Cfg.Name), CA: b.CA.CACertificate(), Pool: balancerAddrs(b)}
+func newPlace(b *provision.Rendered) relocate.Place {
+	p := relocate.Place{Subnets: b.Facts.Subnets, APIHost: cluster.APIHost(b.Cfg.Name), CA: b.CA.CACertificate(), Pool: balancerAddrs(b.Placed)}
 	for _, n := range b.Cfg.Nodes {
 		node := relocate.Node{Node: snapshotfmt.Node{Name: n.Name, Role: n.Role, Addrs: b.Addrs[n.Name]}, Classes: b.Runs[n.Name].Classes()}
 		node.Taints = xslices.Map(n.Taints, func(t clusterconfig.Taint) string { return t.Key })
@@ -139,17 +139,17 @@ func (p *blueprint) withSavedFiles(files []nodespec.File) []nodespec.File {
 
 // awaitWorkloads waits until the pods that were Ready in the snapshot are Ready again and their
 // Services route to them.
-func (c *creation) awaitWorkloads(ctx context.Context, plan *blueprint) error {
+func (c *creation) awaitWorkloads(ctx context.Context, plan *blueprint, api *provision.API) error {
 	if plan.from == nil {
 		return nil
 	}
 	return c.do(ctx, "workloads", "Waiting for pods", func(ctx context.Context, step status.Step) error {
 		saved := plan.saved.move
 		wasReady := func(p *corev1.Pod) bool { return saved.Ready.Has(p.UID) }
-		if err := c.batch.WaitWorkloads(ctx, step, provision.Workloads{Expected: wasReady, Serving: saved.Serving}); err != nil {
+		if err := api.WaitWorkloads(ctx, step, provision.Workloads{Expected: wasReady, Serving: saved.Serving}); err != nil {
 			return err
 		}
-		return c.batch.WaitProxies(ctx)
+		return api.WaitProxies(ctx)
 	})
 }
 

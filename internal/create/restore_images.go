@@ -51,8 +51,8 @@ func loadsImages(b *provision.Batch, from *snapshotfmt.Snapshot) bool {
 
 // nameUnpacked names the volumes into which the snapshot's container images will be unpacked. There
 // is one volume per combination of node image and container runtime.
-func nameUnpacked(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) ([]cluster.Unpacked, error) {
-	if !hasImages(from) || !sharesVolumes(b) {
+func nameUnpacked(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot) ([]cluster.Unpacked, error) {
+	if !hasImages(from) || !sharesVolumes(b.Batch) {
 		return nil, nil
 	}
 	id, keptFor := from.Content.ImagesID(), imagevolume.NotStored
@@ -82,8 +82,8 @@ type unpacking struct {
 }
 
 // unpackImages fills the volumes that nameUnpacked has named.
-func (c *creation) unpackImages(background *steps.Group) *steps.Task[unpacking] {
-	b, from, volumes := c.batch, c.opt.From, c.batch.Facts.Unpacked
+func (c *creation) unpackImages(background *steps.Group, b *provision.Placed) *steps.Task[unpacking] {
+	from, volumes := c.opt.From, b.Facts.Unpacked
 	c.undo.images = steps.Start(background, func(ctx context.Context) (unpacking, error) {
 		var left unpacking
 		if len(volumes) == 0 {
@@ -91,7 +91,7 @@ func (c *creation) unpackImages(background *steps.Group) *steps.Task[unpacking] 
 		}
 		err := c.do(ctx, "saved images", "Unpacking the snapshot's images", func(ctx context.Context, step status.Step) error {
 			for _, u := range volumes {
-				if err := unpack(ctx, b, from, u, &left, step); err != nil {
+				if err := unpack(ctx, b.Imaged, from, u, &left, step); err != nil {
 					left.partial = u.Volume.Name
 					return err
 				}
@@ -103,7 +103,7 @@ func (c *creation) unpackImages(background *steps.Group) *steps.Task[unpacking] 
 	return c.undo.images
 }
 
-func unpack(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, u cluster.Unpacked, left *unpacking, step status.Step) error {
+func unpack(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot, u cluster.Unpacked, left *unpacking, step status.Step) error {
 	runtime, err := cri.Get(u.Runtime)
 	if err != nil {
 		return err

@@ -16,14 +16,17 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/logs/inventory"
 	"github.com/kluster-project/kluster/internal/snapshot/imagevolume"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // undo records what the steps have done, for the cleanup and the rollback.
 type undo struct {
-	created    bool   // there may be containers or networks
-	kubeconfig string // the file that may have the cluster's entry
+	created    bool           // there may be containers or networks
+	kubeconfig string         // the file that may have the cluster's entry
+	facts      cluster.Facts  // names the volumes with a snapshot's images
+	api        *inventory.API // for the logs; nil until the nodes have started
 	keep       keep
 	images     *steps.Task[unpacking]
 	closers    []func()
@@ -89,7 +92,7 @@ func (c *creation) fail(ctx context.Context, err error) error {
 		if _, late := errors.AsType[*steps.TimeoutError](err); late && !c.opt.Retain {
 			err = failure.With(err, failure.Hint("use --retain to keep the nodes for debugging"))
 		}
-		err = withLogs(ctx, b, withDiskFull(ctx, b.Env, b.Cfg, err))
+		err = withLogs(ctx, b, c.undo.api, withDiskFull(ctx, b.Env, b.Cfg, err))
 	}
 	if c.opt.Retain && !deleted {
 		return fmt.Errorf("%w\n(the nodes were retained; remove them with: kluster delete %s)", err, b.Cfg.Name)
@@ -108,7 +111,7 @@ func (c *creation) rollback(ctx context.Context) error {
 	if c.undo.kubeconfig != "" {
 		errs = append(errs, apiaccess.RemoveEntry(ctx, b.Env, []string{c.undo.kubeconfig}, b.Cfg.Name, []string{b.ID}))
 	}
-	errs = append(errs, removeCreated(ctx, b), imagevolume.Release(ctx, b.Provider, b.Facts))
+	errs = append(errs, removeCreated(ctx, b), imagevolume.Release(ctx, b.Provider, c.undo.facts))
 	if volume := c.undo.unpacked().partial; volume != "" {
 		errs = append(errs, b.Provider.Abilities().Volumes.RemoveUnused(ctx, volume))
 	}

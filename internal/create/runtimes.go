@@ -19,7 +19,7 @@ func checkRuntimes(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Clu
 }
 
 // noteRuntimes adds usage notes and known limitations of the nodes' runtimes to the summary.
-func noteRuntimes(b *provision.Batch) {
+func noteRuntimes(b *provision.Imaged) {
 	for _, name := range b.Cfg.OCIRuntimes() {
 		if oci, err := cri.GetOCI(name); err == nil && oci.Sandbox != nil {
 			b.Note("pods with runtimeClassName: " + oci.Class() + " run with " + name + "; all others run with runc")

@@ -19,7 +19,7 @@ import (
 // reserveSubnets picks the cluster's subnets if its network is shared with other clusters. The
 // reserve callback claims them by creating the load balancer container with the subnets in a label.
 // If another cluster claimed the same subnet concurrently, reserveSubnets picks again.
-func reserveSubnets(ctx context.Context, b *provision.Batch, site *site, reserve func(context.Context) error) error {
+func reserveSubnets(ctx context.Context, b *provision.Placed, site *site, reserve func(context.Context) error) error {
 	if b.Cfg.SharedNetwork == "" {
 		return reserve(ctx)
 	}
@@ -28,7 +28,7 @@ func reserveSubnets(ctx context.Context, b *provision.Batch, site *site, reserve
 		return err
 	}
 	for try := 0; ; try++ {
-		taken, err := subnetsOfOthers(ctx, b)
+		taken, err := subnetsOfOthers(ctx, b.Batch)
 		if err != nil {
 			return err
 		}
@@ -38,12 +38,12 @@ func reserveSubnets(ctx context.Context, b *provision.Batch, site *site, reserve
 		if err := reserve(ctx); err != nil {
 			return err
 		}
-		taken, err = subnetsOfOthers(ctx, b)
+		taken, err = subnetsOfOthers(ctx, b.Batch)
 		clash := func(p netip.Prefix) bool { return addrplan.OverlapsAny(p, taken) }
 		if err != nil || !slices.ContainsFunc(b.Facts.Subnets, clash) {
 			return err
 		}
-		if err := removeNode(ctx, b, b.Balancer()); err != nil {
+		if err := removeNode(ctx, b.Batch, b.Balancer()); err != nil {
 			return err
 		}
 		delete(b.Nodes, b.Balancer())

@@ -13,14 +13,14 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// onShared returns a creation for a cluster on the shared network "kind". Its node image is already
-// resolved.
-func onShared(t *testing.T, p provider.Provider, name string, nodes int) *creation {
+// onShared reserves the name and the addresses of a cluster on the shared network "kind".
+func onShared(t *testing.T, p provider.Provider, name string, nodes int) (*provision.Placed, error) {
 	t.Helper()
 	cfg := clustertest.Config(t, name, nodes)
 	cfg.Naming, cfg.SharedNetwork = naming.Kind, "kind"
@@ -30,10 +30,15 @@ func onShared(t *testing.T, p provider.Provider, name string, nodes int) *creati
 	c := creating(clustertest.Env(t, p), cfg)
 	c.batch.ID = rand.Text()
 	c.batch.Labels = map[string]string{nodespec.LabelCluster: name, nodespec.LabelCreation: c.batch.ID}
+	imaged := provision.NewImaged(c.batch)
 	for _, n := range cfg.Nodes {
-		c.batch.Image[n.Name] = clustertest.Image
+		imaged.Image[n.Name] = clustertest.Image
 	}
-	return c
+	b, err := c.reserveName(t.Context(), imaged, &site{})
+	if err != nil {
+		return nil, err
+	}
+	return b, c.createNetwork(t.Context(), b, &site{})
 }
 
 // TestClustersShareANetwork concurrently creates as many clusters as the shared network has room
@@ -45,14 +50,11 @@ func TestClustersShareANetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	var group errgroup.Group
-	all := make([]*creation, 4)
+	all := make([]*provision.Placed, 4)
 	for i := range all {
-		all[i] = onShared(t, p, fmt.Sprint("c", i), 1)
-		group.Go(func() error {
-			if err := all[i].reserveName(t.Context(), &site{}); err != nil {
-				return err
-			}
-			return all[i].createNetwork(t.Context(), &site{})
+		group.Go(func() (err error) {
+			all[i], err = onShared(t, p, fmt.Sprint("c", i), 1)
+			return err
 		})
 	}
 	if err := group.Wait(); err != nil {
@@ -60,13 +62,13 @@ func TestClustersShareANetwork(t *testing.T) {
 	}
 	var taken []netip.Prefix
 	for _, c := range all {
-		part := c.batch.Facts.Subnets[0]
-		if addrplan.OverlapsAny(part, taken) || !subnet.Overlaps(part) || !part.Contains(c.batch.Addrs[c.batch.Cfg.Nodes[0].Name][0]) {
-			t.Errorf("%s has %v, and others %v", c.batch.Cfg.Name, c.batch.Facts.Subnets, taken)
+		part := c.Facts.Subnets[0]
+		if addrplan.OverlapsAny(part, taken) || !subnet.Overlaps(part) || !part.Contains(c.Addrs[c.Cfg.Nodes[0].Name][0]) {
+			t.Errorf("%s has %v, and others %v", c.Cfg.Name, c.Facts.Subnets, taken)
 		}
 		taken = append(taken, part)
 	}
-	err := onShared(t, p, "more", 1).reserveName(t.Context(), &site{})
+	_, err := onShared(t, p, "more", 1)
 	if err == nil || !strings.Contains(err.Error(), "network kind (172.19.0.0/20) has no free subnet") {
 		t.Errorf("one more: %v", err)
 	}
@@ -76,11 +78,11 @@ func TestClustersShareANetwork(t *testing.T) {
 // that removing the cluster keeps the network.
 func TestSharedNetworkIsCreatedAndKept(t *testing.T) {
 	p := clustertest.Engine(t)
-	c := onShared(t, p, "c", 3)
-	if err := c.reserveName(t.Context(), &site{}); err != nil {
+	c, err := onShared(t, p, "c", 3)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if err := removeCreated(t.Context(), c.batch); err != nil {
+	if err := removeCreated(t.Context(), c.Batch); err != nil {
 		t.Fatal(err)
 	}
 	nets, err := p.Networks(t.Context(), nil)
@@ -111,11 +113,11 @@ func TestSharedNetworkAvoidsThatOfAnotherEngine(t *testing.T) {
 func TestWhoPublishesTheAPI(t *testing.T) {
 	for nodes, want := range map[int]string{1: "c-control-plane", 3: "c-external-load-balancer"} {
 		p := clustertest.Engine(t)
-		c := onShared(t, p, "c", nodes)
-		if err := c.reserveName(t.Context(), &site{}); err != nil {
+		c, err := onShared(t, p, "c", nodes)
+		if err != nil {
 			t.Fatal(err)
 		}
-		spec, err := (&blueprint{batch: c.batch, site: &site{}}).nodeSpec(t.Context(), c.batch.Cfg.Nodes[0])
+		spec, err := (&blueprint{batch: &provision.Rendered{Placed: c}, site: &site{}}).nodeSpec(t.Context(), c.Cfg.Nodes[0])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -142,7 +144,7 @@ func TestOwnNetworkOfAnotherClusterIsNotShared(t *testing.T) {
 	if _, err := p.CreateNetwork(t.Context(), spec); err != nil {
 		t.Fatal(err)
 	}
-	if err := onShared(t, p, "c", 1).reserveName(t.Context(), &site{}); err == nil || !strings.Contains(err.Error(), `belongs to cluster "kind"`) {
+	if _, err := onShared(t, p, "c", 1); err == nil || !strings.Contains(err.Error(), `belongs to cluster "kind"`) {
 		t.Errorf("got %v", err)
 	}
 }

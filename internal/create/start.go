@@ -10,10 +10,13 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
 // endpoint is how the host reaches a new cluster's API.
 type endpoint struct {
+	*provision.API
 	server     string
 	kubeconfig []byte // nil if no step needs it
 }
@@ -21,24 +24,25 @@ type endpoint struct {
 // startCluster starts the nodes and waits until the cluster is usable. Its steps run concurrently,
 // because they mostly wait for components to start. network is nil unless the pod network is an add-on.
 func (c *creation) startCluster(ctx context.Context, plan *blueprint, network *addon.Job) (endpoint, error) {
-	b := c.batch
-	var api endpoint
+	b := plan.batch
+	api := endpoint{API: &provision.API{Batch: c.batch}}
 	err := c.do(ctx, "nodes", "Starting "+status.Count(len(b.Cfg.Nodes), "node"), func(ctx context.Context, _ status.Step) (err error) {
 		api.server, err = plan.createNodes(ctx)
 		if err != nil {
 			return err
 		}
-		b.Client, b.Dynamic, err = adminClients(b, api.server)
+		api.Client, api.Dynamic, err = adminClients(b, api.server)
 		return err
 	})
 	if err != nil {
 		return api, err
 	}
+	c.undo.api = &inventory.API{Client: api.Client, Dynamic: api.Dynamic}
 	err = steps.Together(ctx, func(ctx context.Context, group *steps.Group) error {
 		controlPlane := c.awaitControlPlane(group, plan.site)
-		if restoresData(b, plan.from) {
+		if restoresData(b.Batch, plan.from) {
 			c.start(group, "saved volumes", "Restoring the snapshot's data", func(ctx context.Context, step status.Step) error {
-				return restoreData(ctx, b, plan.from, plan.saved, step)
+				return restoreData(ctx, b.Batch, plan.from, plan.saved, step)
 			})
 		}
 		if len(plan.kubelets) > 0 {
@@ -50,14 +54,14 @@ func (c *creation) startCluster(ctx context.Context, plan *blueprint, network *a
 		if err != nil {
 			return err
 		}
-		c.startAddons(group, plan, network)
+		c.startAddons(group, plan, api.API, network)
 
 		api.kubeconfig, err = controlPlane.Wait()
 		if err != nil {
 			return err
 		}
 		// A kubelet may not set these labels on its own node. They must follow kubeadm's.
-		return c.do(ctx, "labels", "", func(ctx context.Context, _ status.Step) error { return b.LabelNodes(ctx) })
+		return c.do(ctx, "labels", "", func(ctx context.Context, _ status.Step) error { return b.LabelNodes(ctx, api.API) })
 	})
 	return api, err
 }
@@ -80,9 +84,8 @@ func (c *creation) awaitControlPlane(group *steps.Group, site *site) *steps.Task
 }
 
 // startAddons installs the built-in add-ons and the pod network, and waits for the nodes and DNS.
-func (c *creation) startAddons(group *steps.Group, plan *blueprint, network *addon.Job) {
-	b := c.batch
-	values := addonValues(b, plan.preloaded)
+func (c *creation) startAddons(group *steps.Group, plan *blueprint, b *provision.API, network *addon.Job) {
+	values := addonValues(plan.batch.Placed, plan.preloaded)
 	c.start(group, "add-ons", "", func(ctx context.Context, _ status.Step) error {
 		return installBuiltIn(ctx, b, values, addonspec.Early)
 	})
@@ -96,12 +99,12 @@ func (c *creation) startAddons(group *steps.Group, plan *blueprint, network *add
 		title = "Waiting for nodes and DNS"
 	}
 	dnsRuns := make(chan struct{})
-	probe := dnsProbe{batch: b, image: plan.preloaded.busybox, dnsRuns: sync.OnceFunc(func() { close(dnsRuns) })}
+	probe := dnsProbe{api: b, image: plan.preloaded.busybox, dnsRuns: sync.OnceFunc(func() { close(dnsRuns) })}
 	c.start(group, "readiness", title, func(ctx context.Context, step status.Step) error {
-		return waitReady(ctx, b, c.opt, probe, step)
+		return waitReady(ctx, plan.batch, c.opt, probe, step)
 	})
 	c.start(group, "storage", "", func(ctx context.Context, _ status.Step) error {
-		return installLate(ctx, b, plan.from, values, dnsRuns)
+		return installLate(ctx, b, plan, values, dnsRuns)
 	})
 }
 

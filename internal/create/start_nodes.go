@@ -25,7 +25,7 @@ func (p *blueprint) createNodes(ctx context.Context) (server string, err error) 
 	if err := p.batch.CreateNodes(ctx, p.createNode); err != nil {
 		return "", err
 	}
-	if err := waitBooted(ctx, p.batch, nodespec.RoleControlPlane); err != nil {
+	if err := waitBooted(ctx, p.batch.Batch, nodespec.RoleControlPlane); err != nil {
 		return "", err
 	}
 	if err := p.startLoadBalancer(ctx); err != nil {
@@ -44,7 +44,7 @@ func (p *blueprint) createNode(ctx context.Context, n clusterconfig.Node) (node 
 		return provider.Node{}, err
 	}
 	chosen := hasChosenPort(n.Ports) || publishesAPI(p.batch.Cfg, n) && p.batch.Cfg.Networking.APIServerPort == 0
-	remove := func(ctx context.Context) error { return removeNode(ctx, p.batch, n.Name) }
+	remove := func(ctx context.Context) error { return removeNode(ctx, p.batch.Batch, n.Name) }
 	err = hostcheck.OnFreePorts(ctx, chosen, remove, func(ctx context.Context) error {
 		spec, err := p.nodeSpec(ctx, n)
 		if err != nil {
@@ -63,7 +63,7 @@ func (p *blueprint) createNode(ctx context.Context, n clusterconfig.Node) (node 
 
 // nodeSpec returns a node's container spec, including the API port if the node publishes it.
 func (p *blueprint) nodeSpec(ctx context.Context, n clusterconfig.Node) (provider.NodeSpec, error) {
-	spec, err := p.batch.NodeSpec(ctx, n, nodeEnv(p.batch, p.site.host, n))
+	spec, err := p.batch.NodeSpec(ctx, n, nodeEnv(p.batch.Placed, p.site.host, n))
 	if err != nil || !publishesAPI(p.batch.Cfg, n) {
 		return spec, err
 	}
@@ -82,10 +82,10 @@ func (p *blueprint) startLoadBalancer(ctx context.Context) error {
 	if lb.Service != "" {
 		return p.batch.Provider.StartNode(ctx, lb.ID)
 	}
-	cfg := loadbalancer.Config{Port: p.batch.Cfg.Naming.APIPort(), IPv6: p.batch.Cfg.Networking.IPFamily != "ipv4", Backends: balancerBackends(p.batch)}
+	cfg := loadbalancer.Config{Port: p.batch.Cfg.Naming.APIPort(), IPv6: p.batch.Cfg.Networking.IPFamily != "ipv4", Backends: balancerBackends(p.batch.Placed)}
 	for i, m := range p.batch.Cfg.Networking.LoadBalancerPorts {
 		cfg.Services = append(cfg.Services, loadbalancer.Service{
-			Listen: nodespec.FirstServicePort + i, Port: m.ContainerPort, Addrs: hostcheck.FirstAddrs(balancerAddrs(p.batch)),
+			Listen: nodespec.FirstServicePort + i, Port: m.ContainerPort, Addrs: hostcheck.FirstAddrs(balancerAddrs(p.batch.Placed)),
 		})
 	}
 	files, err := apiservers.BalancerFiles(lb, cfg)
@@ -93,7 +93,7 @@ func (p *blueprint) startLoadBalancer(ctx context.Context) error {
 		return err
 	}
 	files = append(files, nodespec.File{Path: loadbalancer.CAFile, Mode: 0o644, Data: p.batch.CA.CACertificate()})
-	move := func(ctx context.Context) error { return moveLoadBalancer(ctx, p.batch) }
+	move := func(ctx context.Context) error { return moveLoadBalancer(ctx, p.batch.Placed) }
 	return hostcheck.OnFreePorts(ctx, choosesBalancerPort(p.batch.Cfg), move, func(ctx context.Context) error {
 		return p.batch.FillAndStart(ctx, p.batch.Nodes[lb.Name], files)
 	})
@@ -101,7 +101,7 @@ func (p *blueprint) startLoadBalancer(ctx context.Context) error {
 
 // balancerBackends returns the load balancer's backends: the cluster's virtual address if it has
 // one, or else the API servers.
-func balancerBackends(b *provision.Batch) []loadbalancer.Backend {
+func balancerBackends(b *provision.Placed) []loadbalancer.Backend {
 	if addr := b.Facts.VirtualAddr(); addr.IsValid() {
 		return []loadbalancer.Backend{{Name: "virtual-address", Addr: netip.AddrPortFrom(addr, nodespec.APIServerPort)}}
 	}
@@ -109,7 +109,7 @@ func balancerBackends(b *provision.Batch) []loadbalancer.Backend {
 }
 
 // apiServers returns the API server address of each control plane.
-func apiServers(b *provision.Batch) []loadbalancer.Backend {
+func apiServers(b *provision.Placed) []loadbalancer.Backend {
 	return xslices.Map(nodesWith(b.Cfg, nodespec.RoleControlPlane), func(n clusterconfig.Node) loadbalancer.Backend {
 		return loadbalancer.Backend{Name: n.Name, Addr: netip.AddrPortFrom(b.Addrs[n.Name][0], nodespec.APIServerPort)}
 	})

@@ -17,7 +17,7 @@ import (
 const ephemeralNote = "this cluster is ephemeral: etcd does not sync to disk, so it does not survive a host crash or power loss"
 
 // summarize describes the new cluster, based on the engine's current state.
-func summarize(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot, server string) (*cluster.Summary, error) {
+func summarize(ctx context.Context, b *provision.Placed, site *site, from *snapshotfmt.Snapshot, server string) (*cluster.Summary, error) {
 	if b.Nodes[b.Cfg.Nodes[0].Name].Ephemeral {
 		b.Note("the nodes have no PVCs: a node loses its disk if its pod is deleted or evicted")
 	} else if b.Cfg.Ephemeral {
@@ -39,7 +39,7 @@ func summarize(ctx context.Context, b *provision.Batch, site *site, from *snapsh
 	if from := from; from != nil && len(from.Content.NodesWithoutData()) > 0 {
 		b.Note("the snapshot does not contain the volumes and images of " + strings.Join(from.Content.NodesWithoutData(), ", ") + ", which did not run when it was saved")
 	}
-	noteRuntimes(b)
+	noteRuntimes(b.Imaged)
 	nodes, err := cluster.Nodes(ctx, b.Provider, b.Cfg.Name)
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func summarize(ctx context.Context, b *provision.Batch, site *site, from *snapsh
 	s := &cluster.Summary{
 		Name: b.Cfg.Name, Kubernetes: b.Facts.Kubernetes, Runtime: cluster.RuntimesOf(nodes), CNI: b.Cfg.Networking.CNI,
 		Image: b.Image[b.Cfg.Nodes[0].Name], Server: server,
-		Context: kubeContext(b), Kubeconfig: site.kubeconfig, Notes: b.Notes,
+		Context: kubeContext(b.Batch), Kubeconfig: site.kubeconfig, Notes: b.Notes,
 		Took: time.Since(b.Began), Nodes: nodes, Addons: b.Cfg.Addons,
 	}
 	s.Seconds = s.Took.Seconds()

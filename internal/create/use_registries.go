@@ -31,7 +31,7 @@ func mirrorFiles(site *site) ([]nodespec.File, error) {
 
 // announceRegistry publishes the local-registry-hosting ConfigMap if the cluster has a local
 // registry.
-func announceRegistry(ctx context.Context, b *provision.Batch) error {
+func announceRegistry(ctx context.Context, b *provision.API) error {
 	local := b.Cfg.Registries.Local
 	if local == nil {
 		return nil
@@ -66,8 +66,7 @@ func mirrorsOf(cfg *clusterconfig.Cluster) map[string][]nodespec.Mirror {
 
 // startRegistries creates any missing registries and connects all of them to the cluster's network.
 // A rollback keeps the registries, because other clusters may already be using them.
-func (c *creation) startRegistries(background *steps.Group) *steps.Task[struct{}] {
-	b := c.batch
+func (c *creation) startRegistries(background *steps.Group, b *provision.Placed) *steps.Task[struct{}] {
 	specs := registry.Specs(b.Cfg.Registries)
 	image := b.Image[b.Cfg.Nodes[0].Name]
 	network := b.Facts.NetworkOf(b.Cfg.Name)

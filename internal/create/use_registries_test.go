@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -110,7 +109,7 @@ func TestNodesTrustExtraCAs(t *testing.T) {
 
 func TestConfiguredProxy(t *testing.T) {
 	var host provider.Host
-	b := provision.New(nil, wanted(t, "c", 1).Config)
+	b := placed(nil, wanted(t, "c", 1).Config)
 	host.ProxyEnv = map[string]string{"HTTPS_PROXY": "http://hosts:3128", "NO_PROXY": "hosts.example"}
 	node := b.Cfg.Nodes[0]
 	b.Cfg.Proxy = &clusterconfig.Proxy{}

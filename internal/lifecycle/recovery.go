@@ -67,13 +67,12 @@ func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 	}
 }
 
-func (l *operation) workloadBatch(match func(*machine) bool) *provision.Batch {
+func (l *operation) workloadBatch(match func(*machine) bool) *provision.API {
 	batch := provision.New(l.env, &clusterconfig.Cluster{Name: l.opt.Cluster})
-	batch.Client = l.client
 	for _, n := range xslices.Filter(l.batch, match) {
 		batch.Nodes[n.Name] = n.Node
 	}
-	return batch
+	return &provision.API{Batch: batch, Client: l.client}
 }
 
 // recoveryCheck looks for the effects of a pause.

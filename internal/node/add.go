@@ -52,6 +52,10 @@ type addition struct {
 	existing []apiservers.Member // the nodes that existed before Add
 	source   apiservers.Member   // the control plane that new nodes copy their files from
 	cluster  clusterDocs
+	// The step "check" sets api and placed, and "files" sets rendered.
+	api      *provision.API
+	placed   *provision.Placed
+	rendered *provision.Rendered
 	shared   *provision.Shared
 	joins    map[string]nodespec.File // nodespec.JoinFile of each new control plane
 	// expectReady is true if the new nodes should become Ready. Without a pod network, nodes never

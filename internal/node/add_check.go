@@ -70,17 +70,20 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 		return cluster.PreconditionError(apiservers.ErrNoAPI, "start the cluster first: kluster start %s", a.batch.Cfg.Name)
 	}
 	a.source = a.existing[i]
-	if a.batch.Facts, err = cluster.FactsOf([]provider.Node{a.source.Node}); err != nil {
+	facts, err := cluster.FactsOf([]provider.Node{a.source.Node})
+	if err != nil {
 		return err
 	}
-	a.batch.Cfg.Naming, a.batch.Cfg.SharedNetwork = a.batch.Facts.Naming, a.batch.Facts.Network
+	a.placed = provision.NewPlaced(provision.NewImaged(a.batch), facts)
+	a.batch.Cfg.Naming, a.batch.Cfg.SharedNetwork = a.placed.Facts.Naming, a.placed.Facts.Network
 	a.batch.ID = a.source.Labels[nodespec.LabelCreation]
 	a.batch.Labels = cluster.LabelsOfCreate(a.source.Node)
 	a.batch.Labels[clusterlock.AddedLabel] = a.change
 	nodeConf := a.source.NodeConf
 	a.batch.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
 	a.batch.Cfg.Networking = clusterconfig.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
-	a.batch.Client, a.batch.Dynamic, err = apiaccess.Clients(ctx, a.batch.Env, a.batch.Cfg.Name)
+	a.api = &provision.API{Batch: a.batch}
+	a.api.Client, a.api.Dynamic, err = apiaccess.Clients(ctx, a.batch.Env, a.batch.Cfg.Name)
 	return err
 }
 
@@ -88,17 +91,17 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 func (a *addition) inspectCluster(ctx context.Context) (err error) {
 	ctx, cancel := a.bounded(ctx)
 	defer cancel()
-	if a.cluster.config, err = configOf(ctx, a.batch.Client, "kubeadm-config", "ClusterConfiguration"); err != nil {
+	if a.cluster.config, err = configOf(ctx, a.api.Client, "kubeadm-config", "ClusterConfiguration"); err != nil {
 		return err
 	}
-	if a.cluster.kubelet, err = configOf(ctx, a.batch.Client, "kubelet-config", "kubelet"); err != nil {
+	if a.cluster.kubelet, err = configOf(ctx, a.api.Client, "kubelet-config", "kubelet"); err != nil {
 		return err
 	}
 	if a.cluster.facts, err = kubeadm.ReadCluster(a.cluster.config); err != nil {
 		return err
 	}
 	return apicall.Persist(ctx, "listing nodes", func(ctx context.Context) error {
-		list, err := a.batch.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+		list, err := a.api.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 		if err != nil {
 			return err
 		}
@@ -131,7 +134,7 @@ func (a *addition) chooseImage(ctx context.Context) error {
 	if err := nodeimages.Offer(ctx, a.batch.Env, ref, a.batch.Reporter); err != nil {
 		return err
 	}
-	m, err := a.batch.ReadImage(ctx, ref)
+	m, err := a.placed.ReadImage(ctx, ref)
 	if err != nil {
 		return fmt.Errorf("image %q: %w", ref, err)
 	}
@@ -143,11 +146,11 @@ func (a *addition) chooseImage(ctx context.Context) error {
 		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
 	}
 	if a.controlPlanesAdded() {
-		if err := nodeimages.CheckControlPlane(a.batch.Facts.APIBalancer, m); err != nil {
+		if err := nodeimages.CheckControlPlane(a.placed.Facts.APIBalancer, m); err != nil {
 			return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
 		}
 	}
-	a.add.Image, a.batch.Runs[""] = ref, held
+	a.add.Image, a.placed.Runs[""] = ref, held
 	a.batch.Cfg.KubernetesVersion = m.Kubernetes
 	return nil
 }
@@ -181,11 +184,10 @@ func (a *addition) chooseNodes(context.Context) error {
 	if err := a.checkPodCIDRs(); err != nil {
 		return err
 	}
-	a.batch.Addrs = map[string][]netip.Addr{}
 	names, addrs := a.freeNames(), a.freeAddrs()
 	if len(addrs) < a.add.Count {
 		return cluster.PreconditionError(
-			fmt.Errorf("not enough static addresses in the cluster's network %s: %d free, %d needed", addrplan.Joined(a.batch.Facts.Subnets), len(addrs), a.add.Count),
+			fmt.Errorf("not enough static addresses in the cluster's network %s: %d free, %d needed", addrplan.Joined(a.placed.Facts.Subnets), len(addrs), a.add.Count),
 			"create the cluster with a larger networking.nodeSubnet; the remaining addresses are reserved for LoadBalancer Services")
 	}
 	for i := range a.add.Count {
@@ -193,7 +195,7 @@ func (a *addition) chooseNodes(context.Context) error {
 		if a.controlPlanesAdded() {
 			n.Taints, n.KeepExcludeLB = a.controlPlaneTaints()
 		}
-		a.batch.Addrs[n.Name], a.batch.Image[n.Name], a.batch.Runs[n.Name] = addrs[i], a.add.Image, a.batch.Runs[""]
+		a.placed.Addrs[n.Name], a.placed.Image[n.Name], a.placed.Runs[n.Name] = addrs[i], a.add.Image, a.placed.Runs[""]
 		a.batch.Cfg.Nodes = append(a.batch.Cfg.Nodes, n)
 	}
 	if note := evenNote(a.batch.Cfg.Name, len(apiservers.Backends(a.existing))+a.add.Count); a.controlPlanesAdded() && note != "" {
@@ -247,7 +249,7 @@ func (a *addition) freeNames() []string {
 	taken := sets.New(cluster.NodeNames(apiservers.MachinesIn(a.existing))...).Insert(xslices.Map(a.cluster.nodes, func(n corev1.Node) string { return n.Name })...)
 	var names []string
 	for i := 1; len(names) < a.add.Count; i++ {
-		if name := a.batch.Facts.Naming.Node(a.batch.Cfg.Name, a.add.Role, i); !taken.Has(name) {
+		if name := a.placed.Facts.Naming.Node(a.batch.Cfg.Name, a.add.Role, i); !taken.Has(name) {
 			names = append(names, name)
 		}
 	}
@@ -264,12 +266,12 @@ func (a *addition) freeAddrs() [][]netip.Addr {
 	var free [][]netip.Addr
 	for i := range clusterconfig.MaxNodes + len(a.existing) {
 		var addrs []netip.Addr
-		for _, p := range a.batch.Facts.Subnets {
+		for _, p := range a.placed.Facts.Subnets {
 			if addr := addrplan.NodeAddr(p, i); !taken.Has(addr) && addr.Less(a.endOfNodes(p)) {
 				addrs = append(addrs, addr)
 			}
 		}
-		if len(addrs) == len(a.batch.Facts.Subnets) {
+		if len(addrs) == len(a.placed.Facts.Subnets) {
 			free = append(free, addrs)
 		}
 	}

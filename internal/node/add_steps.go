@@ -31,7 +31,8 @@ func (a *addition) collect(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	a.batch.CA, a.batch.Kubeadm, a.joins = a.shared.CA, map[string]kubeadm.Node{}, map[string]nodespec.File{}
+	a.rendered = &provision.Rendered{Placed: a.placed, CA: a.shared.CA, Kubeadm: map[string]kubeadm.Node{}}
+	a.joins = map[string]nodespec.File{}
 	for _, n := range a.batch.Cfg.Nodes {
 		runtime, err := a.batch.KubeadmRuntime(n)
 		if err != nil {
@@ -39,13 +40,13 @@ func (a *addition) collect(ctx context.Context) (err error) {
 		}
 		part, err := kubeadm.RenderJoin(kubeadm.JoinInput{
 			Cluster: a.cluster.config, Kubelet: a.cluster.kubelet, Kubernetes: a.batch.Cfg.KubernetesVersion,
-			Node: n, Addrs: a.batch.Addrs[n.Name], DualStack: len(a.batch.Cfg.Networking.PodSubnets) > 1, Runtime: runtime, CA: a.batch.CA.CACertificate(),
+			Node: n, Addrs: a.placed.Addrs[n.Name], DualStack: len(a.batch.Cfg.Networking.PodSubnets) > 1, Runtime: runtime, CA: a.rendered.CA.CACertificate(),
 			KubeadmDefaults: a.batch.Cfg.KubeadmDefaults, ProviderID: a.batch.ProviderID(host, n.Name),
 		})
 		if err != nil {
 			return fmt.Errorf("node %s: %w", n.Name, err)
 		}
-		a.batch.Kubeadm[n.Name], a.joins[n.Name] = part.Node, part.Join
+		a.rendered.Kubeadm[n.Name], a.joins[n.Name] = part.Node, part.Join
 	}
 	return nil
 }
@@ -61,7 +62,7 @@ func (a *addition) createNodes(ctx context.Context) error {
 		if err != nil {
 			return provider.Node{}, err
 		}
-		spec, err := a.batch.NodeSpec(ctx, n, env)
+		spec, err := a.rendered.NodeSpec(ctx, n, env)
 		if err != nil {
 			return provider.Node{}, err
 		}
@@ -98,7 +99,7 @@ func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
 
 // files returns all files to copy into a new node before its first start.
 func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
-	own, err := a.batch.OwnFiles(n, a.nodeConf(n))
+	own, err := a.rendered.OwnFiles(n, a.nodeConf(n))
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +107,7 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 		own = provision.WithoutKubelet(own)
 	}
 	if n.Role != nodespec.RoleControlPlane {
-		return slices.Concat(own, a.shared.AllNodes, a.batch.CA.WorkerFiles()), nil
+		return slices.Concat(own, a.shared.AllNodes, a.rendered.CA.WorkerFiles()), nil
 	}
 	mark := func(f nodespec.File) bool { return f.Path == nodespec.ReadyFile } // written last, by record
 	others := slices.DeleteFunc(slices.Clone(a.shared.ControlPlanes), mark)
@@ -116,7 +117,7 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 // nodeConf returns a new node's configuration, based on that of an existing control plane.
 func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	conf := a.source.NodeConf
-	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.batch.Addrs[n.Name]
+	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.placed.Addrs[n.Name]
 	conf.APIServers = apiservers.AddrsOf(apiservers.Backends(a.existing))
 	if n.Role == nodespec.RoleControlPlane {
 		conf.APIServers = append(conf.APIServers, netip.AddrPortFrom(conf.Addrs[0], nodespec.APIServerPort).String())
@@ -168,7 +169,7 @@ func (a *addition) joinControlPlanes(ctx context.Context, step status.Step) erro
 // waitReady waits until the new nodes are usable.
 func (a *addition) waitReady(ctx context.Context, step status.Step) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return a.batch.WaitNodes(ctx, step, a.expectReady) })
+	group.Go(func() error { return a.api.WaitNodes(ctx, step, a.expectReady) })
 	for _, n := range a.batch.Cfg.Nodes {
 		group.Go(func() error { return innode.WaitBooted(ctx, a.batch.Provider, a.batch.Nodes[n.Name]) })
 		if a.controlPlanesAdded() {
@@ -181,10 +182,10 @@ func (a *addition) waitReady(ctx context.Context, step status.Step) error {
 // labelNodes labels the new nodes and creates RuntimeClasses for any OCI runtimes that they
 // introduce.
 func (a *addition) labelNodes(ctx context.Context) error {
-	if err := a.batch.LabelNodes(ctx); err != nil {
+	if err := a.rendered.LabelNodes(ctx, a.api); err != nil {
 		return err
 	}
-	return addon.ApplyRuntimeClasses(ctx, a.batch.Dynamic, a.batch.Classes())
+	return addon.ApplyRuntimeClasses(ctx, a.api.Dynamic, a.placed.Classes())
 }
 
 // announce adds the new API servers to every node's API proxy and to the load balancer.
@@ -195,7 +196,7 @@ func (a *addition) announce(ctx context.Context) error {
 	servers := apiservers.Backends(a.existing)
 	for _, n := range a.batch.Cfg.Nodes {
 		node := a.batch.Nodes[n.Name]
-		node.Addrs = a.batch.Addrs[n.Name]
+		node.Addrs = a.placed.Addrs[n.Name]
 		servers = append(servers, apiservers.Backends([]apiservers.Member{{Node: node}})...)
 	}
 	machines, err := cluster.Existing(ctx, a.batch.Provider, a.batch.Cfg.Name) // includes the new nodes

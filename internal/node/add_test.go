@@ -398,7 +398,7 @@ func TestAddressesAreBelowThoseOfServices(t *testing.T) {
 		{"10.0.0.0/28", 7, 0},  // the last nodes already use part of the Service range
 	} {
 		p := netip.MustParsePrefix(tt.subnet)
-		a := &addition{batch: &provision.Batch{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
+		a := &addition{placed: &provision.Placed{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
 		for i := range tt.nodes {
 			n := provider.Node{Name: fmt.Sprint(i), Addrs: []netip.Addr{addrplan.NodeAddr(p, i)}}
 			a.machines, a.existing = append(a.machines, n), append(a.existing, apiservers.Member{Node: n})

@@ -23,11 +23,11 @@ func (a *addition) loadNetwork(ctx context.Context, step status.Step) error {
 		}
 	}
 	nodes := slices.Collect(maps.Values(a.batch.Nodes))
-	if err := addon.LoadNetwork(ctx, a.batch.Env, a.source.NodeConf.CNI, a.batch.Dynamic, nodes, step); err != nil {
+	if err := addon.LoadNetwork(ctx, a.batch.Env, a.source.NodeConf.CNI, a.api.Dynamic, nodes, step); err != nil {
 		return err
 	}
 	for _, n := range nodes {
-		if err := a.batch.StartKubelet(ctx, n); err != nil {
+		if err := a.rendered.StartKubelet(ctx, n); err != nil {
 			return err
 		}
 	}

@@ -40,7 +40,7 @@ func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, erro
 }
 
 // WaitNodes waits until all nodes are registered. If ready is true, they must also be Ready.
-func (b *Batch) WaitNodes(ctx context.Context, step status.Step, ready bool) error {
+func (b *API) WaitNodes(ctx context.Context, step status.Step, ready bool) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait for the nodes").End()
 	var missing []string
 	err := b.FollowNodes(ctx, func(nodes map[string]*corev1.Node) (bool, error) {
@@ -74,7 +74,7 @@ func (b *Batch) Persist(ctx context.Context, what string, do func(context.Contex
 
 // Apply applies an object with server-side apply. It retries transient errors, because API servers
 // behind the load balancer may still be starting.
-func (b *Batch) Apply(ctx context.Context, o *unstructured.Unstructured) error {
+func (b *API) Apply(ctx context.Context, o *unstructured.Unstructured) error {
 	return b.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error {
 		return apicall.ApplyObject(ctx, b.Dynamic, o)
 	})
@@ -85,14 +85,14 @@ func (b *Batch) Apply(ctx context.Context, o *unstructured.Unstructured) error {
 const ExcludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 
 // LabelNodes labels every node as soon as it is registered.
-func (b *Batch) LabelNodes(ctx context.Context) error {
+func (b *Rendered) LabelNodes(ctx context.Context, api *API) error {
 	labeled := map[string]bool{}
-	return b.FollowNodes(ctx, func(nodes map[string]*corev1.Node) (bool, error) {
+	return api.FollowNodes(ctx, func(nodes map[string]*corev1.Node) (bool, error) {
 		for _, n := range b.Cfg.Nodes {
 			if nodes[n.Name] == nil || labeled[n.Name] {
 				continue
 			}
-			if err := b.labelNode(ctx, n); err != nil {
+			if err := b.labelNode(ctx, api, n); err != nil {
 				return false, err
 			}
 			labeled[n.Name] = true
@@ -116,7 +116,7 @@ func metadataPatch(labels map[string]any, annotations map[string]string) map[str
 
 // labelNode sets the labels and annotations that a kubelet is not allowed to set on its own node.
 // It also removes ExcludeLabel from control planes that run workloads.
-func (b *Batch) labelNode(ctx context.Context, n clusterconfig.Node) error {
+func (b *Rendered) labelNode(ctx context.Context, api *API, n clusterconfig.Node) error {
 	labels := map[string]any{}
 	for k, v := range b.Kubeadm[n.Name].Labels {
 		labels[k] = v
@@ -132,7 +132,7 @@ func (b *Batch) labelNode(ctx context.Context, n clusterconfig.Node) error {
 		return nil
 	}
 	patch := encode.JSON(map[string]any{"metadata": metadata})
-	_, err := b.Client.CoreV1().Nodes().Patch(ctx, n.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+	_, err := api.Client.CoreV1().Nodes().Patch(ctx, n.Name, types.MergePatchType, patch, metav1.PatchOptions{})
 	if err != nil {
 		return fmt.Errorf("labeling node %s: %w", n.Name, err)
 	}

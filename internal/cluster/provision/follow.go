@@ -15,13 +15,13 @@ import (
 
 // FollowNodes calls done(nodes) whenever a Node changes. The map holds all Nodes, keyed by name.
 // FollowNodes stops when the callback returns true or a permanent error.
-func (b *Batch) FollowNodes(ctx context.Context, done func(map[string]*corev1.Node) (bool, error)) error {
+func (b *API) FollowNodes(ctx context.Context, done func(map[string]*corev1.Node) (bool, error)) error {
 	return b.Poll(ctx, follow(b.Client.CoreV1().Nodes(), metav1.ListOptions{}, done))
 }
 
 // FollowPods is like FollowNodes, but watches the pods that the list options select. The map keys
 // are "namespace/name".
-func (b *Batch) FollowPods(ctx context.Context, namespace string, which metav1.ListOptions, done func(map[string]*corev1.Pod) (bool, error)) error {
+func (b *API) FollowPods(ctx context.Context, namespace string, which metav1.ListOptions, done func(map[string]*corev1.Pod) (bool, error)) error {
 	return b.Poll(ctx, follow(b.Client.CoreV1().Pods(namespace), which, done))
 }
 

@@ -22,7 +22,7 @@ func WithoutKubelet(files []nodespec.File) []nodespec.File {
 }
 
 // StartKubelet starts the kubelet on a node that was booted without one; see WithoutKubelet.
-func (b *Batch) StartKubelet(ctx context.Context, n provider.Node) error {
+func (b *Rendered) StartKubelet(ctx context.Context, n provider.Node) error {
 	if config, ok := xslices.Find(b.Kubeadm[n.Name].Files, startsKubelet); ok {
 		if err := innode.PutFiles(ctx, b.Provider, n, config); err != nil {
 			return err

@@ -59,7 +59,7 @@ func (b *Batch) LabelsFor(name string, role nodespec.Role, facts cluster.Facts) 
 }
 
 // ReadImage returns the manifest of a node image and records its layers in b.Layers.
-func (b *Batch) ReadImage(ctx context.Context, ref string) (m nodespec.Manifest, err error) {
+func (b *Imaged) ReadImage(ctx context.Context, ref string) (m nodespec.Manifest, err error) {
 	img, err := b.Provider.Image(ctx, ref)
 	if errors.Is(err, provider.ErrNotFound) {
 		return m, cluster.ErrNoImage
@@ -74,7 +74,7 @@ func (b *Batch) ReadImage(ctx context.Context, ref string) (m nodespec.Manifest,
 }
 
 // NodeSpec returns the provider spec for a node.
-func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[string]string) (_ provider.NodeSpec, err error) {
+func (b *Rendered) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[string]string) (_ provider.NodeSpec, err error) {
 	own := b.Facts
 	own.Runtime = n.Runtime
 	labels := b.LabelsFor(n.Name, n.Role, own)
@@ -109,7 +109,7 @@ func (b *Batch) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[stri
 // layerMounts returns the image directories that a node may mount read-only. Directories with
 // binaries stay writable so that "docker cp" can replace a binary, except in nodes that run as
 // pods.
-func (b *Batch) layerMounts(image string) map[string]string {
+func (b *Imaged) layerMounts(image string) map[string]string {
 	mounts := maps.Clone(b.Layers[image])
 	if b.HostCluster() == nil {
 		maps.DeleteFunc(mounts, func(dir, _ string) bool { return !innode.Within(dir, nodespec.StoreDir) })
@@ -132,7 +132,7 @@ func ownVolumes(n clusterconfig.Node, runtimes []string) []string {
 
 // OwnFiles returns the files that are specific to one node: its configuration, its kubelet
 // certificates and its kubeadm files.
-func (b *Batch) OwnFiles(n clusterconfig.Node, conf nodespec.Node) ([]nodespec.File, error) {
+func (b *Rendered) OwnFiles(n clusterconfig.Node, conf nodespec.Node) ([]nodespec.File, error) {
 	kubelet, err := b.CA.KubeletFiles(n.Name)
 	if err != nil {
 		return nil, err

@@ -47,7 +47,7 @@ type Workloads struct {
 
 // WaitWorkloads waits until the expected pods are Ready and those in w.Serving are Service
 // endpoints. An unschedulable pod causes a warning, not an error.
-func (b *Batch) WaitWorkloads(ctx context.Context, step status.Step, w Workloads) error {
+func (b *API) WaitWorkloads(ctx context.Context, step status.Step, w Workloads) error {
 	var now pendingPods
 	began, active := time.Now(), metav1.ListOptions{FieldSelector: "status.phase!=Succeeded,status.phase!=Failed"}
 	for pace := wait.Every(workloadsPollInterval); ; {
@@ -123,7 +123,7 @@ func (w Workloads) isStale(p *corev1.Pod) bool {
 
 // dropServing deletes from the map each pod that is already a Service endpoint. If the pod's node
 // was restarted, an endpoint counts only if it has the pod's current address.
-func (b *Batch) dropServing(ctx context.Context, w Workloads, pods map[types.UID]*corev1.Pod) {
+func (b *API) dropServing(ctx context.Context, w Workloads, pods map[types.UID]*corev1.Pod) {
 	endpoints, err := b.Client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return // the API server may be restarting; the caller retries
