@@ -133,6 +133,7 @@ var directories = map[string]string{
 	"internal/kube/kubeversion/...":    "versions",
 	"internal/kube/loadbalancer/...":   "cluster ha nodes",
 	"internal/kube/pki/...":            "cluster kubeadm snapshots",
+	"internal/kube/readiness/...":      "cluster prepare reset",
 	"internal/lifecycle/...":           "crashes ha hostfailures",
 	"internal/load/...":                "cluster docs runtimes",
 	"internal/logs/...":                "cluster evidence kind",

@@ -23,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 // Install installs the add-ons in order. If one fails, Install rolls it back and keeps the earlier
@@ -170,7 +171,7 @@ func waitFor(ctx context.Context, client dynamic.Interface, objects []*unstructu
 }
 
 func waitForOne(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured, step status.Step) error {
-	name, check := o.GetKind()+" "+o.GetName(), readinessChecks[o.GetKind()]
+	name, check := o.GetKind()+" "+o.GetName(), readiness.BuiltIn[o.GetKind()]
 	if check == nil {
 		return nil
 	}
@@ -178,7 +179,7 @@ func waitForOne(ctx context.Context, client dynamic.Interface, o *unstructured.U
 		var why string
 		if now, err := get(ctx, client, reference(o)); err != nil {
 			why = err.Error()
-		} else if why = check(now); why == "" {
+		} else if why, _ = check(now); why == "" {
 			return nil
 		}
 		step.Detail(name + ": " + why)
@@ -217,69 +218,6 @@ func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.
 
 func readyOrSucceeded(pod *corev1.Pod) bool {
 	return pod.Status.Phase == corev1.PodSucceeded || condition.PodReady(pod)
-}
-
-// NotReady returns why a CRD, APIService, Deployment, StatefulSet or DaemonSet is not ready. It
-// returns "" if the object is ready or has another kind.
-func NotReady(o *unstructured.Unstructured) string {
-	if check := readinessChecks[o.GetKind()]; check != nil {
-		return check(o)
-	}
-	return ""
-}
-
-// readinessChecks maps a kind to a function that returns why an object is not ready, or "" if it is
-// ready.
-var readinessChecks = map[string]func(*unstructured.Unstructured) string{
-	crdKind:       conditionCheck("Established"),
-	"APIService":  conditionCheck("Available"),
-	"Deployment":  replicasCheck("updatedReplicas", "availableReplicas"),
-	"StatefulSet": replicasCheck("updatedReplicas", "readyReplicas"),
-	"DaemonSet":   checkDaemonSet,
-}
-
-func conditionCheck(kind string) func(*unstructured.Unstructured) string {
-	return func(o *unstructured.Unstructured) string {
-		list, _, _ := unstructured.NestedSlice(o.Object, "status", "conditions")
-		for _, one := range list {
-			c, _ := one.(map[string]any)
-			if c["type"] != kind {
-				continue
-			}
-			if c["status"] == "True" {
-				return ""
-			}
-			return strings.TrimSpace(fmt.Sprint(c["reason"], " ", c["message"]))
-		}
-		return "not " + kind + " yet"
-	}
-}
-
-func replicasCheck(fields ...string) func(*unstructured.Unstructured) string {
-	return func(o *unstructured.Unstructured) string {
-		want, set, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
-		if !set {
-			want = 1
-		}
-		return checkCounts(o, want, fields...)
-	}
-}
-
-func checkDaemonSet(o *unstructured.Unstructured) string {
-	want, _, _ := unstructured.NestedInt64(o.Object, "status", "desiredNumberScheduled")
-	return checkCounts(o, want, "updatedNumberScheduled", "numberAvailable")
-}
-
-func checkCounts(o *unstructured.Unstructured, want int64, fields ...string) string {
-	if observed, _, _ := unstructured.NestedInt64(o.Object, "status", "observedGeneration"); observed < o.GetGeneration() {
-		return "not observed by its controller yet"
-	}
-	for _, f := range fields {
-		if have, _, _ := unstructured.NestedInt64(o.Object, "status", f); have < want {
-			return fmt.Sprintf("%s %d of %d", f, have, want)
-		}
-	}
-	return ""
 }
 
 // resource returns the dynamic client for r's kind and namespace.

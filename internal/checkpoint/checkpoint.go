@@ -20,7 +20,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -82,14 +81,6 @@ type Node struct {
 }
 
 func (n Node) String() string { return fmt.Sprintf("%s %v %s", n.Name, n.Addrs, n.Runtime) }
-
-// hostMounts holds the container paths of the nodes' extraMounts.
-type hostMounts []string
-
-// overlap reports whether a directory is inside a host mount, or contains one.
-func (m hostMounts) overlap(dir string) bool {
-	return slices.ContainsFunc(m, func(at string) bool { return innode.Within(dir, at) || innode.Within(at, dir) })
-}
 
 func mountsOf(config clusterconfig.Record) (paths []string) {
 	for _, n := range config.Nodes {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 )
@@ -59,7 +60,7 @@ func TestNodesDecideThePathToo(t *testing.T) {
 		saved + "1 1 etc/kubernetes/manifests/etcd.yaml\n1 1 etc/crictl.yaml\n1 1 etc/mounted/file\n": "live, idle: []",
 	} {
 		w := newWorld(t, objects{"pods/ns/p": podOnA("p", "")}, nil)
-		w.goal.mounts = hostMounts{"/etc/mounted"}
+		w.goal.mounts = localvolume.HostMounts{"/etc/mounted"}
 		w.seen.nodes["a"] = parseNodeState(output)
 		p := w.extend()
 		idle := map[bool]string{true: "idle", false: "busy"}[w.goal.isIdle(p, w.seen)]

@@ -8,20 +8,20 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
-	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
 
-// readiness compares what is ready now with what was ready in a checkpoint.
-type readiness struct{ saved *baseline }
+// recovery compares what is ready now with what was ready in a checkpoint.
+type recovery struct{ saved *baseline }
 
 // unready describes something that was ready in the checkpoint and is not ready now, or returns "".
 // It skips what is gone or has finished, because waiting does not bring that back.
-func (r readiness) unready(live state) string {
+func (r recovery) unready(live state) string {
 	for _, check := range []func(state) string{r.unreadyNode, r.unreadyPod, r.unreadyWorkload, r.staleEndpoint} {
 		if why := check(live); why != "" {
 			return why
@@ -30,7 +30,7 @@ func (r readiness) unready(live state) string {
 	return ""
 }
 
-func (r readiness) unreadyNode(live state) string {
+func (r recovery) unreadyNode(live state) string {
 	for _, o := range r.saved.under(nodes) {
 		if live[o.key] == nil || apicall.NotReady(as[corev1.Node](o)) != "" {
 			continue
@@ -42,7 +42,7 @@ func (r readiness) unreadyNode(live state) string {
 	return ""
 }
 
-func (r readiness) unreadyPod(live state) string {
+func (r recovery) unreadyPod(live state) string {
 	notReady := r.saved.podsWhere(live, func(saved, now *corev1.Pod) bool {
 		return now != nil && !hasFinished(now) && condition.PodReady(saved) && !condition.PodReady(now)
 	})
@@ -53,7 +53,7 @@ func (r readiness) unreadyPod(live state) string {
 	return describe(o).name() + ": " + apicall.PodState(as[corev1.Pod](o))
 }
 
-func (r readiness) unreadyWorkload(live state) string {
+func (r recovery) unreadyWorkload(live state) string {
 	for _, o := range live.under(workloads...) {
 		if r.wasCurrent(o) && o.number("status", "observedGeneration") == 0 {
 			return "the controller manager has not started yet"
@@ -66,7 +66,7 @@ func (r readiness) unreadyWorkload(live state) string {
 }
 
 // unreadyResource is like unready, for custom resources.
-func (r readiness) unreadyResource(live state) string {
+func (r recovery) unreadyResource(live state) string {
 	for _, o := range xslices.Filter(live.under(""), (*object).isCustom) {
 		if why := r.noLongerCurrent(o); why != "" {
 			return why
@@ -76,12 +76,12 @@ func (r readiness) unreadyResource(live state) string {
 }
 
 // wasCurrent reports whether an object has changed, and was ready in the checkpoint.
-func (r readiness) wasCurrent(o *object) bool {
+func (r recovery) wasCurrent(o *object) bool {
 	saved := r.saved.state[o.key]
 	return saved != nil && !bytes.Equal(saved.stored, o.stored) && notCurrent(saved) == ""
 }
 
-func (r readiness) noLongerCurrent(o *object) string {
+func (r recovery) noLongerCurrent(o *object) string {
 	if !r.wasCurrent(o) || notCurrent(o) == "" {
 		return ""
 	}
@@ -90,16 +90,13 @@ func (r readiness) noLongerCurrent(o *object) string {
 
 // notCurrent says why an object is not ready by kstatus's conventions, or returns "".
 func notCurrent(o *object) string {
-	result, err := kstatus.Compute(o.fields())
-	if err != nil || result.Status == kstatus.CurrentStatus { // an error means that the status follows no convention
-		return ""
-	}
-	return result.Status.String() + ": " + result.Message
+	why, _ := readiness.ByConvention(o.fields())
+	return why
 }
 
 // staleEndpoint describes a Service endpoint that is missing, or that forwards to a pod that is gone
 // or has a new address.
-func (r readiness) staleEndpoint(live state) string {
+func (r recovery) staleEndpoint(live state) string {
 	running := map[types.UID]*corev1.Pod{}
 	for _, pod := range xslices.Map(live.under(pods), as[corev1.Pod]) {
 		running[pod.UID] = pod
@@ -130,7 +127,7 @@ func servingIn(s state) sets.Set[types.UID] {
 }
 
 // unelected names a Lease that had a holder in the checkpoint and has none now, or returns "".
-func (r readiness) unelected(live state) string {
+func (r recovery) unelected(live state) string {
 	for _, saved := range r.saved.under(leases) {
 		now := live[saved.key]
 		isHeld := now != nil && now.text("spec", "holderIdentity") != ""

@@ -49,7 +49,7 @@ func TestANewImageMustWork(t *testing.T) {
 	widget := func(ready string) state {
 		return objects{"example.com/w/ns/w": manifest("Widget", "w", "", "status: {conditions: [{type: Ready, status: '"+ready+"', message: broken}]}")}.state(t)
 	}
-	if got := (readiness{newBaseline(widget("True"))}).unreadyResource(widget("False")); got != "Widget ns/w: InProgress: broken" {
+	if got := (recovery{newBaseline(widget("True"))}).unreadyResource(widget("False")); got != "Widget ns/w: broken" {
 		t.Errorf("waits for %q", got)
 	}
 }

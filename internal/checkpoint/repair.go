@@ -13,7 +13,7 @@ import (
 
 // changedFiles returns a node's configuration files that differ, except those that the user mounted.
 func (g goal) changedFiles(n nodeState) []nodeconfig.File {
-	return xslices.Filter(n.config.Changed(g.configID), func(f nodeconfig.File) bool { return !g.mounts.overlap(f.Path) })
+	return xslices.Filter(n.config.Changed(g.configID), func(f nodeconfig.File) bool { return !g.mounts.Overlap(f.Path) })
 }
 
 func (g goal) needsRepair(n nodeState) bool {

@@ -190,7 +190,7 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 	copied, err := localvolume.Capture{
 		Nodes:       apiservers.MachinesIn(t.nodes),
 		Freeze:      true,
-		IsHostMount: func(v localvolume.Volume) bool { return hostMounts(info.Mounts).overlap(v.Dir) },
+		IsHostMount: func(v localvolume.Volume) bool { return localvolume.HostMounts(info.Mounts).Overlap(v.Dir) },
 		CopyEtcd: func(ctx context.Context) (err error) {
 			db, err = t.copyEtcd(ctx)
 			return err

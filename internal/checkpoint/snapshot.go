@@ -47,7 +47,7 @@ func (t *target) loadSnapshot(ctx context.Context, from *snapshotfmt.Snapshot) (
 		return nil, err
 	}
 	s.volumes = volumesOf(from.Content, s.Info)
-	if v, ok := xslices.Find(from.Content.Volumes, func(v snapshotfmt.Volume) bool { return s.volumes.mounts.overlap(v.Path) }); ok {
+	if v, ok := xslices.Find(from.Content.Volumes, func(v snapshotfmt.Volume) bool { return s.volumes.mounts.Overlap(v.Path) }); ok {
 		return nil, &cluster.InputError{Err: fmt.Errorf("volume %s of the snapshot conflicts with a host mount", v.Path)}
 	}
 	s.restoreVolume = func(ctx context.Context, v localvolume.Volume) error {

@@ -42,7 +42,7 @@ func (e *unfinishedError) Error() string { return e.reason }
 // verifier decides from a series of observations when a reset is done. It has no side effects.
 type verifier struct {
 	goal  goal
-	ready readiness
+	ready recovery
 	plan  plan
 	// workers are the restarted pods that may change objects.
 	workers []*corev1.Pod
@@ -55,7 +55,7 @@ type verifier struct {
 }
 
 func newVerifier(g goal, p plan, now time.Time) *verifier {
-	return &verifier{goal: g, ready: readiness{g.saved}, plan: p, workers: g.saved.workers(p), worked: now, unready: now, unclean: now}
+	return &verifier{goal: g, ready: recovery{g.saved}, plan: p, workers: g.saved.workers(p), worked: now, unready: now, unclean: now}
 }
 
 // next returns what the reset still waits for, or "" if it is done.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 )
 
 // savedVolumes is what a checkpoint or snapshot knows about the nodes' volumes.
@@ -21,7 +22,7 @@ type savedVolumes struct {
 	listed sets.Set[string]
 	// hasData is false if the volumes were saved as empty directories.
 	hasData bool
-	mounts  hostMounts
+	mounts  localvolume.HostMounts
 }
 
 func (i Info) savedVolumes() savedVolumes {
@@ -40,7 +41,7 @@ func (g goal) isNew(node, dir string) bool {
 }
 
 func (g goal) isUnsaved(node, dir string) bool {
-	return !slices.Contains(g.dirs[node], dir) && !g.mounts.overlap(dir)
+	return !slices.Contains(g.dirs[node], dir) && !g.mounts.Overlap(dir)
 }
 
 // refersTo reports whether a saved PersistentVolume or VolumeSnapshotContent has its data in dir.

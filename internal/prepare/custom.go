@@ -13,10 +13,10 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/scheme"
-	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 const (
@@ -101,9 +101,6 @@ func (r *run) customState(ctx context.Context, o object, kind customKind, status
 	if len(status) == 0 && kind.hasStatus && time.Now().Before(statusDue) {
 		return state{object: o, live: live, why: "no status yet"}
 	}
-	result, err := kstatus.Compute(live)
-	if err != nil || result.Status == kstatus.CurrentStatus { // an error means that the status follows no convention
-		return state{object: o}
-	}
-	return state{object: o, live: live, why: cmp.Or(result.Message, result.Status.String()), failed: result.Status == kstatus.FailedStatus}
+	why, failed := readiness.ByConvention(live)
+	return state{o, live, why, failed}
 }

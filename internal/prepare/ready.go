@@ -5,17 +5,16 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 const (
@@ -24,72 +23,10 @@ const (
 	readyPollInterval = 200 * time.Millisecond
 )
 
-// awaited holds the readiness check for each supported kind. A check returns why the object is not
-// ready ("" if it is), and whether the failure is permanent.
-var awaited = map[string]struct {
-	namespaced bool
-	check      func(*unstructured.Unstructured) (why string, failed bool)
-}{
-	crdKind:                             {false, checkStatus},
-	"APIService.apiregistration.k8s.io": {false, checkStatus},
-	"DaemonSet.apps":                    {true, checkStatus},
-	"StatefulSet.apps":                  {true, checkStatus},
-	"Deployment.apps":                   {true, checkDeployment},
-	jobKind:                             {true, checkJob},
-	"Pod":                               {true, checkPod},
-}
-
-func checkStatus(o *unstructured.Unstructured) (string, bool) { return addon.NotReady(o), false }
-
-func checkDeployment(o *unstructured.Unstructured) (string, bool) {
-	if paused, _, _ := unstructured.NestedBool(o.Object, "spec", "paused"); paused {
-		return "", false
-	}
-	count := func(field string) int64 {
-		n, _, _ := unstructured.NestedInt64(o.Object, "status", field)
-		return n
-	}
-	why := addon.NotReady(o)
-	if why == "" && count("replicas") > count("updatedReplicas") {
-		why = "old replicas are still running"
-	}
-	reason, _ := condition(o, "Progressing", "False")
-	if why != "" && count("observedGeneration") >= o.GetGeneration() && strings.HasPrefix(reason, "ProgressDeadlineExceeded") {
-		return reason, true
-	}
-	return why, false
-}
-
-func checkJob(o *unstructured.Unstructured) (string, bool) {
-	if reason, failed := condition(o, "Failed", "True"); failed {
-		return cmp.Or(reason, "Failed"), true
-	}
-	_, complete := condition(o, "Complete", "True")
-	if _, suspended := condition(o, "Suspended", "True"); complete || suspended {
-		return "", false
-	}
-	return "not complete yet", false
-}
-
-func checkPod(o *unstructured.Unstructured) (string, bool) {
-	phase, _, _ := unstructured.NestedString(o.Object, "status", "phase")
-	if _, ready := condition(o, "Ready", "True"); ready || phase == "Succeeded" {
-		return "", false
-	}
-	return "phase " + phase, phase == "Failed"
-}
-
-// condition reports whether a condition has the given status, and returns its reason and message.
-func condition(o *unstructured.Unstructured, kind, status string) (string, bool) {
-	list, _, _ := unstructured.NestedSlice(o.Object, "status", "conditions")
-	for _, one := range list {
-		if c, _ := one.(map[string]any); c["type"] == kind && c["status"] == status {
-			reason, _ := c["reason"].(string)
-			message, _ := c["message"].(string)
-			return strings.Trim(reason+": "+message, ": "), true
-		}
-	}
-	return "", false
+// awaited lists the built-in kinds to wait for.
+var awaited = map[string]struct{ namespaced bool }{
+	crdKind: {false}, "APIService.apiregistration.k8s.io": {false},
+	"DaemonSet.apps": {true}, "StatefulSet.apps": {true}, "Deployment.apps": {true}, jobKind: {true}, "Pod": {true},
 }
 
 // state is the readiness of an object.
@@ -130,7 +67,7 @@ func (r *run) stateOf(ctx context.Context, o object) state {
 	if err != nil {
 		return state{object: o, why: err.Error()}
 	}
-	why, failed := kind.check(live)
+	why, failed := readiness.BuiltIn[o.content.GetKind()](live)
 	return state{o, live, why, failed}
 }
 
@@ -139,7 +76,7 @@ func (r *run) stateOfDeletedJob(o object, namespace string) state {
 	if last == nil {
 		return state{object: o, why: "it was deleted, and its result is not known"}
 	}
-	why, failed := checkJob(last)
+	why, failed := readiness.BuiltIn["Job"](last)
 	if why != "" && !failed {
 		return state{object: o, live: last, why: "it was deleted before it completed", failed: true}
 	}

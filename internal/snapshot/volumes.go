@@ -8,7 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/host"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -17,7 +17,8 @@ import (
 func (s *saver) isHostMount(v localvolume.Volume) bool {
 	recorded := s.setup.Config.Nodes
 	node := recorded[slices.IndexFunc(recorded, func(r clusterconfig.RecordedNode) bool { return r.Name == v.Node.Name })]
-	return slices.ContainsFunc(node.Spec.ExtraMounts, func(m v1alpha1.Mount) bool { return innode.Within(v.Dir, m.ContainerPath) })
+	mounts := xslices.Map(node.Spec.ExtraMounts, func(m v1alpha1.Mount) string { return m.ContainerPath })
+	return localvolume.HostMounts(mounts).Overlap(v.Dir)
 }
 
 // archiveKey is a volume's key in saver.archives.
