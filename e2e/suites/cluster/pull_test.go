@@ -88,9 +88,10 @@ func (r *privateRegistry) loggedIn() *harness.Kluster {
 	return k
 }
 
-func removeAfterSpec(ref string) {
+func removeAfterSpec(ctx SpecContext, ref string) {
+	engine := harness.SpecEngine(ctx)
 	DeferCleanup(func(ctx SpecContext) {
-		Expect(harness.SpecEngine(ctx).API.ImageRemove(ctx, ref, image.RemoveOptions{})).Error().NotTo(HaveOccurred())
+		Expect(engine.API.ImageRemove(ctx, ref, image.RemoveOptions{})).Error().NotTo(HaveOccurred())
 	})
 }
 
@@ -115,7 +116,7 @@ var _ = Describe("An image from a private registry", func() {
 		Expect(k.Run(ctx, "load", "--cluster", c.Name, *ref)).To(HaveField("Stderr", ContainSubstring("--pull")))
 		Expect(server.requests.Load()).To(BeZero(), "requests without --pull")
 		k.Must(ctx, "load", "--cluster", c.Name, "--pull", "--verify", *ref)
-		removeAfterSpec(*ref)
+		removeAfterSpec(ctx, *ref)
 		runsByDigest(ctx, c)
 		k.Must(ctx, "load", "--cluster", c.Name, "--pull", *ref)
 	}, Entry("if it was loaded by digest", &digest), Entry("if it was loaded by tag", &tag))
@@ -126,7 +127,7 @@ var _ = Describe("An image from a private registry", func() {
 		Expect(server.requests.Load()).To(BeZero())
 		DeferCleanup(k.Delete, cluster)
 		created := k.Create(ctx, cluster, "--load", digest, "--pull")
-		removeAfterSpec(digest)
+		removeAfterSpec(ctx, digest)
 		runsByDigest(ctx, created)
 	})
 })
