@@ -65,7 +65,7 @@ suites:
   description: kluster's own specs, which create their own clusters
   program: package
   labels: "!long"
-  packages: [e2e/suites/cluster, e2e/suites/ha, e2e/suites/lifecycle, e2e/suites/configs, e2e/suites/kubeadm, e2e/suites/e2erun]
+  packages: [test/cluster, test/ha, test/lifecycle, test/configs, test/kubeadm, test/e2erun]
   environment: {KLUSTER_INTEGRATION: "1"}
   makesClusters: true
   estimate: 8m
@@ -73,7 +73,7 @@ suites:
 - name: upgrade
   description: workload and client availability during an upgrade to the next Kubernetes minor version
   program: package
-  packages: [e2e/suites/upgrade]
+  packages: [test/upgrade]
   environment: {KLUSTER_INTEGRATION: "1", KLUSTER_TEST_LIMITS: "1"}
   cluster: {control-planes: "3", workers: "1", kubernetes-version: v1.36}
   nodes: 1

@@ -55,7 +55,7 @@ func affectedSuites(files []string) ([]string, error) {
 
 // suitesOf returns the suites in the most specific row for a file.
 func suitesOf(file string) (names []string, ok bool) {
-	if rest, ok := strings.CutPrefix(file, "e2e/suites/"); ok {
+	if rest, ok := strings.CutPrefix(file, "test/"); ok {
 		name, _, _ := strings.Cut(rest, "/")
 		if slices.Contains(namesOf(suites), name) {
 			return []string{name}, true

@@ -65,7 +65,7 @@ func TestAffectedSuites(t *testing.T) {
 		{"internal/node/add.go", "nodes"},
 		{"internal/node/runtimeswap/swap.go", "runtimes"},
 		{"internal/prepare/testdata/deep/file.yaml", "ecosystem prepare"},
-		{"e2e/suites/reset/testdata/base.yaml", "reset"},
+		{"test/reset/testdata/base.yaml", "reset"},
 	} {
 		got, err := affectedSuites(strings.Fields(test.files))
 		if err != nil || strings.Join(got, " ") != test.want {
@@ -75,7 +75,7 @@ func TestAffectedSuites(t *testing.T) {
 }
 
 func TestNewDirectoryHasNoRow(t *testing.T) {
-	for _, dir := range []string{"new", "internal/new", "internal/nodeagent/new", "e2e/suites/new"} {
+	for _, dir := range []string{"new", "internal/new", "internal/nodeagent/new", "test/new"} {
 		_, err := affectedSuites([]string{dir + "/new.go"})
 		if err == nil || !strings.Contains(err.Error(), dir+" has no row") {
 			t.Errorf("%s: got %v, want an error that names it", dir, err)

@@ -14,7 +14,7 @@ import (
 
 func TestEverySpecPackageIsASuite(t *testing.T) {
 	inRepository(t)
-	entries, err := os.ReadDir("e2e/suites")
+	entries, err := os.ReadDir("test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,9 +67,9 @@ func TestEverySuiteIsDocumented(t *testing.T) {
 
 func TestLabelsSelectSuites(t *testing.T) {
 	t.Chdir(t.TempDir())
-	writeFile(t, "e2e/suites/ha/a_test.go", `It("a", harness.Timed)`)
-	writeFile(t, "e2e/suites/kind/a_test.go", `It("a")`)
-	writeFile(t, "e2e/suites/pool/b_test.go", `It("b", harness.Gate)`)
+	writeFile(t, "test/ha/a_test.go", `It("a", harness.Timed)`)
+	writeFile(t, "test/kind/a_test.go", `It("a")`)
+	writeFile(t, "test/pool/b_test.go", `It("b", harness.Gate)`)
 
 	gate, err := gatePlan()
 	if got := namesOf(gate.suites); err != nil || !slices.Equal(got, []string{lint, unit, "pool"}) {
@@ -135,7 +135,7 @@ func TestRaceDetectorRunsOnConcurrentPackages(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFile(t, "go.mod", "module m\n")
 	for dir, body := range map[string]string{
-		"statement": "go f()", "group": "g.Go(f)", "plain": "_ = env.Go", "e2e/suites/ha": "", "e2e/suites/internal/harness": "",
+		"statement": "go f()", "group": "g.Go(f)", "plain": "_ = env.Go", "test/ha": "", "test/internal/harness": "",
 	} {
 		writeFile(t, filepath.Join(dir, "p.go"), "package p\nfunc f() { "+body+" }\n")
 		writeFile(t, filepath.Join(dir, "p_test.go"), "package p\n")
@@ -143,8 +143,8 @@ func TestRaceDetectorRunsOnConcurrentPackages(t *testing.T) {
 	writeFile(t, "untested/p.go", "package p\n")
 
 	for everywhere, want := range map[bool][]string{
-		false: {"m/e2e/suites/internal/harness m/plain", "-race m/group m/statement", "-race", klustertestModule},
-		true:  {"-race m/group m/statement m/e2e/suites/internal/harness m/plain", "-race " + klustertestModule},
+		false: {"m/plain m/test/internal/harness", "-race m/group m/statement", "-race", klustertestModule},
+		true:  {"-race m/group m/statement m/plain m/test/internal/harness", "-race " + klustertestModule},
 	} {
 		steps, err := plan{raceEverywhere: everywhere}.unitSteps(t.Context(), paths{})
 		if err != nil {

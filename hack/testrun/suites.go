@@ -11,7 +11,7 @@ import (
 )
 
 // suite is something that "make suite" runs. Unless its row says otherwise, it is the Ginkgo
-// package e2e/suites/NAME.
+// package test/NAME.
 type suite struct {
 	name string
 	// packages makes it a suite of plain Go tests, including those with the build tag "integration".
@@ -100,7 +100,7 @@ func (s suite) needsDocker() bool { return s.name != lint && s.name != unit }
 
 func (s suite) hasSpecs() bool { return s.needsDocker() && s.packages == nil }
 
-func (s suite) specDir() string { return path.Join("e2e/suites", s.name) }
+func (s suite) specDir() string { return path.Join("test", s.name) }
 
 // hasLabel reports whether the suite's source uses a label of package harness, such as "Gate". It
 // reads the source, because linking a suite to ask it takes seconds.

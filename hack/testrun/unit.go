@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-var specPackage = regexp.MustCompile(`/e2e/suites/[^/]+$`)
+var specPackage = regexp.MustCompile(`/test/[^/]+$`)
 
 // slowWithRace lists the concurrent packages whose tests take over a minute with the race detector.
 // Except in "make test-all", they run without it, and only the listed tests run again with it.

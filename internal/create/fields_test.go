@@ -166,21 +166,21 @@ func effects(t *testing.T) map[string][2]string {
 	return all
 }
 
-const prepareSuite, helmTest = "e2e/suites/prepare/prepare_test.go", "internal/prepare/helm_test.go"
+const prepareSuite, helmTest = "test/prepare/prepare_test.go", "internal/prepare/helm_test.go"
 
 // shownElsewhere lists the fields that trigger a build or download and cannot be tested here. It
 // maps each field to the file that tests it.
 var shownElsewhere = map[string]string{
-	"kubernetesVersion": "e2e/suites/versions/versions_test.go", "imageFrom": "e2e/suites/downloads/downloads_test.go",
-	"simulatedNodes": "e2e/suites/configs/simulated_test.go", "addons": "internal/create/addons_install_test.go",
-	"prepare.images": prepareSuite, "prepare.manifests": prepareSuite, "prepare.pull": "e2e/suites/cluster/pull_test.go",
+	"kubernetesVersion": "test/versions/versions_test.go", "imageFrom": "test/downloads/downloads_test.go",
+	"simulatedNodes": "test/configs/simulated_test.go", "addons": "internal/create/addons_install_test.go",
+	"prepare.images": prepareSuite, "prepare.manifests": prepareSuite, "prepare.pull": "test/cluster/pull_test.go",
 	"prepare.charts.name": helmTest, "prepare.charts.chart": helmTest, "prepare.charts.repo": helmTest, "prepare.charts.version": helmTest,
 	"prepare.charts.namespace": helmTest, "prepare.charts.valuesFiles": helmTest, "prepare.charts.values": helmTest,
 	"prepare.charts.wait": helmTest, "prepare.charts.args": helmTest, "prepare.steps": helmTest, "prepare.wait": prepareSuite,
-	"nodes.devices":              "e2e/suites/devices/devices_test.go",
+	"nodes.devices":              "test/devices/devices_test.go",
 	"nodes.kubernetesVersion":    "internal/create/kubelets_test.go",
 	"registries.local.hostPort":  "internal/create/use_registries_test.go",
-	"registries.caches.registry": "internal/create/use_registries_test.go", "registries.caches.url": "e2e/suites/runtimes/registry_test.go",
+	"registries.caches.registry": "internal/create/use_registries_test.go", "registries.caches.url": "test/runtimes/registry_test.go",
 }
 
 // fieldsOf returns the paths of all leaf fields of a type.

@@ -35,7 +35,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// The contract tests, and all other tests that need a kubelet, are in e2e/suites/hostcluster.
+// The contract tests, and all other tests that need a kubelet, are in test/hostcluster.
 
 func must(t *testing.T, err error) {
 	t.Helper()

@@ -21,7 +21,7 @@ import (
 const firstValidator = "v1.26"
 
 // TestRealKubeadm checks the rendered files with a real kubeadm binary. It needs root, because
-// kubeadm's dry run writes to /etc/kubernetes. A spec in e2e/suites/cluster runs this test inside a
+// kubeadm's dry run writes to /etc/kubernetes. A spec in test/cluster runs this test inside a
 // node.
 func TestRealKubeadm(t *testing.T) {
 	bin := os.Getenv("KLUSTER_TEST_KUBEADM")

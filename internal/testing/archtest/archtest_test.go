@@ -83,7 +83,7 @@ var layers = []layer{
 	}},
 	{"setup", []string{"internal/setup"}},
 	{"user interfaces", []string{"internal/cli", "", "klustertest"}}, // the command and the public packages
-	{"binaries", []string{"cmd", "hack"}},
+	{"binaries and tests", []string{"cmd", "hack", "test"}},
 }
 
 // layerOf returns the index of the layer that lists a package or its nearest parent, or -1.
@@ -154,7 +154,7 @@ var bans = []struct {
 	except []string
 	use    string
 }{
-	{"github.com/docker/docker", []string{"provider/docker", "e2e/suites"}, "the provider interface"},
+	{"github.com/docker/docker", []string{"provider/docker", "test"}, "the provider interface"},
 	{module + "/provider/docker", []string{"provider/docker", "internal/setup"}, "the provider interface"},
 	{module + "/provider/kubernetes", []string{"internal/setup"}, "the provider interface"},
 	{module + "/provider/providertest", []string{"provider", "internal/testing/clustertest"}, "a real provider: this one is for tests"},
