@@ -52,3 +52,11 @@ for choice in "${choices[@]}"; do
 done
 echo "installing ${packages[*]}" >&2
 apt-get install -y -qq -o DPkg::Lock::Timeout=300 --no-install-recommends "${packages[@]}" >/dev/null
+
+# The tests start their own servers. Do not leave the ones that these packages have just enabled.
+[[ -d /run/systemd/system ]] || exit 0
+for package in "${packages[@]}"; do
+	case $package in
+	haproxy | nginx) systemctl disable --now "$package" ;;
+	esac
+done

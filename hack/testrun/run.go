@@ -61,6 +61,9 @@ func runSteps(ctx context.Context, steps []step) (results, error) {
 		fmt.Printf("\n=== %s\n", s.name)
 		began := time.Now()
 		runErr := s.run(ctx)
+		if runErr == nil { // after a failure, Ginkgo skips the specs that depend on it
+			runErr = checkSkips(s, os.Geteuid() == 0)
+		}
 		readErr := all.add(s, time.Since(began), runErr == nil)
 		if err := errors.Join(runErr, readErr); err != nil {
 			failures = append(failures, fmt.Errorf("%s failed: %w", s.name, err))

@@ -127,6 +127,7 @@ func (p plan) specStep(s suite, at paths) step {
 	// Ginkgo's timeout replaces Go's, because it lets the specs clean up.
 	st.command = append(st.command, "-count=1", "-timeout=0", "./"+s.specDir(),
 		"-ginkgo.timeout="+cmp.Or(s.timeout, defaultTimeout),
+		"-ginkgo.fail-on-pending",
 		"-ginkgo.label-filter="+p.labels,
 		"-ginkgo.gojson-report="+st.specEvents,
 	)

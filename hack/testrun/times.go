@@ -26,6 +26,12 @@ type timing struct {
 	Elapsed               float64
 }
 
+// testEvent is a line that "go test -json" prints.
+type testEvent struct {
+	timing
+	Output string
+}
+
 // results holds the timings of a run. The time of a step includes compiling, and that of a package
 // does not.
 type results struct {
@@ -40,12 +46,12 @@ func (r *results) add(s step, took time.Duration, passed bool) error {
 	}
 	r.steps = append(r.steps, timing{Action: action, Package: s.name, Elapsed: took.Seconds()})
 
-	packages, tests, err := readEvents(s.events)
+	packages, tests, err := readTimings(s.events)
 	if err != nil {
 		return err
 	}
 	if s.specEvents != "" { // to "go test", all specs are one test
-		_, tests, err = readEvents(s.specEvents)
+		_, tests, err = readTimings(s.specEvents)
 		if err != nil {
 			return err
 		}
@@ -55,31 +61,44 @@ func (r *results) add(s step, took time.Duration, passed bool) error {
 	return nil
 }
 
-// readEvents returns the packages and tests that passed or failed. The file does not exist if the
-// step has no tests, or if they did not compile.
-func readEvents(file string) (packages, tests []timing, err error) {
+// readEvents reads an event file. It does not exist if the step has no tests, or if they did not
+// compile.
+func readEvents(file string) ([]testEvent, error) {
 	f, err := os.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, nil
+		return nil, nil
 	}
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var events []testEvent
+	decoder := json.NewDecoder(f)
+	for decoder.More() {
+		var e testEvent
+		if err := decoder.Decode(&e); err != nil {
+			return nil, fmt.Errorf("reading %s: %w", file, err)
+		}
+		e.Package = strings.TrimPrefix(e.Package, modulePath)
+		events = append(events, e)
+	}
+	return events, nil
+}
+
+// readTimings returns the packages and tests that passed or failed.
+func readTimings(file string) (packages, tests []timing, err error) {
+	events, err := readEvents(file)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer f.Close()
-	decoder := json.NewDecoder(f)
-	for decoder.More() {
-		var t timing
-		if err := decoder.Decode(&t); err != nil {
-			return nil, nil, fmt.Errorf("reading %s: %w", file, err)
-		}
-		if t.Action != "pass" && t.Action != "fail" {
+	for _, e := range events {
+		if e.Action != "pass" && e.Action != "fail" {
 			continue
 		}
-		t.Package = strings.TrimPrefix(t.Package, modulePath)
-		if t.Test == "" {
-			packages = append(packages, t)
+		if e.Test == "" {
+			packages = append(packages, e.timing)
 		} else {
-			tests = append(tests, t)
+			tests = append(tests, e.timing)
 		}
 	}
 	return packages, tests, nil

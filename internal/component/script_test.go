@@ -23,7 +23,7 @@ type sandbox struct {
 func newSandbox(t *testing.T) sandbox {
 	t.Helper()
 	if goruntime.GOOS != "linux" {
-		t.Skip("node.sh requires GNU tools")
+		t.Skip("node.sh is for Linux")
 	}
 	s := sandbox{t, t.TempDir()}
 	if err := s.command("bash", "-c", "mkdir files staged; echo old >files/file; chmod 600 files/file; ln -s dangling files/link; echo binary >staged/new").Run(); err != nil {

@@ -75,9 +75,6 @@ func (x *experiment) begin(ctx context.Context) {
 	}
 }
 
-// unfitHost is the exit status for a fault that the host or its kernel does not support.
-const unfitHost = 4
-
 // order runs kluster to inject the fault, and records when the fault expires. The suite does not
 // run kluster again until the cluster has recovered, so the fault must be undone automatically.
 func (x *experiment) order(ctx context.Context, lasts time.Duration, machines ...string) {
@@ -88,9 +85,6 @@ func (x *experiment) order(ctx context.Context, lasts time.Duration, machines ..
 		words = append(words, "--for", lasts.String())
 	}
 	r := c.Run(ctx, append(words, machines...)...)
-	if r.Code == unfitHost {
-		Skip("the host does not support this fault: " + r.Stderr)
-	}
 	Expect(r.Code).To(BeZero(), r.String())
 	var made []struct{ Until time.Time }
 	r.Decode(&made)

@@ -231,16 +231,6 @@ func TestManyGoroutines(t *testing.T) {
 	}
 }
 
-func TestDiscard(t *testing.T) {
-	var s status.Reporter = status.Discard
-	step := s.Step("x", 0)
-	step.Progress(1, 2)
-	step.Detail("y")
-	step.Note("z")
-	step.Start("part", 0)(nil)
-	step.End(nil)
-}
-
 func TestSmart(t *testing.T) {
 	file, err := os.Create(t.TempDir() + "/out")
 	if err != nil {

@@ -46,7 +46,7 @@ func TestCounters(t *testing.T) {
 
 func TestSampleCPU(t *testing.T) {
 	if _, err := os.Stat("/proc/stat"); err != nil {
-		t.Skip("the kernel does not tell")
+		t.Skip("CPU samples are for Linux")
 	}
 	r := New()
 	r.SampleCPU()()

@@ -27,7 +27,7 @@ func inOwnMounts(t *testing.T) {
 		t.Skip("mounts need root")
 	}
 	if _, err := exec.LookPath("mke2fs"); err != nil {
-		t.Skip("no mke2fs: install e2fsprogs")
+		t.Skip("e2fsprogs is not installed")
 	}
 	runtime.LockOSThread() // never unlocked: the thread ends with the test
 	if err := unix.Unshare(unix.CLONE_NEWNS | unix.CLONE_FS); err != nil {
@@ -36,8 +36,12 @@ func inOwnMounts(t *testing.T) {
 	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""); err != nil {
 		t.Fatal(err)
 	}
-	if err := checkLoop(); err != nil {
-		t.Skip(err)
+	devices, err := os.ReadFile("/proc/devices")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Contains(devices, []byte(" loop\n")) {
+		t.Skip("the kernel has no loop devices")
 	}
 }
 
@@ -125,7 +129,7 @@ func TestFullAndBack(t *testing.T) {
 	inOwnMounts(t)
 	d := node(t)
 	if err := d.Check(); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	if err := d.MoveToImage(t.Context(), fine); err != nil {
 		t.Fatal(err)

@@ -98,15 +98,30 @@ func networkOrder(t *testing.T, kind faultspec.Kind, params map[string]string) f
 	return o
 }
 
+// kernelProbes use the optional kernel features that a fault needs. They share nothing with the
+// fault's own rules, so that a mistake in those fails the test.
+var kernelProbes = map[faultspec.Kind]string{
+	faultspec.Latency:   "iptables -A OUTPUT -j NFQUEUE",
+	faultspec.Loss:      "nft 'table netdev t { chain c { type filter hook egress device lo priority 0; numgen random mod 2 == 0 drop; }; }'",
+	faultspec.Bandwidth: "tc qdisc add dev lo root htb",
+}
+
+func skipWithoutKernelSupport(t *testing.T, kind faultspec.Kind) {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), "unshare", "--net", "sh", "-c", kernelProbes[kind]).CombinedOutput()
+	if err != nil {
+		t.Skipf("the kernel has no support for %q: %v: %s", kernelProbes[kind], err, out)
+	}
+}
+
 // holding injects a fault, calls f, undoes the fault, and checks that nothing is left behind.
 func holding(t *testing.T, m *Machine, o faultspec.Order, f func()) {
 	t.Helper()
 	k, err := kindOf(o)
 	must(t, err)
+	skipWithoutKernelSupport(t, o.Kind)
 	before := networkState(t)
-	if err := k.check(t.Context(), m, o); err != nil {
-		t.Skip(err)
-	}
+	must(t, k.check(t.Context(), m, o))
 	if now := networkState(t); now != before {
 		t.Fatalf("a check has changed something:\n%s", now)
 	}
@@ -278,9 +293,7 @@ func TestLatencyWithoutItsProcess(t *testing.T) {
 	m, far := betweenTwo(t)
 	echoes(t, far)
 	o := networkOrder(t, faultspec.Latency, nil)
-	if err := checkLatency(t.Context(), m, o); err != nil {
-		t.Skip(err)
-	}
+	skipWithoutKernelSupport(t, o.Kind)
 	must(t, applyLatency(t.Context(), m, o))
 	if took := pings(t, 5, time.Second); len(took) != 5 {
 		t.Errorf("%d of 5 came back", len(took))

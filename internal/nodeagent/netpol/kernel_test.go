@@ -143,7 +143,7 @@ func TestPackets(t *testing.T) {
 	inNamespace(t)
 	for _, path := range []string{"/proc/sys/net/ipv4/ip_forward", "/proc/sys/net/ipv6/conf/all/forwarding"} {
 		if err := os.WriteFile(path, []byte("1"), 0o600); err != nil {
-			t.Skipf("cannot forward packets here: %v", err)
+			t.Skipf("the kernel has no forwarding for this IP family: %v", err)
 		}
 	}
 	node, err := netns.Get()

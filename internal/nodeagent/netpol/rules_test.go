@@ -91,7 +91,7 @@ func TestComment(t *testing.T) {
 func inNamespace(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("nft"); err != nil {
-		t.Skip("no nft here")
+		t.Skip("nft is not installed")
 	}
 	runtime.LockOSThread() // never unlocked: the thread ends with the test
 	ns, err := netns.New()

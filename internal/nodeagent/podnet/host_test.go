@@ -27,7 +27,7 @@ func inNamespace(t *testing.T) {
 	t.Cleanup(func() { ns.Close() })
 	link := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "test0"}, PeerName: "test1"}
 	if err := netlink.LinkAdd(link); err != nil {
-		t.Skipf("cannot make an interface: %v", err)
+		t.Fatalf("cannot make an interface: %v", err)
 	}
 	addr := &netlink.Addr{IPNet: &net.IPNet{IP: net.IPv4(172, 30, 0, 2), Mask: net.CIDRMask(24, 32)}}
 	if err := netlink.AddrAdd(link, addr); err != nil {
@@ -80,7 +80,7 @@ func TestRoute(t *testing.T) {
 // The real nft must accept the rules, even when they are already applied.
 func TestFilter(t *testing.T) {
 	if _, err := exec.LookPath("nft"); err != nil {
-		t.Skip("no nft here")
+		t.Skip("nft is not installed")
 	}
 	inNamespace(t)
 	rules := Rules(prefixes("10.244.1.0/24", "fd00:10:244:1::/64"), prefixes("10.244.0.0/16", "fd00:10:244::/56"),

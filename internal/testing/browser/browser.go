@@ -28,7 +28,7 @@ func Find(t *testing.T) string {
 			return path
 		}
 	}
-	t.Skip("no browser among " + strings.Join(names, ", ") + ": \"hack/test-tools.sh\" installs one")
+	t.Skip("a browser is not installed: looked for " + strings.Join(names, ", "))
 	return ""
 }
 
