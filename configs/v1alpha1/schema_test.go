@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -66,8 +67,10 @@ const intro = `# Configuration file
 
 ` + "`kluster create --config FILE`" + ` reads a file in this format or in kind's. See the [examples](../configs/examples), and the [JSON schema](../configs/schema.json) for editors. Flags override the file; ` + "`--set FIELD=VALUE`" + ` sets any single field. ` + "`kluster create --dry-run -o yaml`" + ` prints the merged configuration.
 
-Environment variables: ` + "`KLUSTER_IMAGES`" + ` is the repository of [published images](images.md#publish-node-images), ` + "`KLUSTER_CACHE`" + ` the directory of [the cache](downloads.md#the-cache); [downloads.md](downloads.md) describes the download settings. ` + "`DOCKER_HOST`, `DOCKER_CONTEXT` and `KUBECONFIG`" + ` work as they do for docker and kubectl.
+A field is empty, false or 0 unless it states a default. See also the [environment variables](command-line.md#environment-variables).
 `
+
+var zeroDefault = regexp.MustCompile(` Default: (none|false|0|empty|disabled|see each field)\.$`)
 
 // page renders the field reference, top-level fields first.
 func page(schema *jsonschema.Schema) string {
@@ -82,10 +85,12 @@ func page(schema *jsonschema.Schema) string {
 		if def := schema.Definitions[name]; def != nil {
 			of = def
 		}
-		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| field | value | |\n|---|---|---|\n", name, of.Description)
+		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n```yaml%s\n```\n\n", name, of.Description, examples[name])
+		b.WriteString("| Field | Value | Description |\n|---|---|---|\n")
 		for field := of.Properties.Oldest(); field != nil; field = field.Next() {
 			kind, part := kindOf(field.Value)
-			fmt.Fprintf(&b, "| `%s` | %s | %s |\n", field.Key, kind, strings.ReplaceAll(field.Value.Description, "|", `\|`))
+			description := zeroDefault.ReplaceAllString(field.Value.Description, "")
+			fmt.Fprintf(&b, "| `%s` | %s | %s |\n", field.Key, kind, strings.ReplaceAll(description, "|", `\|`))
 			if part != "" {
 				queue = append(queue, part)
 			}

@@ -8,9 +8,9 @@ type Cluster struct {
 	APIVersion string `json:"apiVersion" jsonschema:"enum=kluster.dev/v1alpha1"`
 	// Must be Cluster.
 	Kind string `json:"kind" jsonschema:"enum=Cluster"`
-	// Name of the cluster, a DNS label. Nodes are named NAME-control-plane-1, NAME-worker-1 and so
-	// on. Default: kluster.
-	Name string `json:"name,omitempty" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?$,maxLength=47"`
+	// Name of the cluster: lowercase letters, digits, hyphens and dots. Node names start with it.
+	// Default: kluster.
+	Name string `json:"name,omitempty" jsonschema:"pattern=^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$,maxLength=47"`
 	// Kubernetes version: a full version such as "v1.36.1", a minor version such as "v1.36", or a
 	// label such as "stable". Default: the default version that "kluster get versions" shows.
 	KubernetesVersion string `json:"kubernetesVersion,omitempty" jsonschema:"example=v1.36.3"`

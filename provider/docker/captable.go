@@ -12,8 +12,8 @@ type capability struct {
 
 // capabilities lists the Linux capabilities, indexed by number. A node gets the capabilities that
 // systemd, the container runtime and the kubelet need. To support privileged pods, it also gets
-// every other capability whose effect is limited to the node. docs/security.md has a copy of this
-// table.
+// every other capability whose effect is limited to the node. docs/security.md lists the withheld
+// ones.
 var capabilities = []capability{
 	{"CHOWN", false, "runtimes unpack images; containers have it by default"},
 	{"DAC_OVERRIDE", false, "root in the node writes other users' files; containers have it by default"},

@@ -22,13 +22,11 @@ func TestSecurityPage(t *testing.T) {
 
 func capabilityTable() string {
 	var b strings.Builder
-	b.WriteString("| Capability | Granted | Why it is granted, or what it would expose |\n|---|---|---|\n")
+	b.WriteString("| Dropped capability | What it would expose |\n|---|---|\n")
 	for _, c := range capabilities {
-		has := "yes"
 		if c.withheld {
-			has = "**no**"
+			fmt.Fprintf(&b, "| `%s` | %s |\n", c.name, c.why)
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", c.name, has, c.why)
 	}
 	return b.String()
 }

@@ -28,7 +28,7 @@ func (p *project) follow(ctx context.Context, page string) (last string) {
 		switch {
 		case block[1] == "sh":
 			last = block[2]
-			p.run(ctx, strings.Replace(last, "go get "+klustertestModule+"\n", useCheckout, 1))
+			p.run(ctx, last)
 		case file != nil && file[2] != "":
 			p.replace(file[1], "// "+file[2], file[3])
 		case file != nil:

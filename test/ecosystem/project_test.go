@@ -28,7 +28,7 @@ func newProject(ctx context.Context) *project {
 	p.link("kluster", k.Bin)
 	p.shell = &harness.Kluster{Bin: "bash", Env: []string{
 		"PATH=" + p.tools + string(os.PathListSeparator) + os.Getenv("PATH"), "MAKEFLAGS=", "CGO_ENABLED=0",
-		"KLUSTER_BIN=", "KLUSTER_CACHE=" + GinkgoT().TempDir(), "KLUSTERTEST=" + absolute("../../klustertest/v2"),
+		"KLUSTER_BIN=", "KLUSTER_CACHE=" + GinkgoT().TempDir(), "CHECKOUT=" + absolute("../.."),
 	}}
 	DeferCleanup(func(ctx SpecContext) { p.run(ctx, "kluster pool delete --all --force") })
 	return p
@@ -68,4 +68,4 @@ func (p *project) replace(name, old, text string) {
 	p.write(name, strings.Replace(before, old, text, 1))
 }
 
-const useCheckout = "go mod edit -replace " + klustertestModule + `="$KLUSTERTEST"` + "\n"
+const useCheckout = "go mod edit -replace " + klustertestModule + `="$CHECKOUT/klustertest/v2"` + "\n"
