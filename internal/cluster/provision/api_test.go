@@ -30,7 +30,8 @@ func TestMetadataPatchRemovesNothing(t *testing.T) {
 }
 
 func TestClassesOfSomeNode(t *testing.T) {
-	b := New(nil, &clusterconfig.Cluster{Nodes: []clusterconfig.Node{{Name: "a"}, {Name: "b"}}})
+	batch := New(nil, &clusterconfig.Cluster{Nodes: []clusterconfig.Node{{Name: "a"}, {Name: "b"}}})
+	b := Imaged{Batch: batch, Runs: map[string]nodeimages.Runs{}}
 	docker, err := cri.Get("cri-dockerd")
 	if err != nil {
 		t.Fatal(err)
