@@ -80,3 +80,27 @@ var _ = Describe("Network faults", Serial, harness.Long, func() {
 		}, NodeTimeout(harness.CreateTimeout+10*time.Minute))
 	}
 })
+
+// Three faults use all six tags, which span two bytes of the IPv6 header.
+var _ = DescribeTable("Partitions of pods cut both IP families", Serial, func(ctx SpecContext, cni string) {
+	hurt(ctx, []string{"--control-planes", "1", "--workers", "2", "--cni", cni, "--set", "networking.ipFamily=dual"}, "")
+	ns := c.Namespace(ctx)
+	web := harness.Web(c.Image(ctx, "agnhost"))
+	server := c.RunPod(ctx, ns, harness.Pod("server", controlPlane(), web))
+	answers := func(ctx context.Context, client string) (count int) {
+		for _, addr := range server.Status.PodIPs {
+			if c.PodExec(ctx, ns, client, "curl", "-s", "-m", "3", "http://"+at(addr.IP, harness.WebPort)).Code == 0 {
+				count++
+			}
+		}
+		return count
+	}
+	for _, client := range []string{controlPlane(), worker(1), worker(2)} {
+		c.RunPod(ctx, ns, harness.Pod(client, client, web))
+		Eventually(ctx, answers).WithArguments(client).WithTimeout(late).Should(Equal(2))
+		begin(ctx, "partition", "--pods", ns+"/"+client, "--from-pods", ns+"/server", "--for", "10m")
+		Expect(answers(ctx, client)).To(BeZero(), client)
+	}
+	clearAll(ctx)
+	Expect(answers(ctx, worker(1))).To(Equal(2))
+}, Entry("with the default pod network", "default"), Entry("with Flannel", "flannel", harness.Long))

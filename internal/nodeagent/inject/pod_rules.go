@@ -92,7 +92,16 @@ func (r *podRules) oneWay(tag uint8, from, to faultspec.Side) {
 		return
 	}
 	r.add("prerouting", r.side(sender, from), fmt.Sprintf("%[1]s dscp set %[1]s dscp | %#x", r.family, tag))
-	r.add("postrouting", r.side(receiver, to), fmt.Sprintf("%s dscp & %#x != 0 %s", r.family, tag, r.verdict))
+	r.add("postrouting", r.side(receiver, to), r.hasTag(tag)+" "+r.verdict)
+}
+
+// hasTag matches tagged packets. For IPv6 it reads the header's bits, because nft 1.1.3 compiles
+// "ip6 dscp & TAG" in the wrong byte order.
+func (r *podRules) hasTag(tag uint8) string {
+	if r.family == nft.IPv6 {
+		return fmt.Sprintf("meta nfproto ipv6 @nh,0,16 & %#x != 0", uint16(tag)<<6)
+	}
+	return fmt.Sprintf("ip dscp & %#x != 0", tag)
 }
 
 // side matches the node's pods on one side. While one of them is starting, every pod with an unknown
