@@ -58,7 +58,7 @@ func pull(ctx context.Context, env *cluster.Env, ref string, step status.Step) e
 		if err == nil {
 			return nil
 		}
-		hint := failure.Hint("check the image's name; for a private image, log in with docker login or podman login")
+		hint := failure.Hint("check the image's name; for a private image, log in to its registry with your container engine")
 		if errors.Is(err, provider.ErrNotFound) {
 			return failure.With(err, hint, failure.Exit(failure.CodeUsage))
 		}
