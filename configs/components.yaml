@@ -759,6 +759,8 @@ cri:
   - ref: gcr.io/k8s-staging-cri-tools/test-image-predefined-group:latest
     standIn: Debian 12 instead of busybox, with upstream's user and group
     root: tools
+    # The specs keep containers running with top, and Debian's exits without a terminal.
+    extract: [{root: shell, from: bin/busybox, path: /usr/bin/top}]
     append:
     - {path: etc/passwd, text: "default-user:x:1000:1000::/home/default-user:/bin/sh\n"}
     - {path: etc/group, text: "default-user:x:1000:\ngroup-defined-in-image:x:50000:default-user\n"}
