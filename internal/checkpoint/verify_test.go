@@ -97,7 +97,7 @@ func TestAResetWaitsForWhatWasReady(t *testing.T) {
 		{objects{"endpointslices/ns/s": slice(endpoint + ", {targetRef: {kind: Pod, uid: gone}}")}, "waits: EndpointSlice ns/s: has an outdated endpoint"},
 		{objects{"endpointslices/ns/s": slice("")}, "waits: Pod ns/p: not yet an endpoint"},
 		{objects{"replicasets/ns/rs": replicas("readyReplicas: 1, availableReplicas: 1")}, "waits: the controller manager has not started yet"},
-		{objects{"replicasets/ns/rs": replicas("observedGeneration: 1")}, "waits: ReplicaSet ns/rs: Labelled: 0/1"},
+		{objects{"replicasets/ns/rs": replicas("observedGeneration: 1")}, "waits: ReplicaSet ns/rs: Available: 0/1"},
 		{objects{"leases/ns/l": manifest("Lease", "l", "", "spec: {holderIdentity: ''}")}, "done after 10s"},
 	} {
 		if got := outcome(t, saved, objects{"pods/ns/p": ""}, always(test.live)); !strings.HasPrefix(got, test.want) {

@@ -145,8 +145,11 @@ func TestPrepareCRINode(t *testing.T) {
 		if diff := cmp.Diff(map[string]int{strings.TrimPrefix(nodes.told[2], "c/n: "): 5}, nodes.in); diff != "" {
 			t.Error(diff)
 		}
+		args := []string{
+			"--runtime-endpoint=unix:///var/run/crio/crio.sock", "--image-endpoint=unix:///var/run/crio/crio.sock", "--nri-socket=/var/run/nri/nri.sock",
+		}
 		p := r.binaries[0]
-		if p.Path == critest || filepath.Base(p.Path) != "critest.test" || len(p.Args) != 2 || p.Args[0] != "--runtime-endpoint=unix:///var/run/crio/crio.sock" {
+		if p.Path == critest || filepath.Base(p.Path) != "critest.test" || !cmp.Equal(p.Args, args) {
 			t.Errorf("%+v", p)
 		}
 	}
