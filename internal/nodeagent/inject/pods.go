@@ -61,7 +61,7 @@ func checkPods(ctx context.Context, m *Machine, o faultspec.Order) error {
 	if used&o.Pods.Tags.Bits() != 0 {
 		return refuse("another fault of pods started at the same time")
 	}
-	rules, err := m.podRules(o)
+	rules, err := newPodRules(m, o)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func isPodLink(name string) bool {
 	})
 }
 
-func (m *Machine) podRules(o faultspec.Order) (*podRules, error) {
+func newPodRules(m *Machine, o faultspec.Order) (*podRules, error) {
 	node, err := boot.ReadNode(m.Root)
 	if err != nil {
 		return nil, err
@@ -130,7 +130,7 @@ func podVerdict(o faultspec.Order) (string, error) {
 }
 
 func applyPodRules(ctx context.Context, m *Machine, o faultspec.Order) error {
-	rules, err := m.podRules(o)
+	rules, err := newPodRules(m, o)
 	if err != nil {
 		return err
 	}
@@ -168,13 +168,13 @@ func followPods(ctx context.Context, m *Machine, o faultspec.Order) error {
 		sides := faultspec.SidesOf(pods, o.Params)
 		sides.KeepDeleted(*o.Pods.Local)
 		o.Pods.Local = &sides
-		if err := m.locked(func() error { return m.updatePods(ctx, o) }); err != nil {
+		if err := m.locked(func() error { return updatePods(ctx, m, o) }); err != nil {
 			m.Log.Error("cannot apply the fault to the current pods", "error", err)
 		}
 	}
 }
 
-func (m *Machine) updatePods(ctx context.Context, o faultspec.Order) error {
+func updatePods(ctx context.Context, m *Machine, o faultspec.Order) error {
 	if err := applyPodRules(ctx, m, o); err != nil {
 		return err
 	}
