@@ -52,3 +52,12 @@ failures:
 - spec: "[k8s.io] Security Context bucket runtime should support that ReadOnlyRootfs is true"
   reason: "the spec expects container logs in CRI format, but Docker Engine writes its own format"
   issue: https://github.com/Mirantis/cri-dockerd/issues/213
+- spec: "[k8s.io] Image Volume [Feature:ImageVolume] should correctly mount image and enforce read-only"
+  reason: "cri-dockerd 0.4.3 does not support image volumes"
+  issue: https://github.com/Mirantis/cri-dockerd/issues/526
+- spec: "[k8s.io] Image Volume [Feature:ImageVolume] should return image digest in ContainerStatus mounts"
+  reason: "cri-dockerd 0.4.3 does not support image volumes"
+  issue: https://github.com/Mirantis/cri-dockerd/issues/526
+- spec: "[k8s.io] Image Volume [Feature:ImageVolume] subPath should succeed when using a valid subPath"
+  reason: "cri-dockerd 0.4.3 does not support image volumes"
+  issue: https://github.com/Mirantis/cri-dockerd/issues/526
