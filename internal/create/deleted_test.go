@@ -62,6 +62,30 @@ func TestCreateDetectsSlowDelete(t *testing.T) {
 	}
 }
 
+// killedFirst is a provider whose deletion kills a command a second before any node changes.
+type killedFirst struct{ slowlyGone }
+
+func (k *killedFirst) Nodes(ctx context.Context, sel provider.Selector) ([]provider.Node, error) {
+	if began := k.began.Load(); began != nil && time.Since(*began) >= time.Second {
+		return nil, nil
+	}
+	return k.Provider.Nodes(ctx, sel)
+}
+
+func (k *killedFirst) Exec(ctx context.Context, node string, cmd provider.Command) error {
+	return errors.Join(k.slowlyGone.Exec(ctx, node, cmd), &provider.ExecError{Node: node, Code: 137})
+}
+
+func TestCreateDetectsADeleteWhileNodesStillRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := clustertest.NewLab(t)
+		_, err := Run(t.Context(), l.Env(t, &killedFirst{slowlyGone{Provider: l}}), labCreate(t, l, "c"))
+		if err == nil || !strings.HasPrefix(err.Error(), `cluster "c" was deleted while it was being created: `) {
+			t.Errorf("err = %v", err)
+		}
+	})
+}
+
 // TestCreateThatLosesAMachine checks that IsDeleted gives up quickly if one machine disappears but
 // the others remain.
 func TestCreateThatLosesAMachine(t *testing.T) {
@@ -92,7 +116,7 @@ func TestCreateThatLosesAMachine(t *testing.T) {
 					c.batch.ID, c.batch.Nodes[n.Name] = n.Labels[nodespec.LabelCreation], n
 				}
 				engine.began.Store(&began)
-				if got := c.batch.IsDeleted(t.Context()); got != test.want {
+				if got := c.batch.IsDeleted(t.Context(), nil); got != test.want {
 					t.Errorf("deleted: %v", got)
 				}
 				if took, looks := time.Since(began), engine.looks.Load(); took > test.within || looks > 40 {

@@ -76,7 +76,7 @@ func (c *creation) fail(ctx context.Context, err error) error {
 	}
 	b := c.batch
 	interrupted := ctx.Err() != nil
-	deleted := !interrupted && b.IsDeleted(ctx)
+	deleted := !interrupted && b.IsDeleted(ctx, err)
 	switch {
 	case deleted:
 		err = fmt.Errorf("cluster %q was deleted while it was being created: %w", b.Cfg.Name, err)

@@ -32,7 +32,7 @@ func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, erro
 			return ok, err
 		}
 		checked = time.Now()
-		if b.IsDeleted(ctx) {
+		if b.IsDeleted(ctx, nil) {
 			return false, errors.New("the cluster's nodes were removed")
 		}
 		return false, nil

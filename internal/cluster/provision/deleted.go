@@ -2,6 +2,7 @@ package provision
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -12,8 +13,9 @@ import (
 )
 
 // IsDeleted reports whether the cluster has been deleted. A cluster counts as deleted when its load
-// balancer is gone, because the load balancer reserves the cluster's name.
-func (b *Batch) IsDeleted(ctx context.Context) bool {
+// balancer is gone, because the load balancer reserves the cluster's name. symptom is the error
+// that raises the question, if there is one.
+func (b *Batch) IsDeleted(ctx context.Context, symptom error) bool {
 	if _, made := b.Nodes[b.Balancer()]; !made {
 		return false
 	}
@@ -33,7 +35,8 @@ func (b *Batch) IsDeleted(ctx context.Context) bool {
 		}
 		// If nodes are disappearing, "kluster delete" may be running and has not reached the load
 		// balancer yet, so keep polling.
-		if !b.anyRemoved(nodes) || time.Since(changed) >= removalSettleTime || !wait.For(ctx, removalPoll) {
+		disappearing := b.anyRemoved(nodes) || wasKilled(symptom)
+		if !disappearing || time.Since(changed) >= removalSettleTime || !wait.For(ctx, removalPoll) {
 			return false
 		}
 	}
@@ -45,6 +48,13 @@ const (
 	// removalPoll is the poll interval while machines are being removed.
 	removalPoll = 250 * time.Millisecond
 )
+
+// wasKilled reports whether a command in a node got SIGKILL. That is the first sign of a removal:
+// Docker lists the node as running until all of its processes are gone.
+func wasKilled(err error) bool {
+	exit, ok := errors.AsType[*provider.ExecError](err)
+	return ok && exit.Code == 137
+}
 
 func sameState(a, b provider.Node) bool {
 	return a.ID == b.ID && a.State == b.State
