@@ -48,13 +48,10 @@ func checkSkips(s step, root bool) error {
 	if err != nil {
 		return err
 	}
-	specs, err := readSkips(s.specEvents)
+	specs, err := readSpecSkips(s.specEvents)
 	if err != nil {
 		return err
 	}
-	// Ginkgo also reports the specs that a filter left out, which have no message.
-	specs = slices.DeleteFunc(specs, func(spec skip) bool { return !strings.Contains(spec.output, "[SKIPPED]") })
-
 	var unlisted []error
 	for _, found := range append(tests, specs...) {
 		row := slices.IndexFunc(allowedSkips, func(a allowedSkip) bool { return a.allows(found, root) })
@@ -80,6 +77,27 @@ func readSkips(file string) ([]skip, error) {
 		if e.Action == "skip" && e.Test != "" {
 			skips = append(skips, skip{e.Package, e.Test, strings.Join(output[key], "")})
 		}
+	}
+	return skips, nil
+}
+
+var ginkgoSkip = regexp.MustCompile(`(?m)^\[SKIPPED\] (.*)`)
+
+// readSpecSkips returns the calls of Ginkgo's Skip. It ignores the action "skip", which Ginkgo reports
+// for each spec that a filter omits, and does not report for BeforeSuite.
+func readSpecSkips(file string) ([]skip, error) {
+	events, err := readEvents(file)
+	if err != nil {
+		return nil, err
+	}
+	var skips []skip
+	for _, e := range events {
+		match := ginkgoSkip.FindStringSubmatch(e.Output)
+		// After a skip in BeforeAll, only the first spec has the reason.
+		if match == nil || strings.HasPrefix(match[1], "Spec skipped because Skip() was called") {
+			continue
+		}
+		skips = append(skips, skip{e.Package, e.Test, match[1]})
 	}
 	return skips, nil
 }
