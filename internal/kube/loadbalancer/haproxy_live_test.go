@@ -58,6 +58,14 @@ func eachKind(t *testing.T, test func(t *testing.T, kind string)) {
 
 func startBalancer(t *testing.T, kind string, servers int, of ...int) *balancer {
 	t.Helper()
+	b := startUnchecked(t, kind, servers, of...)
+	b.watch(t)
+	return b
+}
+
+// startUnchecked starts a load balancer without kluster's health checks.
+func startUnchecked(t *testing.T, kind string, servers int, of ...int) *balancer {
+	t.Helper()
 	installed(t, kind)
 	dir := t.TempDir()
 	cert, ca := serverCertificate(t, "kubernetes")
@@ -79,7 +87,6 @@ func startBalancer(t *testing.T, kind string, servers int, of ...int) *balancer 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	b.ctx, b.at = ctx, fmt.Sprintf("127.0.0.1:%d", b.config.Port)
-	b.watch(t)
 	return b
 }
 
@@ -218,7 +225,7 @@ func (b *balancer) has(t *testing.T, want ...int) {
 	}
 	slices.SortFunc(got, func(a, b Backend) int { return strings.Compare(a.Name, b.Name) })
 	if err != nil || !slices.Equal(got, b.backends(want...)) {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("backends are %v (error: %v), want %v", got, err, b.backends(want...))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
@@ -36,25 +37,57 @@ func (n Nginx) Prepare() error {
 
 // Apply implements Live.
 func (n Nginx) Apply(ctx context.Context, config []byte, cut bool) error {
-	now, err := n.now()
+	wanted, err := readNginx(config)
 	if err != nil {
 		return err
 	}
-	return n.change(ctx, config, now.Left, cut)
+	return n.update(ctx, func(now nginxConfig) (nginxConfig, bool) {
+		wanted.Left = now.Left
+		return wanted, cut
+	})
 }
 
 // Leave implements Live.
 func (n Nginx) Leave(ctx context.Context, addrs []string) error {
-	config, err := os.ReadFile(n.File)
+	return n.update(ctx, func(now nginxConfig) (nginxConfig, bool) {
+		died := slices.ContainsFunc(addrs, func(addr string) bool { return !slices.Contains(now.Left, addr) })
+		now.Left = addrs
+		return now, died
+	})
+}
+
+// update edits the running configuration. It holds a file lock until nginx has reloaded, because
+// Apply and Leave run in different processes.
+func (n Nginx) update(ctx context.Context, edit func(now nginxConfig) (next nginxConfig, cut bool)) error {
+	unlock, err := n.lock(ctx)
 	if err != nil {
-		return err
+		return fmt.Errorf("load balancer: locking nginx's configuration: %w", err)
 	}
+	defer unlock()
 	now, err := n.now()
 	if err != nil {
 		return err
 	}
-	died := slices.ContainsFunc(addrs, func(addr string) bool { return !slices.Contains(now.Left, addr) })
-	return n.change(ctx, config, addrs, died)
+	next, cut := edit(now)
+	return n.change(ctx, next, cut)
+}
+
+// lock locks the directory of n.Run, since each change replaces the file itself.
+func (n Nginx) lock(ctx context.Context) (unlock func(), err error) {
+	dir, err := host.OpenDir(filepath.Dir(n.Run))
+	if err != nil {
+		return nil, err
+	}
+	for {
+		err := host.Lock{}.Take(dir)
+		if err == nil {
+			return func() { host.CloseDir(dir) }, nil
+		}
+		if !errors.Is(err, host.ErrLocked) || !wait.For(ctx, retry) {
+			host.CloseDir(dir)
+			return nil, err
+		}
+	}
 }
 
 // now returns the configuration that nginx is running with.
@@ -66,14 +99,8 @@ func (n Nginx) now() (nginxConfig, error) {
 	return readNginx(text)
 }
 
-// change marks the given servers as down in config and reloads nginx. It needs no lock, because the
-// next health update (Leave) repairs the result of any race.
-func (n Nginx) change(ctx context.Context, config []byte, left []string, cut bool) error {
-	c, err := readNginx(config)
-	if err != nil {
-		return err
-	}
-	c.Left = left
+// change reloads nginx with the given configuration. The caller must hold the lock.
+func (n Nginx) change(ctx context.Context, c nginxConfig, cut bool) error {
 	text, err := c.render()
 	if err != nil {
 		return err
@@ -132,24 +159,35 @@ func (n Nginx) reload(ctx context.Context, cut bool) error {
 // master returns the nginx master process, retrying in case it is still starting.
 func (n Nginx) master(ctx context.Context) (*os.Process, error) {
 	for {
-		text, err := os.ReadFile(n.PID)
-		if err == nil {
-			var pid int
-			if pid, err = strconv.Atoi(strings.TrimSpace(string(text))); err == nil {
-				master, _ := os.FindProcess(pid) // never fails on Unix
-				if err = master.Signal(syscall.Signal(0)); err == nil {
-					return master, nil
-				}
-			}
-		}
-		if !wait.For(ctx, retry) {
-			return nil, err
+		master, err := n.startedMaster()
+		if err == nil || !wait.For(ctx, retry) {
+			return master, err
 		}
 	}
 }
 
-// serving is the process title of an nginx worker that accepts new connections.
-const serving = "nginx: worker process"
+// startedMaster fails until the master has a worker. nginx writes its PID file before that, and a
+// reload in between would not wait for the first worker, which has the old configuration.
+func (n Nginx) startedMaster() (*os.Process, error) {
+	text, err := os.ReadFile(n.PID)
+	if err != nil {
+		return nil, err
+	}
+	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	if err != nil {
+		return nil, err
+	}
+	if len(workers(pid)) == 0 {
+		return nil, errors.New("no worker is running")
+	}
+	return os.FindProcess(pid)
+}
+
+// accepts reports whether the worker with the given process title accepts new connections, or is
+// about to: a new worker still has the master's title. A worker that has exited has no title.
+func accepts(title string) bool {
+	return title != "" && !strings.HasPrefix(title, "nginx: worker process is shutting down")
+}
 
 // workers returns the PIDs of the master's child processes. A PID maps to true if that worker
 // accepts new connections.
@@ -166,7 +204,7 @@ func workers(master int) map[int]bool {
 		words := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 		if len(words) > 1 && words[1] == strconv.Itoa(master) {
 			pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(file))) // the glob matches only PID directories
-			found[pid] = strings.TrimRight(string(title), "\x00 ") == serving
+			found[pid] = accepts(string(title))
 		}
 	}
 	return found
