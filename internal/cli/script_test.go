@@ -70,6 +70,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/setup"
+	"github.com/kluster-project/kluster/internal/testing/testport"
 )
 
 func TestMain(m *testing.M) {
@@ -118,8 +119,12 @@ func freePort(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: freeport VAR...")
 	}
+	ctx, release := context.WithCancel(context.Background())
+	ts.Defer(release)
 	for _, name := range args {
-		defer takePort(ts, name)() // hold every port until all are chosen, to avoid duplicates
+		port, err := testport.Reserve(ctx)
+		ts.Check(err)
+		ts.Setenv(name, strconv.Itoa(port))
 	}
 }
 
@@ -127,13 +132,8 @@ func listen(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: listen VAR")
 	}
-	ts.Defer(takePort(ts, args[0]))
-}
-
-// takePort listens on a free port and stores the port number in the named script variable.
-func takePort(ts *testscript.TestScript, variable string) (release func()) {
 	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 	ts.Check(err)
-	ts.Setenv(variable, strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
-	return func() { _ = l.Close() }
+	ts.Setenv(args[0], strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
+	ts.Defer(func() { _ = l.Close() })
 }

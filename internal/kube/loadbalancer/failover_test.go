@@ -211,16 +211,6 @@ func run(t *testing.T, command []string) {
 	t.Cleanup(func() { cancel(); _ = cmd.Wait() })
 }
 
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
-}
-
 // serverCertificate creates a self-signed certificate.
 func serverCertificate(t *testing.T, name string) (tls.Certificate, []byte) {
 	t.Helper()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
+	"github.com/kluster-project/kluster/internal/testing/testport"
 )
 
 // balancer is a running load balancer in front of fake API servers.
@@ -69,7 +70,11 @@ func startUnchecked(t *testing.T, kind string, servers int, of ...int) *balancer
 	installed(t, kind)
 	dir := t.TempDir()
 	cert, ca := serverCertificate(t, "kubernetes")
-	b := &balancer{Kind: Get(kind), ca: ca, config: Config{Port: freePort(t), CAFile: filepath.Join(dir, "ca.crt"), Socket: filepath.Join(dir, "s")}}
+	port, err := testport.Reserve(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := &balancer{Kind: Get(kind), ca: ca, config: Config{Port: port, CAFile: filepath.Join(dir, "ca.crt"), Socket: filepath.Join(dir, "s")}}
 	b.File = filepath.Join(dir, "config")
 	inTempDir[kind](&b.Kind, dir)
 	if err := os.WriteFile(b.config.CAFile, ca, 0o644); err != nil {

@@ -67,7 +67,7 @@ var layers = []layer{
 		"configs", "internal/base", "internal/cluster/naming", "internal/cluster/nodespec", "internal/kube/kubeversion", "internal/kube/pki",
 		"internal/load/imagestream", "internal/load/splice", "internal/logs/collect", "internal/logs/inventory", "internal/logs/journal",
 		"internal/logs/diagnose", "internal/logs/history",
-		"internal/testing/golden", "internal/testing/testbed",
+		"internal/testing/golden", "internal/testing/testbed", "internal/testing/testport",
 	}},
 	{"specifications", []string{"internal/clusterconfig", "internal/kube", "internal/addon/addonspec", "internal/fault/faultspec"}},
 	{"providers, images and suites", []string{"provider", "node-image", "e2e", "internal/nodeagent", "internal/logs/logdump", "internal/logs/nodehistory"}},
