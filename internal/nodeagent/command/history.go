@@ -3,15 +3,14 @@ package command
 import (
 	"context"
 	"log/slog"
-	"net/http"
-	"net/netip"
 	"sync"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/pki"
 	"github.com/kluster-project/kluster/internal/logs/history"
+	"github.com/kluster-project/kluster/internal/nodeagent/etcd"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
 	"github.com/kluster-project/kluster/internal/nodeagent/recorder"
 )
@@ -33,11 +32,8 @@ func recordHistory(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 		}
 	})
 	if node.Role == nodespec.RoleControlPlane && len(node.Addrs) > 0 {
-		etcd := recorder.Etcd{
-			URL:    "https://" + netip.AddrPortFrom(node.Addrs[0], nodespec.EtcdPort).String(),
-			Client: func() (*http.Client, error) { return recorder.EtcdClient(pki.Dir + "/etcd") },
-		}
-		running.Go(func() { store.RecordDeleted(ctx, etcd) })
+		connect := func(ctx context.Context) (*clientv3.Client, error) { return etcd.Connect(ctx, node.Addrs[0]) }
+		running.Go(func() { store.RecordDeleted(ctx, connect) })
 	}
 	if client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, log); err == nil {
 		store.RecordExits(ctx, podsOf(client, node))

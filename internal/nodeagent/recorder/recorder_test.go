@@ -2,22 +2,24 @@ package recorder
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net/http"
-	"net/http/httptest"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -27,6 +29,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/logs/history"
+	"github.com/kluster-project/kluster/internal/nodeagent/etcd"
 )
 
 func must(t *testing.T, err error) {
@@ -254,50 +257,60 @@ func TestOldestEntriesAreDropped(t *testing.T) {
 	}
 }
 
-// fakeEtcd has the history of one key, whose deletion it reports to the second watch.
+// fakeEtcd holds the versions of one key, and reports its deletion to each watcher.
 type fakeEtcd struct {
-	versions []keyValue
-	watches  atomic.Int32
+	etcdserverpb.UnimplementedKVServer
+	etcdserverpb.UnimplementedWatchServer
+	versions []*mvccpb.KeyValue
 }
 
-func (f *fakeEtcd) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/v3/kv/range" {
-		var request rangeRequest
-		_ = json.NewDecoder(r.Body).Decode(&request)
-		var response rangeResponse
-		for _, kv := range f.versions {
-			if kv.ModRevision <= request.Revision {
-				response.KVs = []keyValue{kv}
-			}
+func (f *fakeEtcd) Range(_ context.Context, r *etcdserverpb.RangeRequest) (*etcdserverpb.RangeResponse, error) {
+	response := &etcdserverpb.RangeResponse{}
+	for _, version := range f.versions {
+		if version.ModRevision <= r.Revision {
+			response.Kvs = []*mvccpb.KeyValue{version}
 		}
-		_ = json.NewEncoder(w).Encode(response)
-		return
 	}
-	if f.watches.Add(1) != 2 {
-		http.Error(w, "starting", http.StatusServiceUnavailable)
-		return
+	return response, nil
+}
+
+func (f *fakeEtcd) Watch(stream etcdserverpb.Watch_WatchServer) error {
+	header, last := &etcdserverpb.ResponseHeader{}, f.versions[len(f.versions)-1]
+	events := []*mvccpb.Event{
+		{Kv: &mvccpb.KeyValue{Key: []byte("/registry/masterleases/10.0.0.1")}, PrevKv: last},
+		{Kv: &mvccpb.KeyValue{Key: []byte("/registry/pods/x/p"), ModRevision: 99}, PrevKv: last},
 	}
-	var response watchResponse
-	response.Result.Events = []deletion{
-		{KV: keyValue{Key: []byte("/registry/masterleases/10.0.0.1")}},
-		{KV: keyValue{Key: []byte("/registry/pods/x/p"), ModRevision: 99}, Previous: f.versions[len(f.versions)-1]},
-	}
-	_ = json.NewEncoder(w).Encode(response)
+	_, _ = stream.Recv()
+	_ = stream.Send(&etcdserverpb.WatchResponse{Header: header, Created: true})
+	_ = stream.Send(&etcdserverpb.WatchResponse{Header: header, Events: events})
+	<-stream.Context().Done()
+	return nil
 }
 
 func TestDeletedObjectIsRecordedAsItWasBefore(t *testing.T) {
 	const running = `{"metadata":{},"status":"running"}`
-	etcd := &fakeEtcd{versions: []keyValue{
+	member := &fakeEtcd{versions: []*mvccpb.KeyValue{
 		{ModRevision: 3, Value: []byte(`{"metadata":{},"status":"pending"}`)},
 		{ModRevision: 5, Value: []byte(running)},
 		{ModRevision: 8, Value: []byte(`{"metadata":{"deletionTimestamp":"2026-01-02T03:04:35Z","deletionGracePeriodSeconds":30}}`)},
 		{ModRevision: 9, Value: []byte(`{"metadata":{"deletionTimestamp":"2026-01-02T03:04:05Z"},"status":"killed"}`)},
 	}}
-	server := httptest.NewServer(etcd)
-	t.Cleanup(server.Close)
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	must(t, err)
+	server := grpc.NewServer()
+	etcdserverpb.RegisterKVServer(server, member)
+	etcdserverpb.RegisterWatchServer(server, member)
+	go func() { _ = server.Serve(listener) }()
+	defer server.GracefulStop() // returns only if the recorder ends its watch, as etcd needs
 	s := open(t, DefaultLimits)
 	background(t, func(ctx context.Context) {
-		s.RecordDeleted(ctx, Etcd{URL: server.URL, Client: func() (*http.Client, error) { return server.Client(), nil }})
+		attempts := 0
+		s.RecordDeleted(ctx, func(ctx context.Context) (*clientv3.Client, error) {
+			if attempts++; attempts == 1 {
+				return nil, errors.New("etcd is starting")
+			}
+			return etcd.Dial(ctx, listener.Addr().String(), nil)
+		})
 	})
 	await(t, func() bool { return len(s.entries(history.DeletedFile)) > 0 })
 	want := &history.Deleted{Key: "/registry/pods/x/p", Revision: 99, Requested: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Value: []byte(running)}
