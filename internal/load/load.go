@@ -2,7 +2,6 @@
 package load
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/internal/load/runtimestore"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -278,16 +278,7 @@ func (l *loader) inspectNodes(ctx context.Context, nodes []provider.Node) error 
 
 // held returns the images and layers that a node already has.
 func (l *loader) held(ctx context.Context, t *target) (imagestream.Held, error) {
-	var out bytes.Buffer
-	err := l.env.Provider.Exec(ctx, t.node.ID, provider.Command{Args: t.runtime.Holds, Stdout: &out})
-	if err != nil {
-		return imagestream.Held{}, fmt.Errorf("listing images on %s: %w", t.node.Name, err)
-	}
-	held, err := imagestream.ParseInventory(out.String())
-	if err != nil {
-		return held, fmt.Errorf("listing images on %s: %w", t.node.Name, err)
-	}
-	return held, nil
+	return runtimestore.Store{Provider: l.env.Provider, Node: t.node, Runtime: t.runtime}.List(ctx)
 }
 
 // spaceFactor is the ratio of required disk space to layer size. A runtime may store each layer

@@ -3,32 +3,25 @@ package snapshot
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
-	"github.com/opencontainers/go-digest"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
-	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/internal/load/runtimestore"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // imageOnNode is a container image together with a node that has it.
 type imageOnNode struct {
 	imagestream.Listed
-	node    apiservers.Member
-	runtime cri.Runtime
+	store runtimestore.Store
 }
 
 // saveImages saves one copy of each container image that was not preloaded in the node image.
@@ -43,12 +36,12 @@ func (s *saver) saveImages(ctx context.Context, step status.Step) error {
 	}
 	all, known := distinct(slices.Concat(found...), step), s.storedLayers()
 	for i, img := range all {
-		name := slices.Concat(img.Tags, img.Digests)[0]
+		name := img.Names()[0]
 		step.Detail(name)
 		step.Progress(int64(i), int64(len(all)))
 		saved, err := s.saveImage(ctx, img, known)
 		if err != nil {
-			return fmt.Errorf("saving %s from %s: %w", name, img.node.Name, err)
+			return fmt.Errorf("saving %s from %s: %w", name, img.store.Node.Name, err)
 		}
 		s.content.Images = append(s.content.Images, saved)
 	}
@@ -61,51 +54,9 @@ func (s *saver) addedImages(ctx context.Context, n apiservers.Member) ([]imageOn
 	if err != nil {
 		return nil, err
 	}
-	var out strings.Builder
-	if err := s.Provider.Exec(ctx, n.ID, provider.Command{Args: runtime.Holds, Stdout: &out}); err != nil {
-		return nil, fmt.Errorf("listing images on %s: %w", n.Name, err)
-	}
-	has, err := imagestream.ParseInventory(out.String())
-	if err != nil {
-		return nil, err
-	}
-	isPreloaded, err := s.preloadedOn(ctx, n, runtime)
-	if err != nil {
-		return nil, err
-	}
-	var all []imageOnNode
-	for _, img := range has.Images {
-		tags := len(img.Tags)
-		img.Tags = slices.DeleteFunc(img.Tags, func(tag string) bool { return isPreloaded(tag, img.ID) })
-		if len(img.Tags) < tags {
-			img.Digests = nil
-		}
-		all = append(all, imageOnNode{img, n, runtime})
-	}
-	return all, nil
-}
-
-// preloadedOn returns a function that reports whether an image was preloaded on n, and so need not
-// be saved. It compares image IDs where possible, because the user may have reused a preloaded tag
-// for a different image.
-func (s *saver) preloadedOn(ctx context.Context, n apiservers.Member, runtime cri.Runtime) (func(tag, id string) bool, error) {
-	manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
-	if err != nil {
-		return nil, err
-	}
-	loaded, err := cluster.InstalledManifest(ctx, s.Provider, n.Node)
-	if err != nil && !errors.Is(err, provider.ErrNotFound) {
-		return nil, err
-	}
-	var ids strings.Builder
-	err = innode.Script(ctx, s.Provider, n.ID, runtime.ReadScript()+`[ ! -d "$image_store" ] || preloaded`, provider.Command{Stdout: &ids})
-	return func(tag, id string) bool {
-		named := func(r nodespec.ImageRecord) bool { return r.Ref == tag }
-		if slices.ContainsFunc(manifest.Images, named) && ids.Len() > 0 {
-			return strings.Contains(ids.String(), digest.Digest(id).Encoded())
-		}
-		return slices.ContainsFunc(loaded.Images, named)
-	}, err
+	store := runtimestore.Store{Provider: s.Provider, Node: n.Node, Runtime: runtime}
+	added, err := store.Added(ctx)
+	return xslices.Map(added, func(img imagestream.Listed) imageOnNode { return imageOnNode{img, store} }), err
 }
 
 // distinct merges images with the same ID and sorts the result. If nodes use the same name for
@@ -118,7 +69,7 @@ func distinct(all []imageOnNode, step status.Step) []imageOnNode {
 			if !ok {
 				owners[name] = img
 			} else if first.ID != img.ID {
-				step.Note("image %s differs between nodes: saving the one from %s and skipping the one from %s", name, first.node.Name, img.node.Name)
+				step.Note("image %s differs between nodes: saving the one from %s and skipping the one from %s", name, first.store.Node.Name, img.store.Node.Name)
 			}
 			return ok
 		}

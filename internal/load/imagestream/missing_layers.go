@@ -34,6 +34,9 @@ type Listed struct {
 	Tags, Digests []string
 }
 
+// Names returns the image's tags, followed by its digests.
+func (l Listed) Names() []string { return slices.Concat(l.Tags, l.Digests) }
+
 // importName is the prefix of the names that containerd generates for imported images.
 const importName = "docker.io/library/import-"
 
