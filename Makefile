@@ -39,8 +39,8 @@ PREFIX ?= $(shell test -w /usr/local/bin && echo /usr/local || echo $(HOME)/.loc
 NODES ?= 3
 # If empty, "make bench" does not measure resets.
 BENCH_RESET ?= 1
-# Benchmarks that "make bench" runs: create, reset, pool, components, limits, check, record.
-BENCH ?= create $(if $(BENCH_RESET),reset)
+# Benchmarks that "make bench" runs: create, reset, swap, pool, components, limits, check, record.
+BENCH ?= create $(if $(BENCH_RESET),reset) swap
 # For "make bench": cluster shapes, rounds, and optional older kluster and kind binaries to compare.
 SHAPES ?= 1 1+2 3 3+3
 ROUNDS ?= 3
@@ -151,7 +151,7 @@ vm: build $(QUICKGO) ## test in a VM with a different kernel, Docker and cgroup 
 	KLUSTER=$(KLUSTER) $(QUICKGO) hack/vm/vm.sh $(VM)
 
 .PHONY: bench
-bench: $(TEST_TOOLS) ## benchmark create, delete and reset (BENCH=limits SHAPES='1 3 10x1' ROUNDS=5 BEFORE=path KIND=path KIND_IMAGE=name)
+bench: $(TEST_TOOLS) ## benchmark create, delete, reset and swap (BENCH=limits SHAPES='1 3 10x1' ROUNDS=5 BEFORE=path KIND=path KIND_IMAGE=name)
 	$(ENGINE)
 	hack/need.sh jq=jq curl=curl
 	KLUSTER=$(KLUSTER) SHAPES='$(SHAPES)' ROUNDS=$(ROUNDS) BEFORE='$(BEFORE)' KIND='$(KIND)' KIND_IMAGE='$(KIND_IMAGE)' NAME='$(NAME)' hack/bench/run.sh $(BENCH)

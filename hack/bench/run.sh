@@ -13,6 +13,9 @@ for benchmark in "$@"; do
 	reset | pool | components)
 		testrun -name "$benchmark" -labels bench suite
 		;;
+	swap)
+		testrun -name runtimes -labels bench suite
+		;;
 	limits)
 		[[ -n ${NAME:-} ]] || KLUSTER_TEST_LIMITS=1 bin/quickgo go test -count=1 ./e2e/report -run TestBrowserIsQuick
 		testrun -name "${NAME:-}" limits
@@ -25,7 +28,7 @@ for benchmark in "$@"; do
 		hack/bench/record.sh
 		;;
 	*)
-		echo "error: unknown benchmark $benchmark; choose from: create, reset, pool, components, limits, check, record" >&2
+		echo "error: unknown benchmark $benchmark; choose from: create, reset, swap, pool, components, limits, check, record" >&2
 		exit 2
 		;;
 	esac

@@ -72,7 +72,7 @@ type Node struct {
 	Name    string       `json:"name"`
 	Addrs   []netip.Addr `json:"addrs"`
 	Runtime string       `json:"runtime"`
-	// Machine is "<container ID>/<OCI runtime>". A reset is refused if either has changed.
+	// Machine is "<container ID>/<OCI runtime>". A reset is refused if the container has changed.
 	Machine string `json:"machine,omitempty"`
 	// Replaced names the components that were replaced with "kluster component set".
 	Replaced []string `json:"replaced,omitempty"`
@@ -80,7 +80,7 @@ type Node struct {
 	Volumes []string `json:"volumes,omitempty"`
 }
 
-func (n Node) String() string { return fmt.Sprintf("%s %v %s", n.Name, n.Addrs, n.Runtime) }
+func (n Node) String() string { return fmt.Sprintf("%s %v", n.Name, n.Addrs) }
 
 func mountsOf(config clusterconfig.Record) (paths []string) {
 	for _, n := range config.Nodes {
@@ -98,13 +98,15 @@ type source struct {
 	db      *etcddb.DB
 	volumes savedVolumes
 	work    work
+	// swapped holds the objects that runtime swaps have changed since.
+	swapped work
 	// restoreVolume replaces a volume's directory with the saved one.
 	restoreVolume func(context.Context, localvolume.Volume) error
 }
 
 // goal returns the saved state, with the work of its pods.
 func (s *source) goal(with work) goal {
-	return goal{newBaseline(with.applyTo(stateOf(s.db))), s.volumes, s.ID}
+	return goal{newBaseline(s.swapped.applyTo(with.applyTo(stateOf(s.db)))), s.volumes, s.ID}
 }
 
 // target is a running cluster.
@@ -192,7 +194,7 @@ func (t *target) fits(s *source) error {
 	slices.Sort(now)
 	slices.Sort(then)
 	replaced := slices.IndexFunc(s.Nodes, func(saved Node) bool {
-		return saved.Machine != "" && !slices.ContainsFunc(t.nodes, func(n apiservers.Member) bool { return nodeOf(n).Machine == saved.Machine })
+		return saved.Machine != "" && !slices.ContainsFunc(t.nodes, func(n apiservers.Member) bool { return n.ID == saved.containerID() })
 	})
 	added := slices.IndexFunc(t.replaced, func(r component.Replaced) bool {
 		return r.InAPI() && !slices.ContainsFunc(s.Nodes, func(saved Node) bool { return saved.Name == r.Node && slices.Contains(saved.Replaced, r.Name) })
@@ -204,7 +206,7 @@ func (t *target) fits(s *source) error {
 	case !slices.Equal(now, then):
 		why = fmt.Sprintf("it has the nodes %s, but the cluster has %s", strings.Join(then, ", "), strings.Join(now, ", "))
 	case replaced >= 0:
-		why = fmt.Sprintf("node %s was replaced or has another OCI runtime", s.Nodes[replaced].Name)
+		why = fmt.Sprintf("node %s was replaced", s.Nodes[replaced].Name)
 	case added >= 0:
 		why = fmt.Sprintf("the reset would remove API objects needed by the local build of %s on node %s", t.replaced[added].Name, t.replaced[added].Node)
 	default:

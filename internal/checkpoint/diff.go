@@ -10,8 +10,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Values of Change.Type.
@@ -119,7 +117,6 @@ func Diff(ctx context.Context, env *cluster.Env, clusterName, name string) ([]Ch
 	if err != nil {
 		return nil, err
 	}
-	isRunning := func(n apiservers.Member) bool { return n.State == provider.StateRunning }
 	t.nodes = slices.Concat(t.nodes[:1], xslices.Filter(t.nodes[1:], isRunning))
 	seen, err := t.look(ctx, "inspect")
 	if err != nil {
@@ -127,6 +124,9 @@ func Diff(ctx context.Context, env *cluster.Env, clusterName, name string) ([]Ch
 	}
 	if seen.live == nil {
 		return nil, fmt.Errorf("etcd on %s does not respond", t.nodes[0].Name)
+	}
+	if err := s.followSwaps(t.nodes, seen.live); err != nil {
+		return nil, err
 	}
 	return s.goal(s.work).changes(seen), nil
 }

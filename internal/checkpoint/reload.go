@@ -35,11 +35,11 @@ func openImages(ctx context.Context, env *cluster.Env, all []load.Options) ([]im
 }
 
 // checkReplaceable refuses to replace a checkpoint's volume data with the current data.
-func (r *reset) checkReplaceable() error {
-	if len(r.images) == 0 || r.opt.Volumes || !r.from.hasVolumes() {
+func checkReplaceable(from *source, opt ResetOptions) error {
+	if len(opt.Load) == 0 || opt.Volumes || !from.hasVolumes() {
 		return nil
 	}
-	return failure.New(fmt.Sprintf("%s has volumes, and saving it again would replace their saved data", r.from.title),
+	return failure.New(fmt.Sprintf("%s has volumes, and saving it again would replace their saved data", from.title),
 		failure.Exit(failure.CodeUsage), failure.Hint("add --volumes to restore that data first"))
 }
 

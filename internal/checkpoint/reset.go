@@ -230,9 +230,6 @@ func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 	})
 	group.Go(func() (err error) {
 		r.from, err = loadSource(r.target, each)
-		if err == nil {
-			r.work, r.goal = r.from.work, r.from.goal(r.from.work)
-		}
 		return err
 	})
 	guarded, guardedErr := faultrecord.Guarded(ctx, r.target.Provider, r.target.name)
@@ -245,7 +242,22 @@ func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 	}
 	r.plan.allVolumes = r.opt.Volumes && r.from.hasVolumes()
 	r.result.Checkpoint = r.from.Name
-	return r.checkSource()
+	if err := r.checkSource(); err != nil || r.hasFaults {
+		return err
+	}
+	return r.setGoal()
+}
+
+// setGoal adapts the checkpoint or snapshot to the nodes' current runtimes.
+func (r *reset) setGoal() error {
+	if err := checkSwaps(r.target, r.from, r.seen, r.opt.pooled); err != nil {
+		return err
+	}
+	if err := r.from.followSwaps(r.target.nodes, r.seen.live); err != nil {
+		return err
+	}
+	r.work, r.goal = r.from.work, r.from.goal(r.from.work)
+	return nil
 }
 
 // checkSource returns an error if the cluster cannot return to the checkpoint or snapshot.
@@ -259,7 +271,7 @@ func (r *reset) checkSource() error {
 	if err := checkReadable(r.from); err != nil {
 		return err
 	}
-	return r.checkReplaceable()
+	return checkReplaceable(r.from, r.opt)
 }
 
 // hasWork reports whether the reset has anything to change, wait for or report.
@@ -285,6 +297,9 @@ func (r *reset) apply(ctx context.Context) error {
 			return err
 		}
 		if err := r.look(ctx); err != nil {
+			return err
+		}
+		if err := r.setGoal(); err != nil {
 			return err
 		}
 	}

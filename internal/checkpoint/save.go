@@ -65,6 +65,9 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	}
 	done := env.Reporter.Start("Saving checkpoint "+name, 0)
 	info, err := t.save(ctx, Info{Name: name, Replaced: name == Created})
+	if err == nil {
+		err = t.remove(ctx, t.holders()[1:], name)
+	}
 	done(err)
 	garbageErr := t.collectGarbage(ctx) // a failed save leaves garbage too
 	if err != nil {

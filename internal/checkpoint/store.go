@@ -58,12 +58,59 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
 	return t.list(ctx)
 }
 
-func (t *target) list(ctx context.Context) ([]Info, error) {
-	out, err := t.store(ctx, t.nodes[0], nil, "list")
+// Including returns the names of the checkpoints that cannot be restored without a node.
+func Including(ctx context.Context, env *cluster.Env, clusterName string, n provider.Node) ([]string, error) {
+	t, err := find(ctx, env, clusterName)
 	if err != nil {
-		return nil, fmt.Errorf("listing checkpoints: %w", err)
+		return nil, err
 	}
-	return parseList(out), nil
+	t.nodes = xslices.Filter(t.nodes, isRunning)
+	all, err := t.list(ctx)
+	var names []string
+	for _, info := range all {
+		if info.node(n.Name).containerID() == n.ID {
+			names = append(names, info.Name)
+		}
+	}
+	return names, err
+}
+
+func isRunning(n apiservers.Member) bool { return n.State == provider.StateRunning }
+
+// holders returns the nodes that may store checkpoints. They are saved on the first control plane, but
+// a node that is added later can take that place.
+func (t *target) holders() []apiservers.Member {
+	return xslices.Filter(t.controlPlanes(), func(n apiservers.Member) bool { return n.ID == t.nodes[0].ID || isRunning(n) })
+}
+
+func (t *target) list(ctx context.Context) ([]Info, error) {
+	all := []Info{}
+	for _, n := range t.holders() {
+		out, err := t.store(ctx, n, nil, "list")
+		if err != nil {
+			return nil, fmt.Errorf("listing checkpoints: %w", err)
+		}
+		all = append(all, parseList(out)...)
+	}
+	return all, nil
+}
+
+// fetch returns the output of a function of store.sh on the first node that has a checkpoint.
+func (t *target) fetch(ctx context.Context, function, name string) ([]byte, error) {
+	for _, n := range t.holders() {
+		out, err := t.store(ctx, n, nil, function, name)
+		if err != nil || len(out) > 0 {
+			return out, err
+		}
+	}
+	return nil, nil
+}
+
+func (t *target) remove(ctx context.Context, from []apiservers.Member, name string) error {
+	return xslices.Parallel(ctx, from, func(ctx context.Context, n apiservers.Member) error {
+		_, err := t.store(ctx, n, nil, "remove", name)
+		return err
+	})
 }
 
 // parseList parses lines that hold a checkpoint's name and the first line of its file.
@@ -91,7 +138,7 @@ func (t *target) loadWith(ctx context.Context, function, name string) (*source, 
 	if t.nodes[0].State != provider.StateRunning {
 		return t.loadInfo(ctx, name)
 	}
-	out, err := t.store(ctx, t.nodes[0], nil, function, name)
+	out, err := t.fetch(ctx, function, name)
 	if err != nil {
 		return nil, fmt.Errorf("reading the checkpoint: %w", err)
 	}
@@ -171,7 +218,7 @@ func Delete(ctx context.Context, env *cluster.Env, clusterName, name string) err
 	} else if !exists {
 		return t.notFound(ctx, name)
 	}
-	if _, err := t.store(ctx, t.nodes[0], nil, "remove", name); err != nil {
+	if err := t.remove(ctx, t.holders(), name); err != nil {
 		return err
 	}
 	return t.collectGarbage(ctx)

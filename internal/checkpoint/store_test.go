@@ -72,9 +72,8 @@ func TestFits(t *testing.T) {
 	for want, info := range map[string]Info{
 		"":                          {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a"}}},
 		"it has Kubernetes v1.36.0": {Kubernetes: "v1.36.0", Nodes: []Node{{Name: "a"}}},
-		"it has the nodes a [] , b": {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a"}, {Name: "b"}}},
+		"it has the nodes a [], b":  {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a"}, {Name: "b"}}},
 		"node a was replaced":       {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a", Machine: "removed"}}},
-		"it has the nodes a [] cri": {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a", Runtime: "cri-o"}}},
 	} {
 		err := now.fits(&source{Info: info})
 		if want == "" && err != nil || want != "" && (failure.Code(err) != failure.CodeHost || !strings.Contains(err.Error(), want)) {

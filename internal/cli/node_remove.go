@@ -12,11 +12,13 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/node"
+	"github.com/kluster-project/kluster/internal/workload"
 )
 
 type nodeRemoveOptions struct {
 	node.RemoveOptions
-	output command.Choice
+	exitCode bool
+	output   command.Choice
 }
 
 const nodeRemoveLong = `Remove nodes from a running cluster, one at a time.
@@ -33,7 +35,7 @@ control plane nodes remains, a warning explains how to return to an odd number.
 
 If you interrupt the command before it removes the etcd member, the node is restored, but evicted
 pods do not move back. After that point, the removal runs to completion. If kluster is killed, run
-the same command again.`
+the same command again.` + verdictHelp
 
 const nodeRemoveExample = `  kluster node remove worker-2
   kluster node remove mine-control-plane-3 --timeout 10m -o json`
@@ -55,6 +57,7 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.BoolVar(&opts.Force, "force", false, "proceed even if etcd quorum, volumes or unmanaged pods are lost")
+	addVerdictExitCode(cmd, &opts.exitCode)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
 	command.AddOutput(cmd, &opts.output, command.FormatName)
 	return cmd
@@ -86,8 +89,11 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 		a.Reporter().Note("removed %s from cluster %s in %s", plural(len(removed), "node"), opts.Cluster, status.Short(time.Since(began)))
 	}
 	names := make([]string, 0, len(removed))
+	var verdict *workload.Verdict
 	for _, n := range removed {
+		verdict = n.Verdict
 		names = append(names, n.Node)
 	}
-	return errors.Join(err, a.Print(opts.output.Value, command.ListOf(removed), names...))
+	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(removed), names...))
+	return withVerdict(err, verdict, opts.exitCode)
 }

@@ -3,21 +3,24 @@ package cli
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/internal/workload"
 )
 
 type runtimeSwapOptions struct {
 	runtimeswap.Options
-	all    bool
-	output command.Choice
+	all, exitCode bool
+	output        command.Choice
 }
 
 const runtimeSwapLong = `Change the container runtime of nodes in a running cluster, one node at a time.
@@ -25,7 +28,8 @@ const runtimeSwapLong = `Change the container runtime of nodes in a running clus
 Each node is cordoned and drained, respecting PodDisruptionBudgets. Its kubelet, pods and runtime
 are stopped, the new runtime and the kubelet are started, and the node is uncordoned once it is
 Ready. Static pods and DaemonSet pods restart on the new runtime. The node keeps its name, address,
-certificates and etcd data. With three control plane nodes, the API stays available.
+certificates, etcd data, volumes and images, and "kluster reset" keeps the new runtime. With three
+control plane nodes, the API stays available.
 
 If the runtime is not installed on a node (see "kluster runtime list"), it is first copied from a
 node image, which is pulled or built if needed.
@@ -35,14 +39,17 @@ Nothing is changed if:
   - the runtime is not available
   - a node is down
   - a PodDisruptionBudget blocks the drain
-  - the cluster has only one node, or pods without a controller would be deleted (see --force)
+  - pods without a controller would be deleted (see --force)
   - another swap is in progress
 
 If a swap fails, times out or is interrupted, the current node is rolled back. Nodes that were
-already swapped keep the new runtime.`
+already swapped keep the new runtime.` + verdictHelp
 
 const runtimeSwapExample = `  # Switch all nodes to CRI-O
   kluster runtime swap --to cri-o --all
+
+  # List what is known to break, and change nothing
+  kluster runtime swap --to cri-dockerd --all --dry-run
 
   # Switch one node to containerd with crun
   kluster runtime swap --to containerd --oci-runtime crun --node control-plane-1`
@@ -70,7 +77,9 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: unchanged)")
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to swap (repeatable)")
 	f.BoolVar(&opts.all, "all", false, "swap all nodes")
-	f.BoolVar(&opts.Force, "force", false, "allow single-node clusters and delete pods without a controller")
+	f.BoolVar(&opts.Force, "force", false, "delete pods without a controller")
+	f.BoolVar(&opts.DryRun, "dry-run", false, "list what is known to break, and change nothing")
+	addVerdictExitCode(cmd, &opts.exitCode)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
 	command.AddOutput(cmd, &opts.output, command.FormatName)
 	command.Complete(cmd, "to", a.Complete.RuntimeNames)
@@ -86,8 +95,13 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 	}
 	began := time.Now()
 	done, err := runtimeswap.Run(ctx, env, opts.Options)
+	if opts.DryRun && err == nil {
+		return printRisks(a, opts, done)
+	}
 	var names []string // the swapped nodes
+	var verdict *workload.Verdict
 	for _, s := range done {
+		verdict = s.Verdict
 		if s.Swapped {
 			names = append(names, s.Node)
 		}
@@ -95,5 +109,18 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 	if err == nil {
 		a.Reporter().Note("swapped the runtime of %s in %s", plural(len(names), "node"), status.Short(time.Since(began)))
 	}
-	return errors.Join(err, a.Print(opts.output.Value, command.ListOf(done), names...))
+	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(done), names...))
+	return withVerdict(err, verdict, opts.exitCode)
+}
+
+func printRisks(a *app, opts *runtimeSwapOptions, planned []runtimeswap.Swapped) error {
+	hasRisks := slices.ContainsFunc(planned, func(s runtimeswap.Swapped) bool { return len(s.Risks) > 0 })
+	if !hasRisks {
+		a.Reporter().Note("no workload is known to break; only a swap shows the effect of the runtime's defaults")
+	}
+	err := a.Print(opts.output.Value, planned, runtimeswap.Warnings(planned)...)
+	if err == nil && hasRisks && opts.exitCode {
+		return command.ExitStatus(failure.CodeTests)
+	}
+	return err
 }

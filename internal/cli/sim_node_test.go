@@ -104,6 +104,8 @@ func (s *simulation) run(container provider.Node, cmd provider.Command) error {
 		fmt.Fprintf(cmd.Stdout, "%simages\n%s\n", n.blobs, encode.JSON(object{"images": n.images}))
 	case strings.HasSuffix(line, " images --output json"):
 		return json.NewEncoder(cmd.Stdout).Encode(object{"images": n.images})
+	case strings.HasSuffix(line, " ps --output json"):
+		fmt.Fprintln(cmd.Stdout, "{}")
 	case line == "kluster-containerd":
 		return n.importImages(input)
 	}

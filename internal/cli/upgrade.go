@@ -10,6 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/upgrade"
+	"github.com/kluster-project/kluster/internal/workload"
 )
 
 const upgradeLong = `Upgrade all nodes of a running cluster to a newer patch release or the next minor version of
@@ -24,10 +25,11 @@ Nothing is changed if the version is older or skips a minor version, a node is n
 PodDisruptionBudget blocks the drain, or pods without a controller would be deleted (see --force).
 
 If the upgrade fails or is interrupted on the first of several control plane nodes, that node is
-rolled back. In all other cases, run the same command again to resume.`
+rolled back. In all other cases, run the same command again to resume.` + verdictHelp
 
 func newUpgradeCmd(a *app) *cobra.Command {
 	var opts upgrade.Options
+	var exitCode bool
 	var output command.Choice
 	cmd := &cobra.Command{
 		Use:     "upgrade --to VERSION",
@@ -38,20 +40,21 @@ func newUpgradeCmd(a *app) *cobra.Command {
 			if opts.To == "" {
 				return command.UsageError(cmd, "--to is required: specify the Kubernetes version to upgrade to")
 			}
-			return runUpgrade(cmd.Context(), a, opts, output.Value)
+			return runUpgrade(cmd.Context(), a, opts, output.Value, exitCode)
 		},
 	}
 	a.AddClusterArg(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.StringVar(&opts.To, "to", "", "Kubernetes version, such as v1.37.3, v1.37 or stable")
 	f.BoolVar(&opts.Force, "force", false, "delete pods without a controller")
+	addVerdictExitCode(cmd, &exitCode)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
 	command.AddOutput(cmd, &output, command.FormatName)
 	command.Complete(cmd, "to", a.Complete.KubernetesVersions)
 	return cmd
 }
 
-func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string) error {
+func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string, exitCode bool) error {
 	env, err := a.Existing(ctx, &opts.Cluster)
 	if err != nil {
 		return err
@@ -62,7 +65,9 @@ func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string
 	began := time.Now()
 	done, err := upgrade.Run(ctx, env, opts)
 	var names []string // the upgraded nodes
+	var verdict *workload.Verdict
 	for _, n := range done {
+		verdict = n.Verdict
 		if n.Upgraded {
 			names = append(names, n.Node)
 		}
@@ -70,5 +75,6 @@ func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string
 	if err == nil {
 		a.Reporter().Note("upgraded %s in %s", plural(len(names), "node"), status.Short(time.Since(began)))
 	}
-	return errors.Join(err, a.Print(format, command.ListOf(done), names...))
+	err = errors.Join(err, a.Print(format, command.ListOf(done), names...))
+	return withVerdict(err, verdict, exitCode)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/load/clusterimages"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -52,6 +53,7 @@ type addition struct {
 	existing []apiservers.Member // the nodes that existed before Add
 	source   apiservers.Member   // the control plane that new nodes copy their files from
 	cluster  clusterDocs
+	images   *clusterimages.Images
 	// The step "check" sets api and placed, and "files" sets rendered.
 	api      *provision.API
 	placed   *provision.Placed
@@ -71,9 +73,10 @@ func (a *addition) plan() []steps.Step[*addition] {
 	return []steps.Step[*addition]{
 		{Name: "check", Title: "Running preflight checks", Run: steps.Quiet((*addition).check)},
 		{Name: "files", Limit: (*addition).bounded, Run: steps.Quiet((*addition).collect)},
+		{Name: "image list", Limit: (*addition).bounded, Run: steps.Quiet((*addition).surveyImages)},
 		{Name: "leader election", Limit: (*addition).bounded, Run: steps.Quiet((*addition).electLeaders)},
 		{Name: "nodes", Title: "Starting " + status.Count(a.add.Count, "node"), Limit: (*addition).bounded, Run: steps.Quiet((*addition).createNodes), Undo: (*addition).removeNodes},
-		{Name: "pod network", When: (*addition).mayNeedNetwork, Limit: (*addition).bounded, Run: (*addition).loadNetwork},
+		{Name: "images", Title: "Copying images", When: (*addition).needsImages, Limit: (*addition).bounded, Run: (*addition).copyImages},
 		// Join one at a time, because etcd accepts only one learner at a time.
 		{Name: "control plane", Title: joining, Limit: (*addition).bounded, Run: (*addition).joinControlPlanes},
 		{Name: "readiness", Title: "Waiting for nodes", Limit: (*addition).bounded, Run: (*addition).waitReady},

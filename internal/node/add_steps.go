@@ -103,7 +103,7 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if a.mayNeedNetwork() {
+	if a.needsImages() {
 		own = provision.WithoutKubelet(own)
 	}
 	if n.Role != nodespec.RoleControlPlane {

@@ -258,7 +258,7 @@ func TestAddInterruptedAtEveryStepLeavesNothing(t *testing.T) {
 			clustertest.InBubble(t, string(role)+" "+step, func(t *testing.T) {
 				t.Helper()
 				g := grow(t, 1)
-				g.madeFor(t, nodespec.NoNetwork) // with this CNI setting, Add runs every step
+				g.loadImage() // so that Add runs every step
 				before := g.state(t)
 				ctx, cancel := context.WithCancelCause(t.Context())
 				_, err := g.add(steps.OnStep(ctx, func(_ context.Context, name string) {

@@ -180,6 +180,9 @@ func (g *growing) nodeObjects(a ktesting.Action) (bool, runtime.Object, error) {
 
 // handle simulates a command that runs on a node.
 func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	if clustertest.AnswerQuery(n, cmd) {
+		return 0
+	}
 	line := strings.Join(cmd.Args, " ")
 	g.mu.Lock()
 	broken := g.broken != "" && strings.Contains(line, g.broken)
@@ -206,8 +209,6 @@ func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 		if err != nil || g.Fake.WriteFile(n.ID, nodespec.NodeFile, text) != nil {
 			return 1
 		}
-	case strings.Contains(line, "ps --quiet"):
-		fmt.Fprintln(cmd.Stdout, "abc")
 	case line == "systemctl stop kubelet" || line == "systemctl start kubelet":
 		g.mu.Lock()
 		g.bare[n.Name] = cmd.Args[1] == "stop"

@@ -8,7 +8,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -18,7 +17,7 @@ func TestStopAgainstNodeAdd(t *testing.T) {
 	for _, step := range steps.Names(new(addition).plan()) {
 		t.Run("a stop at "+step, func(t *testing.T) {
 			g := grow(t, 1)
-			g.madeFor(t, nodespec.NoNetwork) // with this CNI setting, Add runs every step
+			g.loadImage() // so that Add runs every step
 			tried := false
 			_, err := g.add(steps.OnStep(t.Context(), func(ctx context.Context, name string) {
 				if name != step {

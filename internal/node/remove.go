@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/internal/workload"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -39,6 +40,8 @@ type Removed struct {
 	Role    string  `json:"role"`
 	Drained bool    `json:"drained"`
 	Seconds float64 `json:"seconds"`
+	// Verdict covers the whole command, so it is the same for all nodes.
+	Verdict *workload.Verdict `json:"verdict,omitempty"`
 }
 
 // removal is the state of removing one node.
@@ -51,6 +54,7 @@ type removal struct {
 	node     *apiservers.Member // nil if its container is gone
 	client   kubernetes.Interface
 
+	workloads *workload.Check
 	drainer   *drain.Node
 	etcd      *etcd // nil if the node has no etcd member
 	drained   bool
@@ -60,6 +64,7 @@ type removal struct {
 func removePlan() []steps.Step[*removal] {
 	return []steps.Step[*removal]{
 		{Name: "check", Title: "Running preflight checks", Run: (*removal).check},
+		{Name: "checkpoints", Run: steps.Quiet((*removal).warnOfCheckpoints)},
 		{Name: "cordon", Run: steps.Quiet((*removal).cordon), Undo: (*removal).uncordon},
 		{Name: "drain", Title: "Draining the node", Run: (*removal).drain},
 		// Remove the node from the other nodes' API proxies and from the load balancer.
@@ -76,7 +81,8 @@ func removePlan() []steps.Step[*removal] {
 	}
 }
 
-// Remove removes nodes from a cluster, one at a time. It returns the removed nodes even on error.
+// Remove removes nodes from a cluster, one at a time, and waits for the workloads that they ran. It
+// returns the removed nodes even on error.
 //
 // If a removal fails or is interrupted before the node's etcd member is removed, Remove rolls it
 // back, except for pod evictions. After that point, the removal runs to completion. If the process
@@ -102,12 +108,24 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 	if done, err = clearForRemoval(ctx, env, opt, machines); err != nil {
 		return nil, err
 	}
+	workloads := workload.Begin(ctx, env, opt.Cluster)
+	done, err = removeEach(ctx, env, opt, workloads, done)
+	verdict, err := workloads.End(ctx, err, opt.Timeout)
+	verdict.Report(env.Reporter)
+	for i := range done {
+		done[i].Verdict = verdict
+	}
+	return done, err
+}
+
+// removeEach removes the nodes that are not in done yet, and appends their results to it.
+func removeEach(ctx context.Context, env *cluster.Env, opt RemoveOptions, workloads *workload.Check, done []Removed) ([]Removed, error) {
 	for _, name := range opt.Nodes {
 		if slices.ContainsFunc(done, func(r Removed) bool { return r.Node == name }) {
 			continue
 		}
 		began := time.Now()
-		r := &removal{env: env, opt: opt, name: name}
+		r := &removal{env: env, opt: opt, name: name, workloads: workloads}
 		if err := r.run(ctx); err != nil {
 			return done, fmt.Errorf("node %s: %w", name, err)
 		}

@@ -8,8 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
@@ -19,7 +17,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -63,7 +60,7 @@ func (r *removal) inspect(ctx context.Context) (err error) {
 	}
 	r.drainer = &drain.Node{
 		Env: r.env, Machine: provider.Node{Name: r.name}, Cluster: apiservers.MachinesIn(r.existing), Client: r.client,
-		Force: r.opt.Force, Work: clusterlock.RemoveWork.Name,
+		Force: r.opt.Force, Work: clusterlock.RemoveWork.Name, IsBroken: r.workloads.IsBroken,
 	}
 	if r.node != nil {
 		r.drainer.Machine = r.node.Node
@@ -148,52 +145,6 @@ func (r *removal) checkNodeExists(ctx context.Context) error {
 		return &cluster.NotFoundError{Kind: "node", Name: r.name, Known: cluster.NodeNames(apiservers.MachinesIn(r.existing))}
 	}
 	return err
-}
-
-// checkData rejects a removal that would lose volumes, unless it is forced.
-func (r *removal) checkData(ctx context.Context) error {
-	if r.opt.Force || r.node == nil {
-		return nil
-	}
-	return checkVolumes(ctx, r.client, r.name)
-}
-
-// checkVolumes returns drain.ErrWouldBeLost if any PersistentVolumes are stored on a node.
-func checkVolumes(ctx context.Context, client kubernetes.Interface, node string) error {
-	list, err := apicall.Fetch(ctx, "listing volumes", func(ctx context.Context) (*corev1.PersistentVolumeList, error) {
-		return client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
-	})
-	if err != nil {
-		return err
-	}
-	lost := xslices.Map(xslices.Filter(list.Items, func(v corev1.PersistentVolume) bool { return isStoredOn(&v, node) }), claimOf)
-	if len(lost) == 0 {
-		return nil
-	}
-	return cluster.PreconditionError(fmt.Errorf("persistent volumes stored on the node %w: %s", drain.ErrWouldBeLost, strings.Join(lost, ", ")),
-		"delete the PVCs first, or use --force to discard the data")
-}
-
-// isStoredOn reports whether a volume's node affinity pins it to the given node.
-func isStoredOn(v *corev1.PersistentVolume, node string) bool {
-	if v.Spec.NodeAffinity == nil || v.Spec.NodeAffinity.Required == nil {
-		return false
-	}
-	for _, term := range v.Spec.NodeAffinity.Required.NodeSelectorTerms {
-		for _, e := range term.MatchExpressions {
-			if e.Key == corev1.LabelHostname && e.Operator == corev1.NodeSelectorOpIn && slices.Equal(e.Values, []string{node}) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func claimOf(v corev1.PersistentVolume) string {
-	if c := v.Spec.ClaimRef; c != nil {
-		return c.Namespace + "/" + c.Name
-	}
-	return v.Name
 }
 
 // canDrain reports whether the node can be drained. Pods never terminate on a node that is stopped

@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -60,11 +58,7 @@ func (r *removal) returnToAPI(ctx context.Context) error {
 // sweepTime is the timeout for the final cleanup in the API.
 const sweepTime = 30 * time.Second
 
-// apiServerGrace is the API server's shutdown grace period in seconds. It is short because requests
-// finish quickly, and watches from clients on the same node would stay open indefinitely.
-const apiServerGrace = "5"
-
-// stopServices stops the kubelet and then shuts down the API server gracefully. The kubelet stops
+// stopServices stops the kubelet and then shuts down a control plane gracefully. The kubelet stops
 // first so that it cannot re-register the node or restart containers.
 func (r *removal) stopServices(ctx context.Context) error {
 	if !r.isRunning() {
@@ -73,7 +67,7 @@ func (r *removal) stopServices(ctx context.Context) error {
 	_ = clusterlock.MarkChanging(ctx, r.env.Provider, r.node.Node, clusterlock.RemoveWork.Name) // ignore errors: a full disk must not block the removal
 	err := innode.Run(ctx, r.env.Provider, r.node.Node, "systemctl", "stop", "kubelet")
 	if err == nil && r.isControl {
-		err = r.stopAPIServer(ctx)
+		err = r.stopControlPlane(ctx)
 	}
 	if err != nil && r.opt.Force && ctx.Err() == nil {
 		r.env.Reporter.Note("could not stop the services on %s; continuing because of --force: %v", r.name, err)
@@ -82,22 +76,12 @@ func (r *removal) stopServices(ctx context.Context) error {
 	return err
 }
 
-func (r *removal) stopAPIServer(ctx context.Context) error {
+func (r *removal) stopControlPlane(ctx context.Context) error {
 	runtime, err := cluster.RuntimeOf(ctx, r.env.Provider, r.node.Node)
 	if err != nil || runtime.InKubelet() { // a runtime built into the kubelet has stopped with it
 		return err
 	}
-	crictl := func(args ...string) []string { return slices.Concat(runtime.Debug, args) }
-	ids, err := innode.Output(ctx, r.env.Provider, r.node.Node, crictl("ps", "--quiet", "--name", "^kube-apiserver$")...)
-	if err != nil {
-		return err
-	}
-	for id := range strings.FieldsSeq(ids) {
-		if err := innode.Run(ctx, r.env.Provider, r.node.Node, crictl("stop", "--timeout", apiServerGrace, id)...); err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.drainer.StopClients(ctx, runtime)
 }
 
 func (r *removal) startServices(ctx context.Context) error {

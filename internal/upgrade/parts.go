@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/load/clusterimages"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -80,7 +82,22 @@ func (p *parts) distribute(ctx context.Context, nodes []*node) error {
 	if err != nil {
 		return err
 	}
+	if err := supplyImages(ctx, nodes[0].drain); err != nil {
+		return err
+	}
 	return load.Send(ctx, p.env, to, source, false, p.env.Reporter)
+}
+
+// supplyImages gives every node the cluster's images, because drained pods can move to any of them.
+func supplyImages(ctx context.Context, first *drain.Node) error {
+	images, err := clusterimages.Survey(ctx, first.Env, first.Client, first.Cluster)
+	if err != nil || !images.AnyShared() {
+		return err
+	}
+	step := first.Reporter.Step("Copying images", 0)
+	err = images.SupplyAll(ctx, first.Cluster, step)
+	step.End(err)
+	return err
 }
 
 // addTo adds the new binaries and images to a node's list of installed components.

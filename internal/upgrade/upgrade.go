@@ -10,6 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/logs/nodehistory"
+	"github.com/kluster-project/kluster/internal/workload"
 )
 
 // Options configures Run.
@@ -31,6 +32,8 @@ type Upgraded struct {
 	To       string  `json:"to"`
 	Upgraded bool    `json:"upgraded"` // false if the node already ran the target version
 	Seconds  float64 `json:"seconds"`
+	// Verdict covers the whole command, so it is the same for all nodes.
+	Verdict *workload.Verdict `json:"verdict,omitempty"`
 }
 
 // Run upgrades all nodes of a cluster, control planes first. If the first control plane of an HA
@@ -45,26 +48,41 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error)
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(nodes, (*node).due) {
-		// Get the new binaries and images before locking, so a build does not block other commands.
-		parts, err := collectParts(ctx, env, opt, nodes[0])
-		if err != nil {
-			return nil, fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", opt.To, err)
-		}
-		defer parts.close()
-		var unlock func()
-		if ctx, unlock, err = clusterlock.Acquire(ctx, env, clusterlock.UpgradeWork, opt.Cluster, machines); err != nil {
-			return nil, err
-		}
-		defer unlock()
-		if nodes, err = planNodes(ctx, env, &opt); err != nil { // the nodes may have changed before the lock was taken
-			return nil, err
-		}
-		if err := parts.distribute(ctx, nodes); err != nil {
-			return nil, fmt.Errorf("%w; running workloads were not affected", err)
-		}
-		defer nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "upgrade", time.Now())
+	if !slices.ContainsFunc(nodes, (*node).due) {
+		return upgradeEach(ctx, env, opt, nodes)
 	}
+	// Get the new binaries and images before locking, so a build does not block other commands.
+	parts, err := collectParts(ctx, env, opt, nodes[0])
+	if err != nil {
+		return nil, fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", opt.To, err)
+	}
+	defer parts.close()
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.UpgradeWork, opt.Cluster, machines)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	if nodes, err = planNodes(ctx, env, &opt); err != nil { // the nodes may have changed before the lock was taken
+		return nil, err
+	}
+	if err := parts.distribute(ctx, nodes); err != nil {
+		return nil, fmt.Errorf("%w; running workloads were not affected", err)
+	}
+	defer nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "upgrade", time.Now())
+	workloads := workload.Begin(ctx, env, opt.Cluster)
+	for _, n := range nodes {
+		n.drain.IsBroken = workloads.IsBroken
+	}
+	done, err := upgradeEach(ctx, env, opt, nodes)
+	verdict, err := workloads.End(ctx, err, opt.Timeout)
+	verdict.Report(env.Reporter)
+	for i := range done {
+		done[i].Verdict = verdict
+	}
+	return done, err
+}
+
+func upgradeEach(ctx context.Context, env *cluster.Env, opt Options, nodes []*node) ([]Upgraded, error) {
 	var done []Upgraded
 	for _, n := range nodes {
 		began := time.Now()

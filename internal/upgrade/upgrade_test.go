@@ -195,7 +195,7 @@ func kubeletOf(version string) corev1.NodeStatus {
 
 // handle simulates a command in a node.
 func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	if _, isNote := clustertest.NoteIn(cmd); isNote {
+	if _, isNote := clustertest.NoteIn(cmd); isNote || clustertest.AnswerQuery(n, cmd) {
 		return 0
 	}
 	if cmd.Stdin != nil { // read before locking, because all nodes receive input concurrently
@@ -216,8 +216,6 @@ func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Comman
 		fmt.Fprintf(cmd.Stdout, "%s", encode.JSON(a.kubeletPods(n.Name)))
 	case cmd.Args[0] == "findmnt":
 		fmt.Fprintln(cmd.Stdout, "/\n/var/lib/kubelet\n/var/lib/kubelet/config.json\n"+a.mounted)
-	case strings.Contains(line, "crictl"):
-		fmt.Fprint(cmd.Stdout, "images\n{}")
 	case strings.Contains(line, "io.cri-containerd.pinned=pinned"):
 		a.commands = append(a.commands, n.Name+": pin "+cmd.Args[len(cmd.Args)-1])
 	case strings.Contains(line, "# Puts links"):
@@ -245,7 +243,10 @@ func (a *aging) upgrade(t *testing.T, version string) ([]Upgraded, error) {
 	t.Helper()
 	done, err := Run(t.Context(), a.env, Options{Cluster: "c", To: version, Timeout: 10 * time.Second, images: kept{}})
 	for i := range done {
-		done[i].Seconds = 0
+		if err == nil && done[i].Upgraded && done[i].Verdict == nil {
+			t.Errorf("%s has no verdict", done[i].Node)
+		}
+		done[i].Seconds, done[i].Verdict = 0, nil
 	}
 	return done, err
 }

@@ -59,11 +59,6 @@ func refusesSwaps(ctx SpecContext, m *made) {
 	i := slices.IndexFunc(first.OCIRuntimes, func(name string) bool { return name != first.OCIRuntime })
 	Expect(i).NotTo(BeNumerically("<", 0), "no OCI runtime other than %s in %s", first.OCIRuntime, first.OCIRuntimes)
 	swap := way{first.Runtime, first.OCIRuntimes[i]}.swap(m.Name, "--node", first.Node)
-	if len(nodes) == 1 {
-		By("refusing to swap the only node")
-		m.refuses(ctx, 2, "swapping the runtime of the only node", swap...)
-		return
-	}
 	By("refusing to swap a node that runs a pod without a controller")
 	alone := m.RunPod(ctx, m.ns, harness.Pod("alone", first.Node, harness.Idle(m.busybox)))
 	m.refuses(ctx, 4, "pods without a controller would be lost: ", swap...)

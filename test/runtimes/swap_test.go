@@ -2,6 +2,8 @@ package runtimes_test
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"syscall"
 	"time"
 
@@ -22,9 +24,12 @@ const (
 	swapLimit = NodeTimeout(15 * time.Minute)
 )
 
-// ways lists swaps that run in sequence on one cluster. The first swaps change the container
-// runtime, including to one that is not installed and back. The last changes only the OCI runtime.
-var ways = []way{{"cri-o", ""}, {"containerd", ""}, {"cri-dockerd", ""}, {"containerd", "crun"}, {"containerd", "runc"}}
+// ways lists swaps that run in sequence on one cluster. They cover all six ordered pairs of container
+// runtimes, and the last changes only the OCI runtime.
+var ways = []way{
+	{"cri-o", ""}, {"cri-dockerd", ""}, {"containerd", ""}, {"cri-dockerd", ""}, {"cri-o", ""}, {"containerd", "crun"},
+	{"containerd", "runc"},
+}
 
 // way is the target of a swap: a container runtime and an OCI runtime. If oci is empty, the nodes
 // keep their OCI runtime.
@@ -53,7 +58,7 @@ var _ = It("A control plane swaps its OCI runtime, and loses no write", harness.
 	before := m.lasting(ctx)
 	w := harness.StartCounter(ctx, m.Cluster)
 
-	m.Must(ctx, way{"containerd", "crun"}.swap(m.Name, "--node", node)...)
+	m.Must(ctx, way{"containerd", "crun"}.swap(m.Name, "--node", node, "--exit-code")...)
 
 	Expect(m.has(ctx)).To(HaveExactElements(HaveField("OCIRuntime", "runc"), HaveField("OCIRuntime", "runc"), HaveField("OCIRuntime", "crun")))
 	Eventually(ctx, m.runBy).WithArguments(node).WithTimeout(reach).Should(And(Not(BeEmpty()), HaveEach([]string{"crun"})))
@@ -67,6 +72,8 @@ var _ = Describe("Three control planes whose runtimes are swapped", harness.Time
 	m := &made{}
 	var w *harness.Counter
 	var before lasting
+	app := harness.App{Databases: []string{"db"}, Replicas: 2}
+	var rows string
 	BeforeAll(func(ctx SpecContext) {
 		*m = *create(ctx, "", "--nodes", "3")
 		web := harness.Deployment("web", 3, harness.Web(m.agnhost))
@@ -80,18 +87,30 @@ var _ = Describe("Three control planes whose runtimes are swapped", harness.Time
 			Spec:       policyv1.PodDisruptionBudgetSpec{MaxUnavailable: &one, Selector: web.Spec.Selector},
 		}, metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
+		app.Deploy(ctx, m.Cluster, "first")
+		rows = "seed-of-first"
 		before = m.lasting(ctx)
 		w = harness.StartCounter(ctx, m.Cluster)
 	}, createLimit)
 
-	for _, way := range ways {
-		It("keep serving, and lose nothing, on the way to "+way.String(), func(ctx SpecContext) {
+	for i, way := range ways {
+		It(fmt.Sprintf("keep serving, and lose nothing, on the way to %s (%d)", way, i+1), func(ctx SpecContext) {
+			build := fmt.Sprint("build", i)
+			archive := app.Build(ctx, build)
+			m.Must(ctx, "load", "--cluster", m.Name, "--archive", archive)
+			Expect(os.Remove(archive)).To(Succeed())
+			Expect(m.AskApp(ctx, "/add/"+build)).To(ContainSubstring(" :"))
+			rows += "," + build
 			w.Mark()
-			r := m.Must(ctx, way.swap(m.Name, "--all")...)
+
+			r := m.Must(ctx, way.swap(m.Name, "--all", "--exit-code")...)
+
+			GinkgoWriter.Print(r.Stderr)
+			Expect(m.AskApp(ctx, "/")).To(Equal(build + " " + rows))
+			Expect(r.Stderr).To(And(ContainSubstring("workloads are ready again"), Not(ContainSubstring("warning"))))
 			Expect(r.Lines()).To(HaveLen(3))
 			AddReportEntry("swap of three nodes to "+way.String(), r.Took.Round(100*time.Millisecond).String())
 			m.reports(ctx, []string{way.to, way.to, way.to})
-			m.AwaitDeployment(ctx, m.ns, "web")
 			m.awaitEverywhere(ctx, "everywhere")
 			Expect(m.lasting(ctx)).To(Equal(before))
 			if way.oci != "" {

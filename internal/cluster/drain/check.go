@@ -84,12 +84,26 @@ func (d *Node) LosesPods(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	lost := xslices.Map(xslices.Filter(pods, func(p corev1.Pod) bool { return metav1.GetControllerOf(&p) == nil }), PodName)
+	var lost []string
+	for _, p := range pods {
+		if metav1.GetControllerOf(&p) == nil && !d.isBeingDeleted(ctx, p) {
+			lost = append(lost, PodName(p))
+		}
+	}
 	if len(lost) == 0 {
 		return nil
 	}
 	return cluster.PreconditionError(fmt.Errorf("pods without a controller %w: %s", ErrWouldBeLost, strings.Join(lost, ", ")),
 		"delete the pods first, or use --force to delete them")
+}
+
+// isBeingDeleted reports whether the user has deleted a pod or its namespace.
+func (d *Node) isBeingDeleted(ctx context.Context, p corev1.Pod) bool {
+	if p.DeletionTimestamp != nil {
+		return true
+	}
+	namespace, err := d.Client.CoreV1().Namespaces().Get(ctx, p.Namespace, metav1.GetOptions{})
+	return err == nil && namespace.DeletionTimestamp != nil
 }
 
 // checkBudgets checks that no PodDisruptionBudget blocks the drain permanently.

@@ -32,6 +32,9 @@ type Node struct {
 	Work string
 	// NotReadyHint is shown if the node is not Ready.
 	NotReadyHint string
+	// IsBroken, if set, reports whether the workload of one of the pods has replicas that will not
+	// become ready. A drain then stops waiting for the pods' budgets.
+	IsBroken func(context.Context, []corev1.Pod) bool
 
 	cordoned bool // cordoned by kluster, not by the user
 }

@@ -30,6 +30,25 @@ const pollEvery = 500 * time.Millisecond
 // ignores DaemonSet pods and pods scheduled after the drain began, because both tolerate the cordon
 // and would keep coming back. Drain has no timeout of its own, so ctx should have a deadline.
 func (d *Node) Drain(ctx context.Context, step status.Step) error {
+	return d.drain(ctx, step, func(corev1.Pod) bool { return false })
+}
+
+// DrainBeforeStop is like Drain, for a caller that then calls StopContainers. It leaves the wait for
+// CoreDNS to that call, because CoreDNS keeps serving for five seconds after its eviction.
+func (d *Node) DrainBeforeStop(ctx context.Context, step status.Step) error {
+	if len(d.controlPlanes()) == 1 && !d.isOnlyNode() { // its replacement needs the API to start
+		return d.Drain(ctx, step)
+	}
+	return d.drain(ctx, step, func(p corev1.Pod) bool {
+		return p.DeletionTimestamp != nil && isDNS(p.Namespace, p.Name)
+	})
+}
+
+func isDNS(namespace, pod string) bool {
+	return namespace == metav1.NamespaceSystem && strings.HasPrefix(pod, "coredns-")
+}
+
+func (d *Node) drain(ctx context.Context, step status.Step, mayStay func(corev1.Pod) bool) error {
 	var left, refused []string
 	first, err := d.pods(ctx)
 	if err != nil {
@@ -38,7 +57,7 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 	for {
 		pods, err := d.pods(ctx)
 		pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool {
-			return !slices.ContainsFunc(first, func(f corev1.Pod) bool { return f.UID == p.UID })
+			return mayStay(p) || !slices.ContainsFunc(first, func(f corev1.Pod) bool { return f.UID == p.UID })
 		})
 		if err != nil && apicall.Permanent(err) != nil && ctx.Err() == nil {
 			return err
@@ -48,19 +67,24 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 		}
 		if err == nil {
 			left, refused = xslices.Map(pods, PodName), nil
+			var blocked []corev1.Pod
 			for _, p := range pods {
 				if p.DeletionTimestamp != nil {
 					continue
 				}
-				err := d.evict(ctx, p)
+				err := d.remove(ctx, p)
 				switch {
 				case apierrors.IsTooManyRequests(err):
 					refused = append(refused, PodName(p)+": "+err.Error())
+					blocked = append(blocked, p)
 				case err != nil && apicall.Permanent(err) != nil && ctx.Err() == nil:
 					return fmt.Errorf("evicting %s: %w", PodName(p), err)
 				}
 			}
 			step.Detail(status.Count(len(left), "pod") + " left")
+			if err := d.checkStuck(ctx, blocked); err != nil {
+				return err
+			}
 		}
 		if !wait.For(ctx, pollEvery) {
 			if len(refused) > 0 {
@@ -71,6 +95,33 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 	}
 }
 
+// remove evicts a pod. On a cluster's only node it deletes the pod, because a budget would wait for a
+// replacement that has nowhere to run.
+func (d *Node) remove(ctx context.Context, p corev1.Pod) error {
+	if !d.isOnlyNode() {
+		return d.evict(ctx, p)
+	}
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
+	defer cancel()
+	options := metav1.DeleteOptions{Preconditions: metav1.NewUIDPreconditions(string(p.UID))}
+	return apicall.Ignore(d.Client.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, options), IsGone)
+}
+
+func (d *Node) isOnlyNode() bool { return len(d.Cluster) == 1 }
+
+// checkStuck returns an error if the budgets of some pods wait in vain.
+func (d *Node) checkStuck(ctx context.Context, blocked []corev1.Pod) error {
+	if len(blocked) == 0 || d.IsBroken == nil || !d.IsBroken(ctx, blocked) {
+		return nil
+	}
+	names := strings.Join(xslices.Map(blocked, PodName), ", ")
+	return cluster.PreconditionError(fmt.Errorf("pods cannot be evicted: %s: %w", names, ErrReplicasDown),
+		"repair the workload or relax its budget, and run the command again")
+}
+
+// ErrReplicasDown means that a drain stopped to keep the last working replicas of a workload.
+var ErrReplicasDown = errors.New("their PodDisruptionBudget waits for replicas that do not become ready")
+
 // evict requests the eviction of a pod. A pod that is already gone is not an error.
 func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
@@ -79,6 +130,9 @@ func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error
 		ObjectMeta:    metav1.ObjectMeta{Name: p.Name, Namespace: p.Namespace},
 		DeleteOptions: &metav1.DeleteOptions{DryRun: options, Preconditions: metav1.NewUIDPreconditions(string(p.UID))},
 	})
+	if apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
+		return nil // the namespace controller deletes the pod
+	}
 	return apicall.Ignore(err, IsGone)
 }
 
@@ -94,27 +148,31 @@ func (d *Node) forbidden(ctx context.Context, p corev1.Pod) (bool, error) {
 	})
 }
 
-// blocked returns the names of the pods that cannot be evicted now.
-func (d *Node) blocked(ctx context.Context) ([]string, error) {
+// blocked returns the pods that cannot be evicted now.
+func (d *Node) blocked(ctx context.Context) ([]corev1.Pod, error) {
 	pods, err := d.pods(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var names []string
+	var blocked []corev1.Pod
 	for _, p := range pods {
 		forbidden, err := d.forbidden(ctx, p)
 		if err != nil {
-			return names, err
+			return blocked, err
 		}
 		if forbidden {
-			names = append(names, PodName(p))
+			blocked = append(blocked, p)
 		}
 	}
-	return names, nil
+	return blocked, nil
 }
 
 // AwaitBudgets waits until no PodDisruptionBudget blocks the drain.
 func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
+	if d.isOnlyNode() {
+		step.Note("%s is the only node: the API and all workloads will be unavailable until it is back", d.Machine.Name)
+		return nil
+	}
 	if cluster.IsControlPlane(d.Machine) && len(d.controlPlanes()) == 1 {
 		step.Note("%s is the only control plane: the API will be unavailable until it is back", d.Machine.Name)
 	}
@@ -124,12 +182,15 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 		case err == nil && len(blocked) == 0:
 			return nil
 		case err == nil:
-			step.Detail("waiting for the PodDisruptionBudget of " + blocked[0])
+			step.Detail("waiting for the PodDisruptionBudget of " + PodName(blocked[0]))
+			if err := d.checkStuck(ctx, blocked); err != nil {
+				return err
+			}
 		case apicall.Permanent(err) != nil:
 			return err
 		}
 		if !wait.For(ctx, pollEvery) {
-			return d.undrainable(errors.Join(context.Cause(ctx), err), blocked)
+			return d.undrainable(errors.Join(context.Cause(ctx), err), xslices.Map(blocked, PodName))
 		}
 	}
 }
@@ -137,7 +198,7 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 // pods returns the node's pods that a drain evicts.
 func (d *Node) pods(ctx context.Context) ([]corev1.Pod, error) {
 	pods, err := PodsOn(ctx, d.Client, d.Machine.Name)
-	return slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !evictable(&p) }), err
+	return slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !Evicts(&p) }), err
 }
 
 // PodsOn returns the pods that are bound to a node.
@@ -154,9 +215,9 @@ func PodsOn(ctx context.Context, client kubernetes.Interface, node string) (pods
 	return pods, err
 }
 
-// evictable reports whether a drain evicts p. A drain skips finished pods. It also skips static and
+// Evicts reports whether a drain evicts p. A drain skips finished pods. It also skips static and
 // DaemonSet pods, because they are tied to the node.
-func evictable(p *corev1.Pod) bool {
+func Evicts(p *corev1.Pod) bool {
 	if _, static := p.Annotations[corev1.MirrorPodAnnotationKey]; static {
 		return false
 	}

@@ -26,8 +26,9 @@ index_files() {
 	echo end-files
 }
 
-index_copy() { index_files "$1/root" "${1##*/}" >"$1/index.new" && mv "$1/index.new" "$1/index"; }
-
+index_copy() {
+	{ index_files "$1/root" "${1##*/}" && { [ ! -f "$1/swaps" ] || cat "$1/swaps"; }; } >"$1/index.new" && mv "$1/index.new" "$1/index"
+}
 # save_config ID
 save_config() {
 	local copy=$CONFIG_STORE/$1
@@ -42,6 +43,16 @@ keep_config() {
 	for index in "$CONFIG_STORE"/*/index; do
 		[ ! -f "$index" ] || { cp --archive --parents -t "${index%/*}/root" -- "$@" && index_copy "${index%/*}"; } || return
 	done
+}
+
+# follow_swap ID LINE PATH... gives a saved copy the current files, and records the swap.
+follow_swap() {
+	local copy=$CONFIG_STORE/$1 path
+	for path in "${@:3}"; do
+		rm -f -- "$copy/root$path"
+		[[ ! -e $path && ! -L $path ]] || cp --archive --parents -t "$copy/root" -- "$path" || return
+	done
+	echo "$2" >>"$copy/swaps" && index_copy "$copy"
 }
 
 # find_units sets "needed" to the units that run in a working node, and "stopped" to those that are

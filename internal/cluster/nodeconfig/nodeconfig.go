@@ -61,16 +61,30 @@ type State struct {
 	StoppedUnits []string
 	// files holds the checksums by ID and path.
 	files map[string]map[string]string
+	// swaps lists the runtime swaps that each saved copy has followed, by ID.
+	swaps map[string][]Swap
+}
+
+// Inspect returns the state of a running node.
+func Inspect(ctx context.Context, p provider.Provider, n provider.Node) (State, error) {
+	var out strings.Builder
+	cmd := provider.Command{Args: []string{"inspect_config"}, Stdout: &out}
+	if err := innode.Script(ctx, p, n.ID, Functions()+`"$@"`, cmd); err != nil {
+		return State{}, fmt.Errorf("reading the configuration of node %s: %w", n.Name, err)
+	}
+	return Parse(out.String()), nil
 }
 
 // Parse reads the output of inspect_config. It ignores other lines.
 func Parse(out string) State {
-	s := State{files: map[string]map[string]string{}}
+	s := State{files: map[string]map[string]string{}, swaps: map[string][]Swap{}}
 	var index map[string]string
 	for line := range strings.Lines(out) {
 		switch word, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " "); {
 		case word == "stopped-unit":
 			s.StoppedUnits = append(s.StoppedUnits, rest)
+		case word == "swapped":
+			s.addSwap(rest)
 		case word == "begin-files":
 			index = map[string]string{}
 			s.files[rest] = index
@@ -100,6 +114,10 @@ func (s State) Changed(id string) []File {
 	if saved == nil {
 		return nil
 	}
+	return compare(saved, current)
+}
+
+func compare(saved, current map[string]string) []File {
 	var changed []File
 	for _, path := range sets.List(sets.KeySet(saved).Union(sets.KeySet(current))) {
 		if saved[path] != current[path] {

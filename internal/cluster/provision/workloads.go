@@ -147,10 +147,15 @@ func listsAddress(s *discoveryv1.EndpointSlice, p *corev1.Pod) bool {
 //go:embed proxy.sh
 var proxyScript string
 
-// WaitProxies waits until kube-proxy on each node has applied the current endpoints.
+// WaitProxies waits for kube-proxy on the batch's nodes.
 func (b *Batch) WaitProxies(ctx context.Context) error {
-	nodes := slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
+	return WaitProxies(ctx, b.Provider, slices.Collect(maps.Values(b.Nodes)))
+}
+
+// WaitProxies waits until kube-proxy on each node has applied the current endpoints.
+func WaitProxies(ctx context.Context, p provider.Provider, machines []provider.Node) error {
+	nodes := slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer)
 	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		return innode.Script(ctx, b.Provider, n.ID, proxyScript, provider.Command{})
+		return innode.Script(ctx, p, n.ID, proxyScript, provider.Command{})
 	})
 }

@@ -44,6 +44,10 @@ var containerd = Runtime{
 	CDI:              true,
 	Sandboxes:        true,
 	TakesDigestNames: true,
+	ImageVolumes:     true,
+	UserNamespaces:   true,
+	Sockets:          []string{"/run/containerd/containerd.sock", "/run/nri/nri.sock"},
+	Dirs:             []string{"/run/containerd", "/run/nri", "/var/lib/containerd", "/etc/containerd"},
 }
 
 // containerdConfig is the path of containerd's configuration file.

@@ -18,6 +18,9 @@ import (
 // Default is the name of the default container runtime.
 const Default = "containerd"
 
+// SocketAnnotation is the annotation of a Node in which older versions of kubeadm look up its runtime.
+const SocketAnnotation = "kubeadm.alpha.kubernetes.io/cri-socket"
+
 const nriSocket = "/var/run/nri/nri.sock"
 
 // Runtime describes a container runtime.
@@ -79,6 +82,10 @@ type Runtime struct {
 	CDI bool
 	// Sandboxes is true if the runtime supports sandboxed OCI runtimes (see OCI.Sandbox).
 	Sandboxes bool
+	// ImageVolumes and UserNamespaces are true if pods can use those features.
+	ImageVolumes, UserNamespaces bool
+	// Sockets and Dirs are the paths through which a pod can use the runtime, if it mounts them.
+	Sockets, Dirs []string
 	// Limits lists the runtime's limitations, as text to show to users.
 	Limits []string
 	// KubeletArgs holds the kubelet flags that enable dockershim. It is nil for other runtimes.
@@ -98,6 +105,9 @@ type Runtime struct {
 func (r Runtime) ReadScript() string {
 	return fmt.Sprintf("set -e\nimage_store=%s/%s snapshot_store=%s/%[2]s\n%[4]s", nodespec.StoreDir, r.Name, nodespec.SnapshotStoreDir, r.Read)
 }
+
+// Crictl returns a crictl command line for this runtime.
+func (r Runtime) Crictl(args ...string) []string { return slices.Concat(r.Debug, args) }
 
 // InKubelet reports whether the runtime's CRI is built into the kubelet.
 func (r Runtime) InKubelet() bool { return r.KubeletArgs != nil }

@@ -32,9 +32,13 @@ var crio = Runtime{
 		Copied:  []string{"overlay", "overlay-layers", "overlay-images"},
 		InPlace: true,
 	},
-	Classes: true,
-	CDI:     true,
-	Limits:  []string{"preloaded images cannot be used as image volumes (containers/storage#1864)"},
+	Classes:        true,
+	CDI:            true,
+	ImageVolumes:   true,
+	UserNamespaces: true,
+	Sockets:        []string{"/run/crio/crio.sock", "/run/nri/nri.sock"},
+	Dirs:           []string{"/run/crio", "/run/containers", "/run/nri", "/var/lib/containers", "/etc/crio"},
+	Limits:         []string{"preloaded images cannot be used as image volumes (containers/storage#1864)"},
 }
 
 const (

@@ -42,11 +42,14 @@ var dockerd = Runtime{
 	},
 	// Disable WebSockets to the kubelet. cri-dockerd returns streaming URLs without a scheme, which
 	// breaks exec, attach and port-forward over WebSockets.
-	Gates: []Gate{{Name: "ExtendWebSocketsToKubelet", Value: false, Since: "v1.36"}},
+	Gates:   []Gate{{Name: "ExtendWebSocketsToKubelet", Value: false, Since: "v1.36"}},
+	Sockets: []string{"/run/docker.sock", "/run/cri-dockerd.sock"},
+	Dirs:    []string{"/run/docker", "/var/lib/docker", "/etc/docker"},
 	Limits: []string{
 		"all pods on a node use the same OCI runtime, regardless of RuntimeClass",
 		"no image volumes, user namespaces, pod-level statistics or container events",
 		"containers see the host's product name and UUID",
+		"cAdvisor's metrics name no container",
 	},
 }
 

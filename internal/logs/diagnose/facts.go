@@ -110,7 +110,7 @@ func newView(f Facts) *view {
 		}
 		switch {
 		case !o.isWorkload():
-		case o.isSystem():
+		case o.IsSystem():
 			v.standing[o.Namespace+"/"+o.Name] = systemTier
 		case v.isOld(o):
 			v.standing[o.Namespace+"/"+o.Name] = preparedTier
@@ -132,8 +132,9 @@ func (o Object) isWorkload() bool {
 	return slices.Contains([]string{"Deployment", "DaemonSet", "StatefulSet", "Job", "CronJob"}, o.Kind)
 }
 
-// isSystem goes by who created a workload, because users install theirs in kube-system too.
-func (o Object) isSystem() bool {
+// IsSystem reports whether a workload belongs to Kubernetes or kluster. It goes by who created it,
+// because users install theirs in kube-system too.
+func (o Object) IsSystem() bool {
 	isManagedBy := func(prefix string) bool {
 		return slices.ContainsFunc(o.Managers, func(manager string) bool { return strings.HasPrefix(manager, prefix) })
 	}

@@ -2,7 +2,6 @@ package runtimeswap
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -26,7 +25,7 @@ func (s *swap) preflight(ctx context.Context) error {
 	if s.from.same(s.to) {
 		return nil
 	}
-	if err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkCustomBinaries, s.checkOCI, s.checkAdded, s.checkNotOnlyNode, s.node.Refuse); err != nil {
+	if err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkCustomBinaries, s.checkOCI, s.checkAdded, s.node.Refuse); err != nil {
 		return fmt.Errorf("node %s: %w", s.node.Machine.Name, err)
 	}
 	return nil
@@ -58,12 +57,4 @@ func (s *swap) checkAdded(ctx context.Context) error {
 	return cluster.RefuseReplaced(ctx, s.node.Provider, s.node.Machine, "a swap to "+s.to.runtime.Name, func(r nodespec.Replacement) bool {
 		return r.Handler != "" && !s.to.runtime.Selects(cri.AddedOCI(r.Name, r.Handler))
 	})
-}
-
-func (s *swap) checkNotOnlyNode(context.Context) error {
-	if len(s.node.Cluster) > 1 || s.opt.Force {
-		return nil
-	}
-	return &cluster.InputError{Err: failure.With(errors.New("swapping the runtime of the only node would make the cluster unavailable"),
-		failure.Hint("use --force to swap it anyway"))}
 }

@@ -3,7 +3,6 @@ package runtimeswap
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -46,12 +45,14 @@ func finishSwap(ctx context.Context, env *cluster.Env, name string, n provider.N
 		return s.release(ctx)
 	}
 	s.to, s.started = s.from, time.Now()
+	s.freeSockets(ctx)
 	if err := s.node.Do(ctx, restoreCommand...); err != nil {
 		return err
 	}
-	plan := swapPlan()
-	rest := plan[slices.IndexFunc(plan, func(p steps.Step[*swap]) bool { return p.Name == "readiness" }):]
-	return steps.Run(ctx, s, step, steps.Back{}, rest)
+	if err := s.waitNew(ctx, step); err != nil {
+		return err
+	}
+	return steps.InOrder(ctx, s.label, s.release)
 }
 
 // isRepaired reports whether the user has already repaired the node after an interrupted swap,

@@ -10,13 +10,12 @@ import (
 	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/load"
-	"github.com/kluster-project/kluster/node-image/cache"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // act runs a "kluster-node runtime" subcommand in the node.
@@ -40,7 +39,16 @@ func (s *swap) release(ctx context.Context) error {
 	return clusterlock.MarkChanging(ctx, s.node.Provider, s.node.Machine, "")
 }
 
-func (s *swap) stopRuntime(ctx context.Context) error { return s.act(ctx, "stop", s.from) }
+func (s *swap) stopRuntime(ctx context.Context) error {
+	if err := s.node.StopContainers(ctx, s.from.runtime); err != nil {
+		return err
+	}
+	if err := s.act(ctx, "stop", s.from); err != nil {
+		return err
+	}
+	s.workloads.Restarting(ctx, s.node.Machine.Name)
+	return nil
+}
 
 func (s *swap) configure(ctx context.Context) error {
 	if err := s.act(ctx, "use", s.to); err != nil || s.to.runtime.StateAt == nil {
@@ -53,28 +61,45 @@ func (s *swap) configure(ctx context.Context) error {
 	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.runtime.StateAt(strings.TrimSpace(out)))
 }
 
-func (s *swap) startRuntime(ctx context.Context) error { return s.act(ctx, "start", s.to) }
+func (s *swap) startRuntime(ctx context.Context) error {
+	s.freeSockets(ctx)
+	return s.act(ctx, "start", s.to)
+}
 
-// isUpgraded reports whether the node's Kubernetes version differs from its image's.
-func (s *swap) isUpgraded() bool { return s.holds.Kubernetes != s.image.Kubernetes }
+// freeSockets removes the empty directories that appear when a pod mounts the socket of a stopped
+// runtime. They would keep that runtime from starting.
+func (s *swap) freeSockets(ctx context.Context) {
+	sockets := xslices.FlatMap(cri.All(), func(r cri.Runtime) []string { return r.Sockets })
+	_ = s.node.Do(ctx, append([]string{"rmdir"}, xslices.Distinct(sockets)...)...) // most are not directories
+}
 
-// loadImages loads the static pod images for the node's current Kubernetes version into the new
-// runtime. An upgraded node needs this step, because its preloaded images are for the old version.
-func (s *swap) loadImages(ctx context.Context, step status.Step) error {
-	release, err := cache.UseCache(ctx, s.node.CacheDir)
-	if err != nil {
+// noteNode records the images and the configuration files that the node has with its old runtime.
+func (s *swap) noteNode(ctx context.Context) (err error) {
+	s.config, err = nodeconfig.Inspect(ctx, s.node.Provider, s.node.Machine)
+	if err != nil || !s.changesRuntime() {
 		return err
 	}
-	defer release()
-	archive, err := nodeimages.PreloadedArchive(ctx, s.node.Env, s.holds, step)
-	if err != nil {
-		return err
+	return s.images.Keep(ctx, s.node.Machine, s.from.runtime, s.to.runtime)
+}
+
+// changesRuntime is false if only the OCI runtime changes.
+func (s *swap) changesRuntime() bool { return s.from.runtime.Name != s.to.runtime.Name }
+
+func (s *swap) copyImages(ctx context.Context, step status.Step) (err error) {
+	s.lostImages, err = s.images.Supply(ctx, s.node.Machine, s.to.runtime, step)
+	return err
+}
+
+// updateCheckpoints lets a reset keep the new runtime.
+func (s *swap) updateCheckpoints(ctx context.Context) error {
+	change := nodeconfig.Swap{
+		From: nodeconfig.RuntimesOf(s.from.runtime.Name, s.from.oci),
+		To:   nodeconfig.RuntimesOf(s.to.runtime.Name, s.to.oci),
 	}
-	source, err := archive.Source(ctx)
-	if err != nil {
-		return err
+	if err := nodeconfig.FollowSwap(ctx, s.node.Provider, s.node.Machine, s.config, change); err != nil {
+		s.node.Reporter.Note("warning: the cluster cannot be reset to its existing checkpoints: %v", err)
 	}
-	return load.SendToRuntime(ctx, s.node.Env, s.node.Machine, s.to.runtime, source, step)
+	return nil
 }
 
 func (s *swap) startKubelet(ctx context.Context) error {
@@ -84,6 +109,10 @@ func (s *swap) startKubelet(ctx context.Context) error {
 
 // restore rolls back all changes inside the node.
 func (s *swap) restore(ctx context.Context) error {
+	if !s.started.IsZero() && s.node.Do(ctx, "systemctl", "stop", "kubelet") == nil {
+		_ = s.node.StopContainers(ctx, s.to.runtime) // the next command kills what is left
+	}
+	s.freeSockets(ctx)
 	s.started = time.Now()
 	if err := s.node.Do(ctx, restoreCommand...); err != nil {
 		return err
@@ -108,9 +137,6 @@ func (s *swap) waitFor(ctx context.Context, runtime cri.Runtime, step status.Ste
 	})
 }
 
-// criSocketAnnotation is where older versions of kubeadm look up a node's runtime.
-const criSocketAnnotation = "kubeadm.alpha.kubernetes.io/cri-socket"
-
 func (s *swap) label(ctx context.Context) error { return s.labelFor(ctx, s.to) }
 
 func (s *swap) undoLabel(ctx context.Context) error { return s.labelFor(ctx, s.from) }
@@ -131,8 +157,8 @@ func (s *swap) labelFor(ctx context.Context, c choice) error {
 	if err != nil {
 		return err
 	}
-	if _, annotated := n.Annotations[criSocketAnnotation]; annotated {
-		meta["annotations"] = map[string]any{criSocketAnnotation: c.runtime.Socket}
+	if _, annotated := n.Annotations[cri.SocketAnnotation]; annotated {
+		meta["annotations"] = map[string]any{cri.SocketAnnotation: c.runtime.Socket}
 	}
 	if err := s.node.Patch(ctx, map[string]any{"metadata": meta}); err != nil {
 		return err
@@ -144,25 +170,9 @@ func (s *swap) record(ctx context.Context) error { return s.act(ctx, "record", s
 
 func (s *swap) undoRecord(ctx context.Context) error { return s.act(ctx, "record", s.from) }
 
-func (s *swap) mayNeedNetwork() bool { return addon.MayBeNetwork(s.cni) }
-
-// loadNetwork loads the CNI plugin's images into the new runtime. Until the plugin runs again, the
-// node keeps its existing routes.
-func (s *swap) loadNetwork(ctx context.Context, step status.Step) error {
-	return addon.LoadNetwork(ctx, s.node.Env, s.cni, s.dynamic, []provider.Node{s.node.Machine}, step)
-}
-
-// loadAddons loads the images of all add-ons except the CNI plugin into the new runtime. A failure
-// is only a warning, because the node may be able to pull them.
-func (s *swap) loadAddons(ctx context.Context, step status.Step) error {
-	err := addon.LoadInstalled(ctx, s.node.Env, s.dynamic, []provider.Node{s.node.Machine}, step)
-	if err != nil && ctx.Err() == nil {
-		s.node.Reporter.Note("could not load add-on images, so %s must pull them: %v", s.node.Machine.Name, err)
-	}
-	return ctx.Err()
-}
-
 func (s *swap) cordon(ctx context.Context) error   { return s.node.Cordon(ctx) }
 func (s *swap) uncordon(ctx context.Context) error { return s.node.Uncordon(ctx) }
 
-func (s *swap) drain(ctx context.Context, step status.Step) error { return s.node.Drain(ctx, step) }
+func (s *swap) drain(ctx context.Context, step status.Step) error {
+	return s.node.DrainBeforeStop(ctx, step)
+}

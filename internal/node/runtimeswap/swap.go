@@ -18,12 +18,14 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load"
-	"github.com/kluster-project/kluster/internal/logs/nodehistory"
+	"github.com/kluster-project/kluster/internal/load/clusterimages"
+	"github.com/kluster-project/kluster/internal/workload"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -35,9 +37,11 @@ type Options struct {
 	// Runtime and OCIRuntime are the target runtimes. If OCIRuntime is empty, each node keeps its
 	// current one.
 	Runtime, OCIRuntime string
-	// Force allows swapping a cluster's only node, and evicting pods that have no controller.
+	// Force allows evicting pods that have no controller.
 	Force bool
-	// Timeout is the time limit for each node.
+	// DryRun only runs the checks and finds the risks.
+	DryRun bool
+	// Timeout is the time limit for each node, and for the workloads at the end.
 	Timeout time.Duration
 }
 
@@ -48,6 +52,13 @@ type Swapped struct {
 	To      string  `json:"to"`
 	Swapped bool    `json:"swapped"` // false if the node already used the target runtimes
 	Seconds float64 `json:"seconds"`
+	// Risks lists what is known to break among the node's pods, and Limits the new runtime's limitations.
+	Risks  []Risk   `json:"risks,omitempty"`
+	Limits []string `json:"limits,omitempty"`
+	// LostImages names the images that could not be copied to the new runtime.
+	LostImages []string `json:"lostImages,omitempty"`
+	// Verdict covers the whole command, so it is the same for all nodes.
+	Verdict *workload.Verdict `json:"verdict,omitempty"`
 }
 
 // choice is a combination of container runtime and OCI runtime.
@@ -71,16 +82,23 @@ func (c choice) same(other choice) bool { return c.String() == other.String() }
 
 // swap is the state of swapping one node's runtime.
 type swap struct {
-	node    *drain.Node
-	opt     Options
-	from    choice
-	to      choice
-	image   nodespec.Manifest // the contents of the node's image
-	holds   nodespec.Manifest // the node's current contents
-	classes []string          // the installed OCI runtimes
-	dynamic dynamic.Interface
-	cni     string    // the node's configured pod network
-	started time.Time // when the kubelet was last started
+	node       *drain.Node
+	opt        Options
+	from       choice
+	to         choice
+	image      nodespec.Manifest // the contents of the node's image
+	holds      nodespec.Manifest // the node's current contents
+	classes    []string          // the installed OCI runtimes
+	dynamic    dynamic.Interface
+	pause      string           // the sandbox image
+	started    time.Time        // when the kubelet was last started
+	config     nodeconfig.State // before the swap
+	risks      []Risk
+	lostImages []string
+
+	// All nodes of one command share these.
+	images    *clusterimages.Images
+	workloads *workload.Check
 }
 
 // swapPlan returns the steps that switch one node's container runtime. The "record" step makes the
@@ -92,23 +110,26 @@ func swapPlan() []steps.Step[*swap] {
 		{Name: "drain", Title: "Draining the node", Run: (*swap).drain},
 		// Stop the kubelet first, or it would restart the containers that the next step stops.
 		{Name: "kubelet stop", Run: steps.Quiet((*swap).stopKubelet), Undo: (*swap).restore},
+		{Name: "inventory", Run: steps.Quiet((*swap).noteNode)},
 		// This also stops the static and DaemonSet pods that remain after the drain.
 		{Name: "runtime stop", Title: "Stopping the old runtime", Run: steps.Quiet((*swap).stopRuntime)},
 		{Name: "configuration", Run: steps.Quiet((*swap).configure)},
 		{Name: "runtime start", Title: "Starting the new runtime", Run: steps.Quiet((*swap).startRuntime)},
-		{Name: "images", When: (*swap).isUpgraded, Run: (*swap).loadImages},
+		{Name: "images", Title: "Copying images", Run: (*swap).copyImages},
 		{Name: "kubelet start", Run: steps.Quiet((*swap).startKubelet)},
 		{Name: "readiness", Title: "Waiting for the node", Run: (*swap).waitNew},
 		// RuntimeClasses select nodes by these labels.
 		{Name: "labels", Run: steps.Quiet((*swap).label), Undo: (*swap).undoLabel},
-		{Name: "record", Run: steps.Quiet((*swap).record), Undo: (*swap).undoRecord},
-		{Name: "pod network", When: (*swap).mayNeedNetwork, Run: (*swap).loadNetwork},
-		{Name: "add-on images", Run: (*swap).loadAddons},
+		{Name: "record", Run: steps.Quiet((*swap).record), Undo: (*swap).undoRecord, NoReturn: true},
+		{Name: "checkpoints", Run: steps.Quiet((*swap).updateCheckpoints)},
 		{Name: "uncordon", Run: steps.Quiet((*swap).release)},
 	}
 }
 
-// Run swaps the container runtime of nodes, one at a time. If a swap fails, that node is rolled
+// Run swaps the container runtime of nodes, one at a time, and waits for the workloads. A broken
+// workload is in the verdict, and is not an error.
+//
+// If a swap fails, that node is rolled
 // back and the remaining nodes are left unchanged. Run returns the results of the finished nodes
 // even on error. It fails without changes if another operation holds the cluster lock.
 func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, error) {
@@ -123,6 +144,13 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, error) 
 	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
+	}
+	if opt.DryRun {
+		swaps, err := checkedSwaps(ctx, env, opt, runtime, targets, machines)
+		if err != nil {
+			return nil, err
+		}
+		return dryRun(ctx, swaps)
 	}
 	locked, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.SwapWork, opt.Cluster, machines)
 	defer func() { unlock() }()
@@ -154,22 +182,36 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, error) 
 			return nil, err
 		}
 	}
-	if slices.ContainsFunc(swaps, func(s *swap) bool { return !s.from.same(s.to) }) {
-		defer nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "runtime swap", time.Now())
+	if !slices.ContainsFunc(swaps, (*swap).isDue) {
+		return swapEach(locked, swaps)
 	}
+	return swapAndCheck(locked, env, opt, swaps)
+}
+
+func (s *swap) isDue() bool { return !s.from.same(s.to) }
+
+func (s *swap) result() Swapped {
+	result := Swapped{Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Risks: s.risks, LostImages: s.lostImages}
+	if s.changesRuntime() {
+		result.Limits = s.to.runtime.Limits
+	}
+	return result
+}
+
+func swapEach(ctx context.Context, swaps []*swap) ([]Swapped, error) {
 	var done []Swapped
 	for _, s := range swaps {
 		began := time.Now()
-		result := Swapped{Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Swapped: !s.from.same(s.to)}
-		if !result.Swapped {
-			env.Reporter.Note("%s already uses %s", s.node.Machine.Name, s.to)
-			if err := s.release(locked); err != nil {
-				return done, err
-			}
-		} else if err := s.run(locked); err != nil {
+		run := s.run
+		if !s.isDue() {
+			s.node.Reporter.Note("%s already uses %s", s.node.Machine.Name, s.to)
+			run = s.release
+		}
+		if err := run(ctx); err != nil {
 			return done, err
 		}
-		result.Seconds = time.Since(began).Seconds()
+		result := s.result()
+		result.Swapped, result.Seconds = s.isDue(), time.Since(began).Seconds()
 		done = append(done, result)
 	}
 	return done, nil
@@ -213,7 +255,7 @@ func planSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cri.R
 			continue // listed twice
 		}
 		nodes := slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer)
-		s := &swap{node: &drain.Node{Env: env, Machine: n, Cluster: nodes, Client: client, Force: opt.Force, Work: clusterlock.SwapWork.Name}, opt: opt, dynamic: other}
+		s := &swap{node: &drain.Node{Env: env, Machine: n, Cluster: nodes, Client: client, Force: opt.Force || opt.DryRun, Work: clusterlock.SwapWork.Name}, opt: opt, dynamic: other}
 		if err := s.choose(ctx, runtime); err != nil {
 			return nil, err
 		}
@@ -228,7 +270,7 @@ func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
 	if err != nil {
 		return err
 	}
-	s.cni = nodeConf.CNI
+	s.pause = nodeConf.PauseImage
 	s.from.oci, s.to = nodeConf.OCIRuntime, choice{runtime, cmp.Or(s.opt.OCIRuntime, nodeConf.OCIRuntime)}
 	if s.from.runtime, err = cri.Get(nodeConf.Runtime); err != nil {
 		return err

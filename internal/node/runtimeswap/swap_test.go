@@ -20,8 +20,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/internal/workload"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider/providertest"
 )
@@ -55,7 +57,7 @@ func (s *swapping) state(t *testing.T) string {
 	var lines []string
 	for i, n := range nodes.Items {
 		lines = append(lines, fmt.Sprint(n.Name, " ", all[i].Runtime, " ", all[i].OCIRuntime, " ", n.Status.NodeInfo.ContainerRuntimeVersion,
-			" ", n.Annotations[criSocketAnnotation], " ", n.Labels["oci.kluster.dev/runc"], n.Labels["oci.kluster.dev/crun"], " cordoned:", n.Spec.Unschedulable))
+			" ", n.Annotations[clustertest.CRISocketAnnotation], " ", n.Labels["oci.kluster.dev/runc"], n.Labels["oci.kluster.dev/crun"], " cordoned:", n.Spec.Unschedulable))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -73,7 +75,8 @@ func TestSwapOfANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []Swapped{{Node: "c-2", From: "containerd with runc", To: "cri-o with crun", Swapped: true}}
-	got[0].Seconds = 0
+	want[0].Verdict = &workload.Verdict{Ready: true, Broken: []workload.Broken{}}
+	got[0].Seconds, got[0].Limits = 0, nil
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
@@ -81,8 +84,11 @@ func TestSwapOfANode(t *testing.T) {
 		t.Errorf("evicted: %s", diff)
 	}
 	if diff := cmp.Diff([]string{
-		"c-2: systemctl stop kubelet", "c-2: kluster-node runtime stop containerd", "c-2: kluster-node runtime use cri-o crun",
+		"c-2: systemctl stop kubelet",
+		"c-2: crictl --runtime-endpoint unix:///run/containerd/containerd.sock --timeout=2m stop --timeout 1 abc",
+		"c-2: kluster-node runtime stop containerd", "c-2: kluster-node runtime use cri-o crun",
 		"c-2: readlink -f /var/lib/containers/storage",
+		"c-2: rmdir /run/containerd/containerd.sock /run/nri/nri.sock /run/docker.sock /run/cri-dockerd.sock /run/crio/crio.sock",
 		"c-2: kluster-node runtime start cri-o crun", "c-2: systemctl start kubelet",
 		"c-2: kubectl --kubeconfig /etc/kubernetes/admin.conf --server https://127.0.0.1:6443 get --raw /readyz",
 		"c-2: kluster-node runtime record cri-o crun",
@@ -264,7 +270,6 @@ func TestSwapsThatAreRefused(t *testing.T) {
 		"a runtime of kubelets":   {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "dockershim"}, failure.CodeUsage, "dockershim is built into the kubelet"},
 		"no such node":            {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "cri-o", Nodes: []string{"c-9"}}, failure.CodeUsage, `node "c-9" not found`},
 		"the load balancer":       {clustertest.ThreeControlPlanes, nil, nil, Options{Runtime: "cri-o", Nodes: []string{"c-lb"}}, failure.CodeUsage, "c-lb is the load balancer"},
-		"the only node":           {map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane}, nil, nil, Options{Runtime: "cri-o"}, failure.CodeUsage, "only node"},
 		"pods that would be lost": {clustertest.ThreeControlPlanes, []runtime.Object{clustertest.Pod("alone", "c-1", "")}, nil, Options{Runtime: "cri-o"}, failure.CodeHost, "would be lost: x/alone"},
 		"an unavailable runtime": {nil, nil, func(t *testing.T, s *swapping) {
 			t.Helper()
@@ -318,7 +323,8 @@ func TestSwapForced(t *testing.T) {
 	if _, err := s.swap(t.Context(), Options{Runtime: "cri-o", Force: true}); err != nil {
 		t.Fatal(err)
 	}
-	if state := s.state(t); !strings.Contains(state, "c-1 cri-o") || len(s.Evicted) != 1 {
-		t.Errorf("%s; evicted %q", state, s.Evicted)
+	left, err := drain.PodsOn(t.Context(), s.Client, "c-1")
+	if state := s.state(t); !strings.Contains(state, "c-1 cri-o") || len(left) != 0 || err != nil {
+		t.Errorf("got %s with pods %v, %v; want CRI-O without pods", state, left, err)
 	}
 }

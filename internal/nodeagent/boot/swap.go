@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -20,45 +17,20 @@ import (
 
 const (
 	kubeletUnit = "kubelet.service"
-	// apiServer matches the API server's container name. That container is stopped first, so that
-	// clients fail over before the local etcd stops.
-	apiServer = "^kube-apiserver$"
-	// stopGrace is the container stop grace period, in seconds.
-	stopGrace = "10"
 	// removeTimeout matches the kubelet's runtime request timeout. On a busy host, removing pods
 	// takes longer than crictl.yaml allows.
 	removeTimeout = "--timeout=2m"
 )
 
-// StopRuntime removes all of a runtime's pods and then stops its units.
+// StopRuntime removes all of a runtime's pods and then stops its units. To give containers their
+// grace periods, stop them first.
 func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	if m.systemctl(ctx, "is-active", runtime.Unit()) == nil {
-		if err := removePods(ctx, m, runtime); err != nil {
+		if _, err := m.crictl(ctx, runtime, removeTimeout, "rmp", "--force", "--all"); err != nil {
 			return fmt.Errorf("removing %s pods: %w", runtime.Name, err)
 		}
 	}
 	return m.controlRuntime(ctx, "stop", runtime)
-}
-
-// removePods stops containers gracefully, then removes the pod sandboxes with their networks,
-// mounts and processes.
-func removePods(ctx context.Context, m *Machine, runtime cri.Runtime) error {
-	crictl := func(args ...string) (string, error) { return m.crictl(ctx, runtime, args...) }
-	for _, which := range [][]string{{"--name", apiServer}, nil} {
-		out, err := crictl(append([]string{"ps", "--quiet"}, which...)...)
-		if err != nil {
-			return err
-		}
-		var group errgroup.Group
-		for _, id := range strings.Fields(out) {
-			group.Go(func() error { _, err := crictl(removeTimeout, "stop", "--timeout", stopGrace, id); return err })
-		}
-		if err := group.Wait(); err != nil {
-			return err
-		}
-	}
-	_, err := crictl(removeTimeout, "rmp", "--force", "--all")
-	return err
 }
 
 // UseRuntime configures the node and its kubelet for a stopped container runtime, and makes the

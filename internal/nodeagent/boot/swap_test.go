@@ -158,8 +158,6 @@ func TestImagesForRuntimeWithSharedStateDir(t *testing.T) {
 
 func TestPodsEndBeforeTheirRuntime(t *testing.T) {
 	m, kernel, runtime := swappable(t, "cri-o")
-	kernel.outputs["crictl --runtime-endpoint "+runtime.Socket+" ps --quiet --name ^kube-apiserver$"] = "abc\n"
-	kernel.outputs["crictl --runtime-endpoint "+runtime.Socket+" ps --quiet"] = "def\n"
 	kernel.calls = nil
 	if err := StopRuntime(t.Context(), m, runtime); err != nil {
 		t.Fatal(err)
@@ -167,8 +165,7 @@ func TestPodsEndBeforeTheirRuntime(t *testing.T) {
 	crictl := "crictl --runtime-endpoint " + runtime.Socket
 	want := []string{
 		"systemctl is-active crio.service",
-		crictl + " ps --quiet --name ^kube-apiserver$", crictl + " --timeout=2m stop --timeout 10 abc",
-		crictl + " ps --quiet", crictl + " --timeout=2m stop --timeout 10 def", crictl + " --timeout=2m rmp --force --all",
+		crictl + " --timeout=2m rmp --force --all",
 		"systemctl stop crio.service",
 	}
 	if diff := cmp.Diff(want, kernel.calls); diff != "" {

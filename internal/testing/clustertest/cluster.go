@@ -155,6 +155,9 @@ func NoteIn(cmd provider.Command) (note history.Disruption, ok bool) {
 
 // handle simulates a command in a node.
 func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
+	if AnswerQuery(n, cmd) {
+		return 0
+	}
 	if cmd.Args[0] == "sh" { // a script that installs files in the node
 		if _, err := io.Copy(io.Discard, cmd.Stdin); err != nil {
 			return 1

@@ -6,10 +6,12 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -26,7 +28,12 @@ func ProgramImage(ctx context.Context, dir, ref, source string) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	layer, err := binaryLayer(bin)
+	return filesImage(dir, ref, map[string][]byte{"program": bin})
+}
+
+// filesImage is like ProgramImage, for files by their paths. The image runs the one named "program".
+func filesImage(dir, ref string, files map[string][]byte) (string, error) {
+	layer, err := layerOf(files)
 	if err != nil {
 		return "", err
 	}
@@ -56,7 +63,7 @@ func compile(ctx context.Context, dir, source string) ([]byte, error) {
 	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(source), 0o644); err != nil {
 		return nil, err
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", "program", "main.go")
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-o", "program", "main.go")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off")
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -65,14 +72,16 @@ func compile(ctx context.Context, dir, source string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(dir, "program"))
 }
 
-func binaryLayer(bin []byte) (v1.Layer, error) {
+func layerOf(files map[string][]byte) (v1.Layer, error) {
 	var buf bytes.Buffer
 	w := tar.NewWriter(&buf)
-	if err := w.WriteHeader(&tar.Header{Name: "program", Mode: 0o755, Size: int64(len(bin))}); err != nil {
-		return nil, err
-	}
-	if _, err := w.Write(bin); err != nil {
-		return nil, err
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		if err := w.WriteHeader(&tar.Header{Name: file, Mode: 0o755, Size: int64(len(files[file]))}); err != nil {
+			return nil, err
+		}
+		if _, err := w.Write(files[file]); err != nil {
+			return nil, err
+		}
 	}
 	if err := w.Close(); err != nil {
 		return nil, err

@@ -62,6 +62,8 @@ type Result struct {
 	// Code is the exit status, or -1 if the command did not start or was killed by a signal.
 	Code int
 	Took time.Duration
+	// PeakMemory is the largest resident size of the process, in bytes.
+	PeakMemory int64
 }
 
 // String returns the command, exit status and output, for failure messages.
@@ -133,6 +135,9 @@ func (p *Process) Wait() Result {
 	r := Result{
 		Args: p.cmd.Args, Stdout: p.stdout.String(), Stderr: p.stderr.String(),
 		Code: p.cmd.ProcessState.ExitCode(), Took: time.Since(p.began),
+	}
+	if usage, ok := p.cmd.ProcessState.SysUsage().(*syscall.Rusage); ok {
+		r.PeakMemory = usage.Maxrss * 1024
 	}
 	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) {
 		r.Stderr += "\n" + err.Error()

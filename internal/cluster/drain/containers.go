@@ -1,0 +1,134 @@
+package drain
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+)
+
+// This file stops the containers that a drain leaves: those of DaemonSets and static pods.
+
+// container is an entry in the output of "crictl ps".
+type container struct {
+	ID                  string
+	Labels, Annotations map[string]string
+}
+
+const (
+	apiServer = "kube-apiserver"
+	etcd      = "etcd"
+
+	podLabel       = "io.kubernetes.pod.name"
+	namespaceLabel = "io.kubernetes.pod.namespace"
+)
+
+// elected lists the control plane components that hold a Lease of the same name.
+var elected = []string{"kube-controller-manager", "kube-scheduler"}
+
+// apiServerGrace is enough for running requests. The API server would wait a minute for its watches,
+// which never end.
+const apiServerGrace = time.Second
+
+// component returns the name of the static pod in kube-system that c belongs to, or "".
+func (c container) component(node string) string {
+	name, isStatic := strings.CutSuffix(c.Labels[podLabel], "-"+node)
+	if !isStatic || c.Labels[namespaceLabel] != metav1.NamespaceSystem {
+		return ""
+	}
+	return name
+}
+
+// grace returns the grace period of the container's pod.
+func (c container) grace() time.Duration {
+	seconds, err := strconv.Atoi(c.Annotations["io.kubernetes.pod.terminationGracePeriod"])
+	if err != nil {
+		seconds = corev1.DefaultTerminationGracePeriodSeconds
+	}
+	return time.Duration(seconds) * time.Second
+}
+
+// StopClients gracefully stops all containers except etcd. The API server stops last, because the
+// others may need it to shut down. The kubelet must be stopped.
+func (d *Node) StopClients(ctx context.Context, runtime cri.Runtime) error {
+	return d.stopInOrder(ctx, runtime, "", apiServer)
+}
+
+// StopContainers is like StopClients, and then stops etcd.
+func (d *Node) StopContainers(ctx context.Context, runtime cri.Runtime) error {
+	return d.stopInOrder(ctx, runtime, "", apiServer, etcd)
+}
+
+// stopInOrder stops groups of containers. The group "" has all except the API server and etcd.
+func (d *Node) stopInOrder(ctx context.Context, runtime cri.Runtime, order ...string) error {
+	out, err := innode.Output(ctx, d.Provider, d.Machine, runtime.Crictl("ps", "--output", "json")...)
+	if err != nil {
+		return fmt.Errorf("listing containers: %w", err)
+	}
+	var running struct{ Containers []container }
+	if err := json.Unmarshal([]byte(out), &running); err != nil {
+		return fmt.Errorf("parsing the list of containers: %w", err)
+	}
+	stop := func(ctx context.Context, c container) error { return d.stop(ctx, runtime, c) }
+	stopping, ctx := errgroup.WithContext(ctx)
+	groups := map[string][]container{}
+	for _, c := range running.Containers {
+		switch name := c.component(d.Machine.Name); {
+		case isDNS(c.Labels[namespaceLabel], c.Labels[podLabel]): // it answers from its cache
+			stopping.Go(func() error { return stop(ctx, c) })
+		case name == apiServer || name == etcd:
+			groups[name] = append(groups[name], c)
+		default:
+			groups[""] = append(groups[""], c)
+		}
+	}
+	stopping.Go(func() error {
+		for _, name := range order {
+			if err := xslices.Parallel(ctx, groups[name], stop); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return stopping.Wait()
+}
+func (d *Node) stop(ctx context.Context, runtime cri.Runtime, c container) error {
+	name, grace := c.component(d.Machine.Name), c.grace()
+	if name == apiServer {
+		grace = apiServerGrace
+	}
+	seconds := strconv.Itoa(int(grace.Seconds()))
+	if err := d.Do(ctx, runtime.Crictl("--timeout=2m", "stop", "--timeout", seconds, c.ID)...); err != nil {
+		return fmt.Errorf("stopping pod %s: %w", c.Labels[podLabel], err)
+	}
+	if slices.Contains(elected, name) {
+		d.releaseLease(ctx, name)
+	}
+	return nil
+}
+
+// releaseLease lets another node take over from a stopped leader at once. It ignores errors, because
+// the Lease expires after 15 seconds anyway.
+func (d *Node) releaseLease(ctx context.Context, name string) {
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
+	defer cancel()
+	leases := d.Client.CoordinationV1().Leases(metav1.NamespaceSystem)
+	lease, err := leases.Get(ctx, name, metav1.GetOptions{})
+	if err != nil || lease.Spec.HolderIdentity == nil || !strings.HasPrefix(*lease.Spec.HolderIdentity, d.Machine.Name+"_") {
+		return
+	}
+	lease.Spec.HolderIdentity = new("")
+	_, _ = leases.Update(ctx, lease, metav1.UpdateOptions{})
+}

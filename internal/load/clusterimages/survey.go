@@ -1,0 +1,138 @@
+// Package clusterimages makes container images follow the changes of a cluster: a node keeps its
+// images when its runtime is swapped, and every node gets the images that the cluster shares.
+//
+// The nodes themselves are the record of what was loaded, and the source of each copy. So the host
+// need not have the images, and it does not matter which release or tool loaded them.
+package clusterimages
+
+import (
+	"context"
+	"slices"
+
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/addon"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/internal/load/runtimestore"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// build is the image that a name refers to, and a store that has it.
+type build struct {
+	id    string
+	store runtimestore.Store
+}
+
+// builds maps fully qualified tags and digests to images.
+type builds map[string]build
+
+func buildsOf(images []imagestream.Listed, in runtimestore.Store) builds {
+	all := builds{}
+	for _, image := range images {
+		for _, name := range image.Names() {
+			all[name] = build{image.ID, in}
+		}
+	}
+	return all
+}
+
+// Images knows the images of a cluster for the duration of one command.
+type Images struct {
+	env    *cluster.Env
+	packer *packer
+	shared builds
+	// own holds the images that each node had, by node name.
+	own map[string]builds
+}
+
+// Survey lists the loaded and pulled images of the running nodes. The cluster shares those that all
+// of them have, and those of its add-ons.
+func Survey(ctx context.Context, env *cluster.Env, client kubernetes.Interface, machines []provider.Node) (*Images, error) {
+	required, err := addon.Images(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	nodes := xslices.Filter(machines, func(n provider.Node) bool {
+		return !cluster.IsLoadBalancer(n) && n.State == provider.StateRunning
+	})
+	found := xslices.ParallelMap(nodes, func(n provider.Node) builds {
+		added, err := addedTo(ctx, env, n)
+		if err != nil && ctx.Err() == nil { // a broken node must not prevent its replacement
+			env.Reporter.Note("warning: ignoring the images of a node: %v", err)
+		}
+		return added
+	})
+	images := &Images{env: env, packer: newPacker(), own: map[string]builds{}}
+	var listed []builds
+	for i, added := range found {
+		if added != nil {
+			images.own[nodes[i].Name] = added
+			listed = append(listed, added)
+		}
+	}
+	images.shared = sharedBy(listed, required)
+	return images, context.Cause(ctx)
+}
+
+func addedTo(ctx context.Context, env *cluster.Env, n provider.Node) (builds, error) {
+	runtime, err := cluster.RuntimeOf(ctx, env.Provider, n)
+	if err != nil {
+		return nil, err
+	}
+	source := runtimestore.Store{Provider: env.Provider, Node: n, Runtime: runtime}
+	added, err := source.Added(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return buildsOf(added, source), nil
+}
+
+// sharedBy returns the names that all nodes have, and the required ones that any node has.
+func sharedBy(nodes []builds, required []string) builds {
+	holders := map[string][]build{}
+	for _, has := range nodes {
+		for name, b := range has {
+			holders[name] = append(holders[name], b)
+		}
+	}
+	shared := builds{}
+	for name, candidates := range holders {
+		if len(candidates) == len(nodes) || slices.Contains(required, name) {
+			shared[name] = mostCommon(candidates)
+		}
+	}
+	return shared
+}
+
+// mostCommon keeps a build that was loaded into one node from spreading to new nodes.
+func mostCommon(candidates []build) build {
+	counts := map[string]int{}
+	for _, b := range candidates {
+		counts[b.id]++
+	}
+	return slices.MaxFunc(candidates, func(a, b build) int { return counts[a.id] - counts[b.id] })
+}
+
+// AnyShared reports whether a new node needs images.
+func (c *Images) AnyShared() bool { return len(c.shared) > 0 }
+
+// Keep prepares to give a node's next runtime the images of its current one, which must still run.
+func (c *Images) Keep(ctx context.Context, n provider.Node, current, next cri.Runtime) error {
+	source := runtimestore.Store{Provider: c.env.Provider, Node: n, Runtime: current}
+	held, err := source.List(ctx)
+	if err != nil {
+		return err
+	}
+	stock, err := runtimestore.Store{Provider: c.env.Provider, Node: n, Runtime: next}.Stock(ctx)
+	if err != nil {
+		return err
+	}
+	c.own[n.Name] = buildsOf(runtimestore.Without(held.Images, stock.Preloads), source)
+	for _, b := range c.own[n.Name] {
+		c.packer.open(ctx, b)
+	}
+	return context.Cause(ctx)
+}

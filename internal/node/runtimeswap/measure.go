@@ -1,0 +1,74 @@
+package runtimeswap
+
+import (
+	"context"
+	"fmt"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/logs/history"
+	"github.com/kluster-project/kluster/internal/workload"
+	"github.com/kluster-project/kluster/internal/workload/containerenv"
+)
+
+// parallelMeasurements limits the concurrent commands in nodes.
+const parallelMeasurements = 4
+
+// measurements holds the settings of each workload's containers before the swap, by container name.
+type measurements map[workload.Ref]map[string]*containerenv.Settings
+
+// measureAll measures one ready pod of each of the user's workloads. It leaves out the containers that
+// it cannot measure, because they only matter if they break.
+func measureAll(ctx context.Context, now *workload.State, swaps []*swap) measurements {
+	all := measurements{}
+	var group errgroup.Group
+	group.SetLimit(parallelMeasurements)
+	for _, ref := range now.Workloads() {
+		for _, pod := range now.Pods(ref) {
+			s, isSwapped := swapOf(pod, swaps)
+			if !isSwapped || !condition.PodReady(pod) || now.IsSystem(ref) || all[ref] != nil {
+				continue
+			}
+			containers := map[string]*containerenv.Settings{}
+			all[ref] = containers
+			group.Go(func() error {
+				for _, c := range history.Statuses(pod) {
+					containers[c.Name], _ = s.meter().Measure(ctx, pod, c)
+				}
+				return nil
+			})
+		}
+	}
+	_ = group.Wait()
+	return all
+}
+
+func (s *swap) meter() containerenv.Meter {
+	return containerenv.Meter{Provider: s.node.Provider, Node: s.node.Machine, Client: s.node.Client, PauseImage: s.pause}
+}
+
+// changes returns the settings that differ for the first failing container of a broken workload.
+func (m measurements) changes(ctx context.Context, b workload.Broken, swapped []*swap) []string {
+	if b.Pod == nil {
+		return nil
+	}
+	s, isSwapped := swapOf(b.Pod, swapped)
+	failing, found := xslices.Find(history.Statuses(b.Pod), func(c corev1.ContainerStatus) bool {
+		return !c.Ready && c.ContainerID != ""
+	})
+	if !isSwapped || !found {
+		return nil
+	}
+	before := m[b.Ref][failing.Name]
+	if before == nil {
+		return []string{"the settings of container " + failing.Name + " were not measured before the swap"}
+	}
+	after, err := s.meter().Measure(ctx, b.Pod, failing)
+	if err != nil {
+		return []string{fmt.Sprintf("cannot measure the settings of container %s: %v", failing.Name, err)}
+	}
+	return containerenv.Compare(before, after)
+}

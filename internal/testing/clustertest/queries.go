@@ -1,0 +1,29 @@
+package clustertest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// AnswerQuery answers a command that only reads a node, as a node without loaded images or checkpoints
+// would. It reports whether cmd is such a command.
+func AnswerQuery(n provider.Node, cmd provider.Command) bool {
+	line := strings.Join(slices.Concat(cmd.Args, cmd.Env), " ")
+	switch {
+	case slices.ContainsFunc(cri.All(), func(r cri.Runtime) bool { return slices.Equal(cmd.Args, r.Holds) }):
+		fmt.Fprint(cmd.Stdout, "images\n{}")
+	case strings.HasSuffix(line, " ps --output json"):
+		fmt.Fprintf(cmd.Stdout, `{"containers": [{"id": "abc", "labels": {
+			"io.kubernetes.pod.namespace": "kube-system", "io.kubernetes.pod.name": "kube-apiserver-%s"}}]}`, n.Name)
+	case strings.HasSuffix(line, "|| preloaded"), slices.Contains(cmd.Args, "inspect_config"):
+	case strings.Contains(line, nodespec.CheckpointDir+" list "):
+	default:
+		return false
+	}
+	return true
+}

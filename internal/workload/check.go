@@ -1,0 +1,177 @@
+// Package workload checks that the workloads that were ready before a change to a cluster's nodes are
+// ready again after it, and explains those that are not.
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/provider"
+)
+
+const (
+	pollInterval = 300 * time.Millisecond
+	// apiTimeout is how long the API may be down before the check gives up.
+	apiTimeout = 30 * time.Second
+)
+
+// Check follows the workloads of a cluster through one command.
+type Check struct {
+	env     *cluster.Env
+	cluster string
+	client  kubernetes.Interface
+	before  *State
+	judge   *judge
+	// err is why the workloads could not be read at the start.
+	err error
+}
+
+// Begin records the workloads that are ready. It does not fail, because the command may be repairing
+// the cluster. If the API does not respond, the verdict says so.
+func Begin(ctx context.Context, env *cluster.Env, name string) *Check {
+	c := &Check{env: env, cluster: name, before: &State{}}
+	c.err = c.readBefore(ctx)
+	c.judge = newJudge(c.before)
+	c.judge.advance(c.before.at)
+	return c
+}
+
+func (c *Check) readBefore(ctx context.Context) (err error) {
+	c.client, _, err = apiaccess.Clients(ctx, c.env, c.cluster)
+	if err != nil {
+		return err
+	}
+	for began := time.Now(); ; wait.For(ctx, pollInterval) {
+		now, err := c.read(ctx)
+		if err != nil {
+			return err
+		}
+		c.before = now
+		if !now.hasNewContainers() || time.Since(began) > minUptimeBefore {
+			return nil
+		}
+	}
+}
+
+// hasNewContainers reports whether a Ready pod has yet to show that it keeps running.
+func (s *State) hasNewContainers() bool {
+	for _, pods := range s.pods {
+		for _, pod := range pods {
+			if condition.PodReady(pod) && !s.isSteady(pod, minUptimeBefore) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (c *Check) now(ctx context.Context) time.Time {
+	return provider.NodeTime(ctx, c.env.Provider, time.Now())
+}
+
+func (c *Check) read(ctx context.Context) (*State, error) {
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	s, err := Read(ctx, c.client)
+	if err != nil {
+		return nil, err
+	}
+	s.at = c.now(ctx)
+	return s, context.Cause(ctx)
+}
+
+// Before returns the workloads as they were at the start.
+func (c *Check) Before() *State { return c.before }
+
+// Restarting records that a node has no containers now, so that the statuses of its pods are outdated.
+func (c *Check) Restarting(ctx context.Context, node string) {
+	c.judge.restarted[node] = c.now(ctx).Truncate(time.Second) // as in a pod's status
+	c.judge.advance(c.now(ctx))
+}
+
+// look returns the current state, and the workloads that are not back.
+func (c *Check) look(ctx context.Context) (*State, []shortfall, error) {
+	now, err := c.read(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	short := c.judge.shortfalls(now)
+	if len(short) == 0 {
+		return now, nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	return now, short, now.readEvents(ctx, c.client)
+}
+
+// IsBroken implements drain.Node.IsBroken.
+func (c *Check) IsBroken(ctx context.Context, pods []corev1.Pod) bool {
+	if c.err != nil {
+		return false
+	}
+	now, all, err := c.look(ctx)
+	if err != nil || !c.judge.isFinal(all, now) {
+		return false
+	}
+	for _, short := range all {
+		if slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return now.refOf(&pod) == short.Ref }) {
+			return true
+		}
+	}
+	return false
+}
+
+// End takes the result of the change, and waits until each workload is back or has failed. It returns
+// that result, or the cause of an interruption. There is no verdict if the change failed for another
+// reason than a broken workload.
+func (c *Check) End(ctx context.Context, result error, timeout time.Duration) (*Verdict, error) {
+	if result != nil && !errors.Is(result, drain.ErrReplicasDown) {
+		return nil, result
+	}
+	step := c.env.Reporter.Step("Waiting for workloads", 0)
+	verdict, err := c.await(ctx, time.Now().Add(timeout), step)
+	if ctx.Err() != nil {
+		step.End(context.Cause(ctx))
+		return nil, fmt.Errorf("waiting for workloads: %w; the nodes keep their changes", context.Cause(ctx))
+	}
+	if err != nil {
+		verdict = &Verdict{Broken: []Broken{}, Error: err.Error()}
+	}
+	if verdict.Ready {
+		step.End(nil)
+	} else {
+		step.End(errors.New(verdict.summary()))
+	}
+	return verdict, result
+}
+
+func (c *Check) await(ctx context.Context, deadline time.Time, step status.Step) (*Verdict, error) {
+	if c.err != nil {
+		return nil, c.err
+	}
+	c.judge.advance(c.now(ctx))
+	for pace := wait.Every(pollInterval); ; pace.For(ctx) {
+		now, short, err := c.look(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if c.judge.isFinal(short, now) || time.Now().After(deadline) {
+			verdict := c.verdictOf(ctx, now, short)
+			step.Detail("Services")
+			return verdict, c.awaitServices(ctx)
+		}
+		step.Detail(fmt.Sprintf("%d left; %s", len(short), short[0].Ref))
+	}
+}

@@ -1,0 +1,67 @@
+package runtimes_test
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/test/internal/harness"
+)
+
+// These specs only report: "make bench BENCH=swap" prints their rows. BEFORE names another binary.
+var _ = Describe("The swap benchmark", Ordered, harness.Long, Label("bench"), func() {
+	var totals []time.Duration
+	binaries := []struct{ title, file string }{{"this binary", ""}}
+	if before := os.Getenv("BEFORE"); before != "" {
+		binaries = append(binaries, struct{ title, file string }{"BEFORE", before})
+	}
+	for _, binary := range binaries {
+		It("swaps three control planes with "+binary.title, func(ctx SpecContext) {
+			k := harness.New()
+			k.Bin = cmp.Or(binary.file, k.Bin)
+			c := createWithAllRuntimes(ctx, k)
+			writer := harness.StartCounter(ctx, c)
+			var total time.Duration
+			table := "| Swap to | Time | Write gap |\n|---|---|---|\n"
+			for _, to := range []string{"cri-o", "cri-dockerd", "containerd"} {
+				writer.Mark()
+				r := c.Must(ctx, way{to: to}.swap(c.Name, "--all")...)
+				GinkgoWriter.Print(r.Stderr)
+				total += r.Took
+				table += fmt.Sprintf("| %s | %.1f s | %.2f s |\n", to, r.Took.Seconds(), writer.Verify(ctx, to).Gap.Seconds())
+			}
+			AddReportEntry(binary.title, table)
+			totals = append(totals, total)
+			if len(totals) == 2 {
+				AddReportEntry("ratio to BEFORE", fmt.Sprintf("%.2f", totals[0].Seconds()/totals[1].Seconds()))
+			}
+		}, createLimit)
+	}
+
+	It("swaps three control planes with 2 GB of images", func(ctx SpecContext) {
+		const large = "kluster.test/large:1"
+		c := createWithAllRuntimes(ctx, harness.New())
+		c.Must(ctx, "load", "--cluster", c.Name, "--archive", randomImage(large, 20))
+		r := c.Must(ctx, way{to: "cri-o"}.swap(c.Name, "--all")...)
+		GinkgoWriter.Print(r.Stderr)
+		c.MustExec(ctx, c.Name+"-control-plane-3", "crictl", "inspecti", large)
+		AddReportEntry("2 GB of images", fmt.Sprintf("%.1f s, peak memory %d MB", r.Took.Seconds(), r.PeakMemory/1e6))
+	}, createLimit)
+})
+
+// createWithAllRuntimes creates a cluster whose swaps need no download or build.
+func createWithAllRuntimes(ctx context.Context, k *harness.Kluster) *harness.Cluster {
+	GinkgoHelper()
+	image := k.Must(ctx, "build", "node-image", "--runtime", strings.Join(cri.Names(), ",")).Lines()
+	Expect(image).To(HaveLen(1))
+	name := harness.Name("runtime")
+	DeferCleanup(k.Delete, name)
+	return k.Create(ctx, name, "--nodes", "3", "--image", image[0])
+}
