@@ -80,10 +80,8 @@ step_snapshot() {
 }
 
 step_swap() {
-	kluster runtime swap --to cri-dockerd --all --force --timeout 30m
+	kluster runtime swap --to cri-dockerd --all --exit-code --timeout 30m
 	kubectl get node "$node" --output=jsonpath='{.status.nodeInfo.containerRuntimeVersion}' | grep ^docker://
-	kluster load vm/app:1 # loaded images stay with the old runtime
-	kubectl delete pod --selector=app=app
 	reach
 }
 

@@ -88,6 +88,9 @@ var _ = Describe("Workloads that need Docker Engine", Ordered, harness.Long, fun
 		m.Must(ctx, "node", "add", "--cluster", m.Name)
 		spread := harness.Deployment("spread", 2, harness.Command(m.busybox, "sh", "-c", "chroot / true && sleep 3600"))
 		spread.Spec.Template.Spec.Tolerations = nil
+		// Without a probe, a crashing replica is Ready for a moment, which satisfies the budget.
+		probe := corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"chroot", "/", "true"}}}
+		spread.Spec.Template.Spec.Containers[0].ReadinessProbe = &corev1.Probe{ProbeHandler: probe, PeriodSeconds: 1}
 		m.Deploy(ctx, m.ns, spread)
 		Expect(m.kubectl(ctx, "", "create", "pdb", "spread", "--selector=app=spread", "--min-available=1").Code).To(BeZero())
 		engine, err := kluster.Connect(ctx, kluster.Options{})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/opencontainers/go-digest"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -92,5 +93,25 @@ func TestImagesThatCannotBeCopiedAreNamed(t *testing.T) {
 	}
 	if want := "c-1: crictl rmi " + tag; !slices.Contains(c.Seen(), want) {
 		t.Errorf("got the commands %q, want %q for the old build", c.Seen(), want)
+	}
+}
+
+func TestOnlyAnUnusedOlderBuildIsSuperseded(t *testing.T) {
+	newest := imagestream.Listed{Tags: []string{"a.test/app:dev"}, Digests: []string{"a.test/app@sha256:new"}}
+	for name, c := range map[string]struct {
+		image imagestream.Listed
+		want  bool
+	}{
+		"tagged":           {image: newest},
+		"lost its tag":     {image: imagestream.Listed{Digests: []string{"a.test/app@sha256:old"}}, want: true},
+		"pinned by a pod":  {image: imagestream.Listed{Digests: []string{"a.test/app@sha256:pinned"}}},
+		"pulled by digest": {image: imagestream.Listed{Digests: []string{"a.test/ap@sha256:old"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := isSuperseded(c.image, []imagestream.Listed{newest, c.image}, sets.New("sha256:pinned"))
+			if got != c.want {
+				t.Errorf("got %t, want %t", got, c.want)
+			}
+		})
 	}
 }

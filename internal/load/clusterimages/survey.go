@@ -7,8 +7,12 @@ package clusterimages
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/addon"
@@ -29,9 +33,12 @@ type build struct {
 // builds maps fully qualified tags and digests to images.
 type builds map[string]build
 
-func buildsOf(images []imagestream.Listed, in runtimestore.Store) builds {
+func (c *Images) buildsOf(images []imagestream.Listed, in runtimestore.Store) builds {
 	all := builds{}
 	for _, image := range images {
+		if isSuperseded(image, images, c.pinned) {
+			continue
+		}
 		for _, name := range image.Names() {
 			all[name] = build{image.ID, in}
 		}
@@ -39,10 +46,41 @@ func buildsOf(images []imagestream.Listed, in runtimestore.Store) builds {
 	return all
 }
 
+// isSuperseded reports whether an image has lost its tag to a newer build, and no pod asks for it.
+func isSuperseded(image imagestream.Listed, all []imagestream.Listed, pinned sets.Set[string]) bool {
+	tags := xslices.FlatMap(all, func(other imagestream.Listed) []string { return other.Tags })
+	for _, name := range image.Digests {
+		repository, digest, _ := strings.Cut(name, "@")
+		isNewer := func(tag string) bool { return strings.HasPrefix(tag, repository+":") }
+		if pinned.Has(digest) || !slices.ContainsFunc(tags, isNewer) {
+			return false
+		}
+	}
+	return len(image.Tags) == 0
+}
+
+// pinnedDigests returns the digests by which pods name their images.
+func pinnedDigests(ctx context.Context, client kubernetes.Interface) (sets.Set[string], error) {
+	pods, err := client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("listing pods: %w", err)
+	}
+	pinned := sets.New[string]()
+	for _, pod := range pods.Items {
+		for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+			if _, digest, isPinned := strings.Cut(c.Image, "@"); isPinned {
+				pinned.Insert(digest)
+			}
+		}
+	}
+	return pinned, nil
+}
+
 // Images knows the images of a cluster for the duration of one command.
 type Images struct {
 	env    *cluster.Env
 	packer *packer
+	pinned sets.Set[string]
 	shared builds
 	// own holds the images that each node had, by node name.
 	own map[string]builds
@@ -55,17 +93,21 @@ func Survey(ctx context.Context, env *cluster.Env, client kubernetes.Interface, 
 	if err != nil {
 		return nil, err
 	}
+	pinned, err := pinnedDigests(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	images := &Images{env: env, packer: newPacker(), pinned: pinned, own: map[string]builds{}}
 	nodes := xslices.Filter(machines, func(n provider.Node) bool {
 		return !cluster.IsLoadBalancer(n) && n.State == provider.StateRunning
 	})
 	found := xslices.ParallelMap(nodes, func(n provider.Node) builds {
-		added, err := addedTo(ctx, env, n)
+		added, err := images.addedTo(ctx, n)
 		if err != nil && ctx.Err() == nil { // a broken node must not prevent its replacement
 			env.Reporter.Note("warning: ignoring the images of a node: %v", err)
 		}
 		return added
 	})
-	images := &Images{env: env, packer: newPacker(), own: map[string]builds{}}
 	var listed []builds
 	for i, added := range found {
 		if added != nil {
@@ -77,17 +119,17 @@ func Survey(ctx context.Context, env *cluster.Env, client kubernetes.Interface, 
 	return images, context.Cause(ctx)
 }
 
-func addedTo(ctx context.Context, env *cluster.Env, n provider.Node) (builds, error) {
-	runtime, err := cluster.RuntimeOf(ctx, env.Provider, n)
+func (c *Images) addedTo(ctx context.Context, n provider.Node) (builds, error) {
+	runtime, err := cluster.RuntimeOf(ctx, c.env.Provider, n)
 	if err != nil {
 		return nil, err
 	}
-	source := runtimestore.Store{Provider: env.Provider, Node: n, Runtime: runtime}
+	source := runtimestore.Store{Provider: c.env.Provider, Node: n, Runtime: runtime}
 	added, err := source.Added(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return buildsOf(added, source), nil
+	return c.buildsOf(added, source), nil
 }
 
 // sharedBy returns the names that all nodes have, and the required ones that any node has.
@@ -130,7 +172,7 @@ func (c *Images) Keep(ctx context.Context, n provider.Node, current, next cri.Ru
 	if err != nil {
 		return err
 	}
-	c.own[n.Name] = buildsOf(runtimestore.Without(held.Images, stock.Preloads), source)
+	c.own[n.Name] = c.buildsOf(runtimestore.Without(held.Images, stock.Preloads), source)
 	for _, b := range c.own[n.Name] {
 		c.packer.open(ctx, b)
 	}
