@@ -22,8 +22,10 @@ type ResetOptions struct {
 	Checkpoint string
 	// Hard forces a hard reset, which replaces etcd's data and restarts the control plane.
 	Hard bool
-	// Volumes also restores the data of volumes that existed at the checkpoint. Their pods restart.
+	// Volumes also restores the data of volumes that existed at the checkpoint.
 	Volumes bool
+	// RestartPods restarts all of your pods, which also clears their memory and files.
+	RestartPods bool
 	// Timeout defaults to five minutes.
 	Timeout time.Duration
 }
@@ -32,7 +34,8 @@ type ResetOptions struct {
 // clients keep working. It fails if any difference from the checkpoint remains; see docs/reset.md.
 func (c *Cluster) Reset(ctx context.Context, opt ResetOptions) error {
 	_, err := checkpoint.Reset(ctx, c.engine.env, checkpoint.ResetOptions{
-		Cluster: c.name, Name: opt.Checkpoint, Hard: opt.Hard, Volumes: opt.Volumes, Timeout: opt.Timeout,
+		Cluster: c.name, Name: opt.Checkpoint, Hard: opt.Hard, Volumes: opt.Volumes, RestartPods: opt.RestartPods,
+		Timeout: opt.Timeout,
 	})
 	return markNotFound(err)
 }

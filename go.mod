@@ -46,6 +46,7 @@ require (
 	k8s.io/apimachinery v0.37.3
 	k8s.io/client-go v0.37.3
 	k8s.io/component-helpers v0.37.3
+	k8s.io/cri-api v0.37.3
 	k8s.io/kubelet v0.37.3
 	k8s.io/streaming v0.37.3
 	sigs.k8s.io/cli-utils v0.37.2

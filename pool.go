@@ -29,6 +29,11 @@ type PoolOptions struct {
 	// Name selects a pool that all clients of the container engine or host cluster share. If it is
 	// empty, each cluster configuration has a private pool for the processes on this host.
 	Name string
+	// Reuse accepts a cluster that was created with another build of the prepared images, and whatever
+	// that build wrote.
+	Reuse bool
+	// RestartPods restarts your pods between leases, which also clears their memory and files.
+	RestartPods bool
 	// Size is the maximum number of clusters in the pool. Idle is how long a named pool keeps unused
 	// clusters. They default to the named pool's current settings, or else to 2 and one hour.
 	Size int
@@ -58,6 +63,7 @@ func (e *Engine) LeaseFrom(ctx context.Context, from PoolOptions, opt CreateOpti
 	}
 	l, err := pools.Lease(ctx, pool.Options{
 		Config: cfg, Origin: pool.OriginOf(opt.ConfigFile, opt),
+		Reuse: from.Reuse, RestartPods: from.RestartPods,
 		Pool: from.Name, Size: from.Size, Idle: from.Idle, Wait: cmp.Or(opt.Timeout, defaultTimeout),
 	}, clusterlock.Creator{})
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-//go:embed base/encode base/failure base/host base/limit base/suggest base/wait cluster/nodespec fault/faultspec
+//go:embed base/encode base/failure base/host base/limit base/suggest base/wait base/xslices
+//go:embed cluster/agentapi cluster/nodespec fault/faultspec
 //go:embed kube/cri kube/loadbalancer kube/pki load/imagestream load/splice logs/history nodeagent
 var source embed.FS
 

@@ -57,6 +57,9 @@ type Image struct {
 	Digests []string
 	// Command is the image's entrypoint followed by its default arguments.
 	Command []string
+	// Content is a digest of the layers and the run configuration. Unlike ID and Config, it survives a
+	// rebuild that changes neither. Only ImageStore.Image sets it, and it may be empty.
+	Content string
 }
 
 // ImageLayer describes an image layer as the engine exports it.

@@ -61,7 +61,7 @@ func TestAffectedSuites(t *testing.T) {
 		{"", ""},
 		{"README.md docs/reset.md", ""},
 		{"docs/examples.md", "docs"},
-		{"internal/checkpoint/nodes.sh internal/pool/key.go", "hostcluster klustertest pool reset"},
+		{"internal/checkpoint/store.sh internal/pool/key.go", "hostcluster klustertest pool reset"},
 		{"internal/node/add.go", "nodes"},
 		{"internal/node/runtimeswap/swap.go", "runtimes"},
 		{"internal/prepare/testdata/deep/file.yaml", "ecosystem prepare"},

@@ -8,7 +8,6 @@ package checkpoint
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"path"
@@ -50,6 +49,9 @@ type Info struct {
 	Mounts []string `json:"mounts,omitempty"`
 	// Finished lists the pods that ran to completion while the cluster was prepared. They may be gone.
 	Finished []FinishedPod `json:"finishedPods,omitempty"`
+	// EmptyDirLimit is the largest size of a saved emptyDir volume. It is 0 if the checkpoint is too old to
+	// have any.
+	EmptyDirLimit int64 `json:"emptyDirLimit,omitempty"`
 	// Replaced is true if the user overwrote the automatic "created" checkpoint with this one.
 	Replaced bool `json:"replaced,omitempty"`
 	// Damaged is true if the checkpoint cannot be read. Only Name is then set.
@@ -78,6 +80,8 @@ type Node struct {
 	Replaced []string `json:"replaced,omitempty"`
 	// Volumes are the directories of the node's local volumes.
 	Volumes []string `json:"volumes,omitempty"`
+	// EmptyDirs are the emptyDir volumes whose data would not come back if their pods started again.
+	EmptyDirs []EmptyDir `json:"emptyDirs,omitempty"`
 }
 
 func (n Node) String() string { return fmt.Sprintf("%s %v", n.Name, n.Addrs) }
@@ -128,7 +132,7 @@ func open(ctx context.Context, env *cluster.Env, name string) (*target, error) {
 	return t, t.readConfigs(ctx, nil)
 }
 
-// find is like open, but leaves out what readConfigs adds. That is enough to run scripts in the nodes.
+// find is like open, but leaves out what readConfigs adds. That is enough to send requests to the nodes.
 func find(ctx context.Context, env *cluster.Env, name string) (*target, error) {
 	if name == "" { // an empty name would select every cluster
 		return nil, cluster.NoSuchCluster(ctx, env.Provider, name)
@@ -159,9 +163,7 @@ func (t *target) readConfigs(ctx context.Context, seen *observation) (err error)
 	}
 	for i := range t.nodes {
 		n := &t.nodes[i]
-		if err := json.Unmarshal(seen.nodes[n.Name].conf, &n.NodeConf); err != nil {
-			return fmt.Errorf("reading the configuration of %s: %w", n.Name, err)
-		}
+		n.NodeConf = seen.nodes[n.Name].Conf
 		n.Addrs = n.NodeConf.Addrs
 	}
 	return nil

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -118,12 +117,9 @@ func Diff(ctx context.Context, env *cluster.Env, clusterName, name string) ([]Ch
 		return nil, err
 	}
 	t.nodes = slices.Concat(t.nodes[:1], xslices.Filter(t.nodes[1:], isRunning))
-	seen, err := t.look(ctx, "inspect")
+	seen, err := t.lookAtObjects(ctx, view{})
 	if err != nil {
 		return nil, err
-	}
-	if seen.live == nil {
-		return nil, fmt.Errorf("etcd on %s does not respond", t.nodes[0].Name)
 	}
 	if err := s.followSwaps(t.nodes, seen.live); err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 )
 
 // objects maps keys to YAML. A value that starts with "k8s:enc:" is stored as it is.
@@ -196,12 +197,12 @@ func TestCSIDriverRunsAgainBeforeItsUsersAreForgotten(t *testing.T) {
 }
 
 func TestTransactions(t *testing.T) {
-	keys := func(txn transaction) []string {
-		return xslices.Map(txn.Success, func(op operation) string {
-			if op.Put != nil {
-				return "put " + string(op.Put.Key)
+	keys := func(txn []agentapi.KeyValue) []string {
+		return xslices.Map(txn, func(entry agentapi.KeyValue) string {
+			if entry.Value == nil {
+				return "delete " + entry.Key
 			}
-			return "delete " + string(op.Delete.Key)
+			return "put " + entry.Key
 		})
 	}
 	value := []byte("{}")
@@ -215,7 +216,7 @@ func TestTransactions(t *testing.T) {
 		for i := range edits {
 			edits[i] = edit{key: fmt.Sprint("resource", i, "/a"), value: value}
 		}
-		if got := xslices.Map(transactions(edits), func(txn transaction) int { return len(txn.Success) }); !slices.Equal(got, want) {
+		if got := xslices.Map(transactions(edits), func(txn []agentapi.KeyValue) int { return len(txn) }); !slices.Equal(got, want) {
 			t.Errorf("values of %d bytes: got %d requests, want %d", size, len(got), len(want))
 		}
 	}

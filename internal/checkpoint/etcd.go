@@ -1,92 +1,24 @@
 package checkpoint
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 )
 
-// These types are the messages of etcd's HTTP gateway.
-type (
-	keyRange struct {
-		Key      []byte `json:"key"`
-		RangeEnd []byte `json:"range_end,omitempty"`
-	}
-	keyValue struct {
-		Key   []byte `json:"key"`
-		Value []byte `json:"value"`
-	}
-	transaction struct {
-		Success []operation `json:"success"`
-	}
-	operation struct {
-		Put    *keyValue `json:"request_put,omitempty"`
-		Delete *keyRange `json:"request_delete_range,omitempty"`
-	}
-)
-
+// etcd accepts 1.5 MiB and 128 operations per request.
 const (
-	etcdTimeout = 15 * time.Second
-	// etcd accepts 1.5 MiB and 128 operations per request.
 	maxRequestBytes = 1 << 20
 	maxOperations   = 64
 )
 
-// etcdRequest returns the command line of a request to the first control plane's etcd member.
-func (t *target) etcdRequest(method string) []string {
-	return cluster.EtcdRequest(t.nodes[0].Addrs[0], "/v3/kv/"+method, nil, etcdTimeout)
-}
-
-// get returns etcd's response for a range of keys.
-func (t *target) get(ctx context.Context, keys keyRange) ([]byte, error) {
-	n := t.nodes[0]
-	var out bytes.Buffer
-	if err := t.Provider.Exec(ctx, n.ID, provider.Command{Args: append(t.etcdRequest("range"), "--data", string(encode.JSON(keys))), Stdout: &out}); err != nil {
-		return nil, fmt.Errorf("etcd on %s: %.200s: %w", n.Name, bytes.TrimSpace(out.Bytes()), err)
-	}
-	return out.Bytes(), nil
-}
-
-var allObjects = keyRange{Key: []byte(root), RangeEnd: []byte("/registry0")} // "0" follows "/"
-
-// readCommand returns the command line that prints all objects, without the URL at its end.
-func readCommand() []string {
-	request := cluster.EtcdRequest(netip.IPv6Unspecified(), "", allObjects, etcdTimeout)
-	return request[:len(request)-1]
-}
-
-// read returns the cluster's current objects.
-func (t *target) read(ctx context.Context) (state, error) {
-	out, err := t.get(ctx, allObjects)
-	if err != nil {
-		return nil, err
-	}
-	return parseRange(out)
-}
-
-func parseRange(out []byte) (state, error) {
-	var response struct{ Kvs []keyValue }
-	if err := json.Unmarshal(out, &response); err != nil {
-		return nil, fmt.Errorf("reading etcd's response: %w", err)
-	}
-	if len(response.Kvs) == 0 { // an error message must not look like a cluster whose objects were deleted
-		return nil, fmt.Errorf("etcd returned no objects: %.200s", out)
-	}
-	live := state{}
-	for _, kv := range response.Kvs {
-		live.add(string(kv.Key), kv.Value)
-	}
-	return live, nil
+// etcd sends a request to the first control plane's etcd member.
+func (t *target) etcd(ctx context.Context, request agentapi.Etcd) (agentapi.EtcdReply, error) {
+	return agent.Etcd(ctx, t.Env, t.nodes[0].Node, request)
 }
 
 // edit sets the value of a key, or deletes the key if the value is nil.
@@ -102,17 +34,14 @@ func (t *target) write(ctx context.Context, edits []edit) error {
 	if len(edits) == 0 {
 		return nil
 	}
-	var lines bytes.Buffer
-	for _, txn := range transactions(edits) {
-		lines.Write(append(bytes.TrimSpace(encode.JSON(txn)), '\n'))
-	}
-	return t.onNode(ctx, t.nodes[0], provider.Command{Args: append([]string{"post_lines"}, t.etcdRequest("txn")...), Stdin: &lines})
+	_, err := t.etcd(ctx, agentapi.Etcd{Action: agentapi.EtcdWrite, Transactions: transactions(edits)})
+	return err
 }
 
 // transactions packs edits into requests. Namespaces are deleted first, so that nothing can be created
 // in them. CRDs are deleted last, so that watchers of their resources see the deletions before the
 // watch ends.
-func transactions(edits []edit) (all []transaction) {
+func transactions(edits []edit) (all [][]agentapi.KeyValue) {
 	var first, main, last []edit
 	for _, e := range edits {
 		switch {
@@ -129,7 +58,7 @@ func transactions(edits []edit) (all []transaction) {
 	for _, rest := range slices.Concat(rounds(first), rounds(main), rounds(last)) {
 		for len(rest) > 0 {
 			n := fitting(rest)
-			all, rest = append(all, transaction{Success: xslices.Map(rest[:n], edit.operation)}), rest[n:]
+			all, rest = append(all, xslices.Map(rest[:n], edit.entry)), rest[n:]
 		}
 	}
 	return all
@@ -162,10 +91,4 @@ func fitting(edits []edit) int {
 	return len(edits)
 }
 
-func (e edit) operation() operation {
-	key := []byte(root + e.key)
-	if e.value == nil {
-		return operation{Delete: &keyRange{Key: key}}
-	}
-	return operation{Put: &keyValue{Key: key, Value: e.value}}
-}
+func (e edit) entry() agentapi.KeyValue { return agentapi.KeyValue{Key: root + e.key, Value: e.value} }

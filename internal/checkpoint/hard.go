@@ -1,7 +1,6 @@
 package checkpoint
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -13,11 +12,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
-	"github.com/kluster-project/kluster/provider"
 )
 
 func peerOf(n apiservers.Member) string {
@@ -35,9 +34,9 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 	}
 	members := xslices.Map(r.target.controlPlanes(), func(n apiservers.Member) string { return n.Name + "=https://" + peerOf(n) })
 	// A random etcd cluster token keeps the restored members from talking to the old ones.
-	args := []string{"stage_etcd", strings.Join(members, ","), rand.Text()}
+	stage := &agentapi.StageEtcd{Snapshot: data, Members: strings.Join(members, ","), Token: rand.Text()}
 	return xslices.Parallel(ctx, r.target.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
-		return r.target.onNode(ctx, n, provider.Command{Args: args, Stdin: bytes.NewReader(data)})
+		return r.target.onNode(ctx, n, agentapi.Request{StageEtcd: stage})
 	})
 }
 
@@ -64,17 +63,17 @@ func (r *reset) database(values map[string][]byte) ([]byte, error) {
 // swapEtcd restarts all control planes on the staged data. The members start one at a time, because
 // restored members that start together wait 7 s for each other.
 func (r *reset) swapEtcd(ctx context.Context) error {
-	// Ignore cancellation, because interrupting swap_etcd could leave a kubelet stopped.
+	// Ignore cancellation, because an interruption could leave a kubelet stopped.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
 	r.stopped.components.Delete(controllerManager, scheduler) // they restart with the rest
 	all := r.target.controlPlanes()
 	return xslices.Parallel(ctx, all, func(_ context.Context, n apiservers.Member) error {
-		args := []string{"swap_etcd"}
+		swap := &agentapi.SwapEtcd{}
 		if i := slices.IndexFunc(all, func(m apiservers.Member) bool { return m.ID == n.ID }); i > 0 {
-			args = append(args, peerOf(all[i-1]))
+			swap.After = peerOf(all[i-1])
 		}
-		return r.target.onNode(ctx, n, provider.Command{Args: args})
+		return r.target.onNode(ctx, n, agentapi.Request{SwapEtcd: swap})
 	})
 }
 
@@ -82,7 +81,7 @@ func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
 	return xslices.Parallel(ctx, r.target.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
 		var last error
 		isUp := func(ctx context.Context) bool {
-			last = r.target.onNode(ctx, n, provider.Command{Args: []string{"control_plane_up"}})
+			last = r.target.onNode(ctx, n, agentapi.Request{CheckControlPlane: true})
 			return last == nil
 		}
 		if err := apicall.Until(ctx, isUp, nil); err != nil {

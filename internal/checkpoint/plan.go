@@ -16,8 +16,8 @@ import (
 type goal struct {
 	saved *baseline
 	savedVolumes
-	// configID names the saved copy of the nodes' configuration files.
-	configID string
+	// id is the checkpoint's ID, under which the nodes store their part of it. A snapshot has none.
+	id string
 }
 
 // plan says what a reset restarts. It only grows while the reset stops the writers.
@@ -28,6 +28,10 @@ type plan struct {
 	rewinds bool
 	// restarts holds the keys of the checkpoint's pods to start again.
 	restarts sets.Set[string]
+	// allUsers is true if all of the user's pods start again. forced includes those that then lose data.
+	allUsers, forced bool
+	// backsOff names the nodes whose kubelet remembers a crash of such a pod.
+	backsOff []string
 	// distrusted names the nodes whose pods all start again.
 	distrusted []string
 	// restores holds the volume directories to restore, by node name.
@@ -40,6 +44,8 @@ type plan struct {
 	// allVolumes and images are what --volumes and --load request.
 	allVolumes bool
 	images     []string
+	// trustsVolumes skips their comparison unless pods start again, because no test has run.
+	trustsVolumes bool
 }
 
 // raise makes the plan take at least the given path.
@@ -75,8 +81,7 @@ func (g goal) extend(p plan, seen *observation) plan {
 		p.restartsAgent = p.restartsAgent || affectsMetalLB(d)
 	}
 	p.rewinds = p.rewinds || p.path == hardPath
-	p.restores = g.restores(seen, p)
-	p.restarts = g.toRestart(seen, p, differences)
+	g.extendForPods(&p, seen, xslices.Filter(differences, difference.isReported))
 	if len(p.restarts) > 0 {
 		p.raise(restartPath, "pods start again")
 	}
@@ -85,10 +90,10 @@ func (g goal) extend(p plan, seen *observation) plan {
 
 func (g goal) extendForNodes(p *plan, seen *observation) {
 	for name, n := range seen.nodes {
-		if n.halfRestored {
+		if n.HalfRestored {
 			p.raise(hardPath, "an earlier reset was interrupted")
 		}
-		if n.controllersStopped {
+		if n.ControllersSuspended {
 			p.raise(restartPath, "an earlier reset was interrupted")
 		}
 		// Under another configuration, the kubelet may have rejected or changed any pod, even etcd's.
@@ -107,34 +112,31 @@ func affectsMetalLB(d difference) bool {
 	return d.live != nil && d.live.is(services) && d.live.text("spec", "type") == string(corev1.ServiceTypeLoadBalancer)
 }
 
-// toRestart returns the keys of the checkpoint's pods that must start again.
-func (g goal) toRestart(seen *observation, p plan, differences []difference) sets.Set[string] {
-	reported := xslices.Filter(differences, difference.isReported)
-	changed := sets.New(xslices.Map(xslices.Filter(reported, changesPod), func(d difference) string { return d.saved.key })...)
-	staleClaims := g.saved.claimsOf(p.restores)
-	staleConfigs := changedConfigs(reported)
-	return g.saved.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
-		key := keyOf(saved)
-		switch {
-		case p.restarts.Has(key), changed.Has(key), seen.isKilled(saved.UID), slices.Contains(p.distrusted, saved.Spec.NodeName):
-			return true
-		case hasFinished(now), hasRestarted(saved, now), p.reloads(saved):
-			return true
-		case p.allVolumes && usesClaim(saved), usesAny(saved, staleClaims), staleConfigs.HasAny(configsOf(saved)...):
-			return true
-		}
-		return p.rewinds && g.saved.mayWrite(saved, reported)
+// extendForPods adds the volumes to restore, and the pods that are not proven unchanged.
+func (g goal) extendForPods(p *plan, seen *observation, undone []difference) {
+	p.restores = g.restores(seen, *p)
+	p.restarts = g.saved.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
+		// A pod that is proven itself is not emptied for the sake of the others.
+		joinsOthers := p.allUsers && g.saved.isUsers(saved) && (p.forced || !g.wouldLoseData(saved))
+		return p.restarts.Has(keyOf(saved)) || joinsOthers || !g.isProven(saved, now, seen, *p, undone)
 	})
-}
-
-// changesPod reports whether a pod of the checkpoint was deleted, or had its spec changed.
-func changesPod(d difference) bool {
-	return d.saved != nil && d.saved.is(pods) && (isGone(d) || slices.ContainsFunc(d.fields, isSpec))
+	for _, pod := range g.saved.restarted(*p) {
+		n, live := seen.nodes[pod.Spec.NodeName], seen.live[keyOf(pod)]
+		isMeantToRun := live != nil && !isParked(live) && !live.terminating()
+		if slices.Contains(n.Crashed, pod.UID) || isMeantToRun && n.hasExits(pod) {
+			p.backsOff = append(p.backsOff, pod.Spec.NodeName)
+		}
+	}
+	// Any of the user's pods may depend on another, so they stop together.
+	if !p.allUsers && slices.ContainsFunc(g.saved.restarted(*p), g.saved.isUsers) {
+		p.allUsers = true
+		g.extendForPods(p, seen, undone)
+	}
 }
 
 // restarted returns the pods that a plan starts again, as saved in the checkpoint.
 func (b *baseline) restarted(p plan) []*corev1.Pod {
-	return xslices.Map(sets.List(p.restarts), func(key string) *corev1.Pod { return as[corev1.Pod](b.state[key]) })
+	return b.podsAt(p.restarts)
 }
 
 // toKill returns the UIDs of the pods on a node that are new, or must start again.
@@ -142,7 +144,7 @@ func (g goal) toKill(node string, seen *observation, p plan) []types.UID {
 	restarted := g.saved.restarted(p)
 	keep := g.saved.podUIDs().Difference(uidsOf(restarted))
 	// A pod may have started since the node was inspected.
-	all := sets.New(slices.Concat(seen.nodes[node].pods, g.saved.podsOn(node, seen.live), uidsOn(node, restarted))...)
+	all := sets.New(slices.Concat(seen.nodes[node].Pods, g.saved.podsOn(node, seen.live), uidsOn(node, restarted))...)
 	return sets.List(all.Difference(keep))
 }
 

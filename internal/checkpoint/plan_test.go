@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 )
 
 func TestOnlyListedChangesTakeTheLivePath(t *testing.T) {
@@ -47,35 +49,49 @@ func TestOnlyListedChangesTakeTheLivePath(t *testing.T) {
 }
 
 func TestNodesDecideThePathToo(t *testing.T) {
-	const saved = "begin-files ID\n1 1 etc/kubernetes/manifests/etcd.yaml\n1 1 etc/crictl.yaml\nend-files\nbegin-files -\n"
-	for output, want := range map[string]string{
-		"":                               "live, idle: []",
-		"half-restored\n":                "hard, busy: []",
-		"controllers-stopped\n":          "restart, busy: []",
-		"killed p\n":                     "restart, busy: []",
-		"podp\npodnew\n":                 "live, busy: []",
-		"stopped-unit kubelet.service\n": "live, busy: [changed Unit a:kubelet.service (not running)]",
-		saved + "1 1 etc/kubernetes/manifests/etcd.yaml\n":                                            "hard, busy: [deleted File a:/etc/crictl.yaml]",
-		saved + "2 1 etc/kubernetes/manifests/etcd.yaml\n1 1 etc/crictl.yaml\n":                       "hard, busy: [changed File a:/etc/kubernetes/manifests/etcd.yaml]",
-		saved + "1 1 etc/kubernetes/manifests/etcd.yaml\n1 1 etc/crictl.yaml\n1 1 etc/mounted/file\n": "live, idle: []",
+	const file = "/etc/crictl.yaml"
+	saved := agentapi.Checksums{file: "1"}
+	for name, c := range map[string]struct {
+		node     agentapi.Node
+		files    agentapi.Checksums
+		want     string
+		restarts bool
+	}{
+		"unchanged":             {want: "live, idle: []"},
+		"half restored":         {node: agentapi.Node{HalfRestored: true}, want: "hard, busy: []"},
+		"suspended controllers": {node: agentapi.Node{ControllersSuspended: true}, want: "restart, busy: []"},
+		"a suspended pod":       {node: agentapi.Node{Suspended: []types.UID{"p"}}, want: "restart, busy: []", restarts: true},
+		"a new pod":             {node: agentapi.Node{Pods: []types.UID{"p", "new"}}, want: "live, busy: []"},
+		"a stopped unit": {
+			node: agentapi.Node{StoppedUnits: []string{"kubelet.service"}},
+			want: "live, busy: [changed Unit a:kubelet.service (not running)]",
+		},
+		"a deleted file": {files: agentapi.Checksums{}, want: "hard, busy: [deleted File a:" + file + "]", restarts: true},
+		"a changed file": {files: agentapi.Checksums{file: "2"}, want: "hard, busy: [changed File a:" + file + "]", restarts: true},
+		"a mounted file": {files: agentapi.Checksums{file: "1", "/etc/mounted/file": "1"}, want: "live, idle: []"},
 	} {
-		w := newWorld(t, objects{"pods/ns/p": podOnA("p", "")}, nil)
-		w.goal.mounts = localvolume.HostMounts{"/etc/mounted"}
-		w.seen.nodes["a"] = parseNodeState(output)
-		p := w.extend()
-		idle := map[bool]string{true: "idle", false: "busy"}[w.goal.isIdle(p, w.seen)]
-		if got := fmt.Sprintf("%s, %s: %v", p.path, idle, w.goal.changes(w.seen)); got != want {
-			t.Errorf("%q: got %q, want %q", output, got, want)
-		}
-		if restarts := strings.Contains(want, "File") || output == "killed p\n"; p.restarts.Has("pods/ns/p") != restarts {
-			t.Errorf("%q restarts %v", output, p.restarts)
-		}
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, objects{"pods/ns/p": podOnA("p", "")}, nil)
+			w.goal.mounts = localvolume.HostMounts{"/etc/mounted"}
+			config := agentapi.Config{Current: saved, Saved: map[string]agentapi.SavedConfig{"ID": {Files: saved}}}
+			if c.files != nil {
+				config.Current = c.files
+			}
+			w.seen.nodes["a"] = nodeState{Node: c.node, config: config}
+			p := w.extend()
+			idle := map[bool]string{true: "idle", false: "busy"}[w.goal.isIdle(p, w.seen)]
+			if got := fmt.Sprintf("%s, %s: %v", p.path, idle, w.goal.changes(w.seen)); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			if got := p.restarts.Has("pods/ns/p"); got != c.restarts {
+				t.Errorf("the pod restarts: got %t, want %t", got, c.restarts)
+			}
+		})
 	}
 }
-
 func TestNewObjectsGoAndPodsStopBeforeAnythingIsRestored(t *testing.T) {
 	w := newWorld(t,
-		objects{"pods/ns/p": podOnA("p", ""), "pods/ns/stays": podOnA("stays", ""), "example.com/w/ns/w": manifest("W", "w", "", "")},
+		objects{"pods/ns/p": podOnA("p", ""), "pods/ns/stays": systemPod("stays", ""), "example.com/w/ns/w": manifest("W", "w", "", "")},
 		objects{"pods/ns/p": "", "pods/ns/new": podOnA("new", ""), "example.com/w/ns/w": manifest("W", "w", "", "status: {phase: Dirty}")})
 	if got := w.goal.toKill("a", w.seen, w.extend()); !slices.Equal(got, []types.UID{"new", "p"}) {
 		t.Errorf("kills %q", got)
@@ -86,7 +102,7 @@ func TestNewObjectsGoAndPodsStopBeforeAnythingIsRestored(t *testing.T) {
 	}
 }
 
-func TestPodsThatMayHaveWrittenARestoredObjectRestart(t *testing.T) {
+func TestPodsWithAccessToARestoredObjectAreNotProven(t *testing.T) {
 	const key = "example.com/databases/ns/db"
 	database := func(fields string) objects {
 		return objects{key: typed("example.com/v1", "Database", "db", "uid: db", fields)}
@@ -112,32 +128,13 @@ func TestPodsThatMayHaveWrittenARestoredObjectRestart(t *testing.T) {
 		want    string
 	}{
 		"a new object":                       {secret(""), ""},
-		"a new object that a saved one owns": {secret("ownerReferences: [{uid: db}]"), "admin in-ns secrets"},
-		"a changed spec":                     {database("spec: {size: 2}"), "admin in-ns"},
-		"a changed status":                   {database("status: {size: 2}"), "admin in-ns status"},
-		"a change, and a new object":         {database("spec: {size: 2}").with(secret("")), "admin in-ns secrets"},
+		"a new object that a saved one owns": {secret("ownerReferences: [{uid: db}]"), "admin in-ns reader secrets"},
+		"a changed spec":                     {database("spec: {size: 2}"), "admin in-ns reader"},
+		"a changed status":                   {database("status: {size: 2}"), "admin in-ns reader status"},
+		"a change, and a new object":         {database("spec: {size: 2}").with(secret("")), "admin in-ns reader secrets"},
 	} {
-		if got := newWorld(t, saved, test.changes).restarts(); got != test.want {
+		if got := newWorld(t, saved, test.changes).unproven(); got != test.want {
 			t.Errorf("%s restarts %q, want %q", name, got, test.want)
-		}
-	}
-}
-
-func TestAPodWhoseContainerRestartedStartsAgain(t *testing.T) {
-	pod := func(id string, restarts int) objects {
-		status := fmt.Sprintf("{conditions: [{type: Ready, status: 'True'}], containerStatuses: [{containerID: %s, restartCount: %d}]}", id, restarts)
-		return objects{"pods/ns/p": podWith("p", "", "", status)}
-	}
-	for name, test := range map[string]struct {
-		live objects
-		want string
-	}{
-		"as saved":                    {pod("a", 2), ""},
-		"started by an earlier reset": {pod("b", 0), ""},
-		"restarted since that reset":  {pod("c", 1), "p"},
-	} {
-		if got := newWorld(t, pod("a", 2), test.live).restarts(); got != test.want {
-			t.Errorf("%s: restarts %q, want %q", name, got, test.want)
 		}
 	}
 }
@@ -161,10 +158,10 @@ func TestPodsThatUseRestoredConfigurationRestart(t *testing.T) {
 	const configMap, secret = "configmaps/ns/c", "secrets/ns/s"
 	saved := objects{
 		configMap: manifest("ConfigMap", "c", "", "data: {k: saved}"), secret: "k8s:enc:1",
-		"pods/ns/mount":     podOnA("mount", "volumes: [{configMap: {name: c}}]"),
-		"pods/ns/projected": podOnA("projected", "volumes: [{projected: {sources: [{secret: {name: s}}, {configMap: {name: optional}}]}}]"),
-		"pods/ns/env":       podOnA("env", "initContainers: [{env: [{valueFrom: {secretKeyRef: {name: s}}}]}]"),
-		"pods/ns/envfrom":   podOnA("envfrom", "containers: [{envFrom: [{configMapRef: {name: c}}]}]"),
+		"pods/ns/mount":     systemPod("mount", "volumes: [{configMap: {name: c}}]"),
+		"pods/ns/projected": systemPod("projected", "volumes: [{projected: {sources: [{secret: {name: s}}, {configMap: {name: optional}}]}}]"),
+		"pods/ns/env":       systemPod("env", "initContainers: [{env: [{valueFrom: {secretKeyRef: {name: s}}}]}]"),
+		"pods/ns/envfrom":   systemPod("envfrom", "containers: [{envFrom: [{configMapRef: {name: c}}]}]"),
 		"pods/other/mount":  "{kind: Pod, metadata: {name: mount, namespace: other}, spec: {volumes: [{configMap: {name: c}}]}}",
 	}
 	for name, test := range map[string]struct {
@@ -206,8 +203,8 @@ func TestLeases(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			saved := objects{
-				key: heldBy(test.holder, "1"), "pods/ns/op-1": podOnA("op-1", ""), "pods/ns/op-10": podOnA("op-10", ""),
-				"pods/ns/agent": podOnA("agent", "hostNetwork: true"),
+				key: heldBy(test.holder, "1"), "pods/ns/op-1": systemPod("op-1", ""), "pods/ns/op-10": systemPod("op-10", ""),
+				"pods/ns/agent": systemPod("agent", "hostNetwork: true"),
 			}
 			expectWrites(t, newWorld(t, saved, test.changes).reset(), test.want...)
 		})

@@ -11,10 +11,18 @@ import (
 // A pod gets a new address whenever it starts again, and keeps it across a reset. Restoring the pod
 // network's records would therefore mark addresses as free that are in use.
 
+// networkState maps the key prefixes of such records to their CRDs. It includes those in which MetalLB
+// notes the node that announces a Service, because it replaces them whenever the Service's pods restart.
+var networkState = func() map[string]string {
+	all := maps.Clone(relocate.PodNetworkState)
+	all["metallb.io/servicel2statuses/"] = "servicel2statuses.metallb.io"
+	return all
+}()
+
 // isNetworkState reports whether o is such a record. If the checkpoint lacks its CRD, the pod network
 // itself is new, and its records go with it.
 func (b *baseline) isNetworkState(o *object) bool {
-	for prefix, crd := range relocate.PodNetworkState {
+	for prefix, crd := range networkState {
 		if o.is(prefix) {
 			return b.state[crds+crd] != nil
 		}
@@ -24,7 +32,7 @@ func (b *baseline) isNetworkState(o *object) bool {
 
 // keepNetworkState replaces the saved records in the values for a hard reset with the live ones.
 func (b *baseline) keepNetworkState(values map[string][]byte, live state) {
-	for prefix, crd := range relocate.PodNetworkState {
+	for prefix, crd := range networkState {
 		if b.state[crds+crd] == nil || live[crds+crd] == nil {
 			continue
 		}

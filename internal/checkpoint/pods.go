@@ -1,14 +1,17 @@
 package checkpoint
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
 func nameOf(pod *corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
@@ -39,16 +42,30 @@ func (b *baseline) podsWhere(live state, match func(saved, live *corev1.Pod) boo
 	return keys
 }
 
-// hasRestarted reports whether the kubelet has restarted a container of a pod that was Ready. The new
-// process may have replaced what the old one wrote, and its next crash would meet a longer back-off.
-func hasRestarted(saved, live *corev1.Pod) bool {
-	if live == nil || !condition.PodReady(saved) {
-		return false
+// isUsers reports whether a pod belongs to the user's application. Those of Kubernetes and kluster do not,
+// and neither do agents on the nodes' network, which other pods may need in order to stop.
+func (b *baseline) isUsers(pod *corev1.Pod) bool {
+	top := b.state[keyOf(pod)]
+	if top == nil {
+		return true
 	}
-	known := xslices.Map(statusesOf(saved), func(c corev1.ContainerStatus) string { return c.ContainerID })
-	return slices.ContainsFunc(statusesOf(live), func(c corev1.ContainerStatus) bool {
-		return c.RestartCount > 0 && !slices.Contains(known, c.ContainerID)
-	})
+	// Looking owners up by UID would decode every object.
+	for range 2 { // a ReplicaSet, and its Deployment
+		if owner := metav1.GetControllerOf(top.fields()); owner != nil {
+			top = cmp.Or(b.state[strings.ToLower(owner.Kind)+"s/"+pod.Namespace+"/"+owner.Name], top)
+		}
+	}
+	isAgent := pod.Spec.HostNetwork && top.is("daemonsets/")
+	return !isAgent && !diagnose.ObjectOf(top.fields(), "").IsSystem()
+}
+
+// userPods returns the user's pods that have not finished.
+func (b *baseline) userPods() []*corev1.Pod {
+	return b.podsAt(b.podsWhere(nil, func(saved, _ *corev1.Pod) bool { return b.isUsers(saved) }))
+}
+
+func (b *baseline) podsAt(keys sets.Set[string]) []*corev1.Pod {
+	return xslices.Map(sets.List(keys), func(key string) *corev1.Pod { return as[corev1.Pod](b.state[key]) })
 }
 
 func statusesOf(pod *corev1.Pod) []corev1.ContainerStatus {

@@ -43,7 +43,8 @@ func checkReplaceable(from *source, opt ResetOptions) error {
 		failure.Exit(failure.CodeUsage), failure.Hint("add --volumes to restore that data first"))
 }
 
-func (r *reset) runsNewImages() bool { return len(r.result.Restarted) > 0 }
+// replacesCheckpoint is false in a pool, whose checkpoint never changes.
+func (r *reset) replacesCheckpoint() bool { return len(r.result.Restarted) > 0 && !r.opt.pooled }
 
 func (r *reset) loadImages(ctx context.Context, step status.Step) error {
 	for _, source := range r.images {
@@ -51,10 +52,8 @@ func (r *reset) loadImages(ctx context.Context, step status.Step) error {
 			return err
 		}
 		load.WarnOfLatest(step, source)
-		for _, image := range source.Images() {
-			r.plan.images = append(r.plan.images, image.Names...)
-		}
 	}
+	r.plan.images = namesIn(r.images)
 	r.result.Finished = r.goal.saved.finishedWith(r.plan.images, r.from.Finished)
 	return r.look(ctx)
 }
@@ -114,8 +113,7 @@ func (p plan) crashLoop(live state) error {
 
 // saveAgain replaces the checkpoint with the state that the new pods have reached.
 func (r *reset) saveAgain(ctx context.Context) error {
-	replaced := r.from.Name == Created && !r.opt.pooled
-	info := Info{Name: r.from.Name, Replaced: replaced, Mounts: r.from.Mounts, Finished: r.from.Finished}
+	info := Info{Name: r.from.Name, Replaced: r.from.Name == Created, Mounts: r.from.Mounts, Finished: r.from.Finished}
 	if _, err := r.target.saveWithMounts(ctx, info); err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ func running(name, image, metadata, status string) string {
 	return podWith(name, metadata, "containers: [{name: c, image: '"+image+"'}]", status)
 }
 
-func TestOnlyThePodsOfANewImageStartAgain(t *testing.T) {
+func TestThePodsOfANewImageAreNotProven(t *testing.T) {
 	w := newWorld(t, objects{
 		"pods/ns/short": running("short", "op:dev", "", readyStatus),
 		"pods/ns/long":  running("long", "docker.io/library/op:dev", "", readyStatus),
@@ -20,7 +20,7 @@ func TestOnlyThePodsOfANewImageStartAgain(t *testing.T) {
 		"pods/ns/other": running("other", "op:v1", "", readyStatus),
 	}, nil)
 	w.plan.images = newImage
-	if got := w.restarts(); got != "long short" || len(w.goal.saved.workers(w.plan)) != 2 {
+	if got := w.unproven(); got != "long short" || len(w.goal.saved.workers(w.plan)) != 2 {
 		t.Errorf("restarts %q, and waits for the work of %d", got, len(w.goal.saved.workers(w.plan)))
 	}
 }

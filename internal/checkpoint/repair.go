@@ -2,25 +2,26 @@ package checkpoint
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 )
 
 // changedFiles returns a node's configuration files that differ, except those that the user mounted.
-func (g goal) changedFiles(n nodeState) []nodeconfig.File {
-	return xslices.Filter(n.config.Changed(g.configID), func(f nodeconfig.File) bool { return !g.mounts.Overlap(f.Path) })
+func (g goal) changedFiles(n nodeState) []agentapi.File {
+	return xslices.Filter(n.config.Changed(g.id), func(f agentapi.File) bool { return !g.mounts.Overlap(f.Path) })
 }
 
 func (g goal) needsRepair(n nodeState) bool {
-	return len(n.config.StoppedUnits)+len(g.changedFiles(n)) > 0
+	return len(n.StoppedUnits)+len(g.changedFiles(n)) > 0
 }
 
-func fileChange(node string, f nodeconfig.File) Change {
+func fileChange(node string, f agentapi.File) Change {
 	return Change{Type: changeType(f.Saved, f.Exists), Kind: FileKind, Name: node + ":" + f.Path}
 }
 
@@ -31,7 +32,7 @@ func (g goal) nodeChanges(seen *observation) []Change {
 		for _, f := range g.changedFiles(n) {
 			changes = append(changes, fileChange(node, f))
 		}
-		for _, unit := range n.config.StoppedUnits {
+		for _, unit := range n.StoppedUnits {
 			changes = append(changes, Change{Type: Changed, Kind: unitKind, Name: node + ":" + unit, Fields: []string{"not running"}})
 		}
 	}
@@ -49,11 +50,11 @@ func (r *reset) repairNodes(ctx context.Context) error {
 		if !r.goal.needsRepair(found) {
 			return nil
 		}
-		paths := xslices.Map(r.goal.changedFiles(found), func(f nodeconfig.File) string { return f.Path })
-		return nodeconfig.Repair(ctx, r.target.Provider, n.Node, r.goal.configID, paths)
+		paths := xslices.Map(r.goal.changedFiles(found), func(f agentapi.File) string { return f.Path })
+		return r.target.onNode(ctx, n, agentapi.Request{RepairConfig: &agentapi.RepairConfig{ID: r.goal.id, Paths: paths}})
 	})
 	if err != nil {
-		return failure.With(err, logsHint(r.target.name))
+		return failure.With(fmt.Errorf("cannot repair node %w", err), logsHint(r.target.name))
 	}
 	return r.look(ctx)
 }

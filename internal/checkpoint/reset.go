@@ -14,15 +14,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/fault/faultrecord"
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/logs/nodehistory"
@@ -36,12 +35,14 @@ type ResetOptions struct {
 	Hard bool
 	// Volumes also restores the data in the volumes that existed when the checkpoint was saved.
 	Volumes bool
+	// RestartPods restarts all of the user's pods, which also clears their memory and files.
+	RestartPods bool
 	// Timeout limits the whole operation. It defaults to five minutes.
 	Timeout time.Duration
 	// Load holds images to load during the reset. The pods that use them restart, and the new state
-	// replaces the checkpoint. AwaitLoad, if set, waits for more than those pods.
-	Load      []load.Options
-	AwaitLoad func(context.Context, status.Step) error
+	// replaces the checkpoint.
+	Load []load.Options
+	Pool PoolOptions
 
 	pooled bool
 }
@@ -61,6 +62,8 @@ type Result struct {
 	Volumes []VolumeResult `json:"volumes,omitempty"`
 	// NodesWithoutData lists the nodes that were not running when a snapshot was saved.
 	NodesWithoutData []string `json:"nodesWithoutData,omitempty"`
+	// Pods lists the user's pods that started again, as NAMESPACE/NAME.
+	Pods []string `json:"restartedPods,omitempty"`
 	// Restarted lists the pods that started again because of a loaded image, as NAMESPACE/NAME. Finished
 	// lists those that ran the old image to completion, and did not run again.
 	Restarted []string `json:"restarted,omitempty"`
@@ -73,13 +76,15 @@ type VolumeResult struct {
 	Action VolumeAction `json:"action"`
 	Node   string       `json:"node"`
 	Path   string       `json:"path"`
+	// Pod is set for an emptyDir volume.
+	Pod string `json:"pod,omitempty"`
 }
 
 // VolumeAction is what a reset did with a volume.
 type VolumeAction string
 
 // A volume is kept if the saved state neither has it nor proves that it is new. It is restored empty
-// if it is missing and the snapshot has no volume data.
+// if it is missing and its data was not saved.
 const (
 	VolumeDeleted       VolumeAction = "deleted"
 	VolumeRestored      VolumeAction = "restored"
@@ -103,11 +108,12 @@ type reset struct {
 	stopped stopped
 	result  Result
 
-	hasFaults bool
+	hasFaults, repeated bool
 }
 
 var resetSteps = []steps.Step[*reset]{
 	{Name: "repair", Title: "Repairing nodes", When: (*reset).hasBrokenNodes, Run: steps.Quiet((*reset).repairNodes)},
+	{Name: "images", Title: "Restoring images", When: hasOtherImages, Run: (*reset).restoreImages},
 	{Name: "load", Title: "Loading images", When: func(r *reset) bool { return len(r.images) > 0 }, Run: (*reset).loadImages},
 	{Name: "stop", Title: "Removing new pods and objects", Run: (*reset).stopWriters},
 	{Name: "restore", When: func(r *reset) bool { return !r.isHard() }, Run: steps.Quiet((*reset).restoreObjects)},
@@ -117,9 +123,9 @@ var resetSteps = []steps.Step[*reset]{
 	{Name: "clean", When: func(r *reset) bool { return !r.restarts() }, Run: steps.Quiet((*reset).startWriters)},
 	{Name: "start", Title: "Starting controllers and pods", When: (*reset).restarts, Run: steps.Quiet((*reset).startWriters)},
 	{Name: "compare", Title: "Waiting for the cluster", When: func(r *reset) bool { return !r.isVerified() }, Run: (*reset).verify},
-	{Name: "services", When: (*reset).changedEndpoints, Run: steps.Quiet((*reset).waitProxies)},
+	{Name: "services", When: changedEndpoints, Run: steps.Quiet((*reset).waitProxies)},
 	{Name: "save work", When: (*reset).hasWorkToSave, Run: steps.Quiet((*reset).saveWork)},
-	{Name: "save", Title: "Saving the checkpoint", When: (*reset).runsNewImages, Run: steps.Quiet((*reset).saveAgain)},
+	{Name: "save", Title: "Saving the checkpoint", When: (*reset).replacesCheckpoint, Run: steps.Quiet((*reset).saveAgain)},
 }
 
 func (r *reset) isHard() bool   { return r.plan.path == hardPath }
@@ -133,19 +139,6 @@ func Reset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, er
 		return nil, err
 	}
 	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) { return t.load(ctx, opt.Name) })
-}
-
-// Recycle resets a pool's cluster to its state right after cluster creation, and deletes all
-// checkpoints saved since then. It fails if a reset cannot return the cluster to that state.
-func Recycle(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, error) {
-	opt.pooled = true
-	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) {
-		from, err := t.loadWith(ctx, "get_only", Created)
-		if err == nil && from.Replaced {
-			err = fmt.Errorf("%s was overwritten and no longer holds the cluster's initial state", from.title)
-		}
-		return from, err
-	})
 }
 
 type loader func(*target, context.Context) (*source, error)
@@ -167,18 +160,15 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 		return nil, err
 	}
 	// Locking takes longer than comparing, so a reset that has nothing to change takes no lock.
-	hasWork := r.hasWork()
-	if hasWork {
+	if r.hasWork() {
 		err = r.apply(ctx)
+	} else if !opt.pooled {
+		err = r.target.onNodes(ctx, func(apiservers.Member) *agentapi.Request { return &agentapi.Request{ClearHistory: true} })
 	}
 	if err != nil {
 		return nil, err
 	}
-	if hasWork || !opt.pooled {
-		if err := r.target.onNodes(ctx, func(apiservers.Member) []string { return []string{"clear_history"} }); err != nil {
-			return nil, fmt.Errorf("clearing the logs of deleted pods: %w", err)
-		}
-	}
+	r.result.Pods = xslices.Map(xslices.Filter(r.goal.saved.restarted(r.plan), r.goal.saved.isUsers), nameOf)
 	if r.result.Changes == nil {
 		r.result.Changes = []Change{}
 	}
@@ -209,6 +199,7 @@ func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, 
 		return nil, held
 	}
 	r := &reset{target: t, opt: opt, images: images, result: Result{Cluster: t.name}}
+	r.plan = plan{allUsers: opt.RestartPods, forced: opt.RestartPods || opt.pooled, allVolumes: opt.Volumes, trustsVolumes: opt.Pool.Unused}
 	if opt.Hard {
 		r.plan.raise(hardPath, "requested")
 	}
@@ -220,12 +211,14 @@ func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, 
 func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 	group, each := errgroup.WithContext(ctx)
 	group.Go(func() error {
-		function := "inspect_unless_faulty"
-		if r.opt.pooled { // its evidence is saved, so this exec can clear the history too
-			function = "inspect_for_pool"
+		first := r.opt.view()
+		first.UnlessFaulty = true
+		first.clearHistory = r.opt.pooled // its evidence is saved
+		if r.opt.Pool.Unused {
+			first.measureVolumes, first.Probes = false, false
 		}
 		// On error, faults are cleared and the reset looks again.
-		r.seen, _ = r.target.look(each, function, faultspec.StateDir)
+		r.seen, _ = r.target.look(each, first)
 		return nil
 	})
 	group.Go(func() (err error) {
@@ -240,7 +233,6 @@ func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 	if err := r.target.readConfigs(ctx, r.seen); err != nil {
 		return err
 	}
-	r.plan.allVolumes = r.opt.Volumes && r.from.hasVolumes()
 	r.result.Checkpoint = r.from.Name
 	if err := r.checkSource(); err != nil || r.hasFaults {
 		return err
@@ -257,6 +249,13 @@ func (r *reset) setGoal() error {
 		return err
 	}
 	r.work, r.goal = r.from.work, r.from.goal(r.from.work)
+	// A volume that restarted pods created has no saved data, so it goes with the rest of their work.
+	if r.opt.pooled && !r.opt.Pool.Unused && len(r.work) > 0 && len(r.goal.keptVolumes(r.seen)) > 0 {
+		r.plan.allUsers = true
+	}
+	if r.opt.Pool.OtherBuild {
+		return r.from.checkOtherBuild(r.goal.saved, namesIn(r.images), r.opt.Pool.AnyData)
+	}
 	return nil
 }
 
@@ -276,10 +275,12 @@ func (r *reset) checkSource() error {
 
 // hasWork reports whether the reset has anything to change, wait for or report.
 func (r *reset) hasWork() bool {
-	if r.hasFaults || r.opt.Hard || len(r.images) > 0 {
+	if r.hasFaults || r.opt.Hard || len(r.images) > 0 || hasOtherImages(r) {
 		return true
 	}
-	return !r.goal.isIdle(r.goal.extend(r.plan, r.seen), r.seen) || !r.isVerified() || len(r.goal.keptVolumes(r.seen)) > 0
+	p := r.goal.extend(r.plan, r.seen)
+	hasWarnings := len(r.goal.keptVolumes(r.seen)) > 0 || len(r.goal.emptyDirActions(r.seen, p)) > 0
+	return !r.goal.isIdle(p, r.seen) || !r.isVerified() || hasWarnings
 }
 
 func (r *reset) apply(ctx context.Context) error {
@@ -305,15 +306,22 @@ func (r *reset) apply(ctx context.Context) error {
 	}
 	r.noteChanges()
 	began := time.Now()
-	err = r.undo(ctx)
-	if err != nil { // the history stays, and must not blame the pods that the reset has killed
+	if err := r.undo(ctx); err != nil { // the history stays, and must not blame the pods that the reset has killed
 		nodehistory.NoteCommand(ctx, r.target.Provider, r.target.name, "reset", began)
+		return err
 	}
-	return err
+	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+		request := &agentapi.Request{ClearHistory: true}
+		if r.goal.id != "" && !r.replacesCheckpoint() {
+			request.Record = r.goal.saved.recordOf(r.goal.id, n.Name, r.seen)
+			request.Record.Started = r.goal.startedVolumes(n.Name, r.seen, r.plan)
+		}
+		return request
+	})
 }
 
-// undo runs the steps. If their path turns out not to be enough, it runs them once more on the hard
-// path, and restarts all pods.
+// undo runs the steps, and repeats them once if a pod fails meanwhile. If their path turns out not to be
+// enough, it runs them on the hard path, and restarts all pods.
 func (r *reset) undo(ctx context.Context) error {
 	r.stopped = stopped{pods: map[string][]types.UID{}}
 	err := steps.Run(ctx, r, r.target.Reporter, steps.Back{}, resetSteps)
@@ -321,6 +329,12 @@ func (r *reset) undo(ctx context.Context) error {
 	switch {
 	case !isUnfinished:
 		return errors.Join(err, r.startComponents(ctx, networkAgent, controllerManager, scheduler))
+	case unfinished.isPod && !r.repeated:
+		r.repeated = true
+		if err := r.look(ctx); err != nil {
+			return err
+		}
+		return r.undo(ctx)
 	case !r.isHard():
 		r.plan.raise(hardPath, "the "+r.plan.path.String()+" path was not enough: "+unfinished.reason)
 		r.plan.distrusted = slices.Collect(maps.Keys(r.seen.nodes))
@@ -335,9 +349,14 @@ func logsHint(cluster string) failure.Option {
 	return failure.Hint("see why: kluster export logs --cluster %s", cluster)
 }
 
+// view returns what a reset must see to plan.
+func (o ResetOptions) view() view {
+	return view{Inspect: agentapi.Inspect{Probes: true}, measureVolumes: o.Volumes}
+}
+
 // look updates r.seen.
 func (r *reset) look(ctx context.Context) error {
-	seen, err := r.target.look(ctx, "inspect")
+	seen, err := r.target.look(ctx, r.opt.view())
 	if err == nil {
 		r.seen = seen
 	}
@@ -353,7 +372,7 @@ func (r *reset) noteChanges() {
 }
 
 // changedEndpoints reports whether kube-proxy has anything to catch up with.
-func (r *reset) changedEndpoints() bool {
+func changedEndpoints(r *reset) bool {
 	isSame := func(a, b *object) bool { return bytes.Equal(a.stored, b.stored) }
 	return r.isHard() || !slices.EqualFunc(r.found.under(services, endpointSlices), r.seen.live.under(services, endpointSlices), isSame)
 }

@@ -12,22 +12,20 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
-	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/snapshot"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -133,18 +131,12 @@ func (t *target) save(ctx context.Context, info Info) (*Info, error) {
 // saveWithMounts is like save, for an info that already has its Mounts.
 func (t *target) saveWithMounts(ctx context.Context, info Info) (*Info, error) {
 	info.Version, info.ID, info.Kubernetes = Version, rand.Text(), t.kubernetes
-	var db *etcddb.DB
-	group, each := errgroup.WithContext(ctx)
-	group.Go(func() (err error) {
-		db, err = t.captureSettled(each, &info)
-		return err
-	})
-	for _, n := range t.nodes {
-		group.Go(func() error { return nodeconfig.Save(each, t.Provider, n.Node, info.ID) })
-	}
-	if err := group.Wait(); err != nil {
+	info.EmptyDirLimit = emptyDirLimit
+	db, err := t.captureSettled(ctx, &info)
+	if err != nil {
 		return nil, err
 	}
+	t.warnOfLargeEmptyDirs(info)
 	info.Created, info.Objects = time.Now().UTC().Truncate(time.Second), len(db.Entries)
 	data, err := db.Encode()
 	if err != nil {
@@ -189,10 +181,17 @@ func (t *target) mounts(ctx context.Context) ([]string, error) {
 
 // capture copies etcd and the volumes, and records the nodes in info.
 func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
+	seen, err := t.lookAtObjects(ctx, view{measureVolumes: true, saveConfigAs: info.ID})
+	if err != nil {
+		return nil, err
+	}
+	running := newBaseline(seen.live)
+	emptyDirs := running.emptyDirsWithData(seen)
 	var db *etcddb.DB
 	copied, err := localvolume.Capture{
 		Nodes:       apiservers.MachinesIn(t.nodes),
 		Freeze:      true,
+		Known:       t.volumesToCopy(seen, emptyDirs),
 		IsHostMount: func(v localvolume.Volume) bool { return localvolume.HostMounts(info.Mounts).Overlap(v.Dir) },
 		CopyEtcd: func(ctx context.Context) (err error) {
 			db, err = t.copyEtcd(ctx)
@@ -201,8 +200,20 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 		CopyVolume: func(ctx context.Context, v localvolume.Volume) error {
 			return v.ArchiveInNode(ctx, t.Env, archiveOf(info.ID, v))
 		},
+		Finish: func(ctx context.Context, copied []localvolume.Volume) error {
+			return t.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+				record := running.recordOf(info.ID, n.Name, seen)
+				record.Pristine = slices.Concat(t.record(n, copied).Volumes, running.emptyDirsOn(n.Name))
+				return &agentapi.Request{Record: record}
+			})
+		},
 	}.Run(ctx, t.Env)
-	info.Nodes = xslices.Map(t.nodes, func(n apiservers.Member) Node { return t.record(n, copied) })
+	info.Nodes = nil
+	for _, n := range t.nodes {
+		node := t.record(n, copied)
+		node.EmptyDirs = emptyDirs[n.Name]
+		info.Nodes = append(info.Nodes, node)
+	}
 	return db, err
 }
 
@@ -214,7 +225,7 @@ func (t *target) record(n apiservers.Member, copied []localvolume.Volume) Node {
 		}
 	}
 	for _, v := range copied {
-		if v.Node.Name == n.Name {
+		if v.Node.Name == n.Name && v.Pod == "" {
 			node.Volumes = append(node.Volumes, v.Dir)
 		}
 	}
@@ -224,15 +235,15 @@ func (t *target) record(n apiservers.Member, copied []localvolume.Volume) Node {
 func (t *target) copyEtcd(ctx context.Context) (*etcddb.DB, error) {
 	// An etcd snapshot copies one member, which may lag. A linearizable read makes it catch up.
 	if len(t.controlPlanes()) > 1 {
-		if _, err := t.get(ctx, keyRange{Key: []byte("health")}); err != nil {
+		if _, err := t.etcd(ctx, agentapi.Etcd{Action: agentapi.EtcdSync}); err != nil {
 			return nil, err
 		}
 	}
-	data, err := snapshot.ReadEtcd(ctx, t.Env, t.nodes[0])
+	reply, err := t.etcd(ctx, agentapi.Etcd{Action: agentapi.EtcdSnapshot})
 	if err != nil {
-		return nil, failure.With(fmt.Errorf("copying etcd: %w", err), failure.Hint("check the cluster's health with kluster top; an external etcd cannot be saved"))
+		return nil, err
 	}
-	db, err := etcddb.Open(bytes.NewReader(data), t.CacheDir)
+	db, err := etcddb.Open(bytes.NewReader(reply.Snapshot), t.CacheDir)
 	if err != nil {
 		return nil, err
 	}

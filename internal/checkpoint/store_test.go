@@ -9,6 +9,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/provider"
@@ -82,10 +83,8 @@ func TestFits(t *testing.T) {
 	}
 }
 
-func TestOnlyACompleteResponseIsAState(t *testing.T) {
-	for _, response := range []string{"", `{"error": "etcdserver: no leader", "code": 14}`, `{"kvs": [{"key": "L3JlZ2lzdHJ5L2E="}`} {
-		if live, err := parseRange([]byte(response)); err == nil {
-			t.Errorf("%q was read as %v", response, live)
-		}
+func TestNoEntriesAreNotAState(t *testing.T) {
+	if live := liveState([]agentapi.KeyValue{}); live != nil {
+		t.Errorf("got %v, want nil", live)
 	}
 }

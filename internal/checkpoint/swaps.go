@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/provider"
@@ -29,11 +29,11 @@ func (n Node) containerID() string {
 	return n.Machine
 }
 
-func (n Node) runtimes() nodeconfig.Runtimes {
+func (n Node) runtimes() agentapi.Runtimes {
 	if oci := path.Base(n.Machine); slices.Contains(cri.OCINames(), oci) {
-		return nodeconfig.RuntimesOf(n.Runtime, oci)
+		return agentapi.RuntimesOf(n.Runtime, oci)
 	}
-	return nodeconfig.RuntimesOf(n.Runtime, "")
+	return agentapi.RuntimesOf(n.Runtime, "")
 }
 
 func (i Info) node(name string) Node {

@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
@@ -33,9 +34,9 @@ const (
 
 // The components that a reset can suspend on the control plane nodes.
 const (
-	controllerManager = "kube-controller-manager"
-	scheduler         = "kube-scheduler"
-	networkAgent      = "kluster-network"
+	controllerManager = agentapi.ControllerManager
+	scheduler         = agentapi.Scheduler
+	networkAgent      = agentapi.NetworkAgent
 )
 
 // stopped records what a reset has stopped.
@@ -96,7 +97,7 @@ func (r *reset) awaitControlPlane(ctx context.Context, step status.Step) error {
 // extendPlan makes the plan cover r.seen.
 func (r *reset) extendPlan() {
 	r.plan = r.goal.extend(r.plan, r.seen)
-	if len(r.work) > 0 && slices.ContainsFunc(r.goal.saved.restarted(r.plan), r.goal.saved.isWorker) {
+	if len(r.work) > 0 && (r.plan.allUsers || slices.ContainsFunc(r.goal.saved.restarted(r.plan), r.goal.saved.isWorker)) {
 		// Adding their next work to the last one would let the cluster drift away from the checkpoint.
 		r.goal, r.work, r.plan.rewinds = r.from.goal(nil), nil, true
 		r.plan = r.goal.extend(r.plan, r.seen)
@@ -105,24 +106,35 @@ func (r *reset) extendPlan() {
 	slog.Debug("reset plan", "path", r.plan.path, "reason", r.plan.reason, "restarts", r.plan.restarts.UnsortedList())
 }
 
-// stopProcesses stops the controllers and pods of the plan, and reports whether any still ran.
+// stopProcesses suspends the controllers and pods of the plan, and reports whether any still ran.
 func (r *reset) stopProcesses(ctx context.Context) (bool, error) {
-	components := r.plan.components().Difference(r.stopped.components)
-	r.stopped.components = r.stopped.components.Union(components)
-	calls := map[string][]string{}
-	for _, n := range r.target.nodes {
-		known := r.stopped.pods[n.Name]
-		running := slices.DeleteFunc(r.goal.toKill(n.Name, r.seen, r.plan), func(uid types.UID) bool { return slices.Contains(known, uid) })
-		r.stopped.pods[n.Name] = append(known, running...)
-		args := []string{"stop_writers", words(running)}
-		if cluster.IsControlPlane(n.Node) {
-			args = append(args, sets.List(components)...)
-		}
-		if len(running) > 0 || len(args) > 2 {
-			calls[n.Name] = args
+	if r.opt.pooled {
+		if err := r.goal.checkRestorable(r.seen, r.plan); err != nil {
+			return false, err
 		}
 	}
-	return len(calls) > 0, r.target.onNodes(ctx, func(n apiservers.Member) []string { return calls[n.Name] })
+	components := r.plan.components().Difference(r.stopped.components)
+	r.stopped.components = r.stopped.components.Union(components)
+	stopsAny := false
+	err := r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+		suspend := &agentapi.Suspend{}
+		for _, pod := range r.goal.toKill(n.Name, r.seen, r.plan) {
+			// The kubelet may have been starting a container of a pod that is already suspended.
+			if !slices.Contains(r.stopped.pods[n.Name], pod) || slices.Contains(r.seen.nodes[n.Name].Active, pod) {
+				suspend.Pods = append(suspend.Pods, pod)
+			}
+		}
+		r.stopped.pods[n.Name] = xslices.Distinct(append(r.stopped.pods[n.Name], suspend.Pods...))
+		if cluster.IsControlPlane(n.Node) {
+			suspend.Components = sets.List(components)
+		}
+		if len(suspend.Pods) == 0 && len(suspend.Components) == 0 {
+			return nil
+		}
+		stopsAny = true
+		return &agentapi.Request{Suspend: suspend}
+	})
+	return stopsAny, err
 }
 
 // edit writes to the live etcd. If that fails, for example because etcd is full, it chooses a hard reset.
@@ -151,7 +163,10 @@ func (r *reset) recordRestores(ctx context.Context) error {
 	for _, dirs := range r.plan.restores {
 		names = append(names, xslices.Map(dirs, volumeOf)...)
 	}
-	return r.editTodo(ctx, "add_todo", names)
+	if len(names) == 0 {
+		return nil
+	}
+	return r.target.onNode(ctx, r.target.nodes[0], agentapi.Request{AddTodo: names})
 }
 
 // startWriters starts the checkpoint's pods and the controllers again, and removes the new volumes.
@@ -171,27 +186,36 @@ func (r *reset) startWriters(ctx context.Context) error {
 	}
 	// The kubelet releases the test's pods while the rest starts.
 	restarted := uidsOf(r.goal.saved.restarted(r.plan))
-	err := r.target.onNodes(ctx, func(n apiservers.Member) []string {
+	err := r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
 		gone := slices.DeleteFunc(slices.Clone(r.stopped.pods[n.Name]), restarted.Has)
 		dirs := r.goal.newVolumes(n.Name, r.seen)
 		if len(gone)+len(dirs) == 0 {
 			return nil
 		}
-		return append([]string{"release", words(gone)}, dirs...)
+		return &agentapi.Request{Release: &agentapi.Release{Pods: gone, Dirs: dirs}}
 	})
 	r.result.Volumes = append(r.result.Volumes, r.goal.volumeActions(r.seen, r.plan)...)
 	return err
 }
 
-// restartPods starts the parked pods, once the kubelet has forgotten them.
+// restartPods kills the suspended pods, and starts the parked ones once the kubelet has forgotten them.
 func (r *reset) restartPods(ctx context.Context) error {
 	waves := r.goal.saved.waves(r.plan)
 	for i, wave := range waves {
-		err := r.target.onNodes(ctx, func(n apiservers.Member) []string {
-			if uids := uidsOn(n.Name, wave); len(uids) > 0 {
-				return []string{"forget", words(uids)}
+		err := r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+			request := &agentapi.Request{Seed: r.goal.seedsOn(n.Name, wave)}
+			forget := &agentapi.Forget{Pods: uidsOn(n.Name, wave)}
+			if i == 0 {
+				request.Kill = r.stopped.pods[n.Name]
+				hasNewKubelet := r.isHard() && cluster.IsControlPlane(n.Node)
+				forget.BackOff = slices.Contains(r.plan.backsOff, n.Name) && !hasNewKubelet
 			}
-			return nil
+			if len(forget.Pods) > 0 || forget.BackOff {
+				request.Forget = forget
+			} else if len(request.Kill) == 0 {
+				return nil
+			}
+			return request
 		})
 		if err == nil && i == len(waves)-1 {
 			err = r.restoreVolumes(ctx)
@@ -209,12 +233,21 @@ func (r *reset) restartPods(ctx context.Context) error {
 func (r *reset) restoreVolumes(ctx context.Context) error {
 	return xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
 		dirs := r.plan.restores[n.Name]
+		if len(dirs) == 0 {
+			return nil
+		}
 		for _, dir := range dirs {
 			if err := r.from.restoreVolume(ctx, localvolume.Volume{Node: n.Node, Dir: dir}); err != nil {
 				return err
 			}
 		}
-		return r.editTodo(ctx, "drop_todo", xslices.Map(dirs, volumeOf))
+		if r.goal.id != "" {
+			record := &agentapi.Record{ID: r.goal.id, Pristine: dirs}
+			if err := r.target.onNode(ctx, n, agentapi.Request{Record: record}); err != nil {
+				return err
+			}
+		}
+		return r.target.onNode(ctx, r.target.nodes[0], agentapi.Request{DropTodo: xslices.Map(dirs, volumeOf)})
 	})
 }
 
@@ -225,10 +258,10 @@ func (r *reset) startComponents(ctx context.Context, names ...string) error {
 	defer cancel()
 	names = xslices.Filter(names, r.stopped.components.Has)
 	r.stopped.components.Delete(names...)
-	return r.target.onNodes(ctx, func(n apiservers.Member) []string {
+	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
 		if len(names) == 0 || !cluster.IsControlPlane(n.Node) {
 			return nil
 		}
-		return append([]string{"restart"}, names...)
+		return &agentapi.Request{Restart: names}
 	})
 }

@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/condition"
@@ -28,14 +30,20 @@ const (
 	electionTime = 10 * time.Second
 	// brokenTimeout is how long the control plane and the nodes' units get to start.
 	brokenTimeout = time.Minute
-	podStartTime  = 5 * time.Second
-	verifyPoll    = 200 * time.Millisecond
+	// unreadyTimeout is how long a pod that keeps running may be unready, as it can be without the API.
+	unreadyTimeout = 30 * time.Second
+	podStartTime   = 5 * time.Second
+	verifyPoll     = 200 * time.Millisecond
 
 	awaitsQuiet = "operators to finish"
 )
 
 // unfinishedError says why the cluster does not reach the checkpoint on the chosen path.
-type unfinishedError struct{ reason string }
+type unfinishedError struct {
+	reason string
+	// isPod is true if a pod that kept running has changed during the reset. The same path can undo that.
+	isPod bool
+}
 
 func (e *unfinishedError) Error() string { return e.reason }
 
@@ -46,6 +54,10 @@ type verifier struct {
 	plan  plan
 	// workers are the restarted pods that may change objects.
 	workers []*corev1.Pod
+	// found holds the objects before the reset.
+	found state
+	// keptReady is the last time at which the pods that kept running were ready.
+	keptReady time.Time
 	// These are the last times at which the cluster was seen working, not ready, and not clean.
 	worked, unready, unclean time.Time
 	// before holds the objects at the time of the workers' last change.
@@ -55,7 +67,7 @@ type verifier struct {
 }
 
 func newVerifier(g goal, p plan, now time.Time) *verifier {
-	return &verifier{goal: g, ready: recovery{g.saved}, plan: p, workers: g.saved.workers(p), worked: now, unready: now, unclean: now}
+	return &verifier{goal: g, ready: recovery{g.saved}, plan: p, workers: g.saved.workers(p), keptReady: now, worked: now, unready: now, unclean: now}
 }
 
 // next returns what the reset still waits for, or "" if it is done.
@@ -65,7 +77,10 @@ func (v *verifier) next(seen *observation) (string, error) {
 		return why, giveUpIf(seen.at.Sub(v.worked) > brokenTimeout, why)
 	}
 	v.worked = seen.at
-	why := v.ready.unready(seen.live)
+	if err := v.checkKeptPods(seen); err != nil {
+		return "", err
+	}
+	why := cmp.Or(v.ready.unready(seen.live), v.exitedPod(seen))
 	if why == "" && len(v.workers) > 0 {
 		why = v.ready.unreadyResource(seen.live)
 	}
@@ -79,6 +94,46 @@ func (v *verifier) next(seen *observation) (string, error) {
 		return why, nil
 	}
 	return v.compare(seen, readyFor)
+}
+
+// checkKeptPods fails if a pod that kept running is no longer proven, because waiting does not repair it.
+func (v *verifier) checkKeptPods(seen *observation) error {
+	allReady := true
+	changed := v.goal.saved.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
+		if v.plan.restarts.Has(keyOf(saved)) || now == nil || !condition.PodReady(saved) {
+			return false
+		}
+		allReady = allReady && condition.PodReady(now)
+		staysUnready := !condition.PodReady(now) && seen.at.Sub(v.keptReady) > unreadyTimeout
+		return staysUnready || !v.goal.runsSavedContainers(saved, seen)
+	})
+	if allReady {
+		v.keptReady = seen.at
+	}
+	for key := range changed {
+		return &unfinishedError{reason: describe(seen.live[key]).name() + " has failed during the reset", isPod: true}
+	}
+	return nil
+}
+
+// exitedPod describes a restarted pod whose status shows a container that no longer runs, or returns "".
+func (v *verifier) exitedPod(seen *observation) string {
+	for _, saved := range v.goal.saved.restarted(v.plan) {
+		n, isReal := seen.nodes[saved.Spec.NodeName]
+		now := seen.live[keyOf(saved)]
+		if !isReal || now == nil || !condition.PodReady(saved) {
+			continue
+		}
+		for _, shown := range statusesOf(as[corev1.Pod](now)) {
+			runs := func(c agentapi.Container) bool { return c.ID == idOf(shown) && isAlive(c, saved) }
+			if shown.State.Running != nil && !slices.ContainsFunc(n.Containers, runs) {
+				return describe(now).name() + ": container " + shown.Name + " has exited"
+			}
+		}
+		// Without a readiness probe, a container that keeps crashing is Ready for a moment.
+		v.plan.watches = v.plan.watches || n.hasExits(saved)
+	}
+	return ""
 }
 
 // compare is next for a cluster that has been ready for some time.
@@ -107,7 +162,7 @@ func isLeftover(d difference) bool {
 	return !d.object().is(nodes) || !d.changesOnly(isResource)
 }
 
-// unexplained describes a difference that cannot be the work of the restarted pods, or returns "".
+// unexplained describes a difference that does not follow from the restart of pods, or returns "".
 func (v *verifier) unexplained(live state, left []difference) string {
 	evicted := v.goal.saved.podsWhere(live, func(saved, now *corev1.Pod) bool {
 		return saved.Spec.RestartPolicy == corev1.RestartPolicyAlways && hasFinished(now)
@@ -115,10 +170,8 @@ func (v *verifier) unexplained(live state, left []difference) string {
 	for key := range evicted {
 		return describe(live[key]).name() + " does not run"
 	}
-	explains := func(pod *corev1.Pod) bool {
-		return belongsToJob(pod) || v.plan.reloads(pod) || v.goal.saved.mayWrite(pod, left)
-	}
-	if len(left) == 0 || slices.ContainsFunc(v.workers, explains) {
+	left = v.withoutWork(left)
+	if len(left) == 0 {
 		return ""
 	}
 	for _, d := range left {
@@ -147,37 +200,25 @@ func giveUpIf(late bool, reason string) error {
 	if !late {
 		return nil
 	}
-	return &unfinishedError{reason}
-}
-
-// lastManager returns the client that last wrote an object, or "".
-func lastManager(o *object) string {
-	if o == nil {
-		return ""
-	}
-	var last metav1.ManagedFieldsEntry
-	for _, entry := range o.fields().GetManagedFields() {
-		if !entry.Time.Before(last.Time) {
-			last = entry
-		}
-	}
-	return last.Manager
+	return &unfinishedError{reason: reason}
 }
 
 // verify waits until the cluster is ready, and equals the checkpoint apart from the work of the pods
 // that started again.
 func (r *reset) verify(ctx context.Context, step status.Step) error {
 	v := newVerifier(r.goal, r.plan, time.Now())
-	r.awaitPods(ctx)
-	awaitLoad := r.opt.AwaitLoad != nil && r.runsNewImages()
+	v.found = r.found
+	r.target.awaitPods(ctx, r.goal.saved.restarted(r.plan))
+	awaitLoad := r.opt.Pool.AwaitLoad != nil && len(r.result.Restarted) > 0
 	for why := "etcd"; ; wait.For(ctx, verifyPoll) {
-		if err := r.look(ctx); err != nil {
+		seen, err := r.target.look(ctx, view{})
+		if err != nil {
 			return fmt.Errorf("waiting for %s: %w", why, err)
 		}
+		r.seen = seen
 		if err := r.plan.crashLoop(r.seen.live); err != nil {
 			return failure.With(err, logsHint(r.target.name))
 		}
-		var err error
 		why, err = v.next(r.seen)
 		if v.busy != "" {
 			r.target.warnOfChanges(v.busy, r.from.Name)
@@ -187,7 +228,7 @@ func (r *reset) verify(ctx context.Context, step status.Step) error {
 		}
 		step.Detail(why)
 		if why == awaitsQuiet && awaitLoad {
-			if err := r.opt.AwaitLoad(ctx, step); err != nil {
+			if err := r.opt.Pool.AwaitLoad(ctx, step); err != nil {
 				return err
 			}
 			awaitLoad, v.unclean = false, time.Now()
@@ -196,18 +237,18 @@ func (r *reset) verify(ctx context.Context, step status.Step) error {
 }
 
 // awaitPods watches the restarted pods for a moment, because polling etcd would slow down their start.
-func (r *reset) awaitPods(ctx context.Context) {
-	expected := xslices.Filter(r.goal.saved.restarted(r.plan), condition.PodReady)
+func (t *target) awaitPods(ctx context.Context, restarted []*corev1.Pod) {
+	expected := xslices.Filter(restarted, condition.PodReady)
 	if len(expected) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, podStartTime)
 	defer cancel()
-	client, _, err := apiaccess.Clients(ctx, r.target.Env, r.target.name)
+	client, _, err := apiaccess.Clients(ctx, t.Env, t.name)
 	if err != nil {
 		return
 	}
-	api := provision.API{Batch: r.target.batch(), Client: client}
+	api := provision.API{Batch: t.batch(), Client: client}
 	_ = api.FollowPods(ctx, metav1.NamespaceAll, metav1.ListOptions{}, func(now map[string]*corev1.Pod) (bool, error) {
 		isStarting := func(pod *corev1.Pod) bool { return now[nameOf(pod)] != nil && !condition.PodReady(now[nameOf(pod)]) }
 		return !slices.ContainsFunc(expected, isStarting), nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 )
 
@@ -108,7 +109,7 @@ func TestAResetWaitsForWhatWasReady(t *testing.T) {
 
 func TestAResetGivesUpOnAUnitThatDoesNotRun(t *testing.T) {
 	w := newWorld(t, objects{}, nil)
-	w.seen.nodes["a"] = parseNodeState("stopped-unit kubelet.service\n")
+	w.seen.nodes["a"] = nodeState{Node: agentapi.Node{StoppedUnits: []string{"kubelet.service"}}}
 	v := newVerifier(w.goal, w.plan, w.seen.at)
 	for _, wantsError := range []bool{false, true} {
 		if why, err := v.next(w.seen); why != "kubelet.service on a is not running" || (err != nil) != wantsError {
@@ -131,9 +132,9 @@ func resetOf(t *testing.T, saved objects, done work, live objects) *reset {
 }
 
 func TestWorkCountsUntilAWorkerStartsAgain(t *testing.T) {
-	saved := operator("hook", "{apiGroups: [''], resources: [configmaps, secrets], verbs: ['*']}").with(operator("plain", "")).with(bundle("saved"))
+	saved := operator("hook", "{apiGroups: [''], resources: [configmaps, secrets], verbs: ['*']}").with(objects{"pods/ns/plain": podWith("plain", ofKluster, "", readyStatus)}).with(bundle("saved"))
 	worked := saved.with(bundle("new")).with(objects{"secrets/ns/random-1": typed("v1", "Secret", "random-1", "", "")})
-	line := encode.JSON(workFile{Version, "ID", newBaseline(saved.state(t)).workIn(worked.state(t), plan{})})
+	line := encode.JSON(workFile{Version, "ID", newBaseline(saved.state(t)).workIn(worked.state(t))})
 	if other := decodeWork(line, "other"); other != nil {
 		t.Errorf("the work applies to another checkpoint: %v", other)
 	}
@@ -154,5 +155,35 @@ func TestDecodeWorkVersion1(t *testing.T) {
 	got := decodeWork([]byte(`{"version":1,"checkpoint":"X","objects":{"secrets/ns/new":"e30=","secrets/ns/gone":null}}`), "X")
 	if saved := got.applyTo(objects{"secrets/ns/gone": "{}"}.state(t)); len(saved) != 1 || string(saved["secrets/ns/new"].stored) != "{}" {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestEachLeftoverNeedsItsOwnWriter(t *testing.T) {
+	rule := func(resource string) string { return "{apiGroups: [''], resources: [" + resource + "], verbs: ['*']}" }
+	saved := operator("hook", rule("configmaps")).with(operator("speaker", rule("secrets")))
+	saved["pods/ns/speaker"] = podWith("speaker", ofKluster, "serviceAccountName: speaker", readyStatus)
+	secret := objects{"secrets/ns/s": typed("v1", "Secret", "s", "", "")}
+	widget := objects{"example.com/w/ns/w": typed("example.com/v1", "W", "w", "", "")}
+	for name, c := range map[string]struct {
+		ofTest, left objects
+		want         string
+	}{
+		"the work of a restarted pod":         {left: bundle("1")},
+		"a reaction to the restart":           {left: secret},
+		"an object of the test that is back":  {ofTest: secret, left: secret, want: "added Secret ns/s"},
+		"a foreign write beside allowed ones": {left: bundle("1").with(secret).with(widget), want: "added W ns/w"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, saved, objects{"pods/ns/hook": ""})
+			v := newVerifier(w.goal, w.extend(), w.seen.at)
+			v.found = saved.with(c.ofTest).state(t)
+			var got []string
+			for _, d := range v.withoutWork(w.goal.saved.reported(saved.with(c.left).state(t))) {
+				got = append(got, d.change().String())
+			}
+			if strings.Join(got, ", ") != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
 	}
 }

@@ -23,11 +23,19 @@ type savedVolumes struct {
 	// hasData is false if the volumes were saved as empty directories.
 	hasData bool
 	mounts  localvolume.HostMounts
+	// emptyDirs is keyed by directory. It is nil if no emptyDir volume could be saved.
+	emptyDirs map[string]EmptyDir
 }
 
 func (i Info) savedVolumes() savedVolumes {
 	saved := savedVolumes{dirs: map[string][]string{}, listed: sets.New[string](), hasData: true, mounts: i.Mounts}
+	if i.EmptyDirLimit > 0 {
+		saved.emptyDirs = map[string]EmptyDir{}
+	}
 	for _, n := range i.Nodes {
+		for _, e := range n.EmptyDirs {
+			saved.emptyDirs[e.Dir] = e
+		}
 		saved.dirs[n.Name] = n.Volumes
 		saved.listed.Insert(n.Name)
 	}
@@ -72,7 +80,7 @@ func (g goal) restores(seen *observation, p plan) map[string][]string {
 	for node, dirs := range g.dirs {
 		needed := xslices.Filter(dirs, func(dir string) bool {
 			isMissing := !slices.Contains(seen.nodes[node].volumes, dir)
-			isStale := p.allVolumes || slices.Contains(stale, volumeOf(dir))
+			isStale := g.hasChanged(seen.nodes[node], dir, p) || slices.Contains(stale, volumeOf(dir))
 			return isMissing || isStale && g.hasData
 		})
 		if len(needed) > 0 {
@@ -130,7 +138,7 @@ func (g goal) volumeActions(seen *observation, p plan) []VolumeResult {
 			actions = append(actions, VolumeResult{Action: restoreAction, Node: node, Path: dir})
 		}
 	}
-	return actions
+	return append(actions, g.emptyDirActions(seen, p)...)
 }
 
 // volumeOf returns the name of the PersistentVolume whose data is in dir.
@@ -163,35 +171,6 @@ func (g goal) deletedVolumes(live state) []string {
 	return names
 }
 
-// claimsOf returns the etcd keys of the PVCs whose volumes will be restored.
-func (b *baseline) claimsOf(restores map[string][]string) (keys []string) {
-	for _, dirs := range restores {
-		for _, dir := range dirs {
-			if v := b.state[volumes+volumeOf(dir)]; v != nil {
-				keys = append(keys, claimKey(v))
-			}
-		}
-	}
-	return keys
-}
-
-func usesAny(pod *corev1.Pod, claimKeys []string) bool {
-	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
-		return slices.Contains(claimKeys, claims+pod.Namespace+"/"+claimOf(pod, v))
-	})
-}
-
 func usesClaim(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return claimOf(pod, v) != "" })
-}
-
-// claimOf returns the name of the PVC that a pod's volume uses, or "" if there is none.
-func claimOf(pod *corev1.Pod, v corev1.Volume) string {
-	switch {
-	case v.PersistentVolumeClaim != nil:
-		return v.PersistentVolumeClaim.ClaimName
-	case v.Ephemeral != nil:
-		return pod.Name + "-" + v.Name
-	}
-	return ""
+	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil })
 }

@@ -44,7 +44,7 @@ func TestOnlyAVolumeThatIsProvenNewIsDeleted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, test.saved, nil)
 			w.goal.savedVolumes = test.volumes
-			w.seen.nodes["a"] = parseNodeState("/etc\n" + test.dir + "\n")
+			w.seen.nodes["a"] = nodeState{volumes: []string{test.dir}}
 			isReported := len(w.goal.changes(w.seen)) > 0
 			results := w.goal.keptVolumes(w.seen)
 			results = append(results, w.goal.volumeActions(w.seen, w.extend())...)
@@ -63,22 +63,17 @@ func TestOnlyAVolumeThatIsProvenNewIsDeleted(t *testing.T) {
 
 func TestMissingVolumesAreRestoredAndNewOnesDeleted(t *testing.T) {
 	w := newWorld(t, objects{}, nil, volumeRoot+"saved", volumeRoot+"lost")
-	w.seen.nodes["a"] = parseNodeState(volumeRoot + "saved\n" + volumeRoot + "new\n")
+	w.seen.nodes["a"] = nodeState{volumes: []string{volumeRoot + "saved", volumeRoot + "new"}}
 	const changes = "[deleted Volume a:" + volumeRoot + "lost added Volume a:" + volumeRoot + "new]"
 	if got := fmt.Sprint(w.goal.changes(w.seen)); got != changes {
 		t.Errorf("changes: %s", got)
 	}
-	want := []VolumeResult{{VolumeDeleted, "a", volumeRoot + "new"}, {VolumeRestored, "a", volumeRoot + "lost"}}
+	want := []VolumeResult{
+		{Action: VolumeDeleted, Node: "a", Path: volumeRoot + "new"},
+		{Action: VolumeRestored, Node: "a", Path: volumeRoot + "lost"},
+	}
 	if got := w.goal.volumeActions(w.seen, w.extend()); !slices.Equal(got, want) {
 		t.Errorf("got %v", got)
-	}
-}
-
-func TestRestoringAllVolumesRestartsThePodsWithClaims(t *testing.T) {
-	w := newWorld(t, objects{"pods/ns/p": podOnA("p", withClaim), "pods/ns/other": podOnA("other", "")}, nil, volumeRoot+"v")
-	w.plan.allVolumes = true
-	if got := w.restarts(); got != "p" || len(w.plan.restores["a"]) != 1 {
-		t.Errorf("restarts %q, and restores %v", got, w.plan.restores)
 	}
 }
 
@@ -114,7 +109,7 @@ func TestDeletedVolumeIsReplacedAndItsPodsRestart(t *testing.T) {
 			"pods/ns/other":   podOnA("other", ""),
 		}.with(operator("provisioner", "{apiGroups: [''], resources: [persistentvolumes], verbs: [delete]}")), c.changes, volumeRoot+"pvc-c_ns_c")
 		w.seen.todo, w.goal.hasData = c.todo, c.hasData
-		if got := w.restarts(); got != c.restarts || (len(w.plan.restores) > 0) != c.restores {
+		if got := w.unproven(); got != c.restarts || (len(w.plan.restores) > 0) != c.restores {
 			t.Errorf("%s: restores %v, and restarts %q", name, w.plan.restores, got)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -47,7 +48,7 @@ func (w work) applyTo(saved state) state {
 
 // isWorker reports whether a pod can change objects after it starts.
 func (b *baseline) isWorker(pod *corev1.Pod) bool {
-	return belongsToJob(pod) || len(b.grantsOf(pod)) > 0
+	return belongsToJob(pod) || len(b.grantsOf(pod, writeVerbs)) > 0
 }
 
 // workers returns the restarted pods that can change objects. A new image may bring other credentials.
@@ -60,8 +61,8 @@ func belongsToJob(pod *corev1.Pod) bool {
 	return owner != nil && owner.Kind == "Job"
 }
 
-// workIn returns the differences at the end of a reset that restarted workers.
-func (b *baseline) workIn(live state, p plan) work {
+// workIn returns the differences at the end of a reset that restarted pods.
+func (b *baseline) workIn(live state) work {
 	found := work{}
 	for _, d := range b.compare(live) {
 		switch {
@@ -71,20 +72,18 @@ func (b *baseline) workIn(live state, p plan) work {
 			found[d.live.key] = d.live.stored
 		}
 	}
-	// A pod that needs two attempts to start would otherwise start again with every reset.
-	for key := range b.podsWhere(live, hasRestarted).Intersection(p.restarts) {
-		found[key] = live[key].stored
-	}
 	return found
 }
 
 // hasWorkToSave is false for a snapshot, and if the whole checkpoint is saved again.
 func (r *reset) hasWorkToSave() bool {
-	return r.from.ID != "" && !r.runsNewImages() && len(r.goal.saved.workers(r.plan)) > 0
+	return r.from.ID != "" && !r.replacesCheckpoint() && (len(r.plan.restarts) > 0 || len(r.work) < len(r.from.work))
 }
 
 func (r *reset) saveWork(ctx context.Context) error {
-	file := workFile{Version: Version, Checkpoint: r.from.ID, Objects: r.goal.saved.workIn(r.seen.live, r.plan)}
+	file := workFile{Version: Version, Checkpoint: r.from.ID, Objects: work{}}
+	maps.Copy(file.Objects, r.work)
+	maps.Copy(file.Objects, r.goal.saved.workIn(r.seen.live))
 	if len(file.Objects)+len(r.from.work) == 0 {
 		return nil
 	}

@@ -3,12 +3,14 @@ package checkpoint
 import (
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -49,6 +51,20 @@ func (w *world) extend() plan {
 func (w *world) restarts() string {
 	return strings.Join(xslices.Map(sets.List(w.extend().restarts), func(key string) string { return key[strings.LastIndex(key, "/")+1:] }), " ")
 }
+
+// unproven returns the names of the pods that restart for a reason of their own.
+func (w *world) unproven() string {
+	p := w.extend()
+	keys := w.goal.saved.podsWhere(w.seen.live, func(saved, now *corev1.Pod) bool {
+		return !w.goal.isProven(saved, now, w.seen, p, w.goal.saved.reported(w.seen.live))
+	})
+	return strings.Join(xslices.Map(sets.List(keys), path.Base), " ")
+}
+
+// ofKluster is the metadata of a pod that is not the user's.
+const ofKluster = "managedFields: [{manager: kluster}]"
+
+func systemPod(name, spec string) string { return podWith(name, ofKluster, spec, "{}") }
 
 // reset plans and writes as a reset does, and returns one line for each write that is not empty.
 func (w *world) reset() []string {

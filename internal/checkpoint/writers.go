@@ -13,17 +13,17 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// This file reads from the checkpoint's RBAC rules which pods can write an object. That finds
+// This file reads from the checkpoint's RBAC rules which pods can read or write an object. That finds
 // operators, webhooks and provisioners without knowing any of them.
 
-// grant is a rule that allows writes in a namespace, or in all if namespace is empty.
+// grant is a rule that allows access in a namespace, or in all if namespace is empty.
 type grant struct {
 	namespace string
 	rbacv1.PolicyRule
 }
 
-// grantsOf returns what a pod's ServiceAccount may write.
-func (b *baseline) grantsOf(pod *corev1.Pod) []grant {
+// grantsOf returns what a pod's ServiceAccount may do with one of the verbs.
+func (b *baseline) grantsOf(pod *corev1.Pod, verbs []string) []grant {
 	if b.bindings == nil { // a ClusterRoleBinding has the same fields
 		b.bindings = xslices.Map(b.under(roleBindings, clusterRoleBindings), as[rbacv1.RoleBinding])
 	}
@@ -36,8 +36,10 @@ func (b *baseline) grantsOf(pod *corev1.Pod) []grant {
 		if role == nil || !binds(binding, pod) {
 			continue
 		}
-		for _, rule := range xslices.Filter(as[rbacv1.Role](role).Rules, allowsWrites) {
-			grants = append(grants, grant{binding.Namespace, rule})
+		for _, rule := range as[rbacv1.Role](role).Rules {
+			if allows(rule, verbs) {
+				grants = append(grants, grant{binding.Namespace, rule})
+			}
 		}
 	}
 	return grants
@@ -56,10 +58,15 @@ func binds(binding *rbacv1.RoleBinding, pod *corev1.Pod) bool {
 	})
 }
 
-// allowsWrites ignores Events, and reviews, which are not stored.
-func allowsWrites(rule rbacv1.PolicyRule) bool {
+var (
+	readVerbs  = []string{"get", "list", "watch"}
+	writeVerbs = []string{"create", "update", "patch", "delete", "deletecollection"}
+)
+
+// allows ignores Events, and reviews, which are not stored.
+func allows(rule rbacv1.PolicyRule, verbs []string) bool {
 	isStored := func(resource string) bool { return resource != "events" && !strings.HasSuffix(resource, "reviews") }
-	return hasAny(rule.Verbs, "create", "update", "patch", "delete", "deletecollection") && slices.ContainsFunc(rule.Resources, isStored)
+	return hasAny(rule.Verbs, verbs...) && slices.ContainsFunc(rule.Resources, isStored)
 }
 
 // hasAny reports whether a list of a rule has one of the values, or the wildcard.
@@ -69,7 +76,15 @@ func hasAny(list []string, values ...string) bool {
 
 // mayWrite reports whether a pod may have made one of the differences.
 func (b *baseline) mayWrite(pod *corev1.Pod, differences []difference) bool {
-	return slices.ContainsFunc(b.grantsOf(pod), func(g grant) bool { return slices.ContainsFunc(differences, g.covers) })
+	return coversAny(b.grantsOf(pod, writeVerbs), differences)
+}
+
+func (b *baseline) mayRead(pod *corev1.Pod, differences []difference) bool {
+	return coversAny(b.grantsOf(pod, readVerbs), differences)
+}
+
+func coversAny(grants []grant, differences []difference) bool {
+	return slices.ContainsFunc(grants, func(g grant) bool { return slices.ContainsFunc(differences, g.covers) })
 }
 
 func (g grant) covers(d difference) bool {

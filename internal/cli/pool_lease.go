@@ -22,6 +22,7 @@ type poolOptions struct {
 	file, name          string
 	complete            func()
 	size                int
+	reuse, restartPods  bool
 	idle, wait, timeout time.Duration
 }
 
@@ -29,7 +30,9 @@ func (o *poolOptions) addTo(cmd *cobra.Command, a *app, timeoutUsage string) {
 	f := cmd.Flags()
 	o.complete = addClusterFlags(a, cmd, &o.flags, &o.file)
 	addPoolName(cmd, a, &o.name, "share the pool with all clients that use this `NAME` (default: a private pool)")
-	f.IntVar(&o.size, "size", pool.DefaultSize, "maximum number of clusters in the pool; a named pool remembers it")
+	f.IntVar(&o.size, "size", pool.DefaultSize, "maximum number of clusters in the pool; only \"pool fill\" lowers a named pool's")
+	f.BoolVar(&o.reuse, "reuse", false, "accept a cluster and data from another build of the prepared images")
+	f.BoolVar(&o.restartPods, "restart-pods", false, "restart your pods between leases, which clears their memory and files")
 	f.DurationVar(&o.idle, "idle", pool.DefaultIdle, "time after which a named pool deletes unused clusters; it remembers it")
 	f.DurationVar(&o.timeout, "timeout", 0, timeoutUsage+" (default: no limit)")
 	f.DurationVar(&o.wait, "wait", defaultTimeout, "time to wait for a create or reset, excluding the image build")
@@ -58,7 +61,7 @@ func (o *poolOptions) resolve(a *app, cmd *cobra.Command) (opt pool.Options, err
 		return opt, err
 	}
 	o.complete()
-	opt = pool.Options{Pool: o.name, Origin: pool.OriginOf(o.file, o.flags), Wait: o.wait}
+	opt = pool.Options{Pool: o.name, Origin: pool.OriginOf(o.file, o.flags), Wait: o.wait, Reuse: o.reuse, RestartPods: o.restartPods}
 	if cmd.Flags().Changed("size") {
 		opt.Size = o.size
 	}

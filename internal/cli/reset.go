@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"path"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,7 +16,8 @@ newest one or, if you have saved none, to the state at the end of "kluster creat
 
 New objects, pods and volumes are deleted, changed and deleted objects come back, faults are
 cleared, and the nodes' services and configuration files are repaired. Addresses, ports, the
-kubeconfig, loaded images and unchanged pods are kept.
+kubeconfig and loaded images are kept. Your pods keep running only if all of them are proven
+unchanged. Otherwise they start again together, with their saved emptyDir volumes.
 
 Unless all changes are harmless, kluster first stops the controllers and pods that could write to
 the changed objects, and starts them again afterwards. The command succeeds only if the cluster is
@@ -100,7 +102,8 @@ func newSnapshotRestoreCmd(a *app) *cobra.Command {
 
 func addResetFlags(cmd *cobra.Command, opt *checkpoint.ResetOptions, output *command.Choice) {
 	cmd.Flags().BoolVar(&opt.Hard, "hard", false, "always restore etcd and restart the control plane")
-	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "also reset the data in the saved volumes, and restart their pods")
+	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "also restore the saved volumes whose data has changed")
+	cmd.Flags().BoolVar(&opt.RestartPods, "restart-pods", false, "restart all of your pods, which clears their memory and files")
 	addTimeout(cmd, &opt.Timeout, "time limit for the whole command")
 	command.AddOutput(cmd, output, command.FormatName)
 }
@@ -113,6 +116,13 @@ var volumeMessages = map[checkpoint.VolumeAction]string{
 	checkpoint.VolumeKept:          "warning: left volume %s on %s unchanged, because it was not saved and may not be new",
 }
 
+// emptyDirMessages holds formats that take an emptyDir volume's name and pod.
+var emptyDirMessages = map[checkpoint.VolumeAction]string{
+	checkpoint.VolumeRestored:      "restored emptyDir %q of pod %s",
+	checkpoint.VolumeRestoredEmpty: "warning: emptyDir %q of pod %s has lost its data, which was not saved",
+	checkpoint.VolumeKept:          "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
+}
+
 func printReset(a *app, r *checkpoint.Result, format string) error {
 	for _, node := range r.NodesWithoutData {
 		a.Reporter().Note("warning: the snapshot has no volumes of %s, which was not running when it was saved", node)
@@ -123,7 +133,14 @@ func printReset(a *app, r *checkpoint.Result, format string) error {
 		}
 	}
 	for _, v := range r.Volumes {
-		a.Reporter().Note(volumeMessages[v.Action], v.Path, v.Node)
+		if v.Pod != "" {
+			a.Reporter().Note(emptyDirMessages[v.Action], path.Base(v.Path), v.Pod)
+		} else {
+			a.Reporter().Note(volumeMessages[v.Action], v.Path, v.Node)
+		}
+	}
+	if len(r.Pods) > 0 {
+		a.Reporter().Note("%s started again; data in memory and outside volumes does not come back", status.Count(len(r.Pods), "pod"))
 	}
 	for _, pod := range r.Finished {
 		a.Reporter().Note("warning: pod %s has finished, and does not run again with the new image", pod)

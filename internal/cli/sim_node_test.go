@@ -9,10 +9,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"maps"
 	"net/netip"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -21,6 +21,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
@@ -36,7 +38,7 @@ type simNode struct {
 	boots      int
 	runtime    string // the running container runtime, if it differs from the configured one
 	registered bool   // the kubelet has created its Node object
-	etcdID     string // empty unless the node is an etcd member
+	etcdID     uint64 // 0 unless the node is an etcd member
 	faults     map[string]faultspec.Order
 	images     []object // imported images, as crictl lists them
 	blobs      string   // a "blob DIGEST" line for each imported blob
@@ -88,8 +90,8 @@ func (s *simulation) run(container provider.Node, cmd provider.Command) error {
 	switch {
 	case path.Base(cmd.Args[0]) == "kluster-node":
 		return s.runAgent(n, cmd.Args[1:], input, cmd.Stdout)
-	case cmd.Args[0] == "curl" && strings.Contains(line, "/etcd/"):
-		return s.runEtcd(n, cmd.Args, cmd.Stdout)
+	case slices.Equal(cmd.Args, agent.Command):
+		return s.answer(n, input, cmd.Stdout)
 	case line == "cat /proc/1/stat":
 		fmt.Fprintf(cmd.Stdout, "1 (systemd) S %s%d 0\n", strings.Repeat("0 ", 18), n.boots)
 	case line == "systemctl --no-block reboot":
@@ -190,7 +192,7 @@ func (s *simulation) changeNodeConf(n *simNode, change func(*nodespec.Node)) err
 // bootstrap simulates kubeadm on a control plane. It adds the node to etcd, uploads the kubeadm
 // configuration and writes admin.conf.
 func (s *simulation) bootstrap(n *simNode) error {
-	n.etcdID = strings.TrimPrefix(n.ID, "node-")
+	n.etcdID = uint64(crc32.ChecksumIEEE([]byte(n.ID)))
 	// Ignore errors, because a node that is added after cluster creation has neither file.
 	config, _ := s.engine.ReadFile(n.ID, "/etc/kluster/kubeadm.yaml")
 	ca, _ := s.engine.ReadFile(n.ID, pki.Dir+"/ca.crt")
@@ -212,32 +214,41 @@ func (s *simulation) bootstrap(n *simNode) error {
 // etcdMembers returns the etcd members of n's cluster, including those whose container was removed.
 func (s *simulation) etcdMembers(n *simNode) (members []*simNode) {
 	for _, id := range slices.Sorted(maps.Keys(s.nodes)) {
-		if m := s.nodes[id]; m.etcdID != "" && m.Labels[nodespec.LabelCreation] == n.Labels[nodespec.LabelCreation] {
+		if m := s.nodes[id]; m.etcdID != 0 && m.Labels[nodespec.LabelCreation] == n.Labels[nodespec.LabelCreation] {
 			members = append(members, m)
 		}
 	}
 	return members
 }
 
-// runEtcd simulates a curl request to etcd's HTTP gateway.
-func (s *simulation) runEtcd(n *simNode, args []string, out io.Writer) error {
-	target, err := url.Parse(args[len(args)-1])
-	if err != nil {
+// answer simulates the agent's replies. Only those from etcd have content.
+func (s *simulation) answer(n *simNode, input []byte, out io.Writer) error {
+	var request agentapi.Request
+	if err := json.Unmarshal(input, &request); err != nil {
 		return err
 	}
-	running := slices.ContainsFunc(s.containers(nil), func(c provider.Node) bool {
-		return c.State == provider.StateRunning && len(c.Addrs) > 0 && c.Addrs[0].String() == target.Hostname()
-	})
-	if !running {
-		return errors.New("curl: (7) connection refused")
+	var reply agentapi.Reply
+	if request.Etcd != nil {
+		reply = s.answerEtcd(n, *request.Etcd)
 	}
-	var list []object
+	return json.NewEncoder(out).Encode(reply)
+}
+
+func (s *simulation) answerEtcd(n *simNode, request agentapi.Etcd) agentapi.Reply {
+	running := slices.ContainsFunc(s.containers(nil), func(c provider.Node) bool {
+		return c.State == provider.StateRunning && slices.Contains(c.Addrs, request.At)
+	})
+	if request.At.IsValid() && !running {
+		return agentapi.Reply{Error: "connection refused"}
+	}
+	var list []agentapi.EtcdMember
 	for _, m := range s.etcdMembers(n) {
-		if target.Path == "/v3/cluster/member/remove" && strings.Contains(strings.Join(args, " "), `"`+m.etcdID+`"`) {
-			m.etcdID = ""
+		if request.Action == agentapi.EtcdRemove && request.Member == m.etcdID {
+			m.etcdID = 0
 			continue
 		}
-		list = append(list, object{"ID": m.etcdID, "name": m.Name, "peerURLs": []string{"https://" + netip.AddrPortFrom(m.Addrs[0], 2380).String()}})
+		peer := "https://" + netip.AddrPortFrom(m.Addrs[0], 2380).String()
+		list = append(list, agentapi.EtcdMember{ID: m.etcdID, Name: m.Name, PeerURLs: []string{peer}})
 	}
-	return json.NewEncoder(out).Encode(object{"members": list, "leader": n.etcdID})
+	return agentapi.Reply{Etcd: agentapi.EtcdReply{Members: list}}
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
-	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 )
 
@@ -218,7 +219,10 @@ func (j *job) updateCheckpoints(ctx context.Context) error {
 			paths = append(paths, it.manifest())
 		}
 	}
-	return nodeconfig.Keep(ctx, j.env.Provider, j.Node, paths)
+	if len(paths) == 0 {
+		return nil
+	}
+	return agent.Do(ctx, j.env, j.Node, agentapi.Request{KeepConfig: paths})
 }
 
 // rollBack restores the previous binaries and waits until they are healthy.

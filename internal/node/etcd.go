@@ -2,30 +2,20 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
-	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Timeouts for GET and POST requests to etcd.
-const etcdGetTimeout, etcdPostTimeout = 3 * time.Second, 15 * time.Second
-
-// etcdMember is an entry in etcd's member list. Name is empty until the member has started.
-type etcdMember struct {
-	ID        string   `json:"ID"`
-	Name      string   `json:"name"`
-	PeerURLs  []string `json:"peerURLs"`
-	IsLearner bool     `json:"isLearner"`
-}
+type etcdMember = agentapi.EtcdMember
 
 // etcd is an etcd client that sends its requests from inside a control plane.
 type etcd struct {
@@ -51,65 +41,25 @@ func findEtcd(ctx context.Context, env *cluster.Env, machines []provider.Node, e
 
 // checkHealth returns an error if the member at an address does not respond.
 func (e etcd) checkHealth(ctx context.Context, at netip.Addr) error {
-	return e.request(ctx, at, "/health?serializable=true", nil, nil)
+	_, err := agent.Etcd(ctx, e.env, e.via, agentapi.Etcd{Action: agentapi.EtcdHealth, At: at})
+	return err
 }
 
 // members returns all etcd members, including learners.
 func (e etcd) members(ctx context.Context) ([]etcdMember, error) {
-	var list struct{ Members []etcdMember }
-	err := e.request(ctx, e.via.Addrs[0], "/v3/cluster/member/list", struct{}{}, &list)
-	if err != nil {
-		return nil, fmt.Errorf("listing etcd members: %w", err)
-	}
-	return list.Members, nil
+	reply, err := agent.Etcd(ctx, e.env, e.via, agentapi.Etcd{Action: agentapi.EtcdMembers})
+	return reply.Members, err
 }
 
 func (e etcd) remove(ctx context.Context, member etcdMember) error {
-	err := e.request(ctx, e.via.Addrs[0], "/v3/cluster/member/remove", map[string]string{"ID": member.ID}, nil)
-	if err != nil {
-		return fmt.Errorf("removing etcd member: %w", err)
-	}
-	return nil
-}
-
-// transferLeadership moves etcd leadership away from the given member, if it is the leader. Errors
-// are ignored, because at worst etcd holds an election.
-func (e etcd) transferLeadership(ctx context.Context, from netip.Addr, member etcdMember, to string) {
-	var state struct {
-		Leader string `json:"leader"`
-	}
-	if e.request(ctx, from, "/v3/maintenance/status", struct{}{}, &state) != nil || state.Leader != member.ID {
-		return
-	}
-	_ = e.request(ctx, from, "/v3/maintenance/transfer-leadership", map[string]string{"targetID": to}, nil)
-}
-
-// request sends a request to the member at an address. It uses GET if body is nil.
-func (e etcd) request(ctx context.Context, at netip.Addr, path string, body, into any) error {
-	limit := etcdGetTimeout
-	if body != nil {
-		limit = etcdPostTimeout
-	}
-	out, err := innode.Output(ctx, e.env.Provider, e.via, cluster.EtcdRequest(at, path, body, limit)...)
-	if err != nil {
-		return etcdError([]byte(out), err)
-	}
-	if into == nil {
-		return nil
-	}
-	if err := json.Unmarshal([]byte(out), into); err != nil {
-		return fmt.Errorf("parsing etcd response: %w", err)
-	}
-	return nil
-}
-
-// etcdError returns the error message in etcd's response, or err if there is none.
-func etcdError(response []byte, err error) error {
-	var answer struct{ Message string }
-	if json.Unmarshal(response, &answer) == nil && answer.Message != "" {
-		return errors.New(answer.Message)
-	}
+	_, err := agent.Etcd(ctx, e.env, e.via, agentapi.Etcd{Action: agentapi.EtcdRemove, Member: member.ID})
 	return err
+}
+
+// resign moves the leadership to another member, if e's own has it. Errors are ignored, because at worst
+// etcd holds an election.
+func (e etcd) resign(ctx context.Context, to etcdMember) {
+	_, _ = agent.Etcd(ctx, e.env, e.via, agentapi.Etcd{Action: agentapi.EtcdResign, Member: to.ID})
 }
 
 // memberOf finds a node's etcd member by name or address.
@@ -127,12 +77,12 @@ func voting(members []etcdMember) []etcdMember {
 }
 
 // healthy returns the IDs of the members that respond.
-func (e etcd) healthy(ctx context.Context, members []etcdMember, machines []provider.Node) map[string]bool {
+func (e etcd) healthy(ctx context.Context, members []etcdMember, machines []provider.Node) map[uint64]bool {
 	responds := xslices.ParallelMap(machines, func(n provider.Node) bool {
 		_, ok := memberOf(members, n)
 		return ok && cluster.IsControlPlane(n) && n.State == provider.StateRunning && e.checkHealth(ctx, n.Addrs[0]) == nil
 	})
-	found := map[string]bool{}
+	found := map[uint64]bool{}
 	for i, n := range machines {
 		if member, _ := memberOf(members, n); responds[i] {
 			found[member.ID] = true

@@ -6,9 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -27,6 +25,7 @@ import (
 	ktesting "k8s.io/client-go/testing"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
@@ -128,7 +127,7 @@ func (g *growing) controlPlanes(t *testing.T) []provider.Node {
 // join adds an etcd member for a control plane.
 func (g *growing) join(n provider.Node) {
 	g.members = append(g.members, etcdMember{
-		ID: fmt.Sprint(100 + len(g.members)), Name: n.Name,
+		ID: uint64(100 + len(g.members)), Name: n.Name,
 		PeerURLs: []string{"https://" + netip.AddrPortFrom(n.Addrs[0], kubeadm.EtcdPeerPort).String()},
 	})
 }
@@ -180,21 +179,20 @@ func (g *growing) nodeObjects(a ktesting.Action) (bool, runtime.Object, error) {
 
 // handle simulates a command that runs on a node.
 func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	if clustertest.AnswerQuery(n, cmd) {
+	answer := func(r agentapi.Request) agentapi.Reply { return g.answerEtcd(ctx, n, r.Etcd) }
+	if clustertest.AnswerAgent(cmd, answer) || clustertest.AnswerQuery(n, cmd) {
 		return 0
 	}
 	line := strings.Join(cmd.Args, " ")
 	g.mu.Lock()
 	broken := g.broken != "" && strings.Contains(line, g.broken)
-	if _, isNote := clustertest.NoteIn(cmd); !isNote && cmd.Args[0] != "curl" && cmd.Args[0] != "env" {
+	if _, isNote := clustertest.NoteIn(cmd); !isNote && cmd.Args[0] != "env" {
 		g.commands = append(g.commands, n.Name+": "+line)
 	}
 	g.mu.Unlock()
 	switch {
 	case broken:
 		return 1
-	case cmd.Args[0] == "curl":
-		return g.curl(ctx, cmd)
 	case cmd.Args[0] == "env":
 		fmt.Fprint(cmd.Stdout, "PATH=/bin\x00NO_PROXY=a\x00http_proxy=http://proxy\x00")
 	case line == "kluster-node await bootstrap":
@@ -234,15 +232,18 @@ func (g *growing) bootstrap(n provider.Node) int {
 	return 0
 }
 
-// curl simulates etcd's response to a request.
-func (g *growing) curl(ctx context.Context, cmd provider.Command) int {
-	at, err := url.Parse(cmd.Args[len(cmd.Args)-1])
-	if err != nil {
-		return 2
+// answerEtcd simulates etcd's response to a request.
+func (g *growing) answerEtcd(ctx context.Context, via provider.Node, request *agentapi.Etcd) agentapi.Reply {
+	if request == nil {
+		return agentapi.Reply{}
+	}
+	at := request.At
+	if !at.IsValid() {
+		at = via.Addrs[0]
 	}
 	machines, err := g.Nodes(ctx, provider.Selector{nodespec.LabelCluster: "c"})
 	if err != nil {
-		return 2
+		return agentapi.Reply{Error: err.Error()}
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -250,9 +251,9 @@ func (g *growing) curl(ctx context.Context, cmd provider.Command) int {
 		i := slices.IndexFunc(machines, func(n provider.Node) bool { return n.Name == m.Name })
 		return i >= 0 && machines[i].State == provider.StateRunning && !g.silent[m.Name]
 	}
-	asked := slices.IndexFunc(g.members, func(m etcdMember) bool { return strings.Contains(m.PeerURLs[0], "//"+at.Hostname()+":") })
-	if asked < 0 || !checkHealth(g.members[asked]) {
-		return 28
+	asked := slices.IndexFunc(g.members, func(m etcdMember) bool { return strings.Contains(m.PeerURLs[0], "//"+at.String()+":") })
+	if asked < 0 || !checkHealth(g.members[asked]) || g.broken == string(request.Action) {
+		return agentapi.Reply{Error: "no response"}
 	}
 	voters, healthy := voting(g.members), 0
 	for _, m := range voters {
@@ -260,33 +261,23 @@ func (g *growing) curl(ctx context.Context, cmd provider.Command) int {
 			healthy++
 		}
 	}
-	switch at.Path {
-	case "/v3/cluster/member/list":
-		return reply(cmd.Stdout, map[string]any{"members": g.members})
-	case "/v3/maintenance/status":
-		return reply(cmd.Stdout, map[string]any{"leader": g.members[asked].ID})
-	case "/v3/maintenance/transfer-leadership":
+	switch request.Action {
+	case agentapi.EtcdMembers:
+		return agentapi.Reply{Etcd: agentapi.EtcdReply{Members: slices.Clone(g.members)}}
+	case agentapi.EtcdResign:
 		g.commands = append(g.commands, g.members[asked].Name+": hands over")
-	case "/v3/cluster/member/remove":
-		i := slices.IndexFunc(g.members, func(m etcdMember) bool { return strings.Contains(strings.Join(cmd.Args, " "), `"`+m.ID+`"`) })
+	case agentapi.EtcdRemove:
+		i := slices.IndexFunc(g.members, func(m etcdMember) bool { return m.ID == request.Member })
 		if i < 0 {
-			return 22
+			return agentapi.Reply{Error: "etcdserver: member not found"}
 		}
 		strict := !g.members[i].IsLearner && checkHealth(g.members[i]) && healthy-1 < cluster.Quorum(len(voters)-1)
 		if strict || healthy < cluster.Quorum(len(voters)) {
-			reply(cmd.Stdout, map[string]any{"message": "etcdserver: unhealthy cluster"})
-			return 22
+			return agentapi.Reply{Error: "etcdserver: unhealthy cluster"}
 		}
 		g.members = slices.Delete(g.members, i, i+1)
 	}
-	return 0
-}
-
-func reply(w io.Writer, v any) int {
-	if json.NewEncoder(w).Encode(v) != nil {
-		return 2
-	}
-	return 0
+	return agentapi.Reply{}
 }
 
 func (g *growing) seen() []string {

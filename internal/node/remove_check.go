@@ -120,7 +120,7 @@ func (r *removal) memberOf(members []etcdMember) (etcdMember, bool) {
 
 // checkQuorum returns an error if etcd has no quorum now, or would lose it when this node's member
 // is removed.
-func (r *removal) checkQuorum(voters []etcdMember, healthy map[string]bool, own etcdMember) error {
+func (r *removal) checkQuorum(voters []etcdMember, healthy map[uint64]bool, own etcdMember) error {
 	isHealthy := func(m etcdMember) bool { return healthy[m.ID] }
 	others := xslices.Filter(voters, func(m etcdMember) bool { return m.ID != own.ID })
 	all, now, left := len(voters), len(xslices.Filter(voters, isHealthy)), len(xslices.Filter(others, isHealthy))

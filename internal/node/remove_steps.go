@@ -111,7 +111,7 @@ func (r *removal) leaveEtcd(ctx context.Context, step status.Step) error {
 		return nil
 	}
 	if via, ok := memberOf(members, r.etcd.via); ok && r.isRunning() {
-		etcd{r.env, r.node.Node}.transferLeadership(ctx, r.node.Addrs[0], own, via.ID)
+		etcd{r.env, r.node.Node}.resign(ctx, via)
 	}
 	err = r.etcd.remove(ctx, own)
 	if err == nil {

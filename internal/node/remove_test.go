@@ -213,7 +213,7 @@ func TestRemovalRollsBack(t *testing.T) {
 			}
 		})
 	}
-	for _, broken := range []string{"stop kubelet", "stop --timeout", "/v3/cluster/member/remove"} {
+	for _, broken := range []string{"stop kubelet", "stop --timeout", "member remove"} {
 		clustertest.InBubble(t, broken, func(t *testing.T) {
 			t.Helper()
 			g := grow(t, 3)

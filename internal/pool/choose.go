@@ -62,9 +62,15 @@ func (q *request) await(ctx context.Context) (reserved, before record, err error
 // members returns the records that the request may use, and takes over a shared pool's settings.
 func (q *request) members(ctx context.Context) ([]record, error) {
 	all, err := q.pools.store.all(ctx)
-	all = xslices.Map(all, q.adopt)
+	for i, r := range all {
+		all[i] = q.withCurrentDigests(q.adopt(r))
+	}
 	if stored := settingsOf(q.Pool, all); stored.Revision > 0 {
 		q.settings = settings{Size: cmp.Or(q.Size, stored.Size), Idle: cmp.Or(q.Idle, stored.Idle), Revision: stored.Revision}
+		if size := cmp.Or(stored.Size, DefaultSize); q.Size > 0 && q.Size < size && !q.filling {
+			q.pools.reporter.Note("pool %q keeps its size of %d; to lower it, run kluster pool fill with --size", q.Pool, size)
+			q.Size, q.settings.Size = 0, stored.Size
+		}
 		if q.settings != stored {
 			q.settings.Revision++
 		}
@@ -95,6 +101,9 @@ func (q *request) choose(all []record) choice {
 	}
 	if len(free) > 0 {
 		return choice{take: free[0]}
+	}
+	if len(q.source.Addresses) > 0 && len(fitting) > 0 { // only one cluster can have them
+		return choice{waitFor: fitting, full: true}
 	}
 	return q.grow(all)
 }
@@ -127,7 +136,12 @@ func (q *request) newRecord(all []record) record {
 
 func (q *request) isInPool(r record) bool { return r.Pool == q.pool && r.Shared == q.isShared() }
 
-func (q *request) fits(r record) bool { return q.isInPool(r) && r.Key == q.source.Key }
+// fits reports whether r's cluster can serve the request. In a shared pool, other builds are those of
+// other branches, and may have written anything while the cluster was created.
+func (q *request) fits(r record) bool {
+	isOwnBuild := !q.isShared() || q.Reuse || slices.Equal(r.baseline(), q.key.images)
+	return q.isInPool(r) && r.Key == q.source.Key && isOwnBuild
+}
 
 func (q *request) isPrivate(r record) bool { return !r.Shared && r.Client == q.pools.store.me.client }
 
@@ -159,7 +173,8 @@ func (q *request) readiness(r record) int {
 
 func (q *request) reserve(ctx context.Context, r record) (record, error) {
 	r.settings, r.Timeout = q.settings, q.Wait
-	r.Family, r.Origin, r.Clean = q.source.Family, q.Origin, false
+	r.Family, r.Origin = q.source.Family, q.Origin
+	r.Clean, r.Deferred = false, false
 	return q.pools.store.reserve(ctx, r, Leased)
 }
 

@@ -195,7 +195,7 @@ func (p *Pools) expire(ctx context.Context) {
 func lastUse(r record, all []record) record {
 	last := r
 	for _, peer := range all {
-		alike := r.Shared && peer.Shared && peer.Pool == r.Pool && peer.Key == r.Key
+		alike := r.Shared && peer.Shared && peer.Pool == r.Pool && peer.Key == r.Key && slices.Equal(peer.baseline(), r.baseline())
 		if alike && last.State != Leased && (peer.State == Leased || peer.Since.After(last.Since)) {
 			last = peer
 		}
@@ -237,6 +237,10 @@ func (p *Pools) reserveAndDiscard(ctx context.Context, r record, remove removeFu
 	// A holder that deletes its own cluster has not lost its lease.
 	ownLease := r.holder() == p.store.me.process || p.store.me.sees(r.reservation) && r.holder().PID == os.Getppid()
 	r.Complete, r.Clean = false, false
+	if wasLeased {
+		file.Lost = p.store.me.String() + " deleted the cluster"
+		r = r.losing(file.Lost)
+	}
 	r, err := p.store.reserve(ctx, r, Deleting)
 	if err != nil {
 		return err

@@ -3,7 +3,6 @@ package pool
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
@@ -47,6 +46,11 @@ type resetOptions struct {
 	// images are the prepared images to load again, and waits the conditions to wait for afterwards.
 	images []string
 	waits  []v1alpha1.Wait
+	// prepared lists all prepared images. A reset in the background does not know them.
+	prepared     []string
+	inBackground bool
+	// otherBuild is true if images differ from those that the cluster was created with.
+	otherBuild, reuse, restartPods bool
 }
 
 // engine is the real implementation of the clusters interface.
@@ -66,10 +70,17 @@ func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creatio
 
 func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error {
 	reset := checkpoint.ResetOptions{
-		Cluster: name,
-		Timeout: opt.timeout,
-		Volumes: !opt.clean || len(opt.images) > 0,
-		Load:    prepare.ImageSources(opt.images),
+		Cluster:     name,
+		Timeout:     opt.timeout,
+		RestartPods: opt.restartPods,
+		Load:        prepare.ImageSources(opt.images),
+	}
+	reset.Pool = checkpoint.PoolOptions{
+		Unused:     opt.clean,
+		Prepared:   prepare.ImageSources(opt.prepared),
+		Deferred:   opt.inBackground,
+		OtherBuild: opt.otherBuild,
+		AnyData:    opt.reuse,
 		AwaitLoad: func(ctx context.Context, step status.Step) error {
 			machines, err := cluster.Machines(ctx, e.env.Provider, name)
 			if err != nil {
@@ -88,10 +99,8 @@ func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error
 		return e.reset(ctx, name, opt)
 	case err != nil:
 		return err
-	case len(result.Finished) > 0:
-		return fmt.Errorf("pod %s must run again with the new image", result.Finished[0])
-	case !reset.Volumes && len(result.Changes) > 0: // whatever changed the objects may have changed data too
-		return e.reset(ctx, name, resetOptions{timeout: opt.timeout})
+	case opt.clean && len(result.Changes) > 0: // whatever changed the objects may have changed data too
+		return e.reset(ctx, name, resetOptions{timeout: opt.timeout, prepared: opt.prepared})
 	}
 	return nil
 }

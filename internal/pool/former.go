@@ -149,3 +149,17 @@ func (q *request) adopt(r record) record {
 	}
 	return r
 }
+
+// withCurrentDigests translates the digests that an older release recorded for the requested images.
+func (q *request) withCurrentDigests(r record) record {
+	if r.Key != q.source.Key {
+		return r
+	}
+	r.Images = slices.Clone(r.Images)
+	for i := range min(len(r.Images), len(q.key.imagesByID)) {
+		if r.Images[i] == q.key.imagesByID[i] {
+			r.Images[i] = q.key.images[i]
+		}
+	}
+	return r
+}

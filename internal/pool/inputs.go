@@ -25,12 +25,14 @@ type input struct {
 	name, digest string
 	// located holds digests that include paths and local image IDs, for formerKey.
 	located []string
+	// byID is set for an image. See poolKey.imagesByID.
+	byID string
 }
 
 // fileInput describes a file or directory, given the digests of its files.
 func fileInput(path string, located []string) input {
 	relative := xslices.Map(located, func(digest string) string { return filepath.ToSlash(strings.TrimPrefix(digest, path)) })
-	return input{path, hash(relative), located}
+	return input{name: path, digest: hash(relative), located: located}
 }
 
 // inputs returns the files, settings and images that cfg refers to.
@@ -46,14 +48,14 @@ func (e *engine) inputs(ctx context.Context, cfg *clusterconfig.Cluster, prepare
 	mounts := xslices.FlatMap(cfg.Nodes, func(n clusterconfig.Node) []clusterconfig.Mount { return n.Mounts })
 	for _, path := range xslices.Distinct(xslices.Map(mounts, func(m clusterconfig.Mount) string { return m.HostPath })) {
 		digests := digestMount(path)
-		inputs = append(inputs, input{"the mount " + path, hash(digests), digests})
+		inputs = append(inputs, input{name: "the mount " + path, digest: hash(digests), located: digests})
 	}
 	if cfg.Proxy == nil {
 		proxy, err := e.hostProxy(ctx)
 		if err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, input{"the host's proxy", hash(proxy), []string{proxy}})
+		inputs = append(inputs, input{name: "the host's proxy", digest: hash(proxy), located: []string{proxy}})
 	}
 	nodeImages, err := e.nodeImages(ctx, cfg)
 	if err != nil {
@@ -93,7 +95,7 @@ func (e *engine) nodeImages(ctx context.Context, cfg *clusterconfig.Cluster) ([]
 		if err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, input{"the node image " + ref, hash(img.DiffIDs, img.Labels, img.Command), []string{img.ID}})
+		inputs = append(inputs, input{name: "the node image " + ref, digest: hash(img.DiffIDs, img.Labels, img.Command), located: []string{img.ID}})
 	}
 	return inputs, nil
 }
@@ -109,7 +111,8 @@ func (e *engine) preparedImages(ctx context.Context, refs []string) ([]input, er
 		if err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, input{ref, hash(cmp.Or(img.Config, img.ID)), []string{img.ID}})
+		id := cmp.Or(img.Config, img.ID)
+		inputs = append(inputs, input{name: ref, digest: hash(cmp.Or(img.Content, id)), located: []string{img.ID}, byID: hash(id)})
 	}
 	return inputs, nil
 }

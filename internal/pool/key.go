@@ -27,6 +27,8 @@ type poolKey struct {
 	content string
 	// images holds a digest of that content for each entry of prepare.images.
 	images []string
+	// imagesByID holds the digests that older releases recorded for the same images.
+	imagesByID []string
 	// inputs are what content covers besides the configuration.
 	inputs []input
 	former formerKey
@@ -40,6 +42,9 @@ func (k poolKey) inputDigests() []string {
 func (k poolKey) changeSince(old source) string {
 	if old.Key == "" {
 		return "its files or images have changed"
+	}
+	if old.Key == k.content {
+		return "it was created with another build of the prepared images"
 	}
 	const most = 3
 	var names []string
@@ -76,6 +81,7 @@ func (e *engine) key(ctx context.Context, cfg *clusterconfig.Cluster) (poolKey, 
 	isImage := func(in input) bool { return slices.Contains(cfg.Prepare.Images, in.name) }
 
 	key := poolKey{images: xslices.Map(cfg.Prepare.Images, digestOf), inputs: slices.DeleteFunc(slices.Clone(inputs), isImage)}
+	key.imagesByID = xslices.Map(cfg.Prepare.Images, func(name string) string { return byName[name].byID })
 	key.content = hash(portable(cfg, prepared, digestOf), key.inputDigests())
 
 	located := func(in input) []string { return in.located }

@@ -27,6 +27,11 @@ type Options struct {
 	// clusters. If they are 0, a shared pool keeps its settings, and a new one gets the defaults.
 	Size int
 	Idle time.Duration
+	// Reuse accepts a cluster that was created with another build of the prepared images, and whatever
+	// that build wrote.
+	Reuse bool
+	// RestartPods restarts the user's pods between leases, which also clears their memory and files.
+	RestartPods bool
 	// Wait is the timeout for creating or resetting a cluster, not for waiting until one is free.
 	Wait time.Duration
 }
@@ -75,9 +80,6 @@ func (p *Pools) newRequest(ctx context.Context, opt Options) (*request, error) {
 	q.source = source{
 		Key: key.content, Images: key.images, Inputs: key.inputDigests(),
 		Family: hash(renamed(opt.Config, "pool")), Origin: opt.Origin, Addresses: fixedAddresses(opt.Config),
-	}
-	if len(q.source.Addresses) > 0 {
-		q.Size = 1
 	}
 	q.settings = settings{Size: q.Size, Idle: q.Idle, Revision: 1}
 	p.expire(ctx)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/checkpoint"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 )
 
@@ -120,6 +121,7 @@ func (m maintainer) expected(ctx context.Context) (records []record, err error) 
 // this process now or later.
 func (m maintainer) nextState(r record) (next State, expected bool) {
 	idle := time.Since(r.Since)
+	needsReset := r.Problem == "" && !r.Clean && !r.Deferred
 	switch {
 	case !r.free():
 		return "", m.store.me.sees(r.reservation)
@@ -127,9 +129,9 @@ func (m maintainer) nextState(r record) (next State, expected bool) {
 		return "", false
 	case r.Problem == "" && !r.Complete:
 		return Deleting, true
-	case r.Problem == "" && !r.Clean && r.Shared && !r.abandoned && idle < exitDelay:
+	case needsReset && r.Shared && !r.abandoned && idle < exitDelay:
 		return "", true
-	case r.Problem == "" && !r.Clean:
+	case needsReset:
 		return resetting, true
 	case r.Shared || !m.clusters.canPause(): // a shared pool must be ready at any time
 		return "", false
@@ -179,6 +181,8 @@ func (m maintainer) reset(ctx context.Context, r record) record {
 	switch {
 	case err == nil:
 		r.Clean, r.Lease = true, r.Claim
+	case errors.Is(err, checkpoint.ErrImagesChanged):
+		r.Deferred = true
 	case ctx.Err() == nil:
 		r.Complete, r.Problem = false, fmt.Sprintf("%.*s", maxProblem, err)
 	}
@@ -196,7 +200,7 @@ func (m maintainer) saveAndReset(ctx context.Context, r record) error {
 	if found != owned {
 		return errors.New("it was deleted")
 	}
-	if err := m.clusters.reset(ctx, r.Name, resetOptions{timeout: r.Timeout}); err != nil {
+	if err := m.clusters.reset(ctx, r.Name, resetOptions{timeout: r.Timeout, inBackground: true, restartPods: r.RestartPods}); err != nil {
 		return err
 	}
 	if kubeconfig, err := m.clusters.kubeconfig(ctx, r.Name, nil); err == nil {

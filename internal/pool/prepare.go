@@ -23,7 +23,7 @@ func (q *request) acquire(ctx context.Context, use useFunc) (record, error) {
 		if err != nil {
 			return r, err
 		}
-		err = q.prepareAndUse(ctx, &r, before.Clean, use)
+		err = q.prepareAndUse(ctx, &r, before.Clean && (before.RestartPods || !q.RestartPods), use)
 		if !errors.Is(err, errForeign) {
 			return r, err
 		}
@@ -46,6 +46,7 @@ func (q *request) prepareAndUse(ctx context.Context, r *record, wasClean bool, u
 		err = context.Cause(ctx)
 	}
 	if err == nil {
+		r.RestartPods = q.RestartPods
 		err = use(ctx, *r, kubeconfig)
 	}
 	switch {
@@ -99,6 +100,9 @@ func (q *request) changedImages(r record) (changed []string) {
 // reuse resets a cluster, brings its prepared images up to date, and returns its kubeconfig.
 func (q *request) reuse(ctx context.Context, r *record, wasClean bool) ([]byte, error) {
 	opt := resetOptions{timeout: q.Wait, clean: wasClean, images: q.changedImages(*r), waits: q.Config.Prepare.Wait}
+	opt.prepared, opt.reuse = q.Config.Prepare.Images, q.Reuse
+	opt.otherBuild = len(opt.images) > 0 && !slices.Equal(r.baseline(), q.key.images)
+	opt.restartPods = !wasClean && (q.RestartPods || r.RestartPods)
 	if err := q.reset(ctx, r, opt); err != nil {
 		return nil, err
 	}
@@ -113,8 +117,8 @@ func (q *request) reset(ctx context.Context, r *record, opt resetOptions) error 
 	if len(opt.images) == 0 {
 		return q.pools.clusters.reset(ctx, r.Name, opt)
 	}
-	// Until the new checkpoint is saved, the cluster has neither the old images nor the new ones.
-	r.Complete = false
+	// Until the reset is over, the cluster has neither the old images nor the new ones.
+	r.Complete, r.Baseline = false, r.baseline()
 	if err := q.pools.store.update(ctx, *r, *r); err != nil {
 		return err
 	}
@@ -126,7 +130,7 @@ func (q *request) reset(ctx context.Context, r *record, opt resetOptions) error 
 }
 
 func (q *request) recreate(ctx context.Context, r *record) error {
-	r.Complete, r.Problem = false, ""
+	r.Complete, r.Problem, r.Baseline = false, "", nil
 	if err := q.pools.store.update(ctx, *r, *r); err != nil {
 		return err
 	}

@@ -26,6 +26,14 @@ type record struct {
 	settings
 	// Timeout is the last lease's limit for a reset.
 	Timeout time.Duration `json:"timeout,omitempty"`
+	// Baseline is the value that Images had when the cluster was created, if that differs.
+	Baseline []string `json:"baseline,omitempty"`
+	// RestartPods is true if the last lease asked for it, so that the reset after it does it.
+	RestartPods bool `json:"restartPods,omitempty"`
+	// Deferred is true if only the next lease can reset the cluster, because that needs its images.
+	Deferred bool `json:"deferred,omitempty"`
+	// Lost lists the last leases that ended without their holders' consent.
+	Lost []loss `json:"lost,omitempty"`
 	// Creation is a unique ID that distinguishes the cluster from others of the same name. It is saved
 	// before the cluster is created, so that the pool also recognizes a half-created cluster.
 	Creation string `json:"creation"`
@@ -43,6 +51,14 @@ type record struct {
 	former *formerRecord
 	// abandoned is true if the cluster is free only because its reservation is no longer valid.
 	abandoned bool
+}
+
+// baseline returns the digests of the images that the cluster was created with.
+func (r record) baseline() []string {
+	if r.Baseline == nil {
+		return r.Images
+	}
+	return r.Baseline
 }
 
 // source says what a cluster was created from. See poolKey.

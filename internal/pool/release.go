@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,9 @@ func (l *Lease) ReleaseFailed(ctx context.Context) error { return l.release(ctx,
 func (l *Lease) release(ctx context.Context, failed bool) error {
 	l.stop()
 	_, err := l.pools.Release(ctx, ReleaseOptions{Holder: l.holder, Lease: l.Lease, Failed: failed})
+	if cause := context.Cause(l.held); errors.Is(err, ErrLost) && errors.Is(cause, ErrLost) {
+		return cause // it has the reason, even if the record is gone by now
+	}
 	return err
 }
 
@@ -61,7 +65,7 @@ func (p *Pools) Release(ctx context.Context, opt ReleaseOptions) (released []str
 	ending := xslices.Filter(all, func(r record) bool {
 		return opt.selects(r.Name, r.Claim) && (opt.owns(r) || opt.Force && !r.free())
 	})
-	lost := p.reportLost(files, ending, opt)
+	lost := p.reportLost(files, all, ending, opt)
 	if lost == nil && opt.Lease == "" {
 		if err := opt.check(all); err != nil {
 			return nil, err
@@ -89,7 +93,7 @@ func (o ReleaseOptions) check(all []record) error {
 
 // reportLost returns an error for each selected lease that the holder has lost, and forgets it. A lease
 // does not count if the holder has leased the same cluster again.
-func (p *Pools) reportLost(files []leaseFile, ending []record, opt ReleaseOptions) error {
+func (p *Pools) reportLost(files []leaseFile, all, ending []record, opt ReleaseOptions) error {
 	var errs []error
 	for _, f := range files {
 		if f.Holder != opt.Holder.String() || !opt.selects(f.Name, f.ID) {
@@ -100,7 +104,7 @@ func (p *Pools) reportLost(files []leaseFile, ending []record, opt ReleaseOption
 			p.files.remove(f)
 		}
 		if !held && !opt.Force {
-			errs = append(errs, lostError(f.Name))
+			errs = append(errs, lostError(f.Name, cmp.Or(whyLost(all, f.ID), f.Lost)))
 		}
 	}
 	return errors.Join(errs...)
@@ -119,6 +123,8 @@ func (p *Pools) endLease(ctx context.Context, r record, opt ReleaseOptions) erro
 	file := p.files.of(r)
 	if opt.owns(r) {
 		file.Holder = ""
+	} else {
+		r = r.losing(p.store.me.String() + " ended it with --force")
 	}
 	if !opt.Failed {
 		file.Evidence = ""
@@ -152,6 +158,10 @@ func (p *Pools) tidy(ctx context.Context) ([]record, error) {
 		case r.Claim == f.ID || r.former != nil:
 		case r.Lease == f.ID && (f.Evidence != "" || f.Kubeconfig != nil), !holder.free() && p.store.me.isValid(holder):
 			p.files.removeKubeconfig(f)
+			if reason := whyLost(all, f.ID); reason != "" && f.Lost == "" && r.State == Deleting {
+				f.Lost = reason
+				_ = p.files.save(f) // it only improves a message
+			}
 		default:
 			p.files.remove(f)
 		}

@@ -151,7 +151,7 @@ func TestResetOfAnExitedJobBlocksNothing(t *testing.T) {
 		do   func(world) error
 		want []string
 	}{
-		"a pool with room": {func(w world) error { w.lease(ci); return nil }, []string{"create " + shared2}},
+		"a pool with room": {func(w world) error { w.lease(Options{Pool: "ci", Size: 2}); return nil }, []string{"create " + shared2}},
 		"a full pool":      {func(w world) error { w.lease(Options{Pool: "ci", Size: 1}); return nil }, []string{"reset " + shared1}},
 		"delete":           {func(w world) error { _, err := w.Delete(w.t.Context(), DeleteOptions{Pool: "ci"}); return err }, []string{"delete " + shared1}},
 		"force": {func(w world) error {
@@ -163,7 +163,7 @@ func TestResetOfAnExitedJobBlocksNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				killedDuringReset(w.client("job"), ci)
+				killedDuringReset(w.client("job"), Options{Pool: "ci", Size: 1})
 				w.must(test.do(w))
 				w.wantCalls(test.want...)
 			})

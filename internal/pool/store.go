@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -65,7 +64,7 @@ func (s store) all(ctx context.Context) ([]record, error) {
 		if r.free() || s.me.isValid(r.reservation) {
 			continue
 		}
-		all[i] = r.freed(Idle)
+		all[i] = r.losing(s.me.whyInvalid(r.reservation)).freed(Idle)
 		all[i].abandoned = true
 		if r.Until.Before(all[i].Since) {
 			all[i].Since = r.Until
@@ -108,11 +107,6 @@ func (s store) reserve(ctx context.Context, r record, state State) (record, erro
 	return s.put(ctx, r)
 }
 
-// ErrLost means that a lease or another reservation has ended without its holder's consent.
-var ErrLost = failure.New("the lease was lost: it expired, or was ended with --force", failure.Exit(failure.CodeHost))
-
-func lostError(name string) error { return fmt.Errorf("cluster %q: %w", name, ErrLost) }
-
 // current returns the stored record that has r's reservation, or ErrLost.
 func (s store) current(ctx context.Context, r record) (record, error) {
 	all, err := s.load(ctx)
@@ -121,7 +115,7 @@ func (s store) current(ctx context.Context, r record) (record, error) {
 	}
 	now, held := xslices.Find(all, func(now record) bool { return now.Name == r.Name && now.Claim == r.Claim })
 	if !held {
-		return r, lostError(r.Name)
+		return r, lostError(r.Name, cmp.Or(whyLost(all, r.Claim), s.former.files.of(r).Lost))
 	}
 	return now, nil
 }
@@ -198,7 +192,7 @@ func (s store) renew(ctx context.Context, r record) (record, error) {
 	case err == nil || errors.Is(err, ErrLost):
 		return now, err
 	case r.Shared && time.Now().After(r.Until) && !errors.Is(err, provider.ErrConflict): // another client may hold it by now
-		return r, fmt.Errorf("%w; renewing it failed: %w", lostError(r.Name), err)
+		return r, fmt.Errorf("%w: %w", lostError(r.Name, "it expired, because renewing it failed"), err)
 	}
 	return r, nil
 }

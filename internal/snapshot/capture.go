@@ -3,19 +3,17 @@ package snapshot
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
-	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // capture copies etcd and the volumes while the pods that write to the volumes are frozen.
@@ -56,34 +54,17 @@ func (s *saver) findEtcdMember(ctx context.Context) (n apiservers.Member, err er
 
 // syncMember uses a linearizable read to wait until the member has applied every acknowledged write.
 func (s *saver) syncMember(ctx context.Context, n apiservers.Member) error {
-	read := cluster.EtcdRequest(n.Addrs[0], "/v3/kv/range", map[string][]byte{"key": []byte("health")}, time.Minute)
-	return s.Provider.Exec(ctx, n.ID, provider.Command{Args: read})
+	_, err := agent.Etcd(ctx, s.Env, n.Node, agentapi.Etcd{Action: agentapi.EtcdSync})
+	return err
 }
 
 func (s *saver) copyEtcd(ctx context.Context, n apiservers.Member) (err error) {
 	if err := s.syncMember(ctx, n); err != nil && !s.opt.Broken { // include the writes that pods made before they were frozen
 		return err
 	}
-	s.etcd, err = ReadEtcd(ctx, s.Env, n)
+	reply, err := agent.Etcd(ctx, s.Env, n.Node, agentapi.Etcd{Action: agentapi.EtcdSnapshot})
+	s.etcd = reply.Snapshot
 	return err
-}
-
-// ReadEtcd returns a snapshot of the etcd member on a control plane.
-func ReadEtcd(ctx context.Context, env *cluster.Env, n apiservers.Member) (db []byte, err error) {
-	request := cluster.EtcdRequest(n.Addrs[0], "/v3/maintenance/snapshot", struct{}{}, etcdCopyTimeout)
-	err = snapshotfmt.Pipe(func(w io.Writer) error {
-		return env.Provider.Exec(ctx, n.ID, provider.Command{Args: request, Stdout: w})
-	}, func(r io.Reader) error {
-		for responses := json.NewDecoder(r); responses.More(); {
-			var part struct{ Result struct{ Blob []byte } }
-			if err := responses.Decode(&part); err != nil {
-				return fmt.Errorf("reading the etcd snapshot: %w", err)
-			}
-			db = append(db, part.Result.Blob...)
-		}
-		return nil
-	})
-	return db, err
 }
 
 // packCapture compresses the copied etcd and volume data into snapshot layers.

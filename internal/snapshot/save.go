@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/host"
@@ -71,9 +70,6 @@ var savePlan = []steps.Step[*saver]{
 	{Name: "container images", Title: "Saving container images", After: []string{"etcd and volumes"}, Run: (*saver).saveImages},
 	{Name: "writing", Title: "Writing the snapshot", After: []string{"compressing", "container images"}, Run: steps.Quiet((*saver).write)},
 }
-
-// etcdCopyTimeout limits the download of the etcd snapshot.
-const etcdCopyTimeout = 30 * time.Minute
 
 // Save saves a running cluster without stopping it. A failed save leaves nothing behind.
 func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error) {

@@ -134,7 +134,7 @@ func (c *Check) IsBroken(ctx context.Context, pods []corev1.Pod) bool {
 }
 
 // End takes the result of the change, and waits until each workload is back or has failed. It returns
-// that result, or the cause of an interruption. There is no verdict if the change failed for another
+// that result, even if it is interrupted. There is no verdict if the change failed for another
 // reason than a broken workload.
 func (c *Check) End(ctx context.Context, result error, timeout time.Duration) (*Verdict, error) {
 	if result != nil && !errors.Is(result, drain.ErrReplicasDown) {
@@ -143,8 +143,7 @@ func (c *Check) End(ctx context.Context, result error, timeout time.Duration) (*
 	step := c.env.Reporter.Step("Waiting for workloads", 0)
 	verdict, err := c.await(ctx, time.Now().Add(timeout), step)
 	if ctx.Err() != nil {
-		step.End(context.Cause(ctx))
-		return nil, fmt.Errorf("waiting for workloads: %w; the nodes keep their changes", context.Cause(ctx))
+		err = context.Cause(ctx)
 	}
 	if err != nil {
 		verdict = &Verdict{Broken: []Broken{}, Error: err.Error()}

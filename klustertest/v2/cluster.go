@@ -79,8 +79,10 @@ type ResetOptions struct {
 	Checkpoint string
 	// Hard forces a hard reset, which replaces etcd's data and restarts the control plane.
 	Hard bool
-	// Volumes also restores the data of volumes that existed at the checkpoint. Their pods restart.
+	// Volumes also restores the data of volumes that existed at the checkpoint.
 	Volumes bool
+	// RestartPods restarts all of your pods, which also clears their memory and files.
+	RestartPods bool
 }
 
 // Reset returns the cluster to a checkpoint, and clears its faults. Existing clients keep working.
@@ -91,6 +93,7 @@ func (c *Cluster) Reset(ctx context.Context, opt ResetOptions) error {
 	args := c.args("reset")
 	args = withFlag(args, "hard", opt.Hard)
 	args = withFlag(args, "volumes", opt.Volumes)
+	args = withFlag(args, "restart-pods", opt.RestartPods)
 	return c.run(ctx, withName(args, opt.Checkpoint)...)
 }
 

@@ -29,6 +29,11 @@ type Options struct {
 	// Size is the maximum number of clusters in the pool. It defaults to a named pool's current size, or
 	// else to 2. If all of them are in use, the test waits.
 	Size int
+	// Reuse accepts a cluster that was created with another build of the prepared images, and whatever
+	// that build wrote.
+	Reuse bool
+	// RestartPods restarts your pods between leases, which also clears their memory and files.
+	RestartPods bool
 	// Timeout limits the time to create or reset a cluster. It defaults to five minutes.
 	Timeout time.Duration
 	// ArtifactDir is where a failed test's diff and logs are saved. It defaults to $KLUSTER_ARTIFACTS
@@ -65,6 +70,8 @@ func (o Options) leaseArgs(test string) []string {
 	args = withFlag(args, "kubernetes-version", o.KubernetesVersion)
 	args = withFlag(args, "pool", o.Pool)
 	args = withFlag(args, "size", o.Size)
+	args = withFlag(args, "reuse", o.Reuse)
+	args = withFlag(args, "restart-pods", o.RestartPods)
 	args = withFlag(args, "wait", o.Timeout)
 	return append(args, o.Flags...)
 }

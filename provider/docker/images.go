@@ -11,7 +11,9 @@ import (
 	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/registry"
+	"github.com/opencontainers/go-digest"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -45,6 +47,7 @@ func (p *Provider) Image(ctx context.Context, ref string) (provider.Image, error
 		ID: held.ID, Refs: realTags(held.RepoTags), Size: held.Size,
 		DiffIDs: held.RootFS.Layers, OS: held.Os, Arch: held.Architecture, Digests: held.RepoDigests,
 	}
+	img.Content = digest.FromBytes(slices.Concat(encode.JSON(held.RootFS.Layers), encode.JSON(held.Config))).String()
 	if !byManifest(held) {
 		img.Config = held.ID
 	}

@@ -67,6 +67,7 @@ type entry struct {
 type commandPool struct {
 	k            *harness.Kluster
 	config, name string
+	flags        []string
 }
 
 func newCommandPool(k *harness.Kluster, lines ...string) *commandPool {
@@ -78,7 +79,8 @@ func newCommandPool(k *harness.Kluster, lines ...string) *commandPool {
 func (p *commandPool) lease(ctx context.Context) (*harness.Cluster, harness.Result) {
 	GinkgoHelper()
 	var e entry
-	r := p.k.Must(ctx, "pool", "lease", "--config", p.config, "--size", "1", "-o", "json")
+	args := []string{"pool", "lease", "--config", p.config, "--size", "1", "-o", "json"}
+	r := p.k.Must(ctx, append(args, p.flags...)...)
 	r.Decode(&e)
 	p.name = e.Name
 	return connect(p.k, e.Name, must(harness.RESTConfig(e.Kubeconfig, ""))), r

@@ -58,7 +58,7 @@ var benchRows = []struct {
 }
 
 // This spec only reports: "make bench BENCH=reset" prints its table. BEFORE names another binary,
-// which takes turns on the same cluster.
+// which takes turns on a cluster of its own.
 var _ = It("benchmarks resets against a create", harness.Long, Label("bench"), func(ctx SpecContext) {
 	const times = 5
 	var creates []time.Duration
@@ -68,27 +68,31 @@ var _ = It("benchmarks resets against a create", harness.Long, Label("bench"), f
 		creates = append(creates, k.Must(ctx, "create", name).Took)
 		k.Delete(ctx, name)
 	}
-	s := create(ctx)
-	s.apply(ctx, fourApps)
-	s.prepare(ctx)
-	binaries := []*harness.Kluster{s.Kluster}
-	if before := os.Getenv("BEFORE"); before != "" {
-		other := *s.Kluster
-		other.Bin = before
-		binaries = append(binaries, &other)
+	var subjects []*subject
+	for _, binary := range []string{harness.New().Bin, os.Getenv("BEFORE")} {
+		if binary == "" {
+			continue
+		}
+		k, name := harness.New(), harness.Name("reset")
+		k.Bin = binary
+		DeferCleanup(k.Delete, name)
+		s := newSubject(ctx, k.Create(ctx, name))
+		s.apply(ctx, fourApps)
+		s.prepare(ctx)
+		subjects = append(subjects, s)
 	}
 	table := fmt.Sprintf("create: %.1f s\n| After a test that | Reset | Fraction of a create | Ratio to BEFORE |\n|---|---|---|---|\n", median(creates))
 	for _, row := range benchRows {
-		resets := make([][]time.Duration, len(binaries))
+		resets := make([][]time.Duration, len(subjects))
 		for range times {
-			for i, k := range binaries {
+			for i, s := range subjects {
 				row.test(s, ctx)
-				resets[i] = append(resets[i], k.Must(ctx, append([]string{"reset", "--cluster", s.Name}, row.flags...)...).Took)
+				resets[i] = append(resets[i], s.Must(ctx, append([]string{"reset", "--cluster", s.Name}, row.flags...)...).Took)
 				Expect(s.differences(ctx)).To(BeEmpty())
 			}
 		}
 		took, ratio := median(resets[0]), "-"
-		if len(binaries) > 1 {
+		if len(subjects) > 1 {
 			ratio = fmt.Sprintf("%.2f", took/median(resets[1]))
 		}
 		table += fmt.Sprintf("| %s | %.2f s | %.2f | %s |\n", row.name, took, took/median(creates), ratio)

@@ -93,7 +93,9 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 	It("brings back a deleted pod, and no controller reacts to that", harness.Gate, func(ctx SpecContext) {
 		others := func() map[string]string {
 			all := s.containers(ctx)
-			maps.DeleteFunc(all, func(pod, _ string) bool { return strings.HasPrefix(pod, "web-") })
+			maps.DeleteFunc(all, func(pod, _ string) bool { // the user's pods start together
+				return strings.HasPrefix(pod, "web-") || strings.HasPrefix(pod, "store-")
+			})
 			return all
 		}
 		s.kubectl(ctx, "-n base delete pods -l app=web --force")
@@ -186,6 +188,18 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("moved\n"))
 		s.reset(ctx, "reset", "--volumes")
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
+	}, inTime)
+
+	It("restarts nothing for an unchanged volume", harness.Gate, func(ctx SpecContext) {
+		containers := s.containers(ctx)
+		Expect(s.reset(ctx, "reset", "--volumes")).To(And(HaveField("Path", "live"), HaveField("Volumes", BeEmpty())))
+		Expect(s.containers(ctx)).To(Equal(containers))
+	}, inTime)
+
+	It("clears the files of containers with --restart-pods", func(ctx SpecContext) {
+		s.kubectl(ctx, "-n base exec deploy/store -- touch /leaked")
+		s.reset(ctx, "reset", "--restart-pods")
+		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /")).NotTo(ContainSubstring("leaked"))
 	}, inTime)
 
 	It("restores a deleted volume", harness.Gate, func(ctx SpecContext) {

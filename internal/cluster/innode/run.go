@@ -34,7 +34,11 @@ func Script(ctx context.Context, p provider.Provider, id, script string, cmd pro
 	if !ok {
 		return err
 	}
-	output := cmp.Or(strings.TrimSpace(failed.Output), fmt.Sprintf("exit status %d", failed.Code))
+	return ErrorOf(cmp.Or(strings.TrimSpace(failed.Output), fmt.Sprintf("exit status %d", failed.Code)))
+}
+
+// ErrorOf turns a node's error message into an error, and recognizes a full disk.
+func ErrorOf(output string) error {
 	if noSpace.MatchString(output) {
 		return failure.With(provider.ErrNoSpace, failure.Exit(failure.CodeHost),
 			failure.Hint("free up disk space with kluster prune or kluster snapshot delete"))

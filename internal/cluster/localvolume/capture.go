@@ -24,12 +24,17 @@ type Capture struct {
 	Freeze     bool
 	CopyEtcd   func(context.Context) error
 	CopyVolume func(context.Context, Volume) error
+	// Known, if not nil, lists the volumes to freeze at first. Its emptyDir volumes are copied too.
+	Known []Volume
+	// Finish, if set, is called with the copied volumes while their pods are still frozen.
+	Finish func(context.Context, []Volume) error
 }
 
 // Run returns the volumes that it copied, in the order of c.Nodes.
 func (c Capture) Run(ctx context.Context, env *cluster.Env) ([]Volume, error) {
-	var early, all []Volume
-	if c.Freeze {
+	var all []Volume
+	early := slices.DeleteFunc(slices.Clone(c.Known), c.IsHostMount)
+	if c.Freeze && c.Known == nil {
 		found, err := listAll(ctx, env, c.Nodes)
 		if err != nil {
 			return nil, err
@@ -46,6 +51,7 @@ func (c Capture) Run(ctx context.Context, env *cluster.Env) ([]Volume, error) {
 		if err != nil {
 			return err
 		}
+		all = append(all, xslices.Filter(early, func(v Volume) bool { return v.Pod != "" })...)
 		late := xslices.Filter(all, func(v Volume) bool { return c.Freeze && !slices.ContainsFunc(early, v.is) })
 		return whileFrozen(ctx, env, late, func() error { return c.copyVolumes(ctx, all) })
 	})
@@ -63,12 +69,15 @@ func (c Capture) listForCopy(ctx context.Context, env *cluster.Env) ([]Volume, e
 }
 
 func (c Capture) copyVolumes(ctx context.Context, all []Volume) error {
-	group, ctx := errgroup.WithContext(ctx)
+	group, each := errgroup.WithContext(ctx)
 	group.SetLimit(parallelCopies)
 	for _, v := range all {
-		group.Go(func() error { return c.CopyVolume(ctx, v) })
+		group.Go(func() error { return c.CopyVolume(each, v) })
 	}
-	return group.Wait()
+	if err := group.Wait(); err != nil || c.Finish == nil {
+		return err
+	}
+	return c.Finish(ctx, all)
 }
 
 func listAll(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]Volume, error) {

@@ -2,6 +2,7 @@ package localvolume
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"io"
@@ -20,9 +21,9 @@ var freezeScript string
 
 // whileFrozen freezes the pods that use the volumes, calls do(), and thaws the pods.
 func whileFrozen(ctx context.Context, env *cluster.Env, volumes []Volume, do func() error) error {
-	dirs := map[string][]string{} // base names by node ID
+	dirs := map[string][]string{} // names that occur in the mounts of the pods, by node ID
 	for _, v := range volumes {
-		dirs[v.Node.ID] = append(dirs[v.Node.ID], path.Base(v.Dir))
+		dirs[v.Node.ID] = append(dirs[v.Node.ID], cmp.Or(string(v.Pod), path.Base(v.Dir)))
 	}
 	// Do not kill the script when ctx is canceled, because that would leave the pods frozen.
 	scriptCtx, killScripts := context.WithCancel(context.WithoutCancel(ctx))

@@ -10,18 +10,23 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
+
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Volume is a directory on a node that holds a PersistentVolume or a CSI snapshot.
+// Volume is a directory on a node that holds a PersistentVolume, a CSI snapshot or an emptyDir volume.
 type Volume struct {
 	Node provider.Node
 	Dir  string
+	// Pod is set for an emptyDir volume.
+	Pod types.UID
 }
 
 // TarCommand creates reproducible archives: the same files always yield the same bytes.
@@ -32,36 +37,24 @@ const TarCommand = `tar --create --blocking-factor=128 --sort=name --numeric-own
 //go:embed volume.sh
 var volumeScript string
 
-// ListFunction defines the shell function list_volumes, for scripts that save an exec by listing the
-// volumes themselves. ParseList reads its output.
-func ListFunction() string {
-	roots := strings.Join(slices.Sorted(maps.Keys(snapshotfmt.Provisioners)), " ")
-	return `list_volumes() { for root in ` + roots + `; do
-	[ ! -d "$root" ] || find "$root" -mindepth 1 -maxdepth 1 -type d ! -name lost+found ! -name .kluster-restore || return
-done; }
-`
-}
+// Roots returns the directories that hold the volumes.
+func Roots() []string { return slices.Sorted(maps.Keys(snapshotfmt.Provisioners)) }
 
-// ParseList returns the volume directories in a script's output, sorted. It ignores other lines.
-func ParseList(out string) []string {
+// Dirs returns the directories of the listed volumes, without those of emptyDir volumes.
+func Dirs(listed []agentapi.Volume) []string {
 	var dirs []string
-	for line := range strings.Lines(out) {
-		dir := strings.TrimSuffix(line, "\n")
-		if snapshotfmt.Provisioners[path.Dir(dir)] != "" {
-			dirs = append(dirs, dir)
+	for _, v := range listed {
+		if v.Pod == "" {
+			dirs = append(dirs, v.Dir)
 		}
 	}
-	slices.Sort(dirs)
 	return dirs
 }
 
 // List returns the volume directories of a running node.
 func List(ctx context.Context, env *cluster.Env, n provider.Node) ([]string, error) {
-	var out strings.Builder
-	if err := innode.Script(ctx, env.Provider, n.ID, ListFunction()+"list_volumes", provider.Command{Stdout: &out}); err != nil {
-		return nil, fmt.Errorf("listing volumes on %s: %w", n.Name, err)
-	}
-	return ParseList(out.String()), nil
+	reply, err := agent.Call(ctx, env, n, agentapi.Request{Volumes: &agentapi.ListVolumes{Roots: Roots()}})
+	return Dirs(reply.Volumes), err
 }
 
 // Archive writes the volume as a tar archive relative to "/". It does not compress it, because pods

@@ -3,6 +3,7 @@ package localvolume
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -32,8 +34,11 @@ type fakeNode struct {
 
 func (n *fakeNode) Exec(_ context.Context, _ string, cmd provider.Command) error {
 	if !slices.Contains(cmd.Env, "SCRIPT="+freezeScript) {
-		fmt.Fprintln(cmd.Stdout, strings.Join(n.dirs, "\n"))
-		return nil
+		var reply agentapi.Reply
+		for _, dir := range n.dirs {
+			reply.Volumes = append(reply.Volumes, agentapi.Volume{Dir: dir})
+		}
+		return json.NewEncoder(cmd.Stdout).Encode(reply)
 	}
 	names := cmd.Args[4:]
 	n.mu.Lock()

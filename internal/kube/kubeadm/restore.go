@@ -15,9 +15,9 @@ const EtcdSnapshotFile = "/var/lib/kubelet/etcd-snapshot.db"
 // VolumesRestoredFile is created on control plane nodes once the volumes of all nodes are restored.
 const VolumesRestoredFile = "/etc/kluster/volumes-restored"
 
-// RestoreScript runs etcdutl from the preloaded etcd image. For old images, it runs etcdctl
+// restoreScript runs etcdutl from the preloaded etcd image. For old images, it runs etcdctl
 // instead.
-const RestoreScript = `for tool in ` + nodespec.StoreDir + `/*/*/*/{diff,*/fs}/usr/local/bin/etcd{utl,ctl}; do
+const restoreScript = `for tool in ` + nodespec.StoreDir + `/*/*/*/{diff,*/fs}/usr/local/bin/etcd{utl,ctl}; do
   [ -x "$tool" ] || continue
   "$tool" snapshot restore "$@" && rm "$1"
   exit
@@ -27,7 +27,7 @@ echo "the node image has no etcdutl" >&2; exit 1`
 // restoreEtcd returns the commands that restore a node's etcd member from the snapshot.
 func (r *renderer) restoreEtcd(node string) [][]string {
 	commands := [][]string{{
-		"bash", "-c", RestoreScript, "restore-etcd", EtcdSnapshotFile,
+		"bash", "-c", restoreScript, "restore-etcd", EtcdSnapshotFile,
 		"--data-dir", cmp.Or(str(child(child(r.cluster, "etcd"), "local"), "dataDir"), "/var/lib/etcd"),
 		"--name", node, "--initial-advertise-peer-urls", r.etcdPeer(node),
 		"--initial-cluster", r.etcdMembers(), "--initial-cluster-token", r.in.EtcdToken,

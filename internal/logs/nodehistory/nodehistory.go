@@ -1,4 +1,4 @@
-// Package nodehistory reads, clears and adds to the histories of nodes from outside (see package
+// Package nodehistory reads and adds to the histories of nodes from outside (see package
 // history). It also works with nodes whose agent records nothing.
 package nodehistory
 
@@ -22,15 +22,10 @@ import (
 //go:embed nodes.sh
 var script string
 
-// Functions returns shell code that defines clear_history.
-func Functions() string {
-	return "HISTORY=" + history.Dir + " CHECKPOINTS=" + nodespec.CheckpointDir + "\n" + script
-}
-
 func call(ctx context.Context, p provider.Provider, id string, stdout io.Writer, args ...string) error {
 	return p.Exec(ctx, id, provider.Command{
 		Args:   append([]string{"bash", "-c", `eval "$SCRIPT"`, "kluster"}, args...),
-		Env:    []string{"SCRIPT=" + Functions() + `"$@"`},
+		Env:    []string{"HISTORY=" + history.Dir, "CHECKPOINTS=" + nodespec.CheckpointDir, "SCRIPT=" + script + `"$@"`},
 		Stdout: stdout,
 	})
 }

@@ -72,21 +72,14 @@ func TestNodeOfAnOlderRelease(t *testing.T) {
 	}
 }
 
-func TestClearHistory(t *testing.T) {
+func TestHistoryBeginsAtTheLastReset(t *testing.T) {
 	n, old := newNode(t), time.Unix(1767323045, 0)
 	const entry = `{"time":1767323045,"dropped":"x"}` + "\n"
 	for _, name := range []string{history.RecordingFile, history.ResetFile, history.JournalFile, history.JournalFile + history.Older, history.DeletedFile, history.LogsDir + "/x_p_1/c/0.log"} {
 		n.write(filepath.Join(n.history, name), entry, old)
 	}
 	if h := n.read(); !h.Recording || !h.Began.Equal(old) || len(h.Entries) != 2 {
-		t.Errorf("before: %+v", h)
-	}
-	n.call("clear_history")
-	if h := n.read(); !h.Recording || !h.Began.After(old) || len(h.Entries) > 0 {
-		t.Errorf("after: %+v", h)
-	}
-	if left, _ := os.ReadDir(n.history); len(left) != 2 {
-		t.Errorf("left: %v", left)
+		t.Errorf("got %+v, want 2 entries since %v", h, old)
 	}
 }
 

@@ -1,12 +1,6 @@
 # shellcheck shell=bash
-# Reads and clears a node's history. The caller sets HISTORY and CHECKPOINTS to their directories.
+# Reads and adds to a node's history. The caller sets HISTORY and CHECKPOINTS to their directories.
 # Package history names the files.
-
-# clear_history marks the time first. From then on, the agent keeps no log that is older.
-clear_history() {
-	{ [ -d "$HISTORY" ] || mkdir -m 700 "$HISTORY"; } && echo >"$HISTORY/reset" || return
-	rm -rf "$HISTORY"/*.jsonl* "$HISTORY/logs" 2>/dev/null || rm -rf "$HISTORY/logs" # the agent may have added a log
-}
 
 # note_disruption JSON
 note_disruption() {

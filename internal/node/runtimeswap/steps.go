@@ -11,9 +11,10 @@ import (
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
-	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
@@ -74,8 +75,9 @@ func (s *swap) freeSockets(ctx context.Context) {
 }
 
 // noteNode records the images and the configuration files that the node has with its old runtime.
-func (s *swap) noteNode(ctx context.Context) (err error) {
-	s.config, err = nodeconfig.Inspect(ctx, s.node.Provider, s.node.Machine)
+func (s *swap) noteNode(ctx context.Context) error {
+	reply, err := agent.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{Config: true})
+	s.config = reply.Config.Current
 	if err != nil || !s.changesRuntime() {
 		return err
 	}
@@ -92,11 +94,12 @@ func (s *swap) copyImages(ctx context.Context, step status.Step) (err error) {
 
 // updateCheckpoints lets a reset keep the new runtime.
 func (s *swap) updateCheckpoints(ctx context.Context) error {
-	change := nodeconfig.Swap{
-		From: nodeconfig.RuntimesOf(s.from.runtime.Name, s.from.oci),
-		To:   nodeconfig.RuntimesOf(s.to.runtime.Name, s.to.oci),
+	change := agentapi.Swap{
+		From: agentapi.RuntimesOf(s.from.runtime.Name, s.from.oci),
+		To:   agentapi.RuntimesOf(s.to.runtime.Name, s.to.oci),
 	}
-	if err := nodeconfig.FollowSwap(ctx, s.node.Provider, s.node.Machine, s.config, change); err != nil {
+	request := agentapi.Request{FollowSwap: &agentapi.FollowSwap{Swap: change, Before: s.config}}
+	if err := agent.Do(ctx, s.node.Env, s.node.Machine, request); err != nil {
 		s.node.Reporter.Note("warning: the cluster cannot be reset to its existing checkpoints: %v", err)
 	}
 	return nil

@@ -15,10 +15,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
-	"github.com/kluster-project/kluster/internal/cluster/nodeconfig"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -90,9 +90,9 @@ type swap struct {
 	holds      nodespec.Manifest // the node's current contents
 	classes    []string          // the installed OCI runtimes
 	dynamic    dynamic.Interface
-	pause      string           // the sandbox image
-	started    time.Time        // when the kubelet was last started
-	config     nodeconfig.State // before the swap
+	pause      string             // the sandbox image
+	started    time.Time          // when the kubelet was last started
+	config     agentapi.Checksums // before the swap
 	risks      []Risk
 	lostImages []string
 

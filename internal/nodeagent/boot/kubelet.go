@@ -41,6 +41,25 @@ func setKubeletRuntime(ctx context.Context, m *Machine) error {
 	return writeKubeletGates(ctx, m, runtime)
 }
 
+// PointKubeletAt edits a copy of the kubelet's files as a swap edits the node's own. The copy must
+// already have the runtime's drop-in, if it needs one.
+func PointKubeletAt(root, runtimeName string) error {
+	runtime, err := cri.Get(runtimeName)
+	if err != nil {
+		return err
+	}
+	m := &Machine{Root: root}
+	for _, file := range kubeletFiles {
+		if _, err := replaceSocket(m, file, runtime); err != nil {
+			return err
+		}
+	}
+	if !m.exists(nodespec.RuntimeDropIn) {
+		return nil
+	}
+	return enableDropIns(m)
+}
+
 // replaceSocket edits a file so that it names the given runtime's socket instead of another
 // runtime's socket. It reports whether the file exists.
 func replaceSocket(m *Machine, file string, runtime cri.Runtime) (bool, error) {

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/inject"
@@ -32,6 +33,7 @@ func commands() []command {
 		{"cgroups", "create the kubelet's cgroups; run before the runtime and the kubelet start", noArgs(runCgroups)},
 		{"store", "link the preloaded container images; run before the runtime starts: [RUNTIME]", runStore},
 		{"runtime", "change the container runtime: stop R | use R [OCI] | start R | record R [OCI] | restore", runRuntime},
+		{"call", "answer a request from kluster on stdin, such as a step of a reset: VERSION", runCall},
 		{"fault", "inject and undo faults: check | start (request on stdin) | undo ID | work ID | list | tags | addresses", runFault},
 		{"api-proxy", "run the node-local API server proxy", onNode(runAPIProxy)},
 		{"api-servers", "update the node's API server addresses: ADDRESS...", runAPIServers},
@@ -75,11 +77,13 @@ func Main() {
 	}
 }
 
-// codeOf returns the exit status for err. The status is 1, unless the node rejected a fault
-// injection request.
+// codeOf returns the exit status for err. The status is 1, unless the node rejected a request.
 func codeOf(err error) int {
 	if refused, ok := errors.AsType[*inject.RefusedError](err); ok {
 		return refused.ExitCode()
+	}
+	if errors.Is(err, errOtherVersion) {
+		return agentapi.ExitUnsupported
 	}
 	return 1
 }

@@ -69,7 +69,7 @@ var layers = []layer{
 		"internal/logs/diagnose", "internal/logs/history",
 		"internal/testing/golden", "internal/testing/testbed", "internal/testing/testport",
 	}},
-	{"specifications", []string{"internal/clusterconfig", "internal/kube", "internal/addon/addonspec", "internal/fault/faultspec"}},
+	{"specifications", []string{"internal/clusterconfig", "internal/kube", "internal/addon/addonspec", "internal/fault/faultspec", "internal/cluster/agentapi"}},
 	{"providers, images and suites", []string{"provider", "node-image", "e2e", "internal/nodeagent", "internal/logs/logdump", "internal/logs/nodehistory"}},
 	{"formats", []string{
 		"internal/bundle/bundlefmt", "internal/registry/registryserver", "internal/setup/doctor",

@@ -1,10 +1,13 @@
 package clustertest
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/provider"
@@ -20,10 +23,23 @@ func AnswerQuery(n provider.Node, cmd provider.Command) bool {
 	case strings.HasSuffix(line, " ps --output json"):
 		fmt.Fprintf(cmd.Stdout, `{"containers": [{"id": "abc", "labels": {
 			"io.kubernetes.pod.namespace": "kube-system", "io.kubernetes.pod.name": "kube-apiserver-%s"}}]}`, n.Name)
-	case strings.HasSuffix(line, "|| preloaded"), slices.Contains(cmd.Args, "inspect_config"):
+	case strings.HasSuffix(line, "|| preloaded"):
+	case AnswerAgent(cmd, func(agentapi.Request) agentapi.Reply { return agentapi.Reply{} }):
 	case strings.Contains(line, nodespec.CheckpointDir+" list "):
 	default:
 		return false
+	}
+	return true
+}
+
+// AnswerAgent answers a request to a node's agent. It reports whether cmd is such a request.
+func AnswerAgent(cmd provider.Command, answer func(agentapi.Request) agentapi.Reply) bool {
+	if !slices.Equal(cmd.Args, agent.Command) {
+		return false
+	}
+	var request agentapi.Request
+	if json.NewDecoder(cmd.Stdin).Decode(&request) == nil { // otherwise the missing reply fails the call
+		_ = json.NewEncoder(cmd.Stdout).Encode(answer(request))
 	}
 	return true
 }

@@ -3,7 +3,6 @@ package crossops
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/lifecycle/certs"
@@ -57,13 +57,16 @@ func newWorld(t *testing.T) *world {
 		if strings.Contains(strings.Join(cmd.Env, " "), "echo frozen") {
 			fmt.Fprintln(cmd.Stdout, "frozen")
 		}
+		reply := agentapi.Reply{
+			Etcd:    agentapi.EtcdReply{Snapshot: etcd},
+			Volumes: []agentapi.Volume{{Dir: "/var/local-path-provisioner/pvc-1"}},
+		}
+		if clustertest.AnswerAgent(cmd, func(agentapi.Request) agentapi.Reply { return reply }) {
+			return 0
+		}
 		_, _ = io.Copy(io.Discard, io.LimitReader(cmd.Stdin, 1<<20))
-		switch line := strings.Join(slices.Concat(cmd.Args, cmd.Env), " "); {
-		case strings.Contains(line, "/v3/maintenance/snapshot"):
-			_ = json.NewEncoder(cmd.Stdout).Encode(map[string]map[string][]byte{"result": {"blob": etcd}})
-		case strings.Contains(line, "lost+found"):
-			fmt.Fprintln(cmd.Stdout, "/var/local-path-provisioner/pvc-1")
-		case strings.Contains(line, "crictl") && strings.Contains(line, "images"):
+		line := strings.Join(slices.Concat(cmd.Args, cmd.Env), " ")
+		if strings.Contains(line, "crictl") && strings.Contains(line, "images") {
 			fmt.Fprint(cmd.Stdout, "images\n{}")
 		}
 		return inner(ctx, n, cmd)

@@ -1,0 +1,117 @@
+package checkpoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
+)
+
+// This file has what a pool needs beyond a reset: the cluster must not differ in anything that is known.
+
+// PoolOptions configures Recycle.
+type PoolOptions struct {
+	// Unused is true if no test has run since the last reset.
+	Unused bool
+	// Prepared holds the images to load again if a test has changed one of the checkpoint's tags. If
+	// Deferred is true, they are not known yet, and such a change causes ErrImagesChanged.
+	Prepared []load.Options
+	Deferred bool
+	// OtherBuild is true if ResetOptions.Load differs from the images that the checkpoint was saved with.
+	// Those may have written its volumes, which is accepted only with AnyData.
+	OtherBuild, AnyData bool
+	// AwaitLoad, if set, waits for more than the pods of the loaded images.
+	AwaitLoad func(context.Context, status.Step) error
+}
+
+// ErrImagesChanged means that a reset needs PoolOptions.Prepared.
+var ErrImagesChanged = errors.New("a test has replaced or removed an image of the cluster")
+
+// Recycle resets a pool's cluster to its state right after cluster creation, and deletes all
+// checkpoints saved since then. It fails if a reset cannot return the cluster to that state.
+func Recycle(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, error) {
+	opt.pooled, opt.Volumes = true, true
+	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) {
+		from, err := t.loadWith(ctx, "get_only", Created)
+		if err == nil && from.Replaced {
+			err = fmt.Errorf("%s was overwritten and no longer holds the cluster's initial state", from.title)
+		}
+		return from, err
+	})
+}
+
+// hasOtherImages is also true for a cluster of an older release, whose nodes have no proof yet.
+func hasOtherImages(r *reset) bool {
+	for _, n := range r.seen.nodes {
+		if r.opt.pooled && (n.Proofs[r.goal.id].Images == nil || len(r.goal.changedImages(n)) > 0) {
+			return true
+		}
+	}
+	return false
+}
+
+// restoreImages makes the checkpoint's tags name the prepared images again.
+func (r *reset) restoreImages(ctx context.Context, step status.Step) error {
+	if r.opt.Pool.Deferred {
+		return ErrImagesChanged
+	}
+	sources, err := openImages(ctx, r.target.Env, r.opt.Pool.Prepared)
+	if err != nil {
+		return err
+	}
+	prepared := namesIn(sources)
+	for _, n := range r.seen.nodes {
+		for _, tag := range r.goal.changedImages(n) {
+			if !slices.Contains(prepared, tag) {
+				return fmt.Errorf("%w: %s", ErrImagesChanged, tag)
+			}
+		}
+	}
+	for _, source := range sources {
+		if err := load.SendToMembers(ctx, r.target.Env, r.target.nodes, source, step); err != nil {
+			return err
+		}
+	}
+	return r.look(ctx)
+}
+
+func namesIn(sources []imagestream.Source) []string {
+	var names []string
+	for _, source := range sources {
+		for _, image := range source.Images() {
+			names = append(names, image.Names...)
+		}
+	}
+	return names
+}
+
+// checkOtherBuild returns an error if the checkpoint holds results of an earlier build of some images.
+func (s *source) checkOtherBuild(saved *baseline, images []string, anyData bool) error {
+	if finished := saved.finishedWith(images, s.Finished); len(finished) > 0 {
+		return fmt.Errorf("pod %s must run again with the new image", finished[0])
+	}
+	hasData := s.hasVolumes() || len(s.volumes.emptyDirs) > 0
+	ranThem := slices.ContainsFunc(saved.userPods(), func(pod *corev1.Pod) bool { return anyImage(imagesOf(pod), images) })
+	if hasData && ranThem && !anyData {
+		return errors.New("its volumes may hold data of another build; to accept that, use --reuse")
+	}
+	return nil
+}
+
+// checkRestorable returns an error if a plan would leave an emptyDir volume without its saved data.
+func (g goal) checkRestorable(seen *observation, p plan) error {
+	for _, v := range g.emptyDirActions(seen, p) {
+		if v.Action != VolumeRestored {
+			return fmt.Errorf("the checkpoint does not have the data of emptyDir %q of pod %s", path.Base(v.Path), v.Pod)
+		}
+	}
+	return nil
+}

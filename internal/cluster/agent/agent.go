@@ -1,0 +1,105 @@
+// Package agent sends requests to the agent in a running node.
+package agent
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/node-image/build"
+	"github.com/kluster-project/kluster/node-image/cache"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// updateDir holds kluster's agent in a node whose image has another version. The node's services keep
+// running the image's agent.
+const updateDir = "/var/lib/kubelet/kluster/agent-" + agentapi.Version
+
+// Command is the command line that answers a request.
+var Command = []string{
+	"env", "PATH=" + updateDir + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+	"kluster-node", "call", agentapi.Version,
+}
+
+// Call sends a request. If the node is from another release, it first gives it a matching agent.
+func Call(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Request) (agentapi.Reply, error) {
+	reply, err := send(ctx, env.Provider, n, request)
+	if failed, ok := errors.AsType[*provider.ExecError](err); !ok || failed.Code != agentapi.ExitUnsupported {
+		return reply, err
+	}
+	step := env.Reporter.Step("Updating the agent of "+n.Name, 0)
+	err = install(ctx, env, n, step)
+	step.End(err)
+	if err != nil {
+		return reply, fmt.Errorf("updating the agent of %s: %w", n.Name, err)
+	}
+	return send(ctx, env.Provider, n, request)
+}
+
+// Do is like Call, for a request that has no result.
+func Do(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Request) error {
+	_, err := Call(ctx, env, n, request)
+	return err
+}
+
+// Etcd sends a request to etcd from a control plane node.
+func Etcd(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Etcd) (agentapi.EtcdReply, error) {
+	reply, err := Call(ctx, env, n, agentapi.Request{Etcd: &request})
+	return reply.Etcd, err
+}
+
+func send(ctx context.Context, p provider.Provider, n provider.Node, request agentapi.Request) (agentapi.Reply, error) {
+	var out bytes.Buffer
+	var reply agentapi.Reply
+	cmd := provider.Command{Args: Command, Stdin: bytes.NewReader(encode.JSON(request)), Stdout: &out}
+	if err := p.Exec(ctx, n.ID, cmd); err != nil {
+		return reply, wait.CauseOr(ctx, err)
+	}
+	if err := json.Unmarshal(out.Bytes(), &reply); err != nil {
+		return reply, fmt.Errorf("%s: reading the agent's reply: %w", n.Name, err)
+	}
+	if reply.Error != "" {
+		return reply, fmt.Errorf("%s: %w", n.Name, innode.ErrorOf(reply.Error))
+	}
+	return reply, nil
+}
+
+func install(ctx context.Context, env *cluster.Env, n provider.Node, step status.Step) error {
+	release, err := cache.UseCache(ctx, env.CacheDir)
+	if err != nil {
+		return err
+	}
+	defer release()
+	opts, err := nodeimages.BuildOptions(ctx, env, step)
+	if err != nil {
+		return err
+	}
+	built, err := build.CompileOwn(ctx, []string{nodeimage.NodeLayer}, opts)
+	if err != nil {
+		return err
+	}
+	binary, err := os.ReadFile(built[nodeimage.NodeLayer])
+	if err != nil {
+		return err
+	}
+	// The rename keeps a concurrent or later call from running a partial copy.
+	staged := nodespec.File{Path: path.Join(updateDir, rand.Text()), Mode: 0o755, Data: binary}
+	if err := innode.PutFiles(ctx, env.Provider, n, staged); err != nil {
+		return err
+	}
+	return innode.Run(ctx, env.Provider, n, "mv", staged.Path, path.Join(updateDir, "kluster-node"))
+}

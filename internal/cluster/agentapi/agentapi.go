@@ -1,0 +1,92 @@
+// Package agentapi defines the request that kluster sends to the agent in a node, and its reply. Both
+// are JSON, on the standard input and output of "kluster-node call VERSION".
+package agentapi
+
+import (
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// Version changes whenever kluster needs a newer agent. kluster copies its own agent into a node that
+// has another version.
+const Version = "1"
+
+// ExitUnsupported is the exit status of an agent that has another version, or none.
+const ExitUnsupported = 2
+
+// Request holds operations. The agent runs those that are set, in this order, until one fails. They
+// can be combined because starting a process in a node takes longer than most of them.
+type Request struct {
+	// SaveConfig copies the node's configuration files for the checkpoint with this ID.
+	SaveConfig string `json:",omitzero"`
+	// KeepConfig puts the current version of these files into all saved copies.
+	KeepConfig   []string      `json:",omitzero"`
+	FollowSwap   *FollowSwap   `json:",omitzero"`
+	RepairConfig *RepairConfig `json:",omitzero"`
+
+	Suspend *Suspend `json:",omitzero"`
+	// AddTodo and DropTodo edit the list of the volumes that a reset has yet to restore.
+	AddTodo, DropTodo []string   `json:",omitzero"`
+	Etcd              *Etcd      `json:",omitzero"`
+	StageEtcd         *StageEtcd `json:",omitzero"`
+	SwapEtcd          *SwapEtcd  `json:",omitzero"`
+	// CheckControlPlane fails unless the node's control plane components are healthy.
+	CheckControlPlane bool `json:",omitzero"`
+	// Restart replaces suspended components.
+	Restart []string `json:",omitzero"`
+	// Kill ends the processes of suspended pods.
+	Kill    []types.UID `json:",omitzero"`
+	Forget  *Forget     `json:",omitzero"`
+	Seed    []Seed      `json:",omitzero"`
+	Release *Release    `json:",omitzero"`
+	Record  *Record     `json:",omitzero"`
+
+	Inspect *Inspect     `json:",omitzero"`
+	Config  bool         `json:",omitzero"`
+	Volumes *ListVolumes `json:",omitzero"`
+	// ClearHistory drops the kept logs, exits and deleted objects.
+	ClearHistory bool `json:",omitzero"`
+}
+
+// Reply holds the results of Etcd, Inspect, Config and Volumes.
+type Reply struct {
+	Etcd    EtcdReply `json:",omitzero"`
+	Node    Node      `json:",omitzero"`
+	Config  Config    `json:",omitzero"`
+	Volumes []Volume  `json:",omitzero"`
+	// Error says why an operation failed.
+	Error string `json:",omitzero"`
+}
+
+// The components that Suspend and Restart accept.
+const (
+	ControllerManager = "kube-controller-manager"
+	Scheduler         = "kube-scheduler"
+	NetworkAgent      = "kluster-network"
+)
+
+// Suspend stops the processes of pods and components without ending them. The kubelet and systemd
+// would replace killed ones at once.
+type Suspend struct {
+	Pods       []types.UID
+	Components []string
+}
+
+// Forget waits until the kubelet would treat killed pods as new ones.
+type Forget struct {
+	Pods []types.UID
+	// BackOff restarts the kubelet, because nothing else makes it forget a container's crashes.
+	BackOff bool
+}
+
+// Seed fills an emptyDir volume of a forgotten pod, before that pod starts again.
+type Seed struct {
+	Dir, Archive string
+	// TmpfsSize is 0 for a volume on disk.
+	TmpfsSize int64
+}
+
+// Release waits until the kubelet has cleaned up after killed pods, and removes volume directories.
+type Release struct {
+	Pods []types.UID
+	Dirs []string
+}

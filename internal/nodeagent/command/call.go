@@ -1,0 +1,33 @@
+package command
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/nodeagent/boot"
+	"github.com/kluster-project/kluster/internal/nodeagent/reset"
+)
+
+var errOtherVersion = errors.New("this agent answers only requests of version " + agentapi.Version)
+
+// runCall answers one request. A failed operation is part of the reply, and does not fail the command.
+func runCall(ctx context.Context, _ *slog.Logger, args []string) error {
+	if !slices.Equal(args, []string{agentapi.Version}) {
+		return errOtherVersion
+	}
+	conf, err := boot.ReadNode("")
+	if err != nil {
+		return err
+	}
+	var request agentapi.Request
+	if err := json.NewDecoder(os.Stdin).Decode(&request); err != nil {
+		return fmt.Errorf("reading the request: %w", err)
+	}
+	return json.NewEncoder(os.Stdout).Encode(reset.New(conf).Handle(ctx, request))
+}

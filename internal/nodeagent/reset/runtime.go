@@ -1,0 +1,130 @@
+package reset
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+	"k8s.io/apimachinery/pkg/types"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
+)
+
+const (
+	runtimeTimeout = 30 * time.Second
+	// maxMessageSize is the kubelet's limit.
+	maxMessageSize = 16 << 20
+)
+
+// criClient is a connection to the node's container runtime.
+type criClient struct {
+	service runtimeapi.RuntimeServiceClient
+	store   runtimeapi.ImageServiceClient
+}
+
+func (n *Node) withRuntime(ctx context.Context, use func(context.Context, criClient) error) error {
+	ctx, cancel := context.WithTimeout(ctx, runtimeTimeout)
+	defer cancel()
+	runtime, err := cri.Get(n.Conf.Runtime)
+	if err != nil {
+		return err
+	}
+	conn, err := grpc.NewClient("unix://"+n.path(strings.TrimPrefix(runtime.Socket, "unix://")),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithUnaryInterceptor(withOldCRI),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageSize)))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := use(ctx, criClient{runtimeapi.NewRuntimeServiceClient(conn), runtimeapi.NewImageServiceClient(conn)}); err != nil {
+		return fmt.Errorf("%s: %w", runtime.Name, err)
+	}
+	return nil
+}
+
+// withOldCRI falls back to the version that dockershim serves, which has the same messages.
+func withOldCRI(ctx context.Context, method string, in, out any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	err := invoke(ctx, method, in, out, conn, opts...)
+	if status.Code(err) == codes.Unimplemented {
+		return invoke(ctx, strings.Replace(method, ".v1.", ".v1alpha2.", 1), in, out, conn, opts...)
+	}
+	return err
+}
+
+func (c criClient) containers(ctx context.Context, labels map[string]string) ([]agentapi.Container, error) {
+	filter := &runtimeapi.ContainerFilter{LabelSelector: labels}
+	list, err := c.service.ListContainers(ctx, &runtimeapi.ListContainersRequest{Filter: filter})
+	var all []agentapi.Container
+	for _, listed := range list.GetContainers() {
+		all = append(all, agentapi.Container{
+			ID:      listed.Id,
+			Name:    listed.Metadata.GetName(),
+			Pod:     types.UID(listed.Labels["io.kubernetes.pod.uid"]),
+			Attempt: listed.Metadata.GetAttempt(),
+			Created: time.Unix(0, listed.CreatedAt),
+			Running: listed.State == runtimeapi.ContainerState_CONTAINER_RUNNING,
+			Exited:  listed.State == runtimeapi.ContainerState_CONTAINER_EXITED,
+		})
+	}
+	return all, err
+}
+
+func (c criClient) images(ctx context.Context) (map[string]string, error) {
+	list, err := c.store.ListImages(ctx, &runtimeapi.ListImagesRequest{})
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(list.Images, func(a, b *runtimeapi.Image) int { return strings.Compare(a.Id, b.Id) })
+	ids := map[string]string{}
+	for _, image := range list.Images {
+		for _, tag := range image.RepoTags {
+			if name, err := imagestream.QualifiedName(tag); err == nil {
+				ids[name] += image.Id // CRI-O keeps listing a preloaded image whose tag has moved
+			}
+		}
+	}
+	return ids, nil
+}
+
+func (c criClient) removeContainer(ctx context.Context, container agentapi.Container) error {
+	_, err := c.service.StopContainer(ctx, &runtimeapi.StopContainerRequest{ContainerId: container.ID})
+	if err == nil {
+		_, err = c.service.RemoveContainer(ctx, &runtimeapi.RemoveContainerRequest{ContainerId: container.ID})
+	}
+	if status.Code(err) == codes.NotFound {
+		return nil
+	}
+	return err
+}
+
+// removeSandboxes also removes their containers. It ignores errors, because the kubelet may be removing
+// the same ones.
+func (n *Node) removeSandboxes(ctx context.Context, pods []types.UID) {
+	_ = n.withRuntime(ctx, func(ctx context.Context, c criClient) error {
+		list, err := c.service.ListPodSandbox(ctx, &runtimeapi.ListPodSandboxRequest{})
+		var removals sync.WaitGroup
+		for _, sandbox := range list.GetItems() {
+			if !slices.Contains(pods, types.UID(sandbox.Metadata.GetUid())) {
+				continue
+			}
+			removals.Go(func() {
+				if sandbox.State == runtimeapi.PodSandboxState_SANDBOX_READY {
+					_, _ = c.service.StopPodSandbox(ctx, &runtimeapi.StopPodSandboxRequest{PodSandboxId: sandbox.Id})
+				}
+				_, _ = c.service.RemovePodSandbox(ctx, &runtimeapi.RemovePodSandboxRequest{PodSandboxId: sandbox.Id})
+			})
+		}
+		removals.Wait()
+		return err
+	})
+}
