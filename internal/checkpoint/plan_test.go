@@ -89,6 +89,7 @@ func TestNodesDecideThePathToo(t *testing.T) {
 		})
 	}
 }
+
 func TestNewObjectsGoAndPodsStopBeforeAnythingIsRestored(t *testing.T) {
 	w := newWorld(t,
 		objects{"pods/ns/p": podOnA("p", ""), "pods/ns/stays": systemPod("stays", ""), "example.com/w/ns/w": manifest("W", "w", "", "")},

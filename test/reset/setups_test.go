@@ -96,3 +96,16 @@ var _ = It("installs MetalLB again after a reset that was killed", harness.Long,
 	Expect(s.reset(ctx, "reset").Path).To(Equal("restart"))
 	s.Expose(ctx, "default", service)
 }, mayBuild)
+
+var _ = It("gives a node of an older release a matching agent, once", func(ctx SpecContext) {
+	const downgrade = `cd /usr/local/bin && mkdir real && mv kluster-node real/
+		printf '#!/bin/sh\n[ "$1" != call ] || exit 2\nexec /usr/local/bin/real/kluster-node "$@"' >kluster-node
+		chmod +x kluster-node`
+	s := create(ctx)
+	s.want = s.objects(ctx)
+	s.MustExec(ctx, s.firstNode(), "sh", "-ec", downgrade)
+	s.apply(ctx, stuck)
+	Expect(s.run(ctx, "reset").Stderr).To(ContainSubstring("Updating the agent"))
+	Expect(s.differences(ctx)).To(BeEmpty())
+	Expect(s.run(ctx, "reset").Stderr).NotTo(ContainSubstring("Updating the agent"))
+}, mayBuild)

@@ -27,7 +27,12 @@ const (
 // ways lists swaps that run in sequence on one cluster. They cover all six ordered pairs of container
 // runtimes, and the last changes only the OCI runtime.
 var ways = []way{
-	{"cri-o", ""}, {"cri-dockerd", ""}, {"containerd", ""}, {"cri-dockerd", ""}, {"cri-o", ""}, {"containerd", "crun"},
+	{"cri-o", ""},
+	{"cri-dockerd", ""},
+	{"containerd", ""},
+	{"cri-dockerd", ""},
+	{"cri-o", ""},
+	{"containerd", "crun"},
 	{"containerd", "runc"},
 }
 

@@ -104,6 +104,7 @@ func (d *Node) stopInOrder(ctx context.Context, runtime cri.Runtime, order ...st
 	})
 	return stopping.Wait()
 }
+
 func (d *Node) stop(ctx context.Context, runtime cri.Runtime, c container) error {
 	name, grace := c.component(d.Machine.Name), c.grace()
 	if name == apiServer {
