@@ -45,7 +45,9 @@ var _ = It("benchmarks leases against a create", harness.Long, Label("bench"), f
 	c, _ := p.lease(ctx)
 	var before *commandPool
 	if bin := os.Getenv("BEFORE"); bin != "" {
-		before = newCommandPool(&harness.Kluster{Bin: bin, Kubeconfig: k.Kubeconfig}, operator.prepare())
+		// With one cache, this binary's background process would reset both clusters.
+		env := []string{"KLUSTER_CACHE=" + GinkgoT().TempDir()}
+		before = newCommandPool(&harness.Kluster{Bin: bin, Kubeconfig: k.Kubeconfig, Env: env}, operator.prepare())
 		before.lease(ctx)
 	}
 	for i := range times {

@@ -31,7 +31,7 @@ func ProgramImage(ctx context.Context, dir, ref, source string) (string, error) 
 	return filesImage(dir, ref, map[string][]byte{"program": bin})
 }
 
-// filesImage is like ProgramImage, for files by their paths. The image runs the one named "program".
+// filesImage is like ProgramImage, for files by their paths. The image has the same entrypoint.
 func filesImage(dir, ref string, files map[string][]byte) (string, error) {
 	layer, err := layerOf(files)
 	if err != nil {
