@@ -7,8 +7,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 )
 
@@ -38,7 +40,7 @@ func emptyDirsOf(pod *corev1.Pod) []string {
 	return dirs
 }
 
-func (b *baseline) emptyDirsOn(node string) []string {
+func emptyDirsOn(b *baseline, node string) []string {
 	var dirs []string
 	for _, pod := range b.userPods() {
 		if pod.Spec.NodeName == node {
@@ -54,7 +56,7 @@ func (n nodeState) volume(dir string) (agentapi.Volume, bool) {
 
 // emptyDirsWithData returns the volumes to save, by node name. It leaves out those that only init
 // containers have written: they write them again, and may fail if they find their own output.
-func (b *baseline) emptyDirsWithData(seen *observation) map[string][]EmptyDir {
+func emptyDirsWithData(b *baseline, seen *observation) map[string][]EmptyDir {
 	all := map[string][]EmptyDir{}
 	for _, pod := range b.userPods() {
 		node := pod.Spec.NodeName
@@ -78,9 +80,9 @@ func isFromInit(v agentapi.Volume, pod *corev1.Pod, n nodeState) bool {
 	return len(pod.Spec.InitContainers) > 0
 }
 
-func (t *target) volumesToCopy(seen *observation, emptyDirs map[string][]EmptyDir) []localvolume.Volume {
+func volumesToCopy(members []apiservers.Member, seen *observation, emptyDirs map[string][]EmptyDir) []localvolume.Volume {
 	all := []localvolume.Volume{}
-	for _, n := range t.nodes {
+	for _, n := range members {
 		for _, v := range seen.nodes[n.Name].listed {
 			isSaved := func(e EmptyDir) bool { return e.Dir == v.Dir && !e.TooLarge }
 			if v.Pod == "" || slices.ContainsFunc(emptyDirs[n.Name], isSaved) {
@@ -91,11 +93,11 @@ func (t *target) volumesToCopy(seen *observation, emptyDirs map[string][]EmptyDi
 	return all
 }
 
-func (t *target) warnOfLargeEmptyDirs(info Info) {
+func warnOfLargeEmptyDirs(reporter status.Reporter, info Info) {
 	for _, n := range info.Nodes {
 		for _, e := range n.EmptyDirs {
 			if e.TooLarge {
-				t.Reporter.Note("warning: emptyDir %q of pod %s was not saved, because it is larger than %d MiB; use a PVC",
+				reporter.Note("warning: emptyDir %q of pod %s was not saved, because it is larger than %d MiB; use a PVC",
 					path.Base(e.Dir), e.Pod, emptyDirLimit>>20)
 			}
 		}

@@ -136,7 +136,7 @@ func (g goal) extendForPods(p *plan, seen *observation, undone []difference) {
 
 // restarted returns the pods that a plan starts again, as saved in the checkpoint.
 func (b *baseline) restarted(p plan) []*corev1.Pod {
-	return b.podsAt(p.restarts)
+	return podsAt(b.state, p.restarts)
 }
 
 // toKill returns the UIDs of the pods on a node that are new, or must start again.
@@ -144,7 +144,7 @@ func (g goal) toKill(node string, seen *observation, p plan) []types.UID {
 	restarted := g.saved.restarted(p)
 	keep := g.saved.podUIDs().Difference(uidsOf(restarted))
 	// A pod may have started since the node was inspected.
-	all := sets.New(slices.Concat(seen.nodes[node].Pods, g.saved.podsOn(node, seen.live), uidsOn(node, restarted))...)
+	all := sets.New(slices.Concat(seen.nodes[node].Pods, g.podsOn(node, seen.live), uidsOn(node, restarted))...)
 	return sets.List(all.Difference(keep))
 }
 

@@ -61,11 +61,11 @@ func (b *baseline) isUsers(pod *corev1.Pod) bool {
 
 // userPods returns the user's pods that have not finished.
 func (b *baseline) userPods() []*corev1.Pod {
-	return b.podsAt(b.podsWhere(nil, func(saved, _ *corev1.Pod) bool { return b.isUsers(saved) }))
+	return podsAt(b.state, b.podsWhere(nil, func(saved, _ *corev1.Pod) bool { return b.isUsers(saved) }))
 }
 
-func (b *baseline) podsAt(keys sets.Set[string]) []*corev1.Pod {
-	return xslices.Map(sets.List(keys), func(key string) *corev1.Pod { return as[corev1.Pod](b.state[key]) })
+func podsAt(saved state, keys sets.Set[string]) []*corev1.Pod {
+	return xslices.Map(sets.List(keys), func(key string) *corev1.Pod { return as[corev1.Pod](saved[key]) })
 }
 
 func statusesOf(pod *corev1.Pod) []corev1.ContainerStatus {
@@ -87,9 +87,9 @@ func uidsOn(node string, all []*corev1.Pod) (uids []types.UID) {
 	return uids
 }
 
-func (b *baseline) podsOn(node string, live state) (uids []types.UID) {
+func (g goal) podsOn(node string, live state) (uids []types.UID) {
 	for _, o := range live.under(pods) {
-		if o.text("spec", "nodeName") == node && !b.isDerived(o) {
+		if o.text("spec", "nodeName") == node && !g.saved.isDerived(o) {
 			uids = append(uids, o.fields().GetUID())
 		}
 	}

@@ -20,7 +20,7 @@ func (g goal) isProven(saved, now *corev1.Pod, seen *observation, p plan, undone
 	n := seen.nodes[saved.Spec.NodeName]
 	return g.runsSavedContainers(saved, seen) && !anyImage(imagesOf(saved), g.changedImages(n)) &&
 		isAsReady(saved, now, n) &&
-		!g.saved.usesObjects(saved, undone, p) && !g.usesRestoredData(saved, n, p)
+		!usesObjects(g.saved, saved, undone, p) && !g.usesRestoredData(saved, n, p)
 }
 
 // runsSavedContainers asks the runtime, because a pod's status lags behind it.
@@ -98,7 +98,7 @@ func isAsReady(saved, now *corev1.Pod, n nodeState) bool {
 // usesObjects reports whether a pod may depend on one of the differences: its own spec, a ConfigMap or
 // Secret that it refers to, or an object to which it has access. Any client expects deletions, and
 // Kubernetes' own pods follow every object that they only read.
-func (b *baseline) usesObjects(pod *corev1.Pod, undone []difference, p plan) bool {
+func usesObjects(b *baseline, pod *corev1.Pod, undone []difference, p plan) bool {
 	isOwnSpec := func(d difference) bool {
 		return d.object().key == keyOf(pod) && (isGone(d) || slices.ContainsFunc(d.fields, isSpec))
 	}
@@ -132,7 +132,7 @@ func (g goal) hasChanged(n nodeState, dir string, p plan) bool {
 }
 
 // recordOf returns what proves a node's pods and images unchanged from now on.
-func (b *baseline) recordOf(checkpointID, node string, seen *observation) *agentapi.Record {
+func recordOf(b *baseline, checkpointID, node string, seen *observation) *agentapi.Record {
 	n := seen.nodes[node]
 	record := &agentapi.Record{ID: checkpointID, Containers: map[string]*agentapi.Probe{}, Images: n.Images}
 	if known := n.Proofs[checkpointID].Images; known != nil { // later tags are not the checkpoint's

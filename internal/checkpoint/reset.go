@@ -313,7 +313,7 @@ func (r *reset) apply(ctx context.Context) error {
 	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
 		request := &agentapi.Request{ClearHistory: true}
 		if r.goal.id != "" && !r.replacesCheckpoint() {
-			request.Record = r.goal.saved.recordOf(r.goal.id, n.Name, r.seen)
+			request.Record = recordOf(r.goal.saved, r.goal.id, n.Name, r.seen)
 			request.Record.Started = r.goal.startedVolumes(n.Name, r.seen, r.plan)
 		}
 		return request

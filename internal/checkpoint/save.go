@@ -105,14 +105,14 @@ func SaveCreated(ctx context.Context, env *cluster.Env, c Creation) error {
 			return err
 		}
 		if busy != "" {
-			t.warnOfChanges(busy, Created)
+			warnOfChanges(t, busy, Created)
 		}
 	}
 	_, err = t.saveWithMounts(ctx, Info{Name: Created, Mounts: mountsOf(c.Config.Record()), Finished: xslices.Map(c.Finished, finishedPod)})
 	return err
 }
 
-func (t *target) warnOfChanges(last, checkpoint string) {
+func warnOfChanges(t *target, last, checkpoint string) {
 	t.Reporter.Note("warning: objects are still changing after %s (%s); the cluster will differ from checkpoint %q", quietTimeout, last, checkpoint)
 }
 
@@ -136,7 +136,7 @@ func (t *target) saveWithMounts(ctx context.Context, info Info) (*Info, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.warnOfLargeEmptyDirs(info)
+	warnOfLargeEmptyDirs(t.Reporter, info)
 	info.Created, info.Objects = time.Now().UTC().Truncate(time.Second), len(db.Entries)
 	data, err := db.Encode()
 	if err != nil {
@@ -186,12 +186,12 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 		return nil, err
 	}
 	running := newBaseline(seen.live)
-	emptyDirs := running.emptyDirsWithData(seen)
+	emptyDirs := emptyDirsWithData(running, seen)
 	var db *etcddb.DB
 	copied, err := localvolume.Capture{
 		Nodes:       apiservers.MachinesIn(t.nodes),
 		Freeze:      true,
-		Known:       t.volumesToCopy(seen, emptyDirs),
+		Known:       volumesToCopy(t.nodes, seen, emptyDirs),
 		IsHostMount: func(v localvolume.Volume) bool { return localvolume.HostMounts(info.Mounts).Overlap(v.Dir) },
 		CopyEtcd: func(ctx context.Context) (err error) {
 			db, err = t.copyEtcd(ctx)
@@ -202,8 +202,8 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 		},
 		Finish: func(ctx context.Context, copied []localvolume.Volume) error {
 			return t.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
-				record := running.recordOf(info.ID, n.Name, seen)
-				record.Pristine = slices.Concat(t.record(n, copied).Volumes, running.emptyDirsOn(n.Name))
+				record := recordOf(running, info.ID, n.Name, seen)
+				record.Pristine = slices.Concat(t.record(n, copied).Volumes, emptyDirsOn(running, n.Name))
 				return &agentapi.Request{Record: record}
 			})
 		},

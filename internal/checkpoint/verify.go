@@ -221,7 +221,7 @@ func (r *reset) verify(ctx context.Context, step status.Step) error {
 		}
 		why, err = v.next(r.seen)
 		if v.busy != "" {
-			r.target.warnOfChanges(v.busy, r.from.Name)
+			warnOfChanges(r.target, v.busy, r.from.Name)
 		}
 		if why == "" || err != nil {
 			return err

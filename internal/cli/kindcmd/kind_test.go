@@ -61,6 +61,9 @@ func newKind(t *testing.T) *kind {
 	}
 	bootstrap := k.engine.Fake.Handle
 	k.engine.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+		if clustertest.AnswerQuery(n, cmd) {
+			return 0
+		}
 		fmt.Fprintln(cmd.Stdout, "images\n{}") // the node has no images
 		_, _ = io.Copy(io.Discard, cmd.Stdin)
 		return bootstrap(ctx, n, cmd)
@@ -108,7 +111,7 @@ func (k *kind) create(names ...string) {
 var progress = regexp.MustCompile(`(?m)^[✓✗] .*\n`)
 
 // noCheckpoint matches the warning that create prints because the in-memory engine has no etcd.
-const noCheckpoint = `warning: could not save checkpoint "created", which kluster reset and pools need: copying etcd: .*\n`
+const noCheckpoint = `warning: could not save checkpoint "created", which kluster reset and pools need: etcd on .* does not respond\n`
 
 // TestCommands checks the exit statuses and output that scripts written for kind rely on. Each case
 // starts with two clusters, "a" and "kind", unless its none field is true.

@@ -36,7 +36,7 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 // DrainBeforeStop is like Drain, for a caller that then calls StopContainers. It leaves the wait for
 // CoreDNS to that call, because CoreDNS keeps serving for five seconds after its eviction.
 func (d *Node) DrainBeforeStop(ctx context.Context, step status.Step) error {
-	if len(d.controlPlanes()) == 1 && !d.isOnlyNode() { // its replacement needs the API to start
+	if len(d.controlPlanes()) == 1 && len(d.Cluster) != 1 { // its replacement needs the API to start
 		return d.Drain(ctx, step)
 	}
 	return d.drain(ctx, step, func(p corev1.Pod) bool {
@@ -82,7 +82,7 @@ func (d *Node) drain(ctx context.Context, step status.Step, mayStay func(corev1.
 				}
 			}
 			step.Detail(status.Count(len(left), "pod") + " left")
-			if err := d.checkStuck(ctx, blocked); err != nil {
+			if err := checkStuck(ctx, d.IsBroken, blocked); err != nil {
 				return err
 			}
 		}
@@ -98,7 +98,7 @@ func (d *Node) drain(ctx context.Context, step status.Step, mayStay func(corev1.
 // remove evicts a pod. On a cluster's only node it deletes the pod, because a budget would wait for a
 // replacement that has nowhere to run.
 func (d *Node) remove(ctx context.Context, p corev1.Pod) error {
-	if !d.isOnlyNode() {
+	if len(d.Cluster) != 1 {
 		return d.evict(ctx, p)
 	}
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
@@ -107,11 +107,9 @@ func (d *Node) remove(ctx context.Context, p corev1.Pod) error {
 	return apicall.Ignore(d.Client.CoreV1().Pods(p.Namespace).Delete(ctx, p.Name, options), IsGone)
 }
 
-func (d *Node) isOnlyNode() bool { return len(d.Cluster) == 1 }
-
 // checkStuck returns an error if the budgets of some pods wait in vain.
-func (d *Node) checkStuck(ctx context.Context, blocked []corev1.Pod) error {
-	if len(blocked) == 0 || d.IsBroken == nil || !d.IsBroken(ctx, blocked) {
+func checkStuck(ctx context.Context, isBroken func(context.Context, []corev1.Pod) bool, blocked []corev1.Pod) error {
+	if len(blocked) == 0 || isBroken == nil || !isBroken(ctx, blocked) {
 		return nil
 	}
 	names := strings.Join(xslices.Map(blocked, PodName), ", ")
@@ -169,7 +167,7 @@ func (d *Node) blocked(ctx context.Context) ([]corev1.Pod, error) {
 
 // AwaitBudgets waits until no PodDisruptionBudget blocks the drain.
 func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
-	if d.isOnlyNode() {
+	if len(d.Cluster) == 1 {
 		step.Note("%s is the only node: the API and all workloads will be unavailable until it is back", d.Machine.Name)
 		return nil
 	}
@@ -183,7 +181,7 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 			return nil
 		case err == nil:
 			step.Detail("waiting for the PodDisruptionBudget of " + PodName(blocked[0]))
-			if err := d.checkStuck(ctx, blocked); err != nil {
+			if err := checkStuck(ctx, d.IsBroken, blocked); err != nil {
 				return err
 			}
 		case apicall.Permanent(err) != nil:

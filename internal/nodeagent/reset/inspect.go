@@ -32,7 +32,7 @@ func (n *Node) inspect(ctx context.Context, want agentapi.Inspect) (agentapi.Nod
 	state.Proofs = n.proofs()
 	state.Suspended = podControl{n}.suspended()
 	state.Todo = n.names(todoDir)
-	state.Crashed = n.crashedPods()
+	state.Crashed = crashedPods(n.text(history.Dir, history.JournalFile))
 	var runtimeErr error
 	if len(state.StoppedUnits) == 0 { // a suspended runtime would not answer
 		runtimeErr = n.withRuntime(ctx, func(ctx context.Context, c criClient) error { return c.inspect(ctx, want, &state) })
@@ -72,9 +72,9 @@ func addProcesses(state *agentapi.Node, running []process) {
 	}
 }
 
-func (n *Node) crashedPods() []types.UID {
+func crashedPods(journal string) []types.UID {
 	var pods []types.UID
-	for _, entry := range history.Parse([]byte(n.text(history.Dir, history.JournalFile) + "\n")) {
+	for _, entry := range history.Parse([]byte(journal + "\n")) {
 		if entry.Exit != nil {
 			pods = append(pods, entry.Exit.PodUID)
 		}
