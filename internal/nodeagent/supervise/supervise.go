@@ -4,6 +4,7 @@ package supervise
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -40,6 +41,7 @@ func (p *Process) Run(ctx context.Context, signals <-chan os.Signal) (int, error
 			return code, nil
 		}
 		p.Log.Warn("process exited; restarting it", "program", p.Args[0], "code", code)
+		killGroup(pid)
 		if !wait.For(ctx, p.Pause) {
 			return code, nil
 		}
@@ -49,6 +51,7 @@ func (p *Process) Run(ctx context.Context, signals <-chan os.Signal) (int, error
 func (p *Process) start() (int, error) {
 	process, err := os.StartProcess(p.Args[0], p.Args, &os.ProcAttr{
 		Env: os.Environ(), Files: []*os.File{nil, os.Stdout, os.Stderr},
+		Sys: &unix.SysProcAttr{Setpgid: true},
 	})
 	if err != nil {
 		return 0, fmt.Errorf("starting %s: %w", p.Args[0], err)
@@ -56,6 +59,18 @@ func (p *Process) start() (int, error) {
 	pid := process.Pid
 	// Release the handle, because reap waits for this process along with all other children.
 	return pid, process.Release()
+}
+
+// killGroup ends the children of an exited process, which would keep its ports. As orphans they are
+// children of PID 1, so it can wait for them.
+func killGroup(pid int) {
+	_ = unix.Kill(-pid, unix.SIGKILL) // the group may be empty
+	for {
+		_, err := unix.Wait4(-pid, nil, 0, nil)
+		if err != nil && !errors.Is(err, unix.EINTR) {
+			return
+		}
+	}
 }
 
 // wait forwards signals until pid exits.

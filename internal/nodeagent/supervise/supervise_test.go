@@ -93,3 +93,19 @@ func TestMissingBinary(t *testing.T) {
 		t.Error("runs what is not there")
 	}
 }
+
+func TestChildrenEndBeforeRestart(t *testing.T) {
+	// Adopt orphans, as PID 1 does.
+	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
+		t.Fatal(err)
+	}
+	lines, signals, done := startShell(t, `
+		if [ ! -e $1.worker ]; then sleep 600 & echo $! >$1.worker; kill -9 $$; fi
+		if kill $(cat $1.worker) 2>/dev/null; then echo running; else echo gone; fi >$1
+		exec sleep 600`)
+	if got := readLine(t, lines); got != "gone\n" {
+		t.Errorf("the old worker at the restart: got %q, want gone", got)
+	}
+	signals <- unix.SIGTERM
+	<-done
+}
