@@ -120,6 +120,7 @@ func TestSpareServersAreCheckedRarelyUntilLocalServerFails(t *testing.T) {
 		t.Errorf("an old check counts: %d new ones are asked for, and %v are left", len(other.nudge), pool.excluded())
 	}
 	pool.report(other, true)
+	pool.report(own, false)
 	if checkDelay := pool.checkDelay(other, true); checkDelay != timing.Interval || len(pool.excluded()) != 1 {
 		t.Errorf("the only server rests for %v, and %v are left", checkDelay, pool.excluded())
 	}

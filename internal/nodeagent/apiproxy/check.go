@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
@@ -26,6 +27,9 @@ func (p *pool) watch(ctx context.Context, s *server, c *checker) {
 		err := c.check(ctx)
 		if ctx.Err() != nil {
 			return
+		}
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			p.reportClosedPort(s)
 		}
 		if !errors.Is(err, errNoCA) {
 			p.report(s, err == nil)

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
@@ -36,6 +37,8 @@ type server struct {
 	health   health
 	fails    int
 	sessions map[*session]struct{}
+	// atFault is true if a stall of the whole host cannot explain the server's failures.
+	atFault bool
 }
 
 // pool tracks the servers and their sessions.
@@ -54,6 +57,8 @@ type pool struct {
 	servers []*server
 	closed  bool
 	turn    int // round-robin index among equally preferred servers
+	// recovered is when the last outage of all servers ended.
+	recovered time.Time
 }
 
 func newPool(config Config) *pool {
@@ -217,32 +222,60 @@ func closeOnce(c chan struct{}) {
 	}
 }
 
-// report records a health check result. If any server is healthy, it disconnects the clients of the
-// dead servers.
+// report records a health check result. It disconnects the clients of unusable servers.
 func (p *pool) report(s *server, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	before, healthy := s.health, s.healthy()
+	before, healthy, atFault := s.health, s.healthy(), s.atFault
 	if ok {
-		s.health, s.fails = ready, 0
-		p.markReady(s)
+		p.pass(s)
 	} else {
-		s.fails++
-		if s.fails >= p.timing.Fails {
-			s.health = dead
-		}
+		p.fail(s)
 	}
 	if s.own && healthy && !ok {
 		p.recheckSpares()
 	}
 	if s.health != before {
 		p.log.Info("API server health changed", "server", s.addr, "from", before, "to", s.health)
-	} else if s.healthy() == healthy {
+	} else if s.healthy() == healthy && s.atFault == atFault {
 		return
 	}
 	wait.Nudge(p.changed)
 	for _, other := range p.unusable() {
 		other.closeSessions()
+	}
+}
+
+// pass records a passed check. The caller must hold mu.
+func (p *pool) pass(s *server) {
+	if s.health == dead && p.hasBeenReady() && !p.anyHealthy() {
+		p.recovered = time.Now()
+	}
+	s.health, s.fails, s.atFault = ready, 0, false
+	p.markReady(s)
+}
+
+// fail records a failed check. After a stall of the host, one server always recovers first, so the
+// others get time to follow. The caller must hold mu.
+func (p *pool) fail(s *server) {
+	s.fails++
+	if s.fails < p.timing.Fails {
+		return
+	}
+	s.health = dead
+	failsAlone := p.anyHealthy() && time.Since(p.recovered) >= p.timing.Recovery
+	if failsAlone || !p.hasBeenReady() {
+		s.atFault = true
+	}
+}
+
+// reportClosedPort records that s refuses connections, which a stalled server would accept.
+func (p *pool) reportClosedPort(s *server) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !s.atFault {
+		s.atFault = true
+		wait.Nudge(p.changed)
 	}
 }
 

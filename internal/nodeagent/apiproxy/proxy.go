@@ -56,13 +56,15 @@ type Timing struct {
 	Fails int
 	// Hold is the longest that a client waits for the first ready server.
 	Hold time.Duration
+	// Recovery is how long dead servers keep their sessions after an outage of all servers.
+	Recovery time.Duration
 }
 
 // DefaultTiming detects a dead server within about three seconds. The wait for the first ready
 // server is shorter than client-go's ten-second TLS handshake timeout.
 var DefaultTiming = Timing{
 	Interval: time.Second, Retry: 150 * time.Millisecond, Timeout: 1500 * time.Millisecond, Fails: 2,
-	Hold: 8 * time.Second,
+	Hold: 8 * time.Second, Recovery: 5 * time.Second,
 }
 
 // Listen binds the proxy's addresses. It skips addresses whose IP family is unavailable on the

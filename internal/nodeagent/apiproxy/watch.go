@@ -47,14 +47,16 @@ func (p *pool) dead() []*server {
 	return slices.DeleteFunc(slices.Clone(p.servers), func(s *server) bool { return s.health != dead })
 }
 
-// unusable returns the dead servers, but only if their clients have a healthy server to switch to.
-// Otherwise the existing connections are worth keeping, as they may work. The caller must hold mu.
+// unusable returns the dead servers that are at fault, but only if their clients have a healthy server
+// to switch to. Otherwise the existing connections may still work. The caller must hold mu.
 func (p *pool) unusable() []*server {
-	if !slices.ContainsFunc(p.servers, (*server).healthy) {
+	if !p.anyHealthy() {
 		return nil
 	}
-	return p.dead()
+	return slices.DeleteFunc(p.dead(), func(s *server) bool { return !s.atFault })
 }
+
+func (p *pool) anyHealthy() bool { return slices.ContainsFunc(p.servers, (*server).healthy) }
 
 // healthy reports whether s is ready and passed its latest check. Both are needed, because a server
 // stays in the ready state until several checks in a row have failed.
