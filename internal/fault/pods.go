@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -99,6 +100,11 @@ func (h *injection) inPods(ctx context.Context) error {
 		if failed == nil {
 			return nil
 		}
+		if !traffic.Untagged && strings.Contains(failed.Error(), faultspec.CannotTag) {
+			traffic.Untagged = true
+			traffic.Peers = h.pods.all.Peers.Addrs
+			continue
+		}
 		// Try other tags if a concurrent fault has taken these.
 		if used, err = h.usedTags(ctx); used&traffic.Tags.Bits() == 0 {
 			return failed
@@ -172,6 +178,9 @@ func describe(records []faultspec.Order, machines []provider.Node) faultspec.Act
 	if records[0].Pods.Local == nil {
 		a.Unaffected = []string{"new pods, NodePorts and LoadBalancers (the node image is too old; recreate the cluster)"}
 		return a
+	}
+	if records[0].Pods.Untagged {
+		a.Unaffected = []string{"new peer pods, NodePorts and LoadBalancers (the kernel does not let nodes tag packets)"}
 	}
 	a.Nodes = []string{}
 	for _, n := range machines {

@@ -116,6 +116,20 @@ var _ = Describe("A network fault of pods", Ordered, Serial, func() {
 		Expect(c.Exec(ctx, worker(2), ownDSCP...).Code).To(BeZero(), "a node that sets DSCP bits")
 	}, Entry("requests", "local", "remote", "out"), Entry("replies", "local", "remote", "in"))
 
+	It("knows peers by address if the kernel refuses to tag packets", func(ctx SpecContext) {
+		harness.RefuseHeaderWrites(ctx, c)
+		for _, direction := range []string{"in", "out"} {
+			a := begin(ctx, "partition", "--pods", ns+"/local", "--from-pods", ns+"/remote",
+				"--direction", direction, "--for", "5m")
+			Expect(a.Unaffected).To(ConsistOf(ContainSubstring("NodePorts")))
+			Expect(reaches(ctx, "local", direct("remote"))).To(BeFalse(), direction)
+			Expect(reaches(ctx, "local", services["remote"])).To(BeFalse(), direction)
+			Expect(reaches(ctx, "remote", services["local"])).To(BeFalse(), direction)
+			Expect(reaches(ctx, "local", services["neighbor"])).To(BeTrue(), direction)
+			clearAll(ctx)
+		}
+	})
+
 	It("follows its selector, from a new pod's first packet", func(ctx SpecContext) {
 		begin(ctx, "partition", "--pods", ns+"/app in (local,later)", "--for", "5m")
 		script := fmt.Sprintf("timeout 3 wget -qO- %s/hostname || echo cut off; exec sleep 600", direct("remote"))

@@ -21,7 +21,13 @@ type PodTraffic struct {
 	// Targets and Peers replace Local for older node images, which filter by fixed addresses.
 	Targets []netip.Addr `json:"targets,omitempty"`
 	Peers   []netip.Addr `json:"peers,omitempty"`
+	// Untagged is true if the node must recognize peers by the addresses in Peers. See CannotTag.
+	Untagged bool `json:"untagged,omitempty"`
 }
+
+// CannotTag is a node's reason to refuse a fault that would work with PodTraffic.Untagged. Newer kernels
+// refuse to rewrite headers in a user namespace (Linux commit 968cc2c96390).
+const CannotTag = "the kernel does not let this node tag packets"
 
 // Tags are the DSCP bits that identify packets from a fault's targets and from its peers. Unlike the
 // sender's address, they survive a NodePort. A tag is zero if the fault does not need it.

@@ -1,9 +1,10 @@
 // Package hostname answers DNS queries for nodespec.HostName, from the node and its pods. The kernel
-// diverts only those queries, so all other lookups and CoreDNS's configuration stay as they are.
+// diverts those queries, so the answers for other names and CoreDNS's configuration stay as they are.
 package hostname
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -24,6 +25,7 @@ const (
 	// lookupTimeout is shorter than CoreDNS's timeout.
 	lookupTimeout = time.Second
 	ttlSeconds    = 30
+	dnsPort       = 53
 )
 
 // Server resolves the host's name.
@@ -39,6 +41,7 @@ func (s Server) Run(ctx context.Context, resolvConf string, node []netip.Addr) e
 	var running sync.WaitGroup
 	defer running.Wait()
 	rules := nft.Without(table)
+	natRules := rules
 	for i, server := range nameServers(resolvConf) {
 		own := slices.IndexFunc(node, func(a netip.Addr) bool { return a.Is4() == server.Is4() })
 		if own < 0 {
@@ -50,11 +53,14 @@ func (s Server) Run(ctx context.Context, resolvConf string, node []netip.Addr) e
 			return err
 		}
 		defer conn.Close()
-		running.Go(func() { s.serve(ctx, conn) })
+		running.Go(func() { s.serve(ctx, conn, netip.AddrPortFrom(server, dnsPort)) })
 		rules += divert(server, at)
+		natRules += divertAll(server, at)
 	}
-	if err := nft.Apply(ctx, rules); err != nil {
-		return err
+	if refused := nft.Apply(ctx, rules); refused != nil {
+		if err := nft.Apply(ctx, natRules); err != nil {
+			return errors.Join(refused, err)
+		}
 	}
 	<-ctx.Done()
 	return nil
@@ -103,7 +109,7 @@ func matchName() string {
 }
 
 // serve returns when conn is closed.
-func (s Server) serve(ctx context.Context, conn net.PacketConn) {
+func (s Server) serve(ctx context.Context, conn net.PacketConn, upstream netip.AddrPort) {
 	var answering sync.WaitGroup
 	defer answering.Wait()
 	for {
@@ -113,14 +119,14 @@ func (s Server) serve(ctx context.Context, conn net.PacketConn) {
 			return
 		}
 		answering.Go(func() {
-			if reply, err := s.answer(ctx, query[:n]); err == nil {
+			if reply, err := s.answer(ctx, query[:n], upstream); err == nil {
 				_, _ = conn.WriteTo(reply, client) // the client retries
 			}
 		})
 	}
 }
 
-func (s Server) answer(ctx context.Context, query []byte) ([]byte, error) {
+func (s Server) answer(ctx context.Context, query []byte, upstream netip.AddrPort) ([]byte, error) {
 	var parser dnsmessage.Parser
 	header, err := parser.Start(query)
 	if err != nil {
@@ -129,6 +135,9 @@ func (s Server) answer(ctx context.Context, query []byte) ([]byte, error) {
 	question, err := parser.Question()
 	if err != nil {
 		return nil, err
+	}
+	if !strings.EqualFold(question.Name.String(), nodespec.HostName+".") {
+		return forward(ctx, query, upstream)
 	}
 	header.Response, header.Authoritative, header.RecursionAvailable = true, true, true
 	reply := dnsmessage.Message{Header: header, Questions: []dnsmessage.Question{question}}

@@ -22,7 +22,7 @@ func TestAnswers(t *testing.T) {
 			}
 			return []netip.Addr{addr}, nil
 		}}
-		go server.serve(t.Context(), conn)
+		go server.serve(t.Context(), conn, netip.AddrPort{})
 		client := net.Resolver{PreferGo: true, StrictErrors: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "udp", conn.LocalAddr().String())
 		}}

@@ -33,9 +33,10 @@ var (
 // podRules writes the nftables rules of a fault of pods.
 type podRules struct {
 	faultspec.Order
-	cluster []netip.Prefix // the addresses of all nodes and pods
-	own     []netip.Prefix // the node's addresses
-	verdict string
+	cluster  []netip.Prefix // the addresses of all nodes and pods
+	own      []netip.Prefix // the node's addresses
+	verdict  string
+	untagged bool
 
 	family string
 	text   strings.Builder
@@ -44,6 +45,7 @@ type podRules struct {
 // render returns nft input that creates or updates the rules. It keeps existing chains, because the
 // kernel drops delayed packets when a hook is removed.
 func (r *podRules) render() string {
+	r.text.Reset()
 	table := "inet " + faultTable(r.ID)
 	fmt.Fprintf(&r.text, "add table %[1]s\nflush table %[1]s\n", table)
 	for _, hook := range []string{"prerouting", "input", "output", "postrouting"} {
@@ -51,7 +53,9 @@ func (r *podRules) render() string {
 	}
 	for _, r.family = range []string{nft.IPv4, nft.IPv6} {
 		r.withAPIServers()
-		if faultspec.HasPeerPods(r.Params) {
+		if r.untagged {
+			r.withPeerAddrs()
+		} else if faultspec.HasPeerPods(r.Params) {
 			r.betweenPods()
 		}
 	}
@@ -71,6 +75,22 @@ func (r *podRules) withAPIServers() {
 	if out {
 		rule := fmt.Sprintf("%s daddr %s tcp dport %d %s", r.family, servers, nodespec.APIServerPort, r.verdict)
 		r.add("input", r.side(sender, r.Pods.Local.Targets), rule)
+		r.add("postrouting", r.side(sender, r.Pods.Local.Targets), rule)
+	}
+}
+
+func (r *podRules) withPeerAddrs() {
+	peers := nft.Set(r.family, hosts(r.Pods.Peers))
+	if peers == "" {
+		return
+	}
+	in, out := r.Directions()
+	if in {
+		rule := fmt.Sprintf("%s saddr %s %s", r.family, peers, r.verdict)
+		r.add("postrouting", r.side(receiver, r.Pods.Local.Targets), rule)
+	}
+	if out {
+		rule := fmt.Sprintf("%s daddr %s %s", r.family, peers, r.verdict)
 		r.add("postrouting", r.side(sender, r.Pods.Local.Targets), rule)
 	}
 }

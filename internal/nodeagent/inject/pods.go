@@ -68,7 +68,15 @@ func checkPods(ctx context.Context, m *Machine, o faultspec.Order) error {
 	if err := checkPodNetwork(o.Pods.Local.Known, rules.cluster); err != nil {
 		return refuse("faults of pods require the default pod network, Flannel, or Calico without eBPF: %v", err)
 	}
-	return m.checkRules(ctx, rules.render())
+	refused := m.checkRules(ctx, rules.render())
+	if refused == nil {
+		return nil
+	}
+	rules.untagged = true
+	if m.checkRules(ctx, rules.render()) == nil {
+		return refuse(faultspec.CannotTag)
+	}
+	return refused
 }
 
 // eBPFLinks are the interfaces of Cilium and of Calico's eBPF data plane, which bypass netfilter.
@@ -114,7 +122,8 @@ func newPodRules(m *Machine, o faultspec.Order) (*podRules, error) {
 		return nil, err
 	}
 	verdict, err := podVerdict(o)
-	return &podRules{Order: o, cluster: append(hosts(o.Pods.Nodes), node.PodSubnets...), own: hosts(own), verdict: verdict}, err
+	cluster := append(hosts(o.Pods.Nodes), node.PodSubnets...)
+	return &podRules{Order: o, cluster: cluster, own: hosts(own), verdict: verdict, untagged: o.Pods.Untagged}, err
 }
 
 // podVerdict returns the nft statement for the affected packets.
