@@ -125,6 +125,9 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 		return nil, err
 	}
 	warnOfProxies(b, s.host)
+	if s.host.CgroupVersion == 1 && patchesCgroupDriver(b.Cfg) {
+		b.Reporter.Note("patches of the cgroup driver have no effect: on a cgroup v1 host, nodes always use cgroupfs")
+	}
 	_, err = rehearse(ctx, b, s, opt.From)
 	return s, err
 }

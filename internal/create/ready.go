@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -32,6 +34,9 @@ func waitReady(ctx context.Context, b *provision.Rendered, opt Options, probe dn
 	case opt.From != nil: // no probe pod is needed, because awaitWorkloads checks the restored pods
 	case expectsDNS(b):
 		group.Go(func() error { return probe.verifyDNS(groupCtx, step) })
+	case reachesServices(b.Cfg) && taintsAgainstDNS(b) != "":
+		b.Note("did not wait for DNS, because the configuration's taints keep CoreDNS from every node: " +
+			taintsAgainstDNS(b))
 	case reachesServices(b.Cfg):
 		b.Note("did not wait for DNS, because the configuration disables cluster DNS or kube-proxy")
 	default:
@@ -55,7 +60,19 @@ func expectsDNS(b *provision.Rendered) bool {
 			return false
 		}
 	}
-	return reachesServices(b.Cfg)
+	return reachesServices(b.Cfg) && taintsAgainstDNS(b) == ""
+}
+
+// taintsAgainstDNS names the taints that keep CoreDNS from the nodes. It returns "" if any node accepts CoreDNS.
+func taintsAgainstDNS(b *provision.Rendered) string {
+	keys := sets.New[string]()
+	for _, n := range b.Kubeadm {
+		if n.RepelsDNS == "" {
+			return ""
+		}
+		keys.Insert(n.RepelsDNS)
+	}
+	return strings.Join(sets.List(keys), ", ")
 }
 
 // reachesServices reports whether pods should be able to reach Services.

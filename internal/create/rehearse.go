@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"regexp"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -101,4 +103,15 @@ func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *sn
 		}
 	}
 	return nil
+}
+
+// cgroupDriverKey matches containerd's option, and the kubelet's field and flag.
+var cgroupDriverKey = regexp.MustCompile(`SystemdCgroup|cgroupDriver|cgroup-driver`)
+
+func patchesCgroupDriver(cfg *clusterconfig.Cluster) bool {
+	patches := []clusterconfig.Patches{cfg.Patches}
+	for _, n := range cfg.Nodes {
+		patches = append(patches, n.Patches)
+	}
+	return cgroupDriverKey.Match(encode.JSON(patches))
 }

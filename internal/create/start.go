@@ -95,7 +95,7 @@ func (c *creation) startAddons(group *steps.Group, plan *blueprint, b *provision
 		})
 	}
 	title := "Waiting for nodes"
-	if reachesServices(b.Cfg) && plan.from == nil {
+	if expectsDNS(plan.batch) && plan.from == nil {
 		title = "Waiting for nodes and DNS"
 	}
 	dnsRuns := make(chan struct{})

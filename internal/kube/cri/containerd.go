@@ -3,6 +3,7 @@ package cri
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
@@ -90,7 +91,22 @@ func containerdTree(s Settings) (tomlTree, error) {
 		"version": int64(3),
 		"plugins": tomlTree{pluginRuntime: containerdRuntime(s), pluginImages: containerdImages(s)},
 	}
-	return patched(base, s.Patches, s.JSONPatches)
+	tree, err := patched(base, s.Patches, s.JSONPatches)
+	if s.CgroupVersion == 1 {
+		keepCgroupfs(tree)
+	}
+	return tree, err
+}
+
+// keepCgroupfs undoes patches of the cgroup driver. On cgroup v1, nodes are set up only for cgroupfs.
+func keepCgroupfs(tree tomlTree) {
+	for key, value := range tree {
+		if table, ok := value.(tomlTree); ok {
+			keepCgroupfs(table)
+		} else if strings.EqualFold(key, "SystemdCgroup") {
+			tree[key] = false
+		}
+	}
 }
 
 // handlers returns a node's runtime handlers: one per OCI runtime, plus "test-handler". The

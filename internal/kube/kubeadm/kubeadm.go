@@ -76,6 +76,8 @@ type Node struct {
 	Annotations map[string]string
 	// WithoutDNS is true if the user skipped a phase that cluster DNS depends on.
 	WithoutDNS bool
+	// RepelsDNS is the key of a taint that keeps CoreDNS from the node when it registers, or "".
+	RepelsDNS string
 }
 
 // Paths on a node.

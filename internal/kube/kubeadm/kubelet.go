@@ -49,6 +49,7 @@ func (r *renderer) forNode(n clusterconfig.Node, own patches) (*renderer, error)
 	if err != nil {
 		return nil, err
 	}
+	r.keepCgroupfs(patched)
 	diff, err := difference(r.kubelet, patched)
 	if err != nil {
 		return nil, err

@@ -251,3 +251,21 @@ func TestRepeatedFlagNeedsV1beta4(t *testing.T) {
 		}
 	}
 }
+
+func TestPatchesOfTheCgroupDriver(t *testing.T) {
+	for _, tc := range []struct {
+		name, patch   string
+		cgroupVersion int
+	}{
+		{"the field is ignored on v1", "{kind: KubeletConfiguration, cgroupDriver: systemd}", 1},
+		{"the flag is ignored on v1", registrationPatch + "kubeletExtraArgs: [{name: cgroup-driver, value: systemd}]", 1},
+		{"the field applies on v2", "{kind: KubeletConfiguration, cgroupDriver: cgroupfs}", 2},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			got := file(t, renderPatched(t, tc.cgroupVersion, tc.patch), ConfigFile)
+			if strings.Contains(got, "systemd") || !strings.Contains(got, "cgroupfs") {
+				t.Errorf("want only cgroupfs, got:\n%s", got)
+			}
+		})
+	}
+}

@@ -81,7 +81,23 @@ func (r *renderer) patched(k kind, doc object, node patches) (object, error) {
 	if doc, err = node.apply(k, doc); err != nil {
 		return nil, err
 	}
+	r.keepCgroupfs(doc)
 	return doc, r.checkRepeated(k, doc)
+}
+
+// keepCgroupfs undoes patches of the kubelet's cgroup driver. On cgroup v1, nodes are set up only for cgroupfs.
+func (r *renderer) keepCgroupfs(doc object) {
+	if r.in.CgroupVersion != 1 {
+		return
+	}
+	if doc["cgroupDriver"] != nil {
+		doc["cgroupDriver"] = "cgroupfs"
+	}
+	node := child(doc, "nodeRegistration")
+	args, _ := argsOf(node["kubeletExtraArgs"])
+	if _, isSet := valueOf(args, "cgroup-driver"); isSet {
+		node["kubeletExtraArgs"] = argList(override(args, []arg{{"cgroup-driver", "cgroupfs"}}))
+	}
 }
 
 func (r *renderer) node(n clusterconfig.Node, first bool) (Node, error) {
@@ -118,6 +134,7 @@ func (r *renderer) commonParts(n clusterconfig.Node, first bool, own patches) (o
 	if reg, err = r.registration(n, first, own); err != nil {
 		return out, nil, err
 	}
+	out.RepelsDNS = r.taintAgainstDNS(child(reg, "nodeRegistration"))
 	out.Labels = takeRestrictedLabels(child(reg, "nodeRegistration"), n.Labels)
 	if !first && !r.instanceConfig() {
 		out.Annotations = map[string]string{criSocketAnnotation: str(child(reg, "nodeRegistration"), "criSocket")}
