@@ -17,6 +17,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -250,7 +251,15 @@ func (s *saved) findManifest() error {
 		}
 		return nil
 	}
-	return errors.New("saved image has no manifest")
+	return incomplete("has no manifest")
+}
+
+// incomplete explains an archive that lacks a part of its image.
+func incomplete(problem string) error {
+	return failure.New("saved image "+problem,
+		failure.Hint("Docker's containerd image store may not download a layer that it has unpacked for another image "+
+			"(https://github.com/moby/moby/issues/49473)"),
+		failure.Hint("upgrade Docker, or let the nodes pull this image instead of loading it"))
 }
 
 // compressionOf derives the compression from the suffix of an OCI or Docker layer media type.
@@ -272,7 +281,7 @@ func (s *saved) content() (provider.ImageContent, error) {
 	for _, id := range s.diffIDs {
 		l, ok := s.read[id]
 		if !ok {
-			return c, fmt.Errorf("saved image is missing layer %s", id)
+			return c, incomplete("is missing layer " + id)
 		}
 		c.Layers = append(c.Layers, l)
 	}

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"path"
@@ -14,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/opencontainers/go-digest"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -165,6 +167,9 @@ func TestReadInconsistentImage(t *testing.T) {
 	s.config = []byte("{}")
 	if _, err := s.content(); err == nil || !strings.Contains(err.Error(), "is missing layer") {
 		t.Errorf("without layers: %v", err)
+	}
+	if _, err := s.content(); !strings.Contains(fmt.Sprint(failure.Hints(err)), "containerd image store") {
+		t.Errorf("got the hints %q, want the known cause", failure.Hints(err))
 	}
 	s, _ = reading("three")
 	if err := s.take(t, [][2]string{{"x/json", "{}"}, {"x/layer.tar", "not three"}}); err == nil || !strings.Contains(err.Error(), "digest mismatch") {
