@@ -102,7 +102,7 @@ func TestWrite(t *testing.T) {
 		if want := (Submission{"v1.36", "v1.36/turbo-encabulator", "Conformance results for v1.36/turbo-encabulator"}); s != want {
 			t.Errorf("%+v", s)
 		}
-		if got := s.Unchecked(); len(got) != 4 || !strings.HasPrefix(got[0], "v1.36 is one of") {
+		if got := s.Unchecked(); len(got) != 5 || !strings.HasPrefix(got[0], "v1.36 is one of") {
 			t.Errorf("%q", got)
 		}
 	}

@@ -88,6 +88,7 @@ func (s Submission) Unchecked() []string {
 	return []string{
 		fmt.Sprintf("%s is one of the three releases eligible for certification", s.Release),
 		"the URLs in " + ProductFile + " serve text/html (the logo URL: SVG, AI or EPS)",
+		ReadmeFile + " has the steps that install the product and create the cluster, with any configuration files",
 		"the vendor has filed a participation form that names the product",
 		"the pull request has a single commit and no other files",
 	}

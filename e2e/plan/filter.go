@@ -25,7 +25,7 @@ func (s Suite) Filter(flags report.Filter) (report.Filter, error) {
 	}
 	// Ginkgo ORs focus expressions, so passing on the user's --focus would widen the selection rather
 	// than narrow it. Filter the suite's spec names here instead.
-	names := matching(s.Specs, flags)
+	names := matchingAnyForm(s.Specs, flags)
 	if len(names) == 0 {
 		return report.Filter{}, s.noMatchError(flags, s.Specs)
 	}
@@ -67,7 +67,7 @@ func checkExpressions(flag string, expressions []string) error {
 			return badFlag(flag, e, "must not be empty", "omit the flag, or pass part of a spec name")
 		}
 		if _, err := regexp.Compile(e); err != nil {
-			return badFlag(flag, e, err.Error(), `escape brackets in spec names, as in \[Serial\]`)
+			return badFlag(flag, e, err.Error(), `pass part of a name that --dry-run prints, or escape brackets, as in \[Serial\]`)
 		}
 	}
 	return nil
@@ -93,6 +93,14 @@ func andLabels(a, b string) string {
 func matching(names []string, f report.Filter) []string {
 	return xslices.Filter(names, func(name string) bool {
 		return (len(f.Focus) == 0 || anyMatch(f.Focus, name)) && !anyMatch(f.Skip, name)
+	})
+}
+
+// matchingAnyForm is like matching, but also tries each name as newer Kubernetes versions print it.
+func matchingAnyForm(names []string, f report.Filter) []string {
+	return xslices.Filter(names, func(name string) bool {
+		focused := len(f.Focus) == 0 || anyMatch(f.Focus, name) || anyMatch(f.Focus, Renamed(name))
+		return focused && !anyMatch(f.Skip, name) && !anyMatch(f.Skip, Renamed(name))
 	})
 }
 

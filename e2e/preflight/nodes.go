@@ -7,13 +7,34 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
-// controlPlaneTaint is the only taint that the Kubernetes suite accepts at startup. The suite does
-// not count nodes with this taint as schedulable.
 const controlPlaneTaint = "node-role.kubernetes.io/control-plane"
+
+// symptomTaints are the prefixes of taints that nobody asked for: those of an unhealthy or
+// uninitialized node, and those that an interrupted spec left.
+var symptomTaints = []string{"node.kubernetes.io/", "node.cloudprovider.kubernetes.io/", "kubernetes.io/e2e-"}
+
+func isSymptom(t corev1.Taint) bool {
+	return slices.ContainsFunc(symptomTaints, func(prefix string) bool { return strings.HasPrefix(t.Key, prefix) })
+}
+
+// NonBlockingTaints returns the keys of the taints that reserve nodes. Unless the Kubernetes suite is
+// given them, it waits for those nodes to become schedulable.
+func NonBlockingTaints(nodes []corev1.Node) []string {
+	keys := sets.New(controlPlaneTaint)
+	for _, n := range nodes {
+		for _, taint := range n.Spec.Taints {
+			if repelsPods(taint) && !isSymptom(taint) {
+				keys.Insert(taint.Key)
+			}
+		}
+	}
+	return sets.List(keys)
+}
 
 // ready checks that all uncordoned nodes are Ready.
 func (e *checker) ready(context.Context) []Problem {
@@ -96,7 +117,7 @@ func (e *checker) taints(context.Context) []Problem {
 			continue
 		}
 		for _, taint := range n.Spec.Taints {
-			if repelsPods(taint) && taint.Key != controlPlaneTaint {
+			if repelsPods(taint) && isSymptom(taint) {
 				problems = append(problems, Problem{
 					Error, fmt.Sprintf("node %s has the taint %s", n.Name, taint.ToString()),
 					"the Kubernetes suite does not start while a node has an unexpected taint",

@@ -253,16 +253,20 @@ func TestCheck(t *testing.T) {
 		"a node that has just become Ready": {change: func(w *world) {
 			w.nodes[2].Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeNotReady, Effect: corev1.TaintEffectNoExecute}}
 		}},
-		"an unknown taint": {
+		"a taint that a spec left, beside one that reserves the node": {
 			func(w *world) {
 				w.target.Suite.Nodes = 1
-				w.nodes[2].Spec.Taints = []corev1.Taint{{Key: "a", Value: "b", Effect: corev1.TaintEffectNoExecute}, {Key: "c", Effect: corev1.TaintEffectPreferNoSchedule}}
+				w.nodes[2].Spec.Taints = []corev1.Taint{
+					{Key: "kubernetes.io/e2e-a", Value: "b", Effect: corev1.TaintEffectNoExecute},
+					{Key: "kubernetes.io/e2e-c", Effect: corev1.TaintEffectPreferNoSchedule},
+					{Key: "example.com/gpu", Effect: corev1.TaintEffectNoSchedule},
+				}
 			},
-			[]string{"error node w2 has the taint a=b:NoExecute: the Kubernetes suite does not start while a node has an unexpected taint"},
+			[]string{"error node w2 has the taint kubernetes.io/e2e-a=b:NoExecute: the Kubernetes suite does not start while a node has an unexpected taint"},
 		},
 		"the same for other specs": {change: func(w *world) {
 			w.target.Suite = plan.Suite{Program: plan.Package, Nodes: 1}
-			w.nodes[2].Spec.Taints = []corev1.Taint{{Key: "a", Effect: corev1.TaintEffectNoExecute}}
+			w.nodes[2].Spec.Taints = []corev1.Taint{{Key: "kubernetes.io/e2e-a", Effect: corev1.TaintEffectNoExecute}}
 			w.nodes[2].Status.NodeInfo.KubeletVersion = "v1.35.0"
 			w.admin = false
 		}},

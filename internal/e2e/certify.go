@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -124,8 +125,19 @@ func writeCertification(opt Options, kubernetes string, parts []report.Part, lis
 	return certify.Bundle{
 		Report: result, Product: opt.Certification.Product, Required: list,
 		Log: filepath.Join(opt.Dir, runner.LogFile), JUnit: filepath.Join(opt.Dir, certify.JUnitFile),
-		Commands: []string{strings.Join(opt.Command, " ")},
+		Commands: []string{portableCommand(opt)},
 	}.Write(opt.Certification.Dir)
+}
+
+// portableCommand returns the run's command for a public README, without the host's directories.
+func portableCommand(opt Options) string {
+	words := commandWith(opt)
+	for i, word := range words {
+		if filepath.IsAbs(word) {
+			words[i] = filepath.Base(word)
+		}
+	}
+	return shellquote.Join(words)
 }
 
 // used reports whether a run needs a file. Bundles of earlier releases have a second test binary.

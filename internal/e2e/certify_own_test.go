@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -62,5 +63,13 @@ func TestCertifyKlusterCluster(t *testing.T) {
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
+	}
+}
+
+func TestCommandInTheBundleHasNoLocalPaths(t *testing.T) {
+	config := filepath.Join(t.TempDir(), "my cluster.yaml")
+	got := portableCommand(Options{Command: []string{"kluster", "--config", config}, Args: []string{"-v"}})
+	if want := "kluster --config 'my cluster.yaml' -- -v"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -25,6 +25,7 @@ func ClustersOf(env *cluster.Env) Clusters { return envClusters{env} }
 
 // Clusters is the set of cluster operations that a run needs. Tests replace it with a fake.
 type Clusters interface {
+	Host(ctx context.Context) (provider.Host, error)
 	Create(ctx context.Context, opt create.Options) (*cluster.Summary, error)
 	Delete(ctx context.Context, name, kubeconfig string) (existed bool, err error)
 	Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error)
@@ -64,6 +65,8 @@ func (n noEngine) BuildOptions(context.Context, status.Step) (build.Options, err
 }
 
 type envClusters struct{ *cluster.Env }
+
+func (c envClusters) Host(ctx context.Context) (provider.Host, error) { return c.Provider.Host(ctx) }
 
 func (c envClusters) Create(ctx context.Context, opt create.Options) (*cluster.Summary, error) {
 	return create.Run(ctx, c.Env, opt)

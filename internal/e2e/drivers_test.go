@@ -32,8 +32,8 @@ func TestDriversOfASuite(t *testing.T) {
 		if err := r.findSuite(t.Context(), nil); err != nil {
 			t.Fatal(err)
 		}
-		if !strings.HasPrefix(r.filter.Labels, test.labels) {
-			t.Errorf("%v: labels %q", test.named, r.filter.Labels)
+		if !strings.HasPrefix(r.suite.Labels, test.labels) {
+			t.Errorf("%v: labels %q", test.named, r.suite.Labels)
 		}
 		if diff := cmp.Diff(test.addons, len(made.Addons)); diff != "" {
 			t.Errorf("%v: add-ons of a cluster that is made: %s", test.named, diff)

@@ -23,6 +23,8 @@ type Options struct {
 	Filter report.Filter
 	// Tags are the build tags for a Go package.
 	Tags []string
+	// Args are the user's arguments for the test binary.
+	Args []string
 	// Dir is the report directory. It is created if needed.
 	Dir string
 	Target

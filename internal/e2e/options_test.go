@@ -7,9 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
 // TestInvalidOptionsFailEarly checks that invalid options are rejected before anything is built.
@@ -79,11 +82,21 @@ func TestAgain(t *testing.T) {
 	}
 }
 
-// TestClustersShareTheCPUs checks that adding clusters does not increase the total number of
-// parallel specs.
-func TestClustersShareTheCPUs(t *testing.T) {
-	one, two := &run{clusters: make([]*target, 1)}, &run{clusters: make([]*target, 2)}
-	if got, all := 2*procsOf(two.opt, two.suite, two.clusters), procsOf(one.opt, one.suite, one.clusters); got > max(all, 4) {
-		t.Errorf("%d specs at once on two clusters, %d on one", got, all)
+func TestDefaultVersionHasKnownFailures(t *testing.T) {
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	version := catalog.Versions()[0]
+	builtIn, err := expect.Load(expect.BuiltIn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, runtime := range cri.Names() {
+		t.Run(runtime, func(t *testing.T) {
+			if got := len(builtIn.For(runtime, version)); got != 2 {
+				t.Errorf("configs/expectations has %d lists for %s, want one for e2e.test and one for critest", got, version)
+			}
+		})
 	}
 }

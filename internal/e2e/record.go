@@ -17,7 +17,6 @@ import (
 
 	"github.com/moby/sys/atomicwriter"
 
-	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/encode"
@@ -47,6 +46,8 @@ type Record struct {
 	Begun      time.Time `json:"begun"`
 	// Flags holds the command-line flags by name.
 	Flags map[string][]string `json:"flags,omitempty"`
+	// Args holds the arguments after "--".
+	Args []string `json:"args,omitempty"`
 	// Suite is the suite name, or the absolute path of its directory.
 	Suite string `json:"suite"`
 	// Filter is the filter that the user specified.
@@ -148,6 +149,7 @@ func (x *Record) facts() []setting {
 		{"--label-filter", quoteAll([]string{x.Filter.Labels})},
 		{"--focus", quoteAll(x.Filter.Focus)},
 		{"--skip", quoteAll(x.Filter.Skip)},
+		{"test arguments", quoteAll(x.Args)},
 		{"--seed", strconv.FormatInt(x.Seed, 10)},
 		{"cluster", strings.Join(names, ", ")},
 		{"nodes", strings.Join(slices.Compact(nodes), "; ")},
@@ -181,7 +183,7 @@ func (c recordedCluster) describe() string {
 // empty.
 func recordOf(opt Options, kubernetes string, configurations map[*clusterconfig.Cluster]string, components component.Binaries) (*Record, error) {
 	x := &Record{
-		Begun: time.Now(), Flags: opt.Flags, Suite: opt.Suite, Filter: opt.Filter,
+		Begun: time.Now(), Flags: opt.Flags, Args: opt.Args, Suite: opt.Suite, Filter: opt.Filter,
 		Kubernetes: kubernetes, Seed: opt.Seed, Components: describeComponents(components),
 	}
 	var err error
@@ -291,14 +293,14 @@ func (r *run) assignSpecs(context.Context, status.Step) error {
 	if r.record != nil {
 		x.Begun, x.Flags, x.Parts, x.LeftOut = r.record.Begun, r.record.Flags, r.record.Parts, r.record.LeftOut
 	} else {
-		x.Parts, x.LeftOut = shardsOf(r.opt, r.suite, r.binaries, r.timings, r.clusters), r.leftOut
+		x.Parts, x.LeftOut = shardsOf(r.procs, r.binaries, r.timings, r.clusters), r.leftOut
 	}
 	r.record, r.recordSaved = x, true
 	return x.write(r.opt.Dir)
 }
 
 // shardsOf splits each test binary's specs across the clusters.
-func shardsOf(opt Options, suite plan.Suite, binaries []binary, timings map[string]float64, clusters []*target) []recordedPart {
+func shardsOf(procs int, binaries []binary, timings map[string]float64, clusters []*target) []recordedPart {
 	var parts []recordedPart
 	for _, p := range binaries {
 		if len(clusters) < 2 {
@@ -309,7 +311,7 @@ func shardsOf(opt Options, suite plan.Suite, binaries []binary, timings map[stri
 			parts = append(parts, part)
 			continue
 		}
-		shards := p.plan.Shards(slices.Repeat([]int{procsOf(opt, suite, clusters)}, len(clusters)), timings)
+		shards := p.plan.Shards(slices.Repeat([]int{procs}, len(clusters)), timings)
 		for i, t := range clusters {
 			parts = append(parts, recordedPart{Program: p.name, Cluster: t.name, Dir: filepath.Join(p.name, t.name), Plan: shards[i], Exact: true})
 		}

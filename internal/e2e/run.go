@@ -26,6 +26,7 @@ type run struct {
 
 	suite       plan.Suite
 	filter      report.Filter
+	procs       int    // test processes per cluster
 	version     string // Kubernetes version of the test binaries
 	binaries    []binary
 	leftOut     []report.Spec // specs that cannot run on kluster
@@ -175,26 +176,28 @@ func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
 	if err := r.findDrivers(); err != nil {
 		return err
 	}
-	r.filter, err = r.suite.Filter(r.opt.Filter)
-	return err
+	return checkFilter(r.suite, r.opt.Filter)
 }
 
 // listSpecs lists the specs that each test binary would run and checks them against the suite
 // definition.
 func (r *run) listSpecs(ctx context.Context, _ status.Step) error {
+	r.procs = procsOf(r.opt, r.suite, capacityOf(ctx, r.runner, r.opt, r.suite))
+	asked, err := resolveFilter(ctx, r)
+	if err != nil {
+		return err
+	}
 	for i := range r.binaries {
 		p := &r.binaries[i]
 		if r.record != nil {
 			p.plan = r.record.plan(p.name)
 			continue
 		}
-		var err error
-		if p.plan, err = runner.MakePlan(ctx, p.Program, r.filter); err != nil {
+		if p.plan, err = p.list(ctx, asked, r.opt.Args); err != nil {
 			return err
 		}
 		r.dropExcluded(p)
 	}
-	asked := r.filter
 	r.filter = r.suite.Runnable(asked)
 	if r.record != nil {
 		return nil // resumed run: the plan was already checked

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"time"
 
@@ -17,23 +16,6 @@ import (
 	"github.com/kluster-project/kluster/e2e/timings"
 	"github.com/kluster-project/kluster/internal/base/status"
 )
-
-// procsPerCPU is the number of parallel specs per CPU. Specs spend most of their time waiting. On
-// two CPUs, 8 processes took half as long as 4, and 12 were no faster than 8.
-const procsPerCPU = 4
-
-// procsOf returns the number of test processes per cluster. All clusters share the host's CPUs.
-func procsOf(opt Options, suite plan.Suite, clusters []*target) int {
-	switch {
-	case suite.Program == plan.CRI: // container and image specs interfere with each other
-		return 1
-	case opt.Procs > 0:
-		return opt.Procs
-	case suite.Program == plan.Package: // a package's specs may share state
-		return 1
-	}
-	return max(2, procsPerCPU*runtime.NumCPU()/max(1, len(clusters)))
-}
 
 // timingsDir returns the directory that stores the spec durations measured on this host.
 func timingsDir(runs *Runner) string { return filepath.Join(runs.CacheDir, "timings") }
@@ -49,7 +31,7 @@ func (r *run) estimate() time.Duration {
 	if err := r.findTimings(); err != nil || len(r.timings) == 0 {
 		return r.suite.Estimate
 	}
-	work := timings.Work{Procs: procsOf(r.opt, r.suite, r.clusters)}
+	work := timings.Work{Procs: r.procs}
 	for _, s := range plannedSpecs(r.binaries) {
 		seconds, known := r.timings[s.Name]
 		switch {
@@ -115,7 +97,7 @@ func (r *run) runBinaries(ctx context.Context) error {
 func (r *run) optionsOf(p binary) runner.Options {
 	o := runner.Options{
 		Program: p.Program, Suite: r.suite.Name, Dir: filepath.Join(r.opt.Dir, p.name), Resume: r.opt.Resume,
-		Filter: r.filter, Plan: p.plan, Procs: procsOf(r.opt, r.suite, r.clusters), Seed: r.opt.Seed, Deadline: r.deadline,
+		Filter: r.filter, Plan: p.plan, Procs: r.procs, Seed: r.opt.Seed, Deadline: r.deadline,
 		RerunFailed: r.opt.RerunFailed, Parts: r.parts, Lock: r.lock, Kill: r.opt.Kill,
 	}
 	if r.opt.Certification != nil {
@@ -139,6 +121,7 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 				return nil, err
 			}
 		}
+		o.Args = slices.Concat(o.Args, r.opt.Args) // last, so that they override kluster's
 		all = append(all, o)
 	}
 	return runner.RunAll(ctx, whole.Dir, all)
@@ -154,7 +137,11 @@ func attach(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, di
 	watchShard(runs, suite, display, part, t)
 	part.Env = append(slices.Clone(part.Env), suite.Handover(t.kubeconfig, t.facts)...)
 	if suite.Program != plan.Package {
-		part.Args = append(slices.Clone(part.Args), "--kubeconfig="+t.kubeconfig)
+		described, err := clusterArgs(ctx, t.client)
+		if err != nil {
+			runs.Reporter.Note("warning: %v; if it is not cluster.local, add: -- --dns-domain=DOMAIN", err)
+		}
+		part.Args = slices.Concat(part.Args, described, []string{"--kubeconfig=" + t.kubeconfig})
 	}
 	if suite.Program != plan.Package && !opt.KeepNamespaces {
 		part.CleanUp = func(ctx context.Context, e event.Event) error {
@@ -175,5 +162,14 @@ func attach(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, di
 
 // rerunCommand returns the command line that reruns a single spec.
 func rerunCommand(opt Options, spec string) []string {
-	return append(slices.Clone(opt.Command), "--focus", regexp.QuoteMeta(spec)+"$")
+	return commandWith(opt, "--focus", regexp.QuoteMeta(spec)+"$")
+}
+
+// commandWith returns the run's base command line with more flags, and the test binary's arguments.
+func commandWith(opt Options, flags ...string) []string {
+	words := slices.Concat(opt.Command, flags)
+	if len(opt.Args) == 0 {
+		return words
+	}
+	return slices.Concat(words, []string{"--"}, opt.Args)
 }

@@ -22,6 +22,16 @@ func init() { harness.GatherOnFailure() }
 // mayBuild includes the time to compile the Kubernetes specs, which happens once per host.
 var mayBuild = NodeTimeout(time.Hour)
 
+const unusualCluster = `apiVersion: kluster.dev/v1alpha1
+kind: Cluster
+nodes:
+- role: control-plane
+- role: worker
+- {role: worker, taints: [{key: example.com/gpu, effect: NoSchedule}]}
+patches:
+  kubeadm: [{kind: ClusterConfiguration, networking: {dnsDomain: corp.test}}]
+`
+
 func expectSmokePasses(ctx context.Context, k *harness.Kluster, args ...string) {
 	GinkgoHelper()
 	evidence, err := os.MkdirTemp("", "kluster-smoke-") // kept if the spec fails
@@ -43,11 +53,13 @@ var _ = Describe("The smoke suite", func() {
 		expectSmokePasses(ctx, c.Kluster, "--cluster", c.Name)
 	}, mayBuild)
 
-	It("passes on a temporary cluster, which is deleted", func(ctx SpecContext) {
+	It("passes on a temporary cluster with a reserved node and another domain, which is deleted", func(ctx SpecContext) {
 		k, name := harness.New(), harness.Name("smoke")
 		DeferCleanup(k.Delete, name)
 		k.Must(ctx, "build", "node-image", "--conformance") // do not reuse an image from an older checkout
-		expectSmokePasses(ctx, k, "--create", "--name", name)
+		config := filepath.Join(GinkgoT().TempDir(), "cluster.yaml")
+		Expect(os.WriteFile(config, []byte(unusualCluster), 0o600)).To(Succeed())
+		expectSmokePasses(ctx, k, "--create", "--name", name, "--config", config)
 		Expect(harness.SpecEngine(ctx).Leftovers(ctx, name)).To(BeEmpty())
 	}, mayBuild)
 })

@@ -61,11 +61,11 @@ const e2eMatrixExample = `  # Compare container runtimes
 func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) error) *cobra.Command {
 	opts := &e2eMatrixOptions{}
 	cmd := &cobra.Command{
-		Use:     "matrix [DIR]",
+		Use:     "matrix [DIR] [-- TEST_ARGS...]",
 		Short:   "Run a test suite across cluster configurations",
 		Long:    e2eMatrixLong,
 		Example: e2eMatrixExample,
-		Args:    command.AtMost(1),
+		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := opts.setSuite(cmd, args); err != nil {
 				return err

@@ -94,6 +94,9 @@ func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error 
 	if err != nil {
 		return err
 	}
+	if len(o.Args) == 0 {
+		o.Args = record.Args
+	}
 	changed := func(names []string) bool { return slices.ContainsFunc(names, cmd.Flags().Changed) }
 	var others []string // recorded flags that would conflict with the given ones
 	if changed(existingFlags) {

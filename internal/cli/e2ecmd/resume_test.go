@@ -120,3 +120,31 @@ func TestRecordedFlags(t *testing.T) {
 		t.Errorf("recorded version of a label (-want +got):\n%s", diff)
 	}
 }
+
+func TestArgumentsAfterTheDash(t *testing.T) {
+	recorded := recordedRun(t, e2e.Record{Suite: "conformance", Args: []string{"--v", "4"}})
+	for _, tc := range []struct {
+		name        string
+		args        []string
+		suite, want string
+	}{
+		{"flags", []string{"--", "--v", "4"}, "smoke", "--v 4"},
+		{"a directory before it", []string{"specs", "--", "--v=4"}, dirOf("specs"), "--v=4"},
+		{"a directory after it", []string{"--", "specs"}, dirOf("specs"), ""},
+		{"both after it", []string{"--", "specs", "--v", "4"}, dirOf("specs"), "--v 4"},
+		{"resumed", []string{"--resume", "--report-dir", recorded}, "conformance", "--v 4"},
+		{"repeated", []string{"--resume", "--report-dir", recorded, "--", "--v", "4"}, "conformance", "--v 4"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			var got *e2eRunOptions
+			cmd := newE2ERunCmd(quietApp(), func(_ context.Context, _ *app, o *e2eRunOptions) error { got = o; return nil })
+			cmd.SetArgs(tc.args)
+			if err := cmd.Execute(); err != nil {
+				t.Fatal(err)
+			}
+			if got.Suite != tc.suite || strings.Join(got.Args, " ") != tc.want {
+				t.Errorf("got suite %s with %q, want %s with %q", got.Suite, got.Args, tc.suite, tc.want)
+			}
+		})
+	}
+}

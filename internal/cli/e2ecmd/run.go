@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -67,6 +68,9 @@ needed. Parallel specs run first, starting with the slowest. Serial specs run la
 The suite runs on the current cluster unless --cluster, --kubeconfig or --create is set. --create
 uses a temporary cluster, and --from restores that cluster from a snapshot.
 
+--focus and --skip take part of a spec's name, or a regular expression. Arguments after "--" go to
+the test binary.
+
 Press Ctrl-C once to let specs clean up and save a partial report, or twice to stop immediately.
 Continue an interrupted run with --resume.
 
@@ -104,17 +108,17 @@ const smokeSuite = "smoke"
 func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error) *cobra.Command {
 	opts := &e2eRunOptions{}
 	cmd := &cobra.Command{
-		Use:     "run [DIR]",
+		Use:     "run [DIR] [-- TEST_ARGS...]",
 		Short:   "Run a test suite on a cluster",
 		Long:    e2eRunLong,
 		Example: e2eRunExample,
-		Args:    command.AtMost(1),
+		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := opts.setSuite(cmd, args); err != nil {
 				return err
 			}
 			if opts.Resume && opts.Dir != "" {
-				if err := opts.restoreFlags(cmd, len(args) > 0); err != nil {
+				if err := opts.restoreFlags(cmd, len(args) > len(opts.Args)); err != nil {
 					return err
 				}
 			}
@@ -166,9 +170,9 @@ func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&o.Suite, "suite", smokeSuite, "`NAME` of the suite to run")
 	f.StringVar(&o.Filter.Labels, "label-filter", "", "run specs matching a Ginkgo label `QUERY`")
-	f.StringArrayVar(&o.Filter.Focus, "focus", nil, "run specs matching `REGEXP` (repeatable)")
+	f.StringArrayVar(&o.Filter.Focus, "focus", nil, "run specs matching a name or `REGEXP` (repeatable)")
 	f.StringArrayVar(&o.CSIDrivers, "csi-driver", nil, "with --suite csi: driver add-on or `FILE` (repeatable)")
-	f.StringArrayVar(&o.Filter.Skip, "skip", nil, "skip specs matching `REGEXP` (repeatable)")
+	f.StringArrayVar(&o.Filter.Skip, "skip", nil, "skip specs matching a name or `REGEXP` (repeatable)")
 	f.Var((*procsFlag)(&o.Procs), "procs", "parallel processes per cluster")
 	f.BoolVar(&o.dryRun, "dry-run", false, "list the specs without running them")
 	f.DurationVar(&o.Timeout, "timeout", 0, "timeout for all specs, including reruns (default: 24h)")
@@ -193,8 +197,30 @@ func (o *e2eRunOptions) addClusterFlags(a *app, cmd *cobra.Command, when string)
 	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
 }
 
-// setSuite sets the suite from the optional directory argument.
+// splitArgs separates the optional directory from the test binary's arguments. Those follow "--" and
+// start with a flag, so a directory may follow "--" too.
+func splitArgs(args []string, dash int) (dirs, testArgs []string) {
+	if dash < 0 {
+		return args, nil
+	}
+	for dash < len(args) && !isFlag(args[dash]) {
+		dash++
+	}
+	return args[:dash], args[dash:]
+}
+
+func isFlag(arg string) bool {
+	info, err := os.Stat(arg)
+	isDir := err == nil && info.IsDir()
+	return strings.HasPrefix(arg, "-") && !isDir
+}
+
+// setSuite sets the suite from the optional directory argument, and the test binary's arguments.
 func (o *e2eRunOptions) setSuite(cmd *cobra.Command, args []string) error {
+	args, o.Args = splitArgs(args, cmd.ArgsLenAtDash())
+	if err := command.AtMost(1)(cmd, args); err != nil {
+		return err
+	}
 	if len(args) == 0 {
 		return nil
 	}
