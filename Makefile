@@ -9,8 +9,9 @@ export GOFLAGS += -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
 # "make lint" vets the source. Vetting in "go test" too would analyze every dependency again.
 GOFLAGS += -vet=off
-# Tests never contact upstream servers. They build from source or download from a local test server.
-test test-all test-affected suite vm bench: export KLUSTER_UPSTREAM ?= off
+# "make test" downloads what "make cluster" would. The other tests never contact upstream servers: they
+# build from source or download from a local test server.
+test-all test-affected suite vm bench: export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --match 'v*' --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
 CLI := github.com/kluster-project/kluster/internal/cli
@@ -145,7 +146,7 @@ upstream: ## test upstream's downloads, Calico and Kata; fails if anything is co
 	KLUSTER=$(KLUSTER) hack/upstream.sh
 
 .PHONY: vm
-vm: build $(QUICKGO) ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user privileged desktop ha leases newest arm64 rootless userns pods podman podman-rootless podman-features')
+vm: build $(QUICKGO) ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user privileged desktop ha leases docs newest arm64 rootless userns pods podman podman-rootless podman-features')
 	$(ENGINE)
 	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs /bin/busybox=busybox-static
 	KLUSTER=$(KLUSTER) $(QUICKGO) hack/vm/vm.sh $(VM)

@@ -6,6 +6,7 @@ cd "$(dirname "$0")"
 ./need.sh gcc=gcc /usr/include/stdlib.h=libc6-dev jq=jq curl=curl ip=iproute2 pgrep=procps
 ./need.sh --optional "some unit tests will be skipped" haproxy=haproxy nft=nftables iptables-restore=iptables mke2fs=e2fsprogs \
 	nginx=nginx /usr/lib/nginx/modules/ngx_stream_module.so=libnginx-mod-stream
-# Ubuntu has no such package, but GitHub's runners have Chrome.
-command -v google-chrome >/dev/null ||
-	./need.sh --optional "e2e reports will not be tested in a browser" 'chromium-headless-shell=chromium-headless-shell|chromium'
+# Ubuntu has no such package.
+if grep -qx ID=debian /etc/os-release; then
+	./need.sh --optional "reports will not be tested in a browser" chromium-headless-shell=chromium-headless-shell
+fi

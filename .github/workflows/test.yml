@@ -59,6 +59,18 @@ jobs:
           name: times-${{ matrix.runner }}-${{ matrix.shard }}
           path: bin/test-results/times.tsv
 
+  # The README's two commands, as an ordinary user without caches.
+  readme:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with: {persist-credentials: false}
+      - uses: actions/setup-go@4a3601121dd01d1626a1e23e37211e3254c1c06c # v6.4.0
+        with: {go-version: "1.26", check-latest: true, cache: false}
+      - run: make cluster
+      - run: make test
+
   client:
     strategy:
       fail-fast: false

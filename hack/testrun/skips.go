@@ -24,6 +24,7 @@ var allowedSkips = []allowedSkip{
 	{packages: `^test/configs$`, message: `there is no node image of`, reason: "building another version can take 20 minutes"},
 	{packages: `^test/environments$`, message: `openssh-server`, reason: "installing an SSH server would open the host"},
 	{packages: `^test/pool$`, message: `long integration test`, reason: "a plain Go test cannot have the label long"},
+	{message: `no headless shell`, reason: "Ubuntu has no package for it"},
 	{packages: `^e2e/plan$`, message: `module cache does not hold`, reason: "unit tests download nothing"},
 	{packages: `^internal/kube/kubeadm$`, message: `KLUSTER_TEST_KUBEADM`, reason: "the cluster suite runs the test in a node"},
 	{

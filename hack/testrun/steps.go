@@ -96,8 +96,8 @@ func (p plan) unitSteps(ctx context.Context, at paths) ([]step, error) {
 
 func (p plan) unitStep(name string, at paths, race bool, packages []string) step {
 	s := gotestsum(name, at, "--format=pkgname")
-	// A unit test that uses Docker must fail on every host.
-	s.env = []string{"DOCKER_HOST=unix:///unit-tests-have-no-docker"}
+	// A unit test that uses Docker or upstream's servers must fail on every host.
+	s.env = []string{"DOCKER_HOST=unix:///unit-tests-have-no-docker", "KLUSTER_UPSTREAM=off", "KLUSTER_PINS="}
 	if race {
 		s.command = append(s.command, "-race")
 		s.env = append(s.env, raceEnv...)

@@ -8,7 +8,7 @@ dir=$PWD
 trap 'rm -rf root root.tar disk.new' EXIT
 
 packages=systemd-sysv,linux-image-cloud-$ARCH,docker.io,docker-cli,openssh-server,iproute2,iptables,nftables,ca-certificates
-packages+=,kmod,udev,dbus,dbus-user-session,curl,procps,netbase,apparmor,systemd-resolved,busybox-static,uidmap,rootlesskit,slirp4netns
+packages+=,kmod,udev,dbus,dbus-user-session,curl,jq,procps,netbase,apparmor,systemd-resolved,busybox-static,uidmap,rootlesskit,slirp4netns
 [[ $ARCH != amd64 ]] || packages+=,podman,crun,netavark,aardvark-dns,passt
 if [[ -e disk.raw && $(cat packages 2>/dev/null) == "$packages" ]]; then
 	exit

@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kluster=${KLUSTER:-bin/kluster}
-kinds=(root user privileged desktop rootless userns pods ha leases newest arm64 podman podman-rootless podman-features)
+kinds=(root user privileged desktop rootless userns pods ha leases docs newest arm64 podman podman-rootless podman-features)
 bed_address=127.0.0.1:2280 # of the test bed, on the host and in the VM
 
 for kind in "$@"; do
@@ -85,6 +85,10 @@ pack() {
 		KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(realpath "$kluster") env -C test/pool "$vm/tools/pool.test" \
 			-test.run TestPool -ginkgo.focus 'its seed on containerd' -leases 0 -app-dir "$vm/tools"
 	fi
+	if [[ $1 == docs ]]; then
+		CGO_ENABLED=0 go test -c -o "$vm/tools/test/docs/docs.test" ./test/docs
+		cp -r docs "$vm/tools/"
+	fi
 	if [[ $1 == podman* ]]; then
 		CGO_ENABLED=0 go test -tags integration -c -o "$vm/tools/provider.test" ./provider/docker
 		CGO_ENABLED=0 go build -o "$vm/tools/" ./provider/providertest/testnode
@@ -155,10 +159,10 @@ for kind in "$@"; do
 		ARCH=arm64 vm+=/arm64 scripts=(arm64.sh)
 		emulate_arm64
 	fi
-	[[ $kind != pods && $kind != ha && $kind != leases && $kind != newest && $kind != privileged ]] || scripts=("$kind.sh")
+	[[ ! $kind =~ ^(pods|ha|leases|docs|newest|privileged)$ ]] || scripts=("$kind.sh")
 	[[ $kind != podman* ]] || scripts=(contract.sh use.sh) provider=podman
 	[[ $kind != podman-features ]] || scripts=(features.sh)
-	[[ $kind != root && $kind != podman ]] || user=root
+	[[ $kind != root && $kind != podman && $kind != docs ]] || user=root
 	[[ $kind != rootless ]] || host=unix:///run/user/1000/docker.sock
 	echo "vm: as $kind"
 	hack/vm/disk.sh "$vm"

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -381,5 +382,19 @@ func TestSingleLayerDirectories(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
+	}
+}
+
+// The other tests build for amd64, which is a foreign architecture on some hosts.
+func TestFakesBuildForAForeignArchitecture(t *testing.T) {
+	m := newMachine(t)
+	spec := m.spec()
+	if runtime.GOARCH == spec.Arch {
+		spec.Arch = "arm64"
+	}
+	image, _, _, _ := m.build(spec, t.TempDir())
+	config, err := image.ConfigFile()
+	if err != nil || config.Architecture != spec.Arch {
+		t.Errorf("got %+v, %v; want an image for %s", config, err, spec.Arch)
 	}
 }

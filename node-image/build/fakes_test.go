@@ -42,6 +42,7 @@ func newMachine(t *testing.T) *machine {
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Setenv("PATH", filepath.Join(scripts, "path")+string(os.PathListSeparator)+os.Getenv("PATH"))
 	m.env = nodeimage.Env{
 		Go: filepath.Join(scripts, "go.sh"), Mmdebstrap: filepath.Join(scripts, "mmdebstrap.sh"), Keyring: m.path("keyring.gpg"),
 		Sources: func() ([]nodeimage.AptSource, error) {

@@ -75,8 +75,7 @@ var _ = Describe("docs/examples.md", Ordered, ContinueOnFailure, func() {
 
 	BeforeAll(func(ctx SpecContext) {
 		a = newAccount(ctx)
-		a.must(ctx, "the node image", "kluster build node-image", outside)
-		a.pack(ctx)
+		a.provideImages(ctx)
 		a.must(ctx, "the reader's configuration", "cat > cluster.yaml <<'END'\n"+onlyBlock(page("examples.md"), "yaml")+"END", inside)
 	}, NodeTimeout(limit))
 

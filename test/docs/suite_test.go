@@ -6,6 +6,7 @@ package docs_test
 import (
 	"bytes"
 	"context"
+	"flag"
 	"os"
 	"os/exec"
 	"slices"
@@ -36,15 +37,29 @@ func newAccount(ctx context.Context) *account {
 	Expect(err).NotTo(HaveOccurred())
 	a := &account{Room: harness.NewRoom(ctx)}
 	Expect(os.Symlink(bin, a.Path("bin/kluster"))).To(Succeed())
-	out, err := exec.CommandContext(ctx, "go", "env", "GOCACHE", "GOMODCACHE").Output()
-	Expect(err).NotTo(HaveOccurred())
-	caches := strings.Fields(string(out))
 	a.env = []string{
 		"HOME=" + a.Path("home"), "PATH=" + a.Path("bin") + ":" + os.Getenv("PATH"),
 		"DOCKER_HOST=unix://" + a.Path("sock"), "KLUSTER_CACHE=" + harness.CacheDir(),
-		"GOCACHE=" + caches[0], "GOMODCACHE=" + caches[1],
 	}
 	return a
+}
+
+var nodeArchive = flag.String("node-archive", "",
+	"load the node image from this `file`, on a host without Go; the examples that need the application then fail")
+
+// provideImages gives the account's engine the node image and the sample application.
+func (a *account) provideImages(ctx context.Context) {
+	GinkgoHelper()
+	if *nodeArchive != "" {
+		a.must(ctx, "the node image", "docker load --input "+*nodeArchive, inside)
+		return
+	}
+	out, err := exec.CommandContext(ctx, "go", "env", "GOCACHE", "GOMODCACHE").Output()
+	Expect(err).NotTo(HaveOccurred())
+	caches := strings.Fields(string(out))
+	a.env = append(a.env, "GOCACHE="+caches[0], "GOMODCACHE="+caches[1])
+	a.must(ctx, "the node image", "kluster build node-image", outside)
+	a.pack(ctx)
 }
 
 // A command runs either inside the isolated harness.Room, which holds the clusters, or outside it,

@@ -8,7 +8,6 @@ import (
 	"html"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -17,8 +16,9 @@ import (
 	"time"
 )
 
-// names lists the headless browser binaries to try.
-var names = []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"}
+// names lists the headless shells of Debian and of Chrome for Testing. A full browser will not do: it
+// sends requests of its own, and Ubuntu's is a snap, which cannot read the temporary directory.
+var names = []string{"chromium-headless-shell", "chrome-headless-shell"}
 
 // Find returns the path of a browser, or skips the test.
 func Find(t *testing.T) string {
@@ -28,7 +28,7 @@ func Find(t *testing.T) string {
 			return path
 		}
 	}
-	t.Skip("a browser is not installed: looked for " + strings.Join(names, ", "))
+	t.Skip("no headless shell is installed: looked for " + strings.Join(names, ", "))
 	return ""
 }
 
@@ -50,13 +50,11 @@ func Open(t *testing.T, file string) json.RawMessage {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	args := []string{
+		"--no-sandbox", // the page is the test's own, and the sandbox fails for root and under Ubuntu's AppArmor
 		"--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update",
 		"--disable-dev-shm-usage", "--user-data-dir=" + t.TempDir(), "--allow-file-access-from-files",
 		"--proxy-server=" + proxy.URL, "--proxy-bypass-list=<-loopback>",
 		"--virtual-time-budget=10000", "--window-size=1280,1000", "--dump-dom", "file://" + file,
-	}
-	if os.Geteuid() == 0 {
-		args = append([]string{"--no-sandbox"}, args...)
 	}
 	cmd := exec.CommandContext(ctx, Find(t), args...)
 	cmd.WaitDelay = 10 * time.Second

@@ -48,7 +48,11 @@ type daemon struct {
 var roomBinaries = []string{"dockerd", "unshare", "nsenter", "ip", "env"}
 
 // initScript is PID 1 of a simulated host. It reaps orphaned processes until it receives SIGTERM.
-const initScript = "trap exit TERM; ip link set lo up && while :; do sleep 1 & wait $!; done"
+// It hides the host's containerd, which dockerd would prefer, but which cannot see the private mounts.
+// It then creates the file $0.
+const initScript = `trap exit TERM
+[ ! -d /run/containerd ] || mount -t tmpfs tmpfs /run/containerd || exit
+ip link set lo up && : >"$0" && while :; do sleep 1 & wait $!; done`
 
 // NewRoom creates a simulated host that runs Docker, and removes it when the spec or Ordered
 // container ends. It skips the spec unless the tests run as root.
@@ -92,12 +96,15 @@ func NewSmallRoom(ctx context.Context, bytes int64) *Room {
 // Open creates the namespaces and starts the init process.
 func (r *Room) Open(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	r.first = exec.Command("unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", initScript) //nolint:noctx // End stops it and waits
-	r.first.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}                                                                        // leave Ctrl-C to Ginkgo
+	ready := r.Path("ready")
+	gomega.Expect(os.RemoveAll(ready)).To(gomega.Succeed())
+	args := []string{"--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", initScript, ready}
+	r.first = exec.Command("unshare", args...)                //nolint:noctx // End stops it and waits
+	r.first.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // leave Ctrl-C to Ginkgo
 	gomega.Expect(r.first.Start()).To(gomega.Succeed())
 	gomega.Expect(os.WriteFile(r.Path("first"), []byte(strconv.Itoa(r.first.Process.Pid)), 0o600)).To(gomega.Succeed())
-	gomega.Eventually(ctx, func(ctx context.Context) error { return r.Command(ctx, "true").Run() }).
-		WithTimeout(10*time.Second).Should(gomega.Succeed(), "the simulated host's namespaces should be ready")
+	gomega.Eventually(ctx, ready).WithTimeout(time.Minute).
+		Should(gomega.BeAnExistingFile(), "the simulated host's namespaces should be ready")
 }
 
 // EndTime is how long End waits for a simulated host's processes to exit.
@@ -144,6 +151,7 @@ func (r *Room) StartEngine(ctx context.Context) {
 	args := []string{
 		"dockerd", "--config-file", r.Path("daemon.json"), "--data-root", r.Path("data"), "--exec-root", r.Path("exec"),
 		"--pidfile", r.Path("pid"), "--host", "unix://" + r.Path("sock"),
+		"--exec-opt", "native.cgroupdriver=cgroupfs", // the host's systemd is in another PID namespace
 	}
 	cmd := r.Command(context.WithoutCancel(ctx), append(args, r.Flags...)...)
 	cmd.Env = append(os.Environ(), r.Env...)

@@ -45,7 +45,8 @@ func (c *Cluster) Namespace(ctx context.Context) string {
 }
 
 // Image returns the full reference of a preloaded image, as the nodes report it. name is the last
-// element of the repository, such as "agnhost" or "busybox".
+// element of the repository, such as "agnhost" or "busybox". A node image that was assembled from
+// downloads has no agnhost, so Image loads it.
 func (c *Cluster) Image(ctx context.Context, name string) string {
 	ginkgo.GinkgoHelper()
 	return c.ImageOn(ctx, "", name)
@@ -67,8 +68,7 @@ func (c *Cluster) ImageOn(ctx context.Context, node, name string) string {
 			}
 		}
 	}
-	ginkgo.Fail("no node has an image named " + name)
-	return ""
+	return loadTestImage(ctx, c, name)
 }
 
 // PodExec runs a command in a pod's only container.
