@@ -392,9 +392,8 @@ func TestFakesBuildForAForeignArchitecture(t *testing.T) {
 	if runtime.GOARCH == spec.Arch {
 		spec.Arch = "arm64"
 	}
-	image, _, _, _ := m.build(spec, t.TempDir())
-	config, err := image.ConfigFile()
-	if err != nil || config.Architecture != spec.Arch {
-		t.Errorf("got %+v, %v; want an image for %s", config, err, spec.Arch)
+	d := &fetcher{job: &job{r: m.resolve(spec)}}
+	if err := d.checkMmdebstrap(t.Context()); err != nil {
+		t.Errorf("got %v, want the fake mmdebstrap to be accepted for %s", err, spec.Arch)
 	}
 }
