@@ -126,13 +126,17 @@ fuzz: ## run each fuzz test for FUZZTIME
 	done
 
 .PHONY: lint
-lint: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO) ## run the linters, cross-compile for macOS and Windows, and check backward compatibility
+lint: lint-source ## run the linters, check backward compatibility, and cross-compile for macOS and Windows
+	$(QUICKGO) go test -tags lint ./internal/testing/archtest -run OtherSystems
+
+.PHONY: lint-source
+lint-source: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO)
 	for module in . klustertest/v2 e2e/framework hack/release; do \
 		(cd $$module && $(CURDIR)/$(QUICKGO) $(CURDIR)/bin/golangci-lint run ./...) || exit; \
 	done
 	bin/actionlint -shellcheck bin/shellcheck
 	hack/shellcheck.sh
-	$(QUICKGO) go test -tags lint ./internal/testing/archtest -run "OtherSystems|Released|TypesAreSmall"
+	$(QUICKGO) go test -tags lint ./internal/testing/archtest -run "Released|TypesAreSmall"
 
 .PHONY: vulncheck
 vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet access)

@@ -14,6 +14,8 @@ type plan struct {
 	labels string
 	// raceEverywhere runs all unit tests with the race detector, not only those of concurrent code.
 	raceEverywhere bool
+	// compileOnce leaves out what compiles the source again: the race detector, and other operating systems.
+	compileOnce bool
 	// enforceLimits fails the specs that exceed a time limit.
 	enforceLimits bool
 	// verbose prints each spec as it runs.
@@ -28,7 +30,7 @@ func gatePlan() (plan, error) {
 		return plan{}, err
 	}
 	labeled, err := withLabel(suites, "Gate")
-	return plan{suites: append(always, labeled...), labels: "gate"}, err
+	return plan{suites: append(always, labeled...), labels: "gate", compileOnce: true}, err
 }
 
 func allPlan() plan {

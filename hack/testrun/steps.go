@@ -60,7 +60,11 @@ func (p plan) testSteps(ctx context.Context, at paths) ([]step, error) {
 	for _, s := range p.suites {
 		switch {
 		case s.name == lint:
-			steps = append(steps, step{name: lint, command: []string{"make", "--no-print-directory", "lint"}})
+			target := "lint"
+			if p.compileOnce {
+				target = "lint-source"
+			}
+			steps = append(steps, step{name: lint, command: []string{"make", "--no-print-directory", target}})
 		case s.name == unit:
 			units, err := p.unitSteps(ctx, at)
 			if err != nil {
@@ -83,6 +87,9 @@ func (p plan) unitSteps(ctx context.Context, at paths) ([]step, error) {
 	}
 	klustertest := p.unitStep("unit-klustertest", at, p.raceEverywhere, []string{"./..."})
 	klustertest.dir = klustertestModule
+	if p.compileOnce {
+		return []step{p.unitStep("unit", at, false, append(sequential, concurrent...)), klustertest}, nil
+	}
 	if p.raceEverywhere {
 		return []step{p.unitStep("unit-race", at, true, append(concurrent, sequential...)), klustertest}, nil
 	}

@@ -18,7 +18,7 @@ import (
 var specPackage = regexp.MustCompile(`/test/[^/]+$`)
 
 // slowWithRace lists the concurrent packages whose tests take over a minute with the race detector.
-// Except in "make test-all", they run without it, and only the listed tests run again with it.
+// In "make test-affected", they run without it, and only the listed tests run again with it.
 var slowWithRace = map[string][]string{
 	"internal/cli":     nil, // the operations that it calls have their own tests
 	"internal/create":  {"TestFailedCreateExportsLogs", "TestOlderKubelets", "TestTwoCreatesOfOneName"},
