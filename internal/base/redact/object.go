@@ -12,8 +12,8 @@ import (
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
 // Object removes managedFields from a Kubernetes object and redacts its secrets. In a Secret, it
-// redacts the data. In other objects, it redacts name/value pairs, such as env entries, whose name
-// suggests a secret. The caller must still pass the serialized object to Text.
+// redacts the data and the annotations. In other objects, it redacts name/value pairs, such as env entries,
+// whose name suggests a secret. The caller must still pass the serialized object to Text.
 func Object(object *unstructured.Unstructured) {
 	object.SetManagedFields(nil)
 	if object.GetKind() != "Secret" {
@@ -30,6 +30,11 @@ func Object(object *unstructured.Unstructured) {
 		}
 	}
 	unstructured.RemoveNestedField(object.Object, "metadata", "annotations", lastApplied)
+	annotations := object.GetAnnotations()
+	for key := range annotations { // other deployment tools keep copies too
+		annotations[key] = "(redacted)"
+	}
+	object.SetAnnotations(annotations)
 }
 
 // size returns the decoded length of a Secret value.
