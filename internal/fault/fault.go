@@ -16,8 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
-	"github.com/kluster-project/kluster/internal/logs/history"
-	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -82,7 +80,7 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 	h := &injection{env: env, startGuard: start, info: info, targets: targets, machines: nodes, pods: pods, Active: faultspec.Active{
 		ID: newFaultID(), Cluster: name, Kind: spec.Kind, Nodes: cluster.NodeNames(targets), Params: spec.Params, Undo: info.Undo,
 	}}
-	noteEnd(ctx, env, h.Active, spec.For) // first, because the fault may stop the nodes
+	noteStart(ctx, h, spec.For) // first, because the fault may stop the nodes
 	h.Since = time.Now().Round(time.Millisecond)
 	h.Until = h.Since.Add(spec.For)
 	apply := h.inNodes // blocks until the fault is in effect, and rolls back on failure
@@ -92,15 +90,10 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 		apply = h.inPods
 	}
 	if err := apply(ctx); err != nil {
-		noteEnd(ctx, env, h.Active, 0)
+		noteEnd(ctx, env, h.Active)
 		return nil, fmt.Errorf("fault %s: %w", h, err)
 	}
 	return &h.Active, nil
-}
-
-// noteEnd notes in the nodes' history when a fault ends, so that it is not taken for a crash.
-func noteEnd(ctx context.Context, env *cluster.Env, a faultspec.Active, after time.Duration) {
-	nodehistory.Note(ctx, env.Provider, a.Cluster, history.Disruption{Text: a.String(), Fault: a.ID, After: after})
 }
 
 // newFaultID returns a random ID that is short enough to type.
@@ -265,7 +258,7 @@ func clearAll(ctx context.Context, env *cluster.Env, all []faultspec.Active, ids
 			errs = append(errs, fmt.Errorf("undoing fault %s: %w", a, err))
 			continue
 		}
-		noteEnd(ctx, env, a, 0)
+		noteEnd(ctx, env, a)
 		cleared = append(cleared, a)
 	}
 	return cleared, errs

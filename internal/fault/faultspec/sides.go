@@ -85,8 +85,8 @@ func SidesOf(pods []*corev1.Pod, params map[string]string) Sides {
 		if pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed {
 			continue
 		}
-		target := selects(params[ParamPods], pod)
-		peer := selects(params[ParamFromPods], pod)
+		target := Selects(params[ParamPods], pod)
+		peer := Selects(params[ParamFromPods], pod)
 		if pod.Spec.HostNetwork {
 			if target || peer || allArePeers && pod.Namespace != "kube-system" {
 				s.OnHost = append(s.OnHost, pod.Namespace+"/"+pod.Name)
@@ -120,8 +120,8 @@ func (s *Side) add(pod *corev1.Pod) {
 	s.Starting = s.Starting || len(addrs) == 0
 }
 
-// selects reports whether a parameter selects a pod. An empty one selects nothing.
-func selects(param string, pod *corev1.Pod) bool {
+// Selects reports whether a parameter selects a pod. An empty one selects nothing.
+func Selects(param string, pod *corev1.Pod) bool {
 	p, err := ParsePods(param)
 	if err != nil || p.Namespace != pod.Namespace {
 		return false

@@ -6,6 +6,7 @@ package history
 import (
 	"bytes"
 	"encoding/json"
+	"net/netip"
 	"time"
 )
 
@@ -57,6 +58,7 @@ type Entry struct {
 	Exit       *Exit       `json:"exit,omitempty"`
 	Deleted    *Deleted    `json:"deleted,omitempty"`
 	Disruption *Disruption `json:"disruption,omitempty"`
+	Blocked    *Blocked    `json:"blocked,omitempty"`
 	// Dropped names what was lost to a size limit: a container's directory in LogsDir, or a file in Dir.
 	Dropped string `json:"dropped,omitempty"`
 }
@@ -81,6 +83,30 @@ type Disruption struct {
 	// The disruption lasts from Before the entry's time until After it.
 	Before time.Duration `json:"before,omitempty"`
 	After  time.Duration `json:"after,omitempty"`
+	// Reach is nil if the disruption can end any container.
+	Reach *Reach `json:"reach,omitempty"`
+}
+
+// Reach describes the containers that a fault can end. An empty list does not narrow them.
+type Reach struct {
+	Nodes []string `json:"nodes,omitempty"`
+	// Pods has selectors in the form of "kluster fault --pods".
+	Pods []string `json:"pods,omitempty"`
+	// Memory is true if the fault can cause an OOM kill.
+	Memory bool `json:"memory,omitempty"`
+}
+
+// BlockedGroup is the netfilter log group to which network policies report the packets that they drop.
+const BlockedGroup = 7543
+
+// Blocked is a packet that network policies have dropped.
+type Blocked struct {
+	From netip.Addr `json:"from"`
+	// To has the port 0 unless the protocol is TCP, UDP or SCTP.
+	To       netip.AddrPort `json:"to"`
+	Protocol string         `json:"protocol"`
+	// Policies is "Ingress" or "Egress", followed by the policies that select the pod, as NAMESPACE/NAME.
+	Policies string `json:"policies"`
 }
 
 // Parse returns the entries in text. It skips other lines, such as one that a full disk has cut off.

@@ -31,6 +31,11 @@ func recordHistory(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 			log.Warn("the logs of deleted pods are not kept", "error", err)
 		}
 	})
+	running.Go(func() {
+		if err := store.RecordBlocked(ctx); ctx.Err() == nil {
+			log.Warn("packets that network policies drop are not recorded", "error", err)
+		}
+	})
 	if node.Role == nodespec.RoleControlPlane && len(node.Addrs) > 0 {
 		connect := func(ctx context.Context) (*clientv3.Client, error) { return etcd.Connect(ctx, node.Addrs[0]) }
 		running.Go(func() { store.RecordDeleted(ctx, connect) })

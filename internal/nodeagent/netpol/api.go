@@ -2,7 +2,9 @@ package netpol
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -34,7 +36,15 @@ func Connect(ctx context.Context, kubeconfig, name string, gate *Gate, log *slog
 		Node: name, Policies: watch(networking, "networkpolicies"),
 		Pods: watch(core, "pods"), Namespaces: watch(core, "namespaces"),
 		Find: finder(core), Apply: nft.Apply, Gate: gate, Log: log,
+		canReport: sync.OnceValue(func() bool { return acceptsReportRule(ctx) }),
 	}, nil
+}
+
+// acceptsReportRule tries the rule in a table of its own, so that a kernel without the log modules
+// still enforces policies.
+func acceptsReportRule(ctx context.Context) bool {
+	const trial = "table inet %[1]s-trial { chain trial { %[2]s; }; }\ndelete table inet %[1]s-trial\n"
+	return nft.Apply(ctx, fmt.Sprintf(trial, Table, reportRule(Group{Direction: networkingv1.PolicyTypeIngress}))) == nil
 }
 
 // finder returns a function that gets a pod from the API server, bypassing caches.

@@ -35,6 +35,8 @@ type Plan struct {
 	Ports map[string][]netip.AddrPort
 	// Problems describes the invalid parts of policies. Those parts allow no traffic.
 	Problems []string
+	// ReportsDrops makes the rules log dropped packets for the node's history.
+	ReportsDrops bool
 }
 
 // Group is a set of pods that share the same ingress policies, or the same egress policies.

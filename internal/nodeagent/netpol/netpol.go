@@ -45,6 +45,8 @@ type Service struct {
 	Gate *Gate
 	Log  *slog.Logger
 
+	// canReport tells whether the kernel can log packets.
+	canReport    func() bool
 	startingPods startingPods
 	lookupResult chan lookupResult
 	// The set field holds the rules that are currently in the nftables table, or nil if unknown.
@@ -188,6 +190,7 @@ func (s *Service) enforce(ctx context.Context, w State) bool {
 func (s *Service) setRules(ctx context.Context, w State) bool {
 	plan := Compile(w)
 	s.logProblems(plan.Problems)
+	plan.ReportsDrops = len(plan.Groups) > 0 && s.canReport != nil && s.canReport()
 	rules := Render(plan)
 	replace := s.set == nil || s.set.Empty() != rules.Empty()
 	text := rules.Replace()

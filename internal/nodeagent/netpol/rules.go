@@ -10,6 +10,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+
+	"github.com/kluster-project/kluster/internal/logs/history"
 )
 
 // Table is the dedicated nftables table for network policies. It only exists while a pod on the
@@ -99,7 +101,15 @@ func (r Rules) chain(p Plan, g Group) []string {
 			lines = append(lines, strings.TrimSpace(match+" return"))
 		}
 	}
+	if p.ReportsDrops {
+		lines = append(lines, reportRule(g))
+	}
 	return append(lines, fmt.Sprintf("drop comment %q", comment(g.Policies)))
+}
+
+func reportRule(g Group) string {
+	prefix := comment(append([]string{string(g.Direction)}, g.Policies...))
+	return fmt.Sprintf("limit rate 20/second burst 50 packets log prefix %q group %d", prefix, history.BlockedGroup)
 }
 
 // commentMax is the maximum length of an nftables comment, excluding the terminating NUL.
