@@ -5,9 +5,14 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	kstatus "sigs.k8s.io/cli-utils/pkg/kstatus/status"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Check returns why an object is not ready ("" if it is), and whether the failure is permanent.
@@ -121,4 +126,35 @@ func replicas(o *unstructured.Unstructured) int64 {
 func count(o *unstructured.Unstructured, field string) int64 {
 	n, _, _ := unstructured.NestedInt64(o.Object, "status", field)
 	return n
+}
+
+// complaints maps the conditions by which controllers commonly report a problem to the status that does so.
+var complaints = map[string]string{
+	"Ready": "False", "Available": "False", "Established": "False", "Synced": "False",
+	"Accepted": "False", "Programmed": "False", "Degraded": "True", "Failed": "True",
+}
+
+// Complaint returns what an object's own status says is wrong, or "". since is when that began, or
+// zero if the failure is permanent.
+func Complaint(o *unstructured.Unstructured) (why string, since time.Time) {
+	check, isBuiltIn := BuiltIn[o.GetKind()]
+	if !isBuiltIn {
+		check = ByConvention
+	}
+	if why, failed := check(o); failed {
+		return why, since
+	}
+	var typed struct {
+		Status struct {
+			Conditions []metav1.Condition `json:"conditions"`
+		} `json:"status"`
+	}
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &typed) // the status may follow no convention
+	for _, c := range typed.Status.Conditions {
+		if bad, isKnown := complaints[c.Type]; isKnown && bad == string(c.Status) {
+			why = strings.Join(xslices.Distinct([]string{c.Type + " is " + bad, c.Reason, c.Message}), ": ")
+			return why, cmp.Or(c.LastTransitionTime, o.GetCreationTimestamp()).Time
+		}
+	}
+	return "", since
 }

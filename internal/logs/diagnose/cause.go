@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Kind is the category of a Cause.
@@ -24,6 +26,7 @@ const (
 	KindControlPlane Kind = "control-plane"
 	KindNotReady     Kind = "node-not-ready"
 	KindPressure     Kind = "node-pressure"
+	KindOverload     Kind = "host-overload"
 )
 
 // These kinds concern a workload.
@@ -38,16 +41,22 @@ const (
 	KindExit          Kind = "exit"
 	KindUnschedulable Kind = "unschedulable"
 	KindWaiting       Kind = "waiting"
+	KindReference     Kind = "reference"
+	KindBlocked       Kind = "network-policy"
+	KindAPIWarning    Kind = "api-warning"
+	KindStatus        Kind = "status"
 	KindLogErrors     Kind = "log-errors"
 	KindWarning       Kind = "warning"
 )
 
 // In these lists, each kind can cause those after it.
 var (
-	clusterKinds  = []Kind{KindNodeStopped, KindDiskPressure, KindUnit, KindAPI, KindControlPlane, KindNotReady, KindPressure}
+	clusterKinds = []Kind{
+		KindNodeStopped, KindDiskPressure, KindUnit, KindAPI, KindControlPlane, KindNotReady, KindPressure, KindOverload,
+	}
 	workloadKinds = []Kind{
 		KindOOM, KindPanic, KindDataRace, KindDenied, KindImagePull, KindStart, KindCrashLoop, KindExit, KindUnschedulable,
-		KindWaiting, KindLogErrors, KindWarning,
+		KindWaiting, KindReference, KindBlocked, KindAPIWarning, KindStatus, KindLogErrors, KindWarning,
 	}
 	// Kinds lists all kinds in order.
 	Kinds = slices.Concat(clusterKinds, workloadKinds)
@@ -70,7 +79,7 @@ type Cause struct {
 	Times int `json:"times,omitempty"`
 	// Similar is the number of other objects that have the same problem.
 	Similar int `json:"similar,omitempty"`
-	// Line is the last relevant log line.
+	// Line is the log line that best explains the problem.
 	Line string `json:"line,omitempty"`
 	Place
 	// LineNumber is the line of File that shows the problem, or 0 if it is unknown.
@@ -78,6 +87,8 @@ type Cause struct {
 
 	// tier is 0 if it follows from Object.
 	tier tier
+	// message is the error that the cause reports, or a part of the errors that it leads to.
+	message string
 }
 
 // Place is where an export shows something.
@@ -110,6 +121,8 @@ func Causes(f Facts, found []Cause) []Cause {
 	v := newView(f)
 	states := append(v.podCauses(), found...)
 	all := slices.Concat(v.nodeCauses(), v.withCrashes(states), v.stuckDeletions(), v.denials(), v.logErrors(), v.warnings())
+	all = slices.Concat(all, danglingReferences(v), emptyServices(v), blockedConnections(v), apiWarnings(v))
+	all = append(all, failingObjects(v, all)...)
 	for i := range all {
 		if all[i].tier == 0 {
 			all[i].tier = v.tierOf(all[i])
@@ -121,7 +134,36 @@ func Causes(f Facts, found []Cause) []Cause {
 			strings.Compare(a.Node, b.Node), strings.Compare(a.Object, b.Object), strings.Compare(a.Text, b.Text),
 		)
 	})
-	return grouped(all)
+	return withoutEchoes(grouped(all))
+}
+
+// withoutEchoes keeps one cause for an error that a request, a log, an event and a status all repeat. That
+// is the reference that explains the error, or else the first.
+func withoutEchoes(all []Cause) []Cause {
+	references := xslices.Filter(all, func(c Cause) bool { return c.Kind == KindReference && c.message != "" })
+	kept := []Cause{}
+	var shapes []string // of the kept messages
+	for _, c := range all {
+		explains := func(reference Cause) bool { return strings.Contains(c.message, reference.message) }
+		if c.Kind != KindReference && slices.ContainsFunc(references, explains) {
+			continue
+		}
+		own := shape(c.message, "")
+		if slices.ContainsFunc(shapes, func(other string) bool { return quotes(own, other) || quotes(other, own) }) {
+			continue
+		}
+		kept = append(kept, c)
+		if c.Kind != KindReference {
+			shapes = append(shapes, own)
+		}
+	}
+	return kept
+}
+
+// quotes reports whether a message wraps another. Either may be clipped, and short ones are too common to tell.
+func quotes(outer, inner string) bool {
+	const shortest, longest = 30, 200
+	return len(inner) >= shortest && strings.Contains(outer, inner[:min(len(inner), longest)])
 }
 
 func (v *view) tierOf(c Cause) tier {
@@ -159,6 +201,9 @@ func grouped(all []Cause) []Cause {
 }
 
 func (c Cause) groupKey() string {
+	if c.Kind == KindOverload { // each node reports it
+		return string(c.Kind)
+	}
 	if c.tier == clusterTier {
 		return strings.Join([]string{string(c.Kind), c.Node, c.Object, c.Text}, "\n")
 	}

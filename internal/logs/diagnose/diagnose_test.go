@@ -165,7 +165,7 @@ func TestCauses(t *testing.T) {
 				r.request(operator, "spec-b", 9, 403, "rbac")
 				r.request("admin", "spec-b", 10, 201, "")
 			},
-			[]string{"denied: RBAC has forbidden " + operator + " to create services in namespace spec-a (2 times)"},
+			[]string{"denied: RBAC has forbidden " + operator + " to create services in namespaces spec-a, spec-b (2 times)"},
 		},
 		"a webhook that denies one of two objects": {
 			func(r *run) {

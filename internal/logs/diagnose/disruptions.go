@@ -2,8 +2,12 @@ package diagnose
 
 import (
 	"slices"
+	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/logs/history"
 )
 
@@ -62,10 +66,30 @@ func (v *view) counts(at time.Time) bool {
 	return !at.Before(v.from) && !slices.ContainsFunc(v.disruptions, isMaintenance)
 }
 
+// reaches reports whether the disruption can cause an exit. pod is nil if it is not known.
+func (d disruption) reaches(e exit, pod *corev1.Pod) bool {
+	r := d.Reach
+	if r == nil {
+		return true
+	}
+	if e.Reason == ReasonOOM && !r.Memory || len(r.Nodes) > 0 && !slices.Contains(r.Nodes, e.Node) {
+		return false
+	}
+	return len(r.Pods) == 0 || slices.ContainsFunc(r.Pods, func(selector string) bool {
+		if pod == nil {
+			return strings.HasPrefix(selector+"/", e.Namespace+"/")
+		}
+		return faultspec.Selects(selector, pod)
+	})
+}
+
 // excuse returns the disruption that explains an exit, or "". A node reports the exits of its own
 // shutdown only after it has started again, so the time of the report matters too.
 func (v *view) excuse(e exit) string {
 	for _, d := range v.disruptions {
+		if !d.reaches(e, v.pods[e.PodUID]) {
+			continue
+		}
 		if e.PodCreated.Before(d.ended) && (d.covers(e.Finished) || d.Fault == "" && d.covers(e.reported)) {
 			return d.Text
 		}

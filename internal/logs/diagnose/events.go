@@ -37,7 +37,9 @@ func (v *view) isWarning(e *corev1.Event) bool {
 		return false
 	}
 	first := firstTime(e)
-	wasDeleted := func(o Object) bool { return o.UID == e.InvolvedObject.UID && o.isBeingDeleted(first, time.Hour) }
+	wasDeleted := func(o Object) bool {
+		return o.UID == e.InvolvedObject.UID && o.isBeingDeleted(first, time.Hour) && !o.isHeldUp(v.Now)
+	}
 	if slices.ContainsFunc(v.deleted[e.InvolvedObject.Name], wasDeleted) || v.isTeardown(e.Message, first) {
 		return false
 	}
@@ -78,7 +80,7 @@ func (v *view) warnings() []Cause {
 		about := e.InvolvedObject
 		c := Cause{
 			Kind: KindWarning, Object: about.Namespace + "/" + about.Name, Times: inventory.EventCount(e),
-			Place: Place{File: v.EventsFile, Find: inventory.EventHead(e)},
+			Place: Place{File: v.EventsFile, Find: inventory.EventHead(e)}, message: OneLine(e.Message),
 		}
 		c.Text = fmt.Sprintf("%s %s: %s: %s", about.Kind, strings.TrimPrefix(c.Object, "/"), e.Reason, quote(e.Message))
 		causes = append(causes, c)

@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/logs/history"
@@ -27,45 +26,12 @@ type Facts struct {
 	Logs     []*Log
 	// Journal has the entries of all nodes.
 	Journal []history.Entry
+	// HasAllPods is false if the pods could not be listed. HasAll, if set, tells the same for a resource, such
+	// as "deployments.apps", in a namespace. Only then is an object that was not collected known not to exist.
+	HasAllPods bool
+	HasAll     func(resource, namespace string) bool
 	// These are the exported files that show the nodes, the existing pods, the events and the timeline.
 	NodesFile, PodsFile, EventsFile, TimelineFile string
-}
-
-// Object is what matters of an API object's metadata.
-type Object struct {
-	Kind, Namespace, Name string
-	UID                   types.UID
-	// Deleted is when the deletion began, and Gone is when it ended. Each may be zero.
-	Created, Deleted, Gone time.Time
-	Finalizers             []string
-	// Controller is the kind of the object's controller, or "". Managers are its field managers.
-	Controller string
-	Managers   []string
-	File       string
-}
-
-// ObjectOf describes an object that an exported file shows.
-func ObjectOf(o *unstructured.Unstructured, file string) Object {
-	object := Object{
-		Kind: o.GetKind(), Namespace: o.GetNamespace(), Name: o.GetName(), UID: o.GetUID(), File: file,
-		Created: o.GetCreationTimestamp().Time, Deleted: history.DeletionRequested(o), Finalizers: o.GetFinalizers(),
-	}
-	if owner := metav1.GetControllerOf(o); owner != nil {
-		object.Controller = owner.Kind
-	}
-	for _, fields := range o.GetManagedFields() {
-		object.Managers = append(object.Managers, fields.Manager)
-	}
-	return object
-}
-
-// placeOf returns where an exported YAML list shows an object.
-func placeOf(file, namespace, name string) Place {
-	find := "name: " + name + "\n"
-	if namespace != "" {
-		find += "    namespace: " + namespace + "\n"
-	}
-	return Place{File: file, Find: find}
 }
 
 // tier orders causes by whose they are.
@@ -90,6 +56,8 @@ type view struct {
 	pods        map[types.UID]*corev1.Pod
 	// deleted has the objects whose deletion has begun, by name.
 	deleted map[string][]Object
+	// stuck has the names of the objects that a finalizer has held up, and of their namespaces.
+	stuck map[string]bool
 	// standing has the tiers of the workloads that do not belong to the test, by NAMESPACE/NAME.
 	standing map[string]tier
 	// podWarnings has the warnings of the kubelet and the scheduler about each pod, oldest first.
@@ -100,6 +68,7 @@ func newView(f Facts) *view {
 	v := &view{
 		Facts: f, from: f.Since.Truncate(time.Second), disruptions: disruptionsOf(f.Journal),
 		pods: map[types.UID]*corev1.Pod{}, deleted: map[string][]Object{}, standing: map[string]tier{},
+		stuck: map[string]bool{},
 	}
 	for i := range f.Pods {
 		v.pods[f.Pods[i].UID] = &f.Pods[i]
@@ -107,6 +76,9 @@ func newView(f Facts) *view {
 	for _, o := range f.Objects {
 		if !o.Deleted.IsZero() {
 			v.deleted[o.Name] = append(v.deleted[o.Name], o)
+		}
+		if o.isHeldUp(f.Now) {
+			v.stuck[o.Name], v.stuck[o.Namespace] = true, true
 		}
 		switch {
 		case !o.isWorkload():
@@ -178,14 +150,19 @@ func (v *view) isTerminating(namespace string, at time.Time) bool {
 }
 
 // isTeardown reports whether a message is about the removal of the test's own objects: it names a
-// terminating namespace, or misses an object that was just deleted.
+// terminating namespace, or misses an object that was just deleted. If the removal is stuck, the
+// message may say why.
 func (v *view) isTeardown(message string, at time.Time) bool {
+	words := strings.FieldsFunc(message, isNotInName)
+	if slices.ContainsFunc(words, func(word string) bool { return v.stuck[word] && len(v.deleted[word]) > 0 }) {
+		return false
+	}
 	if strings.Contains(message, "because it is being terminated") {
 		return true
 	}
 	isMissing := strings.Contains(message, "not found")
 	wasJustDeleted := func(o Object) bool { return !v.isOld(o) && o.isBeingDeleted(at.Add(time.Second), aftermath) }
-	for word := range strings.FieldsFuncSeq(message, isNotInName) {
+	for _, word := range words {
 		if v.isTerminating(word, at) || isMissing && slices.ContainsFunc(v.deleted[word], wasJustDeleted) {
 			return true
 		}

@@ -91,6 +91,7 @@ var crashMarks = []struct {
 	{KindPanic, "Observed a panic", false},
 	{KindPanic, "http: panic serving", false},
 	{KindPanic, "' panicked at ", false},
+	{KindPanic, ") panicked at ", false}, // after the thread's ID, since Rust 1.91
 	{KindDataRace, "WARNING: DATA RACE", true},
 }
 
@@ -113,6 +114,20 @@ func isError(message string) bool {
 	mayBe := containsAny(message, "rror", "RROR", "atal", "ATAL") || strings.HasPrefix(message, "E") || strings.HasPrefix(message, "F")
 	return mayBe && errorLevel.MatchString(message) // the regexp alone is too slow for large logs
 }
+
+// isAPIWarning matches the API server's warnings, as client-go and controller-runtime log them. It omits
+// those that correct controllers get too.
+func isAPIWarning(message string) bool {
+	return containsAny(message, `unknown field "`, `unknown field \"`, "KubeAPIWarningLogger", " warnings.go:") &&
+		!containsAny(message, "deprecated", "metadata.creationTimestamp", "domain-qualified")
+}
+
+var (
+	// reasonWords are those by which programs without log levels give up.
+	reasonWords = regexp.MustCompile(`(?i)error\b|exception\b|\b(?:fatal|failed|cannot|can't|could not|unable|unknown|` +
+		`unrecognized|invalid|not defined|not found|not set|no such|denied|refused|missing|required)\b`)
+	usageStart = regexp.MustCompile(`(?i)^usage\b`)
+)
 
 var (
 	// detailField and messageField match quoted fields in JSON, logfmt and klog lines.

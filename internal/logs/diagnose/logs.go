@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // ContainerKey returns the key that identifies a container in a pod.
@@ -48,8 +50,10 @@ type Log struct {
 	LogName
 	Node, File string
 
-	last            logLine
-	errors, crashes []logLine
+	last                      logLine
+	errors, crashes, warnings []logLine
+	// closing has the last lines that are not indented, unlike those of a usage text or a stack trace.
+	closing []logLine
 }
 
 type logLine struct {
@@ -66,6 +70,7 @@ const (
 	maxErrors     = 5000
 	maxCrashes    = 1000
 	maxLineLength = 4000
+	maxClosing    = 30
 	// stackLines is how many lines after a panic are searched for its function.
 	stackLines = 20
 )
@@ -81,6 +86,9 @@ func (l *Log) Scan(text []byte) {
 		line.kind = crashKind(message)
 		line.place.File = l.File
 		l.last = line
+		if message[0] != ' ' && message[0] != '\t' {
+			l.closing = append(newest(l.closing, maxClosing), line)
+		}
 		switch {
 		case line.kind != "":
 			l.crashes = append(newest(l.crashes, maxCrashes), line)
@@ -90,6 +98,8 @@ func (l *Log) Scan(text []byte) {
 			inStack = 0
 		case isError(message):
 			l.errors = append(newest(l.errors, maxErrors), line)
+		case isAPIWarning(message):
+			l.warnings = append(newest(l.warnings, maxErrors), line)
 		}
 		inStack--
 	}
@@ -105,8 +115,15 @@ func newest(lines []logLine, limit int) []logLine {
 
 // lastWords returns the line that best says why a container ended.
 func (l *Log) lastWords() logLine {
-	const justBefore = time.Second
-	for _, lines := range [][]logLine{l.crashes, l.errors} {
+	const justBefore = 5 * time.Second // a program may clean up after its error
+	reasons := xslices.Filter(l.closing, func(line logLine) bool { return reasonWords.MatchString(line.message) })
+	errors := l.errors
+	usage := slices.IndexFunc(l.closing, func(line logLine) bool { return usageStart.MatchString(line.message) })
+	if usage >= 0 { // the description of a flag may look like an error
+		errors = xslices.Filter(l.closing, func(line logLine) bool { return isError(line.message) })
+	}
+	beforeUsage := l.closing[:max(0, usage)]
+	for _, lines := range [][]logLine{l.crashes, errors, reasons, beforeUsage, l.closing} {
 		if n := len(lines); n > 0 && l.last.at.Sub(lines[n-1].at) < justBefore {
 			return lines[n-1]
 		}
@@ -171,11 +188,39 @@ func (v *view) logErrors() []Cause {
 		for _, g := range groups[:min(len(groups), errorsPerContainer)] {
 			causes = append(causes, Cause{
 				Kind: KindLogErrors, Node: g.log.Node, Object: key, Times: g.times, Place: g.last.place,
-				Text: fmt.Sprintf("container %s logged an error: %s", key, gist(g.last.message)),
+				Text:    fmt.Sprintf("container %s logged an error: %s", key, gist(g.last.message)),
+				message: gist(g.last.message),
 			})
 		}
 	}
 	return causes
+}
+
+// apiWarnings returns the warnings of the API server that containers have logged. One is enough, because
+// clients log each only once.
+func apiWarnings(v *view) []Cause {
+	var causes []Cause
+	for _, l := range v.Logs {
+		for _, line := range l.warnings {
+			if v.tierOfName(l.Namespace, l.Pod) == systemTier || !v.isOwnError(l, line) {
+				continue
+			}
+			causes = append(causes, Cause{
+				Kind: KindAPIWarning, Node: l.Node, Object: l.key(), Times: 1, Place: line.place,
+				Text: fmt.Sprintf("the API server warned container %s: %s", l.key(), warningIn(line.message)),
+			})
+		}
+	}
+	return causes
+}
+
+var prunedField = regexp.MustCompile(`unknown field \\?"([^"\\]+)`)
+
+func warningIn(message string) string {
+	if match := prunedField.FindStringSubmatch(message); match != nil {
+		return fmt.Sprintf("it dropped the unknown field %q", match[1])
+	}
+	return gist(message)
 }
 
 // repeatedErrors returns the repeated errors in the logs of one container, most frequent first.

@@ -188,14 +188,11 @@ func conditionOf(pod *corev1.Pod, kind corev1.PodConditionType) corev1.PodCondit
 // stuckAfter is how long a finalizer may delay a deletion.
 const stuckAfter = 15 * time.Second
 
-// stuckDeletions reports the objects that wait for a finalizer. Kubernetes' own finalizers wait for
-// other objects, which are the cause.
+// stuckDeletions reports the objects that wait for a finalizer.
 func (v *view) stuckDeletions() []Cause {
 	var causes []Cause
 	for _, o := range v.Objects {
-		finalizers := xslices.Filter(o.Finalizers, func(name string) bool {
-			return !containsAny(name, "kubernetes.io/", "foregroundDeletion", "orphan")
-		})
+		finalizers := o.ownFinalizers()
 		began := o.Deleted
 		if !o.Gone.IsZero() || began.IsZero() || began.Before(v.from) || v.Now.Sub(began) < stuckAfter || len(finalizers) == 0 {
 			continue

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"path"
 	"slices"
@@ -82,16 +83,30 @@ func (r Request) path() string {
 	return path
 }
 
-func (r Request) String() string {
+func (r Request) String() string { return r.describe([]string{r.ObjectRef.Namespace}) }
+
+// describe describes a request that was denied in one or more namespaces.
+func (r Request) describe(namespaces []string) string {
 	ref := r.ObjectRef
 	what := cmp.Or(path.Join(strings.TrimSuffix(ref.Resource+"."+ref.APIGroup, "."), ref.Subresource), r.path())
 	if ref.Namespace != "" && ref.Resource != "namespaces" {
-		what += " in namespace " + ref.Namespace
+		what += " in " + listNamespaces(namespaces)
 	}
 	if r.isForbiddenByRBAC() {
 		return fmt.Sprintf("RBAC has forbidden %s to %s %s", r.user(), r.Verb, what)
 	}
 	return fmt.Sprintf("%s could not %s %s: %s", r.user(), r.Verb, what, quote(r.ResponseStatus.Message))
+}
+
+func listNamespaces(names []string) string {
+	const shown = 3
+	switch {
+	case len(names) == 1:
+		return "namespace " + names[0]
+	case len(names) > shown:
+		return fmt.Sprintf("namespaces %s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	}
+	return "namespaces " + strings.Join(names, ", ")
 }
 
 // denied returns the requests of the test that were refused for good.
@@ -118,21 +133,30 @@ func (v *view) denied() []Request {
 	return denied
 }
 
-// denials returns one cause for each kind of denied request, whatever its namespace.
+// denials returns one cause for each kind of denied request. It names the namespace with the most first.
 func (v *view) denials() []Cause {
-	var causes []Cause
-	index := map[string]int{}
+	groups := map[string]map[string][]Request{} // by shape and namespace
 	for _, r := range v.denied() {
-		key := shape(r.String(), r.ObjectRef.Namespace)
-		if i, exists := index[key]; exists {
-			causes[i].Times++
-			continue
+		namespace := r.ObjectRef.Namespace
+		key := shape(r.String(), namespace)
+		if groups[key] == nil {
+			groups[key] = map[string][]Request{}
 		}
-		index[key] = len(causes)
-		causes = append(causes, Cause{
-			Kind: KindDenied, Object: r.user(), Text: r.String(), Times: 1,
-			Place: Place{File: r.file, Find: r.AuditID}, tier: v.tierOfUser(r.user()),
-		})
+		groups[key][namespace] = append(groups[key][namespace], r)
+	}
+	var causes []Cause
+	for _, group := range groups {
+		namespaces := slices.Sorted(maps.Keys(group))
+		slices.SortStableFunc(namespaces, func(a, b string) int { return len(group[b]) - len(group[a]) })
+		r := group[namespaces[0]][0]
+		c := Cause{
+			Kind: KindDenied, Object: r.user(), Text: r.describe(namespaces), Place: Place{File: r.file, Find: r.AuditID},
+			tier: v.tierOfUser(r.user()), message: OneLine(r.ResponseStatus.Message),
+		}
+		for _, requests := range group {
+			c.Times += len(requests)
+		}
+		causes = append(causes, c)
 	}
 	return causes
 }

@@ -27,7 +27,7 @@ const normalEvent = "event"
 // it omits the oldest Normal events first, and then the oldest of the rest.
 func Timeline(f Facts, limit int) (moments []Moment, omitted int) {
 	v := newView(f)
-	moments = slices.Concat(v.eventMoments(), v.crashMoments(), v.deniedMoments(), v.disruptionMoments())
+	moments = slices.Concat(v.eventMoments(), v.crashMoments(), v.deniedMoments(), blockedMoments(v), v.disruptionMoments())
 	slices.SortStableFunc(moments, func(a, b Moment) int { return a.Time.Compare(b.Time) })
 	omitted = max(0, len(moments)-limit)
 	excess := omitted

@@ -66,10 +66,13 @@ var layers = []layer{
 	{"base", []string{
 		"configs", "internal/base", "internal/cluster/naming", "internal/cluster/nodespec", "internal/kube/kubeversion", "internal/kube/pki",
 		"internal/load/imagestream", "internal/load/splice", "internal/logs/collect", "internal/logs/inventory", "internal/logs/journal",
-		"internal/logs/diagnose", "internal/logs/history",
+		"internal/logs/history",
 		"internal/testing/golden", "internal/testing/testbed", "internal/testing/testport",
 	}},
-	{"specifications", []string{"internal/clusterconfig", "internal/kube", "internal/addon/addonspec", "internal/fault/faultspec", "internal/cluster/agentapi"}},
+	{"specifications", []string{
+		"internal/clusterconfig", "internal/kube", "internal/addon/addonspec", "internal/fault/faultspec",
+		"internal/cluster/agentapi", "internal/logs/diagnose",
+	}},
 	{"providers, images and suites", []string{"provider", "node-image", "e2e", "internal/nodeagent", "internal/logs/logdump", "internal/logs/nodehistory"}},
 	{"formats", []string{
 		"internal/bundle/bundlefmt", "internal/registry/registryserver", "internal/setup/doctor",
