@@ -22,7 +22,7 @@ import (
 
 const (
 	// The timeouts are short, because other failed specs may be queued.
-	collectTimeout = 45 * time.Second
+	collectTimeout = 90 * time.Second
 	requestTimeout = 10 * time.Second
 	// maxNodeSize limits each node's files, in bytes, because many specs may fail.
 	maxNodeSize = 48 << 20

@@ -81,7 +81,7 @@ func checkNamespaces(cmd *cobra.Command, namespaces []string) error {
 func crashLine(c diagnose.Crash) string {
 	line := c.Time.Local().Format(time.TimeOnly) + " " + c.Text
 	if c.Kind == diagnose.KindExit && c.Line != "" {
-		line += "; last line: " + c.Line
+		line += "; log line: " + c.Line
 	}
 	return encode.TerminalLine(line)
 }

@@ -134,9 +134,6 @@ func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	a.Close()
 	if opts.output.Value == command.FormatText {
 		printCauses(ctx, a, env, s)
-		if n := len(s.Missing); n > 0 && !a.Quiet {
-			fmt.Fprintf(a.Streams.Err, "could not collect %s; see %s\n", plural(n, "item"), filepath.Join(s.Dir, "summary.txt"))
-		}
 	}
 	return a.Print(opts.output.Value, s, s.Dir)
 }
@@ -150,7 +147,7 @@ func printCauses(ctx context.Context, a *app, env *cluster.Env, s *logdump.Summa
 	if a.Quiet {
 		return
 	}
-	fmt.Fprint(a.Streams.Err, s.CausesText())
+	fmt.Fprint(a.Streams.Err, s.CausesText(), s.MissingText())
 	for _, image := range logs.Loadable(ctx, env.Provider, s.Causes) {
 		fmt.Fprintf(a.Streams.Err, "hint: the container engine has image %s; run: kluster load %[1]s --cluster %s\n", image, s.Cluster)
 	}

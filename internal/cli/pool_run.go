@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/procgroup"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -55,6 +56,9 @@ func newPoolRunCmd(a *app) *cobra.Command {
 			if err == nil && failOnCrash {
 				err = checkCrashes(cmd.Context(), a, l.Name)
 			}
+			if err != nil {
+				l.Outcome = describeOutcome(args, err)
+			}
 			return releaseAfter(cmd.Context(), a, l, err)
 		},
 	}
@@ -63,6 +67,15 @@ func newPoolRunCmd(a *app) *cobra.Command {
 	command.Common(cmd, "fail-on-crash")
 	cmd.Flags().SetInterspersed(false) // later flags belong to the command
 	return cmd
+}
+
+// describeOutcome describes a failed command for its evidence.
+func describeOutcome(args []string, err error) string {
+	result := err.Error()
+	if status, exited := errors.AsType[command.ExitStatus](err); exited {
+		result = fmt.Sprintf("exit status %d", int(status))
+	}
+	return fmt.Sprintf("command: %s\nresult:  %s\n", shellquote.Join(args), result)
 }
 
 // cleanupTime is how long an interrupted command may clean up before it is killed.
@@ -147,7 +160,7 @@ func printEvidence(a *app, dir string) {
 	a.Close()
 	summary.Causes = summary.Causes[:min(len(summary.Causes), causesShown)]
 	if !a.Quiet {
-		fmt.Fprint(a.Streams.Err, summary.CausesText())
+		fmt.Fprint(a.Streams.Err, summary.CausesText(), summary.MissingText())
 	}
 	fmt.Fprintf(a.Streams.Err, "evidence: %s\n", filepath.Join(dir, logdump.PageFile))
 }

@@ -61,7 +61,7 @@ func findings(causes []diagnose.Cause) string {
 	for _, c := range causes[:min(len(causes), 3)] {
 		text += c.Said() + "\n"
 		if c.Line != "" {
-			text += "  last line: " + c.Line + "\n"
+			text += "  log line: " + c.Line + "\n"
 		}
 	}
 	return text

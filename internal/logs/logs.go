@@ -20,12 +20,15 @@ type ExportOptions struct {
 	Dir string
 	// Since, if not zero, omits older journal and pod log entries.
 	Since time.Time
+	// Failure and Changes describe the failed test; see logdump.Options.
+	Failure, Changes string
 }
 
 // Export writes the logs of all nodes and the cluster's API objects to a directory; see
 // logdump.Export.
 func Export(ctx context.Context, env *cluster.Env, opt ExportOptions) (*logdump.Summary, error) {
 	o := logdump.Options{Cluster: opt.Cluster, Since: opt.Since, Dir: opt.Dir, Reporter: env.Reporter}
+	o.Failure, o.Changes = opt.Failure, opt.Changes
 	if err := AddNodes(ctx, env, &o); err != nil {
 		return nil, err
 	}
@@ -61,7 +64,7 @@ func AddNodes(ctx context.Context, env *cluster.Env, o *logdump.Options) error {
 
 // connectAPI returns clients for the cluster's API server.
 func connectAPI(ctx context.Context, env *cluster.Env, name string) (*inventory.API, error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute) // the host may be busy
 	defer cancel()
 	client, dynamic, err := apiaccess.Clients(ctx, env, name)
 	if err != nil {

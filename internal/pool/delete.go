@@ -264,7 +264,7 @@ func (p *Pools) reserveAndDiscard(ctx context.Context, r record, remove removeFu
 func (p *Pools) discard(ctx context.Context, r record, remove removeFunc) error {
 	_, err := p.store.current(ctx, r) // after a loss, the name may be that of a new cluster
 	if err == nil {
-		err = p.savePendingEvidence(ctx, r)
+		err = p.savePendingEvidence(ctx, r, "")
 	}
 	if err == nil {
 		err = remove(ctx, r)

@@ -29,7 +29,7 @@ type clusters interface {
 	creations(ctx context.Context, name string) ([]string, error)
 	create(ctx context.Context, cfg *clusterconfig.Cluster, creation string, timeout time.Duration) error
 	reset(ctx context.Context, name string, opt resetOptions) error
-	saveEvidence(ctx context.Context, name, dir string) error
+	saveEvidence(ctx context.Context, name, dir, failed string) error
 	// kubeconfig may return known, which is an earlier result or nil.
 	kubeconfig(ctx context.Context, name string, known []byte) ([]byte, error)
 	canPause() bool

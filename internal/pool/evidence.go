@@ -24,7 +24,7 @@ const (
 	LogsDir = "logs"
 
 	// The timeouts are separate, so that logs are still collected if the API server hangs.
-	diffTimeout, logsTimeout = 30 * time.Second, 2 * time.Minute
+	diffTimeout, logsTimeout = time.Minute, 5 * time.Minute
 )
 
 var unsafeInFileName = regexp.MustCompile(`[^a-zA-Z0-9]+`)
@@ -39,9 +39,10 @@ func (l *Lease) KeepEvidence(parent, test string) error {
 	if l.held.Err() != nil {
 		return fmt.Errorf("the lease of cluster %q has ended", l.Name)
 	}
-	test = unsafeInFileName.ReplaceAllString(cmp.Or(test, l.Name), "-")
-	l.Evidence = filepath.Join(parent, fmt.Sprintf("kluster-%.80s-%.10s", test, strings.ToLower(l.Lease)))
-	return l.pools.files.save(leaseFile{Name: l.Name, ID: l.Lease, Holder: l.holder.String(), Evidence: l.Evidence})
+	name := unsafeInFileName.ReplaceAllString(cmp.Or(test, l.Name), "-")
+	l.Evidence = filepath.Join(parent, fmt.Sprintf("kluster-%.80s-%.10s", name, strings.ToLower(l.Lease)))
+	file := leaseFile{Name: l.Name, ID: l.Lease, Holder: l.holder.String(), Evidence: l.Evidence, Test: test}
+	return l.pools.files.save(file)
 }
 
 // isSavingEvidence reports whether a background process of this client is saving a cluster's evidence.
@@ -52,7 +53,7 @@ func (p *Pools) isSavingEvidence(r record) bool {
 // savePendingEvidence saves the evidence of a reserved cluster's last lease, if that lease was this
 // client's and any is due. Evidence that cannot be saved is only reported, so that it does not block
 // the pool.
-func (p *Pools) savePendingEvidence(ctx context.Context, r record) error {
+func (p *Pools) savePendingEvidence(ctx context.Context, r record, outcome string) error {
 	file := p.files.of(r)
 	if file.Evidence == "" {
 		return nil
@@ -61,8 +62,11 @@ func (p *Pools) savePendingEvidence(ctx context.Context, r record) error {
 	if err != nil {
 		return err
 	}
+	if file.Test != "" {
+		outcome = "test:    " + file.Test + "\n" + outcome
+	}
 	if found == owned {
-		err = p.clusters.saveEvidence(ctx, r.Name, file.Evidence)
+		err = p.clusters.saveEvidence(ctx, r.Name, file.Evidence, outcome)
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -74,7 +78,7 @@ func (p *Pools) savePendingEvidence(ctx context.Context, r record) error {
 	return p.files.end(file)
 }
 
-func (e *engine) saveEvidence(ctx context.Context, name, dir string) error {
+func (e *engine) saveEvidence(ctx context.Context, name, dir, failed string) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
 	}
@@ -85,10 +89,15 @@ func (e *engine) saveEvidence(ctx context.Context, name, dir string) error {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
-	diffErr := os.WriteFile(filepath.Join(dir, DiffFile), []byte(e.diff(ctx, name)), 0o600)
+	changes := e.diff(ctx, name)
 	ctx, cancel := context.WithTimeout(ctx, logsTimeout)
 	defer cancel()
-	_, logsErr := logs.Export(ctx, e.env, logs.ExportOptions{Cluster: name, Dir: filepath.Join(dir, LogsDir)})
+	export := logs.ExportOptions{Cluster: name, Dir: filepath.Join(dir, LogsDir), Failure: failed, Changes: changes}
+	summary, logsErr := logs.Export(ctx, e.env, export)
+	if summary != nil {
+		changes = summary.Changes // without the values of Secrets
+	}
+	diffErr := os.WriteFile(filepath.Join(dir, DiffFile), []byte(changes), 0o600)
 	return errors.Join(diffErr, logsErr)
 }
 

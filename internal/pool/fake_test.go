@@ -108,7 +108,7 @@ func (f *fake) reset(_ context.Context, name string, opt resetOptions) error {
 	return f.call(verb, name, func() { f.timeout = opt.timeout })
 }
 
-func (f *fake) saveEvidence(_ context.Context, name, _ string) error {
+func (f *fake) saveEvidence(_ context.Context, name, _, _ string) error {
 	return f.call("save", name, func() {})
 }
 

@@ -28,6 +28,8 @@ type leaseFile struct {
 	// Evidence is the directory for the diff and logs. It stays set if the holder exits without a
 	// release, until they are saved.
 	Evidence string `json:"evidence,omitempty"`
+	// Test is the name of the test that holds the lease, if it gave one.
+	Test string `json:"test,omitempty"`
 	// Lost says why the lease was lost. It outlives the record, which is deleted with the cluster.
 	Lost string `json:"lost,omitempty"`
 	// Kubeconfig is set instead if the file belongs to a background reset, which has read it so that the

@@ -88,6 +88,9 @@ func (p *Pools) newRequest(ctx context.Context, opt Options) (*request, error) {
 
 // Lease is the exclusive use of a cluster.
 type Lease struct {
+	// Outcome describes the failed command in the evidence. Set it before ReleaseFailed.
+	Outcome string `json:"-"`
+
 	Info
 	pools  *Pools
 	holder clusterlock.Creator

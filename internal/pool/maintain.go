@@ -190,7 +190,7 @@ func (m maintainer) reset(ctx context.Context, r record) record {
 }
 
 func (m maintainer) saveAndReset(ctx context.Context, r record) error {
-	if err := m.savePendingEvidence(ctx, r); err != nil {
+	if err := m.savePendingEvidence(ctx, r, ""); err != nil {
 		return err
 	}
 	found, err := m.presenceOf(ctx, r)

@@ -68,7 +68,7 @@ func (q *request) prepare(ctx context.Context, r *record, wasClean bool) ([]byte
 	if found == foreign {
 		return nil, errForeign
 	}
-	if err := q.pools.savePendingEvidence(ctx, *r); err != nil {
+	if err := q.pools.savePendingEvidence(ctx, *r, ""); err != nil {
 		return nil, err
 	}
 	if found == owned && r.Complete {

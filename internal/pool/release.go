@@ -23,7 +23,7 @@ func (l *Lease) ReleaseFailed(ctx context.Context) error { return l.release(ctx,
 
 func (l *Lease) release(ctx context.Context, failed bool) error {
 	l.stop()
-	_, err := l.pools.Release(ctx, ReleaseOptions{Holder: l.holder, Lease: l.Lease, Failed: failed})
+	_, err := l.pools.Release(ctx, ReleaseOptions{Holder: l.holder, Lease: l.Lease, Failed: failed, outcome: l.Outcome})
 	if cause := context.Cause(l.held); errors.Is(err, ErrLost) && errors.Is(cause, ErrLost) {
 		return cause // it has the reason, even if the record is gone by now
 	}
@@ -44,6 +44,8 @@ type ReleaseOptions struct {
 	Force bool
 	// Failed saves the evidence of each lease that has a directory for it.
 	Failed bool
+
+	outcome string
 }
 
 func (o ReleaseOptions) selects(name, lease string) bool {
@@ -114,7 +116,7 @@ func (p *Pools) reportLost(files []leaseFile, all, ending []record, opt ReleaseO
 func (p *Pools) endLease(ctx context.Context, r record, opt ReleaseOptions) error {
 	if opt.Failed {
 		held, stop := p.store.keep(ctx, r)
-		err := p.savePendingEvidence(held, r)
+		err := p.savePendingEvidence(held, r, opt.outcome)
 		stop()
 		if err != nil && ctx.Err() == nil {
 			p.reporter.Note("could not save the diff and logs of cluster %q: %v", r.Name, err)

@@ -64,10 +64,13 @@ func (c *Cluster) endTest(t T) {
 	}
 }
 
-// likelyCauses returns a line for each of the first likely causes in the evidence.
+// likelyCauses returns a line for each of the first likely causes and missing parts of the evidence.
 func (c *Cluster) likelyCauses() string {
 	const shown = 3
-	var summary struct{ Causes []struct{ Text string } }
+	var summary struct {
+		Causes  []struct{ Text string }
+		Missing []string
+	}
 	text, err := os.ReadFile(filepath.Join(c.EvidenceDir, "logs", "summary.json"))
 	if err != nil || json.Unmarshal(text, &summary) != nil {
 		return ""
@@ -75,6 +78,9 @@ func (c *Cluster) likelyCauses() string {
 	lines := ""
 	for _, cause := range summary.Causes[:min(len(summary.Causes), shown)] {
 		lines += "likely cause: " + cause.Text + "\n"
+	}
+	for _, item := range summary.Missing[:min(len(summary.Missing), shown)] {
+		lines += "could not collect: " + item + "\n"
 	}
 	return lines
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -66,6 +68,8 @@ var _ = Describe("The evidence of an operator's suite", Ordered, ContinueOnFailu
 
 	It("has no likely cause without a bug", MustPassRepeatedly(3), func(ctx SpecContext) {
 		e := pool.fail(ctx, func(c *harness.Cluster) {
+			kubectl(ctx, c, "create", "deployment", "idle", "--image", "widget:dev", "--replicas", "0")
+			kubectl(ctx, c, "expose", "deployment", "idle", "--port", "80")
 			for range 3 {
 				Expect(widgetSpec(ctx, c, "")).To(BeTrue())
 			}
@@ -110,13 +114,40 @@ var _ = Describe("The evidence of an operator's suite", Ordered, ContinueOnFailu
 		Entry("a finalizer that stays", harness.Long, "finalizer", `^waiting: .*finalizer example.com/cleanup`),
 	)
 
+	It("names silent faults, and has no value of a Secret", func(ctx SpecContext) {
+		const value = "planted-in-a-deleted-secret"
+		e := pool.fail(ctx, func(c *harness.Cluster) {
+			image := c.Image(ctx, "busybox")
+			kubectl(ctx, c, "create", "secret", "generic", "key", "--from-literal", "key="+value)
+			c.RunPod(ctx, "default", harness.Pod("client", "", harness.Command(image, "sh", "-c", "echo "+value+"; sleep 600")))
+			kubectl(ctx, c, "delete", "secret", "key")
+
+			server := c.RunPod(ctx, "default", harness.Pod("web", "", harness.Command(image, "httpd", "-f")))
+			policy := &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Name: "deny-all"}}
+			must(c.Client.NetworkingV1().NetworkPolicies("default").Create(ctx, policy, metav1.CreateOptions{}))
+			Eventually(ctx, c.PodExec).WithArguments("default", "client", "nc", "-w", "3", server.Status.PodIP, "80").
+				WithTimeout(harness.PodTimeout).Should(HaveField("Stderr", ContainSubstring("timed out")))
+			kubectl(ctx, c, "delete", "networkpolicy", policy.Name)
+
+			kubectl(ctx, c, "set", "selector", "-n", "widget-system", "service", "webhook", "app=typo")
+		})
+		Expect(e.Causes).To(HaveExactElements(
+			HaveField("Text", MatchRegexp(`webhook has no endpoints: .*app=typo; \w+WebhookConfiguration`)),
+			HaveField("Text", MatchRegexp(`deny-all dropped ingress from pod default/client .* TCP port 80`)),
+		))
+		Expect(e.text("nodes/*/pods/default_client_*/*/0.log")).To(HaveSuffix(" (redacted)\n"))
+		Expect(e.text("api/pods.yaml")).To(And(ContainSubstring("echo (redacted)"), Not(ContainSubstring(value))))
+	})
+
 	It("is saved by a failed pool run, which says where", func(ctx SpecContext) {
 		temp := GinkgoT().TempDir()
-		r := pool.run(ctx, []string{"TMPDIR=" + temp, "KLUSTER_ARTIFACTS="}, "--", "sh", "-c", "exit 5")
+		r := pool.run(ctx, []string{"TMPDIR=" + temp, "KLUSTER_ARTIFACTS="}, "--", "sh", "-c",
+			`"$0" kubectl -- create configmap leaked; exit 5`, pool.k.Bin)
 		Expect(r.Code).To(Equal(5), "%s", r)
 		pages := must(filepath.Glob(filepath.Join(temp, "kluster-*", "logs", "index.html")))
 		Expect(pages).To(HaveLen(1))
-		Expect(r.Stderr).To(HaveSuffix("no likely cause was found\nevidence: " + pages[0] + "\n"))
+		Expect(r.Stderr).To(MatchRegexp(`(no likely cause was found|load.txt:2)\nevidence: %s\n$`, regexp.QuoteMeta(pages[0])))
+		Expect(os.ReadFile(pages[0])).To(MatchRegexp(`(?s)<h1>Failed command: sh .*exit status 5.*ConfigMap default/leaked`))
 	})
 
 	It("is the same for e2e run, with or without access to the nodes", func(ctx SpecContext) {
@@ -163,6 +194,11 @@ var _ = Describe("The evidence of an operator's suite", Ordered, ContinueOnFailu
 		})
 	})
 })
+
+func kubectl(ctx context.Context, c *harness.Cluster, args ...string) {
+	GinkgoHelper()
+	c.Must(ctx, append([]string{"kubectl", "--cluster", c.Name, "--"}, args...)...)
+}
 
 // widgetSpecOnceUp is widgetSpec without a bug, for a cluster that may still be starting.
 func widgetSpecOnceUp(ctx context.Context, c *harness.Cluster) bool {

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,6 +48,8 @@ func readExport(dir string) export {
 	e := export{dir: dir}
 	Expect(json.Unmarshal(must(os.ReadFile(filepath.Join(dir, "summary.json"))), &e)).To(Succeed())
 	GinkgoWriter.Print(e.text("summary.txt"))
+	// This cause depends on what else the host runs.
+	e.Causes = slices.DeleteFunc(e.Causes, func(c cause) bool { return c.Kind == "host-overload" })
 	return e
 }
 

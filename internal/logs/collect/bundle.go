@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/kluster-project/kluster/internal/base/redact"
 )
 
@@ -22,6 +24,9 @@ type Dir struct {
 
 	mu    sync.Mutex
 	files []File
+
+	values  sets.Set[string]
+	matcher redact.Values
 }
 
 // File describes a written file.
@@ -39,7 +44,7 @@ func Open(dir string, mode os.FileMode) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening output directory: %w", err)
 	}
-	return &Dir{root: root, mode: mode}, nil
+	return &Dir{root: root, mode: mode, values: sets.New[string]()}, nil
 }
 
 // Close closes the directory.
@@ -53,7 +58,39 @@ func (f *Dir) Files() []File {
 }
 
 // ReadFile returns the content of a file that was written.
-func (f *Dir) ReadFile(name string) ([]byte, error) { return f.root.ReadFile(name) }
+func (f *Dir) ReadFile(name string) ([]byte, error) { return f.root.ReadFile(f.Path(name)) }
+
+// Path returns the name under which a file is stored. A pod's name may contain a hidden value.
+func (f *Dir) Path(name string) string { return string(f.matcher.Redact([]byte(name))) }
+
+// Redact returns text as it would be written.
+func (f *Dir) Redact(text []byte) []byte { return redact.Text(f.matcher.Redact(text)) }
+
+// Hide keeps values out of all files, including those that are already written. Nothing else may use
+// the directory meanwhile.
+func (f *Dir) Hide(values []string) error {
+	if f.values.HasAll(values...) {
+		return nil
+	}
+	before := f.matcher
+	f.matcher = redact.NewValues(f.values.Insert(values...).UnsortedList())
+	var errs []error
+	for _, file := range f.Files() {
+		errs = append(errs, f.rewrite(file, string(before.Redact([]byte(file.Name)))))
+	}
+	return errors.Join(errs...)
+}
+
+func (f *Dir) rewrite(file File, stored string) error {
+	data, err := f.root.ReadFile(stored)
+	for stored != "." && f.root.Remove(stored) == nil { // and the directories that become empty
+		stored = path.Dir(stored)
+	}
+	if err != nil {
+		return err
+	}
+	return f.write(file.Name, f.matcher.Redact(data), f.mode, file.Cut)
+}
 
 // Share returns a handle for writing files to the directory, up to limit bytes in total.
 func (f *Dir) Share(limit int) *Share { return &Share{out: f, left: limit} }
@@ -62,12 +99,13 @@ func (f *Dir) write(name string, data []byte, mode os.FileMode, cut bool) error 
 	if !filepath.IsLocal(filepath.FromSlash(name)) {
 		return fmt.Errorf("%q is outside the output directory", name)
 	}
-	if dir := path.Dir(name); dir != "." {
+	stored := f.Path(name)
+	if dir := path.Dir(stored); dir != "." {
 		if err := f.root.MkdirAll(dir, f.mode|f.mode&0o444>>2); err != nil {
 			return fmt.Errorf("creating directory for %s: %w", name, err)
 		}
 	}
-	if err := f.root.WriteFile(name, data, mode); err != nil {
+	if err := f.root.WriteFile(stored, data, mode); err != nil {
 		return fmt.Errorf("writing %s: %w", name, err)
 	}
 	f.mu.Lock()
@@ -89,7 +127,7 @@ type Share struct {
 // Put redacts and truncates data, writes it to a file, and returns the bytes written. The maximum
 // size is the limit argument or the remaining quota, whichever is smaller. Empty files are skipped.
 func (s *Share) Put(name string, data []byte, limit int, keep Part) []byte {
-	data = redact.Text(data)
+	data = s.out.Redact(data)
 	if len(data) == 0 {
 		return nil
 	}
@@ -115,7 +153,7 @@ const maxRequiredFileSize = 32 << 20
 func (s *Share) Must(name, text string, mode os.FileMode) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	data := Cut(redact.Text([]byte(text)), maxRequiredFileSize, Head)
+	data := Cut(s.out.Redact([]byte(text)), maxRequiredFileSize, Head)
 	if err := s.out.write(name, data, mode, false); err != nil {
 		s.errs = append(s.errs, err)
 	}

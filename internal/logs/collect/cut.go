@@ -67,5 +67,8 @@ func (e *End) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// Reset drops the input so far.
+func (e *End) Reset() { e.kept = e.kept[:0] }
+
 // Bytes returns the retained bytes. They are valid until the next Write.
 func (e *End) Bytes() []byte { return e.kept }

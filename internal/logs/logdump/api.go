@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/logs/collect"
 	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
@@ -22,6 +23,8 @@ import (
 const (
 	requestTimeout        = 15 * time.Second
 	maxConcurrentRequests = 8
+	// kindsTimeout ends the requests for all kinds if the API server hangs halfway.
+	kindsTimeout = 2 * time.Minute
 )
 
 const (
@@ -38,10 +41,11 @@ type apiExport struct {
 	answers bool
 	// listed is when the pods were listed.
 	listed time.Time
+	// complete has the resources whose objects were all listed.
+	complete []string
 }
 
-// objects exports the cluster's API objects. If the API server is unreachable, it reports that
-// problem in the summary and makes no further requests.
+// objects exports the cluster's API objects. Each part fails alone. If all fail, the API server is a cause.
 func (e *export) objects(ctx context.Context) {
 	if e.API == nil {
 		if e.APIError != nil {
@@ -51,33 +55,36 @@ func (e *export) objects(ctx context.Context) {
 	}
 	done := e.Reporter.Start("API objects", 0)
 	defer done(nil)
-	var nodes *corev1.NodeList
-	err := within(ctx, requestTimeout, func(ctx context.Context) (err error) {
-		nodes, err = e.API.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	var kinds []inventory.Kind
+	discover := func(ctx context.Context) (err error) {
+		kinds, err = e.API.Kinds(ctx)
 		return err
-	})
-	if err != nil && ctx.Err() != nil {
-		e.miss("API objects", err) // the export was canceled, so the API server is not at fault
+	}
+	parts := []apiPart{
+		{conditions, e.listNodes}, {"pods", e.listPods}, {events, e.listEvents}, {"API discovery", discover},
+	}
+	errs := xslices.ParallelMap(parts, func(p apiPart) error { return retry(ctx, requestTimeout, p.read) })
+	e.api.answers = slices.Contains(errs, nil)
+	if !e.api.answers && ctx.Err() != nil {
+		e.miss("API objects", errs[0]) // the export was canceled, so the API server is not at fault
 		return
 	}
-	if err != nil {
-		e.apiUnavailable(err)
+	if !e.api.answers {
+		e.apiUnavailable(errs[0])
 		return
 	}
-	e.api.answers, e.api.Nodes = true, nodes.Items
-	e.api.share.Put(conditions, inventory.ConditionTable(nodes.Items), maxFileSize, collect.Head)
-	e.miss("pods", e.listPods(ctx))
-	e.miss(events, within(ctx, requestTimeout, func(ctx context.Context) error {
-		list, err := e.API.Client.CoreV1().Events("").List(ctx, metav1.ListOptions{})
-		if err == nil {
-			e.api.Events = slices.DeleteFunc(list.Items, func(event corev1.Event) bool { return !e.covers(event.Namespace) })
-		}
-		return err
-	}))
-	e.allKinds(ctx)
+	for i, p := range parts {
+		e.miss(p.name, errs[i])
+	}
+	e.allKinds(ctx, kinds)
 	if len(e.Machines) == 0 {
 		e.logsFromAPI(ctx)
 	}
+}
+
+type apiPart struct {
+	name string
+	read func(context.Context) error
 }
 
 func (e *export) apiUnavailable(err error) {
@@ -85,37 +92,56 @@ func (e *export) apiUnavailable(err error) {
 	e.miss("API objects", err)
 }
 
+func (e *export) listNodes(ctx context.Context) error {
+	list, err := e.API.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	e.api.Nodes = list.Items
+	e.api.share.Put(conditions, inventory.ConditionTable(list.Items), maxFileSize, collect.Head)
+	return nil
+}
+
 func (e *export) listPods(ctx context.Context) error {
-	return within(ctx, requestTimeout, func(ctx context.Context) error {
-		list, err := e.API.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{})
-		if err != nil {
-			return err
-		}
-		e.api.listed = time.Now()
-		e.api.Pods = slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return !e.covers(pod.Namespace) })
-		return nil
-	})
+	list, err := e.API.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	e.api.listed, e.api.HasAllPods = time.Now(), true
+	e.api.Pods = slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return !e.covers(pod.Namespace) })
+	return nil
+}
+
+func (e *export) listEvents(ctx context.Context) error {
+	list, err := e.API.Client.CoreV1().Events("").List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return err
+	}
+	e.api.Events = slices.DeleteFunc(list.Items, func(event corev1.Event) bool { return !e.covers(event.Namespace) })
+	return nil
 }
 
 // allKinds exports the objects of every listable resource.
-func (e *export) allKinds(ctx context.Context) {
-	var kinds []inventory.Kind
-	e.miss("API discovery", within(ctx, requestTimeout, func(ctx context.Context) (err error) {
-		kinds, err = e.API.Kinds(ctx)
-		return err
-	}))
-	eachRequest(kinds, func(k inventory.Kind) {
-		e.miss(k.Name, within(ctx, requestTimeout, func(ctx context.Context) error { return e.kind(ctx, k) }))
-	})
+func (e *export) allKinds(ctx context.Context, kinds []inventory.Kind) {
+	ctx, cancel := context.WithTimeoutCause(ctx, kindsTimeout, fmt.Errorf("timed out after %s", kindsTimeout))
+	defer cancel()
+	eachRequest(kinds, func(k inventory.Kind) { e.miss(k.Name, e.kind(ctx, k)) })
 }
 
 func (e *export) kind(ctx context.Context, k inventory.Kind) error {
 	file := path.Join(apiDir, k.Name+".yaml")
-	objects, listErr := e.API.List(ctx, k)
+	var objects []unstructured.Unstructured
+	listErr := retry(ctx, requestTimeout, func(ctx context.Context) (err error) {
+		objects, err = e.API.List(ctx, k)
+		return err
+	})
 	objects = slices.DeleteFunc(objects, func(o unstructured.Unstructured) bool { return !e.covers(o.GetNamespace()) })
 	e.mu.Lock()
 	for i := range objects {
 		e.api.Objects = append(e.api.Objects, diagnose.ObjectOf(&objects[i], file))
+	}
+	if listErr == nil {
+		e.api.complete = append(e.api.complete, k.Name)
 	}
 	e.mu.Unlock()
 	text, err := inventory.YAML(objects)
@@ -158,15 +184,4 @@ func eachRequest[T any](items []T, request func(T)) {
 		})
 	}
 	all.Wait()
-}
-
-// within calls do with a context that expires after a timeout.
-func within(ctx context.Context, timeout time.Duration, do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %s", timeout))
-	defer cancel()
-	err := do(ctx)
-	if err != nil && ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
 }

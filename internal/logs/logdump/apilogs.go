@@ -39,8 +39,11 @@ func (e *export) logsFromAPI(ctx context.Context) {
 	}
 	share := e.out.Share(e.MaxNodeSize)
 	eachRequest(logs, func(l apiLog) {
-		text := &collect.End{Most: maxFileSize}
-		e.miss(l.File, within(ctx, requestTimeout, func(ctx context.Context) error { return e.readLog(ctx, l, text) }))
+		var text *collect.End
+		e.miss(l.File, retry(ctx, requestTimeout, func(ctx context.Context) error {
+			text = &collect.End{Most: maxFileSize}
+			return e.readLog(ctx, l, text)
+		}))
 		l.Scan(share.Put(l.File, text.Bytes(), maxFileSize, collect.Tail))
 	})
 	for _, l := range logs {

@@ -28,6 +28,9 @@ func (e *export) facts() diagnose.Facts {
 	f := e.api.Facts
 	f.NodesFile, f.PodsFile, f.EventsFile, f.TimelineFile = conditions, podObjects, events, timelineFile
 	f.Since, f.Now = e.Since, e.api.listed
+	f.HasAll = func(resource, namespace string) bool {
+		return slices.Contains(e.api.complete, resource) && e.covers(namespace)
+	}
 	if n, ok := xslices.Find(e.nodes, func(n *nodeExport) bool { return n.hasHistory }); ok {
 		f.Since, f.Now = n.since, f.Now.Add(n.history.Ahead)
 	}
@@ -38,7 +41,7 @@ func (e *export) facts() diagnose.Facts {
 		f.Logs = append(f.Logs, n.logs...)
 		f.Requests = append(f.Requests, xslices.Filter(n.requests, func(r diagnose.Request) bool { return e.covers(r.ObjectRef.Namespace) })...)
 		for _, entry := range n.history.Entries {
-			if entry.Disruption != nil || entry.Exit != nil && e.covers(entry.Exit.Namespace) {
+			if entry.Disruption != nil || entry.Blocked != nil || entry.Exit != nil && e.covers(entry.Exit.Namespace) {
 				f.Journal = append(f.Journal, entry)
 			}
 		}

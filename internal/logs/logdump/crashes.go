@@ -1,6 +1,7 @@
 package logdump
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -58,8 +59,11 @@ func Crashes(ctx context.Context, o Options) (crashes []diagnose.Crash, missing 
 		return nil, nil, failure.With(fmt.Errorf("cannot check for crashes, because the API server is unavailable: %w", apiErr),
 			failure.Hint("see why: kluster export logs --cluster %s", o.Cluster))
 	}
+	if len(crashes) > 0 {
+		_ = hideSecrets(ctx, e, apiErr == nil && e.API != nil) // the crashes must be reported regardless
+	}
 	for i := range crashes {
-		hide(&crashes[i].Text)
+		e.hide(&crashes[i].Text, &crashes[i].Line)
 	}
 	return crashes, missing, nil
 }
@@ -80,7 +84,7 @@ func (e *export) awaitReports(ctx context.Context) error {
 		return e.APIError
 	}
 	for began := time.Now(); ; {
-		if err := e.listPods(ctx); err != nil {
+		if err := retry(ctx, requestTimeout, e.listPods); err != nil {
 			return err
 		}
 		isBehind := xslices.ParallelMap(e.nodes, func(n *nodeExport) bool { return n.hasUnreportedExit(ctx) })
@@ -92,7 +96,7 @@ func (e *export) awaitReports(ctx context.Context) error {
 
 // hasUnreportedExit reports whether a container has ended that the listed pods show as running.
 func (n *nodeExport) hasUnreportedExit(ctx context.Context) bool {
-	var running strings.Builder
+	var running bytes.Buffer
 	if n.State != provider.StateRunning || n.run(ctx, slices.Concat(n.Runtime.Debug, []string{"ps", "--quiet"}), &running) != nil {
 		return false
 	}

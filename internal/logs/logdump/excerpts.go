@@ -29,6 +29,9 @@ func (e *export) locate(causes []diagnose.Cause) [][]excerptLine {
 		text, _ := e.out.ReadFile(c.File) // a size limit may have left it out
 		at := bytes.Index(text, []byte(c.Find))
 		if at < 0 {
+			at = bytes.Index(text, e.out.Redact([]byte(c.Find)))
+		}
+		if at < 0 {
 			continue
 		}
 		causes[i].LineNumber = bytes.Count(text[:at], []byte("\n")) + 1

@@ -21,7 +21,7 @@ func (n *nodeExport) readHistory(ctx context.Context) {
 		n.export.miss(n.Name, errors.New("its deleted objects and crashes can be read only while it runs"))
 		return
 	}
-	err := within(ctx, commandTimeout, func(ctx context.Context) (err error) {
+	err := retry(ctx, commandTimeout, func(ctx context.Context) (err error) {
 		n.history, err = nodehistory.Read(ctx, n.export.Provider, n.ID)
 		return err
 	})
@@ -40,7 +40,7 @@ func (n *nodeExport) readHistory(ctx context.Context) {
 }
 
 func (n *nodeExport) readDeleted(ctx context.Context) {
-	n.export.miss(deletedDir, within(ctx, commandTimeout, func(ctx context.Context) (err error) {
+	n.export.miss(deletedDir, retry(ctx, commandTimeout, func(ctx context.Context) (err error) {
 		n.deleted, err = nodehistory.Deleted(ctx, n.export.Provider, n.ID, n.since)
 		return err
 	}))
@@ -53,6 +53,7 @@ func (n *nodeExport) reportDropped() {
 		switch {
 		case e.Dropped == "" || e.Time.Time().Before(n.since):
 		case e.Dropped == history.DeletedFile:
+			n.export.miss(unhidden, errors.New("the oldest deleted objects were dropped"))
 			n.export.miss(deletedDir, fmt.Errorf("the oldest objects were dropped at the limit of %d MiB", history.MaxDeleted>>20))
 		case e.Dropped == history.JournalFile:
 			n.export.miss(timelineFile, fmt.Errorf("the oldest crashes and faults were dropped at the limit of %d MiB", history.MaxJournal>>20))

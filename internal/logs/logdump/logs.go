@@ -19,8 +19,9 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/klog/v2"
+
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/logs/collect"
@@ -62,6 +63,8 @@ type Options struct {
 	Namespaces []string
 	// Failure, if set, describes the failed test at the top of the summary.
 	Failure string
+	// Changes, if set, lists what the test left changed.
+	Changes string
 	// Dir is the output directory. It must be empty or not exist.
 	Dir string
 	// Mode is the mode of the files. The default is 0600.
@@ -155,6 +158,8 @@ func (e *export) covers(namespace string) bool {
 
 // gather collects from all machines and the API server concurrently.
 func (e *export) gather(ctx context.Context) {
+	ctx = klog.NewContext(ctx, klog.Logger{}) // client-go would print the errors of attempts that are retried
+	_ = within(ctx, firstSecretsTimeout, func(ctx context.Context) error { return hideSecrets(ctx, e, e.API != nil) })
 	var all sync.WaitGroup
 	listed := make(chan struct{})
 	for _, n := range e.nodes {
@@ -167,6 +172,8 @@ func (e *export) gather(ctx context.Context) {
 	e.objects(ctx)
 	close(listed)
 	all.Wait()
+	// A Secret may have been created meanwhile, or the first attempt may have failed.
+	e.miss(unhidden, hideSecrets(ctx, e, e.api.answers))
 	e.finishObjects()
 }
 
@@ -193,7 +200,7 @@ func (e *export) miss(what string, err error) {
 func (e *export) missed() []string {
 	missing := append([]string{}, e.missing...) // not nil, so that JSON shows []
 	for i := range missing {
-		hide(&missing[i])
+		e.hide(&missing[i])
 	}
 	slices.Sort(missing)
 	return slices.Compact(missing)
@@ -201,7 +208,11 @@ func (e *export) missed() []string {
 
 // hide redacts text before it is encoded, because JSON or HTML escaping could hide its secrets from
 // the redaction rules.
-func hide(text *string) { *text = string(redact.Text([]byte(*text))) }
+func (e *export) hide(texts ...*string) {
+	for _, text := range texts {
+		*text = string(e.out.Redact([]byte(*text)))
+	}
+}
 
 // isCancellation reports whether err was caused by a canceled context.
 func isCancellation(err, cause error) bool {

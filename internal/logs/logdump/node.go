@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"path"
 	"slices"
@@ -42,6 +41,7 @@ type nodeExport struct {
 	// saved has the sizes of the exported container logs, by file and by directory.
 	saved    map[string]int
 	requests []diagnose.Request
+	hanging  sync.Map // by the name of a binary
 	// containers holds the runtime's container statuses; asked is true if fetching them succeeded.
 	containers []container
 	asked      bool
@@ -105,16 +105,35 @@ func (n *nodeExport) command(ctx context.Context, s source) {
 	err := n.run(ctx, s.args, text)
 	kept := n.share.Put(n.file(s.file), text.Bytes(), s.limit, collect.Tail)
 	n.export.miss(n.file(s.file), err)
+	if s.file == deniedFile { // a hidden value, such as "username", may be one of its keys
+		kept = text.Bytes()
+	}
 	if s.read != nil && len(kept) > 0 {
 		s.read(n, kept)
 	}
 }
 
-// run executes a command in the node, and gives up after commandTimeout.
-func (n *nodeExport) run(ctx context.Context, args []string, stdout io.Writer) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, commandTimeout, fmt.Errorf("%s timed out after %s", args[0], commandTimeout))
-	defer cancel()
-	return n.export.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: stdout})
+// resettable is the output of a command that may run again.
+type resettable interface {
+	io.Writer
+	Reset()
+}
+
+// run executes a command in the node. If a binary times out in all attempts, it hangs, and its later
+// commands get only one.
+func (n *nodeExport) run(ctx context.Context, args []string, stdout resettable) error {
+	try := retry
+	if _, hangs := n.hanging.Load(args[0]); hangs {
+		try = within
+	}
+	err := try(ctx, commandTimeout, func(ctx context.Context) error {
+		stdout.Reset()
+		return n.export.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: stdout})
+	})
+	if err != nil && isTransient(err) {
+		n.hanging.Store(args[0], true)
+	}
+	return err
 }
 
 // configuration copies files and directories from the machine, even if it is stopped.

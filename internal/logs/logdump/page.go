@@ -49,6 +49,15 @@ type pageGroup struct {
 	Files []collect.File
 }
 
+// Title names what failed, if that is known.
+func (p *page) Title() string {
+	first, _, _ := strings.Cut(p.Failure, "\n")
+	if first == "" {
+		return "Logs of cluster " + p.Cluster
+	}
+	return "Failed " + diagnose.Clip(diagnose.OneLine(first), 120)
+}
+
 // Namespaces returns the choices of the page's filter.
 func (p *page) Namespaces() []string {
 	all := slices.Concat(

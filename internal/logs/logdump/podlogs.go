@@ -3,7 +3,6 @@ package logdump
 import (
 	"context"
 	_ "embed"
-	"fmt"
 	"io"
 	"path"
 	"strconv"
@@ -41,17 +40,16 @@ var logDirs = []string{"/var/log/pods", path.Join(history.Dir, history.LogsDir)}
 
 // podLogs exports the logs of the node's containers, including those that are gone.
 func (n *nodeExport) podLogs(ctx context.Context) {
-	ctx, cancel := context.WithTimeoutCause(ctx, podLogsTimeout, fmt.Errorf("timed out after %s", podLogsTimeout))
-	defer cancel()
 	// A little more than the limit, so that the export notices the cut.
 	limit := strconv.Itoa(history.MaxContainerLogs + 1)
 	for _, dir := range logDirs {
-		var err error
-		if n.State == provider.StateRunning {
-			err = n.unpackRun(ctx, call("pack_logs", dir, unixTime(n.since), limit, path.Join(history.Dir, history.ResetFile)), n.podLog)
-		} else {
-			err = n.unpackCopy(ctx, dir, func(name string, r io.Reader) { n.podLog(strings.TrimPrefix(name, path.Base(dir)+"/"), r) })
-		}
+		// Another attempt skips the logs that are saved.
+		err := retry(ctx, podLogsTimeout, func(ctx context.Context) error {
+			if n.State == provider.StateRunning {
+				return n.unpackRun(ctx, call("pack_logs", dir, unixTime(n.since), limit, path.Join(history.Dir, history.ResetFile)), n.podLog)
+			}
+			return n.unpackCopy(ctx, dir, func(name string, r io.Reader) { n.podLog(strings.TrimPrefix(name, path.Base(dir)+"/"), r) })
+		})
 		n.export.miss(n.file(podsDir), err)
 	}
 }

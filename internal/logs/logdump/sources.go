@@ -1,6 +1,7 @@
 package logdump
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -30,6 +31,7 @@ const (
 	containersFile = "containers.json"
 	disksFile      = "disks.txt"
 	auditFile      = "audit.log"
+	loadFile       = "load.txt"
 	deniedFile     = "denied.log"
 )
 
@@ -58,6 +60,7 @@ func (n *nodeExport) sources() []source {
 	units := func(names ...string) []string { return journal.Query{Units: names, Since: n.since}.Args() }
 	states := append([]string{"systemctl", "show", "--property=" + unitProperties, cri.KubeletUnit}, runtime.Units...) // units that must be running
 	return []source{
+		{loadFile, []string{"sh", "-c", "nproc --all; cat /proc/loadavg"}, maxFileSize, (*nodeExport).readLoad},
 		{statesFile, states, maxFileSize, (*nodeExport).readStates},
 		{kubeletFile, units(cri.KubeletUnit), maxJournalSize, (*nodeExport).readKubelet},
 		{runtimeFile, units(runtime.LogUnits...), maxJournalSize, (*nodeExport).readRuntime},
@@ -77,6 +80,20 @@ func (n *nodeExport) sources() []source {
 		{auditFile, []string{"sh", "-c", auditScript, "sh", kubeadm.AuditLog, strconv.Itoa(maxAuditSize)}, maxAuditSize, nil},
 		{"journal.log", units(), maxJournalSize, nil},
 	}
+}
+
+// overloaded is the load average per CPU from which timeouts are likely.
+const overloaded = 10
+
+func (n *nodeExport) readLoad(text []byte) {
+	var cpus, load float64
+	if _, err := fmt.Sscan(string(text), &cpus, &load); err != nil || load < overloaded*cpus {
+		return
+	}
+	n.export.find(finding{Cause: diagnose.Cause{
+		Kind: diagnose.KindOverload, Place: n.place(loadFile, "."),
+		Text: fmt.Sprintf("the host is overloaded: its load average is %.0f on %.0f CPUs", load, cpus),
+	}})
 }
 
 func (n *nodeExport) readDenied(text []byte) {

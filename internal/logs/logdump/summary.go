@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/logs/collect"
 	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/provider"
@@ -27,8 +28,10 @@ type Summary struct {
 	// Began is the time from which the causes and the timeline count: that of the last lease, reset or
 	// checkpoint, or Since.
 	Began *time.Time `json:"began,omitempty"`
-	// Failure describes the failed spec of an e2e run.
+	// Failure describes the failed test, command or spec.
 	Failure string `json:"failure,omitempty"`
+	// Changes lists what a test left changed in a leased cluster.
+	Changes string `json:"changes,omitempty"`
 	// Complete is false if the export was interrupted.
 	Complete bool `json:"complete"`
 	// Causes are the problems found, most likely first.
@@ -76,6 +79,12 @@ func (e *export) summarize(ctx context.Context) (*Summary, error) {
 	if err != nil {
 		return p.Summary, err
 	}
+	for i, c := range p.Causes {
+		p.Causes[i].File = e.out.Path(c.File)
+	}
+	for i, f := range p.Files {
+		p.Files[i].Name = e.out.Path(f.Name)
+	}
 	share := e.out.Share(0)
 	share.Must(summaryFile, p.Text(), e.Mode)
 	share.Must(summaryJSON, string(indented(p.Summary)), e.Mode)
@@ -98,10 +107,10 @@ func (e *export) summary(ctx context.Context, facts diagnose.Facts) *Summary {
 	for _, n := range e.nodes {
 		s.Nodes = append(s.Nodes, nodeSummary(n, s.Files))
 	}
-	hide(&s.Failure)
+	s.Changes = e.Changes
+	e.hide(&s.Failure, &s.Changes)
 	for i := range s.Causes {
-		hide(&s.Causes[i].Text)
-		hide(&s.Causes[i].Line)
+		e.hide(&s.Causes[i].Text, &s.Causes[i].Line, &s.Causes[i].Object)
 	}
 	return s
 }
@@ -162,7 +171,7 @@ func (s *Summary) CausesText() string {
 	for i, c := range s.Causes {
 		fmt.Fprintf(&b, "%3d. %s\n", i+1, c.Said())
 		if c.Line != "" {
-			fmt.Fprintf(&b, "     last line: %s\n", c.Line)
+			fmt.Fprintf(&b, "     log line: %s\n", c.Line)
 		}
 		if c.LineNumber > 0 {
 			fmt.Fprintf(&b, "     see %s:%d\n", c.File, c.LineNumber)
@@ -171,6 +180,20 @@ func (s *Summary) CausesText() string {
 		}
 	}
 	return encode.Terminal(b.String())
+}
+
+// MissingText says briefly what could not be collected, Secrets first. It returns "" if nothing is missing.
+func (s *Summary) MissingText() string {
+	const shown = 5
+	if len(s.Missing) == 0 {
+		return ""
+	}
+	aboutSecrets := xslices.Filter(s.Missing, func(item string) bool { return strings.HasPrefix(item, unhidden) })
+	items := xslices.Distinct(append(aboutSecrets, s.Missing...))
+	if len(items) > shown {
+		items = append(items[:shown], fmt.Sprintf("and %d more; see %s", len(items)-shown, summaryFile))
+	}
+	return encode.Terminal("could not collect:\n  " + strings.Join(items, "\n  ") + "\n")
 }
 
 // cut returns the names of the truncated files.

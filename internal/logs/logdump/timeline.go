@@ -23,7 +23,7 @@ func (e *export) timeline(f diagnose.Facts) []diagnose.Moment {
 	var b strings.Builder
 	for i := range moments {
 		m := &moments[i]
-		hide(&m.Text)
+		e.hide(&m.Text)
 		m.Time = m.Time.UTC()
 		fmt.Fprintf(&b, "%s %-7s %s %s\n", m.Time.Format(inventory.Clock), m.Kind, cmp.Or(m.Namespace, "-"), m.Text)
 	}

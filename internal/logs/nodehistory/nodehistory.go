@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/logs/history"
 	"github.com/kluster-project/kluster/provider"
@@ -81,6 +83,15 @@ func Deleted(ctx context.Context, p provider.Provider, id string, since time.Tim
 	var out bytes.Buffer
 	err := call(ctx, p, id, &out, "read_deleted", strconv.FormatInt(since.Unix(), 10))
 	return history.Parse(out.Bytes()), err
+}
+
+// DeletedSecrets is like Deleted, for the Secrets since the last reset.
+func DeletedSecrets(ctx context.Context, p provider.Provider, id string) ([]history.Entry, error) {
+	const prefix = "/registry/secrets/"
+	var out bytes.Buffer
+	err := call(ctx, p, id, &out, "read_deleted", "0", prefix)
+	isSecret := func(e history.Entry) bool { return e.Deleted != nil && strings.HasPrefix(e.Deleted.Key, prefix) }
+	return xslices.Filter(history.Parse(out.Bytes()), isSecret), err
 }
 
 // parse parses the output of read_history, which ran between two times of this host.

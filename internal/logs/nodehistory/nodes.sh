@@ -8,8 +8,11 @@ note_disruption() {
 	mkdir -p "$HISTORY" && printf '{"time":%s,"disruption":%s}\n' "$EPOCHREALTIME" "$1" >>"$HISTORY/journal.jsonl"
 }
 
-# read_deleted SINCE relies on each line starting with {"time": and ten digits.
-read_deleted() { cat "$HISTORY"/deleted.jsonl{.1,} 2>/dev/null | awk -v since="$1" 'substr($0, 9, 10) + 0 >= since'; }
+# read_deleted SINCE [KEY_PREFIX] relies on each line starting with {"time": and ten digits.
+read_deleted() {
+	cat "$HISTORY"/deleted.jsonl{.1,} 2>/dev/null |
+		awk -v since="$1" -v key="\"${2:-}" 'substr($0, 9, 10) + 0 >= since && index($0, key)'
+}
 
 # read_history prints the journal, and a last line about the node.
 read_history() {

@@ -1,0 +1,51 @@
+package logdump
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
+)
+
+const (
+	attempts   = 3
+	retryPause = 250 * time.Millisecond
+)
+
+// retry calls do with a timeout, and again after an error that a busy host explains. It starts no
+// attempt that ctx would cut short.
+func retry(ctx context.Context, timeout time.Duration, do func(context.Context) error) error {
+	for attempt := 1; ; attempt++ {
+		err := within(ctx, timeout, do)
+		deadline, hasDeadline := ctx.Deadline()
+		isLast := attempt == attempts || hasDeadline && time.Until(deadline) < timeout
+		if err == nil || isLast || !isTransient(err) || !wait.For(ctx, retryPause) {
+			return err
+		}
+	}
+}
+
+// timeoutText matches the timeouts of within, net/http, etcd and crictl.
+var timeoutText = regexp.MustCompile(`(?i)timed out|timeout|deadline ?exceeded`)
+
+func isTransient(err error) bool {
+	isOverloaded := apierrors.IsTooManyRequests(err) || apierrors.IsInternalError(err) || apierrors.IsTimeout(err)
+	wasCut := utilnet.IsProbableEOF(err) || utilnet.IsHTTP2ConnectionLost(err)
+	return isOverloaded || wasCut || timeoutText.MatchString(err.Error())
+}
+
+// within calls do with a context that expires after a timeout.
+func within(ctx context.Context, timeout time.Duration, do func(context.Context) error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %s", timeout))
+	defer cancel()
+	err := do(ctx)
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
