@@ -5,10 +5,13 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"html"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 const (
@@ -31,10 +34,20 @@ type Values struct {
 	patterns [][]byte // sorted
 	// starts is indexed by startOf. It rules out nearly all positions.
 	starts []bool
+	// keywords matches the values by which Text finds other secrets, such as "password". It may be nil.
+	keywords *Values
 }
+
+var keyword = regexp.MustCompile(`(?i)^(?:password|passphrase|(?:access|secret|client)[-_]?(?:key|secret|token))\s*$`)
 
 // NewValues returns a matcher for the values, and for their base64, JSON, URL and HTML encodings.
 func NewValues(values []string) Values {
+	v := matcherOf(slices.DeleteFunc(slices.Clone(values), keyword.MatchString))
+	v.keywords = new(matcherOf(xslices.Filter(values, keyword.MatchString)))
+	return v
+}
+
+func matcherOf(values []string) Values {
 	v := Values{starts: make([]bool, 1<<startBits)}
 	for _, value := range values {
 		for _, form := range encodings(value) {
@@ -55,7 +68,9 @@ func encodings(value string) []string {
 	all = slices.Concat(all, forms(value), insideBase64(value))
 	all = append(all, strconv.Quote(value), html.EscapeString(value))
 	for line := range strings.Lines(value) {
-		if line = strings.TrimSpace(line); len(line) >= shortestLine {
+		line = strings.TrimSpace(line)
+		isArmor := strings.HasPrefix(line, "-----") // Text finds other private keys by these lines
+		if len(line) >= shortestLine && !isArmor {
 			all = append(all, forms(line)...)
 		}
 	}
@@ -106,8 +121,13 @@ func appendSignificant(to, text []byte) []byte {
 }
 
 // Redact returns text without the values. It keeps the number of lines.
-func (v *Values) Redact(text []byte) []byte {
-	if len(v.patterns) == 0 {
+func (v *Values) Redact(text []byte) []byte { return v.keywords.replace(v.replace(text)) }
+
+// Text is like Redact, but also applies the function Text.
+func (v *Values) Text(text []byte) []byte { return v.keywords.replace(Text(v.replace(text))) }
+
+func (v *Values) replace(text []byte) []byte {
+	if v == nil || len(v.patterns) == 0 {
 		return text
 	}
 	var streams [2][]byte

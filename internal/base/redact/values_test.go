@@ -27,3 +27,14 @@ func TestValues(t *testing.T) {
 		})
 	}
 }
+
+func TestValuesLeaveTheMarksOfOtherSecrets(t *testing.T) {
+	key := func(body string) string {
+		return "-----BEGIN PRIVATE KEY-----\n" + body + "\n-----END PRIVATE KEY-----"
+	}
+	v := NewValues([]string{key("known"), "password"})
+	got := string(v.Text([]byte(key("unknown") + "\npassword=unknown")))
+	if want := "(private key)\n(redacted)=(redacted)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

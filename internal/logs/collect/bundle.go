@@ -64,7 +64,7 @@ func (f *Dir) ReadFile(name string) ([]byte, error) { return f.root.ReadFile(f.P
 func (f *Dir) Path(name string) string { return string(f.matcher.Redact([]byte(name))) }
 
 // Redact returns text as it would be written.
-func (f *Dir) Redact(text []byte) []byte { return redact.Text(f.matcher.Redact(text)) }
+func (f *Dir) Redact(text []byte) []byte { return f.matcher.Text(text) }
 
 // Hide keeps values out of all files, including those that are already written. Nothing else may use
 // the directory meanwhile.

@@ -51,7 +51,7 @@ func blockedConnections(v *view) []Cause {
 	for _, m := range blockedMoments(v) {
 		causes = append(causes, Cause{
 			Kind: KindBlocked, Text: m.Text, Place: Place{File: v.TimelineFile, Find: m.Text},
-			tier: preparedTier, // ahead of the timeouts that it leads to
+			tier: preparedTier, // ahead of the timeouts that it causes
 		})
 	}
 	return causes

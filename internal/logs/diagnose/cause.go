@@ -87,7 +87,7 @@ type Cause struct {
 
 	// tier is 0 if it follows from Object.
 	tier tier
-	// message is the error that the cause reports, or a part of the errors that it leads to.
+	// message is the error that the cause reports, or a part of the errors that it causes.
 	message string
 }
 

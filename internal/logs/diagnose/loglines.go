@@ -123,7 +123,7 @@ func isAPIWarning(message string) bool {
 }
 
 var (
-	// reasonWords are those by which programs without log levels give up.
+	// reasonWords are those by which processes without log levels give up.
 	reasonWords = regexp.MustCompile(`(?i)error\b|exception\b|\b(?:fatal|failed|cannot|can't|could not|unable|unknown|` +
 		`unrecognized|invalid|not defined|not found|not set|no such|denied|refused|missing|required)\b`)
 	usageStart = regexp.MustCompile(`(?i)^usage\b`)

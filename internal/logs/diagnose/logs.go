@@ -115,7 +115,7 @@ func newest(lines []logLine, limit int) []logLine {
 
 // lastWords returns the line that best says why a container ended.
 func (l *Log) lastWords() logLine {
-	const justBefore = 5 * time.Second // a program may clean up after its error
+	const justBefore = 5 * time.Second // a process may clean up after its error
 	reasons := xslices.Filter(l.closing, func(line logLine) bool { return reasonWords.MatchString(line.message) })
 	errors := l.errors
 	usage := slices.IndexFunc(l.closing, func(line logLine) bool { return usageStart.MatchString(line.message) })

@@ -113,7 +113,7 @@ func danglingReferences(v *view) []Cause {
 // isSettled is false for an object that was deleted before what it refers to had the time to appear.
 func (o Object) isSettled(v *view) bool { return o.Deleted.IsZero() || o.hasLasted(v, o.Created) }
 
-// emptyServices reports the Services that lead to no pod.
+// emptyServices reports the Services that route to no pod.
 func emptyServices(v *view) []Cause {
 	if !v.HasAllPods {
 		return nil
