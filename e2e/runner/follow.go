@@ -21,7 +21,7 @@ const (
 	// followTick is the log polling interval.
 	followTick = 200 * time.Millisecond
 	// evidenceTimeout limits the collection of one spec's diagnostics, and also its cleanup.
-	evidenceTimeout = 55 * time.Second
+	evidenceTimeout = 100 * time.Second
 )
 
 // results records the results of one round, and collects the evidence of its failed specs.

@@ -23,6 +23,14 @@ pack_logs() {
 		--null --no-recursion --files-from=- || [ $? -eq 1 ]
 }
 
+# audit_log FILE SINCE LIMIT prints the events since a time in the last LIMIT bytes of an audit log.
+audit_log() {
+	[ -f "$1" ] || return 0
+	tail -c "$3" "$1" | awk -v since="$(date -u -d "@$2" +%FT%T)" '
+		{ at = index($0, "\"stageTimestamp\":") }
+		!at || substr($0, at + 18, 19) >= since'
+}
+
 # denied_requests DIR SINCE prints the events in DIR's audit logs of the requests that were refused since
 # a time, and of each retry that succeeded. Only control plane nodes have audit logs.
 denied_requests() {

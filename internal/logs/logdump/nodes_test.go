@@ -98,3 +98,13 @@ func TestDeniedRequests(t *testing.T) {
 		t.Errorf("without an audit log: %q", out)
 	}
 }
+
+func TestAuditLogSince(t *testing.T) {
+	const since = 1767323045 // 03:04:05
+	const old, want = `{"stageTimestamp":"2026-01-02T03:04:04.9Z"}`, `{"stageTimestamp":"2026-01-02T03:04:05.1Z"}`
+	file := filepath.Join(t.TempDir(), "audit.log")
+	writeAt(t, file, old+"\n"+want+"\n", since)
+	if got := runScript(t, "audit_log", file, fmt.Sprint(since), "999"); string(got) != want+"\n" {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -48,10 +48,6 @@ type source struct {
 // ($1) in the cgroup name. The rest of the kernel log belongs to the host and must not be exported.
 const kernelScript = `dmesg --time-format=iso 2>/dev/null | grep oom-kill: | grep -F "$1" | tail -n 1000; true`
 
-// auditScript prints the last $2 bytes of the audit log at path $1. Only control plane nodes have
-// an audit log.
-const auditScript = `[ ! -f "$1" ] || tail -c "$2" "$1"`
-
 // sources returns the files to export from a running node. The most useful files come first,
 // because later files are dropped once the size limit is reached.
 func (n *nodeExport) sources() []source {
@@ -77,7 +73,7 @@ func (n *nodeExport) sources() []source {
 		{"routes.txt", []string{"ip", "route", "show", "table", "all"}, maxFileSize, nil},
 		{"packet-rules.txt", []string{"sh", "-c", "nft list ruleset 2>/dev/null || iptables-save"}, maxFileSize, nil},
 		{"boot-steps.jsonl", []string{"cat", nodespec.BootRecord}, maxFileSize, nil},
-		{auditFile, []string{"sh", "-c", auditScript, "sh", kubeadm.AuditLog, strconv.Itoa(maxAuditSize)}, maxAuditSize, nil},
+		{auditFile, call("audit_log", kubeadm.AuditLog, unixTime(n.since), strconv.Itoa(maxAuditSize)), maxAuditSize, nil},
 		{"journal.log", units(), maxJournalSize, nil},
 	}
 }
