@@ -34,6 +34,9 @@ failures:
 - spec: "[k8s.io] Security Context NamespaceOption runtime should support HostNetwork is true"
   reason: "the spec expects container logs in CRI format, but Docker Engine writes its own format"
   issue: https://github.com/Mirantis/cri-dockerd/issues/213
+- spec: "[k8s.io] Security Context NamespaceOption runtime should support HostNetwork is false"
+  reason: "the spec expects container logs in CRI format, and passes only if it reads the log while that is still empty"
+  issue: https://github.com/Mirantis/cri-dockerd/issues/213
 - spec: "[k8s.io] Security Context NoNewPrivs should allow privilege escalation when false"
   reason: "the spec expects container logs in CRI format, but Docker Engine writes its own format"
   issue: https://github.com/Mirantis/cri-dockerd/issues/213
@@ -61,3 +64,5 @@ failures:
 - spec: "[k8s.io] Image Volume [Feature:ImageVolume] subPath should succeed when using a valid subPath"
   reason: "cri-dockerd 0.4.3 does not support image volumes"
   issue: https://github.com/Mirantis/cri-dockerd/issues/526
+flaky:
+- "[k8s.io] Security Context NamespaceOption runtime should support HostNetwork is false"

@@ -26,6 +26,8 @@ type List struct {
 	Runtime    string    `yaml:"runtime"`    // "cri-dockerd"
 	Kubernetes string    `yaml:"kubernetes"` // "v1.36"
 	Failures   []Failure `yaml:"failures"`
+	// Flaky names the failures that may also pass.
+	Flaky []string `yaml:"flaky"`
 	// Source names the list's file, for display.
 	Source string `yaml:"-"`
 	// chosen is true if the user supplied the list. Such a list must apply to the run's suite, runtime

@@ -161,6 +161,22 @@ func TestApply(t *testing.T) {
 	}
 }
 
+func TestFlakyFailureMayPass(t *testing.T) {
+	table := Table{{Runtime: "cri-o", Kubernetes: "v1.37", Failures: []Failure{{Spec: "racy"}}, Flaky: []string{"racy"}}}
+	cluster := report.Cluster{Kubernetes: "v1.37.3", Nodes: []report.Node{{Runtime: "cri-o://1"}}}
+	for state, want := range map[report.State]report.State{
+		report.Passed: report.Passed, report.Failed: report.ExpectedFailure,
+	} {
+		t.Run(string(state), func(t *testing.T) {
+			r := &report.Report{Clusters: []report.Cluster{cluster}, Specs: []report.Spec{{Name: "racy", State: state}}}
+			table.Apply(r)
+			if got := r.Specs[0].State; got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+}
+
 func TestFor(t *testing.T) {
 	table := ofKubernetes(t, BuiltIn)
 	if one := table.For("cri-o", "v1.36.3"); len(one) != 1 || one[0].Runtime != "cri-o" {

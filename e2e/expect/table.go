@@ -163,6 +163,10 @@ func (t Table) Apply(r *report.Report) {
 	for _, l := range t.For(runtimes[0], versions[0]) {
 		known := map[string]report.Expectation{}
 		for _, f := range l.Failures {
+			hasPassed := func(s report.Spec) bool { return s.Name == f.Spec && s.State == report.Passed }
+			if slices.Contains(l.Flaky, f.Spec) && slices.ContainsFunc(r.Specs, hasPassed) {
+				continue
+			}
 			known[f.Spec] = report.Expectation{Reason: f.Reason, Issue: f.Issue}
 		}
 		r.Expect(l.Source, known)
