@@ -112,6 +112,11 @@ func (l *List) validate() error {
 			invalid("%s: invalid issue %q: must be an https:// URL", name, f.Issue)
 		}
 	}
+	for _, spec := range l.Flaky {
+		if !seen[spec] {
+			invalid("flaky spec %q is not among the failures", spec)
+		}
+	}
 	return errors.Join(errs...)
 }
 
