@@ -155,6 +155,9 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	if err := c.awaitWorkloads(limited, plan, api.API); err != nil {
 		return nil, err
 	}
+	if err := c.restorePorts(ctx); err != nil {
+		return nil, err
+	}
 	if err := c.installChosen(ctx, plan, api.API, addons); err != nil {
 		return nil, err
 	}

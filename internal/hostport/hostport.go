@@ -50,6 +50,11 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
 	return ports, err
 }
 
+// Added returns the ports of Add, each with the Service that the user named, if any.
+func Added(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
+	return configured(ctx, env, name, nil)
+}
+
 func servesAPI(n provider.Node) bool {
 	return cluster.IsControlPlane(n) && n.State == provider.StateRunning
 }
@@ -62,6 +67,9 @@ func configured(ctx context.Context, env *cluster.Env, name string, machines []p
 	}
 	var all []Info
 	for _, n := range slices.Concat(apiservers.Balancers(machines), added) {
+		if cluster.IsPort(n) && n.State == provider.StateCreated { // left by a killed Add, perhaps without its files
+			continue
+		}
 		found, err := portsOf(ctx, env, n)
 		if err != nil {
 			return nil, err

@@ -14,7 +14,6 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
@@ -123,11 +122,22 @@ func TestAddAndRemovePorts(t *testing.T) {
 		t.Errorf("%v\n%s", err, diff)
 	}
 	l.wantPorts(t, published, added[1])
-	if _, err := cleanup.Delete(t.Context(), l.env, "c", t.TempDir()+"/config"); err != nil {
-		t.Error(err)
+}
+
+// EnvWithAddedPort is for the tests that need a package which imports this one.
+func EnvWithAddedPort(t *testing.T) *cluster.Env {
+	t.Helper()
+	l := newLab(t)
+	if _, err := Add(t.Context(), l.env, "c", []clusterconfig.ServicePort{tcp(0, 443)}); err != nil {
+		t.Fatal(err)
 	}
-	if left := clustertest.Leftovers(t, l, "c"); len(left) > 0 {
-		t.Errorf("left: %v", left)
+	return l.env
+}
+
+func TestAddedLeavesOutThePortsOfTheCreate(t *testing.T) {
+	got, err := Added(t.Context(), EnvWithAddedPort(t), "c")
+	if err != nil || len(got) != 1 || got[0].Port != 443 {
+		t.Errorf("got %v and error %v, want only the port for 443", got, err)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/hostport"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -39,6 +40,9 @@ func (s *saver) readSetup(ctx context.Context) error {
 	if err := s.readKeys(ctx, first.Node); err != nil {
 		return err
 	}
+	if err := s.readPorts(ctx); err != nil {
+		return err
+	}
 	manifest, err := nodeimages.ManifestOf(provider.Image{Labels: first.Labels})
 	s.content.Kubernetes, s.content.Arch, s.content.Subnets = s.facts.Kubernetes, manifest.Arch, s.facts.Subnets
 	s.content.Conformance = nodeimages.HasConformance(manifest)
@@ -54,6 +58,14 @@ func (s *saver) readKeys(ctx context.Context, from provider.Node) error {
 	}
 	if err == nil && s.facts.Hardened {
 		s.setup.Encryption, err = innode.ReadFile(ctx, s.Provider, from.ID, kubeadm.EncryptionFile)
+	}
+	return err
+}
+
+func (s *saver) readPorts(ctx context.Context) error {
+	added, err := hostport.Added(ctx, s.Env, s.opt.Cluster)
+	for _, p := range added {
+		s.setup.Ports = append(s.setup.Ports, snapshotfmt.Port{HostPort: p.HostPort, Port: p.Port, Service: p.Service})
 	}
 	return err
 }

@@ -140,6 +140,17 @@ type Setup struct {
 	Keys map[string][]byte `json:"keys"`
 	// Encryption is the EncryptionConfiguration of a hardened cluster.
 	Encryption []byte `json:"encryption,omitempty"`
+	// Ports lists the host ports of "kluster port add". Config has those that the cluster was created with.
+	Ports []Port `json:"ports,omitempty"`
+}
+
+// Port is a host port that forwards to a Service. It has no listen address, so that a snapshot cannot
+// open it to the network.
+type Port struct {
+	HostPort int `json:"hostPort"`
+	Port     int `json:"port"`
+	// Service is NAMESPACE/NAME, or "" for the first Service that has the port.
+	Service string `json:"service,omitempty"`
 }
 
 func blobOf(data []byte) Blob {
