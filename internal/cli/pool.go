@@ -59,7 +59,7 @@ func newPoolListCmd(a *app) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:     "list",
-		Short:   "List the clusters in shared pools and in your private pools",
+		Short:   "List the clusters in named pools and in your private pools",
 		PreRunE: func(cmd *cobra.Command, _ []string) error { return checkPoolName(cmd, name) },
 	}
 	addPoolName(cmd, a, &name, "list only the pool with this `NAME`")

@@ -59,7 +59,7 @@ func (q *request) await(ctx context.Context) (reserved, before record, err error
 	}
 }
 
-// members returns the records that the request may use, and takes over a shared pool's settings.
+// members returns the records that the request may use, and takes over a named pool's settings.
 func (q *request) members(ctx context.Context) ([]record, error) {
 	all, err := q.pools.store.all(ctx)
 	for i, r := range all {
@@ -136,7 +136,7 @@ func (q *request) newRecord(all []record) record {
 
 func (q *request) isInPool(r record) bool { return r.Pool == q.pool && r.Shared == q.isShared() }
 
-// fits reports whether r's cluster can serve the request. In a shared pool, other builds are those of
+// fits reports whether r's cluster can serve the request. In a named pool, other builds are those of
 // other branches, and may have written anything while the cluster was created.
 func (q *request) fits(r record) bool {
 	isOwnBuild := !q.isShared() || q.Reuse || slices.Equal(r.baseline(), q.key.images)
@@ -145,7 +145,7 @@ func (q *request) fits(r record) bool {
 
 func (q *request) isPrivate(r record) bool { return !r.Shared && r.Client == q.pools.store.me.client }
 
-// isOutdated reports whether the requested clusters replace r. A shared pool keeps other clusters
+// isOutdated reports whether the requested clusters replace r. A named pool keeps other clusters
 // while it has room, because other clients may still ask for them.
 func (q *request) isOutdated(r record) bool {
 	edited := r.Family == q.source.Family || r.Origin != "" && r.Origin == q.Origin

@@ -38,7 +38,7 @@ func (p *Pools) List(ctx context.Context, pool string) ([]Info, error) {
 	return infos, nil
 }
 
-// SharedNames returns the names of the shared pools.
+// SharedNames returns the names of the named pools.
 func SharedNames(ctx context.Context, env *cluster.Env) ([]string, error) {
 	p, err := Open(ctx, env)
 	if err != nil {
@@ -118,7 +118,7 @@ func (p *Pools) selectForDeletion(ctx context.Context, opt DeleteOptions) ([]rec
 		return xslices.Filter(usable, func(r record) bool { return r.Pool == opt.Pool }), nil
 	}
 	for _, pool := range sharedNames(usable) {
-		p.reporter.Note("keeping the shared pool %[1]q; to delete it, run: kluster pool delete --pool %[1]s", pool)
+		p.reporter.Note("keeping the named pool %[1]q; to delete it, run: kluster pool delete --pool %[1]s", pool)
 	}
 	return xslices.Filter(usable, func(r record) bool { return !r.Shared }), nil
 }
@@ -190,7 +190,7 @@ func (p *Pools) expire(ctx context.Context) {
 	}
 }
 
-// lastUse returns the record whose use keeps r from expiring. A shared pool keeps all clusters of a
+// lastUse returns the record whose use keeps r from expiring. A named pool keeps all clusters of a
 // configuration while one is used, so that it stays filled.
 func lastUse(r record, all []record) record {
 	last := r

@@ -24,7 +24,7 @@ import (
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 
-// The clusters of the first client's private pool of one node, and of the shared pool "ci".
+// The clusters of the first client's private pool of one node, and of the named pool "ci".
 var first, second = privateName("1n", 1), privateName("1n", 2)
 
 const shared1, shared2 = "pool-ci-1", "pool-ci-2"

@@ -21,10 +21,10 @@ type Options struct {
 	Config *clusterconfig.Cluster
 	// Origin, if set, is the result of OriginOf for Config.
 	Origin string
-	// Pool names a shared pool. If it is empty, Config selects a private one.
+	// Pool names a named pool. If it is empty, Config selects a private one.
 	Pool string
-	// Size is the maximum number of clusters in the pool. Idle is how long a shared pool keeps unused
-	// clusters. If they are 0, a shared pool keeps its settings, and a new one gets the defaults.
+	// Size is the maximum number of clusters in the pool. Idle is how long a named pool keeps unused
+	// clusters. If they are 0, a named pool keeps its settings, and a new one gets the defaults.
 	Size int
 	Idle time.Duration
 	// Reuse accepts a cluster that was created with another build of the prepared images, and whatever

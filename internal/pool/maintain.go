@@ -133,7 +133,7 @@ func (m maintainer) nextState(r record) (next State, expected bool) {
 		return "", true
 	case needsReset:
 		return resetting, true
-	case r.Shared || !m.clusters.canPause(): // a shared pool must be ready at any time
+	case r.Shared || !m.clusters.canPause(): // a named pool must be ready at any time
 		return "", false
 	case idle >= PauseAfter:
 		return Pausing, true

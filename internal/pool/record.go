@@ -15,7 +15,7 @@ const recordVersion = 2
 type record struct {
 	Version int    `json:"version"`
 	Name    string `json:"name"`
-	// Pool is the name of a shared pool, or the ID of a private one.
+	// Pool is the name of a named pool, or the ID of a private one.
 	Pool   string `json:"pool"`
 	Shared bool   `json:"shared,omitempty"`
 	// Client made the last lease. A private pool has no other client.
@@ -74,7 +74,7 @@ type source struct {
 	Addresses []string `json:"addresses,omitempty"`
 }
 
-// settings are those of a shared pool. Each lease copies them from the record that has the newest ones.
+// settings are those of a named pool. Each lease copies them from the record that has the newest ones.
 type settings struct {
 	Size int           `json:"size,omitempty"`
 	Idle time.Duration `json:"idle,omitempty"`
@@ -157,5 +157,5 @@ func (me identity) isValid(r reservation) bool {
 	return time.Now().Before(r.Until)
 }
 
-// mayUse reports whether r belongs to a shared pool, or to a private pool of this client.
+// mayUse reports whether r belongs to a named pool, or to a private pool of this client.
 func (me identity) mayUse(r record) bool { return r.Shared || r.Client == me.client }

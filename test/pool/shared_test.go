@@ -12,10 +12,11 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/klustertest"
+	"github.com/kluster-project/kluster/provider/docker"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("A shared pool", Ordered, func() {
+var _ = Describe("A named pool", Ordered, func() {
 	var k *harness.Kluster
 	var name string
 	var clusters []string
