@@ -48,6 +48,7 @@ require (
 	k8s.io/component-helpers v0.37.3
 	k8s.io/cri-api v0.37.3
 	k8s.io/kubelet v0.37.3
+	k8s.io/utils v0.0.0-20260626114624-be93311217bd
 	k8s.io/streaming v0.37.3
 	sigs.k8s.io/cli-utils v0.37.2
 	sigs.k8s.io/yaml v1.6.0
@@ -139,7 +140,6 @@ require (
 	gotest.tools/v3 v3.5.2 // indirect
 	k8s.io/klog/v2 v2.140.0
 	k8s.io/kube-openapi v0.0.0-20260721132016-d427ff9ee9ad // indirect
-	k8s.io/utils v0.0.0-20260626114624-be93311217bd // indirect
 	sigs.k8s.io/json v0.0.0-20250730193827-2d320260d730 // indirect
 	sigs.k8s.io/randfill v1.0.0 // indirect
 	sigs.k8s.io/structured-merge-diff/v6 v6.4.2 // indirect

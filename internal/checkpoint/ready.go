@@ -8,12 +8,12 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
-	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 )
 
 // recovery compares what is ready now with what was ready in a checkpoint.
@@ -123,7 +123,15 @@ func isStale(e discoveryv1.Endpoint, running map[types.UID]*corev1.Pod) bool {
 }
 
 func servingIn(s state) sets.Set[types.UID] {
-	return sets.New(xslices.FlatMap(s.under(endpointSlices), func(o *object) []types.UID { return relocate.ServingIn(as[discoveryv1.EndpointSlice](o)) })...)
+	serving := sets.New[types.UID]()
+	for _, o := range s.under(endpointSlices) {
+		for _, e := range as[discoveryv1.EndpointSlice](o).Endpoints {
+			if e.TargetRef != nil && e.TargetRef.Kind == "Pod" && ptr.Deref(e.Conditions.Ready, true) {
+				serving.Insert(e.TargetRef.UID)
+			}
+		}
+	}
+	return serving
 }
 
 // unelected names a Lease that had a holder in the checkpoint and has none now, or returns "".

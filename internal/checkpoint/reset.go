@@ -14,12 +14,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/traffic"
 	"github.com/kluster-project/kluster/internal/fault"
 	"github.com/kluster-project/kluster/internal/fault/faultrecord"
 	"github.com/kluster-project/kluster/internal/load"
@@ -123,7 +125,7 @@ var resetSteps = []steps.Step[*reset]{
 	{Name: "clean", When: func(r *reset) bool { return !r.restarts() }, Run: steps.Quiet((*reset).startWriters)},
 	{Name: "start", Title: "Starting controllers and pods", When: (*reset).restarts, Run: steps.Quiet((*reset).startWriters)},
 	{Name: "compare", Title: "Waiting for the cluster", When: func(r *reset) bool { return !r.isVerified() }, Run: (*reset).verify},
-	{Name: "services", When: changedEndpoints, Run: steps.Quiet((*reset).waitProxies)},
+	{Name: "services", Title: "Waiting for Services", When: changedEndpoints, Run: (*reset).awaitTraffic},
 	{Name: "save work", When: (*reset).hasWorkToSave, Run: steps.Quiet((*reset).saveWork)},
 	{Name: "save", Title: "Saving the checkpoint", When: (*reset).replacesCheckpoint, Run: steps.Quiet((*reset).saveAgain)},
 }
@@ -377,7 +379,9 @@ func changedEndpoints(r *reset) bool {
 	return r.isHard() || !slices.EqualFunc(r.found.under(services, endpointSlices), r.seen.live.under(services, endpointSlices), isSame)
 }
 
-func (r *reset) waitProxies(ctx context.Context) error { return r.target.batch().WaitProxies(ctx) }
+func (r *reset) awaitTraffic(ctx context.Context, step status.Step) error {
+	return traffic.AwaitOrWarn(ctx, r.target.Env, r.target.name, step)
+}
 
 // checkReadable returns an error if the saved Pod or Node objects are encrypted in etcd. A reset
 // must read them to decide which running pods to keep.

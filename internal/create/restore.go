@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster/traffic"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
@@ -146,10 +147,10 @@ func (c *creation) awaitWorkloads(ctx context.Context, plan *blueprint, api *pro
 	return c.do(ctx, "workloads", "Waiting for pods", func(ctx context.Context, step status.Step) error {
 		saved := plan.saved.move
 		wasReady := func(p *corev1.Pod) bool { return saved.Ready.Has(p.UID) }
-		if err := api.WaitWorkloads(ctx, step, provision.Workloads{Expected: wasReady, Serving: saved.Serving}); err != nil {
+		if err := api.WaitWorkloads(ctx, step, provision.Workloads{Expected: wasReady}); err != nil {
 			return err
 		}
-		return api.WaitProxies(ctx)
+		return traffic.AwaitOrWarn(ctx, c.batch.Env, c.batch.Cfg.Name, step)
 	})
 }
 

@@ -103,7 +103,7 @@ type machine struct {
 const timeoutHint = "check the nodes with kluster get nodes and kluster logs NODE, or increase --timeout"
 
 // Run performs opt.Verb (stop, start, ...) on a cluster or some of its nodes, and is idempotent. It
-// waits until started nodes are Ready and, after starting a whole cluster, also waits for the pods.
+// waits until started nodes and their pods are Ready, and Services forward to those pods.
 // The result reports the state of each machine even on error. Run changes nothing if another
 // command holds the cluster lock.
 func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {

@@ -14,8 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/provider"
@@ -46,33 +44,23 @@ func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 	if frozenAt(l.batch).IsZero() { // the heartbeats were not renewed
 		steady += monitorPeriod
 	}
-	healthySince, wasUnhealthy := time.Now(), false
+	healthySince := time.Now()
 	for deadline := time.Now().Add(workloadsTimeout); ; {
 		why := recoveryCheck{l}.unrecovered(ctx, first.since)
 		switch {
-		case why == "" && time.Since(healthySince) >= steady && wasUnhealthy:
-			return l.workloadBatch(wasResumed).WaitProxies(ctx)
 		case why == "" && time.Since(healthySince) >= steady:
 			return nil
 		case why != "" && time.Now().After(deadline):
 			step.Note("warning: the cluster is running, but has not recovered from the pause: %s", why)
 			return status.Skip("some pods are not ready")
 		case why != "":
-			healthySince, wasUnhealthy = time.Now(), true
+			healthySince = time.Now()
 			step.Detail(why)
 		}
 		if !wait.For(ctx, recoveryPoll) {
 			return fmt.Errorf("%w: %s", context.Cause(ctx), cmp.Or(why, "the cluster has just resumed"))
 		}
 	}
-}
-
-func (l *operation) workloadBatch(match func(*machine) bool) *provision.API {
-	batch := provision.New(l.env, &clusterconfig.Cluster{Name: l.opt.Cluster})
-	for _, n := range xslices.Filter(l.batch, match) {
-		batch.Nodes[n.Name] = n.Node
-	}
-	return &provision.API{Batch: batch, Client: l.client}
 }
 
 // recoveryCheck looks for the effects of a pause.

@@ -54,8 +54,8 @@ func verbPlans(target string) map[Verb]verbPlan {
 		// out.
 		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
 		readiness = steps.Step[*operation]{Name: "readiness", Title: "Waiting for nodes", Run: (*operation).waitReady}
-		workloads = steps.Step[*operation]{Name: "workloads", Title: "Waiting for pods", When: (*operation).bootedCluster, Run: (*operation).waitWorkloads}
-		recovery  = steps.Step[*operation]{Name: "recovery", Title: "Waiting for leaders and pods", When: resumedCluster, Run: (*operation).waitRecovered}
+		workloads = steps.Step[*operation]{Name: "workloads", Title: "Waiting for pods", When: some(mayHaveBooted), Run: thenTraffic((*operation).waitWorkloads)}
+		recovery  = steps.Step[*operation]{Name: "recovery", Title: "Waiting for leaders and pods", When: resumedCluster, Run: thenTraffic((*operation).waitRecovered)}
 		freeze    = steps.Step[*operation]{Name: "freeze pods", When: pausesCluster, Run: steps.Quiet((*operation).preparePause)}
 		reboot    = steps.Step[*operation]{Name: "reboot", Title: "Rebooting " + target, When: some(isUp), Run: (*operation).reboot}
 		pause     = steps.Step[*operation]{Name: "pause", Title: "Pausing " + target, When: some(isUp), Run: steps.Quiet((*operation).pause)}
@@ -64,7 +64,7 @@ func verbPlans(target string) map[Verb]verbPlan {
 		Stop:    {"stopping", false, true, plan{resume, down}},
 		Start:   {"starting", false, false, plan{resume, settle, start, expiry, readiness, workloads, recovery}},
 		Restart: {"restarting", true, true, plan{resume, stop, start, expiry, readiness, workloads}},
-		Reboot:  {"rebooting", true, true, plan{resume, reboot, readiness}},
+		Reboot:  {"rebooting", true, true, plan{resume, reboot, readiness, workloads}},
 		Pause:   {"pausing", false, true, plan{freeze, pause}},
 		Resume:  {"resuming", false, false, plan{resume, expiry, readiness, recovery}},
 	}

@@ -1,21 +1,23 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster/traffic"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -23,29 +25,46 @@ import (
 // stopped may never become Ready.
 const workloadsTimeout = time.Minute
 
-// booted reports whether Run booted the node, which restarts all of the node's pods.
-func booted(n *machine) bool { return isNode(n) && !n.since.IsZero() && !n.resumed && !n.leaving }
+// recentBoot is how long after a boot a node's pods may still be starting.
+const recentBoot = 3 * time.Minute
 
-func (l *operation) bootedCluster() bool { return len(l.opt.Nodes) == 0 && some(booted)(l) }
+// bootTime returns when a node booted, which restarts all of its pods. It returns zero if that was long ago.
+func (l *operation) bootTime(ctx context.Context, n *machine) time.Time {
+	if !n.since.IsZero() {
+		return n.since
+	}
+	// The container engine has started the node, or the end of a fault has.
+	asked := time.Now()
+	out, err := innode.Output(ctx, l.env.Provider, n.Node, "ps", "-o", "etimes=", "-p", "1")
+	if err != nil {
+		return time.Time{}
+	}
+	age, err := time.ParseDuration(strings.TrimSpace(out) + "s")
+	if err != nil || age > recentBoot {
+		return time.Time{}
+	}
+	return asked.Add(-age)
+}
 
-// waitWorkloads waits until the pods on the booted nodes are Ready again and receive Service
-// traffic. A pod that does not recover causes only a warning, because the cluster itself works.
+func mayHaveBooted(n *machine) bool { return isNode(n) && isUp(n) && !n.resumed && !n.leaving }
+
+// waitWorkloads waits until the pods on the booted nodes are Ready again. A pod that does not recover
+// causes only a warning, because the cluster itself works.
 func (l *operation) waitWorkloads(ctx context.Context, step status.Step) error {
 	bounded, cancel := context.WithTimeoutCause(ctx, workloadsTimeout, fmt.Errorf("timed out after %v", workloadsTimeout))
 	defer cancel()
+	api := &provision.API{Batch: provision.New(l.env, &clusterconfig.Cluster{Name: l.opt.Cluster}), Client: l.client}
 	bootedAt := map[string]time.Time{}
-	for _, n := range xslices.Filter(l.batch, booted) {
-		bootedAt[n.Name] = provider.NodeTime(ctx, l.env.Provider, n.since).Truncate(time.Second) // pod timestamps are in whole seconds
+	for _, n := range xslices.Filter(l.batch, mayHaveBooted) {
+		api.Nodes[n.Name] = n.Node
+		if at := l.bootTime(bounded, n); !at.IsZero() {
+			bootedAt[n.Name] = provider.NodeTime(ctx, l.env.Provider, at).Truncate(time.Second) // as in a pod's status
+		}
 	}
-	batch := l.workloadBatch(booted)
-	serving := l.endpointPods(bounded)
-	err := batch.WaitWorkloads(bounded, step, provision.Workloads{
+	err := api.WaitWorkloads(bounded, step, provision.Workloads{
 		Expected: func(p *corev1.Pod) bool { return ranBefore(p, bootedAt[p.Spec.NodeName]) },
-		Serving:  serving, BootedAt: bootedAt,
+		BootedAt: bootedAt,
 	})
-	if err == nil && len(serving) > 0 {
-		err = batch.WaitProxies(bounded)
-	}
 	if _, late := errors.AsType[*steps.TimeoutError](context.Cause(ctx)); err == nil || ctx.Err() != nil && !late {
 		return err
 	}
@@ -65,20 +84,16 @@ func ranBefore(p *corev1.Pod, boot time.Time) bool {
 	})
 }
 
-// endpointPods returns the pods that are endpoints of a Service, ready or not. If the API request
-// fails, it returns an empty set, and the caller then does not wait for Service endpoints.
-func (l *operation) endpointPods(ctx context.Context) sets.Set[types.UID] {
-	pods := sets.New[types.UID]()
-	list, err := l.client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return pods
-	}
-	for _, s := range list.Items {
-		for _, e := range s.Endpoints {
-			if e.TargetRef != nil {
-				pods.Insert(e.TargetRef.UID)
-			}
+// thenTraffic extends a wait for pods until requests reach them. It is one step, because a timeout during
+// the wait is only a warning, and would fail the next step.
+func thenTraffic(waitForPods stepFunc) stepFunc {
+	return func(l *operation, ctx context.Context, step status.Step) error {
+		err := waitForPods(l, ctx, step)
+		if ctx.Err() != nil {
+			return err
 		}
+		return cmp.Or(traffic.AwaitOrWarn(ctx, l.env, l.opt.Cluster, step), err)
 	}
-	return pods
 }
+
+type stepFunc = func(*operation, context.Context, status.Step) error

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -30,7 +31,7 @@ func runningPod(started time.Time, ip string) *corev1.Pod {
 
 func endpointsAt(ip string) *discoveryv1.EndpointSlice {
 	return &discoveryv1.EndpointSlice{
-		ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "x"},
+		ObjectMeta: metav1.ObjectMeta{Name: "web", Namespace: "x", Labels: map[string]string{discoveryv1.LabelServiceName: "web"}},
 		Endpoints:  []discoveryv1.Endpoint{{Addresses: []string{ip}, TargetRef: &corev1.ObjectReference{Kind: "Pod", UID: "web"}}},
 	}
 }
@@ -40,33 +41,41 @@ func TestStartWaitsForPods(t *testing.T) {
 	for name, test := range map[string]struct {
 		opt           Options
 		neverRan      bool
+		uptime        string        // of a node that already runs, in seconds
 		pod, endpoint time.Duration // delays until the pod and its endpoint are updated
 		waits         time.Duration
 		warning       string
 	}{
 		"pod and endpoint recover": {pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
 		"pod does not recover":     {pod: never, endpoint: never, waits: workloadsTimeout, warning: "x/web: not restarted yet"},
-		"endpoint stays stale":     {pod: 10 * time.Second, endpoint: never, waits: workloadsTimeout, warning: "x/web: not yet an endpoint"},
+		"endpoint stays stale":     {pod: 10 * time.Second, endpoint: never, waits: 70 * time.Second, warning: "not yet an endpoint of Service x/web"},
 		"short timeout":            {opt: Options{Timeout: 30 * time.Second}, pod: never, endpoint: never, waits: 30 * time.Second, warning: "x/web"},
 		"pod never ran":            {neverRan: true, pod: never, endpoint: never},
-		"single node":              {opt: Options{Nodes: []string{"c-1"}}, pod: never, endpoint: never},
+		"single node":              {opt: Options{Nodes: []string{"c-1"}}, pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
+		"started by Docker":        {opt: Options{Verb: Start}, uptime: "2", pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
+		"started long ago":         {opt: Options{Verb: Start}, uptime: "600", pod: never, endpoint: never},
 	} {
 		clustertest.InBubble(t, name, func(t *testing.T) {
 			t.Helper()
 			l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane})
 			handle := l.Fake.Handle
 			l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
-				if cmd.Args[0] == "bash" { // the script that waits for kube-proxy
+				if cmd.Args[0] == "ps" {
+					fmt.Fprintln(cmd.Stdout, "  ", test.uptime)
 					return 0
 				}
 				return handle(ctx, n, cmd)
 			}
 			pod := runningPod(time.Now().Add(-time.Hour), "10.0.0.1")
+			endpoints := endpointsAt("10.0.0.1")
+			service := &corev1.Service{ObjectMeta: endpoints.ObjectMeta, Spec: corev1.ServiceSpec{Selector: pod.Labels}}
 			if test.neverRan {
+				endpoints.Endpoints = nil
 				pod.Status.Conditions = nil
 				pod.Status.ContainerStatuses[0].State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull"}}
 			}
-			if err := errors.Join(l.Client.Tracker().Add(pod), l.Client.Tracker().Add(endpointsAt("10.0.0.1"))); err != nil {
+			add := l.Client.Tracker().Add
+			if err := errors.Join(add(pod), add(endpoints), add(service)); err != nil {
 				t.Fatal(err)
 			}
 			defer time.AfterFunc(test.pod, func() {
@@ -79,14 +88,14 @@ func TestStartWaitsForPods(t *testing.T) {
 			display := status.New(status.Options{Out: &out})
 			l.Env.Reporter = display
 			opt, began := test.opt, time.Now()
-			opt.Verb, opt.Timeout = Restart, cmp.Or(opt.Timeout, time.Hour)
+			opt.Verb, opt.Timeout = cmp.Or(opt.Verb, Restart), cmp.Or(opt.Timeout, time.Hour)
 			_, err := l.do(t, opt)
 			display.Close()
 			if took := time.Since(began); err != nil || took < test.waits || took > test.waits+5*time.Second {
 				t.Errorf("took %v, want %v; error: %v", took, test.waits, err)
 			}
 			_, warning, warned := strings.Cut(out.String(), "warning: ")
-			if warned != (test.warning != "") || !strings.Contains(warning, test.warning) || !strings.HasPrefix(out.String(), "✓ Stopping c") && len(opt.Nodes) == 0 {
+			if warned != (test.warning != "") || !strings.Contains(warning, test.warning) || !strings.HasPrefix(out.String(), "✓ Stopping c") && len(opt.Nodes) == 0 && opt.Verb == Restart {
 				t.Errorf("want warning %q, got:\n%s", test.warning, out.String())
 			}
 		})

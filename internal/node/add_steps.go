@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster/traffic"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/provider"
@@ -216,6 +217,11 @@ func (a *addition) restoreAPIServers(ctx context.Context) error {
 		return nil
 	}
 	return syncAPIServers(ctx, a.batch.Env, a.machines)
+}
+
+// awaitTraffic waits until a pod on a new node would reach DNS and the other Services.
+func (a *addition) awaitTraffic(ctx context.Context, step status.Step) error {
+	return traffic.AwaitOrWarn(ctx, a.batch.Env, a.batch.Cfg.Name, step)
 }
 
 // record writes the marker files that make the new nodes permanent members of the cluster.

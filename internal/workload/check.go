@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/traffic"
 	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -168,9 +169,17 @@ func (c *Check) await(ctx context.Context, deadline time.Time, step status.Step)
 		}
 		if c.judge.isFinal(short, now) || time.Now().After(deadline) {
 			verdict := c.verdictOf(ctx, now, short)
-			step.Detail("Services")
-			return verdict, c.awaitServices(ctx)
+			return verdict, c.awaitTraffic(ctx, verdict, step)
 		}
 		step.Detail(fmt.Sprintf("%d left; %s", len(short), short[0].Ref))
 	}
+}
+
+// awaitTraffic waits until requests reach the workloads. A broken one, such as kube-proxy, may be the
+// reason why they do not, so its verdict stands.
+func (c *Check) awaitTraffic(ctx context.Context, verdict *Verdict, step status.Step) error {
+	if verdict.Ready {
+		return traffic.Await(ctx, c.env, c.cluster, step)
+	}
+	return traffic.AwaitOrWarn(ctx, c.env, c.cluster, step)
 }

@@ -195,5 +195,8 @@ func awaitFault(ctx context.Context, a *app, env *cluster.Env, active faultspec.
 		err = errors.Join(context.Cause(ctx), undone)
 	}
 	step.End(err)
+	if err == nil {
+		a.Reporter().Note("the fault has ended; to wait until nodes, pods and Services recover: kluster start %s", active.Cluster)
+	}
 	return err
 }

@@ -164,7 +164,6 @@ func isPod(r *corev1.ObjectReference) bool { return r != nil && r.Kind == "Pod" 
 // The endpoints return when the pods are Ready again.
 func (m *Move) endpointSlice(s *discoveryv1.EndpointSlice) bool {
 	if s.Labels[discoveryv1.LabelManagedBy] == "endpointslice-controller.k8s.io" {
-		m.Serving.Insert(ServingIn(s)...)
 		s.Endpoints = nil
 	}
 	return true

@@ -1,0 +1,137 @@
+package traffic
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// This file checks the ways into the cluster, from containers on its network that are not nodes.
+
+const (
+	// connectOptions gives the kernel its three seconds to find that nobody announces an address.
+	connectOptions = ",connect-timeout=4"
+	// After maxTimeouts, an address counts as blocked on purpose, as by a NetworkPolicy.
+	maxTimeouts = 3
+)
+
+// checkAddresses connects once to each TCP port of the LoadBalancer Services that have ready pods.
+func (w *waiter) checkAddresses(ctx context.Context, now *objects) error {
+	from, found := xslices.Find(w.machines, cluster.IsLoadBalancer)
+	if !found || from.Service != "" { // in a host cluster, it cannot run commands
+		return nil
+	}
+	addrs := xslices.FlatMap(now.services, service.externalAddresses)
+	if len(addrs) == 0 {
+		return nil
+	}
+	facts, err := cluster.FactsOf(w.machines)
+	if err != nil {
+		return err
+	}
+	addrs = xslices.Filter(addrs, func(addr netip.AddrPort) bool {
+		isOnNetwork := slices.ContainsFunc(facts.Subnets, func(p netip.Prefix) bool { return p.Contains(addr.Addr()) })
+		return isOnNetwork && !w.reached.Has(addr) && w.timeouts[addr] < maxTimeouts
+	})
+	results := xslices.ParallelMap(addrs, func(addr netip.AddrPort) error {
+		return innode.Run(ctx, w.env.Provider, from, "socat", "-u", "/dev/null", "TCP:"+addr.String()+connectOptions)
+	})
+	for i, result := range results {
+		switch {
+		case result == nil:
+			w.reached.Insert(addrs[i])
+			continue
+		case strings.Contains(result.Error(), "Connection refused"): // by the pod, since kube-proxy is up to date
+			continue
+		case strings.Contains(result.Error(), "Connection timed out"):
+			w.timeouts[addrs[i]]++
+		}
+		err = fmt.Errorf("the LoadBalancer address %s is not reachable", addrs[i])
+	}
+	return err
+}
+
+func (s service) externalAddresses() []netip.AddrPort {
+	if len(s.readyEndpoints()) == 0 || len(s.Spec.LoadBalancerSourceRanges) > 0 {
+		return nil
+	}
+	var all []netip.AddrPort
+	for _, ingress := range s.Status.LoadBalancer.Ingress {
+		addr, err := netip.ParseAddr(ingress.IP)
+		if err != nil {
+			continue
+		}
+		for _, port := range s.Spec.Ports {
+			if port.Protocol == corev1.ProtocolTCP {
+				all = append(all, withPort(addr, port.Port))
+			}
+		}
+	}
+	return all
+}
+
+// checkHostPorts checks that haproxy has noticed the reachable addresses. Until then, it closes connections.
+func (w *waiter) checkHostPorts(ctx context.Context, _ *objects) error {
+	if len(w.reached) == 0 {
+		return nil
+	}
+	added, err := cluster.PortMachines(ctx, w.env.Provider, w.name)
+	if err != nil {
+		return err
+	}
+	forwarders := xslices.Filter(slices.Concat(apiservers.Balancers(w.machines), added), hasHostPorts)
+	return xslices.Parallel(ctx, forwarders, func(ctx context.Context, n provider.Node) error {
+		var table strings.Builder
+		err := w.env.Provider.Exec(ctx, n.ID, provider.Command{
+			Args:   []string{"socat", "-t", "5", "-", "UNIX-CONNECT:" + loadbalancer.Socket},
+			Stdin:  strings.NewReader("show servers state\n"),
+			Stdout: &table,
+		})
+		if err != nil {
+			return err
+		}
+		if addr, found := failingServers(table.String()).Intersection(w.reached).PopAny(); found {
+			return fmt.Errorf("the host port of %s does not forward to %s yet", n.Name, addr)
+		}
+		return nil
+	})
+}
+
+func hasHostPorts(n provider.Node) bool {
+	isForService := func(p provider.Port) bool { return p.NodePort == nodespec.FirstServicePort }
+	return cluster.IsRunning(n) && slices.ContainsFunc(n.Ports, isForService)
+}
+
+// failingServers returns the servers in haproxy's table that have not passed their last check.
+func failingServers(table string) sets.Set[netip.AddrPort] {
+	const (
+		addressColumn, resultColumn, portColumn = 4, 11, 18
+
+		passed = "3"
+	)
+	failing := sets.New[netip.AddrPort]()
+	for line := range strings.Lines(table) {
+		columns := strings.Fields(line)
+		if len(columns) <= portColumn || columns[resultColumn] == passed {
+			continue
+		}
+		if addr, err := netip.ParseAddrPort(net.JoinHostPort(columns[addressColumn], columns[portColumn])); err == nil {
+			failing.Insert(addr)
+		}
+	}
+	return failing
+}
