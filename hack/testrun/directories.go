@@ -1,7 +1,7 @@
 package main
 
 // core lists the suites for code that nearly every command uses.
-const core = "cluster ha lifecycle nodes reset"
+const core = "cluster ha lifecycle nodes reset sequences"
 
 // directories says which suites test each directory. The linters and the unit tests always run, and
 // a suite's own directory needs no row.
@@ -17,7 +17,7 @@ var directories = map[string]string{
 	"CONTRIBUTING.md": "",
 	"LICENSE":         "",
 	"Makefile":        "",
-	"README.md":       "",
+	"README.md":       "docs",
 	"SECURITY.md":     "",
 	"mkdocs.yml":      "",
 	"go.mod":          core + " docker-provider e2e-runner smoke snapshots",
@@ -62,7 +62,8 @@ var directories = map[string]string{
 	"e2e/timings/...":   "e2e-runner",
 	"e2e/watch/...":     "e2e-runner e2erun",
 
-	"test/internal/...": core,
+	"test/internal/...":      core,
+	"test/internal/sequence": "sequences",
 
 	"hack":                   "",
 	"hack/bench/...":         "",
@@ -105,7 +106,7 @@ var directories = map[string]string{
 	"internal/base/wait/...":              core,
 	"internal/base/xslices/...":           "",
 	"internal/bundle/...":                 "offline",
-	"internal/checkpoint/...":             "pool reset",
+	"internal/checkpoint/...":             "pool reset sequences",
 	"internal/cleanup/...":                "kind lifecycle",
 	"internal/cli/...":                    core + " components docs pool snapshots",
 	"internal/cli/e2ecmd/...":             "e2erun smoke",
@@ -126,7 +127,7 @@ var directories = map[string]string{
 	"internal/create/...":                 core + " configs crashes devices hardened hostcluster kind prepare snapshots",
 	"internal/e2e/...":                    "e2e-runner e2erun smoke",
 	"internal/fault/...":                  "chaos faults",
-	"internal/hostport/...":               "cluster services",
+	"internal/hostport/...":               "cluster sequences services",
 	"internal/kube/apicall/...":           core,
 	"internal/kube/condition/...":         core,
 	"internal/kube/cri/...":               "cluster nodeimage pulls runtimes snapshots",
@@ -136,22 +137,22 @@ var directories = map[string]string{
 	"internal/kube/loadbalancer/...":      "cluster ha nodes",
 	"internal/kube/pki/...":               "cluster kubeadm snapshots",
 	"internal/kube/readiness/...":         "cluster prepare reset",
-	"internal/lifecycle/...":              "crashes ha hostfailures",
+	"internal/lifecycle/...":              "crashes ha hostfailures sequences",
 	"internal/load/...":                   "cluster docs runtimes",
 	"internal/load/clusterimages/...":     "nodes runtimes upgrade",
 	"internal/load/runtimestore/...":      "nodes runtimes snapshots",
 	"internal/logs/...":                   "cluster evidence kind",
-	"internal/node/...":                   "nodes",
-	"internal/node/runtimeswap/...":       "runtimes",
+	"internal/node/...":                   "nodes sequences",
+	"internal/node/runtimeswap/...":       "runtimes sequences",
 	"internal/pool/...":                   "hostcluster klustertest pool",
 	"internal/prepare/...":                "ecosystem prepare",
 	"internal/registry/...":               "cluster pulls",
 	"internal/setup/...":                  "environments hostcluster lifecycle",
-	"internal/snapshot/...":               "reset snapshots",
+	"internal/snapshot/...":               "reset sequences snapshots",
 	"internal/testing/...":                "",
 	"internal/testing/testbed/...":        "downloads",
 	"internal/upgrade/...":                "nodes upgrade",
-	"internal/workload/...":               "nodes runtimes upgrade",
+	"internal/workload/...":               "nodes runtimes sequences upgrade",
 	"internal/nodeagent/apiproxy/...":     "cluster ha nodes",
 	"internal/nodeagent/boot/...":         "cluster configs ha kind nodeimage snapshots",
 	"internal/nodeagent/bootstrap/...":    "cluster ha nodes snapshots",

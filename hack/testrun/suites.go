@@ -78,6 +78,7 @@ var suites = []suite{
 	{name: "pool"},
 	{name: "prepare"},
 	{name: "pulls"},
+	{name: "sequences"},
 	{name: "services"},
 	{name: "upgrade"},
 	{name: "versions"},

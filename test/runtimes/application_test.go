@@ -115,10 +115,4 @@ var _ = Describe("An application on one node", Ordered, harness.Long, func() {
 		Expect(r.Stderr).To(ContainSubstring("no disk space left"))
 		rolledBack(ctx, r)
 	}, swapLimit)
-
-	It("runs on a new node", func(ctx SpecContext) {
-		m.Must(ctx, "node", "add", "--cluster", m.Name)
-		c := harness.Command(app.RedisImage(), "/program", "--version")
-		Expect(m.FinishPod(ctx, m.ns, harness.Pod("new", m.Name+"-worker-1", c))).To(HavePrefix("Redis server"))
-	}, swapLimit)
 })

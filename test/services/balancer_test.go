@@ -29,20 +29,8 @@ var _ = Describe("Services of type LoadBalancer", Ordered, harness.Long, func() 
 		AddReportEntry("time until the first Service responds", time.Since(made).Round(100*time.Millisecond).String())
 	})
 
-	It("are reachable through a host port", func(ctx SpecContext) {
+	It("are reachable through a host port of the create, which cannot be removed", func(ctx SpecContext) {
 		harness.Answers(ctx, "http://"+hostPort(ctx)+"/hostname", HavePrefix("web-"))
-	})
-
-	It("are reachable through a port added later, even after stop and start", func(ctx SpecContext) {
-		at := c.Must(ctx, "port", "add", "0:80", "--cluster", c.Name).Lines()[0]
-		DeferCleanup(func(ctx context.Context) { c.Must(ctx, "port", "remove", at, "--cluster", c.Name) })
-		harness.Answers(ctx, "http://"+at+"/hostname", HavePrefix("web-"))
-		c.Must(ctx, "stop", c.Name)
-		_, err := harness.Get(ctx, "http://"+at+"/hostname")
-		Expect(err).To(HaveOccurred())
-		c.Must(ctx, "start", c.Name)
-		harness.Answers(ctx, "http://"+at+"/hostname", HavePrefix("web-"))
-
 		r := c.Run(ctx, "port", "remove", hostPort(ctx), "--cluster", c.Name)
 		Expect(r.Code).To(Equal(2), r.String())
 		Expect(r.Stderr).To(ContainSubstring("it was published when the cluster was created"))

@@ -4,6 +4,7 @@ package main
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -19,6 +20,10 @@ var (
 )
 
 func main() {
+	if len(os.Args) > 3 && os.Args[1] == "get" {
+		fmt.Print(get(os.Args[2], os.Args[3]))
+		return
+	}
 	if len(os.Args) > 1 {
 		seed()
 		return
@@ -39,6 +44,18 @@ func main() {
 		}
 	})
 	panic(http.ListenAndServe(":8080", nil))
+}
+
+// get returns the response to one request, or why there is none.
+func get(url, timeout string) string {
+	limit, _ := time.ParseDuration(timeout)
+	response, err := (&http.Client{Timeout: limit}).Get(url)
+	if err != nil {
+		return err.Error()
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	return string(body)
 }
 
 func seed() {
