@@ -93,7 +93,7 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 	BeforeAll(func(ctx SpecContext) { l = newLab(ctx, harness.Lease(ctx, 1)) }, createLimit)
 	AfterEach(func(ctx SpecContext) { l.isTidy(ctx) })
 
-	It("replacing runc, the kubelet and containerd restarts no pod", harness.Gate, func(ctx SpecContext) {
+	It("replacing runc, the kubelet and containerd restarts no pod", func(ctx SpecContext) {
 		containers := func() string { return l.sh(ctx, "crictl ps --quiet | sort").Stdout }
 		before := containers()
 		Expect(before).NotTo(BeEmpty())

@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = It("the installed kind follows an upgrade of kluster, and reports its removal", harness.Gate, func(ctx SpecContext) {
+var _ = It("the installed kind follows an upgrade of kluster, and reports its removal", func(ctx SpecContext) {
 	dir := GinkgoT().TempDir()
 	k, link := harness.New(), filepath.Join(dir, "kluster")
 	Expect(os.Symlink(k.Bin, link)).To(Succeed()) // as package managers install it

@@ -96,7 +96,7 @@ func (k *kind) survivesRestarts(ctx SpecContext) {
 }
 
 var _ = Describe("A script that was written for kind", func() {
-	It("finds kind's names, output and file paths", harness.Gate, limit, func(ctx SpecContext) {
+	It("finds kind's names, output and file paths", limit, func(ctx SpecContext) {
 		k := newKind(ctx)
 		r := k.Must(ctx, "create", "cluster", "--wait", "5m", "--verbosity=0")
 		Expect(r.Stdout).To(BeEmpty())

@@ -97,7 +97,7 @@ var _ = Describe("A create that is killed", func() {
 		Expect(k.Registries(ctx)).To(ContainElement(And(HaveField("Name", shared.Name), HaveField("State", "running"), HaveField("Clusters", Not(ContainElement(name))))))
 	})
 
-	It("is cleaned up by delete", harness.Gate, func(ctx SpecContext) {
+	It("is cleaned up by delete", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "kill")
 		kill(ctx, k, name)

@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("A cluster of one node", harness.Gate, func() {
+var _ = Describe("A cluster of one node", func() {
 	It("adds and removes a worker", func(ctx SpecContext) {
 		m := &made{Cluster: harness.Lease(ctx, 1)}
 		e, first := harness.SpecEngine(ctx), m.Name+"-control-plane-1"

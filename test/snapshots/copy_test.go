@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = It("A cluster that is created from a snapshot has its objects and the data of its PVCs", harness.Gate, func(ctx SpecContext) {
+var _ = It("A cluster that is created from a snapshot has its objects and the data of its PVCs", func(ctx SpecContext) {
 	c := harness.Lease(ctx, 1)
 	busybox := c.Image(ctx, "busybox")
 	claim := must(c.Client.CoreV1().PersistentVolumeClaims("default").Create(ctx, harness.Claim("data"), metav1.CreateOptions{}))
