@@ -12,7 +12,6 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/klustertest"
-	"github.com/kluster-project/kluster/provider/docker"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
