@@ -40,6 +40,7 @@ nav:
   - Switch from kind: kind.md
   - Podman: podman.md
   - Examples: examples.md
+  - Upgrade kluster: upgrading.md
 - Guides:
   - Local development: local-development.md
   - CI: ci.md
