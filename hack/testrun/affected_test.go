@@ -59,11 +59,12 @@ func TestRowsNameExistingPathsAndSuites(t *testing.T) {
 func TestAffectedSuites(t *testing.T) {
 	for _, test := range []struct{ files, want string }{
 		{"", ""},
-		{"README.md docs/reset.md", ""},
+		{"CHANGELOG.md docs/reset.md", ""},
+		{"README.md", "docs"},
 		{"docs/examples.md", "docs"},
-		{"internal/checkpoint/store.sh internal/pool/key.go", "hostcluster klustertest pool reset"},
-		{"internal/node/add.go", "nodes"},
-		{"internal/node/runtimeswap/swap.go", "runtimes"},
+		{"internal/checkpoint/store.sh internal/pool/key.go", "hostcluster klustertest pool reset sequences"},
+		{"internal/node/add.go", "nodes sequences"},
+		{"internal/node/runtimeswap/swap.go", "runtimes sequences"},
 		{"internal/prepare/testdata/deep/file.yaml", "ecosystem prepare"},
 		{"test/reset/testdata/base.yaml", "reset"},
 	} {
