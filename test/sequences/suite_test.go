@@ -32,8 +32,10 @@ func TestSequences(t *testing.T) {
 var _ = Describe("An application answers its first request", func() {
 	It("after each command of a short sequence", func(ctx SpecContext) {
 		opt := sequence.Options{Seed: 1, Nodes: 1, Runtime: "containerd", Kubernetes: defaultVersion(ctx)}
-		steps, err := sequence.Named(opt, strings.Fields(
-			"load swap reset-hard add-worker remove-data restart-node remove-node stop-start reset-volumes snapshot fork"))
+		steps, err := sequence.Named(opt, []string{
+			"load", "swap", "registry", "reset-hard", "add-worker", "remove-data", "restart-node", "remove-node",
+			"stop-start", "reset-volumes", "snapshot", "fork",
+		})
 		Expect(err).NotTo(HaveOccurred())
 		run(ctx, steps, "LABELS='!long'")
 	})

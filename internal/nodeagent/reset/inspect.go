@@ -28,7 +28,7 @@ func (n *Node) inspect(ctx context.Context, want agentapi.Inspect) (agentapi.Nod
 	running := n.processes()
 	requests.Go(func() { controlPlane{n}.inspect(ctx, running, &state) })
 
-	state.StoppedUnits = n.stoppedUnits(running)
+	state.StoppedUnits = n.stoppedUnits(ctx, running)
 	state.Proofs = n.proofs()
 	state.Suspended = podControl{n}.suspended()
 	state.Todo = n.names(todoDir)

@@ -3,6 +3,8 @@
 package reset
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -78,10 +80,23 @@ func TestASuspendedOrInactiveUnitIsStopped(t *testing.T) {
 		n.write("/run/systemd/units/invocation:"+unit, "")
 	}
 	n.start(2, "kubelet", "/runtime.slice/kubelet.service")
-	expect(t, "at first", n.stoppedUnits(n.processes()), nil)
+	expect(t, "at first", n.stoppedUnits(t.Context(), n.processes()), nil)
 	n.must(n.Signal(2, syscall.SIGSTOP))
 	n.write(wantsDir+"containerd.service", "")
 	expect(t, "afterwards", n.state().StoppedUnits, []string{"kubelet.service", "containerd.service"})
+}
+
+func TestSystemdSaysWhetherASocketIsStopped(t *testing.T) {
+	const socket = "kluster-registry@5001.socket"
+	n := newFakeNode(t)
+	for _, unit := range fixedUnits {
+		n.write("/run/systemd/units/invocation:"+unit, "")
+	}
+	n.write("/etc/systemd/system/sockets.target.wants/"+socket, "")
+	expect(t, "while it listens", n.stoppedUnits(t.Context(), nil), nil)
+	expect(t, "commands", n.commands, []string{"is-active " + socket})
+	n.Run = func(context.Context, ...string) (string, error) { return "", errors.New("inactive") }
+	expect(t, "once it is closed", n.stoppedUnits(t.Context(), nil), []string{socket})
 }
 
 func TestOnlyARunningContainerThatFailsItsProbeIsUnready(t *testing.T) {

@@ -52,11 +52,19 @@ func (n *Node) neededUnits() []string {
 	return units
 }
 
-// stoppedUnits returns the needed units that are inactive, frozen or suspended. It reads systemd's files,
-// because every lease of a pool would wait for systemctl.
-func (n *Node) stoppedUnits(running []process) []string {
+// isActive reads systemd's files if it can, because every lease of a pool would wait for systemctl.
+// systemd writes them only for units that start a process.
+func (n *Node) isActive(ctx context.Context, unit string) bool {
+	if filepath.Ext(unit) == ".service" {
+		return n.exists("/run/systemd/units/invocation:" + unit)
+	}
+	return n.systemctl(ctx, "is-active", unit) == nil
+}
+
+// stoppedUnits returns the needed units that are inactive, frozen or suspended.
+func (n *Node) stoppedUnits(ctx context.Context, running []process) []string {
 	return xslices.Filter(n.neededUnits(), func(unit string) bool {
-		if !n.exists("/run/systemd/units/invocation:" + unit) {
+		if !n.isActive(ctx, unit) {
 			// With another pod network, the network agent exits when its work is done.
 			return unit != networkUnit || n.Conf.CNI == nodespec.OwnNetwork
 		}
@@ -72,7 +80,7 @@ func (n *Node) stoppedUnits(running []process) []string {
 // restartUnits also clears what the kubelet concluded while its runtime was down.
 func (n *Node) restartUnits(ctx context.Context) error {
 	// Each of these fails for a unit that is in another state.
-	for _, unit := range n.stoppedUnits(n.processes()) {
+	for _, unit := range n.stoppedUnits(ctx, n.processes()) {
 		_ = n.systemctl(ctx, "thaw", unit)
 		_ = n.systemctl(ctx, "kill", "--signal", "CONT", unit)
 	}
