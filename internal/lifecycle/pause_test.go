@@ -91,19 +91,19 @@ func TestResumeWaitsUntilTheClusterHasRecovered(t *testing.T) {
 		_, err := l.Client.CoreV1().Nodes().Update(t.Context(), n, metav1.UpdateOptions{})
 		return err
 	}
-	setPod := func(t *testing.T, l *living, healthy bool) error {
-		t.Helper()
-		pod := runningPod(time.Now(), "10.0.0.1")
-		pod.Status.Conditions[0].Status, pod.Status.Conditions[0].LastTransitionTime = conditionOf(healthy), metav1.Now()
-		_, err := l.Client.CoreV1().Pods("x").Update(t.Context(), pod, metav1.UpdateOptions{})
-		return err
-	}
 	setEndpoint := func(t *testing.T, l *living, healthy bool) error {
 		t.Helper()
 		slice := endpointsAt("10.0.0.1")
 		slice.Endpoints[0].Conditions.Ready = &healthy
 		_, err := l.Client.DiscoveryV1().EndpointSlices("x").Update(t.Context(), slice, metav1.UpdateOptions{})
 		return err
+	}
+	setPod := func(t *testing.T, l *living, healthy bool) error {
+		t.Helper()
+		pod := runningPod(time.Now(), "10.0.0.1")
+		pod.Status.Conditions[0].Status, pod.Status.Conditions[0].LastTransitionTime = conditionOf(healthy), metav1.Now()
+		_, err := l.Client.CoreV1().Pods("x").Update(t.Context(), pod, metav1.UpdateOptions{})
+		return errors.Join(err, setEndpoint(t, l, healthy))
 	}
 	takeOver := func(t *testing.T, l *living, _ bool) error {
 		t.Helper()
@@ -129,7 +129,10 @@ func TestResumeWaitsUntilTheClusterHasRecovered(t *testing.T) {
 			l, _ := newPausable(t)
 			acquired := time.Now().Add(-time.Second)
 			add := l.Client.Tracker().Add
-			if err := errors.Join(add(runningPod(acquired, "10.0.0.1")), add(endpointsAt("10.0.0.1")), add(leaseOf("l", acquired, acquired))); err != nil {
+			pod := runningPod(acquired, "10.0.0.1")
+			endpoints := endpointsAt("10.0.0.1")
+			service := &corev1.Service{ObjectMeta: endpoints.ObjectMeta, Spec: corev1.ServiceSpec{Selector: pod.Labels}}
+			if err := errors.Join(add(pod), add(endpoints), add(service), add(leaseOf("l", acquired, acquired))); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := l.do(t, Options{Verb: Pause}); err != nil {

@@ -9,13 +9,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -36,7 +34,7 @@ func wasResumed(n *machine) bool { return isNode(n) && n.resumed }
 
 func resumedCluster(l *operation) bool { return len(l.opt.Nodes) == 0 && some(wasResumed)(l) }
 
-// waitRecovered waits until the nodes, leaders, pods and endpoints are back, and stay so. What does
+// waitRecovered waits until the nodes, leaders and pods are back, and stay so. What does
 // not recover causes only a warning, because it may have been failing before the pause.
 func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 	first, _ := xslices.Find(l.batch, wasResumed)
@@ -108,29 +106,16 @@ func (c recoveryCheck) absentLeader(ctx context.Context, resumed time.Time) (str
 	return "", err
 }
 
-// unreadyPod describes a pod that has become unready, or is Ready but not served by its Service.
+// unreadyPod describes a pod that has become unready.
 func (c recoveryCheck) unreadyPod(ctx context.Context, resumed time.Time) (string, error) {
 	pods, err := c.op.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Running"})
 	if err != nil {
 		return "", err
 	}
 	resumed = provider.NodeTime(ctx, c.op.env.Provider, resumed)
-	ready := map[types.UID]bool{}
 	for _, pod := range xslices.Filter(pods.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp == nil }) {
-		ready[pod.UID] = condition.PodReady(&pod)
 		if slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return turnedUnready(c, resumed) }) {
 			return pod.Namespace + "/" + pod.Name + ": " + apicall.PodState(&pod), nil
-		}
-	}
-	endpoints, err := c.op.client.DiscoveryV1().EndpointSlices(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return "", err
-	}
-	for _, slice := range endpoints.Items {
-		for _, e := range slice.Endpoints {
-			if e.TargetRef != nil && ready[e.TargetRef.UID] && e.Conditions.Ready != nil && !*e.Conditions.Ready {
-				return slice.Namespace + "/" + e.TargetRef.Name + ": not yet an endpoint of its Service", nil
-			}
 		}
 	}
 	return "", nil
