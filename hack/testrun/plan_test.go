@@ -171,3 +171,12 @@ func TestRaceSampleNamesExistingTests(t *testing.T) {
 		}
 	}
 }
+
+func TestALiteralLabelSelectsASuite(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFile(t, "test/goapi/a_test.go", `It("a", Label("long"))`)
+	got, err := withLabel(suites, "Long")
+	if want := []string{"goapi"}; err != nil || !slices.Equal(namesOf(got), want) {
+		t.Errorf("got %v and error %v, want %v", namesOf(got), err, want)
+	}
+}

@@ -110,12 +110,14 @@ func (s suite) hasLabel(label string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	// An example for users cannot import the harness.
+	literal := fmt.Appendf(nil, "Label(%q)", strings.ToLower(label))
 	for _, file := range files {
 		source, err := os.ReadFile(file)
 		if err != nil {
 			return false, err
 		}
-		if bytes.Contains(source, []byte("harness."+label)) {
+		if bytes.Contains(source, []byte("harness."+label)) || bytes.Contains(source, literal) {
 			return true, nil
 		}
 	}
