@@ -72,6 +72,10 @@ func (r *runner) byHostPort(ctx context.Context, want sequence.State) []string {
 	})
 }
 
+func (r *runner) checkPortsClosed(ctx context.Context, want sequence.State) {
+	Expect(r.byHostPort(ctx, want)).To(HaveEach(HaveSuffix("connection refused")))
+}
+
 func (r *runner) byAddress(ctx context.Context, _ sequence.State) []string {
 	answer, err := r.AskApp(ctx, "/")
 	return []string{described("by LoadBalancer address", answer, err)}

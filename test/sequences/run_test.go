@@ -103,15 +103,22 @@ func (r *runner) runCalls(ctx SpecContext, step sequence.Step) {
 		for i, arg := range args {
 			args[i] = os.Expand(arg, func(name string) string { return r.variable(ctx, name, step.Want) })
 		}
-		if !call.IsRefused {
-			r.must(ctx, args...)
+		if call.IsRefused {
+			r.mustRefuse(ctx, args...)
 			continue
 		}
-		before := r.fingerprint(ctx)
-		result := r.call(ctx, args...)
-		Expect(result.Code).To(BeElementOf(2, 4), "want a refusal: %s", result)
-		Expect(r.fingerprint(ctx)).To(ConsistOf(before), "the refused command has changed something")
+		r.must(ctx, args...)
+		if call.Line == "stop" {
+			r.checkPortsClosed(ctx, step.Want)
+		}
 	}
+}
+
+func (r *runner) mustRefuse(ctx context.Context, args ...string) {
+	before := r.fingerprint(ctx)
+	result := r.call(ctx, args...)
+	Expect(result.Code).To(BeElementOf(2, 4), "want a refusal: %s", result)
+	Expect(r.fingerprint(ctx)).To(ConsistOf(before), "the refused command has changed something")
 }
 
 func (r *runner) call(ctx context.Context, args ...string) harness.Result {

@@ -210,7 +210,8 @@ func toggleKubelet(m *model) {
 }
 
 func networkFault(m *model) {
-	m.run("fault %s --pods default/app=app --from-pods default/app=db --for 2s", oneOf(m, "partition", "loss"))
+	m.run("fault %s --pods default/app=app --from-pods default/app=db --for 1h --detach", oneOf(m, "partition", "loss"))
+	m.run("fault clear --all")
 }
 
 func nodeFault(m *model) {
