@@ -37,18 +37,18 @@ func resolveNodes(w *rawConfig, c *Cluster, o Options, p *problems) {
 		}
 	}
 	workers := counts[nodespec.RoleWorker]
-	checkCounts(counts[nodespec.RoleControlPlane], workers, p)
+	w.checkCounts(counts[nodespec.RoleControlPlane], workers, p)
 	schedule(c.Nodes, workers == 0 || w.shorthand)
 }
 
-func checkCounts(controlPlanes, workers int, p *problems) {
+func (w *rawConfig) checkCounts(controlPlanes, workers int, p *problems) {
 	if n := controlPlanes + workers; n > MaxNodes {
 		p.add("nodes", "", "a cluster can have at most %d nodes, not %d", MaxNodes, n)
 	}
 	switch {
 	case controlPlanes == 0 && len(p.list) == 0:
 		p.add("nodes", "add a node with role: control-plane", "at least one control plane node is required")
-	case controlPlanes == 2:
+	case controlPlanes == 2 && w.savedControlPlanes != 2: // "node add" and "node remove" can leave two
 		p.add("nodes", "use 1 or 3", "two control plane nodes are not supported: etcd would lose quorum if either one failed")
 	}
 }

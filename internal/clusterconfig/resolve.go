@@ -24,6 +24,8 @@ type rawConfig struct {
 	nodePatches []Patches
 	// notes are messages for the user.
 	notes []string
+	// savedControlPlanes is the number of control plane nodes in the snapshot, if there is one.
+	savedControlPlanes int
 }
 
 // resolve applies defaults to a configuration and validates it. It returns all problems, including
