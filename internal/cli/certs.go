@@ -13,7 +13,7 @@ const certsRenewLong = `Renew the certificates of the control plane nodes, the k
 have expired. The new certificates are valid for one year. The CAs do not change, so existing
 credentials keep working until they expire.
 
-All nodes must be running. The kubelets restart first, then one control plane at a time. Pods keep
+All nodes must be running. The control planes restart one at a time, then the kubelets. Pods keep
 running. If the command is interrupted, run it again.`
 
 func newCertsCmd(a *app) *cobra.Command {

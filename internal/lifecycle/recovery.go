@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -34,6 +35,25 @@ func wasResumed(n *machine) bool { return isNode(n) && n.resumed }
 
 func resumedCluster(l *operation) bool { return len(l.opt.Nodes) == 0 && some(wasResumed)(l) }
 
+// AwaitRecovery waits for a running cluster whose kubelets have just restarted. As after a pause, its
+// objects may look healthier than it is.
+func AwaitRecovery(ctx context.Context, env *cluster.Env, name string, step status.Step) error {
+	l, err := newOperation(ctx, env, Options{Verb: Start, Cluster: name})
+	if err != nil {
+		return err
+	}
+	if err := l.connect(ctx); err != nil {
+		return err
+	}
+	l.batch = xslices.Filter(l.chosen, isNode)
+	for _, n := range l.batch {
+		n.since = time.Now()
+		n.resumed = true
+		n.result.Ready = true // so that it is checked
+	}
+	return thenTraffic((*operation).waitRecovered)(l, ctx, step)
+}
+
 // waitRecovered waits until the nodes, leaders and pods are back, and stay so. What does
 // not recover causes only a warning, because it may have been failing before the pause.
 func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
@@ -49,7 +69,7 @@ func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 		case why == "" && time.Since(healthySince) >= steady:
 			return nil
 		case why != "" && time.Now().After(deadline):
-			step.Note("warning: the cluster is running, but has not recovered from the pause: %s", why)
+			step.Note("warning: the cluster is running, but has not recovered: %s", why)
 			return status.Skip("some pods are not ready")
 		case why != "":
 			healthySince = time.Now()

@@ -9,7 +9,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
@@ -21,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -53,13 +56,16 @@ type renewal struct {
 }
 
 // plan lists the steps of a renewal. It needs no rollback, because old and new certificates work
-// together and every step can be repeated. Only the last step needs the API server.
+// together and every step can be repeated. The steps before the restarts need no API server.
 var plan = []steps.Step[*renewal]{
 	{Name: "check", Title: "Running preflight checks", Run: steps.Quiet((*renewal).check)},
 	{Name: "control plane certificates", Title: "Renewing control plane certificates", Run: steps.Quiet((*renewal).renewControlPlanes)},
 	{Name: "kubeconfig", Title: "Updating the kubeconfig", Run: steps.Quiet((*renewal).updateKubeconfigs)},
 	{Name: "kubelet certificates", Title: "Renewing kubelet certificates", Run: steps.Quiet((*renewal).renewKubelets)},
 	{Name: "control plane restart", Title: "Restarting the control plane", Run: steps.Quiet((*renewal).restartControlPlanes)},
+	// A kubelet that starts while the API server is down reports its node as NotReady.
+	{Name: "kubelet restart", Title: "Restarting kubelets", Run: steps.Quiet((*renewal).restartKubelets)},
+	{Name: "recovery", Title: "Waiting for nodes and pods", Run: (*renewal).awaitRecovery},
 }
 
 // Renew issues new certificates from the cluster's CAs and restarts the components that use them.
@@ -167,7 +173,8 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 }
 
 // renewKubelets issues new kubelet certificates. Rotation is not enough: a kubelet cannot rotate an
-// expired certificate, and never rotates its serving certificate.
+// expired certificate, and never rotates its serving certificate. A kubelet that keeps exiting over an
+// expired one finds the new files at its next start.
 func (r *renewal) renewKubelets(ctx context.Context) error {
 	for _, n := range r.nodes {
 		files, err := r.ca.KubeletFiles(n.Name)
@@ -182,9 +189,6 @@ func (r *renewal) renewKubelets(ctx context.Context) error {
 		}
 		if err == nil {
 			err = innode.PutFiles(ctx, r.Provider, n.Node, slices.Concat(files, serving)...)
-		}
-		if err == nil {
-			err = innode.Run(ctx, r.Provider, n.Node, "systemctl", "try-restart", "kubelet", "kluster-network")
 		}
 		if err != nil {
 			return err
@@ -213,4 +217,14 @@ func (r *renewal) restartControlPlanes(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (r *renewal) restartKubelets(ctx context.Context) error {
+	return xslices.Parallel(ctx, r.nodes, func(ctx context.Context, n apiservers.Member) error {
+		return innode.Run(ctx, r.Provider, n.Node, "systemctl", "try-restart", "kubelet", "kluster-network")
+	})
+}
+
+func (r *renewal) awaitRecovery(ctx context.Context, step status.Step) error {
+	return lifecycle.AwaitRecovery(ctx, r.Env, r.opt.Cluster, step)
 }

@@ -56,23 +56,53 @@ func TestCertificatesExpireAndAreRenewed(t *testing.T) {
 }
 
 func TestRenewalChangesOnlyTheUserOfTheKubeconfig(t *testing.T) {
-	w := newWorld(t)
-	must(t, w.creation(t.Context()))
-	conf, err := clientcmd.LoadFromFile(w.Config)
-	must(t, err)
-	conf.CurrentContext, conf.Contexts["kluster-c"].Namespace = "", "mine"
-	must(t, clientcmd.WriteToFile(*conf, w.Config))
-	renewed, err := kubeconfig.Render(kubeconfig.Entry{Name: "admin", Server: "https://c-api", ClientCertificate: []byte("new"), ClientKey: []byte("key")})
-	must(t, err)
-	must(t, w.Fake.WriteFile("c-control-plane-1", cluster.AdminConf, renewed))
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		must(t, w.creation(t.Context()))
+		conf, err := clientcmd.LoadFromFile(w.Config)
+		must(t, err)
+		conf.CurrentContext, conf.Contexts["kluster-c"].Namespace = "", "mine"
+		must(t, clientcmd.WriteToFile(*conf, w.Config))
+		renewed, err := kubeconfig.Render(kubeconfig.Entry{Name: "admin", Server: "https://c-api", ClientCertificate: []byte("new"), ClientKey: []byte("key")})
+		must(t, err)
+		must(t, w.Fake.WriteFile("c-control-plane-1", cluster.AdminConf, renewed))
 
-	must(t, w.renewal(t.Context()))
-	conf, err = clientcmd.LoadFromFile(w.Config)
-	must(t, err)
-	if string(conf.AuthInfos["kluster-c"].ClientCertificateData) != "new" || conf.CurrentContext != "" || conf.Contexts["kluster-c"].Namespace != "mine" {
-		text, _ := os.ReadFile(w.Config)
-		t.Errorf("%s", text)
-	}
+		must(t, w.renewal(t.Context()))
+		conf, err = clientcmd.LoadFromFile(w.Config)
+		must(t, err)
+		if string(conf.AuthInfos["kluster-c"].ClientCertificateData) != "new" || conf.CurrentContext != "" || conf.Contexts["kluster-c"].Namespace != "mine" {
+			text, _ := os.ReadFile(w.Config)
+			t.Errorf("%s", text)
+		}
+	})
+}
+
+func TestRenewalRestartsTheKubeletsLastAndWaitsForThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		must(t, w.creation(t.Context()))
+		var restarted []string
+		inner := w.Fake.Handle
+		w.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			switch {
+			case n.Name != "c-control-plane-1":
+			case slices.Contains(cmd.Args, "try-restart"):
+				restarted = append(restarted, "kubelet")
+			case strings.Contains(fmt.Sprint(cmd.Args, cmd.Env), "stop --timeout"):
+				restarted = append(restarted, "control plane")
+			}
+			return inner(ctx, n, cmd)
+		}
+		w.silentUntil = time.Now().Add(30 * time.Second)
+
+		must(t, w.renewal(t.Context()))
+		if want := []string{"control plane", "kubelet"}; !slices.Equal(restarted, want) {
+			t.Errorf("got the restarts %q, want %q", restarted, want)
+		}
+		if early := time.Until(w.silentUntil); early > 0 {
+			t.Errorf("returned %v before the first heartbeat, want after it", early)
+		}
+	})
 }
 
 func TestRenewalKeepsAMountedCertificate(t *testing.T) {

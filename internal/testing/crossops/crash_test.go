@@ -12,6 +12,15 @@ import (
 	"testing"
 	"time"
 
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/kubernetes/fake"
+	k8stesting "k8s.io/client-go/testing"
+
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
@@ -32,6 +41,8 @@ type world struct {
 	*cluster.Env
 	create create.Options
 	file   string
+	// silentUntil is when the kubelets start to renew their Leases.
+	silentUntil time.Time
 }
 
 // noVolumes is a provider that supports shared volumes but has none.
@@ -52,6 +63,7 @@ func newWorld(t *testing.T) *world {
 	t.Helper()
 	l := clustertest.NewLab(t)
 	w := &world{Lab: l, Env: l.Env(t, noVolumes{l}), create: labCreate(t, l, "c"), file: filepath.Join(t.TempDir(), "s.kluster")}
+	w.reportHeartbeats()
 	etcd, inner := etcdWithANode(t), l.Fake.Handle
 	l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		if strings.Contains(strings.Join(cmd.Env, " "), "echo frozen") {
@@ -72,6 +84,31 @@ func newWorld(t *testing.T) *world {
 		return inner(ctx, n, cmd)
 	}
 	return w
+}
+
+func (w *world) reportHeartbeats() {
+	clients := w.Clients
+	w.Clients = func(conf []byte) (kubernetes.Interface, dynamic.Interface, error) {
+		client, dynamicClient, err := clients(conf)
+		if api, ok := client.(*fake.Clientset); ok {
+			api.PrependReactor("list", "leases", w.listHeartbeats)
+		}
+		return client, dynamicClient, err
+	}
+}
+
+func (w *world) listHeartbeats(k8stesting.Action) (bool, runtime.Object, error) {
+	list := &coordinationv1.LeaseList{}
+	if time.Now().Before(w.silentUntil) {
+		return true, list, nil
+	}
+	for _, n := range w.create.Config.Nodes {
+		list.Items = append(list.Items, coordinationv1.Lease{
+			ObjectMeta: metav1.ObjectMeta{Name: n.Name, Namespace: corev1.NamespaceNodeLease},
+			Spec:       coordinationv1.LeaseSpec{RenewTime: new(metav1.NowMicro())},
+		})
+	}
+	return true, list, nil
 }
 
 func etcdWithANode(t *testing.T) []byte {
