@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -22,18 +21,18 @@ import (
 // entryLabel marks the ConfigMaps that the steps create.
 const entryLabel = "entry"
 
+// way sends first requests, and returns their answers.
+type way func(context.Context, sequence.State) []string
+
 // check compares the cluster with the model. It never retries, and it sends the requests first.
 func (r *runner) check(ctx context.Context, want sequence.State) {
 	answer := fmt.Sprintf("%s seed-of-%s,%s", buildName(want.Build), buildName(0), strings.Join(want.Rows, ","))
-	var requests sync.WaitGroup
-	for _, ask := range []func(context.Context, sequence.State) []string{r.byHostPort, r.byAddress, r.byName, r.fromNodes} {
-		requests.Go(func() {
-			defer GinkgoRecover()
-			Expect(ask(ctx, want)).To(HaveEach(HaveSuffix(": " + answer)))
-		})
-	}
-	requests.Wait()
-	Expect(CurrentSpecReport().Failed()).To(BeFalse())
+	ways := []way{r.byHostPort, r.byAddress, r.byName, r.fromNodes}
+	answers := xslices.ParallelMap(ways, func(ask way) []string {
+		defer GinkgoRecover() // leaves no answers, which ends the sequence below
+		return ask(ctx, want)
+	})
+	Expect(answers).To(HaveEach(HaveEach(HaveSuffix(": " + answer))))
 	r.checkNodes(ctx, want)
 	r.checkObjects(ctx, want)
 	Expect(r.get(ctx, r.appPods(ctx)[0], "denied", "1s")).To(ContainSubstring("Timeout"), "the policy should drop this")
@@ -46,11 +45,11 @@ func (r *runner) check(ctx context.Context, want sequence.State) {
 }
 
 // described returns an answer or an error, with the way that the request took.
-func described(way, answer string, err error) string {
+func described(how, answer string, err error) string {
 	if err != nil {
 		answer = err.Error()
 	}
-	return way + ": " + answer
+	return how + ": " + answer
 }
 
 type hostPort struct{ HostPort int }
