@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -22,8 +23,9 @@ import (
 type objects struct {
 	services []service
 	// pods is keyed by namespace.
-	pods       map[string][]*corev1.Pod
-	readyNodes sets.Set[string]
+	pods map[string][]*corev1.Pod
+	// readyNodes ignores taints, because the node controller can taint a new node after it has become Ready.
+	readyNodes map[string]*corev1.Node
 }
 
 // service is a Service with its EndpointSlices.
@@ -48,10 +50,10 @@ func read(ctx context.Context, client kubernetes.Interface) (*objects, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listing pods: %w", err)
 	}
-	now := &objects{pods: map[string][]*corev1.Pod{}, readyNodes: sets.New[string]()}
+	now := &objects{pods: map[string][]*corev1.Pod{}, readyNodes: map[string]*corev1.Node{}}
 	for _, n := range nodes.Items {
-		if apicall.NotReady(&n) == "" {
-			now.readyNodes.Insert(n.Name)
+		if slices.ContainsFunc(n.Status.Conditions, saysReady) {
+			now.readyNodes[n.Name] = &n
 		}
 	}
 	for _, pod := range pods.Items {
@@ -59,6 +61,20 @@ func read(ctx context.Context, client kubernetes.Interface) (*objects, error) {
 	}
 	now.services, err = readServices(ctx, client)
 	return now, err
+}
+
+func saysReady(c corev1.NodeCondition) bool {
+	return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
+}
+
+// checkTaints checks that the node controller has noticed the Ready nodes.
+func checkTaints(_ context.Context, now *objects) error {
+	for name, n := range now.readyNodes {
+		if why := apicall.NotReady(n); why != "" {
+			return fmt.Errorf("%s: %s", name, why)
+		}
+	}
+	return nil
 }
 
 func readServices(ctx context.Context, client kubernetes.Interface) ([]service, error) {
@@ -126,7 +142,7 @@ func (s service) checkEndpoints(now *objects) error {
 		if serves || s.Spec.PublishNotReadyAddresses {
 			stale.Delete(addresses...)
 		}
-		isExpected := serves && now.readyNodes.Has(pod.Spec.NodeName) && selector.Matches(labels.Set(pod.Labels))
+		isExpected := serves && now.readyNodes[pod.Spec.NodeName] != nil && selector.Matches(labels.Set(pod.Labels))
 		if isExpected && !listed.HasAny(addresses...) {
 			return fmt.Errorf("pod %s is not yet an endpoint of %s", pod.Name, s)
 		}

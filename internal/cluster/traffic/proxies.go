@@ -37,7 +37,7 @@ func (w *waiter) checkProxies(ctx context.Context, now *objects) error {
 		return nil
 	}
 	want := expect(now.services)
-	nodes := xslices.Filter(w.behind, func(n provider.Node) bool { return now.readyNodes.Has(n.Name) })
+	nodes := xslices.Filter(w.behind, func(n provider.Node) bool { return now.readyNodes[n.Name] != nil })
 	results := xslices.ParallelMap(nodes, func(n provider.Node) error {
 		text, err := innode.Output(ctx, w.env.Provider, n, mode.command...)
 		if err != nil {

@@ -32,6 +32,8 @@ type world struct {
 	proxy   *appsv1.DaemonSet
 	// forwardsTo lists the endpoints in the rules of node c-2.
 	forwardsTo []string
+	// taints holds the taints of that node.
+	taints []corev1.Taint
 	// connectError is what socat prints, and lastCheck is haproxy's result.
 	connectError, lastCheck string
 }
@@ -95,6 +97,14 @@ func (w *world) start(t *testing.T) *clustertest.Cluster {
 	config := &corev1.ConfigMap{ObjectMeta: w.proxy.ObjectMeta}
 	c := clustertest.NewCluster(t, clustertest.ThreeControlPlanes, w.pod, w.service, w.slice, w.proxy, config)
 	c.Fake.Handle = w.handle
+	node, err := c.Client.CoreV1().Nodes().Get(t.Context(), "c-2", metav1.GetOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	node.Spec.Taints = w.taints
+	if _, err := c.Client.CoreV1().Nodes().Update(t.Context(), node, metav1.UpdateOptions{}); err != nil {
+		t.Fatal(err)
+	}
 	facts := cluster.Facts{Subnets: []netip.Prefix{netip.MustParsePrefix("172.28.1.0/24")}}
 	for _, role := range []nodespec.Role{nodespec.RolePort, nodespec.RoleWorker} { // the worker only carries the facts
 		spec := provider.NodeSpec{Name: "c-" + string(role), Image: clustertest.Image, Labels: map[string]string{
@@ -136,6 +146,15 @@ var lagCases = []struct {
 		name:   "a node without the endpoint",
 		change: func(w *world) { w.forwardsTo = nil },
 		want:   "kube-proxy on c-2: Service x/web does not forward to " + podEndpoint,
+	},
+	{name: "a tainted node without the endpoint", want: "kube-proxy on c-2", change: func(w *world) {
+		w.forwardsTo = nil
+		w.taints = []corev1.Taint{{Key: corev1.TaintNodeNotReady}}
+	}},
+	{
+		name:   "a Ready node that is still tainted",
+		change: func(w *world) { w.taints = []corev1.Taint{{Key: corev1.TaintNodeNotReady}} },
+		want:   "c-2: Ready, but still has the taint",
 	},
 	{
 		name:   "nodes with an old ClusterIP",
