@@ -52,19 +52,14 @@ func (n *Node) neededUnits() []string {
 	return units
 }
 
-// isActive reads systemd's files if it can, because every lease of a pool would wait for systemctl.
-// systemd writes them only for units that start a process.
-func (n *Node) isActive(ctx context.Context, unit string) bool {
-	if filepath.Ext(unit) == ".service" {
-		return n.exists("/run/systemd/units/invocation:" + unit)
-	}
-	return n.systemctl(ctx, "is-active", unit) == nil
-}
-
-// stoppedUnits returns the needed units that are inactive, frozen or suspended.
+// stoppedUnits returns the needed units that are inactive, frozen or suspended. It prefers systemd's files,
+// because every lease of a pool would wait for systemctl.
 func (n *Node) stoppedUnits(ctx context.Context, running []process) []string {
 	return xslices.Filter(n.neededUnits(), func(unit string) bool {
-		if !n.isActive(ctx, unit) {
+		if filepath.Ext(unit) != ".service" { // only a unit that starts a process has those files
+			return n.systemctl(ctx, "is-active", unit) != nil
+		}
+		if !n.exists("/run/systemd/units/invocation:" + unit) {
 			// With another pod network, the network agent exits when its work is done.
 			return unit != networkUnit || n.Conf.CNI == nodespec.OwnNetwork
 		}
