@@ -226,5 +226,9 @@ func (r *renewal) restartKubelets(ctx context.Context) error {
 }
 
 func (r *renewal) awaitRecovery(ctx context.Context, step status.Step) error {
+	if lb, found := xslices.Find(r.machines, cluster.IsLoadBalancer); found && !cluster.IsRunning(lb) {
+		step.Note("warning: cannot wait for nodes without the load balancer; start it: kluster node start %s", lb.Name)
+		return status.Skip("the load balancer is not running")
+	}
 	return lifecycle.AwaitRecovery(ctx, r.Env, r.opt.Cluster, step)
 }

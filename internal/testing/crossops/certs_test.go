@@ -105,6 +105,26 @@ func TestRenewalRestartsTheKubeletsLastAndWaitsForThem(t *testing.T) {
 	})
 }
 
+func TestRenewalWarnsAboutAStoppedLoadBalancer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		must(t, w.creation(t.Context()))
+		stop := lifecycle.Options{Verb: lifecycle.Stop, Cluster: "c", Nodes: []string{"c-lb"}, Timeout: time.Minute}
+		_, err := lifecycle.Run(t.Context(), w.Env, stop)
+		must(t, err)
+		var said bytes.Buffer
+		display := status.New(status.Options{Out: &said})
+		w.Reporter = display
+
+		err = w.renewal(t.Context())
+		display.Close()
+		must(t, err)
+		if want := "kluster node start c-lb"; !strings.Contains(said.String(), want) {
+			t.Errorf("got the output %q, want %q in it", said.String(), want)
+		}
+	})
+}
+
 func TestRenewalKeepsAMountedCertificate(t *testing.T) {
 	w := newWorld(t)
 	must(t, w.creation(t.Context()))
