@@ -12,6 +12,7 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/kluster-project/kluster/test/internal/harness"
@@ -28,8 +29,8 @@ func frontPort(row int) int { return 18080 + row }
 func workload(ctx context.Context, ns string, port int) map[string]string {
 	GinkgoHelper()
 	image := c.Image(ctx, "agnhost")
-	backs := c.DeployEverywhere(ctx, ns, harness.DaemonSet("back", harness.Web(image)))
-	web := harness.Web(image)
+	backs := c.DeployEverywhere(ctx, ns, harness.DaemonSet("back", webWithCPU(image)))
+	web := webWithCPU(image)
 	web.Args = []string{"netexec", fmt.Sprintf("--http-port=%d", port), "--udp-port=-1"}
 	// Probe /hostname, because /healthz requires the UDP port, which is disabled.
 	web.ReadinessProbe.HTTPGet = &corev1.HTTPGetAction{Path: "/hostname", Port: intstr.FromInt(port)}
@@ -41,6 +42,14 @@ func workload(ctx context.Context, ns string, port int) map[string]string {
 		asks[node] = question(fronts[node], port, back)
 	}
 	return asks
+}
+
+// webWithCPU returns a web server that requests CPU. A BestEffort pod starves while its node's control
+// plane is busy with a fault, which would count as a pause.
+func webWithCPU(image string) corev1.Container {
+	web := harness.Web(image)
+	web.Resources.Requests = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("200m")}
+	return web
 }
 
 // question returns the URL that makes one pod request the name of another.
