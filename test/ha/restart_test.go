@@ -23,7 +23,7 @@ var _ = Describe("A cluster that goes down completely", Serial, func() {
 		{"restarted by Docker, all containers at once", nil, func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, e.Restart)
 		}},
-		{"stopped and started", harness.Gate, func(ctx SpecContext, _ *harness.Engine) {
+		{"stopped and started", nil, func(ctx SpecContext, _ *harness.Engine) {
 			c.Must(ctx, "stop", c.Name)
 			Expect(statusOf(ctx)).To(Equal("stopped"))
 			c.Must(ctx, "start", c.Name)
