@@ -135,6 +135,7 @@ var directories = map[string]string{
 	"internal/kube/kubeconfig/...":        "cluster kind lifecycle",
 	"internal/kube/kubeversion/...":       "versions",
 	"internal/kube/loadbalancer/...":      "cluster ha nodes",
+	"internal/kube/ownership/...":         "evidence reset runtimes",
 	"internal/kube/pki/...":               "cluster kubeadm snapshots",
 	"internal/kube/readiness/...":         "cluster prepare reset",
 	"internal/lifecycle/...":              "crashes ha hostfailures sequences",

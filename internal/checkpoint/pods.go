@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/logs/diagnose"
+	"github.com/kluster-project/kluster/internal/kube/ownership"
 )
 
 func nameOf(pod *corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
@@ -56,7 +56,7 @@ func (b *baseline) isUsers(pod *corev1.Pod) bool {
 		}
 	}
 	isAgent := pod.Spec.HostNetwork && top.is("daemonsets/")
-	return !isAgent && !diagnose.ObjectOf(top.fields(), "").IsSystem()
+	return !isAgent && ownership.IsUsers(top.fields())
 }
 
 // userPods returns the user's pods that have not finished.

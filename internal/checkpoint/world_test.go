@@ -62,7 +62,7 @@ func (w *world) unproven() string {
 }
 
 // ofKluster is the metadata of a pod that is not the user's.
-const ofKluster = "managedFields: [{manager: kluster}]"
+const ofKluster = "managedFields: [{manager: kluster, operation: Apply}]"
 
 func systemPod(name, spec string) string { return podWith(name, ofKluster, spec, "{}") }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/trace"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/ownership"
 )
 
 // Name and namespace of the DNS probe pod and its service account.
@@ -67,7 +68,7 @@ func (p dnsProbe) startProbe(ctx context.Context) error {
 // taints, so that it tests the network and not scheduling.
 func (p dnsProbe) probe() *corev1.Pod {
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: probeName},
+		ObjectMeta: metav1.ObjectMeta{Name: probeName, Labels: ownership.Labels()},
 		Spec: corev1.PodSpec{
 			ServiceAccountName:            probeName,
 			AutomountServiceAccountToken:  new(false),

@@ -14,7 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/logs/diagnose"
+	"github.com/kluster-project/kluster/internal/kube/ownership"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
@@ -102,11 +102,7 @@ func (s *State) readControllers(ctx context.Context, client kubernetes.Interface
 }
 
 func (s *State) addController(kind string, o metav1.Object, replicas *int32) {
-	described := diagnose.Object{Namespace: o.GetNamespace()}
-	for _, entry := range o.GetManagedFields() {
-		described.Managers = append(described.Managers, entry.Manager)
-	}
-	c := controller{isSystem: described.IsSystem()}
+	c := controller{isSystem: !ownership.IsUsers(o)}
 	if replicas != nil && o.GetDeletionTimestamp() == nil {
 		c.replicas = int(*replicas)
 	}
@@ -181,11 +177,12 @@ func (s *State) Pods(of Ref) []*corev1.Pod {
 	})
 }
 
-// IsSystem reports whether a workload belongs to Kubernetes or kluster.
-func (s *State) IsSystem(ref Ref) bool { return s.controllers[ref].isSystem || s.isControlPlane(ref) }
+// IsSystem reports whether kluster or kubeadm installed a workload.
+func (s *State) IsSystem(ref Ref) bool {
+	isSystemPod := func(pod *corev1.Pod) bool { return !ownership.IsUsers(pod) }
+	return s.controllers[ref].isSystem || slices.ContainsFunc(s.pods[ref], isSystemPod)
+}
 
 func (s *State) isControlPlane(ref Ref) bool {
-	return slices.ContainsFunc(s.pods[ref], func(pod *corev1.Pod) bool {
-		return isStatic(pod) && pod.Labels["tier"] == "control-plane"
-	})
+	return slices.ContainsFunc(s.pods[ref], func(pod *corev1.Pod) bool { return ownership.IsControlPlane(pod) })
 }

@@ -93,6 +93,8 @@ data:
     kind: Pod
     metadata:
       name: helper-pod
+      labels:
+        app.kubernetes.io/managed-by: kluster
     spec:
       priorityClassName: system-node-critical
       tolerations:

@@ -17,15 +17,13 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/kube/ownership"
 )
-
-// fieldManager is kluster's field manager name for server-side apply.
-const fieldManager = "kluster"
 
 // ApplyObject applies an object with server-side apply, forcing ownership of conflicting fields.
 func ApplyObject(ctx context.Context, client dynamic.Interface, o *unstructured.Unstructured) error {
 	_, err := client.Resource(ResourceOf(o.GroupVersionKind())).Namespace(o.GetNamespace()).
-		Apply(ctx, o.GetName(), o, metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
+		Apply(ctx, o.GetName(), o, metav1.ApplyOptions{FieldManager: ownership.FieldManager, Force: true})
 	return err
 }
 

@@ -27,7 +27,7 @@ func newRun() *run {
 	r := &run{Facts{Since: at(0), Now: at(600)}}
 	r.object("Deployment", "system/operator", -60)
 	r.pod("system/operator-1", -60).Spec.ServiceAccountName = "operator"
-	r.object("Deployment", "kube-system/coredns", -60).Managers = []string{"kubeadm"}
+	r.object("Deployment", "kube-system/coredns", -60).isSystem = true
 	return r
 }
 
@@ -194,9 +194,16 @@ func TestCauses(t *testing.T) {
 			},
 			[]string{`log-errors: container system/operator-1/c logged an error: Reconciler error: Secret "key" not found (3 times)`},
 		},
+		"a test's controller in kube-system": {
+			func(r *run) {
+				r.object("DaemonSet", "kube-system/csi", 1)
+				r.log("kube-system/csi-x", 0, 5, reconcilerErrors(3, "a", "no disk")...)
+			},
+			[]string{"log-errors: container kube-system/csi-x/c logged an error: Reconciler error: no disk (3 times)"},
+		},
 		"a user's controller in kube-system": {
 			func(r *run) {
-				r.object("DaemonSet", "kube-system/csi", -60).Managers = []string{"kubectl"}
+				r.object("DaemonSet", "kube-system/csi", -60)
 				r.log("kube-system/csi-x", 0, 5, reconcilerErrors(3, "a", "no disk")...)
 			},
 			[]string{"log-errors: container kube-system/csi-x/c logged an error: Reconciler error: no disk (3 times)"},

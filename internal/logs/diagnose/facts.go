@@ -41,7 +41,7 @@ const (
 	clusterTier tier = iota + 1
 	// preparedTier is for the user's workloads that existed before the test, such as an operator.
 	preparedTier
-	// systemTier is for the workloads of Kubernetes and the add-ons.
+	// systemTier is for the workloads that kluster or kubeadm installed.
 	systemTier
 	testTier
 )
@@ -49,6 +49,7 @@ const (
 // view is Facts with indexes.
 type view struct {
 	Facts
+	tiers
 	// from is Since with the precision of the API's timestamps.
 	from        time.Time
 	disruptions []disruption
@@ -58,8 +59,6 @@ type view struct {
 	deleted map[string][]Object
 	// stuck has the names of the objects that a finalizer has held up, and of their namespaces.
 	stuck map[string]bool
-	// standing has the tiers of the workloads that do not belong to the test, by NAMESPACE/NAME.
-	standing map[string]tier
 	// podWarnings has the warnings of the kubelet and the scheduler about each pod, oldest first.
 	podWarnings map[types.UID][]*corev1.Event
 }
@@ -67,8 +66,7 @@ type view struct {
 func newView(f Facts) *view {
 	v := &view{
 		Facts: f, from: f.Since.Truncate(time.Second), disruptions: disruptionsOf(f.Journal),
-		pods: map[types.UID]*corev1.Pod{}, deleted: map[string][]Object{}, standing: map[string]tier{},
-		stuck: map[string]bool{},
+		pods: map[types.UID]*corev1.Pod{}, deleted: map[string][]Object{}, stuck: map[string]bool{},
 	}
 	for i := range f.Pods {
 		v.pods[f.Pods[i].UID] = &f.Pods[i]
@@ -80,14 +78,8 @@ func newView(f Facts) *view {
 		if o.isHeldUp(f.Now) {
 			v.stuck[o.Name], v.stuck[o.Namespace] = true, true
 		}
-		switch {
-		case !o.isWorkload():
-		case o.IsSystem():
-			v.standing[o.Namespace+"/"+o.Name] = systemTier
-		case v.isOld(o):
-			v.standing[o.Namespace+"/"+o.Name] = preparedTier
-		}
 	}
+	v.tiers = tiersOf(f.Objects, v.from)
 	v.podWarnings = v.warningsByPod()
 	v.exits = v.exitsOfTest()
 	return v
@@ -96,30 +88,38 @@ func newView(f Facts) *view {
 // isOld reports whether an object existed before the test.
 func (v *view) isOld(o Object) bool { return o.Created.Before(v.from) }
 
-// isWorkload reports whether the names of o's pods start with its own.
+var podKinds = []string{"Pod", "ReplicaSet", "Deployment", "DaemonSet", "StatefulSet", "Job", "CronJob"}
+
+// isWorkload reports whether o is the top of a chain of built-in controllers. The names of its pods start with its own.
 func (o Object) isWorkload() bool {
-	if o.Kind == "Pod" {
-		return o.Controller == "" || o.Controller == "Node"
-	}
-	return slices.Contains([]string{"Deployment", "DaemonSet", "StatefulSet", "Job", "CronJob"}, o.Kind)
+	return slices.Contains(podKinds, o.Kind) && !slices.Contains(podKinds, o.Controller)
 }
 
-// IsSystem reports whether a workload belongs to Kubernetes or kluster. It goes by who created it,
-// because users install theirs in kube-system too.
-func (o Object) IsSystem() bool {
-	isManagedBy := func(prefix string) bool {
-		return slices.ContainsFunc(o.Managers, func(manager string) bool { return strings.HasPrefix(manager, prefix) })
+// tiers has the tier of each workload, by NAMESPACE/NAME.
+type tiers map[string]tier
+
+// tiersOf returns the tiers for a test that began at a time.
+func tiersOf(objects []Object, from time.Time) tiers {
+	all := tiers{}
+	for _, o := range objects {
+		key := o.Namespace + "/" + o.Name
+		switch {
+		case !o.isWorkload():
+		case o.isSystem:
+			all[key] = systemTier
+		case o.Created.Before(from):
+			all[key] = preparedTier
+		case all[key] == 0: // a workload that the test created again keeps its tier
+			all[key] = testTier
+		}
 	}
-	if isManagedBy("kluster") || isManagedBy("kubeadm") {
-		return true
-	}
-	return o.Namespace == metav1.NamespaceSystem && !isManagedBy("kubectl") && !isManagedBy("helm")
+	return all
 }
 
 // tierOfName returns the tier of a workload, or of an object that is named after one, such as its pod.
-func (v *view) tierOfName(namespace, name string) tier {
+func (all tiers) tierOfName(namespace, name string) tier {
 	for {
-		if t, ok := v.standing[namespace+"/"+name]; ok {
+		if t, ok := all[namespace+"/"+name]; ok {
 			return t
 		}
 		end := strings.LastIndexByte(name, '-')
@@ -128,10 +128,17 @@ func (v *view) tierOfName(namespace, name string) tier {
 		}
 		name = name[:end]
 	}
+	// No workload is known while the API server is down, and the control plane logs errors then.
 	if namespace == metav1.NamespaceSystem {
 		return systemTier
 	}
 	return testTier
+}
+
+// UsersPods returns a function that reports whether a pod belongs to one of the user's workloads.
+func UsersPods(objects []Object) func(namespace, pod string) bool {
+	all := tiersOf(objects, time.Time{})
+	return func(namespace, pod string) bool { return all.tierOfName(namespace, pod) != systemTier }
 }
 
 // aftermath is how long controllers keep acting on an object that is gone.

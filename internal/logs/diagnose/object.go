@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/ownership"
 	"github.com/kluster-project/kluster/internal/logs/history"
 )
 
@@ -21,10 +22,12 @@ type Object struct {
 	// Deleted is when the deletion began, and Gone is when it ended. Each may be zero.
 	Created, Deleted, Gone time.Time
 	Finalizers             []string
-	// Controller is the kind of the object's controller, or "". Managers are its field managers.
+	// Controller is the kind of the object's controller, or "".
 	Controller string
-	Managers   []string
 	File       string
+
+	// isSystem is set if kluster or kubeadm installed the object.
+	isSystem bool
 
 	// complaint is what the object's status has said is wrong since complainsSince.
 	complaint      string
@@ -44,9 +47,7 @@ func ObjectOf(o *unstructured.Unstructured, file string) Object {
 	if owner := metav1.GetControllerOf(o); owner != nil {
 		object.Controller = owner.Kind
 	}
-	for _, fields := range o.GetManagedFields() {
-		object.Managers = append(object.Managers, fields.Manager)
-	}
+	object.isSystem = !ownership.IsUsers(o)
 	object.complaint, object.complainsSince = complaintOf(o)
 	object.references, object.service = referencesOf(o), serviceOf(o)
 	object.podLabels, _, _ = unstructured.NestedStringMap(o.Object, "spec", "template", "metadata", "labels")

@@ -32,7 +32,7 @@ type apiLog struct {
 // logsFromAPI exports the pod logs of a cluster whose nodes are out of reach.
 func (e *export) logsFromAPI(ctx context.Context) {
 	e.miss("node journals, "+lost, errors.New("only the API server is accessible; for a kluster cluster, use --cluster"))
-	logs := apiLogsOf(e.api.Pods)
+	logs := apiLogsOf(e.api.Pods, diagnose.UsersPods(e.api.Objects))
 	if len(logs) > maxAPILogs {
 		e.miss("pod logs", fmt.Errorf("%d logs omitted (the limit is %d)", len(logs)-maxAPILogs, maxAPILogs))
 		logs = logs[:maxAPILogs]
@@ -66,13 +66,13 @@ func (e *export) readLog(ctx context.Context, l apiLog, w io.Writer) error {
 	return err
 }
 
-// apiLogsOf returns the available logs: those of unready pods first, and those of kube-system last.
-func apiLogsOf(pods []corev1.Pod) []apiLog {
+// apiLogsOf returns the available logs: those of unready pods first, and the user's before the others.
+func apiLogsOf(pods []corev1.Pod, isUsers func(namespace, pod string) bool) []apiLog {
 	rank := func(pod corev1.Pod) int {
 		switch {
 		case !condition.PodReady(&pod):
 			return 0
-		case pod.Namespace == metav1.NamespaceSystem:
+		case !isUsers(pod.Namespace, pod.Name):
 			return 2
 		}
 		return 1

@@ -69,7 +69,7 @@ func (p *page) Namespaces() []string {
 
 // render renders the summary as an HTML page with links to the exported files.
 func (p *page) render(e *export) (string, error) {
-	p.Pods = pagePods(e.api.Pods, p.Files)
+	p.Pods = pagePods(e.api.Pods, diagnose.UsersPods(e.api.Objects), p.Files)
 	for i, n := range e.nodes {
 		p.Groups = append(p.Groups, pageGroup{n.Name, &p.Nodes[i], below(p.Files, n.dir)})
 	}

@@ -24,9 +24,9 @@ type pagePod struct {
 
 type pageLink struct{ Text, File string }
 
-// pagePods joins the pods with the exported container logs. The user's pods come before those in
-// kube-system. Pods that have had the same name share a row, which shows the newest.
-func pagePods(pods []corev1.Pod, files []collect.File) []*pagePod {
+// pagePods joins the pods with the exported container logs. The user's pods come first.
+// Pods that have had the same name share a row, which shows the newest.
+func pagePods(pods []corev1.Pod, isUsers func(namespace, pod string) bool, files []collect.File) []*pagePod {
 	rows := map[string]*pagePod{}
 	oldestFirst := func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) }
 	for _, pod := range slices.SortedStableFunc(slices.Values(pods), oldestFirst) {
@@ -53,16 +53,15 @@ func pagePods(pods []corev1.Pod, files []collect.File) []*pagePod {
 		text := who.Container + "/" + strings.Replace(path.Base(name), ".log", "", 1)
 		rows[key].Logs = append(rows[key].Logs, pageLink{Text: text, File: f.Name})
 	}
-	return slices.SortedFunc(maps.Values(rows), func(a, b *pagePod) int {
-		return cmp.Or(a.rank()-b.rank(), strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
-	})
-}
-
-func (p *pagePod) rank() int {
-	if p.Namespace == "kube-system" {
+	rank := func(p *pagePod) int {
+		if isUsers(p.Namespace, p.Name) {
+			return 0
+		}
 		return 1
 	}
-	return 0
+	return slices.SortedFunc(maps.Values(rows), func(a, b *pagePod) int {
+		return cmp.Or(rank(a)-rank(b), strings.Compare(a.Namespace, b.Namespace), strings.Compare(a.Name, b.Name))
+	})
 }
 
 // statusOf returns the reason why a container waits, such as CrashLoopBackOff, or else the phase.

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/logs/collect"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
 func TestPagePods(t *testing.T) {
@@ -33,7 +34,7 @@ func TestPagePods(t *testing.T) {
 		{Namespace: "system", Name: "starting", Node: "a", Status: "Deleted, was Running, not Ready"},
 		{Namespace: "kube-system", Name: "dns", Node: "a", Status: "Running"},
 	}
-	if diff := cmp.Diff(want, pagePods(pods, files)); diff != "" {
+	if diff := cmp.Diff(want, pagePods(pods, diagnose.UsersPods(nil), files)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

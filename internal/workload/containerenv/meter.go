@@ -22,6 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/ownership"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -102,7 +103,7 @@ func (m Meter) measureStandIn(ctx context.Context, pod *corev1.Pod, spec corev1.
 // standInFor returns a pod that asks the runtime for the same settings as a container, but only sleeps.
 func (m Meter) standInFor(pod *corev1.Pod, c corev1.Container) *corev1.Pod {
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: "kluster-stand-in-" + strings.ToLower(rand.Text()[:8])},
+		ObjectMeta: metav1.ObjectMeta{Name: "kluster-stand-in-" + strings.ToLower(rand.Text()[:8]), Labels: ownership.Labels()},
 		Spec: corev1.PodSpec{
 			NodeName:                     m.Node.Name,
 			SecurityContext:              pod.Spec.SecurityContext,
