@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -167,6 +168,11 @@ func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) e
 		return nil, err
 	}
 	defer unlock()
+	defer func() {
+		if len(failure.Outputs(err)) > 0 { // a component's log; the API is back only after the rollback
+			err = logs.HideSecrets(ctx, env, opt.Cluster, err)
+		}
+	}()
 	jobs, err := planJobs(ctx, env, opt, machines, plan)
 	if err != nil {
 		return nil, fmt.Errorf("%w; nothing was changed", err)

@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/prepare"
 )
 
@@ -29,7 +30,7 @@ func (c *creation) prepareCluster(ctx context.Context, site *site, api endpoint)
 		if err != nil && c.opt.KeepReady {
 			c.undo.keep = keepUnprepared
 		}
-		return steps.WithCause(ctx, err)
+		return logs.HideSecrets(ctx, b.Env, b.Cfg.Name, steps.WithCause(ctx, err))
 	})
 }
 

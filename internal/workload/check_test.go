@@ -199,6 +199,35 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
+func TestVerdictHidesSecrets(t *testing.T) {
+	const log = "fake logs" // what the fake client returns
+	for _, tt := range []struct {
+		name, value, wantLine string
+		listErr               error
+	}{
+		{name: "another value", value: "opensesame", wantLine: log},
+		{name: "a value in the log", value: log, wantLine: "(redacted)"},
+		{name: "Secrets that cannot be read", value: log, listErr: errors.New("forbidden")},
+	} {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			f := newFixture(t)
+			f.must(f.Client.Tracker().Add(&corev1.Secret{Data: map[string][]byte{"license": []byte(tt.value)}}))
+			f.Client.PrependReactor("list", "secrets", func(ktesting.Action) (bool, k8sruntime.Object, error) {
+				return tt.listErr != nil, nil, tt.listErr
+			})
+			check := Begin(t.Context(), f.Env, "c")
+			f.setPod(crashed(0))
+
+			got, err := check.End(t.Context(), nil, time.Second)
+
+			if err != nil || len(got.Broken) != 1 || got.Broken[0].Line != tt.wantLine {
+				t.Errorf("got %+v, %v; want a broken workload with the line %q", got, err, tt.wantLine)
+			}
+		})
+	}
+}
+
 func TestUnreadableWorkloadsAreNotReady(t *testing.T) {
 	f := newFixture(t)
 	f.Client.PrependReactor("list", "pods", func(ktesting.Action) (bool, k8sruntime.Object, error) {

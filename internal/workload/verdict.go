@@ -7,10 +7,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/logs/history"
 )
@@ -77,16 +77,24 @@ func (v *Verdict) Report(to status.Reporter) {
 
 func (c *Check) verdictOf(ctx context.Context, now *State, all []shortfall) *Verdict {
 	verdict := &Verdict{Ready: len(all) == 0, Workloads: len(c.judge.expected), Broken: []Broken{}}
+	if verdict.Ready {
+		return verdict
+	}
+	redactor, err := logs.Redactor(ctx, c.env, c.cluster)
+	if err != nil {
+		c.env.Reporter.Note("warning: container logs are not shown: %v", err)
+	}
 	for _, short := range all {
 		b := Broken{Ref: short.Ref, ReadyPods: short.ready, WantedPods: short.wanted}
-		c.explain(ctx, &b, short, now)
+		c.explain(ctx, &b, short, now, err == nil)
+		b.Cause, b.Line = redactor.Hide(b.Cause), redactor.Hide(b.Line)
 		verdict.Broken = append(verdict.Broken, b)
 	}
 	return verdict
 }
 
 // explain sets the most likely cause, from one of the workload's pods or else from its controller.
-func (c *Check) explain(ctx context.Context, b *Broken, short shortfall, now *State) {
+func (c *Check) explain(ctx context.Context, b *Broken, short shortfall, now *State, quotesLogs bool) {
 	facts := diagnose.Facts{Since: c.before.at, Now: now.at}
 	failed := xslices.Filter(now.pods[b.Ref], func(pod *corev1.Pod) bool { return pod.Status.Phase == corev1.PodFailed })
 	switch pods := slices.Concat(short.unready, failed); {
@@ -94,7 +102,9 @@ func (c *Check) explain(ctx context.Context, b *Broken, short shortfall, now *St
 		b.Pod = pods[0]
 		b.Cause = fmt.Sprintf("pod %s is not ready: it is %s", b.Pod.Name, apicall.PodState(b.Pod))
 		facts.Pods = []corev1.Pod{*b.Pod}
-		facts.Logs = c.logsOf(ctx, b.Pod)
+		if quotesLogs {
+			facts.Logs = c.logsOf(ctx, b.Pod)
+		}
 	case b.Kind == kindPod:
 		b.Cause = "it was deleted, and has no controller to create it again"
 		return
@@ -108,8 +118,7 @@ func (c *Check) explain(ctx context.Context, b *Broken, short shortfall, now *St
 		}
 	}
 	if causes := diagnose.Causes(facts, nil); len(causes) > 0 {
-		b.Cause = string(redact.Text([]byte(causes[0].Text)))
-		b.Line = string(redact.Text([]byte(causes[0].Line)))
+		b.Cause, b.Line = causes[0].Text, causes[0].Line
 	}
 }
 

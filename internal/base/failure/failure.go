@@ -31,6 +31,7 @@ type Error struct {
 	hints  []string
 	output string
 	log    string
+	filter func(string) string
 }
 
 // Option adds a detail to an Error.
@@ -51,10 +52,13 @@ func Output(text string) Option { return func(e *Error) { e.output = text } }
 // Log attaches the path of the full log.
 func Log(path string) Option { return func(e *Error) { e.log = path } }
 
+// Filter passes the message and all attached output through a function, such as one that hides secrets.
+func Filter(f func(string) string) Option { return func(e *Error) { e.filter = f } }
+
 // New returns an error with the given message and details.
 func New(message string, opts ...Option) error { return With(errors.New(message), opts...) }
 
-// With adds details to err without changing its message. It returns nil if err is nil.
+// With adds details to err. It returns nil if err is nil.
 func With(err error, opts ...Option) error {
 	if err == nil {
 		return nil
@@ -67,7 +71,12 @@ func With(err error, opts ...Option) error {
 }
 
 // Error returns the message of the wrapped error.
-func (e *Error) Error() string { return e.err.Error() }
+func (e *Error) Error() string {
+	if e.filter != nil {
+		return e.filter(e.err.Error())
+	}
+	return e.err.Error()
+}
 
 // Unwrap returns the wrapped error.
 func (e *Error) Unwrap() error { return e.err }

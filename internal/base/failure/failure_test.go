@@ -85,3 +85,13 @@ func TestPrint(t *testing.T) {
 		})
 	}
 }
+
+func TestFilterCoversMessageAndOutput(t *testing.T) {
+	hide := strings.NewReplacer("secret", "***").Replace
+	err := failure.With(failure.New("a secret", failure.Output("another secret")), failure.Filter(hide))
+	var got strings.Builder
+	failure.Print(&got, fmt.Errorf("outer: %w", err))
+	if want := "error: outer: a ***\n  | another ***\n"; got.String() != want {
+		t.Errorf("got %q, want %q", got.String(), want)
+	}
+}

@@ -37,9 +37,18 @@ func Outputs(err error) []string {
 
 // outputs returns the command outputs and log paths in err's tree.
 func outputs(err error) (outputs, logs []string) {
+	var filters []func(string) string
 	for _, e := range flatten(err) {
 		if e, ok := e.(*Error); ok { //nolint:errorlint // flatten does the unwrapping
 			outputs, logs = appendNew(outputs, e.output), appendNew(logs, e.log)
+			if e.filter != nil {
+				filters = append(filters, e.filter)
+			}
+		}
+	}
+	for _, filter := range filters {
+		for i := range outputs {
+			outputs[i] = filter(outputs[i])
 		}
 	}
 	return outputs, logs

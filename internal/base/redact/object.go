@@ -13,7 +13,7 @@ const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
 // Object removes managedFields from a Kubernetes object and redacts its secrets. In a Secret, it
 // redacts the data and the annotations. In other objects, it redacts name/value pairs, such as env entries,
-// whose name suggests a secret. The caller must still pass the serialized object to Text.
+// whose name suggests a secret. The caller must still pass the serialized object to Redactor.File.
 func Object(object *unstructured.Unstructured) {
 	object.SetManagedFields(nil)
 	if object.GetKind() != "Secret" {

@@ -2,7 +2,7 @@
 // passwords, credentials in URLs (such as proxy URLs) and Secret data.
 //
 // It recognizes secrets by their format, by the name of their field, or because they were
-// registered with Hide or given to NewValues. It cannot detect any other secret.
+// registered with Hide or given to New. It cannot detect any other secret.
 package redact
 
 import (

@@ -5,19 +5,16 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"html"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 const (
-	// ShortestValue is the length of the shortest value that Values hides. Shorter ones, such as "true"
+	// shortestValue is the length of the shortest value that a Redactor hides. Shorter ones, such as "true"
 	// and "admin", are ordinary words.
-	ShortestValue = 8
+	shortestValue = 8
 	// shortestLine is the length from which one line of a longer value is hidden by itself.
 	shortestLine = 16
 	// longestPattern bounds the work for one position. A longer value is found in parts.
@@ -27,42 +24,32 @@ const (
 	startBits   = 20
 )
 
-// Values finds any number of secret values in one pass over a text. It ignores white space, quotes,
+// matcher finds any number of patterns in one pass over a text. It ignores white space, quotes,
 // backslashes and the framing of container logs, so a value is found even if YAML has folded it, a shell
 // has quoted it, or the runtime has split its line. The zero value finds nothing.
-type Values struct {
+type matcher struct {
 	patterns [][]byte // sorted
 	// starts is indexed by startOf. It rules out nearly all positions.
 	starts []bool
-	// keywords matches the values by which Text finds other secrets, such as "password". It may be nil.
-	keywords *Values
+	// names matches the names within which plain words are not found.
+	names *matcher
 }
 
-var keyword = regexp.MustCompile(`(?i)^(?:password|passphrase|(?:access|secret|client)[-_]?(?:key|secret|token))\s*$`)
-
-// NewValues returns a matcher for the values, and for their base64, JSON, URL and HTML encodings.
-func NewValues(values []string) Values {
-	v := matcherOf(slices.DeleteFunc(slices.Clone(values), keyword.MatchString))
-	v.keywords = new(matcherOf(xslices.Filter(values, keyword.MatchString)))
-	return v
-}
-
-func matcherOf(values []string) Values {
-	v := Values{starts: make([]bool, 1<<startBits)}
-	for _, value := range values {
-		for _, form := range encodings(value) {
-			v.add(form)
-		}
+func matcherOf(patterns []string, names *matcher) matcher {
+	v := matcher{starts: make([]bool, 1<<startBits), names: names}
+	for _, pattern := range patterns {
+		v.add(pattern)
 	}
 	slices.SortFunc(v.patterns, bytes.Compare)
 	v.patterns = slices.CompactFunc(v.patterns, bytes.Equal)
 	return v
 }
 
+// encodings returns a value with its base64, JSON, URL and HTML encodings, and its long lines.
 func encodings(value string) []string {
 	all := []string{base64.StdEncoding.EncodeToString([]byte(value))}
 	value = strings.TrimSpace(value)
-	if len(value) < ShortestValue {
+	if len(value) < shortestValue {
 		return all
 	}
 	all = slices.Concat(all, forms(value), insideBase64(value))
@@ -90,7 +77,7 @@ func insideBase64(value string) []string {
 	return all
 }
 
-func (v *Values) add(form string) {
+func (v *matcher) add(form string) {
 	whole := appendSignificant(nil, []byte(form))
 	if len(whole) < startLength {
 		return
@@ -120,14 +107,9 @@ func appendSignificant(to, text []byte) []byte {
 	return to
 }
 
-// Redact returns text without the values. It keeps the number of lines.
-func (v *Values) Redact(text []byte) []byte { return v.keywords.replace(v.replace(text)) }
-
-// Text is like Redact, but also applies the function Text.
-func (v *Values) Text(text []byte) []byte { return v.keywords.replace(Text(v.replace(text))) }
-
-func (v *Values) replace(text []byte) []byte {
-	if v == nil || len(v.patterns) == 0 {
+// replace returns text without the patterns. It keeps the number of lines.
+func (v *matcher) replace(text []byte) []byte {
+	if len(v.patterns) == 0 {
 		return text
 	}
 	var streams [2][]byte
@@ -150,22 +132,37 @@ func (v *Values) replace(text []byte) []byte {
 }
 
 // find marks the bytes of text that belong to a value.
-func (v *Values) find(text []byte) []bool {
+func (v *matcher) find(text []byte) []bool {
 	secret := make([]bool, len(text))
 	for at := range len(text) - startLength + 1 {
 		if !v.starts[startOf(text[at:])] {
 			continue
 		}
 		rest := text[at:min(len(text), at+longestPattern)]
-		for i := range max(v.longestAt(rest), v.clippedAt(rest)) {
+		length := max(v.longestAt(rest), v.clippedAt(rest))
+		if plainWords.Match(rest[:length]) && v.names.surrounds(text, at, at+length) {
+			continue
+		}
+		for i := range length {
 			secret[at+i] = true
 		}
 	}
 	return secret
 }
 
+// surrounds reports whether text[from:to] is within a longer pattern.
+func (v *matcher) surrounds(text []byte, from, to int) bool {
+	for at := max(0, to-longestPattern); at <= from; at++ {
+		length := v.longestAt(text[at:min(len(text), at+longestPattern)])
+		if at+length >= to && length > to-from {
+			return true
+		}
+	}
+	return false
+}
+
 // longestAt returns the length of the longest pattern that starts text, or 0.
-func (v *Values) longestAt(text []byte) int {
+func (v *matcher) longestAt(text []byte) int {
 	for len(text) >= startLength {
 		i, found := slices.BinarySearchFunc(v.patterns, text, bytes.Compare)
 		if found {
@@ -185,9 +182,9 @@ func (v *Values) longestAt(text []byte) int {
 }
 
 // clippedAt returns the length of a pattern that starts text and is cut off by "...", or 0.
-func (v *Values) clippedAt(text []byte) int {
+func (v *matcher) clippedAt(text []byte) int {
 	end := bytes.Index(text, []byte("..."))
-	if end < ShortestValue {
+	if end < shortestValue {
 		return 0
 	}
 	i, _ := slices.BinarySearchFunc(v.patterns, text[:end], bytes.Compare)

@@ -2,12 +2,18 @@ package redact
 
 import (
 	"testing"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
+func passwordsOf(values ...string) []Secret {
+	return xslices.Map(values, func(value string) Secret { return Secret{"password", value} })
+}
+
 func TestValues(t *testing.T) {
-	v := NewValues([]string{
+	v := New(passwordsOf(
 		"admin", "opensesame\n", "opensesame-twice", "twice-over", `it's "a" <b>`, "one\ntwo\nthe-third-is-longer",
-	})
+	), nil)
 	for _, tc := range []struct{ name, text, want string }{
 		{"a short value", "admin is YWRtaW4=", "admin is (redacted)"},
 		{"without its newline", `a "opensesame" b`, `a "(redacted)" b`},
@@ -21,7 +27,7 @@ func TestValues(t *testing.T) {
 		{"clipped", "got opensesam...", "got (redacted)..."},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			if got := string(v.Redact([]byte(tc.text))); got != tc.want {
+			if got := v.Hide(tc.text); got != tc.want {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})
@@ -32,7 +38,7 @@ func TestValuesLeaveTheMarksOfOtherSecrets(t *testing.T) {
 	key := func(body string) string {
 		return "-----BEGIN PRIVATE KEY-----\n" + body + "\n-----END PRIVATE KEY-----"
 	}
-	v := NewValues([]string{key("known"), "password"})
+	v := New(passwordsOf(key("known"), "password"), nil)
 	got := string(v.Text([]byte(key("unknown") + "\npassword=unknown")))
 	if want := "(private key)\n(redacted)=(redacted)"; got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"sync"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/kluster-project/kluster/internal/base/redact"
 )
 
@@ -25,8 +23,7 @@ type Dir struct {
 	mu    sync.Mutex
 	files []File
 
-	values  sets.Set[string]
-	matcher redact.Values
+	redactor *redact.Redactor
 }
 
 // File describes a written file.
@@ -44,7 +41,7 @@ func Open(dir string, mode os.FileMode) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening output directory: %w", err)
 	}
-	return &Dir{root: root, mode: mode, values: sets.New[string]()}, nil
+	return &Dir{root: root, mode: mode, redactor: &redact.Redactor{}}, nil
 }
 
 // Close closes the directory.
@@ -61,22 +58,22 @@ func (f *Dir) Files() []File {
 func (f *Dir) ReadFile(name string) ([]byte, error) { return f.root.ReadFile(f.Path(name)) }
 
 // Path returns the name under which a file is stored. A pod's name may contain a hidden value.
-func (f *Dir) Path(name string) string { return string(f.matcher.Redact([]byte(name))) }
+func (f *Dir) Path(name string) string { return f.redactor.Name(name) }
 
 // Redact returns text as it would be written.
-func (f *Dir) Redact(text []byte) []byte { return f.matcher.Text(text) }
+func (f *Dir) Redact(text []byte) []byte { return f.redactor.Text(text) }
 
-// Hide keeps values out of all files, including those that are already written. Nothing else may use
+// Use applies a redactor to all files, including those that are already written. Nothing else may use
 // the directory meanwhile.
-func (f *Dir) Hide(values []string) error {
-	if f.values.HasAll(values...) {
-		return nil
-	}
-	before := f.matcher
-	f.matcher = redact.NewValues(f.values.Insert(values...).UnsortedList())
+func (f *Dir) Use(redactor *redact.Redactor) error {
+	before := f.redactor
+	f.redactor = redactor
+	hidesMore := redactor.HidesMoreThan(before)
 	var errs []error
 	for _, file := range f.Files() {
-		errs = append(errs, f.rewrite(file, string(before.Redact([]byte(file.Name)))))
+		if stored := before.Name(file.Name); hidesMore || stored != f.Path(file.Name) {
+			errs = append(errs, f.rewrite(file, stored))
+		}
 	}
 	return errors.Join(errs...)
 }
@@ -89,7 +86,7 @@ func (f *Dir) rewrite(file File, stored string) error {
 	if err != nil {
 		return err
 	}
-	return f.write(file.Name, f.matcher.Redact(data), f.mode, file.Cut)
+	return f.write(file.Name, f.redactor.File(file.Name, data), f.mode, file.Cut)
 }
 
 // Share returns a handle for writing files to the directory, up to limit bytes in total.
@@ -127,7 +124,7 @@ type Share struct {
 // Put redacts and truncates data, writes it to a file, and returns the bytes written. The maximum
 // size is the limit argument or the remaining quota, whichever is smaller. Empty files are skipped.
 func (s *Share) Put(name string, data []byte, limit int, keep Part) []byte {
-	data = s.out.Redact(data)
+	data = s.out.redactor.File(name, data)
 	if len(data) == 0 {
 		return nil
 	}
@@ -153,7 +150,7 @@ const maxRequiredFileSize = 32 << 20
 func (s *Share) Must(name, text string, mode os.FileMode) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	data := Cut(s.out.Redact([]byte(text)), maxRequiredFileSize, Head)
+	data := Cut(s.out.redactor.File(name, []byte(text)), maxRequiredFileSize, Head)
 	if err := s.out.write(name, data, mode, false); err != nil {
 		s.errs = append(s.errs, err)
 	}

@@ -3,6 +3,7 @@ package logdump
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"sync"
@@ -43,6 +44,8 @@ type apiExport struct {
 	listed time.Time
 	// complete has the resources whose objects were all listed.
 	complete []string
+	// lists has the content of the files with objects. They are written last, when all names are known.
+	lists map[string][]byte
 }
 
 // objects exports the cluster's API objects. Each part fails alone. If all fail, the API server is a cause.
@@ -148,13 +151,15 @@ func (e *export) kind(ctx context.Context, k inventory.Kind) error {
 	if err != nil {
 		return err
 	}
-	e.api.share.Put(file, text, maxJournalSize, collect.Head)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.api.lists[file] = text
 	return listErr
 }
 
-// finishObjects adds the deleted objects, once the nodes have reported them. An object that was
+// addDeletedObjects adds the deleted objects, once the nodes have reported them. An object that was
 // deleted during the export counts as deleted.
-func (e *export) finishObjects() {
+func (e *export) addDeletedObjects() {
 	live := e.api.Facts
 	e.api.Objects, e.api.Pods, e.api.Events = nil, nil, nil
 	e.deletedObjects()
@@ -168,6 +173,17 @@ func (e *export) finishObjects() {
 	e.api.Objects = append(e.api.Objects, slices.DeleteFunc(live.Objects, func(o diagnose.Object) bool { return gone[o.UID] })...)
 	e.api.Pods = append(e.api.Pods, slices.DeleteFunc(live.Pods, func(p corev1.Pod) bool { return gone[p.UID] })...)
 	e.api.Events = append(e.api.Events, slices.DeleteFunc(live.Events, func(event corev1.Event) bool { return gone[event.UID] })...)
+}
+
+// writeObjects writes the existing objects before the deleted ones, in case the size limit is reached.
+func (e *export) writeObjects() {
+	for _, dir := range []string{apiDir, deletedDir} {
+		for _, file := range slices.Sorted(maps.Keys(e.api.lists)) {
+			if path.Dir(file) == dir {
+				e.api.share.Put(file, e.api.lists[file], maxJournalSize, collect.Head)
+			}
+		}
+	}
 	e.api.share.Put(events, inventory.EventTable(e.api.Events), maxJournalSize, collect.Tail)
 	e.miss("API objects", e.api.share.Err())
 }

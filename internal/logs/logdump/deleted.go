@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/kluster-project/kluster/internal/logs/collect"
 	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/logs/history"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
@@ -71,7 +70,7 @@ func (e *export) deletedObjects() {
 		}
 		text, err := inventory.YAML(byFile[file])
 		e.miss(file, err)
-		e.api.share.Put(file, text, maxJournalSize, collect.Head)
+		e.api.lists[file] = text
 	}
 }
 

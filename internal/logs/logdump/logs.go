@@ -112,6 +112,7 @@ func open(ctx context.Context, o Options) (*export, error) {
 	}
 	e := &export{Options: o, out: out, taken: time.Now(), ended: func() error { return context.Cause(ctx) }}
 	e.api.share, e.api.listed = out.Share(maxAPISize), e.taken
+	e.api.lists = map[string][]byte{}
 	for _, m := range o.Machines {
 		e.nodes = append(e.nodes, &nodeExport{
 			export: e, Machine: m, dir: path.Join(nodesDir, m.Name), share: out.Share(o.MaxNodeSize), since: o.Since, saved: map[string]int{},
@@ -148,6 +149,7 @@ type export struct {
 	missing  []string
 	findings []finding
 	api      apiExport
+	known    known
 	nodes    []*nodeExport // in the order of Machines
 }
 
@@ -172,9 +174,10 @@ func (e *export) gather(ctx context.Context) {
 	e.objects(ctx)
 	close(listed)
 	all.Wait()
+	e.addDeletedObjects()
 	// A Secret may have been created meanwhile, or the first attempt may have failed.
 	e.miss(unhidden, hideSecrets(ctx, e, e.api.answers))
-	e.finishObjects()
+	e.writeObjects()
 }
 
 // maxReasonLength limits the length of an error message in Summary.Missing.

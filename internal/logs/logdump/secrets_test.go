@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/logs/diagnose"
@@ -115,6 +117,52 @@ func failing(api http.Handler, path string, code int, times int32) http.HandlerF
 			return
 		}
 		api.ServeHTTP(w, r)
+	}
+}
+
+func TestOrdinarySecretsLeaveNamesAndDocuments(t *testing.T) {
+	const (
+		pods = `{"kind":"PodList","apiVersion":"v1","items":[{"kind":"Pod","apiVersion":"v1",
+			"metadata":{"name":"postgres-0","namespace":"default","uid":"u"},
+			"spec":{"containers":[{"name":"postgres","args":["postgres"]}]},
+			"status":{"containerStatuses":[{"name":"postgres","state":{"waiting":{"reason":"CrashLoopBackOff"}}}]}}]}`
+		logFile = "default_postgres-0_u/postgres/0.log"
+	)
+	for _, tc := range []struct{ key, wantBare string }{
+		{key: "username", wantBare: "postgres"},
+		{key: "password", wantBare: "(redacted)"},
+	} {
+		t.Run(tc.key, func(t *testing.T) {
+			secret := secretOf("name: app\nnamespace: default\n")
+			secret.Data[tc.key] = []byte("postgres")
+			api := cluster()
+			api["/api/v1/pods"] = pods
+			api["/api/v1/secrets"] = fmt.Sprintf(`{"kind":"SecretList","apiVersion":"v1","items":[%s]}`, encode.JSON(secret))
+			log := plain(logFile, "postgres-0 logs in with postgres")
+			l := newLab(t, output{"a: nodes.sh pack_logs /var/log/pods": podTar(t, log)})
+			l.api = api
+
+			_, got := l.export(t)
+
+			for name, want := range map[string]string{
+				"nodes/a/pods/" + logFile: "postgres-0 logs in with " + tc.wantBare,
+				"summary.txt":             "container default/postgres-0/postgres ",
+				"index.html":              `href="nodes/a/pods/` + logFile,
+			} {
+				if !strings.Contains(got[name], want) {
+					t.Errorf("%s has %q, want %q in it", name, got[name], want)
+				}
+			}
+			var list corev1.PodList
+			if err := yaml.Unmarshal([]byte(got[podObjects]), &list); err != nil {
+				t.Fatalf("%s does not parse: %v", podObjects, err)
+			}
+			pod, container := list.Items[0], list.Items[0].Spec.Containers[0]
+			fields := []string{pod.Namespace, pod.Name, container.Name, container.Args[0]}
+			if want := []string{"default", "postgres-0", "postgres", tc.wantBare}; !slices.Equal(fields, want) {
+				t.Errorf("%s has the fields %q, want %q", podObjects, fields, want)
+			}
+		})
 	}
 }
 
