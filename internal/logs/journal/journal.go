@@ -3,6 +3,7 @@ package journal
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 )
 
@@ -10,7 +11,7 @@ import (
 type Query struct {
 	// Units limits the entries to these systemd units. Empty means all units.
 	Units []string
-	// Since omits older entries, with one-second precision. The zero value means no limit.
+	// Since omits older entries. The zero value means no limit.
 	Since time.Time
 	// Follow keeps streaming new entries.
 	Follow bool
@@ -23,7 +24,8 @@ type Query struct {
 func (q Query) Args() []string {
 	argv := []string{"journalctl", "--no-pager", "--quiet", "--utc", "--output=short-precise"}
 	if !q.Since.IsZero() {
-		argv = append(argv, fmt.Sprintf("--since=@%d", q.Since.Unix()))
+		seconds := float64(q.Since.UnixMicro()) / 1e6
+		argv = append(argv, "--since=@"+strconv.FormatFloat(seconds, 'f', -1, 64))
 	}
 	if q.Follow {
 		argv = append(argv, "--follow")

@@ -1,9 +1,11 @@
 package logdump
 
 import (
+	"archive/tar"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/logs/history"
@@ -13,6 +15,8 @@ import (
 
 // lost says what an export lacks without a node's history.
 const lost = "logs of deleted pods, deleted objects and earlier crashes"
+
+const resetFile = history.Dir + "/" + history.ResetFile
 
 // readHistory reads the node's history without the deleted objects, and converts n.since to the node's
 // clock.
@@ -44,6 +48,41 @@ func (n *nodeExport) readDeleted(ctx context.Context) {
 		n.deleted, err = nodehistory.Deleted(ctx, n.export.Provider, n.ID, n.since)
 		return err
 	}))
+}
+
+// startAtReset omits the log lines from before the last reset. They may have the values of an earlier
+// test's Secrets, which no longer exist and so cannot be hidden.
+func (n *nodeExport) startAtReset(ctx context.Context) {
+	reset := n.history.Reset
+	if !n.hasHistory {
+		var err error
+		reset, err = n.copyResetTime(ctx)
+		if err != nil {
+			n.export.miss(unhidden, fmt.Errorf("reading the time of %s's last reset: %w", n.Name, err))
+		}
+	}
+	if reset.After(n.since) {
+		n.since, n.startsAtReset = reset, true
+	}
+}
+
+// copyResetTime returns the time of the last reset, or zero, even if the node is stopped.
+func (n *nodeExport) copyResetTime(ctx context.Context) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	stream, err := n.export.Provider.CopyFrom(ctx, n.ID, resetFile)
+	if errors.Is(err, provider.ErrNotFound) {
+		return time.Time{}, nil
+	}
+	if err != nil {
+		return time.Time{}, err
+	}
+	defer stream.Close()
+	header, err := tar.NewReader(stream).Next()
+	if err != nil {
+		return time.Time{}, err
+	}
+	return header.ModTime.Add(time.Second), nil // an archive has whole seconds
 }
 
 // reportDropped says what the node's size limits have cost.

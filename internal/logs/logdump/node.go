@@ -31,8 +31,9 @@ type nodeExport struct {
 	dir   string
 	share *collect.Share
 
-	// since is Since on the node's clock.
-	since time.Time
+	// since is on the node's clock. It is Since, or the time of the last reset if startsAtReset is set.
+	since         time.Time
+	startsAtReset bool
 
 	history    nodehistory.History
 	hasHistory bool
@@ -58,6 +59,7 @@ func (n *nodeExport) gather(ctx context.Context, listed <-chan struct{}) {
 		return
 	}
 	n.readHistory(ctx)
+	n.startAtReset(ctx)
 	n.console(ctx)
 	var background sync.WaitGroup
 	if n.State == provider.StateRunning {

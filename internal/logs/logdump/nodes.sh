@@ -26,16 +26,16 @@ pack_logs() {
 # audit_log FILE SINCE LIMIT prints the events since a time in the last LIMIT bytes of an audit log.
 audit_log() {
 	[ -f "$1" ] || return 0
-	tail -c "$3" "$1" | awk -v since="$(date -u -d "@$2" +%FT%T)" '
+	tail -c "$3" "$1" | awk -v since="$(date -u -d "@$2" +%FT%T.%6N)" '
 		{ at = index($0, "\"stageTimestamp\":") }
-		!at || substr($0, at + 18, 19) >= since'
+		!at || substr($0, at + 18, 26) >= since'
 }
 
 # denied_requests DIR SINCE prints the events in DIR's audit logs of the requests that were refused since
 # a time, and of each retry that succeeded. Only control plane nodes have audit logs.
 denied_requests() {
 	[ -d "$1" ] || return 0
-	find "$1" -name 'audit*.log' -newermt "@$2" | LC_ALL=C sort | xargs -r cat | awk -v since="$(date -u -d "@$2" +%FT%T)" '
+	find "$1" -name 'audit*.log' -newermt "@$2" | LC_ALL=C sort | xargs -r cat | awk -v since="$(date -u -d "@$2" +%FT%T.%6N)" '
 		function field(name, start, rest) {
 			start = index($0, "\"" name "\":\"")
 			rest = substr($0, start + length(name) + 4, 300)

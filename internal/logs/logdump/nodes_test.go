@@ -101,10 +101,11 @@ func TestDeniedRequests(t *testing.T) {
 
 func TestAuditLogSince(t *testing.T) {
 	const since = 1767323045 // 03:04:05
-	const old, want = `{"stageTimestamp":"2026-01-02T03:04:04.9Z"}`, `{"stageTimestamp":"2026-01-02T03:04:05.1Z"}`
+	const old = `{"stageTimestamp":"2026-01-02T03:04:05.400000Z"}`
+	const want = `{"stageTimestamp":"2026-01-02T03:04:05.600000Z"}`
 	file := filepath.Join(t.TempDir(), "audit.log")
 	writeAt(t, file, old+"\n"+want+"\n", since)
-	if got := runScript(t, "audit_log", file, fmt.Sprint(since), "999"); string(got) != want+"\n" {
+	if got := runScript(t, "audit_log", file, exactTime(time.Unix(since, 5e8)), "999"); string(got) != want+"\n" {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -3,6 +3,7 @@ package logdump
 import (
 	"context"
 	_ "embed"
+	"fmt"
 	"io"
 	"path"
 	"strconv"
@@ -26,6 +27,9 @@ func call(args ...string) []string {
 // unixTime returns 0 for the zero time.
 func unixTime(t time.Time) string { return strconv.FormatInt(max(0, t.Unix()), 10) }
 
+// exactTime is unixTime with microseconds, because a reset can take less than a second.
+func exactTime(t time.Time) string { return fmt.Sprintf("%s.%06d", unixTime(t), t.Nanosecond()/1e3) }
+
 const (
 	podsDir = "pods"
 	// maxStreamSize limits the bytes of pod logs read from a node's directory.
@@ -46,7 +50,7 @@ func (n *nodeExport) podLogs(ctx context.Context) {
 		// Another attempt skips the logs that are saved.
 		err := retry(ctx, podLogsTimeout, func(ctx context.Context) error {
 			if n.State == provider.StateRunning {
-				return n.unpackRun(ctx, call("pack_logs", dir, unixTime(n.since), limit, path.Join(history.Dir, history.ResetFile)), n.podLog)
+				return n.unpackRun(ctx, call("pack_logs", dir, unixTime(n.since), limit, resetFile), n.podLog)
 			}
 			return n.unpackCopy(ctx, dir, func(name string, r io.Reader) { n.podLog(strings.TrimPrefix(name, path.Base(dir)+"/"), r) })
 		})

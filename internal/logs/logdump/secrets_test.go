@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/logs/diagnose"
+	"github.com/kluster-project/kluster/internal/logs/history"
 )
 
 func secretOf(values ...string) *corev1.Secret {
@@ -163,6 +165,39 @@ func TestOrdinarySecretsLeaveNamesAndDocuments(t *testing.T) {
 				t.Errorf("%s has the fields %q, want %q", podObjects, fields, want)
 			}
 		})
+	}
+}
+
+func TestLogsStartAtTheLastReset(t *testing.T) {
+	const logFile = "x_p_u/c/0.log"
+	reset := leased.Add(500 * time.Millisecond)
+	earlier := leased.Format(time.RFC3339) + " stdout F the value of an earlier test's Secret\n"
+	log := earlier + logLine("this test")
+	node := fmt.Sprintf(`{"now":%f,"reset":%f,"recording":true}`, history.SecondsOf(time.Now()), history.SecondsOf(reset))
+	l := newLab(t, output{
+		"a: kluster read_history":             node,
+		"a: nodes.sh pack_logs /var/log/pods": podTar(t, plain(logFile, log)),
+		"a: journalctl":                       earlier,
+
+		fmt.Sprintf("a: --since=@%d.5", leased.Unix()): logLine("this test"),
+	})
+	mark := plain(resetFile, "\n")
+	mark.Header.ModTime = leased
+	archive := strings.NewReader(podTar(t, mark, plain("/var/log/pods/"+logFile, log)))
+	if err := l.CopyTo(t.Context(), l.machines[1].ID, "/", archive); err != nil {
+		t.Fatal(err)
+	}
+	l.stop(t, "b")
+
+	s, got := l.export(t)
+
+	for _, name := range []string{"a/pods/" + logFile, "a/journal.log", "b/pods/" + logFile} {
+		if text, want := got["nodes/"+name], logLine("this test"); text != want {
+			t.Errorf("%s has %q, want %q", name, text, want)
+		}
+	}
+	if s.Since == nil || s.Since.Before(reset) {
+		t.Errorf("the summary says that logs start at %v, want %v or later", s.Since, reset)
 	}
 }
 

@@ -62,7 +62,7 @@ func (n *nodeExport) sources() []source {
 		{runtimeFile, units(runtime.LogUnits...), maxJournalSize, (*nodeExport).readRuntime},
 		{kernelFile, []string{"sh", "-c", kernelScript, "sh", n.ID}, maxFileSize, (*nodeExport).readKernel},
 		{disksFile, []string{"df", "-P", "-k"}, maxFileSize, (*nodeExport).readDisks},
-		{deniedFile, call("denied_requests", kubeadm.AuditDir, unixTime(began)), maxAuditSize, (*nodeExport).readDenied},
+		{deniedFile, call("denied_requests", kubeadm.AuditDir, exactTime(began)), maxAuditSize, (*nodeExport).readDenied},
 		{"units.txt", []string{"systemctl", "--no-pager", "--all", "--plain", "--type=service", "list-units"}, maxFileSize, nil},
 		{"containers.txt", slices.Concat(runtime.Debug, []string{"ps", "--all"}), maxFileSize, nil},
 		{"sandboxes.txt", slices.Concat(runtime.Debug, []string{"pods"}), maxFileSize, nil},
@@ -73,7 +73,7 @@ func (n *nodeExport) sources() []source {
 		{"routes.txt", []string{"ip", "route", "show", "table", "all"}, maxFileSize, nil},
 		{"packet-rules.txt", []string{"sh", "-c", "nft list ruleset 2>/dev/null || iptables-save"}, maxFileSize, nil},
 		{"boot-steps.jsonl", []string{"cat", nodespec.BootRecord}, maxFileSize, nil},
-		{auditFile, call("audit_log", kubeadm.AuditLog, unixTime(n.since), strconv.Itoa(maxAuditSize)), maxAuditSize, nil},
+		{auditFile, call("audit_log", kubeadm.AuditLog, exactTime(n.since), strconv.Itoa(maxAuditSize)), maxAuditSize, nil},
 		{"journal.log", units(), maxJournalSize, nil},
 	}
 }

@@ -23,7 +23,8 @@ type Summary struct {
 	Cluster string    `json:"cluster"`
 	Dir     string    `json:"dir"`
 	Taken   time.Time `json:"taken"`
-	// Since is the start time of the exported journals and logs, or nil if there is no limit.
+	// Since is the start time of the exported journals and logs, or nil if there is no limit. It is never
+	// before the last reset.
 	Since *time.Time `json:"since,omitempty"`
 	// Began is the time from which the causes and the timeline count: that of the last lease, reset or
 	// checkpoint, or Since.
@@ -106,6 +107,9 @@ func (e *export) summary(ctx context.Context, facts diagnose.Facts) *Summary {
 	}
 	for _, n := range e.nodes {
 		s.Nodes = append(s.Nodes, nodeSummary(n, s.Files))
+		if n.startsAtReset {
+			s.Since = new(n.since.UTC())
+		}
 	}
 	s.Changes = e.Changes
 	e.hide(&s.Failure, &s.Changes)

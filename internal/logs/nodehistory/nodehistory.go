@@ -61,6 +61,8 @@ type History struct {
 	Entries []history.Entry
 	// Began is the time of the last reset or checkpoint on the node's clock, or zero.
 	Began time.Time
+	// Reset is the time of the last reset alone, or zero. The Secrets that were deleted before it are unknown.
+	Reset time.Time
 	// Recording is false if the node's agent is too old to keep a history.
 	Recording bool
 	// Ahead is how far the node's clock is ahead of this host's, as that of a VM can be. It is 0
@@ -99,13 +101,13 @@ func parse(out []byte, before, after time.Time) (History, error) {
 	out = bytes.TrimSpace(out)
 	last := bytes.LastIndexByte(out, '\n') + 1
 	var node struct {
-		Now, Began history.Seconds
-		Recording  bool
+		Now, Began, Reset history.Seconds
+		Recording         bool
 	}
 	if err := json.Unmarshal(out[last:], &node); err != nil {
 		return History{}, fmt.Errorf("reading the node's history: %w", err)
 	}
-	h := History{Entries: history.Parse(out[:last]), Began: node.Began.Time(), Recording: node.Recording}
+	h := History{Entries: history.Parse(out[:last]), Began: node.Began.Time(), Reset: node.Reset.Time(), Recording: node.Recording}
 	if now := node.Now.Time(); now.Before(before) || now.After(after) {
 		h.Ahead = now.Sub(after)
 	}

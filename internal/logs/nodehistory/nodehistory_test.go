@@ -67,7 +67,7 @@ func TestNodeOfAnOlderRelease(t *testing.T) {
 	n.write(filepath.Join(n.checkpoints, "created.checkpoint"), "", saved.Add(-time.Hour))
 	n.write(filepath.Join(n.checkpoints, "newer.checkpoint"), "", saved)
 	n.call("note_disruption", `{"text":"kluster restart"}`)
-	if h := n.read(); h.Recording || !h.Began.Equal(saved) || len(h.Entries) != 1 || h.Entries[0].Disruption.Text != "kluster restart" {
+	if h := n.read(); h.Recording || !h.Began.Equal(saved) || !h.Reset.IsZero() || len(h.Entries) != 1 || h.Entries[0].Disruption.Text != "kluster restart" {
 		t.Errorf("with checkpoints and a note: %+v", h)
 	}
 }
@@ -78,7 +78,7 @@ func TestHistoryBeginsAtTheLastReset(t *testing.T) {
 	for _, name := range []string{history.RecordingFile, history.ResetFile, history.JournalFile, history.JournalFile + history.Older, history.DeletedFile, history.LogsDir + "/x_p_1/c/0.log"} {
 		n.write(filepath.Join(n.history, name), entry, old)
 	}
-	if h := n.read(); !h.Recording || !h.Began.Equal(old) || len(h.Entries) != 2 {
+	if h := n.read(); !h.Recording || !h.Began.Equal(old) || !h.Reset.Equal(old) || len(h.Entries) != 2 {
 		t.Errorf("got %+v, want 2 entries since %v", h, old)
 	}
 }

@@ -16,9 +16,10 @@ read_deleted() {
 
 # read_history prints the journal, and a last line about the node.
 read_history() {
-	local began recording=false
+	local began reset recording=false
 	cat "$HISTORY"/journal.jsonl{.1,} 2>/dev/null
 	began=$(stat -c %.6Y "$HISTORY/reset" "$CHECKPOINTS"/*.checkpoint 2>/dev/null | sort -n | tail -n 1)
+	reset=$(stat -c %.6Y "$HISTORY/reset" 2>/dev/null)
 	[ ! -f "$HISTORY/recording" ] || recording=true
-	printf '\n{"now":%s,"began":%s,"recording":%s}\n' "$EPOCHREALTIME" "${began:-0}" $recording
+	printf '\n{"now":%s,"began":%s,"reset":%s,"recording":%s}\n' "$EPOCHREALTIME" "${began:-0}" "${reset:-0}" $recording
 }
