@@ -34,6 +34,9 @@ type PoolOptions struct {
 	Reuse bool
 	// RestartPods restarts your pods between leases, which also clears their memory and files.
 	RestartPods bool
+	// Recreate gives each lease a new cluster, which is created in the background after the last lease.
+	// Use it if your pods keep test data in memory.
+	Recreate bool
 	// Size is the maximum number of clusters in the pool. Idle is how long a named pool keeps unused
 	// clusters. They default to the named pool's current settings, or else to 2 and one hour.
 	Size int
@@ -63,7 +66,7 @@ func (e *Engine) LeaseFrom(ctx context.Context, from PoolOptions, opt CreateOpti
 	}
 	l, err := pools.Lease(ctx, pool.Options{
 		Config: cfg, Origin: pool.OriginOf(opt.ConfigFile, opt),
-		Reuse: from.Reuse, RestartPods: from.RestartPods,
+		Reuse: from.Reuse, RestartPods: from.RestartPods, Recreate: from.Recreate,
 		Pool: from.Name, Size: from.Size, Idle: from.Idle, Wait: cmp.Or(opt.Timeout, defaultTimeout),
 	}, clusterlock.Creator{})
 	if err != nil {

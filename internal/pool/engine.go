@@ -51,6 +51,8 @@ type resetOptions struct {
 	inBackground bool
 	// otherBuild is true if images differ from those that the cluster was created with.
 	otherBuild, reuse, restartPods bool
+	// mustBeNew makes it an error if the reset had anything to undo.
+	mustBeNew bool
 }
 
 // engine is the real implementation of the clusters interface.
@@ -99,6 +101,8 @@ func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error
 		return e.reset(ctx, name, opt)
 	case err != nil:
 		return err
+	case opt.mustBeNew && len(result.Changes)+len(result.Pods) > 0:
+		return errors.New("it has changed since it was created")
 	case opt.clean && len(result.Changes) > 0: // whatever changed the objects may have changed data too
 		return e.reset(ctx, name, resetOptions{timeout: opt.timeout, prepared: opt.prepared})
 	}

@@ -41,7 +41,7 @@ func (l *Lease) KeepEvidence(parent, test string) error {
 	}
 	name := unsafeInFileName.ReplaceAllString(cmp.Or(test, l.Name), "-")
 	l.Evidence = filepath.Join(parent, fmt.Sprintf("kluster-%.80s-%.10s", name, strings.ToLower(l.Lease)))
-	file := leaseFile{Name: l.Name, ID: l.Lease, Holder: l.holder.String(), Evidence: l.Evidence, Test: test}
+	file := leaseFile{Name: l.Name, ID: l.Lease, Holder: l.holder.String(), Evidence: l.Evidence, Test: test, Recipe: l.recipe}
 	return l.pools.files.save(file)
 }
 

@@ -35,8 +35,15 @@ type leaseFile struct {
 	// Kubeconfig is set instead if the file belongs to a background reset, which has read it so that the
 	// next lease need not.
 	Kubeconfig []byte `json:"kubeconfig,omitempty"`
+	// Recipe is set if the background process must create the cluster again after the lease.
+	Recipe *recipe `json:"recipe,omitempty"`
 
 	written time.Time
+}
+
+// isForNextUser reports whether the process that reserves the cluster next needs the file.
+func (f leaseFile) isForNextUser() bool {
+	return f.Evidence != "" || f.Kubeconfig != nil || f.Recipe != nil
 }
 
 // path drops any directory from its arguments, which may come from another client's record.
@@ -81,7 +88,7 @@ func (d leaseFiles) save(f leaseFile) error {
 
 // end removes the kubeconfig of a lease that has ended, and keeps f only if it still has a purpose.
 func (d leaseFiles) end(f leaseFile) error {
-	if f.Holder == "" && f.Evidence == "" {
+	if f.Holder == "" && !f.isForNextUser() {
 		d.remove(f)
 		return nil
 	}

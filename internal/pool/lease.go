@@ -32,6 +32,8 @@ type Options struct {
 	Reuse bool
 	// RestartPods restarts the user's pods between leases, which also clears their memory and files.
 	RestartPods bool
+	// Recreate gives each lease a new cluster, which is created in the background after the last lease.
+	Recreate bool
 	// Wait is the timeout for creating or resetting a cluster, not for waiting until one is free.
 	Wait time.Duration
 }
@@ -94,6 +96,7 @@ type Lease struct {
 	Info
 	pools  *Pools
 	holder clusterlock.Creator
+	recipe *recipe
 	held   context.Context
 	stop   func()
 }
@@ -119,7 +122,7 @@ func (p *Pools) Lease(ctx context.Context, opt Options, holder clusterlock.Creat
 		return nil, err
 	}
 	r.Holder, r.Lease, r.Until = holder.String(), r.Claim, time.Now().Add(clusterlock.LeaseTime)
-	l := &Lease{Info: p.describe(r), pools: p, holder: holder}
+	l := &Lease{Info: p.describe(r), pools: p, holder: holder, recipe: q.recipe()}
 	l.held, l.stop = p.store.keep(context.WithoutCancel(ctx), r)
 	return l, nil
 }
@@ -143,7 +146,7 @@ func (p *Pools) whileRunning(ctx context.Context, process clusterlock.Creator) (
 // handOver writes the lease's files, and passes the reservation to holder. That happens only now, so
 // that the holder's exit cannot free a half-prepared cluster.
 func (q *request) handOver(ctx context.Context, r record, kubeconfig []byte, holder clusterlock.Creator) error {
-	file := leaseFile{Name: r.Name, ID: r.Claim, Holder: holder.String()}
+	file := leaseFile{Name: r.Name, ID: r.Claim, Holder: holder.String(), Recipe: q.recipe()}
 	leased := r
 	leased.Holder, leased.Lease = file.Holder, file.ID
 	err := q.pools.files.save(file)

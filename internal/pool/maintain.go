@@ -156,16 +156,18 @@ func (m maintainer) advance(ctx context.Context, r record, working *sync.WaitGro
 	}
 }
 
-// serve deletes a reserved cluster, or resets or pauses it and frees it.
+// serve deletes a reserved cluster, or resets, replaces or pauses it and frees it.
 func (m maintainer) serve(ctx context.Context, r record) {
 	ctx, stop := m.store.keep(ctx, r)
 	defer stop()
 	var err error
-	switch r.State {
-	case Deleting:
+	switch {
+	case r.State == Deleting:
 		err = m.discard(ctx, r, m.destroy)
-	case Pausing:
+	case r.State == Pausing:
 		err = m.store.update(ctx, r, m.pause(ctx, r))
+	case r.Recreate:
+		err = m.store.update(ctx, r, m.replace(ctx, r))
 	default:
 		err = m.store.update(ctx, r, m.reset(ctx, r))
 	}

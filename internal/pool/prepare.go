@@ -23,7 +23,7 @@ func (q *request) acquire(ctx context.Context, use useFunc) (record, error) {
 		if err != nil {
 			return r, err
 		}
-		err = q.prepareAndUse(ctx, &r, before.Clean && (before.RestartPods || !q.RestartPods), use)
+		err = q.prepareAndUse(ctx, &r, q.isCleanEnough(before), use)
 		if !errors.Is(err, errForeign) {
 			return r, err
 		}
@@ -33,6 +33,14 @@ func (q *request) acquire(ctx context.Context, use useFunc) (record, error) {
 			return r, err
 		}
 	}
+}
+
+// isCleanEnough reports whether a free cluster was cleaned as thoroughly as the request demands.
+func (q *request) isCleanEnough(r record) bool {
+	if q.Recreate {
+		return r.Clean && r.Recreate && len(q.changedImages(r)) == 0
+	}
+	return r.Clean && (r.RestartPods || r.Recreate || !q.RestartPods)
 }
 
 func (q *request) prepareAndUse(ctx context.Context, r *record, wasClean bool, use useFunc) error {
@@ -46,7 +54,7 @@ func (q *request) prepareAndUse(ctx context.Context, r *record, wasClean bool, u
 		err = context.Cause(ctx)
 	}
 	if err == nil {
-		r.RestartPods = q.RestartPods
+		r.RestartPods, r.Recreate = q.RestartPods, q.Recreate
 		err = use(ctx, *r, kubeconfig)
 	}
 	switch {
@@ -71,7 +79,8 @@ func (q *request) prepare(ctx context.Context, r *record, wasClean bool) ([]byte
 	if err := q.pools.savePendingEvidence(ctx, *r, ""); err != nil {
 		return nil, err
 	}
-	if found == owned && r.Complete {
+	isUsedUp := !wasClean && (q.Recreate || r.Recreate)
+	if found == owned && r.Complete && !isUsedUp {
 		kubeconfig, err := q.reuse(ctx, r, wasClean)
 		if err == nil || ctx.Err() != nil {
 			return kubeconfig, err
@@ -100,7 +109,7 @@ func (q *request) changedImages(r record) (changed []string) {
 // reuse resets a cluster, brings its prepared images up to date, and returns its kubeconfig.
 func (q *request) reuse(ctx context.Context, r *record, wasClean bool) ([]byte, error) {
 	opt := resetOptions{timeout: q.Wait, clean: wasClean, images: q.changedImages(*r), waits: q.Config.Prepare.Wait}
-	opt.prepared, opt.reuse = q.Config.Prepare.Images, q.Reuse
+	opt.prepared, opt.reuse, opt.mustBeNew = q.Config.Prepare.Images, q.Reuse, q.Recreate
 	opt.otherBuild = len(opt.images) > 0 && !slices.Equal(r.baseline(), q.key.images)
 	opt.restartPods = !wasClean && (q.RestartPods || r.RestartPods)
 	if err := q.reset(ctx, r, opt); err != nil {

@@ -30,6 +30,8 @@ type record struct {
 	Baseline []string `json:"baseline,omitempty"`
 	// RestartPods is true if the last lease asked for it, so that the reset after it does it.
 	RestartPods bool `json:"restartPods,omitempty"`
+	// Recreate is true if the last lease asked for a new cluster in place of that reset.
+	Recreate bool `json:"recreate,omitempty"`
 	// Deferred is true if only the next lease can reset the cluster, because that needs its images.
 	Deferred bool `json:"deferred,omitempty"`
 	// Lost lists the last leases that ended without their holders' consent.

@@ -158,7 +158,7 @@ func (p *Pools) tidy(ctx context.Context) ([]record, error) {
 		holder := reservation{Holder: f.Holder, User: p.store.me.user, Until: f.written.Add(forgetAfter)}
 		switch {
 		case r.Claim == f.ID || r.former != nil:
-		case r.Lease == f.ID && (f.Evidence != "" || f.Kubeconfig != nil), !holder.free() && p.store.me.isValid(holder):
+		case r.Lease == f.ID && f.isForNextUser(), !holder.free() && p.store.me.isValid(holder):
 			p.files.removeKubeconfig(f)
 			if reason := whyLost(all, f.ID); reason != "" && f.Lost == "" && r.State == Deleting {
 				f.Lost = reason

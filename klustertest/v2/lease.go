@@ -34,6 +34,9 @@ type Options struct {
 	Reuse bool
 	// RestartPods restarts your pods between leases, which also clears their memory and files.
 	RestartPods bool
+	// Recreate gives each lease a new cluster, which is created in the background after the last lease.
+	// Use it if your pods keep test data in memory.
+	Recreate bool
 	// Timeout limits the time to create or reset a cluster. It defaults to five minutes.
 	Timeout time.Duration
 	// ArtifactDir is where a failed test's diff and logs are saved. It defaults to $KLUSTER_ARTIFACTS
@@ -72,6 +75,7 @@ func (o Options) leaseArgs(test string) []string {
 	args = withFlag(args, "size", o.Size)
 	args = withFlag(args, "reuse", o.Reuse)
 	args = withFlag(args, "restart-pods", o.RestartPods)
+	args = withFlag(args, "recreate", o.Recreate)
 	args = withFlag(args, "wait", o.Timeout)
 	return append(args, o.Flags...)
 }
