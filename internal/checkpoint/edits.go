@@ -36,6 +36,11 @@ func (b *baseline) removals(live state, p plan) []edit {
 			edits = append(edits, edit{key: d.live.key})
 		}
 	}
+	return append(edits, b.parkings(live, p)...)
+}
+
+func (b *baseline) parkings(live state, p plan) []edit {
+	var edits []edit
 	for _, key := range sets.List(p.restarts) {
 		if !isParked(live[key]) {
 			edits = append(edits, edit{key: key, value: parked(b.state[key]), replace: true})
@@ -57,6 +62,12 @@ func (b *baseline) edits(live state, p plan) []edit {
 	if p.path == livePath {
 		return edits
 	}
+	return append(edits, b.controllerRestart()...)
+}
+
+// controllerRestart returns the edits that go with a restart of the controller manager and the scheduler.
+func (b *baseline) controllerRestart() []edit {
+	var edits []edit
 	for _, key := range controllerLeases { // the new processes would wait for these to expire
 		edits = append(edits, edit{key: key})
 	}

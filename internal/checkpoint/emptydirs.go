@@ -54,15 +54,14 @@ func (n nodeState) volume(dir string) (agentapi.Volume, bool) {
 	return xslices.Find(n.listed, func(v agentapi.Volume) bool { return v.Dir == dir })
 }
 
-// emptyDirsWithData returns the volumes to save, by node name. It leaves out those that only init
-// containers have written: they write them again, and may fail if they find their own output.
+// emptyDirsWithData returns the volumes to save, by node name.
 func emptyDirsWithData(b *baseline, seen *observation) map[string][]EmptyDir {
 	all := map[string][]EmptyDir{}
 	for _, pod := range b.userPods() {
 		node := pod.Spec.NodeName
 		for _, dir := range emptyDirsOf(pod) {
 			v, _ := seen.nodes[node].volume(dir)
-			if v.Files > 0 && !isFromInit(v, pod, seen.nodes[node]) {
+			if v.Files > 0 && mayHaveWritten(pod, path.Base(dir)) {
 				all[node] = append(all[node], EmptyDir{nameOf(pod), dir, v.TmpfsSize, v.Bytes > emptyDirLimit})
 			}
 		}
@@ -70,14 +69,24 @@ func emptyDirsWithData(b *baseline, seen *observation) map[string][]EmptyDir {
 	return all
 }
 
-// isFromInit reports whether a volume has not changed since the pod's containers first started.
-func isFromInit(v agentapi.Volume, pod *corev1.Pod, n nodeState) bool {
-	for _, c := range n.mainContainersOf(pod) {
-		if c.Attempt > 0 || v.Changed.After(c.Created) {
-			return false
+// mayHaveWritten reports whether a volume can hold more than the init containers write again.
+func mayHaveWritten(pod *corev1.Pod, volume string) bool {
+	if !slices.ContainsFunc(pod.Status.ContainerStatuses, hasRun) {
+		return false
+	}
+	isWritable := func(m corev1.VolumeMount) bool { return m.Name == volume && !m.ReadOnly }
+	for _, c := range slices.Concat(xslices.Filter(pod.Spec.InitContainers, isSidecar), pod.Spec.Containers) {
+		if slices.ContainsFunc(c.VolumeMounts, isWritable) {
+			return true
 		}
 	}
-	return len(pod.Spec.InitContainers) > 0
+	return false
+}
+
+func hasRun(c corev1.ContainerStatus) bool { return c.ContainerID != "" }
+
+func isSidecar(c corev1.Container) bool {
+	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
 }
 
 func volumesToCopy(members []apiservers.Member, seen *observation, emptyDirs map[string][]EmptyDir) []localvolume.Volume {
@@ -107,24 +116,22 @@ func warnOfLargeEmptyDirs(reporter status.Reporter, info Info) {
 // canRestore reports whether an emptyDir volume has its saved data after its pod has started again.
 func (g goal) canRestore(dir string) bool { return g.emptyDirs != nil && !g.emptyDirs[dir].TooLarge }
 
-func (g goal) wouldLoseData(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(emptyDirsOf(pod), func(dir string) bool { return !g.canRestore(dir) })
-}
-
-// emptyDirActions returns the emptyDir volumes that a plan restores, and those that it cannot.
+// emptyDirActions returns what a plan does with the emptyDir volumes that have data.
 func (g goal) emptyDirActions(seen *observation, p plan) []VolumeResult {
 	var actions []VolumeResult
 	for _, pod := range g.saved.userPods() {
-		restarts := p.restarts.Has(keyOf(pod))
+		restarts, n := p.restarts.Has(keyOf(pod)), seen.nodes[pod.Spec.NodeName]
 		for _, dir := range emptyDirsOf(pod) {
 			result := VolumeResult{Node: pod.Spec.NodeName, Path: dir, Pod: nameOf(pod)}
 			_, isSaved := g.emptyDirs[dir]
 			switch {
+			case restarts && isSaved && g.runsOtherBuild(pod, n):
+				result.Action = VolumeEmptied
 			case restarts && !g.canRestore(dir):
 				result.Action = VolumeRestoredEmpty
 			case restarts && isSaved:
 				result.Action = VolumeRestored
-			case !restarts && g.hasChanged(seen.nodes[result.Node], dir, p):
+			case !restarts && !g.canRestore(dir) && g.hasChangedEmptyDir(pod, n, dir, p):
 				result.Action = VolumeKept
 			default:
 				continue
@@ -135,16 +142,31 @@ func (g goal) emptyDirActions(seen *observation, p plan) []VolumeResult {
 	return actions
 }
 
-// seedsOn returns the saved emptyDir volumes of those pods that run on a node.
-func (g goal) seedsOn(node string, all []*corev1.Pod) []agentapi.Seed {
-	var seeds []agentapi.Seed
-	for _, pod := range all {
-		for _, dir := range emptyDirsOf(pod) {
-			if e, isSaved := g.emptyDirs[dir]; isSaved && !e.TooLarge && pod.Spec.NodeName == node {
-				archive := archiveOf(g.id, localvolume.Volume{Dir: dir})
-				seeds = append(seeds, agentapi.Seed{Dir: dir, Archive: archive, TmpfsSize: e.TmpfsSize})
-			}
+// seedOf returns the data that a restarted pod gets back, if any.
+func (g goal) seedOf(pod *corev1.Pod, n nodeState) (seed agentapi.Seed, exists bool) {
+	seed = agentapi.Seed{Pod: pod.UID, Namespace: pod.Namespace, Name: pod.Name, Archives: map[string]string{}}
+	for _, dir := range emptyDirsOf(pod) {
+		if e, isSaved := g.emptyDirs[dir]; isSaved && !e.TooLarge {
+			seed.Archives[dir] = archiveOf(g.id, localvolume.Volume{Dir: dir})
 		}
 	}
-	return seeds
+	if len(seed.Archives) == 0 || g.runsOtherBuild(pod, n) {
+		return seed, false
+	}
+	isSeeded := func(m corev1.VolumeMount) bool { return seed.Archives[agentapi.EmptyDir(pod.UID, m.Name)] != "" }
+	for _, c := range pod.Spec.InitContainers {
+		seed.Held = append(seed.Held, c.Name)
+		if !isSidecar(c) && slices.ContainsFunc(c.VolumeMounts, isSeeded) {
+			seed.After, seed.Held = c.Name, nil
+		}
+	}
+	for _, c := range pod.Spec.Containers {
+		seed.Held = append(seed.Held, c.Name)
+	}
+	for _, address := range pod.Status.PodIPs {
+		seed.Addresses = append(seed.Addresses, address.IP)
+	}
+	// Its init containers may publish what they generate, such as the CA of a webhook.
+	seed.KeepsInit = len(g.saved.grantsOf(pod, writeVerbs)) > 0
+	return seed, true
 }

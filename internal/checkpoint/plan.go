@@ -28,8 +28,8 @@ type plan struct {
 	rewinds bool
 	// restarts holds the keys of the checkpoint's pods to start again.
 	restarts sets.Set[string]
-	// allUsers is true if all of the user's pods start again. forced includes those that then lose data.
-	allUsers, forced bool
+	// revived holds those of them that started again because they failed during the reset.
+	revived sets.Set[string]
 	// backsOff names the nodes whose kubelet remembers a crash of such a pod.
 	backsOff []string
 	// distrusted names the nodes whose pods all start again.
@@ -41,11 +41,13 @@ type plan struct {
 	// watches is true if something may still react after the cluster is ready.
 	watches bool
 
-	// allVolumes and images are what --volumes and --load request.
-	allVolumes bool
-	images     []string
-	// trustsVolumes skips their comparison unless pods start again, because no test has run.
-	trustsVolumes bool
+	// allVolumes, allPods and images are what --volumes, --restart-pods and --load request.
+	allVolumes, allPods bool
+	images              []string
+	// isUnused is true if no test has run since the last reset, so files need no comparison.
+	isUnused bool
+	// isPooled is true if the cluster must end up like a new one.
+	isPooled bool
 }
 
 // raise makes the plan take at least the given path.
@@ -101,6 +103,9 @@ func (g goal) extendForNodes(p *plan, seen *observation) {
 			p.raise(hardPath, fileChange(name, files[0]).String())
 			p.distrusted = append(p.distrusted, name)
 		}
+		if g.pullsToRestore(n, *p) != nil {
+			p.raise(restartPath, "a test has pulled an image")
+		}
 		p.watches = p.watches || g.needsRepair(n) // a restarted kubelet reports its pods late
 	}
 }
@@ -116,21 +121,16 @@ func affectsMetalLB(d difference) bool {
 func (g goal) extendForPods(p *plan, seen *observation, undone []difference) {
 	p.restores = g.restores(seen, *p)
 	p.restarts = g.saved.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
-		// A pod that is proven itself is not emptied for the sake of the others.
-		joinsOthers := p.allUsers && g.saved.isUsers(saved) && (p.forced || !g.wouldLoseData(saved))
-		return p.restarts.Has(keyOf(saved)) || joinsOthers || !g.isProven(saved, now, seen, *p, undone)
+		isRequested := p.allPods && g.saved.isApplication(saved)
+		return p.restarts.Has(keyOf(saved)) || isRequested || !g.isProven(saved, now, seen, *p, undone)
 	})
+	p.restores = g.restores(seen, *p) // again, for the volumes whose pods all restart
 	for _, pod := range g.saved.restarted(*p) {
 		n, live := seen.nodes[pod.Spec.NodeName], seen.live[keyOf(pod)]
 		isMeantToRun := live != nil && !isParked(live) && !live.terminating()
 		if slices.Contains(n.Crashed, pod.UID) || isMeantToRun && n.hasExits(pod) {
 			p.backsOff = append(p.backsOff, pod.Spec.NodeName)
 		}
-	}
-	// Any of the user's pods may depend on another, so they stop together.
-	if !p.allUsers && slices.ContainsFunc(g.saved.restarted(*p), g.saved.isUsers) {
-		p.allUsers = true
-		g.extendForPods(p, seen, undone)
 	}
 }
 

@@ -134,7 +134,7 @@ func TestPodsWithAccessToARestoredObjectAreNotProven(t *testing.T) {
 		"a changed status":                   {database("status: {size: 2}"), "admin in-ns reader status"},
 		"a change, and a new object":         {database("spec: {size: 2}").with(secret("")), "admin in-ns reader secrets"},
 	} {
-		if got := newWorld(t, saved, test.changes).unproven(); got != test.want {
+		if got := newWorld(t, saved, test.changes).restarts(); got != test.want {
 			t.Errorf("%s restarts %q, want %q", name, got, test.want)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
 )
 
@@ -42,12 +43,25 @@ func (b *baseline) podsWhere(live state, match func(saved, live *corev1.Pod) boo
 	return keys
 }
 
-// isUsers reports whether a pod belongs to the user's application. Those of Kubernetes and kluster do not,
-// and neither do agents on the nodes' network, which other pods may need in order to stop.
+// isUsers reports whether a pod belongs to one of the user's workloads.
 func (b *baseline) isUsers(pod *corev1.Pod) bool {
+	top := b.workloadOf(pod)
+	return top == nil || ownership.IsUsers(top.fields())
+}
+
+// isApplication is like isUsers, but excludes agents on the nodes' network. Other pods may need those in
+// order to stop, so they restart no more often than Kubernetes' own.
+func (b *baseline) isApplication(pod *corev1.Pod) bool {
+	top := b.workloadOf(pod)
+	isAgent := pod.Spec.HostNetwork && top != nil && top.is("daemonsets/")
+	return !isAgent && b.isUsers(pod)
+}
+
+// workloadOf returns a saved pod's top-level controller, or the pod itself.
+func (b *baseline) workloadOf(pod *corev1.Pod) *object {
 	top := b.state[keyOf(pod)]
 	if top == nil {
-		return true
+		return nil
 	}
 	// Looking owners up by UID would decode every object.
 	for range 2 { // a ReplicaSet, and its Deployment
@@ -55,8 +69,7 @@ func (b *baseline) isUsers(pod *corev1.Pod) bool {
 			top = cmp.Or(b.state[strings.ToLower(owner.Kind)+"s/"+pod.Namespace+"/"+owner.Name], top)
 		}
 	}
-	isAgent := pod.Spec.HostNetwork && top.is("daemonsets/")
-	return !isAgent && ownership.IsUsers(top.fields())
+	return top
 }
 
 // userPods returns the user's pods that have not finished.
@@ -70,6 +83,13 @@ func podsAt(saved state, keys sets.Set[string]) []*corev1.Pod {
 
 func statusesOf(pod *corev1.Pod) []corev1.ContainerStatus {
 	return slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
+}
+
+// wasCrashing reports whether a pod that was not Ready had failed before.
+func wasCrashing(saved *corev1.Pod) bool {
+	return !condition.PodReady(saved) && slices.ContainsFunc(statusesOf(saved), func(c corev1.ContainerStatus) bool {
+		return c.RestartCount > 0 || c.State.Terminated != nil && c.State.Terminated.ExitCode != 0
+	})
 }
 
 // podUIDs returns the UIDs of the checkpoint's pods.

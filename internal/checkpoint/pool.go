@@ -33,7 +33,7 @@ type PoolOptions struct {
 }
 
 // ErrImagesChanged means that a reset needs PoolOptions.Prepared.
-var ErrImagesChanged = errors.New("a test has replaced or removed an image of the cluster")
+var ErrImagesChanged = errors.New("an image of the cluster was replaced, removed or pushed again")
 
 // Recycle resets a pool's cluster to its state right after cluster creation, and deletes all
 // checkpoints saved since then. It fails if a reset cannot return the cluster to that state.
@@ -68,6 +68,7 @@ func (r *reset) restoreImages(ctx context.Context, step status.Step) error {
 		return err
 	}
 	prepared := namesIn(sources)
+	r.loadedTags = append(r.loadedTags, prepared...)
 	for _, n := range r.seen.nodes {
 		for _, tag := range r.goal.changedImages(n) {
 			if !slices.Contains(prepared, tag) {
@@ -106,12 +107,46 @@ func (s *source) checkOtherBuild(saved *baseline, images []string, anyData bool)
 	return nil
 }
 
-// checkRestorable returns an error if a plan would leave an emptyDir volume without its saved data.
-func (g goal) checkRestorable(seen *observation, p plan) error {
-	for _, v := range g.emptyDirActions(seen, p) {
-		if v.Action != VolumeRestored {
-			return fmt.Errorf("the checkpoint does not have the data of emptyDir %q of pod %s", path.Base(v.Path), v.Pod)
+// checkRestored returns an error if an emptyDir volume is left without its saved data. A lease has
+// accepted another build before it gets here.
+func checkRestored(volumes []VolumeResult) error {
+	for _, v := range volumes {
+		if v.Pod != "" && v.Action != VolumeRestored && v.Action != VolumeEmptied {
+			return fmt.Errorf("emptyDir %q of pod %s cannot get its data back", path.Base(v.Path), v.Pod)
 		}
 	}
 	return nil
+}
+
+// checkLikeNew returns an error if the pods that started again may differ from those of a new cluster.
+func (r *reset) checkLikeNew(context.Context) error {
+	for _, n := range r.seen.nodes {
+		for _, tag := range r.goal.changedImages(n) {
+			if !slices.Contains(r.loadedTags, tag) { // a restarted pod has pulled another build
+				return fmt.Errorf("%w: %s", ErrImagesChanged, tag)
+			}
+		}
+	}
+	for _, pod := range r.restartedUserPods() {
+		if n, isReal := r.seen.nodes[pod.Spec.NodeName]; isReal && n.Proofs[r.goal.id].Pods == nil {
+			return fmt.Errorf("an older kluster created it, and did not record the files of pod %s", nameOf(pod))
+		}
+	}
+	if len(r.result.NotListening) > 0 {
+		return fmt.Errorf("pod %s does not listen on all of its ports again", r.result.NotListening[0])
+	}
+	return checkRestored(r.emptyDirResults())
+}
+
+// preparedNames returns the fully qualified names of the prepared images, except for those in files.
+func (o PoolOptions) preparedNames() []string {
+	var names []string
+	for _, source := range o.Prepared {
+		for _, image := range source.Images {
+			if name, err := imagestream.QualifiedName(image); err == nil {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
 }

@@ -34,10 +34,7 @@ func (g goal) runsSavedContainers(saved *corev1.Pod, seen *observation) bool {
 	}
 	if !condition.PodReady(saved) {
 		// It was starting, and may have more containers by now. If it was crashing, it has no state to prove.
-		wasCrashing := slices.ContainsFunc(statusesOf(saved), func(c corev1.ContainerStatus) bool {
-			return c.RestartCount > 0 || c.State.Terminated != nil && c.State.Terminated.ExitCode != 0
-		})
-		return wasCrashing || !n.hasExits(saved)
+		return wasCrashing(saved) || !n.hasExits(saved)
 	}
 	for _, was := range statusesOf(saved) {
 		isSaved := func(c agentapi.Container) bool {
@@ -105,37 +102,77 @@ func usesObjects(b *baseline, pod *corev1.Pod, undone []difference, p plan) bool
 	if slices.ContainsFunc(undone, isOwnSpec) || changedConfigs(undone).HasAny(configsOf(pod)...) {
 		return true
 	}
-	return p.rewinds && (b.mayWrite(pod, undone) || b.isUsers(pod) && b.mayRead(pod, undone))
+	return p.rewinds && (b.mayWrite(pod, undone) || b.isApplication(pod) && b.mayRead(pod, undone))
 }
 
 // usesRestoredData reports whether the reset changes a pod's image, its volumes or its node's files.
 func (g goal) usesRestoredData(pod *corev1.Pod, n nodeState, p plan) bool {
-	if p.reloads(pod) || slices.Contains(p.distrusted, pod.Spec.NodeName) || len(p.restores) > 0 && usesClaim(pod) {
+	node := pod.Spec.NodeName
+	isMounted := func(dir string) bool { return g.saved.mounts(pod, dir) }
+	if p.reloads(pod) || slices.Contains(p.distrusted, node) || slices.ContainsFunc(p.restores[node], isMounted) {
 		return true
 	}
-	isStale := func(dir string) bool { return g.canRestore(dir) && g.hasChanged(n, dir, p) }
+	isStale := func(dir string) bool { return g.canRestore(dir) && g.hasChangedEmptyDir(pod, n, dir, p) }
 	return slices.ContainsFunc(emptyDirsOf(pod), isStale) && g.saved.isUsers(pod)
 }
 
-// hasChanged reports whether a plan compares volumes, and one is not proven unchanged. What pods wrote
-// while they started counts as a change only if they start again.
-func (g goal) hasChanged(n nodeState, dir string, p plan) bool {
+// hasChangedVolume reports whether a plan compares volumes, and a persistent one is not proven unchanged.
+// What its pods wrote while they started counts as a change only if they all start again.
+func (g goal) hasChangedVolume(n nodeState, dir string, p plan) bool {
 	v, exists := n.volume(dir)
-	if !exists || !p.allVolumes || p.trustsVolumes && !p.allUsers {
+	if !exists || !p.allVolumes {
 		return false
 	}
-	want := n.Proofs[g.id].Started[dir]
-	if p.allUsers {
-		want = n.Proofs[g.id].Pristine[dir]
+	if g.saved.restartsAllThatMount(dir, p) {
+		return differs(v.Fingerprint, n.Proofs[g.id].Pristine[dir])
 	}
-	return want == "" || v.Fingerprint != want
+	return !p.isUnused && differs(v.Fingerprint, n.Proofs[g.id].Started[dir])
 }
 
-// recordOf returns what proves a node's pods and images unchanged from now on.
-func recordOf(b *baseline, checkpointID, node string, seen *observation) *agentapi.Record {
+// hasChangedEmptyDir is like hasChangedVolume. A pod does not lose its other files merely for a log.
+func (g goal) hasChangedEmptyDir(pod *corev1.Pod, n nodeState, dir string, p plan) bool {
+	v, exists := n.volume(dir)
+	if !exists || !p.allVolumes || p.isUnused {
+		return false
+	}
+	proof := n.Proofs[g.id]
+	if proof.Pods[pod.UID].HasFiles {
+		return differs(v.WithoutLogs, proof.WithoutLogs[dir])
+	}
+	return differs(v.Fingerprint, proof.Started[dir])
+}
+
+// differs is also true for an unknown fingerprint.
+func differs(fingerprint, recorded string) bool { return recorded == "" || fingerprint != recorded }
+
+// builds returns the IDs of the images that wrote the checkpoint's data on a node. An older release did
+// not record them, but its proof has the same IDs until a swap changes them.
+func (g goal) builds(n nodeState) map[string]string {
+	switch proof := n.Proofs[g.id]; {
+	case proof.Builds != nil:
+		return proof.Builds
+	case proof.Images != nil && len(n.config.Saved[g.id].Swaps) == 0:
+		return proof.Images
+	}
+	return n.Images
+}
+
+// runsOtherBuild reports whether one of a pod's tags names another image than at the checkpoint.
+func (g goal) runsOtherBuild(pod *corev1.Pod, n nodeState) bool {
+	var rebuilt []string
+	for tag, id := range g.builds(n) {
+		if now := n.Images[tag]; now != "" && id != "" && now != id {
+			rebuilt = append(rebuilt, tag)
+		}
+	}
+	return anyImage(imagesOf(pod), rebuilt)
+}
+
+// record returns what proves a node's pods and images unchanged from now on.
+func (g goal) record(node string, seen *observation) *agentapi.Record {
 	n := seen.nodes[node]
-	record := &agentapi.Record{ID: checkpointID, Containers: map[string]*agentapi.Probe{}, Images: n.Images}
-	if known := n.Proofs[checkpointID].Images; known != nil { // later tags are not the checkpoint's
+	record := &agentapi.Record{ID: g.id, Containers: map[string]*agentapi.Probe{}, Images: n.Images, Builds: g.builds(n)}
+	if known := n.Proofs[g.id].Images; known != nil { // later tags are not the checkpoint's
 		record.Images = map[string]string{}
 		for tag := range known {
 			record.Images[tag] = n.Images[tag]
@@ -146,7 +183,7 @@ func recordOf(b *baseline, checkpointID, node string, seen *observation) *agenta
 		for _, c := range n.containersOf(pod) {
 			switch {
 			case !c.Running:
-			case b.isUsers(pod) && condition.PodReady(pod):
+			case g.saved.isApplication(pod) && condition.PodReady(pod):
 				record.Containers[c.ID] = probeOf(pod, c.Name)
 			default:
 				record.Containers[c.ID] = nil
@@ -159,8 +196,10 @@ func recordOf(b *baseline, checkpointID, node string, seen *observation) *agenta
 // startedVolumes returns the volumes on a node that had their saved data when a plan's pods started.
 func (g goal) startedVolumes(node string, seen *observation, p plan) []string {
 	dirs := slices.Clone(p.restores[node])
-	if p.allUsers && p.allVolumes {
-		dirs = slices.Clone(g.dirs[node])
+	for _, dir := range g.dirs[node] {
+		if p.allVolumes && g.saved.restartsAllThatMount(dir, p) {
+			dirs = append(dirs, dir)
+		}
 	}
 	kept := g.saved.podUIDs().Difference(uidsOf(g.saved.restarted(p)))
 	for _, v := range seen.nodes[node].listed {

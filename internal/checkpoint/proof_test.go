@@ -1,7 +1,6 @@
 package checkpoint
 
 import (
-	"errors"
 	"maps"
 	"net/http"
 	"testing"
@@ -23,7 +22,7 @@ var scratchDir = agentapi.EmptyDir("db", "scratch")
 // application returns an unchanged cluster with a database, its client, and a pod of kluster.
 func application(t *testing.T) (*world, *nodeState) {
 	t.Helper()
-	saved := objects{}
+	saved := objects{claims + "ns/c": "{spec: {volumeName: data}}", volumes + "data": "{spec: {}}"}
 	n := &nodeState{volumes: []string{dataDir}}
 	for _, pod := range []struct{ name, image, metadata, spec string }{
 		{name: "client", image: "app:dev"},
@@ -37,14 +36,17 @@ func application(t *testing.T) (*world, *nodeState) {
 		container := agentapi.Container{ID: pod.name, Name: "c", Pod: types.UID(pod.name), Running: true, HasProcess: true}
 		n.Containers = append(n.Containers, container)
 	}
-	n.listed = []agentapi.Volume{{Dir: dataDir, Fingerprint: "1"}, {Dir: scratchDir, Pod: "db", Fingerprint: "1", Files: 1}}
+	n.listed = []agentapi.Volume{{Dir: dataDir, Fingerprint: "1"}, {Dir: scratchDir, Pod: "db", Fingerprint: "1", WithoutLogs: "1", Files: 1}}
 	n.Images = map[string]string{appTag: "1"}
 	fingerprints := map[string]string{dataDir: "1", scratchDir: "1"}
 	n.Proofs = map[string]agentapi.Proof{"ID": {
-		Containers: map[string]*agentapi.Probe{"started-by-a-reset": nil},
-		Images:     maps.Clone(n.Images),
-		Pristine:   fingerprints,
-		Started:    maps.Clone(fingerprints),
+		Containers:  map[string]*agentapi.Probe{"started-by-a-reset": nil},
+		Images:      maps.Clone(n.Images),
+		Pristine:    fingerprints,
+		Started:     maps.Clone(fingerprints),
+		WithoutLogs: maps.Clone(fingerprints),
+		Builds:      maps.Clone(n.Images),
+		Pods:        map[types.UID]agentapi.SavedPod{"client": {}, "db": {}},
 	}}
 	w := newWorld(t, saved, nil, dataDir)
 	w.goal.emptyDirs = map[string]EmptyDir{scratchDir: {Dir: scratchDir}}
@@ -53,31 +55,48 @@ func application(t *testing.T) (*world, *nodeState) {
 }
 
 func TestAPodStaysOnlyIfItIsProven(t *testing.T) {
-	const users = "client db"
 	writeAtStart := func(n *nodeState) { n.listed[0].Fingerprint, n.Proofs["ID"].Started[dataDir] = "2", "2" }
+	logBesideFiles := func(n *nodeState) {
+		n.listed[1].Fingerprint, n.Proofs["ID"].Pods["db"] = "2", agentapi.SavedPod{HasFiles: true}
+	}
 	for name, c := range map[string]struct {
 		change             func(n *nodeState)
 		want               string
 		restores, backsOff bool
 	}{
-		"nothing":                            {change: func(*nodeState) {}},
-		"a container of an earlier reset":    {change: func(n *nodeState) { n.Containers[0].ID = "started-by-a-reset" }},
-		"a new tag":                          {change: func(n *nodeState) { n.Images["other"] = "1" }},
-		"a write at the last start":          {change: writeAtStart},
-		"another container":                  {change: func(n *nodeState) { n.Containers[0].ID = "other" }, want: users},
-		"an exit that only the kernel knows": {change: func(n *nodeState) { n.Containers[0].HasProcess = false }, want: users},
-		"an exit in kluster's pod":           {change: func(n *nodeState) { n.Containers[2].HasProcess = false }, want: "dns"},
-		"a failing probe":                    {change: func(n *nodeState) { n.Unready = []string{"client"} }, want: users},
-		"another build":                      {change: func(n *nodeState) { n.Images[appTag] = "2" }, want: users},
-		"a write to an emptyDir":             {change: func(n *nodeState) { n.listed[1].Fingerprint = "2" }, want: users},
-		"a write to a claim":                 {change: func(n *nodeState) { n.listed[0].Fingerprint = "2" }, want: users, restores: true},
-		"an older release's checkpoint":      {change: func(n *nodeState) { n.Proofs = nil }, want: users, restores: true},
-		"a crash after a write at the last start": {
+		"nothing":                             {change: func(*nodeState) {}},
+		"a container of an earlier reset":     {change: func(n *nodeState) { n.Containers[0].ID = "started-by-a-reset" }},
+		"a new tag":                           {change: func(n *nodeState) { n.Images["other"] = "1" }},
+		"a write at the last start":           {change: writeAtStart},
+		"another container":                   {change: func(n *nodeState) { n.Containers[0].ID = "other" }, want: "client"},
+		"an exit that only the kernel knows":  {change: func(n *nodeState) { n.Containers[0].HasProcess = false }, want: "client"},
+		"an exit in kluster's pod":            {change: func(n *nodeState) { n.Containers[2].HasProcess = false }, want: "dns"},
+		"a failing probe":                     {change: func(n *nodeState) { n.Unready = []string{"client"} }, want: "client"},
+		"another build":                       {change: func(n *nodeState) { n.Images[appTag] = "2" }, want: "client"},
+		"a write to an emptyDir":              {change: func(n *nodeState) { n.listed[1].Fingerprint = "2" }, want: "db"},
+		"a write to a claim":                  {change: func(n *nodeState) { n.listed[0].Fingerprint = "2" }, want: "db", restores: true},
+		"an older release's checkpoint":       {change: func(n *nodeState) { n.Proofs = nil }, want: "db", restores: true},
+		"a log of a pod that has other files": {change: logBesideFiles},
+		"a write beside that log": {
+			change: func(n *nodeState) {
+				logBesideFiles(n)
+				n.listed[1].WithoutLogs = "2"
+			},
+			want: "db",
+		},
+		"another pod's crash after a write at the last start": {
 			change: func(n *nodeState) {
 				writeAtStart(n)
 				n.Containers[0].ID, n.Containers[0].Attempt = "other", 1
 			},
-			want: users, restores: true, backsOff: true,
+			want: "client", backsOff: true,
+		},
+		"a crash after a write at the last start": {
+			change: func(n *nodeState) {
+				writeAtStart(n)
+				n.Containers[1].ID, n.Containers[1].Attempt = "other", 1
+			},
+			want: "db", restores: true, backsOff: true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -103,7 +122,8 @@ func TestAnEmptyDirIsNeverEmptiedSilently(t *testing.T) {
 		unready                   string
 		want                      VolumeAction
 	}{
-		"saved":                           {unready: "client", want: VolumeRestored},
+		"saved":                           {unready: "db", want: VolumeRestored},
+		"saved, and a client fails":       {unready: "client"},
 		"too large, and a client fails":   {tooLarge: true, unready: "client"},
 		"too large, and all must restart": {tooLarge: true, forced: true, unready: "client", want: VolumeRestoredEmpty},
 		"too large, and its pod fails":    {tooLarge: true, unready: "db", want: VolumeRestoredEmpty},
@@ -112,7 +132,7 @@ func TestAnEmptyDirIsNeverEmptiedSilently(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, n := application(t)
 			w.goal.emptyDirs[scratchDir] = EmptyDir{TooLarge: c.tooLarge}
-			w.plan.forced = c.forced
+			w.plan.allPods = c.forced
 			n.Unready = []string{c.unready}
 			if c.written {
 				n.listed[1].Fingerprint = "2"
@@ -126,20 +146,25 @@ func TestAnEmptyDirIsNeverEmptiedSilently(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			wantError := c.want != "" && c.want != VolumeRestored
-			if err := w.goal.checkRestorable(w.seen, w.plan); (err != nil) != wantError {
+			if err := checkRestored(w.goal.emptyDirActions(w.seen, w.plan)); (err != nil) != wantError {
 				t.Errorf("a pool gets %v, want an error: %t", err, wantError)
 			}
 		})
 	}
 }
 
-func TestAResetDoesNotWaitForAKeptPodThatHasExited(t *testing.T) {
-	w, n := application(t)
-	n.Containers[0].HasProcess = false
-	w.seen.nodes["a"] = *n
-	_, err := newVerifier(w.goal, w.plan, w.seen.at).next(w.seen)
-	if unfinished, ok := errors.AsType[*unfinishedError](err); !ok || !unfinished.isPod {
-		t.Errorf("got %v, want the failure of a pod", err)
+func TestOnlyThePodsOfARestoredVolumeRestart(t *testing.T) {
+	saved := objects{}
+	for _, name := range []string{"one", "two"} {
+		saved[claims+"ns/"+name] = "{spec: {volumeName: pvc-" + name + "}}"
+		saved[volumes+"pvc-"+name] = "{spec: {}}"
+		saved[pods+"ns/"+name] = podOnA(name, "volumes: [{persistentVolumeClaim: {claimName: "+name+"}}]")
+	}
+	saved[pods+"ns/sharer"] = podOnA("sharer", "volumes: [{persistentVolumeClaim: {claimName: one}}]")
+	w := newWorld(t, saved, nil, volumeRoot+"pvc-one_ns_one", volumeRoot+"pvc-two_ns_two")
+	w.seen.todo = []string{"pvc-one"}
+	if got, want := w.restarts(), "one sharer"; got != want {
+		t.Errorf("restarts %q, want %q", got, want)
 	}
 }
 

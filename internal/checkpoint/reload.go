@@ -19,9 +19,6 @@ import (
 
 // This file adds ResetOptions.Load to a reset. The pods that use the images start again like any others.
 
-// maxRestarts is the restart count at which a pod's new image counts as broken.
-const maxRestarts = 3
-
 func openImages(ctx context.Context, env *cluster.Env, all []load.Options) ([]imagestream.Source, error) {
 	var sources []imagestream.Source
 	for _, opt := range all {
@@ -54,6 +51,7 @@ func (r *reset) loadImages(ctx context.Context, step status.Step) error {
 		load.WarnOfLatest(step, source)
 	}
 	r.plan.images = namesIn(r.images)
+	r.loadedTags = append(r.loadedTags, r.plan.images...)
 	r.result.Finished = r.goal.saved.finishedWith(r.plan.images, r.from.Finished)
 	return r.look(ctx)
 }
@@ -97,18 +95,6 @@ func anyImage(used, qualified []string) bool {
 
 func (p plan) reloads(pod *corev1.Pod) bool {
 	return len(p.images) > 0 && anyImage(imagesOf(pod), p.images)
-}
-
-// crashLoop returns an error if a pod keeps crashing with its new image.
-func (p plan) crashLoop(live state) error {
-	for _, pod := range xslices.Filter(xslices.Map(live.under(pods), as[corev1.Pod]), p.reloads) {
-		for _, c := range statusesOf(pod) {
-			if c.RestartCount >= maxRestarts {
-				return fmt.Errorf("container %s of pod %s keeps crashing with the new image", c.Name, nameOf(pod))
-			}
-		}
-	}
-	return nil
 }
 
 // saveAgain replaces the checkpoint with the state that the new pods have reached.

@@ -2,7 +2,6 @@ package checkpoint
 
 import (
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -20,7 +19,7 @@ func TestThePodsOfANewImageAreNotProven(t *testing.T) {
 		"pods/ns/other": running("other", "op:v1", "", readyStatus),
 	}, nil)
 	w.plan.images = newImage
-	if got := w.unproven(); got != "long short" || len(w.goal.saved.workers(w.plan)) != 2 {
+	if got := w.restarts(); got != "long short" || len(w.goal.saved.workers(w.plan)) != 2 {
 		t.Errorf("restarts %q, and waits for the work of %d", got, len(w.goal.saved.workers(w.plan)))
 	}
 }
@@ -38,14 +37,7 @@ func TestEveryPodThatFinishedWithTheImageCounts(t *testing.T) {
 	}
 }
 
-func TestANewImageMustWork(t *testing.T) {
-	crashing := objects{"pods/ns/op": running("op", "op:dev", "", "{containerStatuses: [{name: c, restartCount: 3}]}")}.state(t)
-	if err := (plan{images: newImage}).crashLoop(crashing); err == nil || !strings.Contains(err.Error(), "container c of pod ns/op keeps crashing") {
-		t.Errorf("got %v", err)
-	}
-	if err := (plan{}).crashLoop(crashing); err != nil {
-		t.Errorf("without a new image: %v", err)
-	}
+func TestAResetWaitsForCustomResources(t *testing.T) {
 	widget := func(ready string) state {
 		return objects{"example.com/w/ns/w": manifest("Widget", "w", "", "status: {conditions: [{type: Ready, status: '"+ready+"', message: broken}]}")}.state(t)
 	}

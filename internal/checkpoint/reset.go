@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -66,6 +67,10 @@ type Result struct {
 	NodesWithoutData []string `json:"nodesWithoutData,omitempty"`
 	// Pods lists the user's pods that started again, as NAMESPACE/NAME.
 	Pods []string `json:"restartedPods,omitempty"`
+	// LostFiles lists their containers whose files outside volumes did not come back.
+	LostFiles []LostFiles `json:"lostFiles,omitempty"`
+	// NotListening lists those of them that did not open all of their ports again.
+	NotListening []string `json:"notListening,omitempty"`
 	// Restarted lists the pods that started again because of a loaded image, as NAMESPACE/NAME. Finished
 	// lists those that ran the old image to completion, and did not run again.
 	Restarted []string `json:"restarted,omitempty"`
@@ -86,12 +91,15 @@ type VolumeResult struct {
 type VolumeAction string
 
 // A volume is kept if the saved state neither has it nor proves that it is new. It is restored empty
-// if it is missing and its data was not saved.
+// if it is missing and its data was not saved. An emptyDir volume is emptied if its pod runs another
+// build, and restored in part if files of an init container stay.
 const (
-	VolumeDeleted       VolumeAction = "deleted"
-	VolumeRestored      VolumeAction = "restored"
-	VolumeRestoredEmpty VolumeAction = "restored-empty"
-	VolumeKept          VolumeAction = "kept"
+	VolumeDeleted        VolumeAction = "deleted"
+	VolumeRestored       VolumeAction = "restored"
+	VolumeRestoredEmpty  VolumeAction = "restored-empty"
+	VolumeKept           VolumeAction = "kept"
+	VolumeEmptied        VolumeAction = "emptied"
+	VolumeRestoredInPart VolumeAction = "restored-in-part"
 )
 
 // reset holds the state of one reset.
@@ -108,9 +116,12 @@ type reset struct {
 	seen    *observation
 	plan    plan
 	stopped stopped
-	result  Result
+	seeding seeding
+	// loadedTags are the tags of the images that the reset has loaded.
+	loadedTags []string
+	result     Result
 
-	hasFaults, repeated bool
+	hasFaults bool
 }
 
 var resetSteps = []steps.Step[*reset]{
@@ -124,8 +135,11 @@ var resetSteps = []steps.Step[*reset]{
 	{Name: "control plane", Title: "Restarting the control plane", When: (*reset).isHard, Run: (*reset).waitControlPlanes},
 	{Name: "clean", When: func(r *reset) bool { return !r.restarts() }, Run: steps.Quiet((*reset).startWriters)},
 	{Name: "start", Title: "Starting controllers and pods", When: (*reset).restarts, Run: steps.Quiet((*reset).startWriters)},
+	{Name: "pulls", Run: steps.Quiet((*reset).restorePulls)},
 	{Name: "compare", Title: "Waiting for the cluster", When: func(r *reset) bool { return !r.isVerified() }, Run: (*reset).verify},
 	{Name: "services", Title: "Waiting for Services", When: changedEndpoints, Run: (*reset).awaitTraffic},
+	{Name: "like new", When: func(r *reset) bool { return r.opt.pooled }, Run: steps.Quiet((*reset).checkLikeNew)},
+	{Name: "files", Run: steps.Quiet((*reset).compareFiles)},
 	{Name: "save work", When: (*reset).hasWorkToSave, Run: steps.Quiet((*reset).saveWork)},
 	{Name: "save", Title: "Saving the checkpoint", When: (*reset).replacesCheckpoint, Run: steps.Quiet((*reset).saveAgain)},
 }
@@ -162,15 +176,18 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 		return nil, err
 	}
 	// Locking takes longer than comparing, so a reset that has nothing to change takes no lock.
-	if r.hasWork() {
+	switch {
+	case r.hasWork():
 		err = r.apply(ctx)
-	} else if !opt.pooled {
+	case opt.pooled:
+		err = r.compareFiles(ctx)
+	default:
 		err = r.target.onNodes(ctx, func(apiservers.Member) *agentapi.Request { return &agentapi.Request{ClearHistory: true} })
 	}
 	if err != nil {
 		return nil, err
 	}
-	r.result.Pods = xslices.Map(xslices.Filter(r.goal.saved.restarted(r.plan), r.goal.saved.isUsers), nameOf)
+	r.result.Pods = xslices.Map(r.restartedUserPods(), nameOf)
 	if r.result.Changes == nil {
 		r.result.Changes = []Change{}
 	}
@@ -178,9 +195,13 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 	if r.isHard() {
 		r.result.Reason = r.plan.reason
 	}
-	r.result.Volumes = xslices.Distinct(r.result.Volumes)
+	r.result.Volumes = xslices.Distinct(append(r.result.Volumes, r.emptyDirResults()...))
 	r.result.Seconds = time.Since(began).Seconds()
 	return &r.result, nil
+}
+
+func (r *reset) restartedUserPods() []*corev1.Pod {
+	return xslices.Filter(r.goal.saved.restarted(r.plan), r.goal.saved.isUsers)
 }
 
 // newReset checks the options and the cluster.
@@ -200,8 +221,8 @@ func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, 
 	if held != nil {
 		return nil, held
 	}
-	r := &reset{target: t, opt: opt, images: images, result: Result{Cluster: t.name}}
-	r.plan = plan{allUsers: opt.RestartPods, forced: opt.RestartPods || opt.pooled, allVolumes: opt.Volumes, trustsVolumes: opt.Pool.Unused}
+	r := &reset{target: t, opt: opt, images: images, seeding: seeding{}, result: Result{Cluster: t.name}}
+	r.plan = plan{allPods: opt.RestartPods, allVolumes: opt.Volumes, isUnused: opt.Pool.Unused, isPooled: opt.pooled}
 	if opt.Hard {
 		r.plan.raise(hardPath, "requested")
 	}
@@ -253,7 +274,7 @@ func (r *reset) setGoal() error {
 	r.work, r.goal = r.from.work, r.from.goal(r.from.work)
 	// A volume that restarted pods created has no saved data, so it goes with the rest of their work.
 	if r.opt.pooled && !r.opt.Pool.Unused && len(r.work) > 0 && len(r.goal.keptVolumes(r.seen)) > 0 {
-		r.plan.allUsers = true
+		r.dropWork()
 	}
 	if r.opt.Pool.OtherBuild {
 		return r.from.checkOtherBuild(r.goal.saved, namesIn(r.images), r.opt.Pool.AnyData)
@@ -315,15 +336,15 @@ func (r *reset) apply(ctx context.Context) error {
 	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
 		request := &agentapi.Request{ClearHistory: true}
 		if r.goal.id != "" && !r.replacesCheckpoint() {
-			request.Record = recordOf(r.goal.saved, r.goal.id, n.Name, r.seen)
+			request.Record = r.goal.record(n.Name, r.seen)
 			request.Record.Started = r.goal.startedVolumes(n.Name, r.seen, r.plan)
 		}
 		return request
 	})
 }
 
-// undo runs the steps, and repeats them once if a pod fails meanwhile. If their path turns out not to be
-// enough, it runs them on the hard path, and restarts all pods.
+// undo runs the steps. If their path turns out not to be enough, it runs them on the hard path, and
+// restarts all pods.
 func (r *reset) undo(ctx context.Context) error {
 	r.stopped = stopped{pods: map[string][]types.UID{}}
 	err := steps.Run(ctx, r, r.target.Reporter, steps.Back{}, resetSteps)
@@ -331,12 +352,6 @@ func (r *reset) undo(ctx context.Context) error {
 	switch {
 	case !isUnfinished:
 		return errors.Join(err, r.startComponents(ctx, networkAgent, controllerManager, scheduler))
-	case unfinished.isPod && !r.repeated:
-		r.repeated = true
-		if err := r.look(ctx); err != nil {
-			return err
-		}
-		return r.undo(ctx)
 	case !r.isHard():
 		r.plan.raise(hardPath, "the "+r.plan.path.String()+" path was not enough: "+unfinished.reason)
 		r.plan.distrusted = slices.Collect(maps.Keys(r.seen.nodes))
@@ -353,7 +368,9 @@ func logsHint(cluster string) failure.Option {
 
 // view returns what a reset must see to plan.
 func (o ResetOptions) view() view {
-	return view{Inspect: agentapi.Inspect{Probes: true}, measureVolumes: o.Volumes}
+	// A new cluster would pull the last push. Only a lease knows which images it would load instead.
+	inspect := agentapi.Inspect{Probes: true, Refresh: o.pooled && !o.Pool.Deferred, Loaded: o.Pool.preparedNames()}
+	return view{Inspect: inspect, measureVolumes: o.Volumes}
 }
 
 // look updates r.seen.

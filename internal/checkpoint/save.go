@@ -202,7 +202,8 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 		},
 		Finish: func(ctx context.Context, copied []localvolume.Volume) error {
 			return t.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
-				record := recordOf(running, info.ID, n.Name, seen)
+				record := goal{saved: running, id: info.ID}.record(n.Name, seen)
+				record.IsNew, record.Pods = true, uidsOn(n.Name, running.userPods())
 				record.Pristine = slices.Concat(t.record(n, copied).Volumes, emptyDirsOn(running, n.Name))
 				return &agentapi.Request{Record: record}
 			})

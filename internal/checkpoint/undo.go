@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -16,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
@@ -97,19 +95,24 @@ func (r *reset) awaitControlPlane(ctx context.Context, step status.Step) error {
 // extendPlan makes the plan cover r.seen.
 func (r *reset) extendPlan() {
 	r.plan = r.goal.extend(r.plan, r.seen)
-	if len(r.work) > 0 && (r.plan.allUsers || slices.ContainsFunc(r.goal.saved.restarted(r.plan), r.goal.saved.isWorker)) {
+	if len(r.work) > 0 && slices.ContainsFunc(r.goal.saved.restarted(r.plan), r.goal.saved.isWorker) {
 		// Adding their next work to the last one would let the cluster drift away from the checkpoint.
-		r.goal, r.work, r.plan.rewinds = r.from.goal(nil), nil, true
+		r.dropWork()
 		r.plan = r.goal.extend(r.plan, r.seen)
 	}
 	r.result.Restarted = xslices.Map(xslices.Filter(r.goal.saved.restarted(r.plan), r.plan.reloads), nameOf)
 	slog.Debug("reset plan", "path", r.plan.path, "reason", r.plan.reason, "restarts", r.plan.restarts.UnsortedList())
 }
 
+// dropWork makes the reset undo what restarted pods wrote during earlier resets.
+func (r *reset) dropWork() {
+	r.goal, r.work, r.plan.rewinds = r.from.goal(nil), nil, true
+}
+
 // stopProcesses suspends the controllers and pods of the plan, and reports whether any still ran.
 func (r *reset) stopProcesses(ctx context.Context) (bool, error) {
 	if r.opt.pooled {
-		if err := r.goal.checkRestorable(r.seen, r.plan); err != nil {
+		if err := checkRestored(r.goal.emptyDirActions(r.seen, r.plan)); err != nil {
 			return false, err
 		}
 	}
@@ -171,17 +174,7 @@ func (r *reset) recordRestores(ctx context.Context) error {
 
 // startWriters starts the checkpoint's pods and the controllers again, and removes the new volumes.
 func (r *reset) startWriters(ctx context.Context) error {
-	early := []string{networkAgent}
-	if r.goal.saved.toleratesParkedPods() {
-		early = append(early, controllerManager, scheduler)
-	}
-	group, each := errgroup.WithContext(ctx)
-	group.Go(func() error { return r.startComponents(each, early...) })
-	group.Go(func() error { return r.restartPods(each) })
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	if err := r.startComponents(ctx, controllerManager, scheduler); err != nil {
+	if err := r.startPodsAndComponents(ctx, r.plan); err != nil {
 		return err
 	}
 	// The kubelet releases the test's pods while the rest starts.
@@ -196,59 +189,6 @@ func (r *reset) startWriters(ctx context.Context) error {
 	})
 	r.result.Volumes = append(r.result.Volumes, r.goal.volumeActions(r.seen, r.plan)...)
 	return err
-}
-
-// restartPods kills the suspended pods, and starts the parked ones once the kubelet has forgotten them.
-func (r *reset) restartPods(ctx context.Context) error {
-	waves := r.goal.saved.waves(r.plan)
-	for i, wave := range waves {
-		err := r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
-			request := &agentapi.Request{Seed: r.goal.seedsOn(n.Name, wave)}
-			forget := &agentapi.Forget{Pods: uidsOn(n.Name, wave)}
-			if i == 0 {
-				request.Kill = r.stopped.pods[n.Name]
-				hasNewKubelet := r.isHard() && cluster.IsControlPlane(n.Node)
-				forget.BackOff = slices.Contains(r.plan.backsOff, n.Name) && !hasNewKubelet
-			}
-			if len(forget.Pods) > 0 || forget.BackOff {
-				request.Forget = forget
-			} else if len(request.Kill) == 0 {
-				return nil
-			}
-			return request
-		})
-		if err == nil && i == len(waves)-1 {
-			err = r.restoreVolumes(ctx)
-		}
-		if err != nil {
-			return err
-		}
-		if err := r.target.write(ctx, xslices.Map(wave, r.goal.saved.unpark)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (r *reset) restoreVolumes(ctx context.Context) error {
-	return xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
-		dirs := r.plan.restores[n.Name]
-		if len(dirs) == 0 {
-			return nil
-		}
-		for _, dir := range dirs {
-			if err := r.from.restoreVolume(ctx, localvolume.Volume{Node: n.Node, Dir: dir}); err != nil {
-				return err
-			}
-		}
-		if r.goal.id != "" {
-			record := &agentapi.Record{ID: r.goal.id, Pristine: dirs}
-			if err := r.target.onNode(ctx, n, agentapi.Request{Record: record}); err != nil {
-				return err
-			}
-		}
-		return r.target.onNode(ctx, r.target.nodes[0], agentapi.Request{DropTodo: xslices.Map(dirs, volumeOf)})
-	})
 }
 
 // startComponents starts those of the named components that are stopped. It ignores cancellation, so

@@ -3,14 +3,15 @@ package checkpoint
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -20,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
-// This file has the last step of a reset, which only watches.
+// This file has the step of a reset that waits for the cluster.
 
 const (
 	// settleTime is how long a ready cluster may differ from the checkpoint. An operator may finish a
@@ -30,20 +31,14 @@ const (
 	electionTime = 10 * time.Second
 	// brokenTimeout is how long the control plane and the nodes' units get to start.
 	brokenTimeout = time.Minute
-	// unreadyTimeout is how long a pod that keeps running may be unready, as it can be without the API.
-	unreadyTimeout = 30 * time.Second
-	podStartTime   = 5 * time.Second
-	verifyPoll     = 200 * time.Millisecond
+	podStartTime  = 5 * time.Second
+	verifyPoll    = 200 * time.Millisecond
 
 	awaitsQuiet = "operators to finish"
 )
 
 // unfinishedError says why the cluster does not reach the checkpoint on the chosen path.
-type unfinishedError struct {
-	reason string
-	// isPod is true if a pod that kept running has changed during the reset. The same path can undo that.
-	isPod bool
-}
+type unfinishedError struct{ reason string }
 
 func (e *unfinishedError) Error() string { return e.reason }
 
@@ -56,8 +51,7 @@ type verifier struct {
 	workers []*corev1.Pod
 	// found holds the objects before the reset.
 	found state
-	// keptReady is the last time at which the pods that kept running were ready.
-	keptReady time.Time
+	pods  *podWatch
 	// These are the last times at which the cluster was seen working, not ready, and not clean.
 	worked, unready, unclean time.Time
 	// before holds the objects at the time of the workers' last change.
@@ -67,7 +61,10 @@ type verifier struct {
 }
 
 func newVerifier(g goal, p plan, now time.Time) *verifier {
-	return &verifier{goal: g, ready: recovery{g.saved}, plan: p, workers: g.saved.workers(p), keptReady: now, worked: now, unready: now, unclean: now}
+	return &verifier{
+		goal: g, ready: recovery{g.saved}, plan: p, workers: g.saved.workers(p), pods: newPodWatch(g, p, now),
+		worked: now, unready: now, unclean: now,
+	}
 }
 
 // next returns what the reset still waits for, or "" if it is done.
@@ -77,10 +74,11 @@ func (v *verifier) next(seen *observation) (string, error) {
 		return why, giveUpIf(seen.at.Sub(v.worked) > brokenTimeout, why)
 	}
 	v.worked = seen.at
-	if err := v.checkKeptPods(seen); err != nil {
+	why, err := v.pods.next(seen)
+	if err != nil {
 		return "", err
 	}
-	why := cmp.Or(v.ready.unready(seen.live), v.exitedPod(seen))
+	why = cmp.Or(v.ready.unready(seen.live), why)
 	if why == "" && len(v.workers) > 0 {
 		why = v.ready.unreadyResource(seen.live)
 	}
@@ -94,46 +92,6 @@ func (v *verifier) next(seen *observation) (string, error) {
 		return why, nil
 	}
 	return v.compare(seen, readyFor)
-}
-
-// checkKeptPods fails if a pod that kept running is no longer proven, because waiting does not repair it.
-func (v *verifier) checkKeptPods(seen *observation) error {
-	allReady := true
-	changed := v.goal.saved.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
-		if v.plan.restarts.Has(keyOf(saved)) || now == nil || !condition.PodReady(saved) {
-			return false
-		}
-		allReady = allReady && condition.PodReady(now)
-		staysUnready := !condition.PodReady(now) && seen.at.Sub(v.keptReady) > unreadyTimeout
-		return staysUnready || !v.goal.runsSavedContainers(saved, seen)
-	})
-	if allReady {
-		v.keptReady = seen.at
-	}
-	for key := range changed {
-		return &unfinishedError{reason: describe(seen.live[key]).name() + " has failed during the reset", isPod: true}
-	}
-	return nil
-}
-
-// exitedPod describes a restarted pod whose status shows a container that no longer runs, or returns "".
-func (v *verifier) exitedPod(seen *observation) string {
-	for _, saved := range v.goal.saved.restarted(v.plan) {
-		n, isReal := seen.nodes[saved.Spec.NodeName]
-		now := seen.live[keyOf(saved)]
-		if !isReal || now == nil || !condition.PodReady(saved) {
-			continue
-		}
-		for _, shown := range statusesOf(as[corev1.Pod](now)) {
-			runs := func(c agentapi.Container) bool { return c.ID == idOf(shown) && isAlive(c, saved) }
-			if shown.State.Running != nil && !slices.ContainsFunc(n.Containers, runs) {
-				return describe(now).name() + ": container " + shown.Name + " has exited"
-			}
-		}
-		// Without a readiness probe, a container that keeps crashing is Ready for a moment.
-		v.plan.watches = v.plan.watches || n.hasExits(saved)
-	}
-	return ""
 }
 
 // compare is next for a cluster that has been ready for some time.
@@ -150,7 +108,7 @@ func (v *verifier) compare(seen *observation, readyFor time.Duration) (string, e
 			return "", nil
 		}
 	}
-	if (v.plan.watches || len(v.workers) > 0) && seen.at.Sub(v.unclean) < quietPeriod {
+	if (v.plan.watches || v.pods.sawExit || len(v.workers) > 0) && seen.at.Sub(v.unclean) < quietPeriod {
 		return awaitsQuiet, nil
 	}
 	return "", nil
@@ -206,25 +164,44 @@ func giveUpIf(late bool, reason string) error {
 // verify waits until the cluster is ready, and equals the checkpoint apart from the work of the pods
 // that started again.
 func (r *reset) verify(ctx context.Context, step status.Step) error {
+	for {
+		err := r.awaitEqual(ctx, step)
+		if crash, isCrash := errors.AsType[*crashLoopError](err); isCrash {
+			return r.explain(ctx, crash)
+		}
+		failed, hasFailed := errors.AsType[*failedPodsError](err)
+		if !hasFailed {
+			return err
+		}
+		step.Detail(failed.Error())
+		if err := r.revive(ctx, failed.keys); err != nil {
+			return err
+		}
+	}
+}
+
+func (r *reset) awaitEqual(ctx context.Context, step status.Step) error {
 	v := newVerifier(r.goal, r.plan, time.Now())
-	v.found = r.found
-	r.target.awaitPods(ctx, r.goal.saved.restarted(r.plan))
+	v.found, v.pods.seeded = r.found, r.seeding.pods()
+	if len(v.pods.seeded) == 0 { // those pods need the reset's help to start
+		r.target.awaitPods(ctx, r.goal.saved.restarted(r.plan))
+	}
 	awaitLoad := r.opt.Pool.AwaitLoad != nil && len(r.result.Restarted) > 0
 	for why := "etcd"; ; wait.For(ctx, verifyPoll) {
-		seen, err := r.target.look(ctx, view{})
-		if err != nil {
+		if err := r.lookAndSeed(ctx, view{Inspect: agentapi.Inspect{PortsOf: v.pods.unprobed()}}); err != nil {
 			return fmt.Errorf("waiting for %s: %w", why, err)
 		}
-		r.seen = seen
-		if err := r.plan.crashLoop(r.seen.live); err != nil {
-			return failure.With(err, logsHint(r.target.name))
-		}
+		var err error
 		why, err = v.next(r.seen)
+		if err != nil {
+			return err
+		}
 		if v.busy != "" {
 			warnOfChanges(r.target, v.busy, r.from.Name)
 		}
-		if why == "" || err != nil {
-			return err
+		if why = cmp.Or(why, r.seeding.waitsFor()); why == "" {
+			r.result.NotListening = sets.List(v.pods.notListening)
+			return r.target.write(ctx, heldEvents(r.seen.live))
 		}
 		step.Detail(why)
 		if why == awaitsQuiet && awaitLoad {

@@ -57,19 +57,50 @@ func (b *baseline) refersTo(dir string) bool {
 	if b.state[volumes+volumeOf(dir)] != nil {
 		return true
 	}
-	for _, o := range b.under(volumes, snapshotContents) {
-		for _, handle := range []string{o.text("spec", "csi", "volumeHandle"), o.text("status", "snapshotHandle"), o.text("spec", "source", "snapshotHandle")} {
-			if path.Base(handle) == path.Base(dir) {
-				return true
-			}
+	return slices.ContainsFunc(b.under(volumes, snapshotContents), func(o *object) bool { return hasDataIn(o, dir) })
+}
+
+// hasDataIn takes a PersistentVolume or a VolumeSnapshotContent.
+func hasDataIn(o *object, dir string) bool {
+	for _, handle := range []string{o.text("spec", "csi", "volumeHandle"), o.text("status", "snapshotHandle"), o.text("spec", "source", "snapshotHandle")} {
+		if path.Base(handle) == path.Base(dir) {
+			return true
 		}
-		for _, at := range []string{o.text("spec", "hostPath", "path"), o.text("spec", "local", "path")} {
-			if at != "" && (innode.Within(at, dir) || innode.Within(dir, at)) {
-				return true
-			}
+	}
+	for _, at := range []string{o.text("spec", "hostPath", "path"), o.text("spec", "local", "path")} {
+		if at != "" && (innode.Within(at, dir) || innode.Within(dir, at)) {
+			return true
 		}
 	}
 	return false
+}
+
+// mounts reports whether one of a pod's claims has its data in dir. If the claim or its volume is
+// encrypted in etcd, any directory may be the one.
+func (b *baseline) mounts(pod *corev1.Pod, dir string) bool {
+	for _, name := range claimsOf(pod) {
+		claim := b.state[claims+pod.Namespace+"/"+name]
+		if claim == nil || claim.fields().Object == nil {
+			return true
+		}
+		volume := b.state[volumes+claim.text("spec", "volumeName")]
+		if volume == nil { // the claim is not bound
+			continue
+		}
+		if volume.key == volumes+volumeOf(dir) || volume.fields().Object == nil || hasDataIn(volume, dir) {
+			return true
+		}
+	}
+	return false
+}
+
+// restartsAllThatMount is false for a volume that no pod mounts.
+func (b *baseline) restartsAllThatMount(dir string, p plan) bool {
+	if len(p.restarts) == 0 {
+		return false
+	}
+	mounting := b.podsWhere(nil, func(saved, _ *corev1.Pod) bool { return b.mounts(saved, dir) })
+	return len(mounting) > 0 && p.restarts.IsSuperset(mounting)
 }
 
 // restores returns the volume directories to restore, by node name. An existing volume is never
@@ -80,7 +111,7 @@ func (g goal) restores(seen *observation, p plan) map[string][]string {
 	for node, dirs := range g.dirs {
 		needed := xslices.Filter(dirs, func(dir string) bool {
 			isMissing := !slices.Contains(seen.nodes[node].volumes, dir)
-			isStale := g.hasChanged(seen.nodes[node], dir, p) || slices.Contains(stale, volumeOf(dir))
+			isStale := g.hasChangedVolume(seen.nodes[node], dir, p) || slices.Contains(stale, volumeOf(dir))
 			return isMissing || isStale && g.hasData
 		})
 		if len(needed) > 0 {
@@ -123,7 +154,7 @@ func (g goal) keptVolumes(seen *observation) []VolumeResult {
 	return kept
 }
 
-// volumeActions returns the volumes that a plan deletes and restores.
+// volumeActions returns the persistent volumes that a plan deletes and restores.
 func (g goal) volumeActions(seen *observation, p plan) []VolumeResult {
 	restoreAction := VolumeRestored
 	if !g.hasData {
@@ -138,7 +169,7 @@ func (g goal) volumeActions(seen *observation, p plan) []VolumeResult {
 			actions = append(actions, VolumeResult{Action: restoreAction, Node: node, Path: dir})
 		}
 	}
-	return append(actions, g.emptyDirActions(seen, p)...)
+	return actions
 }
 
 // volumeOf returns the name of the PersistentVolume whose data is in dir.
@@ -171,6 +202,17 @@ func (g goal) deletedVolumes(live state) []string {
 	return names
 }
 
-func usesClaim(pod *corev1.Pod) bool {
-	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.Ephemeral != nil })
+func usesClaim(pod *corev1.Pod) bool { return len(claimsOf(pod)) > 0 }
+
+func claimsOf(pod *corev1.Pod) []string {
+	var names []string
+	for _, v := range pod.Spec.Volumes {
+		switch {
+		case v.PersistentVolumeClaim != nil:
+			names = append(names, v.PersistentVolumeClaim.ClaimName)
+		case v.Ephemeral != nil:
+			names = append(names, pod.Name+"-"+v.Name)
+		}
+	}
+	return names
 }

@@ -103,13 +103,13 @@ func TestDeletedVolumeIsReplacedAndItsPodsRestart(t *testing.T) {
 	} {
 		w := newWorld(t, objects{
 			namespaces + "ns": manifest("Namespace", "ns", "", ""),
-			claim:             manifest("PersistentVolumeClaim", "c", "", ""),
+			claim:             manifest("PersistentVolumeClaim", "c", "", "spec: {volumeName: pvc-c}"),
 			volumes + "pvc-c": volume(c.policy, "{phase: Bound}"),
 			"pods/ns/user":    podOnA("user", withClaim),
 			"pods/ns/other":   podOnA("other", ""),
 		}.with(operator("provisioner", "{apiGroups: [''], resources: [persistentvolumes], verbs: [delete]}")), c.changes, volumeRoot+"pvc-c_ns_c")
 		w.seen.todo, w.goal.hasData = c.todo, c.hasData
-		if got := w.unproven(); got != c.restarts || (len(w.plan.restores) > 0) != c.restores {
+		if got := w.restarts(); got != c.restarts || (len(w.plan.restores) > 0) != c.restores {
 			t.Errorf("%s: restores %v, and restarts %q", name, w.plan.restores, got)
 		}
 	}

@@ -3,14 +3,12 @@ package checkpoint
 import (
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -50,15 +48,6 @@ func (w *world) extend() plan {
 // restarts returns the names of the pods that a reset would start again.
 func (w *world) restarts() string {
 	return strings.Join(xslices.Map(sets.List(w.extend().restarts), func(key string) string { return key[strings.LastIndex(key, "/")+1:] }), " ")
-}
-
-// unproven returns the names of the pods that restart for a reason of their own.
-func (w *world) unproven() string {
-	p := w.extend()
-	keys := w.goal.saved.podsWhere(w.seen.live, func(saved, now *corev1.Pod) bool {
-		return !w.goal.isProven(saved, now, w.seen, p, w.goal.saved.reported(w.seen.live))
-	})
-	return strings.Join(xslices.Map(sets.List(keys), path.Base), " ")
 }
 
 // ofKluster is the metadata of a pod that is not the user's.

@@ -16,8 +16,8 @@ newest one or, if you have saved none, to the state at the end of "kluster creat
 
 New objects, pods and volumes are deleted, changed and deleted objects come back, faults are
 cleared, and the nodes' services and configuration files are repaired. Addresses, ports, the
-kubeconfig and loaded images are kept. Your pods keep running only if all of them are proven
-unchanged. Otherwise they start again together, with their saved emptyDir volumes.
+kubeconfig and loaded images are kept. A pod keeps running if it is proven unchanged. Otherwise it
+starts again, with its saved emptyDir volumes, and kluster reports any other files that it loses.
 
 Unless all changes are harmless, kluster first stops the controllers and pods that could write to
 the changed objects, and starts them again afterwards. The command succeeds only if the cluster is
@@ -118,9 +118,11 @@ var volumeMessages = map[checkpoint.VolumeAction]string{
 
 // emptyDirMessages holds formats that take an emptyDir volume's name and pod.
 var emptyDirMessages = map[checkpoint.VolumeAction]string{
-	checkpoint.VolumeRestored:      "restored emptyDir %q of pod %s",
-	checkpoint.VolumeRestoredEmpty: "warning: emptyDir %q of pod %s has lost its data, which was not saved",
-	checkpoint.VolumeKept:          "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
+	checkpoint.VolumeRestored:       "restored emptyDir %q of pod %s",
+	checkpoint.VolumeRestoredEmpty:  "warning: emptyDir %q of pod %s has lost its data, which was not saved",
+	checkpoint.VolumeEmptied:        "warning: emptyDir %q of pod %s did not get its saved data, because the pod runs another build",
+	checkpoint.VolumeRestoredInPart: "warning: emptyDir %q of pod %s did not get all of its saved files",
+	checkpoint.VolumeKept:           "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
 }
 
 func printReset(a *app, r *checkpoint.Result, format string) error {
@@ -141,6 +143,12 @@ func printReset(a *app, r *checkpoint.Result, format string) error {
 	}
 	if len(r.Pods) > 0 {
 		a.Reporter().Note("%s started again; data in memory and outside volumes does not come back", status.Count(len(r.Pods), "pod"))
+	}
+	for _, lost := range r.LostFiles {
+		a.Reporter().Note("warning: %s", lost)
+	}
+	for _, pod := range r.NotListening {
+		a.Reporter().Note("warning: pod %s does not listen on all of its ports again", pod)
 	}
 	for _, pod := range r.Finished {
 		a.Reporter().Note("warning: pod %s has finished, and does not run again with the new image", pod)

@@ -8,7 +8,7 @@ import (
 
 // Version changes whenever kluster needs a newer agent. kluster copies its own agent into a node that
 // has another version.
-const Version = "2"
+const Version = "3"
 
 // ExitUnsupported is the exit status of an agent that has another version, or none.
 const ExitUnsupported = 2
@@ -34,25 +34,34 @@ type Request struct {
 	// Restart replaces suspended components.
 	Restart []string `json:",omitzero"`
 	// Kill ends the processes of suspended pods.
-	Kill    []types.UID `json:",omitzero"`
-	Forget  *Forget     `json:",omitzero"`
-	Seed    []Seed      `json:",omitzero"`
-	Release *Release    `json:",omitzero"`
-	Record  *Record     `json:",omitzero"`
+	Kill   []types.UID `json:",omitzero"`
+	Forget *Forget     `json:",omitzero"`
+	// Hold keeps the containers of forgotten pods from starting. Fill restores the data of those pods that
+	// are ready for it within a second, and lets their containers start.
+	Hold, Fill   []Seed        `json:",omitzero"`
+	Release      *Release      `json:",omitzero"`
+	RestorePulls *RestorePulls `json:",omitzero"`
+	Record       *Record       `json:",omitzero"`
+	CompareFiles *CompareFiles `json:",omitzero"`
 
-	Inspect *Inspect     `json:",omitzero"`
-	Config  bool         `json:",omitzero"`
+	Inspect *Inspect `json:",omitzero"`
+	Config  bool     `json:",omitzero"`
+	// Images works like Node.Images, but also while the kubelet is stopped.
+	Images  bool         `json:",omitzero"`
 	Volumes *ListVolumes `json:",omitzero"`
 	// ClearHistory drops the kept logs, exits and deleted objects.
 	ClearHistory bool `json:",omitzero"`
 }
 
-// Reply holds the results of Etcd, Inspect, Config and Volumes.
+// Reply holds the results of the operations that have one.
 type Reply struct {
-	Etcd    EtcdReply `json:",omitzero"`
-	Node    Node      `json:",omitzero"`
-	Config  Config    `json:",omitzero"`
-	Volumes []Volume  `json:",omitzero"`
+	Etcd    EtcdReply         `json:",omitzero"`
+	Filled  []Filled          `json:",omitzero"`
+	Files   []FileChange      `json:",omitzero"`
+	Node    Node              `json:",omitzero"`
+	Config  Config            `json:",omitzero"`
+	Images  map[string]string `json:",omitzero"`
+	Volumes []Volume          `json:",omitzero"`
 	// Error says why an operation failed.
 	Error string `json:",omitzero"`
 }
@@ -76,13 +85,6 @@ type Forget struct {
 	Pods []types.UID
 	// BackOff restarts the kubelet, because nothing else makes it forget a container's crashes.
 	BackOff bool
-}
-
-// Seed fills an emptyDir volume of a forgotten pod, before that pod starts again.
-type Seed struct {
-	Dir, Archive string
-	// TmpfsSize is 0 for a volume on disk.
-	TmpfsSize int64
 }
 
 // Release waits until the kubelet has cleaned up after killed pods, and removes volume directories.

@@ -72,6 +72,8 @@ type Swap struct{ From, To Runtimes }
 type FollowSwap struct {
 	Swap
 	Before Checksums
+	// Images holds the IDs that the node's tags had in the old runtime.
+	Images map[string]string
 }
 
 // Follows reports whether a saved copy has followed the node from the runtimes that it was saved with

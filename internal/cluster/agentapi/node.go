@@ -15,6 +15,11 @@ type Inspect struct {
 	Objects, Probes bool
 	// UnlessFaulty fails at once if a fault is active, because that could delay the rest.
 	UnlessFaulty bool
+	// PortsOf lists the pods for Node.Ports.
+	PortsOf []types.UID `json:",omitzero"`
+	// Refresh first pulls the node's tags of the local registry again, except for those in Loaded.
+	Refresh bool
+	Loaded  []string `json:",omitzero"`
 }
 
 // Node is the state of a node as the node itself shows it.
@@ -37,6 +42,10 @@ type Node struct {
 	Proofs map[string]Proof
 	// Unready lists the IDs of the containers that fail their Probe now.
 	Unready []string
+	// Ports holds the TCP ports on which pods listen.
+	Ports map[types.UID][]int
+	// Pulls is keyed by file name.
+	Pulls map[string]Pull
 
 	// These show what an interrupted reset has left to do.
 	Suspended                          []types.UID
@@ -49,7 +58,6 @@ type Container struct {
 	ID, Name        string
 	Pod             types.UID
 	Attempt         uint32
-	Created         time.Time
 	Running, Exited bool
 	// HasProcess comes from the kernel, which knows of an exit before the runtime does.
 	HasProcess bool
@@ -68,12 +76,12 @@ type Volume struct {
 	// Pod is set for an emptyDir volume.
 	Pod types.UID `json:",omitzero"`
 
-	// The other fields need ListVolumes.Measure. Fingerprint changes with every change to a file.
-	Fingerprint string    `json:",omitzero"`
-	Files       int       `json:",omitzero"`
-	Bytes       int64     `json:",omitzero"`
-	Changed     time.Time `json:",omitzero"`
-	TmpfsSize   int64     `json:",omitzero"`
+	// The other fields need ListVolumes.Measure. Fingerprint changes with every change to a file, and
+	// WithoutLogs with every change to a file that is not a log.
+	Fingerprint, WithoutLogs string `json:",omitzero"`
+	Files                    int    `json:",omitzero"`
+	Bytes                    int64  `json:",omitzero"`
+	TmpfsSize                int64  `json:",omitzero"`
 }
 
 // PodsDir holds the kubelet's directory for each pod.
@@ -98,6 +106,24 @@ type Proof struct {
 	// the pods then wrote while they started.
 	Pristine map[string]string `json:"pristine"`
 	Started  map[string]string `json:"started"`
+	// WithoutLogs is like Started, for Volume.WithoutLogs.
+	WithoutLogs map[string]string `json:"withoutLogs,omitzero"`
+
+	// The other fields describe the time of the checkpoint, and are nil if an older release saved it.
+	// Builds holds the IDs of the images that wrote its data, by tag.
+	Builds map[string]string `json:"builds,omitzero"`
+	// Pods holds the user's pods.
+	Pods map[types.UID]SavedPod `json:"pods,omitzero"`
+	// Pulls holds the content of the kubelet's pull records, by file name.
+	Pulls map[string]string `json:"pulls,omitzero"`
+}
+
+// SavedPod is what a pod's object does not show.
+type SavedPod struct {
+	// Ports are the TCP ports on which it listened.
+	Ports []int `json:"ports,omitzero"`
+	// HasFiles is true if its containers had files outside volumes.
+	HasFiles bool `json:"hasFiles,omitzero"`
 }
 
 // Probe is a readiness probe. It has a command, a URL or a TCP address.
@@ -111,9 +137,27 @@ type Probe struct {
 
 // Record updates the Proof of a checkpoint. It keeps the parts that are nil here.
 type Record struct {
-	ID         string
-	Containers map[string]*Probe
-	Images     map[string]string
+	ID             string
+	Containers     map[string]*Probe
+	Images, Builds map[string]string
 	// These list the directories whose fingerprints are taken now.
 	Pristine, Started []string
+	// IsNew saves the pull records, and the ports and the files of Pods.
+	IsNew bool
+	Pods  []types.UID
+}
+
+// Pull is the kubelet's record of the names and credentials with which pods may use a pulled image.
+type Pull struct {
+	// Text is the content of the file.
+	Text string
+	// Image is the ID of the image, or "" if it is gone.
+	Image string
+}
+
+// RestorePulls removes images, edits the pull records, and restarts the kubelet, which caches them.
+type RestorePulls struct {
+	Images []string
+	// Records holds the new content by file name, or "" to remove the file.
+	Records map[string]string
 }

@@ -76,8 +76,8 @@ func (s *swap) freeSockets(ctx context.Context) {
 
 // noteNode records the images and the configuration files that the node has with its old runtime.
 func (s *swap) noteNode(ctx context.Context) error {
-	reply, err := agent.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{Config: true})
-	s.config = reply.Config.Current
+	reply, err := agent.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{Config: true, Images: true})
+	s.config, s.imageIDs = reply.Config.Current, reply.Images
 	if err != nil || !s.changesRuntime() {
 		return err
 	}
@@ -98,7 +98,7 @@ func (s *swap) updateCheckpoints(ctx context.Context) error {
 		From: agentapi.RuntimesOf(s.from.runtime.Name, s.from.oci),
 		To:   agentapi.RuntimesOf(s.to.runtime.Name, s.to.oci),
 	}
-	request := agentapi.Request{FollowSwap: &agentapi.FollowSwap{Swap: change, Before: s.config}}
+	request := agentapi.Request{FollowSwap: &agentapi.FollowSwap{Swap: change, Before: s.config, Images: s.imageIDs}}
 	if err := agent.Do(ctx, s.node.Env, s.node.Machine, request); err != nil {
 		s.node.Reporter.Note("warning: the cluster cannot be reset to its existing checkpoints: %v", err)
 	}

@@ -93,6 +93,7 @@ type swap struct {
 	pause      string             // the sandbox image
 	started    time.Time          // when the kubelet was last started
 	config     agentapi.Checksums // before the swap
+	imageIDs   map[string]string  // likewise
 	risks      []Risk
 	lostImages []string
 

@@ -32,6 +32,11 @@ func (n *Node) inspect(ctx context.Context, want agentapi.Inspect) (agentapi.Nod
 	state.Proofs = n.proofs()
 	state.Suspended = podControl{n}.suspended()
 	state.Todo = n.names(todoDir)
+	state.Ports = n.ports(want.PortsOf)
+	state.Pulls = map[string]agentapi.Pull{}
+	for name, text := range n.pullRecords() {
+		state.Pulls[name] = agentapi.Pull{Text: text}
+	}
 	state.Crashed = crashedPods(n.text(history.Dir, history.JournalFile))
 	var runtimeErr error
 	if len(state.StoppedUnits) == 0 { // a suspended runtime would not answer
@@ -53,8 +58,16 @@ func (c criClient) inspect(ctx context.Context, want agentapi.Inspect, state *ag
 	if want.Probes && len(state.Suspended) == 0 { // a suspended pod would not answer
 		state.Unready = c.probeAll(ctx, state.Containers, state.Proofs)
 	}
-	state.Images, err = c.images(ctx)
-	return err
+	if want.Refresh {
+		c.refresh(ctx, want.Loaded)
+	}
+	images, err := c.images(ctx)
+	if err != nil {
+		return err
+	}
+	state.Images = idsByTag(images)
+	addImages(state.Pulls, images)
+	return nil
 }
 
 func addProcesses(state *agentapi.Node, running []process) {

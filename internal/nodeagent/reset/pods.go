@@ -120,9 +120,6 @@ func (c podControl) forget(ctx context.Context, r agentapi.Forget) error {
 	if err := c.awaitRelease(ctx, r.Pods); err != nil {
 		return err
 	}
-	if err := c.unseed(ctx, r.Pods); err != nil {
-		return err
-	}
 	late := xslices.Filter(r.Pods, func(pod types.UID) bool { return c.text(marksDir, string(pod)) != discarded })
 	if err := c.discard(ctx, late); err != nil {
 		return err
@@ -154,9 +151,6 @@ func (c podControl) isRemembered(pod types.UID) bool {
 
 func (c podControl) release(ctx context.Context, r agentapi.Release) error {
 	if err := c.awaitRelease(ctx, r.Pods); err != nil {
-		return err
-	}
-	if err := c.unseed(ctx, r.Pods); err != nil {
 		return err
 	}
 	return c.removeDirs(ctx, append(r.Dirs, marksDir)...)

@@ -2,6 +2,7 @@ package reset
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -28,6 +29,7 @@ type process struct {
 // writes a UID with underscores, and a static pod's has no separators.
 var podCgroup = regexp.MustCompile(`^.*?pod([0-9a-f]{32}|[-_0-9a-f]{36})(?:[^/]*/[-a-z]*?([0-9a-f]{64})\b)?`)
 
+// processes returns the processes, sorted by PID.
 func (n *Node) processes() []process {
 	var all []process
 	for _, dir := range n.glob("/proc/[0-9]*") {
@@ -35,8 +37,11 @@ func (n *Node) processes() []process {
 			all = append(all, p)
 		}
 	}
+	slices.SortFunc(all, func(a, b process) int { return a.pid - b.pid })
 	return all
 }
+
+func (p process) dir() string { return "/proc/" + strconv.Itoa(p.pid) }
 
 // parseProcess takes a stat such as "7 (a name) S 1 ...".
 func parseProcess(stat, cgroups string) (process, bool) {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/types"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
@@ -31,25 +32,69 @@ func (n *Node) proofs() map[string]agentapi.Proof {
 	return all
 }
 
-func (n *Node) record(r agentapi.Record) error {
-	proof := n.proofs()[r.ID]
+func (n *Node) writeProof(id string, proof agentapi.Proof) error {
 	proof.Version = agentapi.ProofVersion
+	return files.Write(n.path(storeDir, id, proofFile), encode.JSON(proof), 0o600)
+}
+
+func (n *Node) record(ctx context.Context, r agentapi.Record) error {
+	proof := n.proofs()[r.ID]
 	if r.Containers != nil {
 		proof.Containers = r.Containers
 	}
 	if r.Images != nil {
 		proof.Images = r.Images
 	}
+	if r.Builds != nil {
+		proof.Builds = r.Builds
+	}
 	if proof.Started == nil || proof.Pristine == nil {
 		proof.Started, proof.Pristine = map[string]string{}, map[string]string{}
 	}
+	if proof.WithoutLogs == nil {
+		proof.WithoutLogs = map[string]string{}
+	}
 	for _, dir := range slices.Concat(r.Pristine, r.Started) {
-		proof.Started[dir] = n.measure(agentapi.Volume{Dir: dir}).Fingerprint
+		measured := n.measure(agentapi.Volume{Dir: dir})
+		proof.Started[dir], proof.WithoutLogs[dir] = measured.Fingerprint, measured.WithoutLogs
 	}
 	for _, dir := range r.Pristine {
 		proof.Pristine[dir] = proof.Started[dir]
 	}
-	return files.Write(n.path(storeDir, r.ID, proofFile), encode.JSON(proof), 0o600)
+	if r.IsNew {
+		withFiles, err := ownFiles{n}.save(ctx, r.ID, r.Pods)
+		if err != nil {
+			return err
+		}
+		ports := n.ports(r.Pods)
+		proof.Pulls, proof.Pods = n.pullRecords(), map[types.UID]agentapi.SavedPod{}
+		for _, pod := range r.Pods {
+			proof.Pods[pod] = agentapi.SavedPod{Ports: ports[pod], HasFiles: slices.Contains(withFiles, pod)}
+		}
+	}
+	return n.writeProof(r.ID, proof)
+}
+
+// followImages gives the checkpoints' builds the IDs that they have in a new runtime.
+func (n *Node) followImages(ctx context.Context, before map[string]string) error {
+	if len(before) == 0 {
+		return nil
+	}
+	after, err := n.imageIDs(ctx)
+	if err != nil {
+		return err
+	}
+	for id, proof := range n.proofs() {
+		for tag, build := range proof.Builds {
+			if build == before[tag] {
+				proof.Builds[tag] = after[tag]
+			}
+		}
+		if err := n.writeProof(id, proof); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // probeAll returns the IDs of the running containers that are not ready. The kubelet would report that

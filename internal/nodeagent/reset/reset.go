@@ -57,6 +57,7 @@ func (n *Node) Handle(ctx context.Context, r agentapi.Request) agentapi.Reply {
 		{r.SaveConfig != "", func() error { return config.save(r.SaveConfig) }},
 		{r.KeepConfig != nil, func() error { return config.keep(r.KeepConfig) }},
 		{r.FollowSwap != nil, func() error { return config.followSwap(*r.FollowSwap) }},
+		{r.FollowSwap != nil, func() error { return n.followImages(ctx, r.FollowSwap.Images) }},
 		{r.RepairConfig != nil, func() error { return config.repair(ctx, *r.RepairConfig) }},
 		{r.Suspend != nil, func() error { return pods.suspend(ctx, *r.Suspend) }},
 		{r.AddTodo != nil || r.DropTodo != nil, func() error { return n.editTodo(r.AddTodo, r.DropTodo) }},
@@ -70,9 +71,18 @@ func (n *Node) Handle(ctx context.Context, r agentapi.Request) agentapi.Reply {
 		{r.Restart != nil, func() error { return plane.restart(ctx, r.Restart) }},
 		{r.Kill != nil, func() error { return pods.kill(ctx, r.Kill) }},
 		{r.Forget != nil, func() error { return pods.forget(ctx, *r.Forget) }},
-		{r.Seed != nil, func() error { return n.seed(ctx, r.Seed) }},
+		{r.Hold != nil, func() error { return seeder{n}.hold(r.Hold) }},
+		{r.Fill != nil, func() (err error) {
+			reply.Filled, err = seeder{n}.fill(ctx, r.Fill)
+			return err
+		}},
 		{r.Release != nil, func() error { return pods.release(ctx, *r.Release) }},
-		{r.Record != nil, func() error { return n.record(*r.Record) }},
+		{r.RestorePulls != nil, func() error { return n.restorePulls(ctx, *r.RestorePulls) }},
+		{r.Record != nil, func() error { return n.record(ctx, *r.Record) }},
+		{r.CompareFiles != nil, func() (err error) {
+			reply.Files, err = ownFiles{n}.compare(ctx, *r.CompareFiles)
+			return err
+		}},
 		{true, func() error { return n.read(ctx, r, &reply) }},
 		{r.ClearHistory, n.clearHistory},
 	}
@@ -101,6 +111,9 @@ func (n *Node) read(ctx context.Context, r agentapi.Request, reply *agentapi.Rep
 			reply.Volumes, err = n.volumes(*r.Volumes)
 			return err
 		})
+	}
+	if r.Images {
+		reply.Images, _ = n.imageIDs(ctx) // a broken runtime can still be swapped
 	}
 	if r.Config {
 		reply.Config = configFiles{n}.inspect()

@@ -17,13 +17,13 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
 const (
 	runtimeTimeout = 30 * time.Second
 	// maxMessageSize is the kubelet's limit.
 	maxMessageSize = 16 << 20
+	podUIDLabel    = "io.kubernetes.pod.uid"
 )
 
 // criClient is a connection to the node's container runtime.
@@ -69,31 +69,13 @@ func (c criClient) containers(ctx context.Context, labels map[string]string) ([]
 		all = append(all, agentapi.Container{
 			ID:      listed.Id,
 			Name:    listed.Metadata.GetName(),
-			Pod:     types.UID(listed.Labels["io.kubernetes.pod.uid"]),
+			Pod:     types.UID(listed.Labels[podUIDLabel]),
 			Attempt: listed.Metadata.GetAttempt(),
-			Created: time.Unix(0, listed.CreatedAt),
 			Running: listed.State == runtimeapi.ContainerState_CONTAINER_RUNNING,
 			Exited:  listed.State == runtimeapi.ContainerState_CONTAINER_EXITED,
 		})
 	}
 	return all, err
-}
-
-func (c criClient) images(ctx context.Context) (map[string]string, error) {
-	list, err := c.store.ListImages(ctx, &runtimeapi.ListImagesRequest{})
-	if err != nil {
-		return nil, err
-	}
-	slices.SortFunc(list.Images, func(a, b *runtimeapi.Image) int { return strings.Compare(a.Id, b.Id) })
-	ids := map[string]string{}
-	for _, image := range list.Images {
-		for _, tag := range image.RepoTags {
-			if name, err := imagestream.QualifiedName(tag); err == nil {
-				ids[name] += image.Id // CRI-O keeps listing a preloaded image whose tag has moved
-			}
-		}
-	}
-	return ids, nil
 }
 
 func (c criClient) removeContainer(ctx context.Context, container agentapi.Container) error {

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
@@ -22,12 +21,8 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-const (
-	// todoDir has a file for each volume that a reset has yet to restore.
-	todoDir = "/var/lib/kubelet/kluster-reset"
-	// seededFile is in the directory of a pod whose emptyDir volumes a reset has filled.
-	seededFile = "kluster-seeded"
-)
+// todoDir has a file for each volume that a reset has yet to restore.
+const todoDir = "/var/lib/kubelet/kluster-reset"
 
 // notVolumes are the other directories that a provisioner's root can have.
 var notVolumes = []string{"lost+found", ".kluster-restore"}
@@ -60,18 +55,22 @@ func podOf(emptyDir string) types.UID {
 }
 
 // measure reads only metadata. Unlike the modification time, no process can set a file's change time.
-// The fingerprint stays empty if a file vanishes meanwhile.
+// The fingerprints stay empty if a file vanishes meanwhile.
 func (n *Node) measure(v agentapi.Volume) agentapi.Volume {
-	root, sum, isComplete := n.path(v.Dir), sha256.New(), true
-	_ = filepath.WalkDir(root, func(file string, _ fs.DirEntry, err error) error {
+	root, isComplete := n.path(v.Dir), true
+	all, withoutLogs := sha256.New(), sha256.New()
+	_ = filepath.WalkDir(root, func(file string, entry fs.DirEntry, err error) error {
 		var stat unix.Stat_t
 		if err != nil || unix.Lstat(file, &stat) != nil {
 			isComplete = false
 			return nil
 		}
-		fmt.Fprintln(sum, file, stat.Ino, stat.Size, stat.Ctim)
-		if changed := time.Unix(stat.Ctim.Unix()); changed.After(v.Changed) {
-			v.Changed = changed
+		fmt.Fprintln(all, file, stat.Ino, stat.Size, stat.Ctim)
+		switch {
+		case entry.IsDir(): // a new log changes its directory
+			fmt.Fprintln(withoutLogs, file)
+		case !entry.Type().IsRegular() || !isLog(strings.TrimPrefix(file, root), file):
+			fmt.Fprintln(withoutLogs, file, stat.Ino, stat.Size, stat.Ctim)
 		}
 		if file != root {
 			v.Files++
@@ -80,7 +79,8 @@ func (n *Node) measure(v agentapi.Volume) agentapi.Volume {
 		return nil
 	})
 	if isComplete {
-		v.Fingerprint = hex.EncodeToString(sum.Sum(nil))
+		v.Fingerprint = hex.EncodeToString(all.Sum(nil))
+		v.WithoutLogs = hex.EncodeToString(withoutLogs.Sum(nil))
 	}
 	var disk unix.Statfs_t
 	if unix.Statfs(root, &disk) == nil && disk.Type == unix.TMPFS_MAGIC {
@@ -89,52 +89,6 @@ func (n *Node) measure(v agentapi.Volume) agentapi.Volume {
 		}
 	}
 	return v
-}
-
-// seed relies on the kubelet, which never removes the data of a pod that it does not know, and keeps a
-// directory or tmpfs that it finds when the pod starts.
-func (n *Node) seed(ctx context.Context, all []agentapi.Seed) error {
-	for _, s := range all {
-		if err := n.seedOne(ctx, s); err != nil {
-			return fmt.Errorf("restoring %s: %w", s.Dir, err)
-		}
-	}
-	return nil
-}
-
-func (n *Node) seedOne(ctx context.Context, s agentapi.Seed) error {
-	// An empty directory is not safe from the kubelet, so it gets an entry at once.
-	dir, placeholder := n.path(s.Dir), n.path(s.Dir, ".kluster-restore")
-	if err := os.MkdirAll(placeholder, 0o750); err != nil {
-		return err
-	}
-	if err := os.WriteFile(n.path(agentapi.PodsDir, string(podOf(s.Dir)), seededFile), nil, 0o600); err != nil {
-		return err
-	}
-	if s.TmpfsSize > 0 {
-		if err := unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprint("size=", s.TmpfsSize)); err != nil {
-			return err
-		}
-	}
-	_, err := n.Run(ctx, "tar", "--extract", "--numeric-owner", "--same-owner", "--preserve-permissions",
-		"--xattrs", "--xattrs-include=*", "--xattrs-exclude=security.selinux", "-C", n.path("/"), "-f", n.path(s.Archive))
-	return errors.Join(err, files.Remove(placeholder))
-}
-
-// unseed removes what an interrupted reset has seeded for pods that then never started.
-func (n *Node) unseed(ctx context.Context, pods []types.UID) error {
-	for _, pod := range pods {
-		if !n.exists(agentapi.PodsDir, string(pod), seededFile) {
-			continue
-		}
-		for _, dir := range n.glob(agentapi.EmptyDir(pod, "*")) {
-			_ = unix.Unmount(n.path(dir), 0) // most are not a tmpfs
-			if err := n.removeDirs(ctx, dir); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 // removeDirs uses rm, because os.RemoveAll would enter a mounted file system.

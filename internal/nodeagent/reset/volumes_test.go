@@ -6,22 +6,22 @@ import (
 	"os"
 	"testing"
 
-	"k8s.io/apimachinery/pkg/types"
-
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 )
 
 func TestAFingerprintChangesWithEveryWrite(t *testing.T) {
 	const dir, file = "/volumes/v", "/volumes/v/sub/rows"
 	for name, c := range map[string]struct {
-		use  func(n *fakeNode)
-		want bool
+		use         func(n *fakeNode)
+		want, isLog bool
 	}{
-		"a read":         {use: func(n *fakeNode) { n.text(file) }},
-		"another volume": {use: func(n *fakeNode) { n.write("/volumes/w/rows", "") }},
-		"the same size":  {use: func(n *fakeNode) { n.write(file, "2") }, want: true},
-		"a new file":     {use: func(n *fakeNode) { n.write(dir+"/.new", "") }, want: true},
-		"a rename":       {use: func(n *fakeNode) { n.must(os.Rename(n.path(file), n.path(file+"2"))) }, want: true},
+		"a read":           {use: func(n *fakeNode) { n.text(file) }},
+		"another volume":   {use: func(n *fakeNode) { n.write("/volumes/w/rows", "") }},
+		"the same size":    {use: func(n *fakeNode) { n.write(file, "2") }, want: true},
+		"a new file":       {use: func(n *fakeNode) { n.write(dir+"/.new", "") }, want: true},
+		"a new log":        {use: func(n *fakeNode) { n.write(dir+"/app.log", "line") }, want: true, isLog: true},
+		"a binary journal": {use: func(n *fakeNode) { n.write(dir+"/000003.log", "\x00") }, want: true},
+		"a rename":         {use: func(n *fakeNode) { n.must(os.Rename(n.path(file), n.path(file+"2"))) }, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newFakeNode(t)
@@ -30,25 +30,11 @@ func TestAFingerprintChangesWithEveryWrite(t *testing.T) {
 			n.do(agentapi.Request{Record: &agentapi.Record{ID: "ID", Pristine: []string{dir}}})
 			c.use(n)
 			listed := n.do(agentapi.Request{Volumes: &agentapi.ListVolumes{Roots: []string{"/volumes", "/none"}, Measure: true}})
-			expect(t, "changed", listed.Volumes[0].Fingerprint != n.state().Proofs["ID"].Pristine[dir], c.want)
+			now, proof := listed.Volumes[0], n.state().Proofs["ID"]
+			expect(t, "changed", now.Fingerprint != proof.Pristine[dir], c.want)
+			expect(t, "changed apart from logs", now.WithoutLogs != proof.WithoutLogs[dir], c.want && !c.isLog)
 		})
 	}
-}
-
-func TestOnlyASeededEmptyDirIsRemoved(t *testing.T) {
-	seeded, other := agentapi.EmptyDir(podA, "data"), agentapi.EmptyDir(podB, "data")
-	saved, n := newFakeNode(t), newFakeNode(t)
-	saved.write(seeded+"/rows", "seed")
-	n.write(other+"/rows", "mine")
-	_, err := run(t.Context(), "tar", "-C", saved.Root, "-cf", n.path("/archive"), seeded[1:])
-	n.must(err)
-
-	n.do(agentapi.Request{Seed: []agentapi.Seed{{Dir: seeded, Archive: "/archive"}}})
-	expect(t, "files", n.names(seeded), []string{"rows"})
-	expect(t, "rows", n.text(seeded, "rows"), "seed")
-
-	listed := n.do(agentapi.Request{Release: &agentapi.Release{Pods: []types.UID{podA, podB}}, Volumes: &agentapi.ListVolumes{}})
-	expect(t, "left", listed.Volumes, []agentapi.Volume{{Dir: other, Pod: podB}})
 }
 
 // Later releases must keep reading version 1.

@@ -1,0 +1,149 @@
+package checkpoint
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+)
+
+// A restarted pod starts as any new pod does, with empty emptyDir volumes. Its node holds its containers
+// until the init containers have run and the saved data is back. This file follows those pods.
+
+// wakeAnnotation is set and removed at once. That makes the kubelet try a held container again, which it
+// would otherwise do after ten seconds.
+const wakeAnnotation = "kluster.dev/restored"
+
+// seeding holds the restarted pods that get saved data.
+type seeding map[types.UID]*seedState
+
+type seedState struct {
+	agentapi.Seed
+	node              string
+	isFilled, isWoken bool
+	// incomplete lists the directories that did not get all of their data.
+	incomplete []string
+}
+
+// begin returns the seeds of those pods that run on a node, and forgets their earlier starts.
+func (s seeding) begin(g goal, node string, seen *observation, restarted []*corev1.Pod) []agentapi.Seed {
+	var seeds []agentapi.Seed
+	for _, pod := range restarted {
+		if pod.Spec.NodeName != node {
+			continue
+		}
+		delete(s, pod.UID)
+		if seed, exists := g.seedOf(pod, seen.nodes[node]); exists {
+			s[pod.UID] = &seedState{Seed: seed, node: node}
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
+}
+
+func (s seeding) pods() sets.Set[types.UID] { return sets.KeySet(s) }
+
+// waitsFor describes a pod that does not have its data yet, or returns "".
+func (s seeding) waitsFor() string {
+	for _, seed := range s {
+		if !seed.isFilled {
+			return "Pod " + seed.Namespace + "/" + seed.Name + ": not ready for its emptyDir data"
+		}
+	}
+	return ""
+}
+
+// fillSeeds restores the data of the pods that are ready for it.
+func (r *reset) fillSeeds(ctx context.Context) error {
+	pending := map[string][]agentapi.Seed{}
+	for _, seed := range r.seeding {
+		if !seed.isFilled {
+			pending[seed.node] = append(pending[seed.node], seed.Seed)
+		}
+	}
+	var mu sync.Mutex
+	return xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
+		if len(pending[n.Name]) == 0 {
+			return nil
+		}
+		reply, err := agent.Call(ctx, r.target.Env, n.Node, agentapi.Request{Fill: pending[n.Name]})
+		mu.Lock()
+		defer mu.Unlock()
+		for _, filled := range reply.Filled {
+			seed := r.seeding[filled.Pod]
+			seed.isFilled, seed.incomplete = true, filled.Incomplete
+		}
+		return err
+	})
+}
+
+// lookAndSeed updates r.seen, and helps the held pods to start.
+func (r *reset) lookAndSeed(ctx context.Context, v view) error {
+	if err := r.fillSeeds(ctx); err != nil {
+		return err
+	}
+	seen, err := r.target.look(ctx, v)
+	if err != nil {
+		return err
+	}
+	r.seen = seen
+	return r.target.write(ctx, r.seeding.wakes(seen))
+}
+
+// wakes returns the edits for the filled pods of which a held container does not exist yet.
+func (s seeding) wakes(seen *observation) []edit {
+	var edits []edit
+	for _, seed := range s {
+		pod := seen.live[pods+seed.Namespace+"/"+seed.Name]
+		if !seed.isFilled || seed.isWoken || pod == nil {
+			continue
+		}
+		seed.isWoken = true
+		held := sets.New(seed.Held...)
+		for _, c := range seen.nodes[seed.node].Containers {
+			if c.Pod == seed.Pod {
+				held.Delete(c.Name)
+			}
+		}
+		if len(held) > 0 {
+			marked := pod.fields().DeepCopy()
+			_ = unstructured.SetNestedField(marked.Object, "true", "metadata", "annotations", wakeAnnotation) // these are maps
+			edits = append(edits, edit{key: pod.key, value: pod.edited(marked)}, edit{key: pod.key, value: pod.stored})
+		}
+	}
+	return edits
+}
+
+// heldEvents returns the edits that delete the kubelet's warnings about held containers.
+func heldEvents(live state) []edit {
+	var edits []edit
+	for _, event := range live.under("events/") {
+		if bytes.Contains(event.stored, []byte(agentapi.HeldMessage)) {
+			edits = append(edits, edit{key: event.key})
+		}
+	}
+	return edits
+}
+
+// emptyDirResults returns what the reset has done with the emptyDir volumes.
+func (r *reset) emptyDirResults() []VolumeResult {
+	results := r.goal.emptyDirActions(r.seen, r.plan)
+	for _, seed := range r.seeding {
+		for i, result := range results {
+			if slices.Contains(seed.incomplete, result.Path) {
+				results[i].Action = VolumeRestoredInPart
+			}
+		}
+	}
+	return results
+}

@@ -1,0 +1,25 @@
+//go:build linux
+
+package reset
+
+import (
+	"os"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/types"
+)
+
+func TestAPodsPortsAreThoseOfItsOwnListeningSockets(t *testing.T) {
+	n := newFakeNode(t)
+	n.start(7, "server", cgroupOf(podA))
+	n.write("/proc/7/net/tcp", `sl local_address rem_address st tx_queue:rx_queue tr:when retrnsmt uid timeout inode
+0: 00000000:1F90 00000000:0000 0A 0:0 0:0 0 0 0 100
+1: 0100007F:C000 0100007F:1F90 01 0:0 0:0 0 0 0 101
+2: 00000000:0016 00000000:0000 0A 0:0 0:0 0 0 0 999`)
+	n.write("/proc/7/net/tcp6", "0: 00000000000000000000000000000000:0050 0:0 0A 0:0 0:0 0 0 0 102")
+	n.must(os.MkdirAll(n.path("/proc/7/fd"), 0o755))
+	for _, inode := range []string{"100", "101", "102"} {
+		n.must(os.Symlink("socket:["+inode+"]", n.path("/proc/7/fd", inode)))
+	}
+	expect(t, "ports", n.ports([]types.UID{podA, podB}), map[types.UID][]int{podA: {80, 8080}})
+}
