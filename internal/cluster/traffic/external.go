@@ -9,6 +9,9 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -25,7 +28,7 @@ import (
 const (
 	// connectOptions gives the kernel its three seconds to find that nobody announces an address.
 	connectOptions = ",connect-timeout=4"
-	// After maxTimeouts, an address counts as blocked on purpose, as by a NetworkPolicy.
+	// After maxTimeouts, an address counts as blocked on purpose, as by a pod network's own kind of policy.
 	maxTimeouts = 3
 )
 
@@ -35,17 +38,25 @@ func (w *waiter) checkAddresses(ctx context.Context, now *objects) error {
 	if !found || from.Service != "" { // in a host cluster, it cannot run commands
 		return nil
 	}
-	addrs := xslices.FlatMap(now.services, service.externalAddresses)
-	if len(addrs) == 0 {
+	services := xslices.Filter(now.services, service.isExternal)
+	if len(services) == 0 {
 		return nil
 	}
 	facts, err := cluster.FactsOf(w.machines)
 	if err != nil {
 		return err
 	}
+	listing, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	policies, err := w.client.NetworkingV1().NetworkPolicies(metav1.NamespaceAll).List(listing, metav1.ListOptions{})
+	if err != nil {
+		return fmt.Errorf("listing NetworkPolicies: %w", err)
+	}
+	addrs := xslices.FlatMap(services, func(s service) []netip.AddrPort {
+		return s.openAddresses(facts.Subnets, now.pods[s.Namespace], policies.Items)
+	})
 	addrs = xslices.Filter(addrs, func(addr netip.AddrPort) bool {
-		isOnNetwork := slices.ContainsFunc(facts.Subnets, func(p netip.Prefix) bool { return p.Contains(addr.Addr()) })
-		return isOnNetwork && !w.reached.Has(addr) && w.timeouts[addr] < maxTimeouts
+		return !w.reached.Has(addr) && w.timeouts[addr] < maxTimeouts
 	})
 	results := xslices.ParallelMap(addrs, func(addr netip.AddrPort) error {
 		return innode.Run(ctx, w.env.Provider, from, "socat", "-u", "/dev/null", "TCP:"+addr.String()+connectOptions)
@@ -65,23 +76,36 @@ func (w *waiter) checkAddresses(ctx context.Context, now *objects) error {
 	return err
 }
 
-func (s service) externalAddresses() []netip.AddrPort {
-	if len(s.readyEndpoints()) == 0 || len(s.Spec.LoadBalancerSourceRanges) > 0 {
-		return nil
-	}
+func (s service) isExternal() bool {
+	hasAddress := len(s.Status.LoadBalancer.Ingress) > 0
+	return hasAddress && len(s.readyEndpoints()) > 0 && len(s.Spec.LoadBalancerSourceRanges) == 0
+}
+
+// openAddresses returns a Service's TCP addresses in the subnets, except those that a policy closes to them.
+func (s service) openAddresses(subnets []netip.Prefix, pods []*corev1.Pod, policies []networkingv1.NetworkPolicy) []netip.AddrPort {
+	pods = xslices.Filter(pods, s.forwardsTo)
 	var all []netip.AddrPort
 	for _, ingress := range s.Status.LoadBalancer.Ingress {
-		addr, err := netip.ParseAddr(ingress.IP)
-		if err != nil {
+		addr, _ := netip.ParseAddr(ingress.IP) // no subnet contains the zero address
+		subnet, found := xslices.Find(subnets, func(p netip.Prefix) bool { return p.Contains(addr) })
+		if !found {
 			continue
 		}
 		for _, port := range s.Spec.Ports {
-			if port.Protocol == corev1.ProtocolTCP {
+			p := probe{from: subnet, port: port.TargetPort}
+			drops := func(pod *corev1.Pod) bool { return !p.reaches(pod, policies) }
+			if port.Protocol == corev1.ProtocolTCP && !slices.ContainsFunc(pods, drops) {
 				all = append(all, withPort(addr, port.Port))
 			}
 		}
 	}
 	return all
+}
+
+func (s service) forwardsTo(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(s.readyEndpoints(), func(e discoveryv1.Endpoint) bool {
+		return slices.Contains(pod.Status.PodIPs, corev1.PodIP{IP: e.Addresses[0]})
+	})
 }
 
 // checkHostPorts checks that haproxy has noticed the reachable addresses. Until then, it closes connections.

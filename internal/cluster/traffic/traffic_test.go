@@ -14,7 +14,10 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -197,6 +200,47 @@ func TestAwaitNamesWhatIsBehind(t *testing.T) {
 			err := Await(t.Context(), w.start(t).Env, "c", status.Discard)
 			if (err == nil) != (test.want == "") || !strings.Contains(fmt.Sprint(err), test.want) {
 				t.Errorf("got error %v, want %q", err, test.want)
+			}
+		})
+	}
+}
+
+func TestAddressesThatAPolicyClosesAreNotProbed(t *testing.T) {
+	const ingress = "policyTypes: [Ingress], "
+	for _, test := range []struct {
+		name, spec string
+		wantProbe  bool
+	}{
+		{"deny all", ingress, false},
+		{"only pods", ingress + "ingress: [{from: [{podSelector: {}}]}]", false},
+		{"another port", ingress + "ingress: [{ports: [{port: 80}]}]", false},
+		{"another protocol", ingress + "ingress: [{ports: [{port: 8080, protocol: UDP}]}]", false},
+		{"a part of the subnet", ingress + "ingress: [{from: [{ipBlock: {cidr: 172.28.1.0/28}}]}]", false},
+		{"an exception", ingress + "ingress: [{from: [{ipBlock: {cidr: 0.0.0.0/0, except: [172.16.0.0/12]}}]}]", false},
+		{"other pods", ingress + "podSelector: {matchLabels: {app: db}}", true},
+		{"only egress", "policyTypes: [Egress]", true},
+		{"the port's number", ingress + "ingress: [{ports: [{port: 8080}]}]", true},
+		{"the port's name", ingress + "ingress: [{ports: [{port: http}]}]", true},
+		{"a range of ports", ingress + "ingress: [{ports: [{port: 8000, endPort: 9000}]}]", true},
+		{"all addresses", ingress + "ingress: [{from: [{ipBlock: {cidr: 0.0.0.0/0}}]}]", true},
+	} {
+		clustertest.InBubble(t, test.name, func(t *testing.T) {
+			t.Helper()
+			w := newWorld()
+			w.connectError = "No route to host"
+			w.service.Spec.Ports[0].TargetPort = intstr.FromString("http")
+			w.pod.Spec.Containers = []corev1.Container{{Ports: []corev1.ContainerPort{{Name: "http", ContainerPort: 8080}}}}
+			policy := &networkingv1.NetworkPolicy{ObjectMeta: w.service.ObjectMeta}
+			c := w.start(t)
+			err := yaml.UnmarshalStrict([]byte("{"+test.spec+"}"), &policy.Spec)
+			if err := errors.Join(err, c.Client.Tracker().Add(policy)); err != nil {
+				t.Fatal(err)
+			}
+
+			err = Await(t.Context(), c.Env, "c", status.Discard)
+
+			if probed := strings.Contains(fmt.Sprint(err), "is not reachable"); probed != test.wantProbe || !probed && err != nil {
+				t.Errorf("got error %v, want a failed probe: %t", err, test.wantProbe)
 			}
 		})
 	}

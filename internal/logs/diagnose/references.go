@@ -84,7 +84,7 @@ func errorPart(namespace, service string) string {
 }
 
 // danglingReferences reports the references to objects that do not exist. The target of a deleted object
-// may have been deleted with it.
+// may have been deleted with it. An add-on may never have had the target: kluster's MetalLB has no webhook.
 func danglingReferences(v *view) []Cause {
 	exists, existed := map[reference]bool{}, map[reference]bool{}
 	for _, o := range v.Objects {
@@ -96,7 +96,8 @@ func danglingReferences(v *view) []Cause {
 	for _, o := range v.Objects {
 		for _, to := range o.references {
 			isDeleted := !o.Deleted.IsZero() || v.isTerminating(o.Namespace, v.Now)
-			if exists[to] || isDeleted && existed[to] || !o.isSettled(v) {
+			isByDesign := o.isSystem && !existed[to]
+			if exists[to] || isDeleted && existed[to] || isByDesign || !o.isSettled(v) {
 				continue
 			}
 			if v.HasAll != nil && v.HasAll(targetResources[to.kind], to.namespace) {

@@ -49,6 +49,9 @@ const (
   spec: {replicas: 0, template: {metadata: {labels: {app: web}}}}}`
 	webhook = `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: check},
   webhooks: [{clientConfig: {service: {namespace: a, name: shop}}}]}`
+	addonCRD = `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition,
+  metadata: {name: peers, managedFields: [{manager: kluster, operation: Apply}]},
+  spec: {conversion: {webhook: {clientConfig: {service: {namespace: a, name: shop}}}}}}`
 	webhookError = `failed calling webhook "check": Post "https://shop.a.svc:443/": connection refused`
 )
 
@@ -88,6 +91,12 @@ var silentFaults = []struct {
 	{
 		name: "a webhook without a Service", objects: []string{webhook},
 		want: "reference: ValidatingWebhookConfiguration check refers to Service a/shop, which does not exist",
+	},
+	{name: "an add-on that never had its webhook", objects: []string{addonCRD}},
+	{
+		name: "an add-on whose webhook was deleted", objects: []string{addonCRD},
+		happen: func(r *run) { r.deleted("Service", "a/shop", -60, 5) },
+		want:   "reference: CustomResourceDefinition peers refers to Service a/shop, which does not exist",
 	},
 	{name: "a webhook whose Service is not known", objects: []string{webhook}, happen: func(r *run) { r.HasAll = nil }},
 	{
