@@ -62,7 +62,7 @@ func (a App) Redis(ctx context.Context) string {
 		files[library[1:]], err = os.ReadFile(library)
 		gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	}
-	archive, err := filesImage(ginkgo.GinkgoT().TempDir(), a.RedisImage(), files)
+	archive, err := Image{Ref: a.RedisImage(), Files: files}.Save(ginkgo.GinkgoT().TempDir())
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	return archive
 }

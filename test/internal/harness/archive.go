@@ -17,6 +17,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
@@ -24,34 +25,25 @@ import (
 // only the standard library. ProgramImage writes the image to dir in "docker save" format and
 // returns the archive's path.
 func ProgramImage(ctx context.Context, dir, ref, source string) (string, error) {
-	bin, err := compile(ctx, dir, source)
+	bin, err := Compile(ctx, dir, source)
 	if err != nil {
 		return "", err
 	}
-	return filesImage(dir, ref, map[string][]byte{"program": bin})
+	return Image{Ref: ref, Files: map[string][]byte{"program": bin}}.Save(dir)
 }
 
-// filesImage is like ProgramImage, for files by their paths. The image has the same entrypoint.
-func filesImage(dir, ref string, files map[string][]byte) (string, error) {
-	layer, err := layerOf(files)
-	if err != nil {
-		return "", err
-	}
-	img, err := mutate.AppendLayers(empty.Image, layer)
-	if err != nil {
-		return "", err
-	}
-	cfg, err := img.ConfigFile()
-	if err != nil {
-		return "", err
-	}
-	cfg = cfg.DeepCopy()
-	cfg.OS, cfg.Architecture = "linux", runtime.GOARCH
-	cfg.Config.Entrypoint = []string{"/program"}
-	if img, err = mutate.ConfigFile(img, cfg); err != nil {
-		return "", err
-	}
-	tag, err := name.NewTag(ref)
+// Image is a container image whose entrypoint is /program. Its ID does not depend on Ref.
+type Image struct {
+	Ref string
+	// Files maps relative paths to their content.
+	Files map[string][]byte
+	// Volumes holds the paths of its VOLUME instructions.
+	Volumes map[string]struct{}
+}
+
+// Save writes the image to dir in "docker save" format, and returns the archive's path.
+func (i Image) Save(dir string) (string, error) {
+	tag, img, err := i.build()
 	if err != nil {
 		return "", err
 	}
@@ -59,7 +51,42 @@ func filesImage(dir, ref string, files map[string][]byte) (string, error) {
 	return archive, tarball.WriteToFile(archive, tag, img)
 }
 
-func compile(ctx context.Context, dir, source string) ([]byte, error) {
+// Push uploads the image to a registry that needs no credentials.
+func (i Image) Push(ctx context.Context) error {
+	tag, img, err := i.build()
+	if err != nil {
+		return err
+	}
+	return remote.Write(tag, img, remote.WithContext(ctx))
+}
+
+func (i Image) build() (name.Tag, v1.Image, error) {
+	tag, err := name.NewTag(i.Ref)
+	if err != nil {
+		return tag, nil, err
+	}
+	layer, err := layerOf(i.Files)
+	if err != nil {
+		return tag, nil, err
+	}
+	img, err := mutate.AppendLayers(empty.Image, layer)
+	if err != nil {
+		return tag, nil, err
+	}
+	cfg, err := img.ConfigFile()
+	if err != nil {
+		return tag, nil, err
+	}
+	cfg = cfg.DeepCopy()
+	cfg.OS, cfg.Architecture = "linux", runtime.GOARCH
+	cfg.Config.Entrypoint = []string{"/program"}
+	cfg.Config.Volumes = i.Volumes
+	img, err = mutate.ConfigFile(img, cfg)
+	return tag, img, err
+}
+
+// Compile builds a main package in dir, and returns the static binary.
+func Compile(ctx context.Context, dir, source string) ([]byte, error) {
 	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(source), 0o644); err != nil {
 		return nil, err
 	}

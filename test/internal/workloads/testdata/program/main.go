@@ -1,0 +1,248 @@
+// Command program is every container of the workload table. Without a subcommand it is a web server,
+// whose flags select its habits.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+var (
+	dataDir   = flag.String("data", "", "directory that stores the rows")
+	private   = flag.Bool("private", false, "refuse a data directory that other users can access")
+	delay     = flag.Duration("delay", 0, "time until the server listens")
+	database  = flag.String("database", "", "host whose loss ends the process")
+	config    = flag.String("config", "", "file that is read once, and is part of the answer")
+	advertise = flag.String("advertise", "", "file that must hold the pod's IP")
+	copyTo    = flag.String("copy-to", "", "directory that gets a copy of the build, unless it has one")
+	logFile   = flag.String("log", "", "file that gets a line for each request")
+	chatty    = flag.Bool("chatty", false, "also log a line every second")
+	pidFile   = flag.String("pid", "", "file that holds the process ID")
+	heartbeat = flag.String("heartbeat", "", "file that is rewritten every two seconds")
+	standby   = flag.Bool("standby", false, "fail the readiness probe")
+)
+
+// client resolves the name and connects for each request.
+var client = &http.Client{Timeout: 4 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+
+func main() {
+	flag.Parse()
+	switch flag.Arg(0) {
+	case "":
+		serve()
+	case "clone":
+		clone(flag.Arg(1))
+	case "write-address":
+		write(flag.Arg(1), os.Getenv("POD_IP"))
+	case "await":
+		await(flag.Arg(1))
+	case "apply":
+		apply(flag.Arg(1), flag.Arg(2))
+	case "report":
+		fmt.Println(read("/build"))
+	default:
+		check(fmt.Errorf("unknown subcommand %q", flag.Arg(0)))
+	}
+}
+
+func serve() {
+	greeting := start()
+	var cached atomic.Bool
+	http.HandleFunc("/{$}", func(w http.ResponseWriter, r *http.Request) {
+		logLine("GET / from " + r.RemoteAddr)
+		fmt.Fprint(w, greeting, state())
+		if cached.Load() {
+			fmt.Fprint(w, " cached")
+		}
+	})
+	http.HandleFunc("/seed", func(http.ResponseWriter, *http.Request) { write(rowsFile(), "seed") })
+	http.HandleFunc("/add", func(http.ResponseWriter, *http.Request) { appendTo(rowsFile(), ",row") })
+	http.HandleFunc("/cache", func(http.ResponseWriter, *http.Request) { cached.Store(true) })
+	http.HandleFunc("/crash", func(http.ResponseWriter, *http.Request) { os.Exit(1) })
+	http.HandleFunc("/healthz", func(w http.ResponseWriter, _ *http.Request) {
+		if *standby {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	time.Sleep(*delay)
+	check(http.ListenAndServe(":8080", nil))
+}
+
+// start does the work of an entrypoint, and returns the part of the answer that is fixed from then on.
+func start() string {
+	greeting := "build=" + installedBuild()
+	if *config != "" {
+		greeting += " config=" + read(*config)
+	}
+	if *advertise != "" {
+		greeting += " address=" + advertised()
+	}
+	if *dataDir != "" {
+		check(os.MkdirAll(*dataDir, 0o700))
+		appendTo(rowsFile(), "")
+	}
+	if *pidFile != "" {
+		write(*pidFile, strconv.Itoa(os.Getpid()))
+	}
+	if *heartbeat != "" {
+		go every(2*time.Second, func() { write(*heartbeat, time.Now().String()) })
+	}
+	if *chatty {
+		go every(time.Second, func() { logLine("idle") })
+	}
+	if *database != "" {
+		go exitOnLoss(connect(*database))
+	}
+	return greeting
+}
+
+func installedBuild() string {
+	if *copyTo == "" {
+		return read("/build")
+	}
+	installed := filepath.Join(*copyTo, "build")
+	if _, err := os.Stat(installed); err != nil {
+		write(installed, read("/build"))
+	}
+	return read(installed)
+}
+
+func advertised() string {
+	// The server's own file makes the volume more than the init container's output.
+	write(filepath.Join(filepath.Dir(*advertise), "member"), "joined")
+	if address := read(*advertise); address != os.Getenv("POD_IP") {
+		return address + ", which is not the pod's"
+	}
+	return "own"
+}
+
+// state returns the part of the answer that is read for each request.
+func state() string {
+	if *database != "" {
+		answer, err := get("http://" + *database + "/")
+		if err != nil {
+			answer = err.Error()
+		}
+		return " database=(" + answer + ")"
+	}
+	if *dataDir == "" {
+		return ""
+	}
+	info, err := os.Stat(*dataDir)
+	check(err)
+	if *private && info.Mode().Perm() != 0o700 {
+		return fmt.Sprintf(" refuses a data directory with mode %#o", info.Mode().Perm())
+	}
+	return " rows=" + read(rowsFile())
+}
+
+func rowsFile() string { return filepath.Join(*dataDir, "rows") }
+
+func connect(host string) net.Conn {
+	for {
+		conn, err := net.DialTimeout("tcp", host+":80", time.Second)
+		if err == nil {
+			return conn
+		}
+		time.Sleep(250 * time.Millisecond)
+	}
+}
+
+func exitOnLoss(conn net.Conn) {
+	_, err := conn.Read(make([]byte, 1))
+	check(fmt.Errorf("lost the database: %w", err))
+}
+
+// clone needs an empty directory, as "git clone" does.
+func clone(dir string) {
+	entries, err := os.ReadDir(dir)
+	check(err)
+	if len(entries) > 0 {
+		check(fmt.Errorf("cannot clone into %s: it is not empty", dir))
+	}
+	write(filepath.Join(dir, "site", "index"), "cloned")
+}
+
+func await(url string) {
+	for {
+		if _, err := get(url); err == nil {
+			return
+		}
+		time.Sleep(500 * time.Millisecond)
+	}
+}
+
+// apply installs an object with a server-side apply, as a GitOps controller does.
+func apply(path, object string) {
+	const account = "/var/run/secrets/kubernetes.io/serviceaccount/"
+	check(os.Setenv("SSL_CERT_FILE", account+"ca.crt"))
+	server := net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"))
+	request, err := http.NewRequest(http.MethodPatch, "https://"+server+path, strings.NewReader(object))
+	check(err)
+	request.Header.Set("Authorization", "Bearer "+read(account+"token"))
+	request.Header.Set("Content-Type", "application/apply-patch+yaml")
+	_, err = bodyOf(client.Do(request))
+	check(err)
+}
+
+func get(url string) (string, error) { return bodyOf(client.Get(url)) }
+
+func bodyOf(response *http.Response, err error) (string, error) {
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode >= http.StatusBadRequest {
+		return "", fmt.Errorf("%s: %s", response.Status, body)
+	}
+	return string(body), err
+}
+
+func every(interval time.Duration, do func()) {
+	for {
+		do()
+		time.Sleep(interval)
+	}
+}
+
+func logLine(text string) {
+	if *logFile != "" {
+		appendTo(*logFile, time.Now().Format(time.RFC3339)+" "+text+"\n")
+	}
+}
+
+func read(file string) string {
+	content, err := os.ReadFile(file)
+	check(err)
+	return string(content)
+}
+
+func write(file, text string) { store(file, text, os.O_TRUNC) }
+
+func appendTo(file, text string) { store(file, text, os.O_APPEND) }
+
+func store(file, text string, mode int) {
+	check(os.MkdirAll(filepath.Dir(file), 0o755))
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|mode, 0o600)
+	check(err)
+	_, err = f.WriteString(text)
+	check(err)
+	check(f.Close())
+}
+
+func check(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
