@@ -93,9 +93,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 	It("brings back a deleted pod, and no controller reacts to that", harness.Gate, func(ctx SpecContext) {
 		others := func() map[string]string {
 			all := s.containers(ctx)
-			maps.DeleteFunc(all, func(pod, _ string) bool { // the user's pods start together
-				return strings.HasPrefix(pod, "web-") || strings.HasPrefix(pod, "store-")
-			})
+			maps.DeleteFunc(all, func(pod, _ string) bool { return strings.HasPrefix(pod, "web-") })
 			return all
 		}
 		s.kubectl(ctx, "-n base delete pods -l app=web --force")
