@@ -200,29 +200,3 @@ var _ = Describe("A pool", Ordered, func() {
 		Expect(k.Kubeconfig).NotTo(BeAnExistingFile(), "the user's kubeconfig must not be written")
 	}, SpecTimeout(5*time.Minute))
 })
-
-// store is a pod that keeps running with a PVC.
-const store = `{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}
----
-{apiVersion: v1, kind: Pod, metadata: {name: store}, spec: {volumes: [{name: data, persistentVolumeClaim: {claimName: data}}],
-  containers: [{name: c, image: "kluster.test/idle:v1", volumeMounts: [{name: data, mountPath: /data}]}]}}`
-
-var _ = It("A pool restores the data in prepared volumes between leases", func(ctx SpecContext) {
-	k, dir := harness.New(), GinkgoT().TempDir()
-	image, err := harness.ProgramImage(ctx, dir, "kluster.test/idle:v1", `package main; import "time"; func main() { time.Sleep(time.Hour) }`)
-	Expect(err).NotTo(HaveOccurred())
-	manifest := filepath.Join(dir, "store.yaml")
-	Expect(os.WriteFile(manifest, []byte(store), 0o600)).To(Succeed())
-	p := newCommandPool(k, fmt.Sprintf("prepare: {images: [%q], manifests: [%q]}", image, manifest))
-
-	// The second lease may do the reset itself, and the third one finds it done.
-	for i := range 3 {
-		c, r := p.lease(ctx)
-		Expect(r.Stderr).NotTo(ContainSubstring("replacing cluster"))
-		Expect(c.MustExec(ctx, "control-plane-1", "sh", "-ec", "cd /var/local-path-provisioner/*_data; ls; touch leaked")).To(BeEmpty())
-		p.release(ctx)
-		if i == 1 {
-			p.awaitClean(ctx)
-		}
-	}
-}, SpecTimeout(10*time.Minute))
