@@ -24,8 +24,11 @@ const entryLabel = "entry"
 // way sends first requests, and returns their answers.
 type way func(context.Context, sequence.State) []string
 
-// check compares the cluster with the model. It never retries, and it sends the requests first.
-func (r *runner) check(ctx context.Context, want sequence.State) {
+// check compares the cluster with the model. It sends the requests first, and never retries the application's.
+func (r *runner) check(ctx context.Context, step sequence.Step) {
+	want := step.Want
+	rowAnswers := make(chan map[string]string, 1)
+	go func() { rowAnswers <- r.rows.Ask(ctx, r.Cluster) }()
 	answer := fmt.Sprintf("%s seed-of-%s,%s", buildName(want.Build), buildName(0), strings.Join(want.Rows, ","))
 	ways := []way{r.byHostPort, r.byAddress, r.byName, r.fromNodes}
 	answers := xslices.ParallelMap(ways, func(ask way) []string {
@@ -33,6 +36,7 @@ func (r *runner) check(ctx context.Context, want sequence.State) {
 		return ask(ctx, want)
 	})
 	Expect(answers).To(HaveEach(HaveEach(HaveSuffix(": " + answer))))
+	r.checkRows(ctx, <-rowAnswers, step.Keeps)
 	r.checkNodes(ctx, want)
 	r.checkObjects(ctx, want)
 	Expect(r.get(ctx, r.appPods(ctx)[0], "denied", "1s")).To(ContainSubstring("Timeout"), "the policy should drop this")

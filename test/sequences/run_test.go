@@ -17,6 +17,7 @@ import (
 
 	"github.com/kluster-project/kluster/test/internal/harness"
 	"github.com/kluster-project/kluster/test/internal/sequence"
+	"github.com/kluster-project/kluster/test/internal/workloads"
 )
 
 var app = harness.App{Databases: []string{"db"}, Replicas: 2}
@@ -27,6 +28,8 @@ func buildName(number int) string { return fmt.Sprintf("build%d", number) }
 type runner struct {
 	*harness.Cluster
 	dir string
+	// rows are the workloads that run beside the application.
+	rows *workloads.Set
 	// newest names the cluster that was created last.
 	newest string
 	// pushed is an image in the local registry, once a step has needed that.
@@ -36,20 +39,22 @@ type runner struct {
 }
 
 // run creates a cluster and runs the steps. again holds the arguments of make that select the same steps.
-func run(ctx SpecContext, steps []sequence.Step, again string) {
+func run(ctx SpecContext, steps []sequence.Step, rows []workloads.Row, again string) {
 	r := &runner{Cluster: &harness.Cluster{Kluster: harness.SuiteKluster()}, dir: GinkgoT().TempDir()}
 	DeferCleanup(func(ctx SpecContext) {
 		repeat := "make suite NAME=sequences " + again + "\n\n" + strings.Join(r.history, "\n")
 		AddReportEntry("To repeat", repeat, ReportEntryVisibilityFailureOrVerbose)
 		r.Kluster.Delete(ctx, r.newest)
 	})
+	AddReportEntry("Workloads", strings.Join(workloads.Names(rows), " "))
+	r.rows = workloads.New(ctx, r.Kluster, rows)
 	r.deploy(ctx, steps[0].Want)
 	for i, step := range steps {
 		By(fmt.Sprintf("step %d: %s", i, step.Command))
 		r.write(ctx, step.Entry)
 		r.runCalls(ctx, step)
 		r.connect() // a fork has another address, and a renewal other credentials
-		r.check(ctx, step.Want)
+		r.check(ctx, step)
 	}
 	AddReportEntry("Pairs", strings.Join(sequence.Pairs(steps), " "))
 }
@@ -58,13 +63,15 @@ func (r *runner) deploy(ctx SpecContext, want sequence.State) {
 	r.must(ctx, "create", r.newName(), "--nodes", strconv.Itoa(len(want.Nodes)),
 		"--runtime", want.Nodes[0].Runtime, "--kubernetes-version", want.Kubernetes)
 	r.connect()
-	// The model expects the database on the last node.
+	// The model expects all PVCs on the last node.
 	others := want.Nodes[:len(want.Nodes)-1]
 	for _, n := range others {
 		r.must(ctx, "kubectl", "--", "cordon", r.nodeName(n))
 	}
 	r.history = append(r.history, "# deploy test/internal/harness/testdata/app")
 	app.Deploy(ctx, r.Cluster, buildName(0))
+	r.history = append(r.history, fmt.Sprint("# install the workloads ", workloads.Names(r.rows.Rows)))
+	r.rows.Install(ctx, r.Cluster)
 	for _, n := range others {
 		r.must(ctx, "kubectl", "--", "uncordon", r.nodeName(n))
 	}

@@ -19,10 +19,14 @@ import (
 var (
 	count       = flag.Int("steps", 40, "number of random steps; -ginkgo.seed selects them")
 	named       = flag.String("commands", "", "comma-separated commands to run instead of random ones")
+	rowCount    = flag.Int("rows", 4, "number of rows from the workload table; -ginkgo.seed selects them")
 	nodes       = flag.Int("nodes", 2, "number of nodes at the start")
 	nodeRuntime = flag.String("runtime", "containerd", "container runtime at the start")
 	upgradeFrom = flag.String("upgrade-from", "v1.36.8", "Kubernetes version at the start; if empty, there is no upgrade")
 )
+
+// shortRows is the number of workloads in the short sequence.
+const shortRows = 3
 
 func TestSequences(t *testing.T) {
 	harness.GatherOnFailure()
@@ -37,7 +41,7 @@ var _ = Describe("An application answers its first request", func() {
 			"stop-start", "reset-volumes", "snapshot", "fork",
 		})
 		Expect(err).NotTo(HaveOccurred())
-		run(ctx, steps, "LABELS='!long'")
+		run(ctx, steps, drawRows(opt.Seed, shortRows), "LABELS='!long'")
 	})
 
 	It("after each command of a random sequence", harness.Long, func(ctx SpecContext) {
@@ -53,9 +57,9 @@ var _ = Describe("An application answers its first request", func() {
 			steps, err = sequence.Named(opt, strings.Split(*named, ","))
 			Expect(err).NotTo(HaveOccurred())
 		}
-		again := fmt.Sprintf("-ginkgo.seed=%d -nodes=%d -runtime=%s -upgrade-from=%s -steps=%d -commands=%s",
-			opt.Seed, *nodes, *nodeRuntime, *upgradeFrom, *count, *named)
-		run(ctx, steps, "LABELS=long ARGS='"+again+"'")
+		again := fmt.Sprintf("-ginkgo.seed=%d -nodes=%d -runtime=%s -upgrade-from=%s -steps=%d -commands=%s -rows=%d",
+			opt.Seed, *nodes, *nodeRuntime, *upgradeFrom, *count, *named, *rowCount)
+		run(ctx, steps, drawRows(opt.Seed, *rowCount), "LABELS=long ARGS='"+again+"'")
 	})
 })
 

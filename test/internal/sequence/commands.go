@@ -15,7 +15,8 @@ type command struct {
 	// when is nil if the command is always possible.
 	when func(*model) bool
 	// do adds the command lines, and changes the model as the manual says.
-	do func(*model)
+	do    func(*model)
+	keeps Keeps
 }
 
 // maxNodes fits a host with two CPUs.
@@ -23,15 +24,15 @@ const maxNodes = 4
 
 var commands = []command{
 	{name: "load", do: load},
-	{name: "swap", do: swapAll},
-	{name: "swap-node", when: hasSeveralNodes, do: swapNode},
+	{name: "swap", do: swapAll, keeps: KeepsPVCs},
+	{name: "swap-node", when: hasSeveralNodes, do: swapNode, keeps: KeepsPVCs},
 	{name: "add-worker", when: hasRoom, do: addNode(worker)},
 	{name: "add-control-plane", when: hasRoom, do: addNode(controlPlane)},
-	{name: "remove-node", when: hasRemovableNode, do: removeNode},
+	{name: "remove-node", when: hasRemovableNode, do: removeNode, keeps: KeepsPVCs},
 	{name: "remove-data", do: removeData},
-	{name: "stop-start", do: interrupt("stop", "start")},
+	{name: "stop-start", do: interrupt("stop", "start"), keeps: KeepsEmptyDirs},
 	{name: "pause-resume", do: interrupt("pause", "resume")},
-	{name: "restart-node", do: restartNode},
+	{name: "restart-node", do: restartNode, keeps: KeepsEmptyDirs},
 	{name: "checkpoint", do: checkpoint},
 	{name: "reset", do: reset("reset")},
 	{name: "reset-volumes", when: checkpointFits, do: reset("reset --volumes")},
@@ -39,15 +40,15 @@ var commands = []command{
 	{name: "reset-load", when: checkpointFits, do: resetAndLoad},
 	{name: "snapshot", do: snapshot},
 	{name: "restore", when: snapshotFits, do: restore},
-	{name: "fork", do: fork},
+	{name: "fork", do: fork, keeps: KeepsPVCs},
 	{name: "certs", do: func(m *model) { m.run("certs renew") }},
 	{name: "port", do: changePort},
 	{name: "registry", do: toggleRegistry},
 	{name: "addon", do: toggleAddon},
 	{name: "network-fault", do: networkFault},
-	{name: "node-fault", do: nodeFault},
+	{name: "node-fault", do: nodeFault, keeps: KeepsEmptyDirs},
 	{name: "component", do: toggleKubelet},
-	{name: "upgrade", when: isOutdated, do: upgrade},
+	{name: "upgrade", when: isOutdated, do: upgrade, keeps: KeepsPVCs},
 }
 
 func hasSeveralNodes(m *model) bool  { return len(m.Nodes) > 1 }
@@ -137,6 +138,11 @@ func reset(line string) func(*model) {
 // returnTo leaves the images, the runtimes, the local builds, the ports and the registry as they are.
 func returnTo(m *model, saved State, line string) {
 	m.run("%s", line)
+	// The saved pods start again if an earlier step has replaced them.
+	m.keeps = KeepsEmptyDirs
+	if saved.lacksEmptyDirs {
+		m.keeps = KeepsPVCs
+	}
 	m.Objects = slices.Clone(saved.Objects)
 	m.HasAddon = saved.HasAddon
 	if strings.Contains(line, "--volumes") {
@@ -155,6 +161,7 @@ func snapshot(m *model) {
 	m.snapshots++
 	m.run("snapshot save saved --volumes --to %s", snapshotFile(m))
 	m.snapshot = m.clone()
+	m.snapshot.lacksEmptyDirs = true
 }
 
 func restore(m *model) { returnTo(m, m.snapshot, "snapshot restore --volumes "+snapshotFile(m)) }
@@ -175,6 +182,7 @@ func fork(m *model) {
 		m.insert(Node{Role: n.Role, Runtime: cmp.Or(runtime, n.Runtime), hasVolume: n.hasVolume})
 	}
 	m.checkpoint = m.clone()
+	m.lacksEmptyDirs = false // the runner seeds them again
 }
 
 func changePort(m *model) {

@@ -16,6 +16,18 @@ type Call struct {
 	IsRefused bool
 }
 
+// Keeps says how much of a pod a command is meant to keep. Later values keep less.
+type Keeps int
+
+const (
+	// KeepsContainers means that no container stops.
+	KeepsContainers Keeps = iota
+	// KeepsEmptyDirs means that containers may start again, and lose their files outside volumes.
+	KeepsEmptyDirs
+	// KeepsPVCs means that pods may be replaced.
+	KeepsPVCs
+)
+
 // Step is one command of a sequence.
 type Step struct {
 	Command string
@@ -23,6 +35,7 @@ type Step struct {
 	Entry string
 	Calls []Call
 	Want  State
+	Keeps Keeps
 }
 
 func (m *model) step(c command, number int) Step {
@@ -30,8 +43,9 @@ func (m *model) step(c command, number int) Step {
 	m.Rows = append(m.Rows, entry)
 	m.Objects = append(m.Objects, entry)
 	m.calls = nil
+	m.keeps = c.keeps
 	c.do(m)
-	return Step{Command: c.name, Entry: entry, Calls: m.calls, Want: m.clone()}
+	return Step{Command: c.name, Entry: entry, Calls: m.calls, Want: m.clone(), Keeps: m.keeps}
 }
 
 func (m *model) allows(c command) bool { return c.when == nil || c.when(m) }

@@ -40,6 +40,8 @@ type State struct {
 	Rows, Objects         []string
 	Ports                 int
 	HasAddon, HasRegistry bool
+	// lacksEmptyDirs is true for a saved state without their data: a snapshot, or the start of its fork.
+	lacksEmptyDirs bool
 }
 
 func (s State) clone() State {
@@ -66,8 +68,9 @@ type model struct {
 	snapshots, lastID    int
 	upgradeTo            string
 	random               *rand.Rand
-	// calls holds the command lines of the current step.
+	// calls and keeps describe the current step.
 	calls []Call
+	keeps Keeps
 }
 
 func newModel(opt Options) *model {

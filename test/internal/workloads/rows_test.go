@@ -1,0 +1,27 @@
+package workloads
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestNamedAddsWhatARowNeeds(t *testing.T) {
+	got := Names(Named("client", "agent"))
+	if want := []string{"db-pvc", "client", "agent"}; !slices.Equal(got, want) {
+		t.Errorf("got rows %v, want %v", got, want)
+	}
+}
+
+func TestDocsListEveryRow(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/testing.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range Names(All()) {
+		if !strings.Contains(string(page), "\n| `"+name+"` |") {
+			t.Errorf("docs/testing.md does not list the workload %s", name)
+		}
+	}
+}
