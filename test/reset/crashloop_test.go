@@ -14,7 +14,10 @@ spec:
   containers:
   - name: server
     image: BUSYBOX
-    command: [sh, -c, 'echo starting; if [ -e /license/expired ]; then echo the license has expired; exit 1; fi; exec httpd -f']
+    command:
+    - sh
+    - -c
+    - echo starting; if [ -e /license/expired ]; then echo the license has expired; exit 1; fi; exec httpd -f
     readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 1}
     volumeMounts: [{name: license, mountPath: /license}]
   volumes: [{name: license, hostPath: {path: /tmp/license, type: DirectoryOrCreate}}]

@@ -32,7 +32,7 @@ func ProgramImage(ctx context.Context, dir, ref, source string) (string, error) 
 	return Image{Ref: ref, Files: map[string][]byte{"program": bin}}.Save(dir)
 }
 
-// Image is a container image whose entrypoint is /program. Its ID does not depend on Ref.
+// Image is a container image with the same entrypoint as ProgramImage's. Its ID does not depend on Ref.
 type Image struct {
 	Ref string
 	// Files maps relative paths to their content.

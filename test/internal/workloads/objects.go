@@ -189,9 +189,10 @@ func (r Row) volumeSource() corev1.VolumeSource {
 func (r Row) job(urlPath string) *batchv1.Job {
 	job := &batchv1.Job{ObjectMeta: r.meta()}
 	job.Name += "-setup"
-	job.Spec.Template.Spec = corev1.PodSpec{
-		RestartPolicy: corev1.RestartPolicyOnFailure,
-		Containers:    []corev1.Container{{Name: "setup", Image: stableRef, Args: []string{"await", "http://" + r.Name + urlPath}}},
+	pod := &job.Spec.Template.Spec
+	pod.RestartPolicy = corev1.RestartPolicyOnFailure
+	pod.Containers = []corev1.Container{
+		{Name: "setup", Image: stableRef, Args: []string{"await", "http://" + r.Name + urlPath}},
 	}
 	return job
 }

@@ -95,7 +95,8 @@ func (s *Set) archives() []string {
 			images = append(images, r.image)
 		}
 	}
-	return xslices.Map(xslices.Distinct(images), s.archive)
+	slices.Sort(images)
+	return xslices.Map(slices.Compact(images), s.archive)
 }
 
 // Rebuild returns an archive with a new build of the user's own image. Want expects it from now on.
