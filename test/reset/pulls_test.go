@@ -23,8 +23,8 @@ var _ = Describe("A loaded image that a test has also pulled", Ordered, Continue
 	}
 	BeforeAll(func(ctx SpecContext) {
 		dir := GinkgoT().TempDir()
-		program := must(harness.Compile(ctx, dir, `package main; func main() { print("ran") }`))
-		image := harness.Image{Ref: loaded, Files: map[string][]byte{"program": program}}
+		binary := must(harness.Compile(ctx, dir, `package main; func main() { print("ran") }`))
+		image := harness.Image{Ref: loaded, Files: map[string][]byte{harness.Entrypoint: binary}}
 		archive := must(image.Save(dir))
 		pushed = fmt.Sprintf("%s/%s:1", harness.New().LocalRegistry(ctx).Address, harness.Name("pulled"))
 		image.Ref = pushed

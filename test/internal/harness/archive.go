@@ -29,10 +29,13 @@ func ProgramImage(ctx context.Context, dir, ref, source string) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	return Image{Ref: ref, Files: map[string][]byte{"program": bin}}.Save(dir)
+	return Image{Ref: ref, Files: map[string][]byte{Entrypoint: bin}}.Save(dir)
 }
 
-// Image is a container image with the same entrypoint as ProgramImage's. Its ID does not depend on Ref.
+// Entrypoint is the file that an Image runs.
+const Entrypoint = "program"
+
+// Image is a container image. Its ID does not depend on Ref.
 type Image struct {
 	Ref string
 	// Files maps relative paths to their content.
@@ -79,7 +82,7 @@ func (i Image) build() (name.Tag, v1.Image, error) {
 	}
 	cfg = cfg.DeepCopy()
 	cfg.OS, cfg.Architecture = "linux", runtime.GOARCH
-	cfg.Config.Entrypoint = []string{"/program"}
+	cfg.Config.Entrypoint = []string{"/" + Entrypoint}
 	cfg.Config.Volumes = i.Volumes
 	img, err = mutate.ConfigFile(img, cfg)
 	return tag, img, err

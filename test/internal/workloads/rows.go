@@ -39,7 +39,7 @@ type Row struct {
 	image  image
 	probe  probe
 	volume volume
-	// args and initArgs are the arguments of testdata/program. Without initArgs, it has no init container.
+	// args and initArgs are the arguments of testdata/server. Without initArgs, it has no init container.
 	args, initArgs string
 	// isRestricted selects a user other than root, an fsGroup and a read-only root file system.
 	isRestricted bool

@@ -16,10 +16,10 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-//go:embed testdata/program/main.go
+//go:embed testdata/server/main.go
 var source string
 
-// image is one of the images of testdata/program.
+// image is one of the images of testdata/server.
 type image int
 
 const (
@@ -41,7 +41,7 @@ const (
 type Set struct {
 	Rows []Row
 
-	program []byte
+	binary []byte
 	// builds holds the name with which each image's newest build answers.
 	builds map[image]string
 	// latest is the reference of the pulled image, or "" if no row uses it.
@@ -51,9 +51,9 @@ type Set struct {
 // New builds the images of rows. If one is pulled, it also pushes that image to the local registry.
 func New(ctx context.Context, k *harness.Kluster, rows []Row) *Set {
 	ginkgo.GinkgoHelper()
-	program, err := harness.Compile(ctx, ginkgo.GinkgoT().TempDir(), source)
+	binary, err := harness.Compile(ctx, ginkgo.GinkgoT().TempDir(), source)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	s := &Set{Rows: rows, program: program}
+	s := &Set{Rows: rows, binary: binary}
 	s.builds = map[image]string{rebuilt: "first", stable: "stable", withVolume: "stable"}
 	if slices.ContainsFunc(rows, Row.IsPulled) {
 		s.latest = k.LocalRegistry(ctx).Address + "/" + harness.Name("workload") + ":latest"
@@ -72,7 +72,8 @@ func (s *Set) ref(i image) string {
 }
 
 func (s *Set) image(i image) harness.Image {
-	built := harness.Image{Ref: s.ref(i), Files: map[string][]byte{"program": s.program, "build": []byte(s.builds[i])}}
+	built := harness.Image{Ref: s.ref(i)}
+	built.Files = map[string][]byte{harness.Entrypoint: s.binary, "build": []byte(s.builds[i])}
 	if i == withVolume {
 		built.Volumes = map[string]struct{}{imageVolume: {}}
 	}

@@ -1,4 +1,4 @@
-// Command program is every container of the workload table. Without a subcommand it is a web server,
+// Command server is every container of the workload table. Without a subcommand it is a web server,
 // whose flags select its habits.
 package main
 
