@@ -19,13 +19,9 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
-const (
-	// firstStatusTime is how long an operator gets to write a custom resource's first status. Many
-	// resources never get one, although their CRD allows it.
-	firstStatusTime = 30 * time.Second
-	// waitAnnotation turns off the wait for a custom resource if it is "false".
-	waitAnnotation = "kluster.dev/wait"
-)
+// firstStatusTime is how long an operator gets to write a custom resource's first status. Many
+// resources never get one, although their CRD allows it.
+const firstStatusTime = 30 * time.Second
 
 // customKind is how the API serves a kind of custom resource.
 type customKind struct {
@@ -35,7 +31,7 @@ type customKind struct {
 
 func (o object) isAwaitedCustomResource() bool {
 	_, builtIn := awaited[o.groupKind()]
-	return !builtIn && !scheme.Scheme.IsGroupRegistered(o.content.GroupVersionKind().Group) && o.content.GetAnnotations()[waitAnnotation] != "false"
+	return !builtIn && !scheme.Scheme.IsGroupRegistered(o.content.GroupVersionKind().Group) && !o.skipsWait()
 }
 
 // waitCustomResources waits until the installed custom resources are ready by kstatus's conventions.

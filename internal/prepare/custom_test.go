@@ -26,6 +26,7 @@ func TestCustomResourcesAreAwaited(t *testing.T) {
 		"no operator":               {doc("a.example/v1", "Database", "web", ""), "", 0},
 		"a kind without any status": {operator + doc("a.example/v1", "Widget", "web", ""), "", 0},
 		"turned off":                {doc("a.example/v1", "Database", "web, annotations: {kluster.dev/wait: 'false'}", conditionOf("Ready", "False")), "", 0},
+		"turned off for a standby":  {doc("v1", "Pod", "web, annotations: {kluster.dev/wait: 'false'}", conditionOf("Ready", "False")), "", 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()

@@ -29,6 +29,9 @@ var awaited = map[string]struct{ namespaced bool }{
 	"DaemonSet.apps": {true}, "StatefulSet.apps": {true}, "Deployment.apps": {true}, jobKind: {true}, "Pod": {true},
 }
 
+// skipsWait reports whether the user has turned off the wait for an object.
+func (o object) skipsWait() bool { return o.content.GetAnnotations()["kluster.dev/wait"] == "false" }
+
 // state is the readiness of an object.
 type state struct {
 	object
@@ -51,7 +54,7 @@ func unready(ctx context.Context, objects []object, check checker) []state {
 // stateOf is the checker for built-in kinds. All others count as ready.
 func (r *run) stateOf(ctx context.Context, o object) state {
 	kind, ok := awaited[o.groupKind()]
-	if !ok {
+	if !ok || o.skipsWait() {
 		return state{object: o}
 	}
 	namespace := ""

@@ -26,7 +26,6 @@ type kind int
 const (
 	deployment kind = iota
 	statefulSet
-	replicaSet
 	cronJob
 	// agent is a DaemonSet in kube-system, which a Job applies under its own field manager.
 	agent
@@ -113,9 +112,11 @@ func (r Row) controller(image string) runtime.Object {
 	pod := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: r.labels()}, Spec: r.pod(image)}
 	switch r.kind {
 	case statefulSet:
-		return &appsv1.StatefulSet{ObjectMeta: r.meta(), Spec: appsv1.StatefulSetSpec{Selector: selector, Template: pod}}
-	case replicaSet:
-		return &appsv1.ReplicaSet{ObjectMeta: r.meta(), Spec: appsv1.ReplicaSetSpec{Selector: selector, Template: pod}}
+		set := &appsv1.StatefulSet{ObjectMeta: r.meta(), Spec: appsv1.StatefulSetSpec{Selector: selector, Template: pod}}
+		if r.probe == neverReady {
+			set.Annotations = map[string]string{"kluster.dev/wait": "false"}
+		}
+		return set
 	case agent:
 		return &appsv1.DaemonSet{ObjectMeta: r.meta(), Spec: appsv1.DaemonSetSpec{Selector: selector, Template: pod}}
 	case cronJob:

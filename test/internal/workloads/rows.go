@@ -93,9 +93,8 @@ var table = []Row{
 		Name: "pid-file", LooseFiles: []string{"/tmp/heartbeat"},
 		args: "-pid /tmp/server.pid -log /var/log/server/access.log -heartbeat /tmp/heartbeat",
 	},
-	// A sealed server of Vault's chart runs, but fails its readiness probe. This row is a ReplicaSet,
-	// because "prepare" would wait until a Deployment or StatefulSet is Ready.
-	{Name: "standby", kind: replicaSet, probe: neverReady, args: "-standby"},
+	// A sealed server of Vault's chart runs, but fails its readiness probe.
+	{Name: "standby", kind: statefulSet, probe: neverReady, args: "-standby"},
 	// The descheduler's chart is a CronJob that forbids concurrent runs.
 	{Name: "cronjob", kind: cronJob, image: stable, probe: noProbe, args: "report"},
 	{Name: "latest", image: pulled},

@@ -131,10 +131,10 @@ func (r Row) Crash(ctx context.Context, c *harness.Cluster) {
 	gomega.Expect(err).To(gomega.MatchError(gomega.MatchRegexp("Empty reply|reset by peer")), "crashing %s", r.Name)
 }
 
-// Scale sets the replicas of a row that is a Deployment, StatefulSet or ReplicaSet.
+// Scale sets the replicas of a row that is a Deployment or StatefulSet.
 func (r Row) Scale(ctx context.Context, c *harness.Cluster, replicas int) {
 	ginkgo.GinkgoHelper()
-	resource := map[kind]string{deployment: "deployment", statefulSet: "statefulset", replicaSet: "replicaset"}[r.kind]
+	resource := map[kind]string{deployment: "deployment", statefulSet: "statefulset"}[r.kind]
 	kubectl(ctx, c, "--namespace", r.Namespace(), "scale", resource, r.Name, fmt.Sprint("--replicas=", replicas))
 }
 
