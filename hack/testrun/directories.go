@@ -62,9 +62,9 @@ var directories = map[string]string{
 	"e2e/timings/...":   "e2e-runner",
 	"e2e/watch/...":     "e2e-runner e2erun",
 
-	"test/internal/...":           core,
-	"test/internal/sequence":      "sequences",
-	"test/internal/workloads/...": "pool reset sequences",
+	"test/internal/...":          core,
+	"test/internal/sequence":     "sequences",
+	"test/internal/ordinary/...": "pool reset sequences",
 
 	"hack":                   "",
 	"hack/bench/...":         "",

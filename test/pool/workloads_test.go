@@ -18,7 +18,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/test/internal/harness"
-	"github.com/kluster-project/kluster/test/internal/workloads"
+	"github.com/kluster-project/kluster/test/internal/ordinary"
 )
 
 var (
@@ -27,10 +27,10 @@ var (
 )
 
 // poolOf returns a pool whose clusters have the rows.
-func poolOf(ctx context.Context, rows []workloads.Row, flags ...string) (*commandPool, *workloads.Set) {
+func poolOf(ctx context.Context, rows []ordinary.Row, flags ...string) (*commandPool, *ordinary.Set) {
 	GinkgoHelper()
 	k := harness.New()
-	set := workloads.New(ctx, k, rows)
+	set := ordinary.New(ctx, k, rows)
 	p := newCommandPool(k)
 	p.flags = append(set.Flags(), flags...)
 	return p, set
@@ -39,7 +39,7 @@ func poolOf(ctx context.Context, rows []workloads.Row, flags ...string) (*comman
 // holder is a test that has a lease.
 type holder struct {
 	*harness.Cluster
-	set    *workloads.Set
+	set    *ordinary.Set
 	random *rand.Rand
 }
 
@@ -49,16 +49,16 @@ type randomTest struct {
 	// weight is its share of 20 leases.
 	weight int
 	// on selects the rows from which do gets up to three. It is nil if do needs none.
-	on func(workloads.Row) bool
-	do func(context.Context, holder, []workloads.Row)
+	on func(ordinary.Row) bool
+	do func(context.Context, holder, []ordinary.Row)
 }
 
 const onlyReads = "only reads"
 
-func hasVolumeData(r workloads.Row) bool { return r.Data > workloads.InContainer }
-func hasLooseData(r workloads.Row) bool  { return r.Data == workloads.InContainer }
-func canRestart(r workloads.Row) bool    { return r.IsServer() && !hasLooseData(r) }
-func canScale(r workloads.Row) bool      { return r.IsScalable() && !hasLooseData(r) }
+func hasVolumeData(r ordinary.Row) bool { return r.Data > ordinary.InContainer }
+func hasLooseData(r ordinary.Row) bool  { return r.Data == ordinary.InContainer }
+func canRestart(r ordinary.Row) bool    { return r.IsServer() && !hasLooseData(r) }
+func canScale(r ordinary.Row) bool      { return r.IsScalable() && !hasLooseData(r) }
 
 var randomTests = []randomTest{
 	{name: onlyReads, weight: 4, do: readRows},
@@ -75,49 +75,49 @@ var randomTests = []randomTest{
 	{name: "pushes a new :latest", weight: 1, do: pushLatest},
 }
 
-func readRows(ctx context.Context, h holder, _ []workloads.Row) { h.set.Ask(ctx, h.Cluster) }
+func readRows(ctx context.Context, h holder, _ []ordinary.Row) { h.set.Ask(ctx, h.Cluster) }
 
-func writeRows(ctx context.Context, h holder, rows []workloads.Row) {
+func writeRows(ctx context.Context, h holder, rows []ordinary.Row) {
 	for _, row := range rows {
 		row.Write(ctx, h.Cluster)
 	}
 }
 
-func deletePods(ctx context.Context, h holder, rows []workloads.Row) {
-	workloads.DeletePods(ctx, h.Cluster, rows)
+func deletePods(ctx context.Context, h holder, rows []ordinary.Row) {
+	ordinary.DeletePods(ctx, h.Cluster, rows)
 }
 
-func crashRows(ctx context.Context, h holder, rows []workloads.Row) {
+func crashRows(ctx context.Context, h holder, rows []ordinary.Row) {
 	for _, row := range rows {
-		if !slices.Contains(workloads.Names(rows), row.Needs) { // otherwise it exits by itself
+		if !slices.Contains(ordinary.Names(rows), row.Needs) { // otherwise it exits by itself
 			row.Crash(ctx, h.Cluster)
 		}
 	}
 }
 
-func scaleRows(ctx context.Context, h holder, rows []workloads.Row) {
+func scaleRows(ctx context.Context, h holder, rows []ordinary.Row) {
 	for _, row := range rows {
 		row.Scale(ctx, h.Cluster, 2*h.random.IntN(2))
 	}
 }
 
 // editConfigMap also replaces the pod, which reads the ConfigMap only when it starts.
-func editConfigMap(ctx context.Context, h holder, _ []workloads.Row) {
-	row := workloads.Get(workloads.ConfigMap)
-	patch := fmt.Appendf(nil, `{"data": {%q: "edited"}}`, workloads.ConfigKey)
+func editConfigMap(ctx context.Context, h holder, _ []ordinary.Row) {
+	row := ordinary.Get(ordinary.ConfigMap)
+	patch := fmt.Appendf(nil, `{"data": {%q: "edited"}}`, ordinary.ConfigKey)
 	configMaps := h.Client.CoreV1().ConfigMaps(row.Namespace())
-	must(configMaps.Patch(ctx, workloads.ConfigMap, types.MergePatchType, patch, metav1.PatchOptions{}))
-	workloads.DeletePods(ctx, h.Cluster, []workloads.Row{row})
+	must(configMaps.Patch(ctx, ordinary.ConfigMap, types.MergePatchType, patch, metav1.PatchOptions{}))
+	ordinary.DeletePods(ctx, h.Cluster, []ordinary.Row{row})
 	Eventually(ctx, row.Ask).WithArguments(h.Cluster).WithTimeout(harness.PodTimeout).WithPolling(time.Second).
 		Should(HaveSuffix("config=edited"))
 }
 
-func addObjects(ctx context.Context, h holder, _ []workloads.Row) {
+func addObjects(ctx context.Context, h holder, _ []ordinary.Row) {
 	dirty(ctx, h.Cluster)
 	h.Deploy(ctx, "dirty", harness.Deployment("added", 1, harness.Idle(h.Image(ctx, "busybox"))))
 }
 
-func pushLatest(ctx context.Context, h holder, _ []workloads.Row) {
+func pushLatest(ctx context.Context, h holder, _ []ordinary.Row) {
 	h.set.Push(ctx, fmt.Sprint("pushed-", h.random.Uint32()))
 }
 
@@ -140,15 +140,15 @@ func (h holder) run(ctx context.Context, test randomTest) string {
 		test.do(ctx, h, nil)
 		return test.name
 	}
-	rows := workloads.Draw(h.random, xslices.Filter(h.set.Rows, test.on), 1+h.random.IntN(3))
+	rows := ordinary.Draw(h.random, xslices.Filter(h.set.Rows, test.on), 1+h.random.IntN(3))
 	test.do(ctx, h, rows)
-	return fmt.Sprint(test.name, " ", workloads.Names(rows))
+	return fmt.Sprint(test.name, " ", ordinary.Names(rows))
 }
 
 var replacement = regexp.MustCompile(`replacing cluster .*`)
 
 var _ = It("A new cluster is the reference", harness.Long, func(ctx SpecContext) {
-	p, set := poolOf(ctx, workloads.All(), "--runtime", *referenceRuntime)
+	p, set := poolOf(ctx, ordinary.All(), "--runtime", *referenceRuntime)
 	h := holder{set: set, random: rand.New(rand.NewPCG(uint64(GinkgoRandomSeed()), 0))}
 	h.Cluster, _ = p.lease(ctx)
 	reference := set.Ask(ctx, h.Cluster)
@@ -163,7 +163,7 @@ var _ = It("A new cluster is the reference", harness.Long, func(ctx SpecContext)
 	for i, test := range deal(h.random, *referenceLeases) {
 		identity := identityOf(ctx, h.Cluster)
 		title := fmt.Sprintf("lease %d, after a test that %s", i+1, h.run(ctx, test))
-		reference["latest"] = set.Want(workloads.Get("latest")) // a new cluster would pull the last push
+		reference["latest"] = set.Want(ordinary.Get("latest")) // a new cluster would pull the last push
 		p.release(ctx)
 
 		var r harness.Result
@@ -194,13 +194,13 @@ var _ = It("A new cluster is the reference", harness.Long, func(ctx SpecContext)
 
 var _ = Describe("A pool of ordinary workloads", func() {
 	It("restores volumes between leases, and keeps an untouched database that has none", func(ctx SpecContext) {
-		p, set := poolOf(ctx, workloads.Named("db-pvc", "db-no-volume", "log-emptydir"))
+		p, set := poolOf(ctx, ordinary.Named("db-pvc", "db-no-volume", "log-emptydir"))
 		// The second lease may do the reset itself, and the third one finds it done.
 		for i := range 3 {
 			c, r := p.lease(ctx)
 			Expect(set.Ask(ctx, c)).To(Equal(set.Wanted()), "lease %d: %s", i+1, r.Stderr)
 			Expect(r.Stderr).NotTo(ContainSubstring("replacing cluster"))
-			workloads.Get("db-pvc").Write(ctx, c)
+			ordinary.Get("db-pvc").Write(ctx, c)
 			p.release(ctx)
 			if i == 1 {
 				p.awaitClean(ctx)
@@ -209,7 +209,7 @@ var _ = Describe("A pool of ordinary workloads", func() {
 	}, SpecTimeout(10*time.Minute))
 
 	It("runs the last push to the local registry", func(ctx SpecContext) {
-		p, set := poolOf(ctx, workloads.Named("latest"))
+		p, set := poolOf(ctx, ordinary.Named("latest"))
 		p.lease(ctx)
 		p.release(ctx)
 		p.awaitClean(ctx) // the lease itself must notice the push
@@ -221,7 +221,7 @@ var _ = Describe("A pool of ordinary workloads", func() {
 
 		By("keeping the cluster without another push")
 		identity := identityOf(ctx, c)
-		workloads.DeletePods(ctx, c, set.Rows)
+		ordinary.DeletePods(ctx, c, set.Rows)
 		p.release(ctx)
 		c, r = p.lease(ctx)
 		Expect(set.Ask(ctx, c)).To(Equal(set.Wanted()), r.Stderr)
@@ -229,7 +229,7 @@ var _ = Describe("A pool of ordinary workloads", func() {
 	}, SpecTimeout(time.Hour))
 
 	It("creates a new cluster in the background after every lease with --recreate", func(ctx SpecContext) {
-		p, set := poolOf(ctx, workloads.Named("db-emptydir"), "--recreate")
+		p, set := poolOf(ctx, ordinary.Named("db-emptydir"), "--recreate")
 		c, _ := p.lease(ctx)
 		identity := identityOf(ctx, c)
 		set.Rows[0].Cache(ctx, c)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/test/internal/harness"
-	"github.com/kluster-project/kluster/test/internal/workloads"
+	"github.com/kluster-project/kluster/test/internal/ordinary"
 )
 
 var (
@@ -26,23 +26,23 @@ var (
 // disturbance is what a test does to some rows, and the reset that follows it.
 type disturbance struct {
 	name    string
-	touches func(workloads.Row) bool
+	touches func(ordinary.Row) bool
 	// do returns the flags of the reset.
-	do func(ctx context.Context, t *table, touched []workloads.Row) []string
+	do func(ctx context.Context, t *table, touched []ordinary.Row) []string
 }
 
 // restartedAnyway reports whether a reset may restart a row that the test has not touched itself.
-func restartedAnyway(row workloads.Row, touched []workloads.Row, flags []string) bool {
-	lostDatabase := slices.Contains(workloads.Names(touched), row.Needs)
+func restartedAnyway(row ordinary.Row, touched []ordinary.Row, flags []string) bool {
+	lostDatabase := slices.Contains(ordinary.Names(touched), row.Needs)
 	return lostDatabase || row.KeepsWriting && slices.Contains(flags, "--volumes")
 }
 
-func isAnyOf(names ...string) func(workloads.Row) bool {
-	return func(r workloads.Row) bool { return slices.Contains(names, r.Name) }
+func isAnyOf(names ...string) func(ordinary.Row) bool {
+	return func(r ordinary.Row) bool { return slices.Contains(names, r.Name) }
 }
 
-func deletePods(ctx context.Context, t *table, touched []workloads.Row) []string {
-	workloads.DeletePods(ctx, t.Cluster, touched)
+func deletePods(ctx context.Context, t *table, touched []ordinary.Row) []string {
+	ordinary.DeletePods(ctx, t.Cluster, touched)
 	return nil
 }
 
@@ -50,22 +50,22 @@ var disturbances = []disturbance{
 	{
 		name:    "only reads",
 		touches: isAnyOf(),
-		do:      func(context.Context, *table, []workloads.Row) []string { return nil }, // every round asks all rows
+		do:      func(context.Context, *table, []ordinary.Row) []string { return nil }, // every round asks all rows
 	},
 	{
 		name:    "deleted pods without data",
-		touches: func(r workloads.Row) bool { return r.Data == workloads.NoData },
+		touches: func(r ordinary.Row) bool { return r.Data == ordinary.NoData },
 		do:      deletePods,
 	},
 	{
 		name:    "deleted pods with data in volumes",
-		touches: func(r workloads.Row) bool { return r.Data > workloads.InContainer },
+		touches: func(r ordinary.Row) bool { return r.Data > ordinary.InContainer },
 		do:      deletePods,
 	},
 	{
 		name:    "crashed containers",
 		touches: isAnyOf("db-emptydir", "db-fsgroup", "init-clone", "slow-start", "standby"),
-		do: func(ctx context.Context, t *table, touched []workloads.Row) []string {
+		do: func(ctx context.Context, t *table, touched []ordinary.Row) []string {
 			for _, row := range touched {
 				row.Crash(ctx, t.Cluster)
 			}
@@ -74,8 +74,8 @@ var disturbances = []disturbance{
 	},
 	{
 		name:    "writes, with --volumes",
-		touches: func(r workloads.Row) bool { return r.Data > workloads.InContainer },
-		do: func(ctx context.Context, t *table, touched []workloads.Row) []string {
+		touches: func(r ordinary.Row) bool { return r.Data > ordinary.InContainer },
+		do: func(ctx context.Context, t *table, touched []ordinary.Row) []string {
 			for _, row := range touched {
 				row.Write(ctx, t.Cluster)
 			}
@@ -84,13 +84,13 @@ var disturbances = []disturbance{
 	},
 	{
 		name:    "deleted pods with data outside volumes",
-		touches: func(r workloads.Row) bool { return r.Data == workloads.InContainer },
+		touches: func(r ordinary.Row) bool { return r.Data == ordinary.InContainer },
 		do:      deletePods,
 	},
 	{
 		name:    "a new build, with --load",
-		touches: workloads.Row.IsRebuilt,
-		do: func(_ context.Context, t *table, _ []workloads.Row) []string {
+		touches: ordinary.Row.IsRebuilt,
+		do: func(_ context.Context, t *table, _ []ordinary.Row) []string {
 			return []string{"--volumes", "--load", t.set.Rebuild("second")}
 		},
 	},
@@ -99,7 +99,7 @@ var disturbances = []disturbance{
 // table is a cluster that has the rows.
 type table struct {
 	*subject
-	set *workloads.Set
+	set *ordinary.Set
 }
 
 // lostFiles is an item of the same field of "kluster reset -o json".
@@ -127,8 +127,8 @@ func (t *table) repair(ctx context.Context) {
 	if maps.Equal(answers, t.set.Wanted()) {
 		return
 	}
-	damaged := xslices.Filter(t.set.Rows, func(r workloads.Row) bool { return answers[r.Name] != t.set.Want(r) })
-	By(fmt.Sprint("installing again: ", workloads.Names(damaged)))
+	damaged := xslices.Filter(t.set.Rows, func(r ordinary.Row) bool { return answers[r.Name] != t.set.Want(r) })
+	By(fmt.Sprint("installing again: ", ordinary.Names(damaged)))
 	t.set.Reinstall(ctx, t.Cluster, damaged)
 	t.run(ctx, "checkpoint")
 }
@@ -137,7 +137,7 @@ func (t *table) repair(ctx context.Context) {
 func (t *table) undergo(ctx context.Context, d disturbance) outcome {
 	GinkgoHelper()
 	o := outcome{before: t.containers(ctx), pods: map[string][]string{}, mustKeep: map[string]bool{}}
-	for _, row := range xslices.Filter(t.set.Rows, workloads.Row.IsServer) {
+	for _, row := range xslices.Filter(t.set.Rows, ordinary.Row.IsServer) {
 		for _, pod := range row.Pods(ctx, t.Cluster) {
 			o.pods[row.Name] = append(o.pods[row.Name], pod.Name)
 		}
@@ -163,7 +163,7 @@ func (t *table) undergo(ctx context.Context, d disturbance) outcome {
 }
 
 // filesLostBy returns the files that the reset has named for a row, and checks that it warned of them.
-func (o outcome) filesLostBy(row workloads.Row) []string {
+func (o outcome) filesLostBy(row ordinary.Row) []string {
 	GinkgoHelper()
 	var files []string
 	for _, pod := range o.pods[row.Name] {
@@ -177,10 +177,10 @@ func (o outcome) filesLostBy(row workloads.Row) []string {
 	return files
 }
 
-func (o outcome) judge(set *workloads.Set, row workloads.Row) {
+func (o outcome) judge(set *ordinary.Set, row ordinary.Row) {
 	GinkgoHelper()
 	lost := o.filesLostBy(row)
-	if row.Data == workloads.InContainer && !o.mustKeep[row.Name] && len(lost) > 0 {
+	if row.Data == ordinary.InContainer && !o.mustKeep[row.Name] && len(lost) > 0 {
 		Expect(o.answers[row.Name]).To(Equal(set.Unseeded(row)), "the answer of a pod that has lost its files")
 	} else {
 		Expect(o.answers[row.Name]).To(Equal(set.Want(row)), "the first answer")
@@ -200,10 +200,10 @@ func (o outcome) judge(set *workloads.Set, row workloads.Row) {
 
 var _ = Describe("The workload table", Ordered, ContinueOnFailure, func() {
 	isLeftOut := isAnyOf(strings.Split(*without, ",")...)
-	rows := slices.DeleteFunc(workloads.All(), isLeftOut)
+	rows := slices.DeleteFunc(ordinary.All(), isLeftOut)
 	t := &table{}
 	BeforeAll(func(ctx SpecContext) {
-		t.set = workloads.New(ctx, harness.New(), rows)
+		t.set = ordinary.New(ctx, harness.New(), rows)
 		t.subject = create(ctx, t.set.Flags()...)
 		Expect(t.set.Ask(ctx, t.Cluster)).To(Equal(t.set.Wanted()), "the answers of the new cluster")
 		t.run(ctx, "checkpoint")

@@ -9,22 +9,22 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/test/internal/harness"
+	"github.com/kluster-project/kluster/test/internal/ordinary"
 	"github.com/kluster-project/kluster/test/internal/sequence"
-	"github.com/kluster-project/kluster/test/internal/workloads"
 )
 
 // drawRows leaves out the pulled row, because a sequence disconnects the registry.
-func drawRows(seed uint64, count int) []workloads.Row {
-	candidates := slices.DeleteFunc(workloads.All(), workloads.Row.IsPulled)
-	drawn := workloads.Draw(rand.New(rand.NewPCG(seed, 1)), candidates, count)
-	return workloads.Named(workloads.Names(drawn)...)
+func drawRows(seed uint64, count int) []ordinary.Row {
+	candidates := slices.DeleteFunc(ordinary.All(), ordinary.Row.IsPulled)
+	drawn := ordinary.Draw(rand.New(rand.NewPCG(seed, 1)), candidates, count)
+	return ordinary.Named(ordinary.Names(drawn)...)
 }
 
-func mayLoseData(row workloads.Row, keeps sequence.Keeps) bool {
+func mayLoseData(row ordinary.Row, keeps sequence.Keeps) bool {
 	switch row.Data {
-	case workloads.InContainer:
+	case ordinary.InContainer:
 		return keeps >= sequence.KeepsEmptyDirs
-	case workloads.InEmptyDir:
+	case ordinary.InEmptyDir:
 		return keeps >= sequence.KeepsPVCs
 	default:
 		return false
@@ -32,7 +32,7 @@ func mayLoseData(row workloads.Row, keeps sequence.Keeps) bool {
 }
 
 // mayAnswerLate reports whether a row may have restarted, and be down without Kubernetes knowing it yet.
-func mayAnswerLate(row workloads.Row, keeps sequence.Keeps) bool {
+func mayAnswerLate(row ordinary.Row, keeps sequence.Keeps) bool {
 	return keeps > sequence.KeepsContainers && (!row.ShowsReadiness() || row.Needs != "")
 }
 

@@ -16,8 +16,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/test/internal/harness"
+	"github.com/kluster-project/kluster/test/internal/ordinary"
 	"github.com/kluster-project/kluster/test/internal/sequence"
-	"github.com/kluster-project/kluster/test/internal/workloads"
 )
 
 var app = harness.App{Databases: []string{"db"}, Replicas: 2}
@@ -29,7 +29,7 @@ type runner struct {
 	*harness.Cluster
 	dir string
 	// rows are the workloads that run beside the application.
-	rows *workloads.Set
+	rows *ordinary.Set
 	// newest names the cluster that was created last.
 	newest string
 	// pushed is an image in the local registry, once a step has needed that.
@@ -39,15 +39,15 @@ type runner struct {
 }
 
 // run creates a cluster and runs the steps. again holds the arguments of make that select the same steps.
-func run(ctx SpecContext, steps []sequence.Step, rows []workloads.Row, again string) {
+func run(ctx SpecContext, steps []sequence.Step, rows []ordinary.Row, again string) {
 	r := &runner{Cluster: &harness.Cluster{Kluster: harness.SuiteKluster()}, dir: GinkgoT().TempDir()}
 	DeferCleanup(func(ctx SpecContext) {
 		repeat := "make suite NAME=sequences " + again + "\n\n" + strings.Join(r.history, "\n")
 		AddReportEntry("To repeat", repeat, ReportEntryVisibilityFailureOrVerbose)
 		r.Kluster.Delete(ctx, r.newest)
 	})
-	AddReportEntry("Workloads", strings.Join(workloads.Names(rows), " "))
-	r.rows = workloads.New(ctx, r.Kluster, rows)
+	AddReportEntry("Workloads", strings.Join(ordinary.Names(rows), " "))
+	r.rows = ordinary.New(ctx, r.Kluster, rows)
 	r.deploy(ctx, steps[0].Want)
 	for i, step := range steps {
 		By(fmt.Sprintf("step %d: %s", i, step.Command))
@@ -70,7 +70,7 @@ func (r *runner) deploy(ctx SpecContext, want sequence.State) {
 	}
 	r.history = append(r.history, "# deploy test/internal/harness/testdata/app")
 	app.Deploy(ctx, r.Cluster, buildName(0))
-	r.history = append(r.history, fmt.Sprint("# install the workloads ", workloads.Names(r.rows.Rows)))
+	r.history = append(r.history, fmt.Sprint("# install the workloads ", ordinary.Names(r.rows.Rows)))
 	r.rows.Install(ctx, r.Cluster)
 	for _, n := range others {
 		r.must(ctx, "kubectl", "--", "uncordon", r.nodeName(n))

@@ -1,6 +1,6 @@
-// Package workloads is the table of small workloads that the suites share. Each row has a habit of
+// Package ordinary is the table of small, ordinary workloads that the suites share. Each row has a habit of
 // popular Helm charts, and an answer that its user sees. docs/testing.md lists the rows.
-package workloads
+package ordinary
 
 import (
 	"fmt"
