@@ -22,7 +22,7 @@ func TestNamesAndSecrets(t *testing.T) {
 			"a password that is also the user name", []Secret{{"username", "postgres"}, {"password", "postgres"}},
 			"got postgres", "got (redacted)",
 		},
-		{"a password that overlaps a name", []Secret{{"password", "postgres-x"}}, "default/postgres-x", "default/(redacted)"},
+		{"an overlap with a name", []Secret{{"password", "postgres-x"}}, "default/postgres-x", "default/(redacted)"},
 		{"a password within a name", []Secret{{"password", "hunter2-x9"}}, "job-hunter2-x9", "job-(redacted)"},
 		{"a name under an unknown key", []Secret{{"value", "widgets-2"}}, "in widgets-2", "in (redacted)"},
 	} {

@@ -82,7 +82,9 @@ func (s service) isExternal() bool {
 }
 
 // openAddresses returns a Service's TCP addresses in the subnets, except those that a policy closes to them.
-func (s service) openAddresses(subnets []netip.Prefix, pods []*corev1.Pod, policies []networkingv1.NetworkPolicy) []netip.AddrPort {
+func (s service) openAddresses(
+	subnets []netip.Prefix, pods []*corev1.Pod, policies []networkingv1.NetworkPolicy,
+) []netip.AddrPort {
 	pods = xslices.Filter(pods, s.forwardsTo)
 	var all []netip.AddrPort
 	for _, ingress := range s.Status.LoadBalancer.Ingress {

@@ -239,7 +239,8 @@ func TestAddressesThatAPolicyClosesAreNotProbed(t *testing.T) {
 
 			err = Await(t.Context(), c.Env, "c", status.Discard)
 
-			if probed := strings.Contains(fmt.Sprint(err), "is not reachable"); probed != test.wantProbe || !probed && err != nil {
+			probed := strings.Contains(fmt.Sprint(err), "is not reachable")
+			if probed != test.wantProbe || !probed && err != nil {
 				t.Errorf("got error %v, want a failed probe: %t", err, test.wantProbe)
 			}
 		})

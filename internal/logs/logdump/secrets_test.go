@@ -31,9 +31,9 @@ func secretOf(values ...string) *corev1.Secret {
 	return secret
 }
 
-func clusterWithSecret(values ...string) answers {
+func clusterWithSecret(secret *corev1.Secret) answers {
 	api := cluster()
-	api["/api/v1/secrets"] = fmt.Sprintf(`{"kind":"SecretList","apiVersion":"v1","items":[%s]}`, encode.JSON(secretOf(values...)))
+	api["/api/v1/secrets"] = fmt.Sprintf(`{"kind":"SecretList","apiVersion":"v1","items":[%s]}`, encode.JSON(secret))
 	return api
 }
 
@@ -84,7 +84,7 @@ func TestNoValueOfASecretIsExported(t *testing.T) {
 				"a: kluster read_deleted":             lines(t, stored(t, "/registry/secrets/x/gone", secretOf(values[20:]...))),
 				"a: nodes.sh pack_logs /var/log/pods": podTar(t, plain("x_p_u/c/0.log", cri), plain("x_p_u/d/0.log", docker)),
 			})
-			l.api = clusterWithSecret(values[:20]...)
+			l.api = clusterWithSecret(secretOf(values[:20]...))
 			_, got := l.export(t, func(o *Options) { o.Failure = "command: login " + values[0] })
 			for name, text := range got {
 				if _, leak, leaks := strings.Cut(text, "~"); leaks {
@@ -137,9 +137,8 @@ func TestOrdinarySecretsLeaveNamesAndDocuments(t *testing.T) {
 		t.Run(tc.key, func(t *testing.T) {
 			secret := secretOf("name: app\nnamespace: default\n")
 			secret.Data[tc.key] = []byte("postgres")
-			api := cluster()
+			api := clusterWithSecret(secret)
 			api["/api/v1/pods"] = pods
-			api["/api/v1/secrets"] = fmt.Sprintf(`{"kind":"SecretList","apiVersion":"v1","items":[%s]}`, encode.JSON(secret))
 			log := plain(logFile, "postgres-0 logs in with postgres")
 			l := newLab(t, output{"a: nodes.sh pack_logs /var/log/pods": podTar(t, log)})
 			l.api = api
@@ -205,7 +204,7 @@ func TestSecretsThatAreReadLateAreHiddenToo(t *testing.T) {
 	const value = "opensesame"
 	log := plain("x_"+value+"_u/c/0.log", "said "+value)
 	l := newLab(t, output{"a: nodes.sh pack_logs /var/log/pods": podTar(t, log)})
-	l.api = failing(clusterWithSecret(value), "/api/v1/secrets", http.StatusForbidden, 1)
+	l.api = failing(clusterWithSecret(secretOf(value)), "/api/v1/secrets", http.StatusForbidden, 1)
 	s, got := l.export(t)
 	if text := got["nodes/a/pods/x_(redacted)_u/c/0.log"]; text != "said (redacted)" {
 		t.Errorf("got the log %q, want it redacted", text)

@@ -107,7 +107,8 @@ func parse(out []byte, before, after time.Time) (History, error) {
 	if err := json.Unmarshal(out[last:], &node); err != nil {
 		return History{}, fmt.Errorf("reading the node's history: %w", err)
 	}
-	h := History{Entries: history.Parse(out[:last]), Began: node.Began.Time(), Reset: node.Reset.Time(), Recording: node.Recording}
+	h := History{Entries: history.Parse(out[:last]), Recording: node.Recording}
+	h.Began, h.Reset = node.Began.Time(), node.Reset.Time()
 	if now := node.Now.Time(); now.Before(before) || now.After(after) {
 		h.Ahead = now.Sub(after)
 	}

@@ -67,8 +67,11 @@ func TestNodeOfAnOlderRelease(t *testing.T) {
 	n.write(filepath.Join(n.checkpoints, "created.checkpoint"), "", saved.Add(-time.Hour))
 	n.write(filepath.Join(n.checkpoints, "newer.checkpoint"), "", saved)
 	n.call("note_disruption", `{"text":"kluster restart"}`)
-	if h := n.read(); h.Recording || !h.Began.Equal(saved) || !h.Reset.IsZero() || len(h.Entries) != 1 || h.Entries[0].Disruption.Text != "kluster restart" {
+	if h := n.read(); h.Recording || !h.Began.Equal(saved) || len(h.Entries) != 1 || h.Entries[0].Disruption.Text != "kluster restart" {
 		t.Errorf("with checkpoints and a note: %+v", h)
+	}
+	if got := n.read().Reset; !got.IsZero() {
+		t.Errorf("got a reset at %v, want none", got)
 	}
 }
 

@@ -102,8 +102,9 @@ func (m Meter) measureStandIn(ctx context.Context, pod *corev1.Pod, spec corev1.
 
 // standInFor returns a pod that asks the runtime for the same settings as a container, but only sleeps.
 func (m Meter) standInFor(pod *corev1.Pod, c corev1.Container) *corev1.Pod {
+	name := "kluster-stand-in-" + strings.ToLower(rand.Text()[:8])
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Name: "kluster-stand-in-" + strings.ToLower(rand.Text()[:8]), Labels: ownership.Labels()},
+		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: ownership.Labels()},
 		Spec: corev1.PodSpec{
 			NodeName:                     m.Node.Name,
 			SecurityContext:              pod.Spec.SecurityContext,
