@@ -23,11 +23,15 @@ func TestAnEmptyDirIsSavedUnlessOnlyInitContainersCanHaveWrittenIt(t *testing.T)
 		spec, status string
 		want         bool
 	}{
-		"a container mounts it":     {spec: "containers: [{" + mountsScratch + "}]", status: started, want: true},
-		"it has not started yet":    {spec: "containers: [{" + mountsScratch + "}]", status: "{}"},
-		"it mounts it read-only":    {spec: "containers: [{volumeMounts: [{name: scratch, readOnly: true}]}]", status: started},
+		"a container mounts it":  {spec: "containers: [{" + mountsScratch + "}]", status: started, want: true},
+		"it has not started yet": {spec: "containers: [{" + mountsScratch + "}]", status: "{}"},
+		"it mounts it read-only": {
+			spec: "containers: [{volumeMounts: [{name: scratch, readOnly: true}]}]", status: started,
+		},
 		"an init container does it": {spec: "initContainers: [{" + mountsScratch + "}]", status: started},
-		"a sidecar does it":         {spec: "initContainers: [{restartPolicy: Always, " + mountsScratch + "}]", status: started, want: true},
+		"a sidecar does it": {
+			spec: "initContainers: [{restartPolicy: Always, " + mountsScratch + "}]", status: started, want: true,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := mayHaveWritten(podFrom(t, c.spec, c.status), "scratch"); got != c.want {

@@ -18,18 +18,31 @@ func (t *target) onNode(ctx context.Context, n apiservers.Member, request agenta
 	return agent.Do(ctx, t.Env, n.Node, request)
 }
 
-// onNodes sends a request to each node for which requestFor returns one.
+// onNodes is like callNodes, for requests that have no result.
 func (t *target) onNodes(ctx context.Context, requestFor func(apiservers.Member) *agentapi.Request) error {
+	_, err := t.callNodes(ctx, requestFor)
+	return err
+}
+
+// callNodes sends a request to each node for which requestFor returns one, and returns their replies.
+func (t *target) callNodes(ctx context.Context, requestFor func(apiservers.Member) *agentapi.Request) ([]agentapi.Reply, error) {
 	requests := map[string]*agentapi.Request{}
 	for _, n := range t.nodes { // in turn, because objects are decoded on first use
 		requests[n.Name] = requestFor(n)
 	}
-	return xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
+	var replies []agentapi.Reply
+	var mu sync.Mutex
+	err := xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
 		if requests[n.Name] == nil {
 			return nil
 		}
-		return t.onNode(ctx, n, *requests[n.Name])
+		reply, err := agent.Call(ctx, t.Env, n.Node, *requests[n.Name])
+		mu.Lock()
+		defer mu.Unlock()
+		replies = append(replies, reply)
+		return err
 	})
+	return replies, err
 }
 
 // observation is the state of a cluster at one moment.

@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/agent"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 )
@@ -62,26 +60,17 @@ func (g goal) filesToCompare(node string, seen *observation, p plan) *agentapi.C
 }
 
 func (r *reset) compareFiles(ctx context.Context) error {
-	requests := map[string]*agentapi.CompareFiles{}
-	for _, n := range r.target.nodes {
-		requests[n.Name] = r.goal.filesToCompare(n.Name, r.seen, r.plan)
-	}
-	var changes []agentapi.FileChange
-	var mu sync.Mutex
-	err := xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
-		if requests[n.Name] == nil {
+	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+		compare := r.goal.filesToCompare(n.Name, r.seen, r.plan)
+		if compare == nil {
 			return nil
 		}
-		reply, err := agent.Call(ctx, r.target.Env, n.Node, agentapi.Request{CompareFiles: requests[n.Name]})
-		mu.Lock()
-		defer mu.Unlock()
-		changes = append(changes, reply.Files...)
-		return err
+		return &agentapi.Request{CompareFiles: compare}
 	})
 	if err != nil {
 		return err
 	}
-	return r.noteFiles(changes)
+	return r.noteFiles(xslices.FlatMap(replies, func(reply agentapi.Reply) []agentapi.FileChange { return reply.Files }))
 }
 
 // noteFiles puts the lost files into the result. In a pool, any difference is an error.

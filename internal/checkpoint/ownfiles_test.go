@@ -15,10 +15,16 @@ func TestFilesOutsideVolumesAreReportedOrCostAPoolItsCluster(t *testing.T) {
 		compares          string
 		wantLost, wantErr string
 	}{
-		"a reset that keeps the pod":  {},
-		"a reset that restarts it":    {plan: plan{restarts: keysOf("db")}, compares: "[db] []", wantLost: "pod ns/db lost" + files},
-		"a pool that restarts it":     {plan: plan{restarts: keysOf("db"), isPooled: true}, compares: "[db] [client]", wantErr: "pod ns/db lost" + files},
-		"a pool that keeps it":        {plan: plan{isPooled: true}, compares: "[] [client db]", wantErr: "pod ns/db has changed" + files},
+		"a reset that keeps the pod": {},
+		"a reset that restarts it": {
+			plan: plan{restarts: keysOf("db")}, compares: "[db] []", wantLost: "pod ns/db lost" + files,
+		},
+		"a pool that restarts it": {
+			plan: plan{restarts: keysOf("db"), isPooled: true}, compares: "[db] [client]", wantErr: "pod ns/db lost" + files,
+		},
+		"a pool that keeps it": {
+			plan: plan{isPooled: true}, compares: "[] [client db]", wantErr: "pod ns/db has changed" + files,
+		},
 		"a pool in which no test ran": {plan: plan{isPooled: true, isUnused: true}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -113,7 +113,8 @@ func (w *podWatch) starting(saved, now *corev1.Pod, seen *observation) string {
 	}
 	w.sawExit = w.sawExit || n.hasExits(saved)
 	for _, was := range saved.Status.ContainerStatuses {
-		shown, _ := xslices.Find(now.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.Name == was.Name })
+		hasName := func(c corev1.ContainerStatus) bool { return c.Name == was.Name }
+		shown, _ := xslices.Find(now.Status.ContainerStatuses, hasName)
 		runs := func(c agentapi.Container) bool { return c.ID == idOf(shown) && isAlive(c, saved) }
 		isDone := shown.State.Terminated != nil && saved.Spec.RestartPolicy != corev1.RestartPolicyAlways
 		if was.State.Running != nil && !isDone && !slices.ContainsFunc(n.Containers, runs) {

@@ -47,23 +47,43 @@ func TestWhatAResetDoesAboutEachPod(t *testing.T) {
 		after      time.Duration
 		want       string
 	}{
-		"all are back":                     {restarts: "db"},
-		"a kept client has exited":         {restarts: "db", change: clientExits, want: failed},
-		"it waits for its database":        {restarts: "db", change: clientExits, db: starting, want: "Pod ns/db: not ready"},
-		"it does not wait forever":         {restarts: "db", change: clientExits, db: starting, after: 2 * podTimeout, want: failed},
-		"unready while its database is":    {restarts: "db", client: starting, db: starting, after: time.Hour, want: "Pod ns/db: not ready"},
-		"unready for a moment":             {restarts: "db", client: starting, after: time.Second},
-		"unready for good":                 {restarts: "db", client: starting, after: time.Hour, want: failed},
-		"a restarted client backs off":     {restarts: "client db", client: crashingStatus(3), want: failed},
-		"it may crash while others start":  {restarts: "client db", client: crashingStatus(4), db: starting, want: "Pod ns/db: not ready"},
-		"but not forever":                  {restarts: "client db", client: crashingStatus(5), db: starting, want: crashLoop},
-		"it is revived only once":          {restarts: "client", revived: "client", client: crashingStatus(2), want: "Pod ns/client: keeps crashing"},
-		"then a crash loop ends the reset": {restarts: "client", revived: "client", client: crashingStatus(3), want: crashLoop},
-		"an exit that the status lacks":    {restarts: "client", change: clientExits, want: "Pod ns/client: container c is not running"},
-		"a port is missing":                {restarts: "db", change: listenedOn(80, 81), want: "Pod ns/db: not yet listening on ports [80 81]"},
-		"a port stays missing":             {restarts: "db", change: listenedOn(80, 81), after: 2 * podTimeout, want: "not listening: ns/db"},
-		"a random port is back":            {restarts: "db", change: listenedOn(50000)},
-		"a seeded pod has pulled a build":  {restarts: "client", change: func(n *nodeState) { n.Images[appTag] = "2" }, want: failed},
+		"all are back":             {restarts: "db"},
+		"a kept client has exited": {restarts: "db", change: clientExits, want: failed},
+		"it waits for its database": {
+			restarts: "db", change: clientExits, db: starting, want: "Pod ns/db: not ready",
+		},
+		"it does not wait forever": {
+			restarts: "db", change: clientExits, db: starting, after: 2 * podTimeout, want: failed,
+		},
+		"unready while its database is": {
+			restarts: "db", client: starting, db: starting, after: time.Hour, want: "Pod ns/db: not ready",
+		},
+		"unready for a moment":         {restarts: "db", client: starting, after: time.Second},
+		"unready for good":             {restarts: "db", client: starting, after: time.Hour, want: failed},
+		"a restarted client backs off": {restarts: "client db", client: crashingStatus(3), want: failed},
+		"it may crash while others start": {
+			restarts: "client db", client: crashingStatus(4), db: starting, want: "Pod ns/db: not ready",
+		},
+		"but not forever": {restarts: "client db", client: crashingStatus(5), db: starting, want: crashLoop},
+		"it is revived only once": {
+			restarts: "client", revived: "client", client: crashingStatus(2), want: "Pod ns/client: keeps crashing",
+		},
+		"then a crash loop ends the reset": {
+			restarts: "client", revived: "client", client: crashingStatus(3), want: crashLoop,
+		},
+		"an exit that the status lacks": {
+			restarts: "client", change: clientExits, want: "Pod ns/client: container c is not running",
+		},
+		"a port is missing": {
+			restarts: "db", change: listenedOn(80, 81), want: "Pod ns/db: not yet listening on ports [80 81]",
+		},
+		"a port stays missing": {
+			restarts: "db", change: listenedOn(80, 81), after: 2 * podTimeout, want: "not listening: ns/db",
+		},
+		"a random port is back": {restarts: "db", change: listenedOn(50000)},
+		"a seeded pod has pulled a build": {
+			restarts: "client", change: func(n *nodeState) { n.Images[appTag] = "2" }, want: failed,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, n := application(t)

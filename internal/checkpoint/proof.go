@@ -34,7 +34,7 @@ func (g goal) runsSavedContainers(saved *corev1.Pod, seen *observation) bool {
 	}
 	if !condition.PodReady(saved) {
 		// It was starting, and may have more containers by now. If it was crashing, it has no state to prove.
-		return wasCrashing(saved) || !n.hasExits(saved)
+		return wasCrashing(saved) || !n.hasExits(saved) && n.missingContainer(saved) == ""
 	}
 	for _, was := range statusesOf(saved) {
 		isSaved := func(c agentapi.Container) bool {
@@ -46,6 +46,17 @@ func (g goal) runsSavedContainers(saved *corev1.Pod, seen *observation) bool {
 		}
 	}
 	return true
+}
+
+// missingContainer names a container that ran at the checkpoint and does not run now, or returns "".
+func (n nodeState) missingContainer(saved *corev1.Pod) string {
+	for _, was := range saved.Status.ContainerStatuses {
+		runs := func(c agentapi.Container) bool { return c.Name == was.Name && isAlive(c, saved) }
+		if was.State.Running != nil && !slices.ContainsFunc(n.containersOf(saved), runs) {
+			return was.Name
+		}
+	}
+	return ""
 }
 
 // isAlive trusts the runtime alone for a RuntimeClass, whose sandbox may hide the container's processes.

@@ -64,18 +64,28 @@ func TestAPodStaysOnlyIfItIsProven(t *testing.T) {
 		want               string
 		restores, backsOff bool
 	}{
-		"nothing":                             {change: func(*nodeState) {}},
-		"a container of an earlier reset":     {change: func(n *nodeState) { n.Containers[0].ID = "started-by-a-reset" }},
-		"a new tag":                           {change: func(n *nodeState) { n.Images["other"] = "1" }},
-		"a write at the last start":           {change: writeAtStart},
-		"another container":                   {change: func(n *nodeState) { n.Containers[0].ID = "other" }, want: "client"},
-		"an exit that only the kernel knows":  {change: func(n *nodeState) { n.Containers[0].HasProcess = false }, want: "client"},
-		"an exit in kluster's pod":            {change: func(n *nodeState) { n.Containers[2].HasProcess = false }, want: "dns"},
-		"a failing probe":                     {change: func(n *nodeState) { n.Unready = []string{"client"} }, want: "client"},
-		"another build":                       {change: func(n *nodeState) { n.Images[appTag] = "2" }, want: "client"},
-		"a write to an emptyDir":              {change: func(n *nodeState) { n.listed[1].Fingerprint = "2" }, want: "db"},
-		"a write to a claim":                  {change: func(n *nodeState) { n.listed[0].Fingerprint = "2" }, want: "db", restores: true},
-		"an older release's checkpoint":       {change: func(n *nodeState) { n.Proofs = nil }, want: "db", restores: true},
+		"nothing": {change: func(*nodeState) {}},
+		"a container of an earlier reset": {
+			change: func(n *nodeState) { n.Containers[0].ID = "started-by-a-reset" },
+		},
+		"a new tag":                 {change: func(n *nodeState) { n.Images["other"] = "1" }},
+		"a write at the last start": {change: writeAtStart},
+		"another container":         {change: func(n *nodeState) { n.Containers[0].ID = "other" }, want: "client"},
+		"an exit that only the kernel knows": {
+			change: func(n *nodeState) { n.Containers[0].HasProcess = false }, want: "client",
+		},
+		"an exit in kluster's pod": {
+			change: func(n *nodeState) { n.Containers[2].HasProcess = false }, want: "dns",
+		},
+		"a failing probe":        {change: func(n *nodeState) { n.Unready = []string{"client"} }, want: "client"},
+		"another build":          {change: func(n *nodeState) { n.Images[appTag] = "2" }, want: "client"},
+		"a write to an emptyDir": {change: func(n *nodeState) { n.listed[1].Fingerprint = "2" }, want: "db"},
+		"a write to a claim": {
+			change: func(n *nodeState) { n.listed[0].Fingerprint = "2" }, want: "db", restores: true,
+		},
+		"an older release's checkpoint": {
+			change: func(n *nodeState) { n.Proofs = nil }, want: "db", restores: true,
+		},
 		"a log of a pod that has other files": {change: logBesideFiles},
 		"a write beside that log": {
 			change: func(n *nodeState) {
@@ -122,12 +132,14 @@ func TestAnEmptyDirIsNeverEmptiedSilently(t *testing.T) {
 		unready                   string
 		want                      VolumeAction
 	}{
-		"saved":                           {unready: "db", want: VolumeRestored},
-		"saved, and a client fails":       {unready: "client"},
-		"too large, and a client fails":   {tooLarge: true, unready: "client"},
-		"too large, and all must restart": {tooLarge: true, forced: true, unready: "client", want: VolumeRestoredEmpty},
-		"too large, and its pod fails":    {tooLarge: true, unready: "db", want: VolumeRestoredEmpty},
-		"too large, and written":          {tooLarge: true, written: true, want: VolumeKept},
+		"saved":                         {unready: "db", want: VolumeRestored},
+		"saved, and a client fails":     {unready: "client"},
+		"too large, and a client fails": {tooLarge: true, unready: "client"},
+		"too large, and all must restart": {
+			tooLarge: true, forced: true, unready: "client", want: VolumeRestoredEmpty,
+		},
+		"too large, and its pod fails": {tooLarge: true, unready: "db", want: VolumeRestoredEmpty},
+		"too large, and written":       {tooLarge: true, written: true, want: VolumeKept},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, n := application(t)
@@ -150,6 +162,14 @@ func TestAnEmptyDirIsNeverEmptiedSilently(t *testing.T) {
 				t.Errorf("a pool gets %v, want an error: %t", err, wantError)
 			}
 		})
+	}
+}
+
+func TestAStandbyThatNeverStartedIsNotProven(t *testing.T) {
+	standby := podWith("standby", "", "containers: [{name: c}]", "{containerStatuses: [{name: c, state: {running: {}}}]}")
+	w := newWorld(t, objects{pods + "ns/standby": standby}, nil)
+	if got, want := w.restarts(), "standby"; got != want {
+		t.Errorf("restarts %q, want %q", got, want)
 	}
 }
 

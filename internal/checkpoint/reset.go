@@ -196,6 +196,12 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 		r.result.Reason = r.plan.reason
 	}
 	r.result.Volumes = xslices.Distinct(append(r.result.Volumes, r.emptyDirResults()...))
+	for _, lost := range r.result.LostFiles {
+		env.Reporter.Note("warning: %s", lost)
+	}
+	for _, pod := range r.result.NotListening {
+		env.Reporter.Note("warning: pod %s does not listen on all of its ports again", pod)
+	}
 	r.result.Seconds = time.Since(began).Seconds()
 	return &r.result, nil
 }
@@ -331,7 +337,7 @@ func (r *reset) apply(ctx context.Context) error {
 	began := time.Now()
 	if err := r.undo(ctx); err != nil { // the history stays, and must not blame the pods that the reset has killed
 		nodehistory.NoteCommand(ctx, r.target.Provider, r.target.name, "reset", began)
-		return err
+		return errors.Join(err, r.abandonSeeds(ctx))
 	}
 	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
 		request := &agentapi.Request{ClearHistory: true}

@@ -4,15 +4,13 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"sync"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 )
@@ -63,27 +61,44 @@ func (s seeding) waitsFor() string {
 	return ""
 }
 
-// fillSeeds restores the data of the pods that are ready for it.
-func (r *reset) fillSeeds(ctx context.Context) error {
-	pending := map[string][]agentapi.Seed{}
-	for _, seed := range r.seeding {
-		if !seed.isFilled {
-			pending[seed.node] = append(pending[seed.node], seed.Seed)
+// pending returns the seeds of the pods that a node still holds.
+func (s seeding) pending(node string) []agentapi.Seed {
+	var seeds []agentapi.Seed
+	for _, seed := range s {
+		if seed.node == node && !seed.isFilled {
+			seeds = append(seeds, seed.Seed)
 		}
 	}
-	var mu sync.Mutex
-	return xslices.Parallel(ctx, r.target.nodes, func(ctx context.Context, n apiservers.Member) error {
-		if len(pending[n.Name]) == 0 {
-			return nil
+	return seeds
+}
+
+// fillSeeds restores the data of the pods that are ready for it.
+func (r *reset) fillSeeds(ctx context.Context) error {
+	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+		if seeds := r.seeding.pending(n.Name); len(seeds) > 0 {
+			return &agentapi.Request{Fill: seeds}
 		}
-		reply, err := agent.Call(ctx, r.target.Env, n.Node, agentapi.Request{Fill: pending[n.Name]})
-		mu.Lock()
-		defer mu.Unlock()
+		return nil
+	})
+	for _, reply := range replies {
 		for _, filled := range reply.Filled {
 			seed := r.seeding[filled.Pod]
 			seed.isFilled, seed.incomplete = true, filled.Incomplete
 		}
-		return err
+	}
+	return err
+}
+
+// abandonSeeds lets the held pods start without their data, so that a failed or interrupted reset does not
+// block them for good. The next reset starts them again.
+func (r *reset) abandonSeeds(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
+	defer cancel()
+	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+		if seeds := r.seeding.pending(n.Name); len(seeds) > 0 {
+			return &agentapi.Request{Unhold: seeds}
+		}
+		return nil
 	})
 }
 
@@ -117,7 +132,7 @@ func (s seeding) wakes(seen *observation) []edit {
 		}
 		if len(held) > 0 {
 			marked := pod.fields().DeepCopy()
-			_ = unstructured.SetNestedField(marked.Object, "true", "metadata", "annotations", wakeAnnotation) // these are maps
+			marked.SetAnnotations(labels.Merge(marked.GetAnnotations(), labels.Set{wakeAnnotation: "true"}))
 			edits = append(edits, edit{key: pod.key, value: pod.edited(marked)}, edit{key: pod.key, value: pod.stored})
 		}
 	}

@@ -62,7 +62,12 @@ func (b *baseline) refersTo(dir string) bool {
 
 // hasDataIn takes a PersistentVolume or a VolumeSnapshotContent.
 func hasDataIn(o *object, dir string) bool {
-	for _, handle := range []string{o.text("spec", "csi", "volumeHandle"), o.text("status", "snapshotHandle"), o.text("spec", "source", "snapshotHandle")} {
+	handles := []string{
+		o.text("spec", "csi", "volumeHandle"),
+		o.text("status", "snapshotHandle"),
+		o.text("spec", "source", "snapshotHandle"),
+	}
+	for _, handle := range handles {
 		if path.Base(handle) == path.Base(dir) {
 			return true
 		}

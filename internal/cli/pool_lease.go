@@ -33,7 +33,7 @@ func (o *poolOptions) addTo(cmd *cobra.Command, a *app, timeoutUsage string) {
 	f.IntVar(&o.size, "size", pool.DefaultSize, "maximum number of clusters in the pool; only \"pool fill\" lowers a named pool's")
 	f.BoolVar(&o.reuse, "reuse", false, "accept a cluster and data from another build of the prepared images")
 	f.BoolVar(&o.restartPods, "restart-pods", false, "restart your pods between leases, which clears their memory and files")
-	f.BoolVar(&o.recreate, "recreate", false, "create a new cluster in the background after each lease, for data that pods keep in memory")
+	f.BoolVar(&o.recreate, "recreate", false, "create a new cluster after each lease, for data in memory")
 	f.DurationVar(&o.idle, "idle", pool.DefaultIdle, "time after which a named pool deletes unused clusters; it remembers it")
 	f.DurationVar(&o.timeout, "timeout", 0, timeoutUsage+" (default: no limit)")
 	f.DurationVar(&o.wait, "wait", defaultTimeout, "time to wait for a create or reset, excluding the image build")

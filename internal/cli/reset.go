@@ -120,7 +120,7 @@ var volumeMessages = map[checkpoint.VolumeAction]string{
 var emptyDirMessages = map[checkpoint.VolumeAction]string{
 	checkpoint.VolumeRestored:       "restored emptyDir %q of pod %s",
 	checkpoint.VolumeRestoredEmpty:  "warning: emptyDir %q of pod %s has lost its data, which was not saved",
-	checkpoint.VolumeEmptied:        "warning: emptyDir %q of pod %s did not get its saved data, because the pod runs another build",
+	checkpoint.VolumeEmptied:        "warning: emptyDir %q of pod %s starts empty, because the pod runs another build",
 	checkpoint.VolumeRestoredInPart: "warning: emptyDir %q of pod %s did not get all of its saved files",
 	checkpoint.VolumeKept:           "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
 }
@@ -143,12 +143,6 @@ func printReset(a *app, r *checkpoint.Result, format string) error {
 	}
 	if len(r.Pods) > 0 {
 		a.Reporter().Note("%s started again; data in memory and outside volumes does not come back", status.Count(len(r.Pods), "pod"))
-	}
-	for _, lost := range r.LostFiles {
-		a.Reporter().Note("warning: %s", lost)
-	}
-	for _, pod := range r.NotListening {
-		a.Reporter().Note("warning: pod %s does not listen on all of its ports again", pod)
 	}
 	for _, pod := range r.Finished {
 		a.Reporter().Note("warning: pod %s has finished, and does not run again with the new image", pod)

@@ -41,7 +41,8 @@ func (l *Lease) KeepEvidence(parent, test string) error {
 	}
 	name := unsafeInFileName.ReplaceAllString(cmp.Or(test, l.Name), "-")
 	l.Evidence = filepath.Join(parent, fmt.Sprintf("kluster-%.80s-%.10s", name, strings.ToLower(l.Lease)))
-	file := leaseFile{Name: l.Name, ID: l.Lease, Holder: l.holder.String(), Evidence: l.Evidence, Test: test, Recipe: l.recipe}
+	file := leaseFile{Name: l.Name, ID: l.Lease, Holder: l.holder.String(), Recipe: l.recipe}
+	file.Evidence, file.Test = l.Evidence, test
 	return l.pools.files.save(file)
 }
 

@@ -27,7 +27,9 @@ func TestRecreateNeverHandsOutAUsedCluster(t *testing.T) {
 		"in the background":         {before: recreate, inBackground: replaced, atLease: []string{"confirm " + first}},
 		"without that process":      {before: recreate, noBackground: true, atLease: replaced},
 		"after a lease with resets": {inBackground: []string{"reset " + first}, atLease: replaced},
-		"with a new build":          {before: recreate, change: func(w world) { w.image = "new" }, inBackground: replaced, atLease: replaced},
+		"with a new build": {
+			before: recreate, change: func(w world) { w.image = "new" }, inBackground: replaced, atLease: replaced,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

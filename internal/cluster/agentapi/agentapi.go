@@ -37,12 +37,12 @@ type Request struct {
 	Kill   []types.UID `json:",omitzero"`
 	Forget *Forget     `json:",omitzero"`
 	// Hold keeps the containers of forgotten pods from starting. Fill restores the data of those pods that
-	// are ready for it within a second, and lets their containers start.
-	Hold, Fill   []Seed        `json:",omitzero"`
-	Release      *Release      `json:",omitzero"`
-	RestorePulls *RestorePulls `json:",omitzero"`
-	Record       *Record       `json:",omitzero"`
-	CompareFiles *CompareFiles `json:",omitzero"`
+	// are ready for it within a second, and lets their containers start. Unhold only does the latter.
+	Hold, Fill, Unhold []Seed        `json:",omitzero"`
+	Release            *Release      `json:",omitzero"`
+	RestorePulls       *RestorePulls `json:",omitzero"`
+	Record             *Record       `json:",omitzero"`
+	CompareFiles       *CompareFiles `json:",omitzero"`
 
 	Inspect *Inspect `json:",omitzero"`
 	Config  bool     `json:",omitzero"`

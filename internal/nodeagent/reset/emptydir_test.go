@@ -64,13 +64,16 @@ func TestRestoreEmptyDir(t *testing.T) {
 	}
 }
 
-func TestHoldLeavesTheLogsOfAStartedContainer(t *testing.T) {
+func TestAHoldBlocksOnlyAContainerThatHasNotStarted(t *testing.T) {
 	const logs = "/var/log/pods/ns_p_" + string(podA)
 	n := newFakeNode(t)
 	n.write(logs+"/started/0.log", "line")
-	n.do(agentapi.Request{Hold: []agentapi.Seed{{Pod: podA, Namespace: "ns", Name: "p", Held: []string{"started", "main"}}}})
-	expect(t, "log", n.text(logs, "started/0.log"), "line")
+	seeds := []agentapi.Seed{{Pod: podA, Namespace: "ns", Name: "p", Held: []string{"started", "main"}}}
+	n.do(agentapi.Request{Hold: seeds})
 	if err := os.MkdirAll(n.path(logs, "main"), 0o755); err == nil {
 		t.Error("the kubelet can create the log directory of a held container, want an error")
 	}
+	n.do(agentapi.Request{Unhold: seeds})
+	n.must(os.MkdirAll(n.path(logs, "main"), 0o755))
+	expect(t, "log", n.text(logs, "started/0.log"), "line")
 }

@@ -53,7 +53,8 @@ type fileLister func(pod types.UID, name string) digests
 func (o ownFiles) lister(containers []agentapi.Container) fileLister {
 	running := o.processes()
 	return func(pod types.UID, name string) digests {
-		c, found := xslices.Find(containers, func(c agentapi.Container) bool { return c.Running && c.Pod == pod && c.Name == name })
+		isWanted := func(c agentapi.Container) bool { return c.Running && c.Pod == pod && c.Name == name }
+		c, found := xslices.Find(containers, isWanted)
 		for _, p := range running {
 			if !found || p.container != c.ID {
 				continue
@@ -133,7 +134,8 @@ func (f fileRecord) compare(ctx context.Context, r agentapi.CompareFiles, list f
 			paths = c.changed(ctx, list)
 		}
 		slices.Sort(paths)
-		return agentapi.FileChange{Pod: c.Pod, Container: c.Name, Paths: paths[:min(len(paths), maxPaths)], Count: len(paths)}
+		shown := paths[:min(len(paths), maxPaths)]
+		return agentapi.FileChange{Pod: c.Pod, Container: c.Name, Paths: shown, Count: len(paths)}
 	})
 	return xslices.Filter(changes, func(change agentapi.FileChange) bool { return change.Count > 0 })
 }

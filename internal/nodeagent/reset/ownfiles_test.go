@@ -74,8 +74,10 @@ func TestCompareFiles(t *testing.T) {
 			isRestarted: true,
 			at:          func(second int) digests { return digests{"/rows": []string{"", seed}[min(second, 1)]} },
 		},
-		"restarted and empty": {isRestarted: true, at: constant(digests{"/rows": textMark + "empty"}), want: []string{"/rows"}},
-		"restarted and gone":  {isRestarted: true, at: constant(nil), want: []string{"/rows"}},
+		"restarted and empty": {
+			isRestarted: true, at: constant(digests{"/rows": textMark + "empty"}), want: []string{"/rows"},
+		},
+		"restarted and gone": {isRestarted: true, at: constant(nil), want: []string{"/rows"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

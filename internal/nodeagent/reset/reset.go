@@ -76,6 +76,7 @@ func (n *Node) Handle(ctx context.Context, r agentapi.Request) agentapi.Reply {
 			reply.Filled, err = seeder{n}.fill(ctx, r.Fill)
 			return err
 		}},
+		{r.Unhold != nil, func() error { return seeder{n}.unhold(r.Unhold...) }},
 		{r.Release != nil, func() error { return pods.release(ctx, *r.Release) }},
 		{r.RestorePulls != nil, func() error { return n.restorePulls(ctx, *r.RestorePulls) }},
 		{r.Record != nil, func() error { return n.record(ctx, *r.Record) }},

@@ -92,24 +92,31 @@ func (s seeder) fillOne(ctx context.Context, c criClient, seed agentapi.Seed) (*
 	}
 	result := &agentapi.Filled{Pod: seed.Pod}
 	isHeld := !progress.hasStarted && !slices.ContainsFunc(s.barriers(seed), isDir)
+	output := initOutput{oldAddresses: seed.Addresses, newAddresses: progress.addresses, keepsAll: seed.KeepsInit}
 	for dir, archive := range seed.Archives {
 		isComplete := false
 		if isHeld { // never replace the files of a running container
-			isComplete, err = s.restoreEmptyDir(ctx, dir, archive, initOutput{seed.Addresses, progress.addresses, seed.KeepsInit})
-			if err != nil {
-				return nil, fmt.Errorf("restoring emptyDir %q of pod %s/%s: %w", path.Base(dir), seed.Namespace, seed.Name, err)
-			}
+			isComplete, err = s.restoreEmptyDir(ctx, dir, archive, output)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("restoring emptyDir %q of pod %s: %w", path.Base(dir), seed.Name, err)
 		}
 		if !isComplete {
 			result.Incomplete = append(result.Incomplete, dir)
 		}
 	}
-	for _, barrier := range slices.DeleteFunc(s.barriers(seed), isDir) {
-		if err := files.Remove(barrier); err != nil {
-			return nil, err
+	return result, s.unhold(seed)
+}
+
+func (s seeder) unhold(seeds ...agentapi.Seed) error {
+	for _, seed := range seeds {
+		for _, barrier := range slices.DeleteFunc(s.barriers(seed), isDir) {
+			if err := files.Remove(barrier); err != nil {
+				return err
+			}
 		}
 	}
-	return result, nil
+	return nil
 }
 
 func isDir(file string) bool {
@@ -153,7 +160,8 @@ func (c criClient) progressOf(ctx context.Context, seed agentapi.Seed) (progress
 		if err != nil || status.Status.GetExitCode() != 0 { // the kubelet may have removed a failed attempt
 			continue
 		}
-		sandbox, err := c.service.PodSandboxStatus(ctx, &runtimeapi.PodSandboxStatusRequest{PodSandboxId: container.PodSandboxId})
+		request := &runtimeapi.PodSandboxStatusRequest{PodSandboxId: container.PodSandboxId}
+		sandbox, err := c.service.PodSandboxStatus(ctx, request)
 		if err != nil {
 			return progress{}, err
 		}
