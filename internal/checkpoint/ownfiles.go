@@ -59,6 +59,18 @@ func (g goal) filesToCompare(node string, seen *observation, p plan) *agentapi.C
 	return request
 }
 
+func (r *reset) checksPods() bool { return r.opt.pooled || len(r.restartedUserPods()) > 0 }
+
+// checkPods looks for what the reset could not restore.
+func (r *reset) checkPods(ctx context.Context) error {
+	if r.opt.pooled {
+		if err := r.checkLikeNew(); err != nil {
+			return err
+		}
+	}
+	return r.compareFiles(ctx)
+}
+
 func (r *reset) compareFiles(ctx context.Context) error {
 	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) *agentapi.Request {
 		compare := r.goal.filesToCompare(n.Name, r.seen, r.plan)

@@ -119,7 +119,7 @@ func checkRestored(volumes []VolumeResult) error {
 }
 
 // checkLikeNew returns an error if the pods that started again may differ from those of a new cluster.
-func (r *reset) checkLikeNew(context.Context) error {
+func (r *reset) checkLikeNew() error {
 	for _, n := range r.seen.nodes {
 		for _, tag := range r.goal.changedImages(n) {
 			if !slices.Contains(r.loadedTags, tag) { // a restarted pod has pulled another build

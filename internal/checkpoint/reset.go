@@ -138,8 +138,7 @@ var resetSteps = []steps.Step[*reset]{
 	{Name: "pulls", Run: steps.Quiet((*reset).restorePulls)},
 	{Name: "compare", Title: "Waiting for the cluster", When: func(r *reset) bool { return !r.isVerified() }, Run: (*reset).verify},
 	{Name: "services", Title: "Waiting for Services", When: changedEndpoints, Run: (*reset).awaitTraffic},
-	{Name: "like new", When: func(r *reset) bool { return r.opt.pooled }, Run: steps.Quiet((*reset).checkLikeNew)},
-	{Name: "files", Run: steps.Quiet((*reset).compareFiles)},
+	{Name: "pods", Title: "Checking the pods", When: (*reset).checksPods, Run: steps.Quiet((*reset).checkPods)},
 	{Name: "save work", When: (*reset).hasWorkToSave, Run: steps.Quiet((*reset).saveWork)},
 	{Name: "save", Title: "Saving the checkpoint", When: (*reset).replacesCheckpoint, Run: steps.Quiet((*reset).saveAgain)},
 }
