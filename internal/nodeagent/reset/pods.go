@@ -125,7 +125,7 @@ func (c podControl) forget(ctx context.Context, r agentapi.Forget) error {
 		return err
 	}
 	if r.BackOff {
-		if err := errors.Join(c.systemctl(ctx, "restart", "kubelet"), os.MkdirAll(c.path(bait), 0o750)); err != nil {
+		if err := c.restartKubelet(ctx); err != nil {
 			return err
 		}
 	}
@@ -142,6 +142,19 @@ func (c podControl) forget(ctx context.Context, r agentapi.Forget) error {
 		}
 	}
 	return nil
+}
+
+// restartKubelet waits for the containers of all killed pods, including the test's. A starting kubelet
+// spends three seconds on each container that vanishes while it lists them.
+func (c podControl) restartKubelet(ctx context.Context) error {
+	killed := c.suspended()
+	await(ctx, releaseTimeout, func() bool { return !slices.ContainsFunc(killed, c.hasContainers) })
+	return errors.Join(c.systemctl(ctx, "restart", "kubelet"), os.MkdirAll(c.path(bait), 0o750))
+}
+
+func (c podControl) hasContainers(pod types.UID) bool {
+	hasChildren := func(cgroup string) bool { return len(c.glob(cgroup+"/*/cgroup.procs")) > 0 }
+	return slices.ContainsFunc(c.cgroups(pod), hasChildren)
 }
 
 func (c podControl) isRemembered(pod types.UID) bool {

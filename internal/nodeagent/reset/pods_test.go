@@ -74,6 +74,19 @@ func TestForgetRestartsTheKubeletAndWaitsForIt(t *testing.T) {
 	})
 }
 
+func TestTheKubeletRestartsAfterTheKilledContainersAreGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNode(t)
+		container := "/sys/fs/cgroup" + cgroupOf(podB) + "/" + containerID
+		n.write(container+"/cgroup.procs", "")
+		n.write(marksDir+"/"+string(podB), "")
+		time.AfterFunc(time.Second, func() { os.RemoveAll(n.path(container)) })
+		n.must(podControl{n.Node}.restartKubelet(t.Context()))
+		expect(t, "commands", n.commands, []string{"restart kubelet"})
+		expect(t, "the container exists", n.exists(container), false)
+	})
+}
+
 func TestASuspendedOrInactiveUnitIsStopped(t *testing.T) {
 	n := newFakeNode(t)
 	for _, unit := range fixedUnits {
