@@ -15,11 +15,13 @@ func TestNamesAndSecrets(t *testing.T) {
 		{"a namespace", []Secret{{"namespace", "widgets-2"}}, "in widgets-2", "in widgets-2"},
 		{"a user name that is not a name", []Secret{{"username", "operator"}}, "as operator", "as (redacted)"},
 		{
-			"a password that is a name", []Secret{{"password", "postgres"}},
+			"a password that is a name",
+			[]Secret{{"password", "postgres"}},
 			"postgres-0 of default/postgres got postgres", "postgres-0 of default/postgres got (redacted)",
 		},
 		{
-			"a password that is also the user name", []Secret{{"username", "postgres"}, {"password", "postgres"}},
+			"a password that is also the user name",
+			[]Secret{{"username", "postgres"}, {"password", "postgres"}},
 			"got postgres", "got (redacted)",
 		},
 		{"an overlap with a name", []Secret{{"password", "postgres-x"}}, "default/postgres-x", "default/(redacted)"},

@@ -181,7 +181,7 @@ func TestLogsStartAtTheLastReset(t *testing.T) {
 		fmt.Sprintf("a: --since=@%d.5", leased.Unix()): logLine("this test"),
 	})
 	mark := plain(resetFile, "\n")
-	mark.Header.ModTime = leased
+	mark.ModTime = leased
 	archive := strings.NewReader(podTar(t, mark, plain("/var/log/pods/"+logFile, log)))
 	if err := l.CopyTo(t.Context(), l.machines[1].ID, "/", archive); err != nil {
 		t.Fatal(err)
