@@ -136,7 +136,7 @@ lint-source: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO)
 	done
 	bin/actionlint -shellcheck bin/shellcheck
 	hack/shellcheck.sh
-	$(QUICKGO) go test -tags lint ./internal/testing/archtest -run "Released|TypesAreSmall"
+	$(QUICKGO) go test -tags lint ./internal/testing/archtest -run "Released|EnvIsSmall"
 
 .PHONY: vulncheck
 vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet access)

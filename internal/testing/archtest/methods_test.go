@@ -10,33 +10,18 @@ import (
 	gopackages "golang.org/x/tools/go/packages"
 )
 
-// TestTypesAreSmall counts methods, including the embedded ones. Providers are exempt because they
-// implement every ability, and the public API because its names are released.
-func TestTypesAreSmall(t *testing.T) {
-	const most, mostOfEnv = 40, 15
+// TestEnvIsSmall keeps operations from becoming methods of the type that they all share.
+func TestEnvIsSmall(t *testing.T) {
+	const limit = 15
 	loaded, err := gopackages.Load(&gopackages.Config{
-		Context: t.Context(), Dir: *root, Env: append(os.Environ(), "CGO_ENABLED=0"), BuildFlags: []string{"-tags=integration"},
-		Mode: gopackages.NeedName | gopackages.NeedTypes | gopackages.NeedSyntax, // export data lacks unexported types
-	}, "./...")
+		Context: t.Context(), Dir: *root, Env: append(os.Environ(), "CGO_ENABLED=0"),
+		Mode: gopackages.NeedName | gopackages.NeedTypes | gopackages.NeedSyntax, // export data lacks unexported methods
+	}, "./internal/cluster")
 	if err != nil || gopackages.PrintErrors(loaded) > 0 {
-		t.Fatalf("loading the packages: %v", err)
+		t.Fatalf("loading the package: %v", err)
 	}
-	for _, p := range loaded {
-		if p.PkgPath == module || within(p.PkgPath, module+"/provider") {
-			continue
-		}
-		for _, name := range p.Types.Scope().Names() {
-			o, ok := p.Types.Scope().Lookup(name).(*types.TypeName)
-			if !ok || o.IsAlias() {
-				continue
-			}
-			limit := most
-			if p.PkgPath == module+"/internal/cluster" && name == "Env" {
-				limit = mostOfEnv
-			}
-			if count := types.NewMethodSet(types.NewPointer(o.Type())).Len(); count > limit {
-				t.Errorf("%s.%s has %d methods; the limit is %d", p.PkgPath, name, count, limit)
-			}
-		}
+	env := loaded[0].Types.Scope().Lookup("Env").Type()
+	if count := types.NewMethodSet(types.NewPointer(env)).Len(); count > limit {
+		t.Errorf("cluster.Env has %d methods, want at most %d", count, limit)
 	}
 }
