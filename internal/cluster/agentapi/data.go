@@ -35,8 +35,8 @@ type CompareFiles struct {
 	ID string
 	// Restarted pods must have their files of the checkpoint again.
 	Restarted []types.UID
-	// Kept pods must have exactly the files that they had after the last reset, except for those that they
-	// keep changing while no test runs.
+	// Kept pods must also have exactly the files that they had after the last reset, except for those that
+	// they keep changing while no test runs.
 	Kept []types.UID
 }
 

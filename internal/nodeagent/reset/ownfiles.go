@@ -160,7 +160,9 @@ func (c *containerFiles) changed(ctx context.Context, list fileLister) []string 
 	if first == nil { // it keeps crashing, as it did at the checkpoint
 		return nil
 	}
-	paths := slices.DeleteFunc(c.Started.differences(first), c.isBusy)
+	// A reset during the test may have lost saved files, and recorded that state as Started.
+	paths := xslices.Distinct(slices.Concat(c.Started.differences(first), c.Saved.missingIn(first)))
+	paths = slices.DeleteFunc(paths, c.isBusy)
 	for deadline := time.Now().Add(heartbeatTime); len(paths) > 0 && time.Now().Before(deadline); {
 		if !wait.For(ctx, watchInterval) {
 			break

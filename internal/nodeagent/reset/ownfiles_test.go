@@ -95,6 +95,10 @@ func TestCompareFiles(t *testing.T) {
 				}
 				expect(t, "paths", got, c.want)
 
+				if c.isRestarted && c.want != nil && c.at(0) != nil { // as after a reset during a lease
+					later := record.compare(t.Context(), kept, list)
+					expect(t, "containers that still differ", len(later), 1)
+				}
 				if c.want == nil { // the next comparison does not wait
 					again := time.Now()
 					expect(t, "later changes", record.compare(t.Context(), kept, list), nil)
