@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
@@ -108,7 +109,8 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 	if done, err = clearForRemoval(ctx, env, opt, machines); err != nil {
 		return nil, err
 	}
-	workloads := workload.Begin(ctx, env, opt.Cluster)
+	client, _, err := apiaccess.Clients(ctx, env, opt.Cluster)
+	workloads := workload.Begin(ctx, env, workload.Options{Cluster: opt.Cluster, Client: client, ClientErr: err})
 	done, err = removeEach(ctx, env, opt, workloads, done)
 	verdict, err := workloads.End(ctx, err, opt.Timeout)
 	verdict.Report(env.Reporter)

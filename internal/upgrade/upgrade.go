@@ -69,7 +69,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error)
 		return nil, fmt.Errorf("%w; running workloads were not affected", err)
 	}
 	defer nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "upgrade", time.Now())
-	workloads := workload.Begin(ctx, env, opt.Cluster)
+	workloads := workload.Begin(ctx, env, workload.Options{Cluster: opt.Cluster, Client: nodes[0].drain.Client, Trial: true})
 	for _, n := range nodes {
 		n.drain.IsBroken = workloads.IsBroken
 	}

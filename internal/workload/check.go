@@ -10,12 +10,12 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/traffic"
 	"github.com/kluster-project/kluster/internal/kube/condition"
@@ -28,6 +28,16 @@ const (
 	apiTimeout = 30 * time.Second
 )
 
+// Options describes the command that a Check follows.
+type Options struct {
+	Cluster string
+	// Client is nil if there is none. ClientErr then says why, and the verdict has that error.
+	Client    kubernetes.Interface
+	ClientErr error
+	// Trial is true for swaps and upgrades, which put workloads on new software.
+	Trial bool
+}
+
 // Check follows the workloads of a cluster through one command.
 type Check struct {
 	env     *cluster.Env
@@ -35,25 +45,46 @@ type Check struct {
 	client  kubernetes.Interface
 	before  *State
 	judge   *judge
+	changed sets.Set[string]
+	// clockAhead converts the host's times to the nodes' clock.
+	clockAhead time.Duration
 	// err is why the workloads could not be read at the start.
 	err error
 }
 
-// Begin records the workloads that are ready. It does not fail, because the command may be repairing
+// Begin measures the workloads before a change. It does not fail, because the command may be repairing
 // the cluster. If the API does not respond, the verdict says so.
-func Begin(ctx context.Context, env *cluster.Env, name string) *Check {
-	c := &Check{env: env, cluster: name, before: &State{}}
-	c.err = c.readBefore(ctx)
+func Begin(ctx context.Context, env *cluster.Env, opt Options) *Check {
+	c := &Check{env: env, cluster: opt.Cluster, client: opt.Client, before: &State{}, changed: sets.New[string]()}
+	c.clockAhead = provider.ClockAhead(ctx, env.Provider)
+	c.err = opt.ClientErr
+	if c.err == nil {
+		c.err = c.readBefore(ctx)
+	}
 	c.judge = newJudge(c.before)
 	c.judge.advance(c.before.at)
 	return c
 }
 
-func (c *Check) readBefore(ctx context.Context) (err error) {
-	c.client, _, err = apiaccess.Clients(ctx, c.env, c.cluster)
-	if err != nil {
-		return err
+// BeginAfter is like Begin for a command that could not measure first, because the API was down. since
+// holds the host time at which each node booted or resumed. It does not imply that containers restart.
+func BeginAfter(ctx context.Context, env *cluster.Env, opt Options, since map[string]time.Time) *Check {
+	c := Begin(ctx, env, opt)
+	for _, at := range since {
+		c.judge.advance(provider.NodeTime(ctx, env.Provider, at))
 	}
+	return c
+}
+
+// Changed records that the command has changed a node, or that the node already has the requested software.
+func (c *Check) Changed(node string) { c.changed.Insert(node) }
+
+// RestartedAt is like Restarting for an earlier time on the host's clock.
+func (c *Check) RestartedAt(node string, at time.Time) {
+	c.judge.restarted[node] = at.Add(c.clockAhead).Truncate(time.Second) // as in a pod's status
+}
+
+func (c *Check) readBefore(ctx context.Context) error {
 	for began := time.Now(); ; wait.For(ctx, pollInterval) {
 		now, err := c.read(ctx)
 		if err != nil {

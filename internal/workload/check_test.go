@@ -179,7 +179,7 @@ func TestVerdict(t *testing.T) {
 			if tt.before != nil {
 				tt.before(f)
 			}
-			check := Begin(t.Context(), f.Env, "c")
+			check := Begin(t.Context(), f.Env, Options{Cluster: "c", Client: f.Client})
 			check.Restarting(t.Context(), "c-1")
 			tt.after(f)
 			began := time.Now()
@@ -216,7 +216,7 @@ func TestVerdictHidesSecrets(t *testing.T) {
 			f.Client.PrependReactor("list", "secrets", func(ktesting.Action) (bool, k8sruntime.Object, error) {
 				return tt.listErr != nil, nil, tt.listErr
 			})
-			check := Begin(t.Context(), f.Env, "c")
+			check := Begin(t.Context(), f.Env, Options{Cluster: "c", Client: f.Client})
 			f.setPod(crashed(0))
 
 			got, err := check.End(t.Context(), nil, time.Second)
@@ -233,7 +233,7 @@ func TestUnreadableWorkloadsAreNotReady(t *testing.T) {
 	f.Client.PrependReactor("list", "pods", func(ktesting.Action) (bool, k8sruntime.Object, error) {
 		return true, nil, errors.New("no quorum")
 	})
-	got, err := Begin(t.Context(), f.Env, "c").End(t.Context(), nil, time.Minute)
+	got, err := Begin(t.Context(), f.Env, Options{Cluster: "c", Client: f.Client}).End(t.Context(), nil, time.Minute)
 	if err != nil || got.Ready || !strings.Contains(got.Error, "no quorum") {
 		t.Errorf("got %+v, %v; want a verdict with the API's error", got, err)
 	}

@@ -25,6 +25,73 @@ type Verdict struct {
 	Error string `json:"error,omitempty"`
 	// Undo lists the commands that revert the change, if a workload is broken and there are any.
 	Undo []string `json:"undo,omitempty"`
+
+	// All lists every workload with its status, except the control plane.
+	All      []Result  `json:"all,omitempty"`
+	Warnings []Warning `json:"warnings,omitempty"`
+	// NothingTested is true if the user has workloads, and a swap or an upgrade has tested none of them.
+	NothingTested bool `json:"nothingTested,omitempty"`
+	// Move lists the commands that move untested workloads to the changed nodes.
+	Move []string `json:"move,omitempty"`
+	// Check is the result of the user's own test, if there is one.
+	Check *UserCheck `json:"check,omitempty"`
+}
+
+// Status says what a change has shown about a workload.
+type Status string
+
+// The statuses of a workload.
+const (
+	StatusWorking   Status = "working"
+	StatusBroken    Status = "broken"
+	StatusNotTested Status = "not tested"
+)
+
+// Result is the status of one workload.
+type Result struct {
+	Ref
+	Status Status `json:"status"`
+	Reason string `json:"reason"`
+	// System is true if kluster or kubeadm installed the workload.
+	System bool `json:"system,omitempty"`
+}
+
+// Warning describes a workload that is not broken, but behaves differently since the change.
+type Warning struct {
+	Ref
+	Text string `json:"text"`
+	// Line is the log line that Text refers to, if there is one.
+	Line string `json:"line,omitempty"`
+}
+
+// UserCheck is the result of the command that the user passed with --check, after the change.
+type UserCheck struct {
+	Command  string `json:"command"`
+	Passed   bool   `json:"passed"`
+	ExitCode int    `json:"exitCode"`
+	// Evidence is the directory with the logs that were saved after a failure.
+	Evidence string `json:"evidence,omitempty"`
+}
+
+// Fails reports whether --exit-code gives status 3: a workload is broken, the workloads could not be
+// checked, nothing was tested, or the user's check failed.
+func (v *Verdict) Fails() bool {
+	if v == nil {
+		return false
+	}
+	return !v.Ready || v.NothingTested || v.Check != nil && !v.Check.Passed
+}
+
+func (u *UserCheck) report(to status.Reporter) {
+	switch {
+	case u == nil:
+	case u.Passed:
+		to.Note("the check passed: %s", u.Command)
+	case u.Evidence == "":
+		to.Note("warning: the check failed with status %d: %s", u.ExitCode, u.Command)
+	default:
+		to.Note("warning: the check failed with status %d: %s; logs were saved to %s", u.ExitCode, u.Command, u.Evidence)
+	}
 }
 
 // Broken is a workload that has fewer ready pods than before.
@@ -58,9 +125,9 @@ func (v *Verdict) Report(to status.Reporter) {
 	}
 	if v.Ready {
 		to.Note("%s", v.summary())
-		return
+	} else {
+		to.Note("warning: %s", v.summary())
 	}
-	to.Note("warning: %s", v.summary())
 	for _, b := range v.Broken {
 		to.Note("  %s (%d of %d ready): %s", b.Ref, b.ReadyPods, b.WantedPods, b.Cause)
 		if b.Line != "" {
@@ -70,6 +137,7 @@ func (v *Verdict) Report(to status.Reporter) {
 			to.Note("    %s", change)
 		}
 	}
+	v.Check.report(to)
 	for _, undo := range v.Undo {
 		to.Note("to go back, run: %s", undo)
 	}

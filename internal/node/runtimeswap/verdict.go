@@ -54,7 +54,7 @@ func inspectWorkloads(ctx context.Context, env *cluster.Env, opt Options, swaps 
 	if err != nil {
 		return nil, err
 	}
-	workloads := workload.Begin(ctx, env, opt.Cluster)
+	workloads := workload.Begin(ctx, env, workload.Options{Cluster: opt.Cluster, Client: first.Client, Trial: true})
 	for _, s := range swaps {
 		s.images, s.workloads = images, workloads
 		s.node.IsBroken = workloads.IsBroken
