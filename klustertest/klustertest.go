@@ -29,6 +29,7 @@ import (
 	"github.com/kluster-project/kluster"
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/pool"
 )
 
@@ -108,7 +109,7 @@ func lease(t T, opt Options) (*Lease, error) {
 	if err != nil {
 		return nil, err
 	}
-	evidence, err := l.KeepEvidence(ctx, cmp.Or(opt.ArtifactDir, os.Getenv(pool.ArtifactsVariable), os.TempDir()), t.Name())
+	evidence, err := l.KeepEvidence(ctx, cmp.Or(opt.ArtifactDir, os.Getenv(logs.ArtifactsVariable), os.TempDir()), t.Name())
 	t.Cleanup(func() {
 		t.Helper()
 		release(context.WithoutCancel(ctx), t, l, evidence) // the test's context ends before its cleanup

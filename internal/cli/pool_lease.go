@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/pool"
 )
 
@@ -106,7 +107,7 @@ func (o *leaseOptions) addTo(cmd *cobra.Command, a *app) {
 	if o.defaultArtifacts != "" {
 		fallback = ", else a temporary one"
 	}
-	cmd.Flags().StringVar(&o.artifacts, "artifacts", "", "`DIR` for the diff and logs of a failed test (default: $"+pool.ArtifactsVariable+fallback+")")
+	cmd.Flags().StringVar(&o.artifacts, "artifacts", "", "`DIR` for the diff and logs of a failed test (default: $"+logs.ArtifactsVariable+fallback+")")
 	cmd.Flags().StringVar(&o.test, "test-name", "", "`NAME` of the test, for its directory in --artifacts")
 	o.poolOptions.addTo(cmd, a, "time to get a cluster, including the wait for a free one")
 	command.Common(cmd, "artifacts")
@@ -121,7 +122,7 @@ func lease(a *app, cmd *cobra.Command, o *leaseOptions, holder clusterlock.Creat
 	if err != nil {
 		return nil, err
 	}
-	fromEnv, _ := a.Deps.LookupEnv(pool.ArtifactsVariable)
+	fromEnv, _ := a.Deps.LookupEnv(logs.ArtifactsVariable)
 	artifacts := cmp.Or(o.artifacts, fromEnv, o.defaultArtifacts)
 	if artifacts == "" {
 		return l, nil

@@ -7,17 +7,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/procgroup"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/logs/logdump"
 	"github.com/kluster-project/kluster/internal/pool"
 )
@@ -71,15 +69,11 @@ func newPoolRunCmd(a *app) *cobra.Command {
 
 // describeOutcome describes a failed command for its evidence.
 func describeOutcome(args []string, err error) string {
-	result := err.Error()
 	if status, exited := errors.AsType[command.ExitStatus](err); exited {
-		result = fmt.Sprintf("exit status %d", int(status))
+		err = fmt.Errorf("exit status %d", int(status))
 	}
-	return fmt.Sprintf("command: %s\nresult:  %s\n", shellquote.Join(args), result)
+	return logs.FailedCommand(shellquote.Join(args), err)
 }
-
-// cleanupTime is how long an interrupted command may clean up before it is killed.
-const cleanupTime = 30 * time.Second
 
 func runLeased(ctx context.Context, a *app, l *pool.Lease, args []string) error {
 	env, err := a.Env(ctx)
@@ -88,12 +82,11 @@ func runLeased(ctx context.Context, a *app, l *pool.Lease, args []string) error 
 	}
 	cmd := exec.Command(args[0], args[1:]...) //nolint:noctx // procgroup ends it
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = a.Streams.In, a.Streams.Out, a.Streams.Err
-	cmd.Env = slices.Concat(os.Environ(), env.ProviderEnv(),
-		[]string{"KUBECONFIG=" + l.Kubeconfig, cluster.NameVariable + "=" + l.Name, "KIND_CLUSTER_NAME=" + l.Name})
+	cmd.Env = env.CommandEnv(l.Name, l.Kubeconfig)
 
 	// A command that has lost its lease must not clean up: the cluster may belong to another test.
 	allowed, done := untilKilled(ctx, l.Context())
-	status, err := procgroup.Run(allowed, cmd, cleanupTime)
+	status, err := procgroup.Run(allowed, cmd, procgroup.CleanupTime)
 	done()
 	switch {
 	case l.Context().Err() != nil:

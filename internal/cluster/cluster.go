@@ -146,6 +146,13 @@ func (env *Env) Background(args ...string) *exec.Cmd {
 	return cmd
 }
 
+// CommandEnv returns the environment of a user's command that tests a cluster. kubectl, kind and
+// kluster then use that cluster by default.
+func (env *Env) CommandEnv(cluster, kubeconfig string) []string {
+	selection := []string{"KUBECONFIG=" + kubeconfig, NameVariable + "=" + cluster, "KIND_CLUSTER_NAME=" + cluster}
+	return slices.Concat(os.Environ(), env.ProviderEnv(), selection)
+}
+
 // ProviderEnv returns the variables that make another kluster process use the same provider.
 func (env *Env) ProviderEnv() []string {
 	if h := env.HostCluster(); h != nil {

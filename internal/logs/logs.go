@@ -3,6 +3,7 @@ package logs
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -13,6 +14,18 @@ import (
 	"github.com/kluster-project/kluster/internal/registry"
 )
 
+const (
+	// ArtifactsVariable names the default parent of the directories with the evidence of failed tests.
+	ArtifactsVariable = "KLUSTER_ARTIFACTS"
+	// EvidenceTimeout limits the export after a failed test.
+	EvidenceTimeout = 5 * time.Minute
+)
+
+// FailedCommand describes a failed test command, for ExportOptions.Failure.
+func FailedCommand(commandLine string, result error) string {
+	return fmt.Sprintf("command: %s\nresult:  %v\n", commandLine, result)
+}
+
 // ExportOptions configures Export.
 type ExportOptions struct {
 	Cluster string
@@ -20,15 +33,16 @@ type ExportOptions struct {
 	Dir string
 	// Since, if not zero, omits older journal and pod log entries.
 	Since time.Time
-	// Failure and Changes describe the failed test; see logdump.Options.
+	// Failure, Changes and Output describe the failed test; see logdump.Options.
 	Failure, Changes string
+	Output           []byte
 }
 
 // Export writes the logs of all nodes and the cluster's API objects to a directory; see
 // logdump.Export.
 func Export(ctx context.Context, env *cluster.Env, opt ExportOptions) (*logdump.Summary, error) {
 	o := logdump.Options{Cluster: opt.Cluster, Since: opt.Since, Dir: opt.Dir, Reporter: env.Reporter}
-	o.Failure, o.Changes = opt.Failure, opt.Changes
+	o.Failure, o.Changes, o.Output = opt.Failure, opt.Changes, opt.Output
 	if err := AddNodes(ctx, env, &o); err != nil {
 		return nil, err
 	}

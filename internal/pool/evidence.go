@@ -16,15 +16,13 @@ import (
 )
 
 const (
-	// ArtifactsVariable names the default parent of evidence directories.
-	ArtifactsVariable = "KLUSTER_ARTIFACTS"
 	// DiffFile is the file in an evidence directory that lists what the test left changed.
 	DiffFile = "diff.txt"
 	// LogsDir is the directory in an evidence directory that has the exported logs.
 	LogsDir = "logs"
 
-	// The timeouts are separate, so that logs are still collected if the API server hangs.
-	diffTimeout, logsTimeout = time.Minute, 5 * time.Minute
+	// The diff has its own timeout, so that logs are still collected if the API server hangs.
+	diffTimeout = time.Minute
 )
 
 var unsafeInFileName = regexp.MustCompile(`[^a-zA-Z0-9]+`)
@@ -91,7 +89,7 @@ func (e *engine) saveEvidence(ctx context.Context, name, dir, failed string) err
 		return err
 	}
 	changes := e.diff(ctx, name)
-	ctx, cancel := context.WithTimeout(ctx, logsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, logs.EvidenceTimeout)
 	defer cancel()
 	export := logs.ExportOptions{Cluster: name, Dir: filepath.Join(dir, LogsDir), Failure: failed, Changes: changes}
 	summary, logsErr := logs.Export(ctx, e.env, export)

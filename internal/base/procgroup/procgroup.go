@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// CleanupTime is the grace period of a user's test command.
+const CleanupTime = 30 * time.Second
+
 // Run runs cmd in a process group of its own, and returns when the whole group has exited. The status
 // is the command's, or 128+N if signal N killed it.
 //

@@ -65,6 +65,8 @@ type Options struct {
 	Failure string
 	// Changes, if set, lists what the test left changed.
 	Changes string
+	// Output, if set, is what the failed test printed.
+	Output []byte
 	// Dir is the output directory. It must be empty or not exist.
 	Dir string
 	// Mode is the mode of the files. The default is 0600.
@@ -87,6 +89,7 @@ func Export(ctx context.Context, o Options) (*Summary, error) {
 	// Write a placeholder summary, in case the export is killed before it finishes.
 	e.out.Share(0).Must(summaryFile, "This export is still running or was killed. Files may be missing or truncated.\n", e.Mode)
 	e.gather(ctx)
+	e.out.Share(maxFileSize).Put(outputFile, e.Output, maxFileSize, collect.Tail)
 	s, err := e.summarize(ctx)
 	if err != nil {
 		return s, err

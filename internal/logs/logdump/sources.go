@@ -23,6 +23,7 @@ const (
 // Names of the files that the summary refers to.
 const (
 	summaryFile    = "summary.txt"
+	outputFile     = "output.txt"
 	consoleFile    = "console.log"
 	kubeletFile    = "kubelet.log"
 	runtimeFile    = "runtime.log"

@@ -83,6 +83,7 @@ var layers = []layer{
 		"internal/addon", "internal/bundle", "internal/checkpoint", "internal/cleanup", "internal/cluster/nodeparts", "internal/component",
 		"internal/create", "internal/e2e", "internal/fault", "internal/hostport", "internal/lifecycle", "internal/load", "internal/logs", "internal/node",
 		"internal/pool", "internal/prepare", "internal/registry", "internal/snapshot", "internal/testing", "internal/upgrade", "internal/workload",
+		"internal/usercheck",
 	}},
 	{"setup", []string{"internal/setup"}},
 	{"user interfaces", []string{"internal/cli", "", "klustertest"}}, // the command and the public packages
