@@ -195,7 +195,7 @@ func (g goal) record(node string, seen *observation) *agentapi.Record {
 			switch {
 			case !c.Running:
 			case g.saved.isApplication(pod) && condition.PodReady(pod):
-				record.Containers[c.ID] = probeOf(pod, c.Name)
+				record.Containers[c.ID] = agentapi.ReadinessProbe(pod, c.Name)
 			default:
 				record.Containers[c.ID] = nil
 			}

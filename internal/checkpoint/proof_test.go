@@ -205,7 +205,7 @@ func TestProbeOf(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			container := "{name: c, env: [{name: DIR}], ports: [{name: web, containerPort: 80}], readinessProbe: {" + c.probe + "}}"
 			all := objects{"pods/ns/p": podWith("p", "", "containers: ["+container+"]", "{podIP: 'fd00::1'}")}.state(t)
-			if diff := cmp.Diff(c.want, probeOf(as[corev1.Pod](all["pods/ns/p"]), "c")); diff != "" {
+			if diff := cmp.Diff(c.want, agentapi.ReadinessProbe(as[corev1.Pod](all["pods/ns/p"]), "c")); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
 		})

@@ -8,7 +8,7 @@ import (
 
 // Version changes whenever kluster needs a newer agent. kluster copies its own agent into a node that
 // has another version.
-const Version = "3"
+const Version = "4"
 
 // ExitUnsupported is the exit status of an agent that has another version, or none.
 const ExitUnsupported = 2
@@ -45,6 +45,7 @@ type Request struct {
 	CompareFiles       *CompareFiles `json:",omitzero"`
 
 	Inspect *Inspect `json:",omitzero"`
+	Measure *Measure `json:",omitzero"`
 	Config  bool     `json:",omitzero"`
 	// Images works like Node.Images, but also while the kubelet is stopped.
 	Images  bool         `json:",omitzero"`
@@ -62,6 +63,8 @@ type Reply struct {
 	Config  Config            `json:",omitzero"`
 	Images  map[string]string `json:",omitzero"`
 	Volumes []Volume          `json:",omitzero"`
+	// Measured answers Request.Measure.
+	Measured Measured `json:",omitzero"`
 	// Error says why an operation failed.
 	Error string `json:",omitzero"`
 }

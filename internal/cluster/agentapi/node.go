@@ -126,7 +126,7 @@ type SavedPod struct {
 	HasFiles bool `json:"hasFiles,omitzero"`
 }
 
-// Probe is a readiness probe. It has a command, a URL or a TCP address.
+// Probe is a readiness or liveness probe. It has a command, a URL or a TCP address.
 type Probe struct {
 	Command []string      `json:"command,omitzero"`
 	URL     string        `json:"url,omitzero"`

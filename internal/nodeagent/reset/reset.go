@@ -107,6 +107,12 @@ func (n *Node) read(ctx context.Context, r agentapi.Request, reply *agentapi.Rep
 			return err
 		})
 	}
+	if r.Measure != nil {
+		group.Go(func() (err error) {
+			reply.Measured, err = n.measurePods(ctx, *r.Measure)
+			return err
+		})
+	}
 	if r.Volumes != nil {
 		group.Go(func() (err error) {
 			reply.Volumes, err = n.volumes(*r.Volumes)

@@ -1,4 +1,4 @@
-package checkpoint
+package agentapi
 
 import (
 	"cmp"
@@ -12,13 +12,16 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 )
 
-// probeOf returns a container's readiness probe, or nil if it has none that the agent can run.
-func probeOf(pod *corev1.Pod, container string) *agentapi.Probe {
+// ReadinessProbe returns a container's readiness probe, or nil if it has none that the agent can run.
+func ReadinessProbe(pod *corev1.Pod, container string) *Probe {
 	c, _ := xslices.Find(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == container })
-	spec := c.ReadinessProbe
+	return ProbeOf(pod, c, c.ReadinessProbe)
+}
+
+// ProbeOf converts one of a container's probes. It returns nil for nil, and if the agent cannot run it.
+func ProbeOf(pod *corev1.Pod, c corev1.Container, spec *corev1.Probe) *Probe {
 	if spec == nil {
 		return nil
 	}
@@ -30,7 +33,7 @@ func probeOf(pod *corev1.Pod, container string) *agentapi.Probe {
 		}
 		return net.JoinHostPort(cmp.Or(host, pod.Status.PodIP), port.String())
 	}
-	probe := &agentapi.Probe{Timeout: time.Duration(spec.TimeoutSeconds*spec.FailureThreshold) * time.Second}
+	probe := &Probe{Timeout: time.Duration(spec.TimeoutSeconds*spec.FailureThreshold) * time.Second}
 	switch get := spec.HTTPGet; {
 	case get != nil:
 		probe.URL = strings.ToLower(string(get.Scheme)) + "://" + address(get.Host, get.Port) + "/" + strings.TrimPrefix(get.Path, "/")
