@@ -19,9 +19,13 @@ type Request struct {
 	// SaveConfig copies the node's configuration files for the checkpoint with this ID.
 	SaveConfig string `json:",omitzero"`
 	// KeepConfig puts the current version of these files into all saved copies.
-	KeepConfig   []string      `json:",omitzero"`
-	FollowSwap   *FollowSwap   `json:",omitzero"`
-	RepairConfig *RepairConfig `json:",omitzero"`
+	KeepConfig []string `json:",omitzero"`
+	// SaveEdits and RestoreEdits keep the user's edits of generated files across a swap, for nodes whose
+	// own agent does not. RestoreEdits restarts a running runtime if it changes a file.
+	SaveEdits, RestoreEdits bool          `json:",omitzero"`
+	RecordPulls             *RecordPulls  `json:",omitzero"`
+	FollowSwap              *FollowSwap   `json:",omitzero"`
+	RepairConfig            *RepairConfig `json:",omitzero"`
 
 	Suspend *Suspend `json:",omitzero"`
 	// AddTodo and DropTodo edit the list of the volumes that a reset has yet to restore.
@@ -48,8 +52,10 @@ type Request struct {
 	Measure *Measure `json:",omitzero"`
 	Config  bool     `json:",omitzero"`
 	// Images works like Node.Images, but also while the kubelet is stopped.
-	Images  bool         `json:",omitzero"`
-	Volumes *ListVolumes `json:",omitzero"`
+	Images          bool             `json:",omitzero"`
+	Volumes         *ListVolumes     `json:",omitzero"`
+	InspectRuntime  *InspectRuntime  `json:",omitzero"`
+	ProbeRegistries *ProbeRegistries `json:",omitzero"`
 	// ClearHistory drops the kept logs, exits and deleted objects.
 	ClearHistory bool `json:",omitzero"`
 }
@@ -64,7 +70,11 @@ type Reply struct {
 	Images  map[string]string `json:",omitzero"`
 	Volumes []Volume          `json:",omitzero"`
 	// Measured answers Request.Measure.
-	Measured Measured `json:",omitzero"`
+	Measured Measured    `json:",omitzero"`
+	Edits    Edits       `json:",omitzero"`
+	Runtime  RuntimeInfo `json:",omitzero"`
+	// Registries is keyed by repository.
+	Registries map[string]RegistryProbe `json:",omitzero"`
 	// Error says why an operation failed.
 	Error string `json:",omitzero"`
 }

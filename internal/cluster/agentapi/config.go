@@ -72,6 +72,8 @@ type Swap struct{ From, To Runtimes }
 type FollowSwap struct {
 	Swap
 	Before Checksums
+	// Generated is also from before the swap.
+	Generated Generated
 	// Images holds the IDs that the node's tags had in the old runtime.
 	Images map[string]string
 }

@@ -49,6 +49,11 @@ var containerd = Runtime{
 	UserNamespaces:   true,
 	Sockets:          []string{"/run/containerd/containerd.sock", "/run/nri/nri.sock"},
 	Dirs:             []string{"/run/containerd", "/run/nri", "/var/lib/containerd", "/etc/containerd"},
+	Config:           []string{"/etc/containerd"},
+	Defaults: Defaults{
+		Capabilities: dockerCapabilities, LowPorts: true, Ping: true, DeclaredVolumes: true, ShortNames: true,
+		LogFormat: criLogFormat,
+	},
 }
 
 // containerdConfig is the path of containerd's configuration file.

@@ -86,6 +86,9 @@ type Runtime struct {
 	ImageVolumes, UserNamespaces bool
 	// Sockets and Dirs are the paths through which a pod can use the runtime, if it mounts them.
 	Sockets, Dirs []string
+	// Config lists the files and directories from which the runtime reads its settings.
+	Config   []string
+	Defaults Defaults
 	// Limits lists the runtime's limitations, as text to show to users.
 	Limits []string
 	// KubeletArgs holds the kubelet flags that enable dockershim. It is nil for other runtimes.

@@ -38,7 +38,9 @@ var crio = Runtime{
 	UserNamespaces: true,
 	Sockets:        []string{"/run/crio/crio.sock", "/run/nri/nri.sock"},
 	Dirs:           []string{"/run/crio", "/run/containers", "/run/nri", "/var/lib/containers", "/etc/crio"},
-	Limits:         []string{"preloaded images cannot be used as image volumes (containers/storage#1864)"},
+	Config:         []string{"/etc/crio", "/etc/containers", "/etc/docker/certs.d"},
+	Defaults:       Defaults{Marker: "/run/.containerenv", LogFormat: criLogFormat},
+	Limits:         []string{"a pod's volume of type image cannot use a preloaded image (containers/storage#1864)"},
 }
 
 const (

@@ -45,6 +45,11 @@ var dockerd = Runtime{
 	Gates:   []Gate{{Name: "ExtendWebSocketsToKubelet", Value: false, Since: "v1.36"}},
 	Sockets: []string{"/run/docker.sock", "/run/cri-dockerd.sock"},
 	Dirs:    []string{"/run/docker", "/var/lib/docker", "/etc/docker"},
+	Config:  []string{"/etc/docker", "/etc/default/cri-docker", containerdConfig},
+	Defaults: Defaults{
+		Capabilities: dockerCapabilities, LowPorts: true, Ping: true, DeclaredVolumes: true, ShortNames: true,
+		Marker: "/.dockerenv", LogFormat: "Docker's JSON format",
+	},
 	Limits: []string{
 		"all pods on a node use the same OCI runtime, regardless of RuntimeClass",
 		"no image volumes, user namespaces, pod-level statistics or container events",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
@@ -22,6 +23,24 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 	if err != nil {
 		return err
 	}
+
+	if err := edits.Save(m.Root, edits.Generated(m.Root)); err != nil {
+		return err
+	}
+	if err := generateConfig(ctx, m, runtime); err != nil {
+		return err
+	}
+	if _, err := edits.Restore(m.Root, edits.Generated(m.Root)); err != nil {
+		return err
+	}
+
+	if err := configureMirrors(m, runtime); err != nil {
+		return err
+	}
+	return enableUnits(m, runtime)
+}
+
+func generateConfig(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	settings, err := runtimeSettings(ctx, m, runtime)
 	if err != nil {
 		return err
@@ -35,10 +54,7 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 			return err
 		}
 	}
-	if err := configureMirrors(m, runtime); err != nil {
-		return err
-	}
-	return enableUnits(m, runtime)
+	return nil
 }
 
 func runtimeSettings(ctx context.Context, m *Machine, runtime cri.Runtime) (cri.Settings, error) {

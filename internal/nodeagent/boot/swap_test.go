@@ -195,3 +195,56 @@ func TestRestoreAfterInterruptedSwap(t *testing.T) {
 		t.Errorf("the kubelet runs meanwhile: %q", kernel.calls)
 	}
 }
+
+func TestEditsComeBackWithTheirRuntime(t *testing.T) {
+	const file, edit = "/etc/containerd/config.toml", "# mine"
+	use := func(t *testing.T, m *Machine, runtime, oci string) {
+		t.Helper()
+		if err := UseRuntime(t.Context(), m, mustGet(t, runtime), oci); err != nil {
+			t.Fatal(err)
+		}
+	}
+	tests := []struct {
+		name, runtime, oci string
+		back               func(*testing.T, *Machine)
+	}{
+		{"a swap back", "cri-dockerd", "", func(t *testing.T, m *Machine) { use(t, m, "containerd", "") }},
+		{"a swap back from another OCI runtime", "containerd", "crun", func(t *testing.T, m *Machine) { use(t, m, "containerd", "") }},
+		{"a restart during the swap", "cri-dockerd", "", func(t *testing.T, m *Machine) { mustStep(t, m, "runtime-configuration") }},
+		{"a rollback", "cri-dockerd", "", func(t *testing.T, m *Machine) {
+			if err := RestoreRuntime(t.Context(), m); err != nil {
+				t.Fatal(err)
+			}
+		}},
+		{"a restart and another runtime in between", "cri-dockerd", "", func(t *testing.T, m *Machine) {
+			m.Node.Runtime = "cri-dockerd"
+			mustStep(t, m, "runtime-configuration")
+			use(t, m, "cri-o", "")
+			use(t, m, "containerd", "")
+		}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			m, _, _ := swappable(t, "containerd")
+			generated := m.text(t, file)
+			put(t, m.Root, file, generated+edit)
+
+			use(t, m, tt.runtime, tt.oci)
+			if got := m.text(t, file); strings.Contains(got, edit) {
+				t.Fatalf("got the old file after the swap, want a new one:\n%s", got)
+			}
+
+			tt.back(t, m)
+			if got := m.text(t, file); got != generated+edit {
+				t.Errorf("got\n%s\nwant the edited file", got)
+			}
+
+			put(t, m.Root, file, generated)
+			use(t, m, tt.runtime, tt.oci)
+			use(t, m, "containerd", "")
+			if got := m.text(t, file); got != generated {
+				t.Errorf("got\n%s\nwant no edit after the user removed it", got)
+			}
+		})
+	}
+}

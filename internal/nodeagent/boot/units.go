@@ -54,5 +54,5 @@ func orderUnit(m *Machine, unit, need string, after []string) error {
 		all := strings.Join(after, " ")
 		text = fmt.Sprintf("[Unit]\n%s=%s\nAfter=%s\n", need, all, all)
 	}
-	return m.write(filepath.Join("/etc/systemd/system", unit+".d", "10-kluster-runtime.conf"), text, 0o644)
+	return m.write(filepath.Join("/etc/systemd/system", unit+".d", cri.OrderDropIn), text, 0o644)
 }

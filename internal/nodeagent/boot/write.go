@@ -9,11 +9,9 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
-
-// writtenDir holds copies of the files that kluster generated, to detect changes by the user.
-const writtenDir = stateDir + "/written"
 
 // checkedDirs lists directories in which kluster may overwrite its files even if the user mounted
 // the directory. This is safe because "kluster create" rejects mounts with conflicting files.
@@ -32,7 +30,7 @@ func (m *Machine) write(path, text string, mode os.FileMode) error {
 			return nil
 		}
 		if err == nil {
-			err = files.Write(m.path(writtenDir+path), []byte(text), mode)
+			err = files.Write(m.path(edits.WrittenDir+path), []byte(text), mode)
 		}
 	}
 	if err != nil {
@@ -47,7 +45,7 @@ func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
 	if m.isMounted(path) {
 		return m.write(path, text, mode)
 	}
-	last, err := os.ReadFile(m.path(writtenDir + path))
+	last, err := os.ReadFile(m.path(edits.WrittenDir + path))
 	now, nowErr := os.ReadFile(m.path(path))
 	if err == nil && nowErr == nil && string(now) != string(last) {
 		if string(last) == text {
@@ -60,7 +58,7 @@ func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
 	if err := m.write(path, text, mode); err != nil {
 		return err
 	}
-	return m.write(writtenDir+path, text, mode)
+	return m.write(edits.WrittenDir+path, text, mode)
 }
 
 // remove removes a file if it exists, unless the user mounted it.
@@ -82,7 +80,7 @@ func (m *Machine) isUserFile(path string) bool {
 	if _, err := os.Lstat(m.path(path)); err != nil || !m.inMountedDir(path) {
 		return false
 	}
-	last, err := os.ReadFile(m.path(writtenDir + path))
+	last, err := os.ReadFile(m.path(edits.WrittenDir + path))
 	now, nowErr := os.ReadFile(m.path(path))
 	return err != nil || nowErr != nil || !bytes.Equal(last, now)
 }

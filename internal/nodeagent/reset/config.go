@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
+	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
@@ -38,7 +39,7 @@ var configPatterns = []string{
 	manifestsDir, nodespec.KubeletDropIns,
 	"/var/lib/kubelet/config.yaml", "/var/lib/kubelet/instance-config.yaml", "/var/lib/kubelet/kubeadm-flags.env",
 	"/etc/default/kubelet", "/etc/default/cri-docker", "/etc/crictl.yaml",
-	"/etc/containerd", "/etc/crio", "/etc/containers", "/etc/docker",
+	"/etc/containerd", "/etc/crio", "/etc/containers", "/etc/docker", edits.SavedDir,
 	"/etc/cni/net.d/*.conf", "/etc/cni/net.d/*.conflist", "/etc/cni/net.d/*.json",
 }
 
@@ -134,14 +135,8 @@ func (c configFiles) repair(ctx context.Context, r agentapi.RepairConfig) error 
 func (c configFiles) followSwap(r agentapi.FollowSwap) error {
 	config := c.inspect()
 	for id := range config.Saved {
-		for _, f := range r.Before.Compare(config.Current) {
-			// A swap only edits the kubelet's files, so they may also have changes that a reset must undo.
-			if filepath.Dir(f.Path) == "/var/lib/kubelet" {
-				continue
-			}
-			if err := mirror(c.Root, c.copyOf(id), f.Path); err != nil {
-				return err
-			}
+		if err := c.followFiles(c.copyOf(id), r.Before.Compare(config.Current), r.Generated); err != nil {
+			return err
 		}
 		if err := boot.PointKubeletAt(c.copyOf(id), r.To.CRI); err != nil {
 			return err
@@ -152,6 +147,32 @@ func (c configFiles) followSwap(r agentapi.FollowSwap) error {
 		}
 	}
 	return nil
+}
+
+// followFiles repeats a swap in a saved copy. The copy keeps its own edits, and gets none of the node's,
+// because a reset must undo those that are newer than the checkpoint.
+func (c configFiles) followFiles(copyRoot string, changed []agentapi.File, before agentapi.Generated) error {
+	if err := edits.Save(copyRoot, before); err != nil {
+		return err
+	}
+
+	generated := edits.Generated(c.Root)
+	for _, f := range changed {
+		// A swap only edits the kubelet's files, so they may also have changes that a reset must undo.
+		if filepath.Dir(f.Path) == "/var/lib/kubelet" || strings.HasPrefix(f.Path, edits.SavedDir) {
+			continue
+		}
+		from := c.Root
+		if generated[f.Path] != "" {
+			from += edits.WrittenDir
+		}
+		if err := mirror(from, copyRoot, f.Path); err != nil {
+			return err
+		}
+	}
+
+	_, err := edits.Restore(copyRoot, generated)
+	return err
 }
 
 // mirror makes files under one root equal to those under another, which includes removing them.

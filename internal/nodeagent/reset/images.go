@@ -78,17 +78,15 @@ func (n *Node) pullRecords() map[string]string {
 	return records
 }
 
-// addImages finds the image of each record. Some runtimes report a pulled image by its digest.
+// addImages finds the image of each record.
 func addImages(pulls map[string]agentapi.Pull, images []*runtimeapi.Image) {
 	for name, pull := range pulls {
-		var record struct {
-			ImageRef string `json:"imageRef"`
-		}
+		var record pullRecord
 		if json.Unmarshal([]byte(pull.Text), &record) != nil {
 			continue
 		}
 		for _, image := range images {
-			if image.Id == record.ImageRef || slices.Contains(image.RepoDigests, record.ImageRef) {
+			if record.describes(image) {
 				pulls[name] = agentapi.Pull{Text: pull.Text, Image: image.Id}
 			}
 		}

@@ -1,5 +1,5 @@
-// Package reset is the node's half of checkpoints and resets. It answers the requests of package
-// agentapi. It decides nothing: package checkpoint does, from what all nodes report.
+// Package reset is the node's half of checkpoints, resets and runtime swaps. It answers the requests of
+// package agentapi. It decides nothing: the CLI does, from what all nodes report.
 package reset
 
 import (
@@ -56,6 +56,12 @@ func (n *Node) Handle(ctx context.Context, r agentapi.Request) agentapi.Reply {
 	}{
 		{r.SaveConfig != "", func() error { return config.save(r.SaveConfig) }},
 		{r.KeepConfig != nil, func() error { return config.keep(r.KeepConfig) }},
+		{r.SaveEdits, func() (err error) {
+			reply.Edits, err = n.saveEdits()
+			return err
+		}},
+		{r.RestoreEdits, func() error { return n.restoreEdits(ctx) }},
+		{r.RecordPulls != nil, func() error { return n.recordPulls(ctx, *r.RecordPulls) }},
 		{r.FollowSwap != nil, func() error { return config.followSwap(*r.FollowSwap) }},
 		{r.FollowSwap != nil, func() error { return n.followImages(ctx, r.FollowSwap.Images) }},
 		{r.RepairConfig != nil, func() error { return config.repair(ctx, *r.RepairConfig) }},
@@ -116,6 +122,18 @@ func (n *Node) read(ctx context.Context, r agentapi.Request, reply *agentapi.Rep
 	if r.Volumes != nil {
 		group.Go(func() (err error) {
 			reply.Volumes, err = n.volumes(*r.Volumes)
+			return err
+		})
+	}
+	if r.InspectRuntime != nil {
+		group.Go(func() (err error) {
+			reply.Runtime, err = n.inspectRuntime(ctx, *r.InspectRuntime)
+			return err
+		})
+	}
+	if r.ProbeRegistries != nil {
+		group.Go(func() (err error) {
+			reply.Registries, err = n.probeRegistries(ctx, *r.ProbeRegistries)
 			return err
 		})
 	}

@@ -1,0 +1,176 @@
+package reset
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/distribution/reference"
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/nodeagent/edits"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/nodeagent/mirrors"
+)
+
+func (n *Node) saveEdits() (agentapi.Edits, error) {
+	generated := edits.Generated(n.Root)
+	err := edits.Save(n.Root, generated)
+	return agentapi.Edits{Generated: generated, AnySaved: edits.AnySaved(n.Root)}, err
+}
+
+func (n *Node) restoreEdits(ctx context.Context) error {
+	changed, err := edits.Restore(n.Root, edits.Generated(n.Root))
+	if err != nil || !changed {
+		return err
+	}
+
+	runtime, err := cri.Get(n.Conf.Runtime)
+	if err != nil {
+		return err
+	}
+	return n.systemctl(ctx, append([]string{"try-restart"}, runtime.Units...)...)
+}
+
+// swapPullsFile holds a swapPulls.
+const swapPullsFile = "/var/lib/kubelet/kluster/pulls.json"
+
+// swapPulls is the stored form of agentapi.RecordPulls.
+type swapPulls struct {
+	Version int `json:"version"`
+	// Images maps names to IDs, because the user may load another build under the same name.
+	Images     map[string]string          `json:"images"`
+	LostAccess map[string]agentapi.Access `json:"lostAccess"`
+}
+
+func (n *Node) recordPulls(ctx context.Context, r agentapi.RecordPulls) error {
+	record := swapPulls{Version: 1, Images: map[string]string{}, LostAccess: r.LostAccess}
+	for name, status := range n.imageStatuses(ctx, r.Images) {
+		record.Images[name] = status.Image.Id
+	}
+	return files.Write(n.path(swapPullsFile), encode.JSON(record), 0o600)
+}
+
+// imageStatuses returns the images that the node has. It ignores errors, because a broken runtime can
+// still be swapped.
+func (n *Node) imageStatuses(ctx context.Context, names []string) map[string]*runtimeapi.ImageStatusResponse {
+	statuses := map[string]*runtimeapi.ImageStatusResponse{}
+	_ = n.withRuntime(ctx, func(ctx context.Context, c criClient) error {
+		for _, name := range names {
+			request := &runtimeapi.ImageStatusRequest{Image: &runtimeapi.ImageSpec{Image: name}, Verbose: true}
+			if status, _ := c.store.ImageStatus(ctx, request); status.GetImage() != nil {
+				statuses[name] = status
+			}
+		}
+		return nil
+	})
+	return statuses
+}
+
+func (n *Node) inspectRuntime(ctx context.Context, r agentapi.InspectRuntime) (agentapi.RuntimeInfo, error) {
+	runtime, err := cri.Get(n.Conf.Runtime)
+	if err != nil {
+		return agentapi.RuntimeInfo{}, err
+	}
+
+	origins := n.readOrigins()
+	images := map[string]agentapi.Image{}
+	for name, status := range n.imageStatuses(ctx, r.Images) {
+		images[name] = agentapi.Image{
+			Volumes:  declaredVolumes(status.Info["info"]),
+			IsRoot:   status.Image.Uid.GetValue() == 0 && slices.Contains([]string{"", "root"}, status.Image.Username),
+			IsPulled: origins.isPulled(name, status.Image),
+		}
+	}
+
+	settings := edits.Settings(n.Root, n.Conf, runtime)
+	return agentapi.RuntimeInfo{Settings: settings, Images: images, LostAccess: origins.swapped.LostAccess}, nil
+}
+
+// declaredVolumes reads the verbose status of an image. CRI does not define it, but the runtimes agree.
+func declaredVolumes(info string) []string {
+	var status struct {
+		ImageSpec struct {
+			Config struct{ Volumes map[string]struct{} }
+		}
+	}
+	_ = json.Unmarshal([]byte(info), &status)
+	return slices.Sorted(maps.Keys(status.ImageSpec.Config.Volumes))
+}
+
+// origins holds what a node knows about where its images came from.
+type origins struct {
+	// hasRecords is false before Kubernetes v1.35.
+	hasRecords bool
+	records    []pullRecord
+	swapped    swapPulls
+	preloaded  []nodespec.ImageRecord
+	mirrors    []nodespec.Mirror
+}
+
+// pullRecord is the kubelet's ImagePulledRecord.
+type pullRecord struct {
+	// ImageRef is an ID or, with some runtimes, REPOSITORY@DIGEST.
+	ImageRef string `json:"imageRef"`
+	// Repositories has the names as the pods spelled them.
+	Repositories map[string]struct{} `json:"credentialMapping"`
+}
+
+func (r pullRecord) describes(image *runtimeapi.Image) bool {
+	return image.Id == r.ImageRef || slices.Contains(image.RepoDigests, r.ImageRef)
+}
+
+// readOrigins treats a file that it cannot read as empty.
+func (n *Node) readOrigins() origins {
+	o := origins{hasRecords: n.exists(pullsDir)}
+	for _, text := range n.pullRecords() {
+		var record pullRecord
+		if json.Unmarshal([]byte(text), &record) == nil {
+			o.records = append(o.records, record)
+		}
+	}
+
+	var manifest nodespec.Manifest
+	_ = files.ReadJSON(n.path(nodespec.ManifestFile), &manifest)
+	_ = files.ReadJSON(n.path(swapPullsFile), &o.swapped)
+	o.preloaded = manifest.Images
+	o.mirrors, _ = mirrors.Read(n.Root)
+	return o
+}
+
+// isPulled implements agentapi.Image.IsPulled.
+func (o origins) isPulled(name string, image *runtimeapi.Image) bool {
+	named, err := reference.ParseNormalizedNamed(name)
+	if err != nil {
+		return false
+	}
+
+	isMirror := func(m nodespec.Mirror) bool { return m.Of == reference.Domain(named) }
+	isPreloaded := func(r nodespec.ImageRecord) bool { return r.Ref == name }
+	isDigest := func(digest string) bool { return isInRepository(digest, named) }
+	isRecord := func(r pullRecord) bool {
+		isName := func(repository string) bool { return isInRepository(repository, named) }
+		return r.describes(image) && slices.ContainsFunc(slices.Collect(maps.Keys(r.Repositories)), isName)
+	}
+
+	switch {
+	case slices.ContainsFunc(o.mirrors, isMirror):
+		return false
+	case o.swapped.Images[name] == image.Id:
+		return true
+	case o.hasRecords:
+		return slices.ContainsFunc(o.records, isRecord)
+	}
+	// This is weaker evidence: CRI-O also has digests for loaded images.
+	return slices.ContainsFunc(image.RepoDigests, isDigest) && !slices.ContainsFunc(o.preloaded, isPreloaded)
+}
+
+func isInRepository(name string, repository reference.Named) bool {
+	named, err := reference.ParseNormalizedNamed(name)
+	return err == nil && named.Name() == repository.Name()
+}

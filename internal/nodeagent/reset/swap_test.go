@@ -1,0 +1,140 @@
+//go:build linux
+
+package reset
+
+import (
+	"testing"
+
+	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/edits"
+)
+
+const configTOML = "/etc/containerd/config.toml"
+
+// generate replaces config.toml like the agent of an earlier release, which drops edits.
+func (n *fakeNode) generate(text string) {
+	n.t.Helper()
+	n.write(configTOML, text)
+	n.write(edits.WrittenDir+configTOML, text)
+}
+
+func (n *fakeNode) swapTo(runtime string) {
+	n.t.Helper()
+	before := n.do(agentapi.Request{SaveEdits: true, Config: true})
+	n.generate(runtime)
+	n.do(agentapi.Request{RestoreEdits: true})
+
+	change := agentapi.FollowSwap{Before: before.Config.Current, Generated: before.Edits.Generated}
+	change.To = agentapi.RuntimesOf(runtime, "")
+	n.must(configFiles{n.Node}.followSwap(change))
+}
+
+func (n *fakeNode) resetConfig() {
+	n.t.Helper()
+	changed := n.do(agentapi.Request{Config: true}).Config.Changed("saved")
+	paths := xslices.Map(changed, func(f agentapi.File) string { return f.Path })
+	n.must(mirror(configFiles{n.Node}.copyOf("saved"), n.Root, paths...))
+}
+
+func TestEditsAcrossSwapsAndResets(t *testing.T) {
+	steps := map[string]func(*fakeNode){
+		"edit":       func(n *fakeNode) { n.write(configTOML, n.text(configTOML)+" edit") },
+		"checkpoint": func(n *fakeNode) { n.do(agentapi.Request{SaveConfig: "saved"}) },
+		"away":       func(n *fakeNode) { n.swapTo("cri-dockerd") },
+		"back":       func(n *fakeNode) { n.swapTo("containerd") },
+		"reset":      (*fakeNode).resetConfig,
+	}
+	tests := []struct {
+		name  string
+		steps []string
+		want  string
+	}{
+		{"no reset", []string{"edit", "away", "back"}, "containerd edit"},
+		{"an old edit, and a reset while away", []string{"edit", "checkpoint", "away", "reset", "back"}, "containerd edit"},
+		{"an old edit, and a reset when back", []string{"edit", "checkpoint", "away", "back", "reset"}, "containerd edit"},
+		{"a checkpoint while away", []string{"edit", "away", "checkpoint", "back", "reset"}, "containerd edit"},
+		{"a new edit, and a reset while away", []string{"checkpoint", "edit", "away", "reset", "back"}, "containerd"},
+		{"a new edit, and a reset when back", []string{"checkpoint", "edit", "away", "back", "reset"}, "containerd"},
+		{"an old and a new edit", []string{"edit", "checkpoint", "edit", "away", "back", "reset"}, "containerd edit"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			n := newFakeNode(t)
+			n.generate("containerd")
+
+			for _, step := range tt.steps {
+				steps[step](n)
+			}
+
+			expect(t, configTOML, n.text(configTOML), tt.want)
+		})
+	}
+}
+
+func TestIsPulled(t *testing.T) {
+	const name, digest = "docker.io/team/app:1", "team/app@sha256:" + "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+	const records = pullsDir + "/record"
+	recordOf := func(ref, repository string) string {
+		return `{"imageRef": "` + ref + `", "credentialMapping": {"` + repository + `": {"nodePodsAccessible": true}}}`
+	}
+	tests := []struct {
+		name    string
+		files   map[string]string
+		digests []string
+		want    bool
+	}{
+		{"the kubelet's record", map[string]string{records: recordOf("id", "team/app")}, nil, true},
+		{"a record by digest", map[string]string{records: recordOf(digest, "docker.io/team/app")}, []string{digest}, true},
+		{"loaded over a pulled build", map[string]string{records: recordOf("older", "team/app")}, []string{digest}, false},
+		{"pulled under another name", map[string]string{records: recordOf("id", "team/other")}, nil, false},
+		{"a mirror", map[string]string{
+			records: recordOf("id", "team/app"), nodespec.MirrorsDir + "/a.json": `[{"of": "docker.io"}]`,
+		}, nil, false},
+		{"the copy of a swap", map[string]string{swapPullsFile: `{"images": {"` + name + `": "id"}}`}, nil, true},
+		{"loaded over such a copy", map[string]string{swapPullsFile: `{"images": {"` + name + `": "older"}}`}, nil, false},
+		{"a digest and an old kubelet", nil, []string{digest}, true},
+		{"no digest and an old kubelet", nil, nil, false},
+		{"preloaded and an old kubelet", map[string]string{
+			nodespec.ManifestFile: `{"images": [{"ref": "` + name + `"}]}`,
+		}, []string{digest}, false},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			n := newFakeNode(t)
+			for file, text := range tt.files {
+				n.write(file, text)
+			}
+
+			got := n.readOrigins().isPulled(name, &runtimeapi.Image{Id: "id", RepoDigests: tt.digests})
+
+			expect(t, "is pulled", got, tt.want)
+		})
+	}
+}
+
+func TestAccessOf(t *testing.T) {
+	const repository = "denied.example/errors/404"
+	const image = repository + ":TAG"
+	tests := []struct {
+		name, message string
+		want          agentapi.Access
+	}{
+		{"containerd finds no tag", `failed to resolve image: ` + image + `: not found`, agentapi.Readable},
+		{"CRI-O finds no tag", `reading manifest TAG in ` + repository + `: manifest unknown`, agentapi.Readable},
+		{"Docker finds no tag", `manifest for ` + image + ` not found: manifest unknown`, agentapi.Readable},
+		{"no credentials", `pull access denied: authorization failed: no basic auth credentials`, agentapi.Denied},
+		{"CRI-O has no credentials", `reading manifest TAG in ` + repository + `: authentication required`, agentapi.Denied},
+		{"plain HTTP", `docker://` + image + `: http: server gave HTTP response to HTTPS client`, agentapi.Unreachable},
+		{"an unknown CA", `tls: failed to verify certificate: x509: certificate signed by unknown authority`, agentapi.Unreachable},
+		{"offline", `Head "https://denied.example/v2/errors/404/manifests/TAG": no such host`, agentapi.Unreachable},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			expect(t, "access", accessOf(repository, tt.message), tt.want)
+		})
+	}
+}
