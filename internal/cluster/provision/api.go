@@ -26,17 +26,28 @@ import (
 // Poll calls a function repeatedly until it returns true or an error. Poll also stops if ctx is
 // done or the cluster is deleted.
 func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, error)) error {
-	checked := time.Now()
+	check := b.deletionCheck()
 	return wait.Poll(ctx, apicall.PollEvery, func(ctx context.Context) (bool, error) {
-		if ok, err := done(ctx); ok || err != nil || time.Since(checked) < apicall.DeletedPollInterval {
+		if ok, err := done(ctx); ok || err != nil {
 			return ok, err
+		}
+		return false, check(ctx)
+	})
+}
+
+// deletionCheck returns a function that fails if the cluster is deleted. Most calls skip the check.
+func (b *Batch) deletionCheck() func(context.Context) error {
+	checked := time.Now()
+	return func(ctx context.Context) error {
+		if time.Since(checked) < apicall.DeletedPollInterval {
+			return nil
 		}
 		checked = time.Now()
 		if b.IsDeleted(ctx, nil) {
-			return false, errors.New("the cluster's nodes were removed")
+			return errors.New("the cluster's nodes were removed")
 		}
-		return false, nil
-	})
+		return nil
+	}
 }
 
 // WaitNodes waits until all nodes are registered. If ready is true, they must also be Ready.
@@ -61,14 +72,14 @@ func (b *API) WaitNodes(ctx context.Context, step status.Step, ready bool) error
 	return nil
 }
 
-// Persist retries do() until the call succeeds or the error is permanent.
+// Persist is apicall.Persist, but also stops if the cluster is deleted.
 func (b *Batch) Persist(ctx context.Context, what string, do func(context.Context) error) error {
-	return b.Poll(ctx, func(ctx context.Context) (bool, error) {
-		err := do(ctx)
-		if err != nil && apicall.Permanent(err) != nil {
-			return false, fmt.Errorf("%s: %w", what, err)
+	check := b.deletionCheck()
+	return apicall.Persist(ctx, what, func(request context.Context) error {
+		if err := do(request); err != nil {
+			return cmp.Or(check(ctx), err)
 		}
-		return err == nil, nil
+		return nil
 	})
 }
 

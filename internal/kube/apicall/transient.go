@@ -12,6 +12,7 @@ import (
 // quorum yet, or the load balancer may be failing over from a restarting API server.
 var transient = []func(error) bool{
 	utilnet.IsConnectionRefused, utilnet.IsConnectionReset, utilnet.IsProbableEOF, isCutShort, utilnet.IsTimeout,
+	utilnet.IsHTTP2ConnectionLost,
 	apierrors.IsConflict, apierrors.IsInternalError, apierrors.IsServerTimeout, apierrors.IsServiceUnavailable,
 	apierrors.IsTimeout, apierrors.IsTooManyRequests,
 }

@@ -6,10 +6,10 @@ import (
 	"regexp"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 const (
@@ -33,10 +33,9 @@ func retry(ctx context.Context, timeout time.Duration, do func(context.Context) 
 // timeoutText matches the timeouts of within, net/http, etcd and crictl.
 var timeoutText = regexp.MustCompile(`(?i)timed out|timeout|deadline ?exceeded`)
 
+// isTransient excludes a refused connection, because an export does not wait for a server to start.
 func isTransient(err error) bool {
-	isOverloaded := apierrors.IsTooManyRequests(err) || apierrors.IsInternalError(err) || apierrors.IsTimeout(err)
-	wasCut := utilnet.IsProbableEOF(err) || utilnet.IsHTTP2ConnectionLost(err)
-	return isOverloaded || wasCut || timeoutText.MatchString(err.Error())
+	return apicall.Permanent(err) == nil && !utilnet.IsConnectionRefused(err) || timeoutText.MatchString(err.Error())
 }
 
 // within calls do with a context that expires after a timeout.
