@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
@@ -274,19 +273,14 @@ func (c *Cluster) Kubeconfig(ctx context.Context) ([]byte, error) {
 	return conf, markNotFound(err)
 }
 
-// RESTConfig returns an admin client configuration for the cluster, with client-side rate limiting
-// disabled.
+// RESTConfig returns an admin client configuration for the cluster. It has no client-side rate limit,
+// and ignores HTTPS_PROXY.
 func (c *Cluster) RESTConfig(ctx context.Context) (*rest.Config, error) {
 	conf, err := c.Kubeconfig(ctx)
 	if err != nil {
 		return nil, err
 	}
-	rc, err := clientcmd.RESTConfigFromKubeConfig(conf)
-	if err != nil {
-		return nil, fmt.Errorf("reading the kubeconfig of %q: %w", c.name, err)
-	}
-	rc.QPS = -1
-	return rc, nil
+	return cluster.RESTConfig(conf)
 }
 
 // LoadImages loads images from the container engine into the named nodes, or into all nodes if none

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
@@ -34,17 +33,25 @@ func readyz(ctx context.Context, client *http.Client, server string) error {
 	return nil
 }
 
+// RESTConfig returns the client configuration for the kubeconfig of a kluster cluster. It has no
+// rate limit, and bypasses the host's HTTP proxy, which is meant for external traffic.
+func RESTConfig(conf []byte) (*rest.Config, error) {
+	rc, err := clientcmd.RESTConfigFromKubeConfig(conf)
+	if err != nil {
+		return nil, fmt.Errorf("reading the admin kubeconfig: %w", err)
+	}
+	rc.QPS, rc.Proxy = -1, http.ProxyURL(nil)
+	return rc, nil
+}
+
 // clientsOf returns clients for a kubeconfig. Like a user's clients, they connect through the load
 // balancer.
 func clientsOf(conf []byte) (kubernetes.Interface, dynamic.Interface, error) {
-	rc, err := clientcmd.RESTConfigFromKubeConfig(conf)
+	rc, err := RESTConfig(conf)
 	if err != nil {
-		return nil, nil, fmt.Errorf("reading the admin kubeconfig: %w", err)
+		return nil, nil, err
 	}
-	// Callers poll frequently, and the default of 5 QPS would slow them down.
-	rc.QPS, rc.Burst = 50, 100
-	// Bypass the host's HTTP proxy, which is meant for external traffic.
-	rc.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil }
+	rc.QPS, rc.Burst = 50, 100            // callers poll frequently
 	rc.WarningHandler = rest.NoWarnings{} // deprecation warnings are of no use to the user here
 	rc.Wrap(apicall.TracedTransport)
 	client, err := kubernetes.NewForConfig(rc)

@@ -135,7 +135,7 @@ func attach(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, di
 		return nil // the API server is not running
 	}
 	watchShard(runs, suite, display, part, t)
-	part.Env = append(slices.Clone(part.Env), suite.Handover(t.kubeconfig, t.facts)...)
+	part.Env = slices.Concat(part.Env, t.env, suite.Handover(t.kubeconfig, t.facts))
 	if suite.Program != plan.Package {
 		described, err := clusterArgs(ctx, t.client)
 		if err != nil {

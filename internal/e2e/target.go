@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 
 	"k8s.io/client-go/kubernetes"
@@ -19,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
@@ -32,6 +34,7 @@ type target struct {
 	kubeconfig string // absolute path
 	config     *rest.Config
 	client     kubernetes.Interface
+	env        []string       // for the suite's processes
 	facts      report.Cluster // set by the preflight checks
 	// exec runs a command in a node. It is nil for external clusters.
 	exec func(ctx context.Context, node string, argv []string, stdout io.Writer) error
@@ -108,12 +111,20 @@ func existingTarget(ctx context.Context, runs *Runner, opt Options, cleanups *cl
 	if _, err := os.Stat(path); err != nil {
 		return nil, usageError(fmt.Errorf("--kubeconfig: %w", err), "specify the kubeconfig of a running cluster, or remove --kubeconfig to use a kluster cluster")
 	}
-	return load(&target{name: filepath.Base(path), kubeconfig: path})
+	config, err := clientcmd.BuildConfigFromFlags("", path)
+	if err != nil {
+		return nil, invalidKubeconfig(path, err)
+	}
+	return connect(&target{name: filepath.Base(path), kubeconfig: path, config: config})
 }
 
 // klusterTarget returns the target for a kluster cluster, using a temporary kubeconfig.
 func klusterTarget(ctx context.Context, runs *Runner, cleanups *cleanups, name string) (*target, error) {
 	text, err := runs.Clusters.Kubeconfig(ctx, name, false)
+	if err != nil {
+		return nil, err
+	}
+	config, err := cluster.RESTConfig(text)
 	if err != nil {
 		return nil, err
 	}
@@ -128,20 +139,25 @@ func klusterTarget(ctx context.Context, runs *Runner, cleanups *cleanups, name s
 	exec := func(ctx context.Context, node string, argv []string, stdout io.Writer) error {
 		return runs.Clusters.Exec(ctx, name, node, provider.Command{Args: argv, Stdout: stdout})
 	}
-	return load(&target{name: name, kubeconfig: path, exec: exec})
+	return connect(&target{name: name, kubeconfig: path, config: config, exec: exec, env: noProxyFor(config.Host)})
 }
 
-// load reads the kubeconfig of t and creates its client.
-func load(t *target) (*target, error) {
-	var err error
-	t.config, err = clientcmd.BuildConfigFromFlags("", t.kubeconfig)
-	if err == nil {
-		t.client, err = kubernetes.NewForConfig(t.config)
-	}
-	if err != nil {
-		return nil, usageError(fmt.Errorf("kubeconfig %s: %w", t.kubeconfig, err), "specify a valid kubeconfig with a current context")
+// noProxyFor returns the variables that make a suite's processes connect directly to a server.
+func noProxyFor(server string) []string {
+	hosts := cmp.Or(os.Getenv("NO_PROXY"), os.Getenv("no_proxy")) + "," + strings.TrimPrefix(server, "https://")
+	return []string{"NO_PROXY=" + strings.TrimPrefix(hosts, ",")}
+}
+
+// connect creates the client of t.
+func connect(t *target) (_ *target, err error) {
+	if t.client, err = kubernetes.NewForConfig(t.config); err != nil {
+		return nil, invalidKubeconfig(t.kubeconfig, err)
 	}
 	return t, nil
+}
+
+func invalidKubeconfig(path string, err error) error {
+	return usageError(fmt.Errorf("kubeconfig %s: %w", path, err), "specify a valid kubeconfig with a current context")
 }
 
 // createClusters creates the run's temporary clusters and schedules their deletion.

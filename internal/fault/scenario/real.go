@@ -18,7 +18,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
@@ -32,11 +31,10 @@ import (
 
 // Real is the implementation of the Cluster interface that operates on an actual cluster.
 type Real struct {
-	env        *cluster.Env
-	name       string
-	kubeconfig []byte
-	client     kubernetes.Interface
-	file       func() (string, error)
+	env    *cluster.Env
+	name   string
+	client kubernetes.Interface
+	file   func() (string, error)
 }
 
 var _ Cluster = (*Real)(nil)
@@ -48,16 +46,11 @@ func Open(ctx context.Context, env *cluster.Env, name, dir string) (*Real, error
 	if err != nil {
 		return nil, err
 	}
-	rest, err := clientcmd.RESTConfigFromKubeConfig(conf)
+	client, _, err := env.Clients(conf)
 	if err != nil {
-		return nil, fmt.Errorf("reading the kubeconfig of %s: %w", name, err)
+		return nil, err
 	}
-	rest.QPS = -1
-	client, err := kubernetes.NewForConfig(rest)
-	if err != nil {
-		return nil, fmt.Errorf("creating a client for %s: %w", name, err)
-	}
-	r := &Real{env: env, name: name, kubeconfig: conf, client: client}
+	r := &Real{env: env, name: name, client: client}
 	r.file = sync.OnceValues(func() (string, error) {
 		file := filepath.Join(dir, "kubeconfig")
 		return file, os.WriteFile(file, conf, 0o600)
@@ -256,7 +249,7 @@ func (r *Real) Command(ctx context.Context, args []string) (int, string, error) 
 	}
 	out := collect.End{Most: maxOutput}
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env = append(append(os.Environ(), r.env.ProviderEnv()...), "KUBECONFIG="+file, cluster.NameVariable+"="+r.name)
+	cmd.Env = r.env.CommandEnv(r.name, file)
 	cmd.Stdout, cmd.Stderr = &out, &out
 	cmd.WaitDelay = time.Second
 	err = cmd.Run()
