@@ -7,14 +7,15 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/opencontainers/go-digest"
 
+	"github.com/kluster-project/kluster/internal/load/clusterimages"
 	"github.com/kluster-project/kluster/internal/load/runtimestore"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 )
 
 // saveImage adds an image to the snapshot. The "known" map caches the layers already saved.
-func (s *saver) saveImage(ctx context.Context, img imageOnNode, known map[string]snapshotfmt.Layer) (snapshotfmt.Image, error) {
-	saved := snapshotfmt.Image{Tags: img.Tags, Digests: img.Digests}
-	content, err := img.store.Open(ctx, img.ID)
+func (s *saver) saveImage(ctx context.Context, img clusterimages.Image, known map[string]snapshotfmt.Layer) (snapshotfmt.Image, error) {
+	saved := snapshotfmt.Image{Tags: img.Tags(), Digests: img.Digests()}
+	content, err := img.Open(ctx)
 	if err != nil {
 		return saved, err
 	}

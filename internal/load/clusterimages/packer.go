@@ -43,7 +43,7 @@ func (p *packer) open(ctx context.Context, b build) opened {
 	defer p.mu.Unlock()
 	image, isKnown := p.images[b.id]
 	if !isKnown {
-		image.Image, image.err = b.store.Open(ctx, b.id)
+		image.Image, image.err = b.Open(ctx)
 		p.images[b.id] = image
 	}
 	return image
@@ -72,12 +72,12 @@ func (l measured) read(ctx context.Context, consume func(io.Reader) error) error
 	return snapshotfmt.Pipe(func(w io.Writer) error { return l.unpacked.Pack(ctx, w) }, consume)
 }
 
-func (p *packer) addTo(ctx context.Context, to *source, image namedBuild) error {
+func (p *packer) addTo(ctx context.Context, to *source, image Image) error {
 	content := p.open(ctx, image.build)
 	if content.err != nil {
 		return content.err
 	}
-	packed := &imagestream.Image{Names: image.names}
+	packed := &imagestream.Image{Names: image.Names}
 	var diffIDs []v1.Hash
 	for _, unpacked := range content.Layers {
 		l, err := p.measure(ctx, unpacked)

@@ -35,13 +35,13 @@ func (c *Images) Supply(ctx context.Context, n provider.Node, runtime cri.Runtim
 	copies := &source{}
 	for _, image := range missingImages(wanted, held, runtime) {
 		if reason := c.obstacle(ctx, image, runtime); reason != nil && ctx.Err() == nil {
-			step.Note("warning: cannot copy image %s to %s: %v", strings.Join(image.names, ", "), n.Name, reason)
-			lost = append(lost, image.names...)
+			step.Note("warning: cannot copy image %s to %s: %v", strings.Join(image.Names, ", "), n.Name, reason)
+			lost = append(lost, image.Names...)
 			continue
 		}
-		step.Detail(image.names[0])
+		step.Detail(image.Names[0])
 		if err := c.packer.addTo(ctx, copies, image); err != nil {
-			return nil, fmt.Errorf("reading image %s: %w", image.names[0], err)
+			return nil, fmt.Errorf("reading image %s: %w", image.Names[0], err)
 		}
 	}
 	if len(copies.images) > 0 {
@@ -77,30 +77,16 @@ func (c *Images) wantedBy(n provider.Node, runtime cri.Runtime) builds {
 	return wanted
 }
 
-// namedBuild is an image with its names.
-type namedBuild struct {
-	build
-	names []string
-}
-
-func isTag(name string) bool { return !strings.Contains(name, "@") }
-
 // missingImages returns the wanted images that a runtime does not have under all of their names.
-func missingImages(wanted builds, held imagestream.Held, runtime cri.Runtime) []namedBuild {
-	names := map[string][]string{}
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
-		id := wanted[name].id
-		names[id] = append(names[id], name)
-	}
-	var missing []namedBuild
-	for _, id := range slices.Sorted(maps.Keys(names)) {
-		image := namedBuild{wanted[names[id][0]], names[id]}
-		if tags := xslices.Filter(image.names, isTag); len(tags) > 0 && !runtime.TakesDigestNames {
-			image.names = tags
+func missingImages(wanted builds, held imagestream.Held, runtime cri.Runtime) []Image {
+	var missing []Image
+	for _, image := range wanted.images() {
+		if tags := image.Tags(); len(tags) > 0 && !runtime.TakesDigestNames {
+			image.Names = tags
 		}
 		// A digest always names the same content, even if a copy has another ID.
-		isMissing := func(name string) bool { return held.Names[name] == "" || isTag(name) && held.Names[name] != id }
-		if slices.ContainsFunc(image.names, isMissing) {
+		isMissing := func(name string) bool { return held.Names[name] == "" || isTag(name) && held.Names[name] != image.id }
+		if slices.ContainsFunc(image.Names, isMissing) {
 			missing = append(missing, image)
 		}
 	}
@@ -108,8 +94,8 @@ func missingImages(wanted builds, held imagestream.Held, runtime cri.Runtime) []
 }
 
 // obstacle returns the reason why an image cannot be copied, or nil.
-func (c *Images) obstacle(ctx context.Context, image namedBuild, to cri.Runtime) error {
-	if !to.TakesDigestNames && !slices.ContainsFunc(image.names, isTag) {
+func (c *Images) obstacle(ctx context.Context, image Image, to cri.Runtime) error {
+	if !to.TakesDigestNames && len(image.Tags()) == 0 {
 		return fmt.Errorf("it has no tag, and %s knows a digest only if it pulled the image", to.Name)
 	}
 	return c.packer.open(ctx, image.build).err

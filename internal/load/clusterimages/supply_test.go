@@ -49,7 +49,7 @@ func TestMissingImages(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			missing := missingImages(wanted, imagestream.Held{Names: tt.held}, cri.Runtime{TakesDigestNames: tt.takesDigests})
-			got := xslices.FlatMap(missing, func(b namedBuild) []string { return b.names })
+			got := xslices.FlatMap(missing, func(b Image) []string { return b.Names })
 			if !slices.Equal(got, tt.want) {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}

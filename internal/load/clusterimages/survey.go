@@ -24,26 +24,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// build is the image that a name refers to, and a store that has it.
-type build struct {
-	id    string
-	store runtimestore.Store
-}
-
-// builds maps fully qualified tags and digests to images.
-type builds map[string]build
-
-func (c *Images) buildsOf(images []imagestream.Listed, in runtimestore.Store) builds {
-	all := builds{}
-	for _, image := range images {
-		if isSuperseded(image, images, c.pinned) {
-			continue
-		}
-		for _, name := range image.Names() {
-			all[name] = build{image.ID, in}
-		}
-	}
-	return all
+// current returns the images that are not superseded.
+func (c *Images) current(images []imagestream.Listed) []imagestream.Listed {
+	return xslices.Filter(images, func(image imagestream.Listed) bool { return !isSuperseded(image, images, c.pinned) })
 }
 
 // isSuperseded reports whether an image has lost its tag to a newer build, and no pod asks for it.
@@ -101,61 +84,29 @@ func Survey(ctx context.Context, env *cluster.Env, client kubernetes.Interface, 
 	nodes := xslices.Filter(machines, func(n provider.Node) bool {
 		return !cluster.IsLoadBalancer(n) && n.State == provider.StateRunning
 	})
-	found := xslices.ParallelMap(nodes, func(n provider.Node) builds {
-		added, err := images.addedTo(ctx, n)
-		if err != nil && ctx.Err() == nil { // a broken node must not prevent its replacement
-			env.Reporter.Note("warning: ignoring the images of a node: %v", err)
-		}
-		return added
-	})
 	var listed []builds
-	for i, added := range found {
-		if added != nil {
-			images.own[nodes[i].Name] = added
+	for _, l := range listAdded(ctx, env.Provider, nodes) {
+		if l.err == nil {
+			added := buildsOf(images.current(l.images), l.store)
+			images.own[l.store.Node.Name] = added
 			listed = append(listed, added)
+		} else if ctx.Err() == nil { // a broken node must not prevent its replacement
+			env.Reporter.Note("warning: ignoring the images of a node: %v", l.err)
 		}
 	}
 	images.shared = sharedBy(listed, required)
 	return images, context.Cause(ctx)
 }
 
-func (c *Images) addedTo(ctx context.Context, n provider.Node) (builds, error) {
-	runtime, err := cluster.RuntimeOf(ctx, c.env.Provider, n)
-	if err != nil {
-		return nil, err
-	}
-	source := runtimestore.Store{Provider: c.env.Provider, Node: n, Runtime: runtime}
-	added, err := source.Added(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return c.buildsOf(added, source), nil
-}
-
 // sharedBy returns the names that all nodes have, and the required ones that any node has.
 func sharedBy(nodes []builds, required []string) builds {
-	holders := map[string][]build{}
-	for _, has := range nodes {
-		for name, b := range has {
-			holders[name] = append(holders[name], b)
-		}
-	}
 	shared := builds{}
-	for name, candidates := range holders {
+	for name, candidates := range holdersOf(nodes) {
 		if len(candidates) == len(nodes) || slices.Contains(required, name) {
 			shared[name] = mostCommon(candidates)
 		}
 	}
 	return shared
-}
-
-// mostCommon keeps a build that was loaded into one node from spreading to new nodes.
-func mostCommon(candidates []build) build {
-	counts := map[string]int{}
-	for _, b := range candidates {
-		counts[b.id]++
-	}
-	return slices.MaxFunc(candidates, func(a, b build) int { return counts[a.id] - counts[b.id] })
 }
 
 // AnyShared reports whether a new node needs images.
@@ -172,7 +123,7 @@ func (c *Images) Keep(ctx context.Context, n provider.Node, current, next cri.Ru
 	if err != nil {
 		return err
 	}
-	c.own[n.Name] = c.buildsOf(runtimestore.Without(held.Images, stock.Preloads), source)
+	c.own[n.Name] = buildsOf(c.current(runtimestore.Without(held.Images, stock.Preloads)), source)
 	for _, b := range c.own[n.Name] {
 		c.packer.open(ctx, b)
 	}
