@@ -53,7 +53,7 @@ package cli
 //
 // A script's kluster commands run inside one server process (sim_server_test.go). A signal therefore
 // interrupts all running commands except fault guards, and SIGKILL acts like a cancellation.
-// Code that builds its own Kubernetes client instead of using Env.Clients (e2e run, fault run) is not
+// Code that builds its own Kubernetes client instead of using Env.Clients (e2e run) is not
 // simulated, so test it only up to its checks.
 
 import (
