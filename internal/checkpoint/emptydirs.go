@@ -40,7 +40,7 @@ func emptyDirsOf(pod *corev1.Pod) []string {
 	return dirs
 }
 
-func emptyDirsOn(b *baseline, node string) []string {
+func (b *baseline) emptyDirsOn(node string) []string {
 	var dirs []string
 	for _, pod := range b.userPods() {
 		if pod.Spec.NodeName == node {
@@ -55,7 +55,7 @@ func (n nodeState) volume(dir string) (agentapi.Volume, bool) {
 }
 
 // emptyDirsWithData returns the volumes to save, by node name.
-func emptyDirsWithData(b *baseline, seen *observation) map[string][]EmptyDir {
+func (b *baseline) emptyDirsWithData(seen *observation) map[string][]EmptyDir {
 	all := map[string][]EmptyDir{}
 	for _, pod := range b.userPods() {
 		node := pod.Spec.NodeName

@@ -49,7 +49,7 @@ func Recycle(ctx context.Context, env *cluster.Env, opt ResetOptions) (*Result, 
 }
 
 // hasOtherImages is also true for a cluster of an older release, whose nodes have no proof yet.
-func hasOtherImages(r *reset) bool {
+func (r *reset) hasOtherImages() bool {
 	for _, n := range r.seen.nodes {
 		if r.opt.pooled && (n.Proofs[r.goal.id].Images == nil || len(r.goal.changedImages(n)) > 0) {
 			return true

@@ -20,7 +20,7 @@ func (g goal) isProven(saved, now *corev1.Pod, seen *observation, p plan, undone
 	n := seen.nodes[saved.Spec.NodeName]
 	return g.runsSavedContainers(saved, seen) && !anyImage(imagesOf(saved), g.changedImages(n)) &&
 		isAsReady(saved, now, n) &&
-		!usesObjects(g.saved, saved, undone, p) && !g.usesRestoredData(saved, n, p)
+		!g.saved.usesObjects(saved, undone, p) && !g.usesRestoredData(saved, n, p)
 }
 
 // runsSavedContainers asks the runtime, because a pod's status lags behind it.
@@ -106,7 +106,7 @@ func isAsReady(saved, now *corev1.Pod, n nodeState) bool {
 // usesObjects reports whether a pod may depend on one of the differences: its own spec, a ConfigMap or
 // Secret that it refers to, or an object to which it has access. Any client expects deletions, and
 // Kubernetes' own pods follow every object that they only read.
-func usesObjects(b *baseline, pod *corev1.Pod, undone []difference, p plan) bool {
+func (b *baseline) usesObjects(pod *corev1.Pod, undone []difference, p plan) bool {
 	isOwnSpec := func(d difference) bool {
 		return d.object().key == keyOf(pod) && (isGone(d) || slices.ContainsFunc(d.fields, isSpec))
 	}

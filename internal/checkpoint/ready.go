@@ -16,13 +16,10 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
-// recovery compares what is ready now with what was ready in a checkpoint.
-type recovery struct{ saved *baseline }
-
 // unready describes something that was ready in the checkpoint and is not ready now, or returns "".
 // It skips what is gone or has finished, because waiting does not bring that back.
-func (r recovery) unready(live state) string {
-	for _, check := range []func(state) string{r.unreadyNode, r.unreadyPod, r.unreadyWorkload, r.staleEndpoint} {
+func (b *baseline) unready(live state) string {
+	for _, check := range []func(state) string{b.unreadyNode, b.unreadyPod, b.unreadyWorkload, b.staleEndpoint} {
 		if why := check(live); why != "" {
 			return why
 		}
@@ -30,8 +27,8 @@ func (r recovery) unready(live state) string {
 	return ""
 }
 
-func (r recovery) unreadyNode(live state) string {
-	for _, o := range r.saved.under(nodes) {
+func (b *baseline) unreadyNode(live state) string {
+	for _, o := range b.under(nodes) {
 		if live[o.key] == nil || apicall.NotReady(as[corev1.Node](o)) != "" {
 			continue
 		}
@@ -42,8 +39,8 @@ func (r recovery) unreadyNode(live state) string {
 	return ""
 }
 
-func (r recovery) unreadyPod(live state) string {
-	notReady := r.saved.podsWhere(live, func(saved, now *corev1.Pod) bool {
+func (b *baseline) unreadyPod(live state) string {
+	notReady := b.podsWhere(live, func(saved, now *corev1.Pod) bool {
 		return now != nil && !hasFinished(now) && condition.PodReady(saved) && !condition.PodReady(now)
 	})
 	if len(notReady) == 0 {
@@ -53,12 +50,12 @@ func (r recovery) unreadyPod(live state) string {
 	return describe(o).name() + ": " + apicall.PodState(as[corev1.Pod](o))
 }
 
-func (r recovery) unreadyWorkload(live state) string {
+func (b *baseline) unreadyWorkload(live state) string {
 	for _, o := range live.under(workloads...) {
-		if r.wasCurrent(o) && o.number("status", "observedGeneration") == 0 {
+		if b.wasCurrent(o) && o.number("status", "observedGeneration") == 0 {
 			return "the controller manager has not started yet"
 		}
-		if why := r.noLongerCurrent(o); why != "" {
+		if why := b.noLongerCurrent(o); why != "" {
 			return why
 		}
 	}
@@ -66,9 +63,9 @@ func (r recovery) unreadyWorkload(live state) string {
 }
 
 // unreadyResource is like unready, for custom resources.
-func (r recovery) unreadyResource(live state) string {
+func (b *baseline) unreadyResource(live state) string {
 	for _, o := range xslices.Filter(live.under(""), (*object).isCustom) {
-		if why := r.noLongerCurrent(o); why != "" {
+		if why := b.noLongerCurrent(o); why != "" {
 			return why
 		}
 	}
@@ -76,13 +73,13 @@ func (r recovery) unreadyResource(live state) string {
 }
 
 // wasCurrent reports whether an object has changed, and was ready in the checkpoint.
-func (r recovery) wasCurrent(o *object) bool {
-	saved := r.saved.state[o.key]
+func (b *baseline) wasCurrent(o *object) bool {
+	saved := b.state[o.key]
 	return saved != nil && !bytes.Equal(saved.stored, o.stored) && notCurrent(saved) == ""
 }
 
-func (r recovery) noLongerCurrent(o *object) string {
-	if !r.wasCurrent(o) || notCurrent(o) == "" {
+func (b *baseline) noLongerCurrent(o *object) string {
+	if !b.wasCurrent(o) || notCurrent(o) == "" {
 		return ""
 	}
 	return describe(o).name() + ": " + notCurrent(o)
@@ -96,17 +93,17 @@ func notCurrent(o *object) string {
 
 // staleEndpoint describes a Service endpoint that is missing, or that forwards to a pod that is gone
 // or has a new address.
-func (r recovery) staleEndpoint(live state) string {
+func (b *baseline) staleEndpoint(live state) string {
 	running := map[types.UID]*corev1.Pod{}
 	for _, pod := range xslices.Map(live.under(pods), as[corev1.Pod]) {
 		running[pod.UID] = pod
 	}
-	for _, o := range xslices.Filter(live.under(endpointSlices), r.saved.isDerived) {
+	for _, o := range xslices.Filter(live.under(endpointSlices), b.isDerived) {
 		if slices.ContainsFunc(as[discoveryv1.EndpointSlice](o).Endpoints, func(e discoveryv1.Endpoint) bool { return isStale(e, running) }) {
 			return describe(o).name() + ": has an outdated endpoint"
 		}
 	}
-	for _, uid := range sets.List(servingIn(r.saved.state).Difference(servingIn(live))) {
+	for _, uid := range sets.List(servingIn(b.state).Difference(servingIn(live))) {
 		if pod := running[uid]; pod != nil && !hasFinished(pod) {
 			return "Pod " + nameOf(pod) + ": not yet an endpoint of its Service"
 		}
@@ -135,11 +132,11 @@ func servingIn(s state) sets.Set[types.UID] {
 }
 
 // unelected names a Lease that had a holder in the checkpoint and has none now, or returns "".
-func (r recovery) unelected(live state) string {
-	for _, saved := range r.saved.under(leases) {
+func (b *baseline) unelected(live state) string {
+	for _, saved := range b.under(leases) {
 		now := live[saved.key]
 		isHeld := now != nil && now.text("spec", "holderIdentity") != ""
-		if !isHeld && (saved.is(controllerLeases...) || r.saved.isElection(saved.key)) {
+		if !isHeld && (saved.is(controllerLeases...) || b.isElection(saved.key)) {
 			return describe(saved).name() + ": no holder yet"
 		}
 	}

@@ -41,7 +41,7 @@ func TestAResetWaitsForCustomResources(t *testing.T) {
 	widget := func(ready string) state {
 		return objects{"example.com/w/ns/w": manifest("Widget", "w", "", "status: {conditions: [{type: Ready, status: '"+ready+"', message: broken}]}")}.state(t)
 	}
-	if got := (recovery{newBaseline(widget("True"))}).unreadyResource(widget("False")); got != "Widget ns/w: broken" {
+	if got := newBaseline(widget("True")).unreadyResource(widget("False")); got != "Widget ns/w: broken" {
 		t.Errorf("waits for %q", got)
 	}
 }

@@ -126,7 +126,7 @@ type reset struct {
 
 var resetSteps = []steps.Step[*reset]{
 	{Name: "repair", Title: "Repairing nodes", When: (*reset).hasBrokenNodes, Run: steps.Quiet((*reset).repairNodes)},
-	{Name: "images", Title: "Restoring images", When: hasOtherImages, Run: (*reset).restoreImages},
+	{Name: "images", Title: "Restoring images", When: (*reset).hasOtherImages, Run: (*reset).restoreImages},
 	{Name: "load", Title: "Loading images", When: func(r *reset) bool { return len(r.images) > 0 }, Run: (*reset).loadImages},
 	{Name: "stop", Title: "Removing new pods and objects", Run: (*reset).stopWriters},
 	{Name: "restore", When: func(r *reset) bool { return !r.isHard() }, Run: steps.Quiet((*reset).restoreObjects)},
@@ -137,7 +137,7 @@ var resetSteps = []steps.Step[*reset]{
 	{Name: "start", Title: "Starting controllers and pods", When: (*reset).restarts, Run: steps.Quiet((*reset).startWriters)},
 	{Name: "pulls", Run: steps.Quiet((*reset).restorePulls)},
 	{Name: "compare", Title: "Waiting for the cluster", When: func(r *reset) bool { return !r.isVerified() }, Run: (*reset).verify},
-	{Name: "services", Title: "Waiting for Services", When: changedEndpoints, Run: (*reset).awaitTraffic},
+	{Name: "services", Title: "Waiting for Services", When: (*reset).changedEndpoints, Run: (*reset).awaitTraffic},
 	{Name: "pods", Title: "Checking the pods", When: (*reset).checksPods, Run: steps.Quiet((*reset).checkPods)},
 	{Name: "save work", When: (*reset).hasWorkToSave, Run: steps.Quiet((*reset).saveWork)},
 	{Name: "save", Title: "Saving the checkpoint", When: (*reset).replacesCheckpoint, Run: steps.Quiet((*reset).saveAgain)},
@@ -303,7 +303,7 @@ func (r *reset) checkSource() error {
 
 // hasWork reports whether the reset has anything to change, wait for or report.
 func (r *reset) hasWork() bool {
-	if r.hasFaults || r.opt.Hard || len(r.images) > 0 || hasOtherImages(r) {
+	if r.hasFaults || r.opt.Hard || len(r.images) > 0 || r.hasOtherImages() {
 		return true
 	}
 	p := r.goal.extend(r.plan, r.seen)
@@ -396,7 +396,7 @@ func (r *reset) noteChanges() {
 }
 
 // changedEndpoints reports whether kube-proxy has anything to catch up with.
-func changedEndpoints(r *reset) bool {
+func (r *reset) changedEndpoints() bool {
 	isSame := func(a, b *object) bool { return bytes.Equal(a.stored, b.stored) }
 	return r.isHard() || !slices.EqualFunc(r.found.under(services, endpointSlices), r.seen.live.under(services, endpointSlices), isSame)
 }

@@ -105,14 +105,14 @@ func SaveCreated(ctx context.Context, env *cluster.Env, c Creation) error {
 			return err
 		}
 		if busy != "" {
-			warnOfChanges(t, busy, Created)
+			t.warnOfChanges(busy, Created)
 		}
 	}
 	_, err = t.saveWithMounts(ctx, Info{Name: Created, Mounts: mountsOf(c.Config.Record()), Finished: xslices.Map(c.Finished, finishedPod)})
 	return err
 }
 
-func warnOfChanges(t *target, last, checkpoint string) {
+func (t *target) warnOfChanges(last, checkpoint string) {
 	t.Reporter.Note("warning: objects are still changing after %s (%s); the cluster will differ from checkpoint %q", quietTimeout, last, checkpoint)
 }
 
@@ -186,7 +186,7 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 		return nil, err
 	}
 	running := newBaseline(seen.live)
-	emptyDirs := emptyDirsWithData(running, seen)
+	emptyDirs := running.emptyDirsWithData(seen)
 	var db *etcddb.DB
 	copied, err := localvolume.Capture{
 		Nodes:       apiservers.MachinesIn(t.nodes),
@@ -204,7 +204,7 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 			return t.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
 				record := goal{saved: running, id: info.ID}.record(n.Name, seen)
 				record.IsNew, record.Pods = true, uidsOn(n.Name, running.userPods())
-				record.Pristine = slices.Concat(t.record(n, copied).Volumes, emptyDirsOn(running, n.Name))
+				record.Pristine = slices.Concat(t.record(n, copied).Volumes, running.emptyDirsOn(n.Name))
 				return &agentapi.Request{Record: record}
 			})
 		},

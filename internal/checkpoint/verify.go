@@ -44,9 +44,8 @@ func (e *unfinishedError) Error() string { return e.reason }
 
 // verifier decides from a series of observations when a reset is done. It has no side effects.
 type verifier struct {
-	goal  goal
-	ready recovery
-	plan  plan
+	goal goal
+	plan plan
 	// workers are the restarted pods that may change objects.
 	workers []*corev1.Pod
 	// found holds the objects before the reset.
@@ -62,7 +61,7 @@ type verifier struct {
 
 func newVerifier(g goal, p plan, now time.Time) *verifier {
 	return &verifier{
-		goal: g, ready: recovery{g.saved}, plan: p, workers: g.saved.workers(p), pods: newPodWatch(g, p, now),
+		goal: g, plan: p, workers: g.saved.workers(p), pods: newPodWatch(g, p, now),
 		worked: now, unready: now, unclean: now,
 	}
 }
@@ -78,16 +77,16 @@ func (v *verifier) next(seen *observation) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	why = cmp.Or(v.ready.unready(seen.live), why)
+	why = cmp.Or(v.goal.saved.unready(seen.live), why)
 	if why == "" && len(v.workers) > 0 {
-		why = v.ready.unreadyResource(seen.live)
+		why = v.goal.saved.unreadyResource(seen.live)
 	}
 	if why != "" {
 		v.unready, v.unclean = seen.at, seen.at
 		return why, nil
 	}
 	readyFor := seen.at.Sub(v.unready)
-	if why := v.ready.unelected(seen.live); why != "" && v.plan.path > livePath && readyFor < electionTime {
+	if why := v.goal.saved.unelected(seen.live); why != "" && v.plan.path > livePath && readyFor < electionTime {
 		v.unclean = seen.at
 		return why, nil
 	}
@@ -197,7 +196,7 @@ func (r *reset) awaitEqual(ctx context.Context, step status.Step) error {
 			return err
 		}
 		if v.busy != "" {
-			warnOfChanges(r.target, v.busy, r.from.Name)
+			r.target.warnOfChanges(v.busy, r.from.Name)
 		}
 		if why = cmp.Or(why, r.seeding.waitsFor()); why == "" {
 			r.result.NotListening = sets.List(v.pods.notListening)

@@ -30,11 +30,8 @@ type objects struct {
 
 // service is a Service with its EndpointSlices.
 type service struct {
-	Namespace, Name string
-	Labels          map[string]string
-	Spec            corev1.ServiceSpec
-	Status          corev1.ServiceStatus
-	slices          []discoveryv1.EndpointSlice
+	*corev1.Service
+	slices []discoveryv1.EndpointSlice
 }
 
 func (s service) String() string { return "Service " + s.Namespace + "/" + s.Name }
@@ -94,10 +91,7 @@ func readServices(ctx context.Context, client kubernetes.Interface) ([]service, 
 	var all []service
 	for _, s := range services.Items {
 		if s.Spec.Type != corev1.ServiceTypeExternalName {
-			all = append(all, service{
-				Namespace: s.Namespace, Name: s.Name, Labels: s.Labels, Spec: s.Spec, Status: s.Status,
-				slices: byService[s.Namespace+"/"+s.Name],
-			})
+			all = append(all, service{Service: &s, slices: byService[s.Namespace+"/"+s.Name]})
 		}
 	}
 	return all, nil
