@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -18,12 +16,12 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
-	"github.com/kluster-project/kluster/internal/cluster/traffic"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/etcddb"
 	"github.com/kluster-project/kluster/internal/snapshot/relocate"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/internal/workload"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -145,12 +143,9 @@ func (c *creation) awaitWorkloads(ctx context.Context, plan *blueprint, api *pro
 		return nil
 	}
 	return c.do(ctx, "workloads", "Waiting for pods", func(ctx context.Context, step status.Step) error {
-		saved := plan.saved.move
-		wasReady := func(p *corev1.Pod) bool { return saved.Ready.Has(p.UID) }
-		if err := api.WaitWorkloads(ctx, step, provision.Workloads{Expected: wasReady}); err != nil {
-			return err
-		}
-		return traffic.AwaitOrWarn(ctx, c.batch.Env, c.batch.Cfg.Name, step)
+		opt := workload.Options{Cluster: c.batch.Cfg.Name, Client: api.Client}
+		saved := workload.Saved{Pods: plan.saved.move.Ready, At: plan.from.Content.Created}
+		return workload.AwaitRestored(ctx, c.batch.Env, opt, saved, step)
 	})
 }
 

@@ -1,31 +1,31 @@
-// Package workload checks that the workloads that were ready before a change to a cluster's nodes are
-// ready again after it, and explains those that are not.
+// Package workload measures a cluster's workloads before a change, and says afterwards which of them work,
+// are broken or were not tested. docs/verdict.md has the rules.
 package workload
 
 import (
 	"context"
 	"errors"
-	"fmt"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
-	"github.com/kluster-project/kluster/internal/cluster/traffic"
-	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/provider"
 )
 
 const (
-	pollInterval = 300 * time.Millisecond
-	// apiTimeout is how long the API may be down before the check gives up.
-	apiTimeout = 30 * time.Second
+	// apiTimeout is how long the API may be down before the check gives up. A command that may be
+	// repairing the cluster waits only for baselineTimeout before it begins.
+	apiTimeout      = 30 * time.Second
+	baselineTimeout = 5 * time.Second
 )
 
 // Options describes the command that a Check follows.
@@ -38,114 +38,119 @@ type Options struct {
 	Trial bool
 }
 
-// Check follows the workloads of a cluster through one command.
+// Check follows the workloads of a cluster through one command. It is not safe for concurrent use.
 type Check struct {
-	env     *cluster.Env
-	cluster string
-	client  kubernetes.Interface
-	before  *State
-	judge   *judge
-	changed sets.Set[string]
+	env   *cluster.Env
+	opt   Options
+	judge *judge
 	// clockAhead converts the host's times to the nodes' clock.
 	clockAhead time.Duration
+	// latest is the last State, and fullRead the last time at which more than its pods was read.
+	latest   *State
+	fullRead time.Time
+	// hasStored is true if an earlier command has left expectations.
+	hasStored bool
 	// err is why the workloads could not be read at the start.
 	err error
 }
 
+func newCheck(ctx context.Context, env *cluster.Env, opt Options, timeout time.Duration) *Check {
+	c := &Check{env: env, opt: opt, judge: newJudge(opt.Trial), err: opt.ClientErr}
+	c.clockAhead = provider.ClockAhead(ctx, env.Provider)
+	if c.err == nil {
+		c.readBefore(ctx, timeout)
+	}
+	return c
+}
+
+func (c *Check) readBefore(ctx context.Context, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	before, err := Read(ctx, c.opt.Client)
+	if err != nil {
+		c.err = err
+		return
+	}
+	before.at = c.now()
+	c.judge.before = before
+}
+
+func (c *Check) now() time.Time { return time.Now().Add(c.clockAhead) }
+
 // Begin measures the workloads before a change. It does not fail, because the command may be repairing
 // the cluster. If the API does not respond, the verdict says so.
 func Begin(ctx context.Context, env *cluster.Env, opt Options) *Check {
-	c := &Check{env: env, cluster: opt.Cluster, client: opt.Client, before: &State{}, changed: sets.New[string]()}
-	c.clockAhead = provider.ClockAhead(ctx, env.Provider)
-	c.err = opt.ClientErr
-	if c.err == nil {
-		c.err = c.readBefore(ctx)
+	timeout := baselineTimeout
+	if opt.Trial {
+		timeout = apiTimeout
 	}
-	c.judge = newJudge(c.before)
-	c.judge.advance(c.before.at)
+	c := newCheck(ctx, env, opt, timeout)
+	for began := time.Now(); opt.Trial && c.err == nil && c.Before().hasNewContainers() && time.Since(began) <= margin; {
+		wait.For(ctx, pollInterval)
+		c.readBefore(ctx, timeout)
+	}
+	if c.err != nil {
+		return c
+	}
+
+	before := c.Before()
+	c.judge.expected = expectations(before, before.at, func(pod *corev1.Pod) bool { return before.works(pod, opt.Trial) })
+	c.measureBefore(ctx)
 	return c
+}
+
+func (c *Check) measureBefore(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+
+	var inherited []storedWorkload
+	var reads sync.WaitGroup
+	reads.Go(func() { c.measureBaseline(ctx) })
+	if c.opt.Trial {
+		reads.Go(func() { c.readBaselineLogs(ctx) })
+		reads.Go(func() { inherited = c.readStored(ctx) })
+	}
+	reads.Wait()
+
+	c.hasStored = len(inherited) > 0
+	c.judge.inherit(inherited)
 }
 
 // BeginAfter is like Begin for a command that could not measure first, because the API was down. since
 // holds the host time at which each node booted or resumed. It does not imply that containers restart.
 func BeginAfter(ctx context.Context, env *cluster.Env, opt Options, since map[string]time.Time) *Check {
-	c := Begin(ctx, env, opt)
-	for _, at := range since {
-		c.judge.advance(provider.NodeTime(ctx, env.Provider, at))
+	c := newCheck(ctx, env, opt, apiTimeout)
+	before := c.Before()
+	began := before.at
+	if len(since) > 0 {
+		began = slices.MinFunc(slices.Collect(maps.Values(since)), time.Time.Compare).Add(c.clockAhead)
 	}
+
+	c.judge.expected = expectations(before, began, func(pod *corev1.Pod) bool {
+		back, wasDown := since[pod.Spec.NodeName]
+		if wasDown {
+			return workedUntil(pod, back.Add(c.clockAhead).Truncate(time.Second))
+		}
+		isReplacement := len(since) > 0 && !pod.CreationTimestamp.Time.Before(began.Truncate(time.Second))
+		return isReplacement || before.works(pod, false)
+	})
 	return c
 }
 
+// Before returns the workloads as they were at the start.
+func (c *Check) Before() *State { return c.judge.before }
+
 // Changed records that the command has changed a node, or that the node already has the requested software.
-func (c *Check) Changed(node string) { c.changed.Insert(node) }
+func (c *Check) Changed(node string) { c.judge.changed.Insert(node) }
+
+// Restarting records that a node has no containers now, so that the statuses of its pods are outdated.
+func (c *Check) Restarting(_ context.Context, node string) { c.RestartedAt(node, time.Now()) }
 
 // RestartedAt is like Restarting for an earlier time on the host's clock.
 func (c *Check) RestartedAt(node string, at time.Time) {
-	c.judge.restarted[node] = at.Add(c.clockAhead).Truncate(time.Second) // as in a pod's status
-}
-
-func (c *Check) readBefore(ctx context.Context) error {
-	for began := time.Now(); ; wait.For(ctx, pollInterval) {
-		now, err := c.read(ctx)
-		if err != nil {
-			return err
-		}
-		c.before = now
-		if !now.hasNewContainers() || time.Since(began) > minUptimeBefore {
-			return nil
-		}
-	}
-}
-
-// hasNewContainers reports whether a Ready pod has yet to show that it keeps running.
-func (s *State) hasNewContainers() bool {
-	for _, pods := range s.pods {
-		for _, pod := range pods {
-			if condition.PodReady(pod) && !s.isSteady(pod, minUptimeBefore) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func (c *Check) now(ctx context.Context) time.Time {
-	return provider.NodeTime(ctx, c.env.Provider, time.Now())
-}
-
-func (c *Check) read(ctx context.Context) (*State, error) {
-	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
-	defer cancel()
-	s, err := Read(ctx, c.client)
-	if err != nil {
-		return nil, err
-	}
-	s.at = c.now(ctx)
-	return s, context.Cause(ctx)
-}
-
-// Before returns the workloads as they were at the start.
-func (c *Check) Before() *State { return c.before }
-
-// Restarting records that a node has no containers now, so that the statuses of its pods are outdated.
-func (c *Check) Restarting(ctx context.Context, node string) {
-	c.judge.restarted[node] = c.now(ctx).Truncate(time.Second) // as in a pod's status
-	c.judge.advance(c.now(ctx))
-}
-
-// look returns the current state, and the workloads that are not back.
-func (c *Check) look(ctx context.Context) (*State, []shortfall, error) {
-	now, err := c.read(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	short := c.judge.shortfalls(now)
-	if len(short) == 0 {
-		return now, nil, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
-	defer cancel()
-	return now, short, now.readEvents(ctx, c.client)
+	at = at.Add(c.clockAhead)
+	c.judge.restarted[node] = at.Truncate(time.Second) // as in a pod's status
+	c.judge.advance(at)
 }
 
 // IsBroken implements drain.Node.IsBroken.
@@ -153,33 +158,28 @@ func (c *Check) IsBroken(ctx context.Context, pods []corev1.Pod) bool {
 	if c.err != nil {
 		return false
 	}
-	now, all, err := c.look(ctx)
-	if err != nil || !c.judge.isFinal(all, now) {
+	c.judge.advance(c.Before().at)
+	l, err := c.look(ctx)
+	if err != nil || !c.judge.isFinal(l) {
 		return false
 	}
-	for _, short := range all {
-		if slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return now.refOf(&pod) == short.Ref }) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(l.standings, func(s standing) bool {
+		return s.isShort() && slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return l.refOf(&pod) == s.Ref })
+	})
 }
 
-// End takes the result of the change, and waits until each workload is back or has failed. It returns
-// that result, even if it is interrupted. There is no verdict if the change failed for another
-// reason than a broken workload.
+// End takes the result of the change, and waits until each workload is back or has failed, at most for
+// timeout. It returns that result, even if it is interrupted. There is no verdict if the change failed for
+// another reason than a broken workload.
 func (c *Check) End(ctx context.Context, result error, timeout time.Duration) (*Verdict, error) {
 	if result != nil && !errors.Is(result, drain.ErrReplicasDown) {
+		c.remember(ctx, nil)
 		return nil, result
 	}
+
 	step := c.env.Reporter.Step("Waiting for workloads", 0)
-	verdict, err := c.await(ctx, time.Now().Add(timeout), step)
-	if ctx.Err() != nil {
-		err = context.Cause(ctx)
-	}
-	if err != nil {
-		verdict = &Verdict{Broken: []Broken{}, Error: err.Error()}
-	}
+	verdict := c.conclude(ctx, timeout, step)
+	c.remember(ctx, verdict)
 	if verdict.Ready {
 		step.End(nil)
 	} else {
@@ -188,29 +188,53 @@ func (c *Check) End(ctx context.Context, result error, timeout time.Duration) (*
 	return verdict, result
 }
 
-func (c *Check) await(ctx context.Context, deadline time.Time, step status.Step) (*Verdict, error) {
-	if c.err != nil {
-		return nil, c.err
+func (c *Check) conclude(ctx context.Context, timeout time.Duration, step status.Step) *Verdict {
+	w := &waiter{Check: c, step: step, isFinal: c.judge.isFinal}
+	err := w.wait(ctx, timeout)
+	if hasTimedOut(ctx) && w.last.State != nil {
+		ctx, err = context.WithoutCancel(ctx), nil
 	}
-	c.judge.advance(c.now(ctx))
-	for pace := wait.Every(pollInterval); ; pace.For(ctx) {
-		now, short, err := c.look(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if c.judge.isFinal(short, now) || time.Now().After(deadline) {
-			verdict := c.verdictOf(ctx, now, short)
-			return verdict, c.awaitTraffic(ctx, verdict, step)
-		}
-		step.Detail(fmt.Sprintf("%d left; %s", len(short), short[0].Ref))
+	if err = wait.CauseOr(ctx, err); err != nil {
+		return &Verdict{Broken: []Broken{}, Error: err.Error(), Trial: c.opt.Trial}
 	}
+
+	verdict := c.verdictOf(ctx, w.last, w.complaints)
+	switch {
+	case w.trafficErr == nil:
+	case verdict.Ready:
+		verdict.Ready, verdict.Error = false, "requests to Services may fail: "+w.trafficErr.Error()
+	default: // a broken workload, such as kube-proxy, may be the reason
+		c.env.Reporter.Note("warning: requests to Services may fail: %v", w.trafficErr)
+	}
+	return verdict
 }
 
-// awaitTraffic waits until requests reach the workloads. A broken one, such as kube-proxy, may be the
-// reason why they do not, so its verdict stands.
-func (c *Check) awaitTraffic(ctx context.Context, verdict *Verdict, step status.Step) error {
-	if verdict.Ready {
-		return traffic.Await(ctx, c.env, c.cluster, step)
+func hasTimedOut(ctx context.Context) bool {
+	_, timedOut := errors.AsType[*steps.TimeoutError](context.Cause(ctx))
+	return timedOut
+}
+
+// remember stores what a swap or upgrade has not confirmed. verdict is nil if the command has failed.
+func (c *Check) remember(ctx context.Context, verdict *Verdict) {
+	if !c.opt.Trial || c.err != nil {
+		return
 	}
-	return traffic.AwaitOrWarn(ctx, c.env, c.cluster, step)
+	if verdict == nil || verdict.All == nil {
+		if len(c.judge.changed)+len(c.judge.restarted) > 0 {
+			c.store(ctx, func(Ref) bool { return true })
+		}
+		return
+	}
+
+	open := map[Ref]bool{}
+	for _, r := range verdict.All {
+		if e := c.judge.expected[r.Ref]; e != nil {
+			e.WasBroken = r.Status == StatusBroken || r.WasBroken && !r.isBack()
+			open[r.Ref] = e.WasBroken || r.Status == StatusNotTested && !r.System
+		}
+	}
+	for _, w := range verdict.Warnings {
+		open[w.Ref] = true
+	}
+	c.store(ctx, func(ref Ref) bool { return open[ref] })
 }

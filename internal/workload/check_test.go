@@ -1,177 +1,36 @@
 package workload
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
-	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	k8sruntime "k8s.io/apimachinery/pkg/runtime"
 	ktesting "k8s.io/client-go/testing"
 
-	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
-var (
-	deployments = appsv1.SchemeGroupVersion.WithResource("deployments")
-	web         = Ref{"Deployment", "x", "web"}
-)
-
-// fixture is a cluster whose Deployment "web" has one pod. Its clock is that of a synctest bubble.
-type fixture struct {
-	*clustertest.Cluster
-	t *testing.T
+// swapCase is one swap of c-1.
+type swapCase struct {
+	name          string
+	before, after func(*fixture)
+	want          string
+	// wantText holds parts of the printed verdict.
+	wantText     []string
+	wantWarnings int
+	wantWait     time.Duration
 }
 
-func newFixture(t *testing.T) fixture {
+func runSwaps(t *testing.T, tests []swapCase) {
 	t.Helper()
-	named := metav1.ObjectMeta{Namespace: "x", Name: "web"}
-	set := &appsv1.ReplicaSet{ObjectMeta: named}
-	set.OwnerReferences = []metav1.OwnerReference{{Kind: "Deployment", Name: "web", Controller: new(true)}}
-	deployment := &appsv1.Deployment{ObjectMeta: named, Spec: appsv1.DeploymentSpec{Replicas: new(int32(1))}}
-	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "x"}}
-	f := fixture{clustertest.NewCluster(t, clustertest.ThreeControlPlanes, namespace, deployment, set), t}
-	f.setPod(runningFor(time.Hour))
-	return f
-}
-
-func ago(d time.Duration) metav1.Time { return metav1.NewTime(time.Now().Add(-d)) }
-
-func runningFor(d time.Duration) corev1.ContainerStatus {
-	running := &corev1.ContainerStateRunning{StartedAt: ago(d)}
-	return corev1.ContainerStatus{Name: "c", Ready: true, State: corev1.ContainerState{Running: running}}
-}
-
-// crashed returns a container whose last attempt began some time ago, and has just ended.
-func crashed(began time.Duration) corev1.ContainerStatus {
-	exit := &corev1.ContainerStateTerminated{ExitCode: 1, StartedAt: ago(began), FinishedAt: ago(time.Millisecond)}
-	return corev1.ContainerStatus{
-		Name: "c", RestartCount: 2, LastTerminationState: corev1.ContainerState{Terminated: exit},
-		State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}},
-	}
-}
-
-func (f fixture) must(err error) {
-	f.t.Helper()
-	if err != nil {
-		f.t.Error(err)
-	}
-}
-
-func (f fixture) deletePod() { _ = f.Client.Tracker().Delete(apicall.Pods, "x", "web") }
-
-func (f fixture) setPod(c corev1.ContainerStatus) {
-	pod := clustertest.Pod("web", "c-1", "ReplicaSet")
-	pod.UID, pod.CreationTimestamp = "web", ago(time.Hour)
-	pod.Status.PodIPs = []corev1.PodIP{{IP: "10.244.0.9"}}
-	pod.Status.ContainerStatuses = []corev1.ContainerStatus{c}
-	if c.Ready {
-		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	}
-	f.deletePod()
-	f.must(f.Client.Tracker().Add(pod))
-}
-
-func (f fixture) startAfter(d time.Duration) { time.AfterFunc(d, func() { f.setPod(runningFor(0)) }) }
-
-func (f fixture) addEvent(kind, eventType, reason string) {
-	about := corev1.ObjectReference{Kind: kind, Namespace: "x", Name: "web"}
-	event := &corev1.Event{InvolvedObject: about, Type: eventType, Reason: reason, LastTimestamp: ago(0)}
-	if kind == kindPod {
-		event.InvolvedObject.UID, event.Source.Component = "web", "kubelet"
-	}
-	f.must(f.Client.Tracker().Add(event))
-}
-
-func TestVerdict(t *testing.T) {
-	tests := []struct {
-		name          string
-		before, after func(fixture)
-		wantCause     string
-		wantWait      time.Duration
-	}{
-		{
-			name:     "a new pod must stay ready",
-			after:    func(f fixture) { f.setPod(runningFor(0)) },
-			wantWait: minUptimeAfter,
-		},
-		{
-			name:     "a status from before the restart does not count",
-			after:    func(f fixture) { f.startAfter(30 * time.Second) },
-			wantWait: 30*time.Second + minUptimeAfter,
-		},
-		{
-			name: "a pod that is ready and then crashes",
-			after: func(f fixture) {
-				f.setPod(runningFor(0))
-				time.AfterFunc(8*time.Second, func() { f.setPod(crashed(time.Second)) })
-			},
-			wantCause: "CrashLoopBackOff", wantWait: 8 * time.Second,
-		},
-		{
-			name: "a client that crashed during the change gets another attempt",
-			after: func(f fixture) {
-				f.setPod(crashed(time.Second))
-				f.startAfter(80 * time.Second)
-			},
-			wantWait: 80*time.Second + minUptimeAfter,
-		},
-		{
-			name: "a crash loop that looked ready before is not blamed",
-			before: func(f fixture) {
-				c := runningFor(5 * time.Second)
-				c.LastTerminationState = crashed(20 * time.Second).LastTerminationState
-				f.setPod(c)
-			},
-			after: func(f fixture) { f.setPod(crashed(0)) },
-		},
-		{
-			name: "a volume that cannot be mounted",
-			after: func(f fixture) {
-				f.setPod(corev1.ContainerStatus{})
-				f.addEvent(kindPod, corev1.EventTypeWarning, "FailedMount")
-			},
-			wantCause: "FailedMount", wantWait: errorPatience,
-		},
-		{
-			name: "a slow pull",
-			after: func(f fixture) {
-				f.setPod(corev1.ContainerStatus{})
-				f.addEvent(kindPod, corev1.EventTypeNormal, "Pulling")
-				f.startAfter(2 * time.Minute)
-			},
-			wantWait: 2*time.Minute + minUptimeAfter,
-		},
-		{
-			name: "a controller that cannot create pods",
-			after: func(f fixture) {
-				f.deletePod()
-				f.addEvent("ReplicaSet", corev1.EventTypeWarning, "FailedCreate")
-			},
-			wantCause: "FailedCreate", wantWait: silentPatience,
-		},
-		{
-			name:  "a workload that the user deleted",
-			after: func(f fixture) { f.must(f.Client.Tracker().Delete(deployments, "x", "web")) },
-		},
-		{
-			name: "a Service whose endpoints are late",
-			after: func(f fixture) {
-				f.setPod(runningFor(0))
-				named := metav1.ObjectMeta{Namespace: "x", Name: "web", Labels: map[string]string{discoveryv1.LabelServiceName: "web"}}
-				spec := corev1.ServiceSpec{Selector: map[string]string{"app": "web"}}
-				f.must(f.Client.Tracker().Add(&corev1.Service{ObjectMeta: named, Spec: spec}))
-				slice := &discoveryv1.EndpointSlice{ObjectMeta: named, Endpoints: []discoveryv1.Endpoint{{Addresses: []string{"10.244.0.9"}}}}
-				time.AfterFunc(30*time.Second, func() { f.must(f.Client.Tracker().Add(slice)) })
-			},
-			wantWait: 30 * time.Second,
-		},
-	}
 	for _, tt := range tests {
 		clustertest.InBubble(t, tt.name, func(t *testing.T) {
 			t.Helper()
@@ -179,62 +38,514 @@ func TestVerdict(t *testing.T) {
 			if tt.before != nil {
 				tt.before(f)
 			}
-			check := Begin(t.Context(), f.Env, Options{Cluster: "c", Client: f.Client})
-			check.Restarting(t.Context(), "c-1")
-			tt.after(f)
-			began := time.Now()
 
-			got, err := check.End(t.Context(), nil, 5*time.Minute)
+			got, waited := f.swap(func() { tt.after(f) })
 
-			if err != nil || got.Ready != (tt.wantCause == "") {
-				t.Fatalf("got %+v, %v; want the cause %q", got, err, tt.wantCause)
+			f.expect(got, tt.want, tt.wantText...)
+			f.expectWait(waited, tt.wantWait)
+			if len(got.Warnings) != tt.wantWarnings {
+				t.Errorf("got the warnings %+v, want %d", got.Warnings, tt.wantWarnings)
 			}
-			if !got.Ready && (got.Broken[0].Ref != web || !strings.Contains(got.Broken[0].Cause, tt.wantCause)) {
-				t.Errorf("got %s: %s, want %s: %s", got.Broken[0].Ref, got.Broken[0].Cause, web, tt.wantCause)
+			if want := strings.Contains(tt.want, "broken") || tt.want != "" && !strings.Contains(tt.want, "working"); got.Fails() != want {
+				t.Errorf("got Fails() = %t, want %t", got.Fails(), want)
 			}
-			if waited := time.Since(began).Truncate(time.Second); waited != tt.wantWait {
-				t.Errorf("waited %s on the fake clock, want %s", waited, tt.wantWait)
+		})
+	}
+}
+
+func restartWeb(f *fixture) { f.setPod("web", runningFor(0)) }
+
+func TestReadiness(t *testing.T) {
+	runSwaps(t, []swapCase{
+		{
+			name: "a new pod without a probe must stay ready", after: restartWeb,
+			want: "web=working", wantText: []string{"1 of 1 workloads are ready again"}, wantWait: trialUptime,
+		},
+		{
+			name:  "a readiness probe is trusted at once",
+			after: func(f *fixture) { f.setPod("web", runningFor(0), withReadinessProbe) },
+			want:  "web=working",
+		},
+		{
+			name:  "a status from before the restart does not count",
+			after: func(f *fixture) { f.startAfter(30*time.Second, "web") },
+			want:  "web=working", wantWait: 30*time.Second + trialUptime,
+		},
+		{
+			name: "a volume that cannot be mounted",
+			after: func(f *fixture) {
+				f.setPod("web", corev1.ContainerStatus{})
+				f.addEvent(kindPod, "web", corev1.EventTypeWarning, "FailedMount")
+			},
+			want: "web=broken", wantText: []string{"FailedMount"}, wantWait: errorPatience,
+		},
+		{
+			name: "a slow pull",
+			after: func(f *fixture) {
+				f.setPod("web", corev1.ContainerStatus{})
+				f.addEvent(kindPod, "web", corev1.EventTypeNormal, "Pulling")
+				f.startAfter(2*time.Minute, "web")
+			},
+			want: "web=working", wantWait: 2*time.Minute + trialUptime,
+		},
+		{
+			name: "an init container that loops",
+			after: func(f *fixture) {
+				f.setPod("web", corev1.ContainerStatus{}, func(pod *corev1.Pod) {
+					pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "wait", State: runningFor(0).State}}
+				})
+				f.log("wait", "ping: Operation not permitted")
+			},
+			want: "web=broken", wantText: []string{"init container wait", "log: ping: Operation"}, wantWait: silentPatience,
+		},
+		{
+			name: "a controller that cannot create pods",
+			after: func(f *fixture) {
+				f.deletePod("web")
+				f.addEvent(kindReplicaSet, "web", corev1.EventTypeWarning, "FailedCreate")
+			},
+			want: "web=broken", wantText: []string{"FailedCreate"}, wantWait: silentPatience,
+		},
+		{
+			name: "a workload that the user deleted",
+			after: func(f *fixture) {
+				f.deletePod("web")
+				f.must(f.Client.Tracker().Delete(deployments, "x", "web"))
+			},
+		},
+		{
+			name: "a Service whose endpoints are late",
+			after: func(f *fixture) {
+				restartWeb(f)
+				service := &corev1.Service{ObjectMeta: named("web"), Spec: corev1.ServiceSpec{Selector: map[string]string{"app": "web"}}}
+				f.must(f.Client.Tracker().Add(service))
+				slice := &discoveryv1.EndpointSlice{ObjectMeta: named("web")}
+				slice.Labels = map[string]string{discoveryv1.LabelServiceName: "web"}
+				slice.Endpoints = []discoveryv1.Endpoint{{Addresses: []string{"10.244.0.9"}}}
+				f.after(30*time.Second, func() { f.must(f.Client.Tracker().Add(slice)) })
+			},
+			want: "web=working", wantWait: 30 * time.Second,
+		},
+	})
+}
+
+func TestUntestedWorkloads(t *testing.T) {
+	runSwaps(t, []swapCase{
+		{
+			name:  "a pod that the drain moved to an unchanged node",
+			after: func(f *fixture) { f.setPod("web", runningFor(0), on("c-2"), withReadinessProbe) },
+			want:  "web=not tested",
+			wantText: []string{
+				"warning: 0 of 1 workloads are ready again; 1 not tested",
+				"(no pod runs on a changed node): Deployment x/web",
+				"  kluster kubectl --cluster c -- cordon c-2 c-3\n" +
+					"  kluster kubectl --cluster c -- delete pod --namespace x web\n" +
+					"  kluster kubectl --cluster c -- uncordon c-2 c-3\n",
+			},
+		},
+		{
+			name: "workloads that were never ready, have no replicas or do not run",
+			before: func(f *fixture) {
+				f.deploy("idle", 0)
+				f.deploy("standby", 1)
+				f.setPod("standby", runningFor(time.Hour), unreadyFor(time.Hour))
+				f.setRun(batchv1.JobComplete)
+			},
+			after: func(f *fixture) { f.setPod("web", runningFor(0), withReadinessProbe) },
+			want:  "cron=not tested, idle=not tested, standby=not tested, web=working",
+			wantText: []string{
+				"1 of 4 workloads are ready again; 3 not tested", "scaled to zero): Deployment x/idle",
+				"not ready before the change): Deployment x/standby", "not run on a changed node): CronJob x/cron",
+			},
+		},
+	})
+}
+
+// withDatabase adds a Deployment "db" that has no probe.
+func withDatabase(f *fixture) {
+	f.deploy("db", 1)
+	f.setPod("db", runningFor(time.Hour))
+	f.listen("db", 5432)
+}
+
+func startDatabaseSlowly(f *fixture) {
+	f.setPod("db", runningFor(0))
+	f.listen("db")
+	f.after(25*time.Second, func() { f.listen("db", 5432) })
+}
+
+func TestCrashes(t *testing.T) {
+	runSwaps(t, []swapCase{
+		{
+			name: "a pod that is ready and then crashes",
+			after: func(f *fixture) {
+				restartWeb(f)
+				f.after(8*time.Second, func() { f.setPod("web", crashed(time.Second)) })
+			},
+			want: "web=broken", wantText: []string{"CrashLoopBackOff"}, wantWait: 8 * time.Second,
+		},
+		{
+			name: "a client that crashed during the change gets another attempt",
+			after: func(f *fixture) {
+				f.setPod("web", crashed(0))
+				f.startAfter(80*time.Second, "web")
+			},
+			want: "web=working", wantWait: 80*time.Second + trialUptime,
+		},
+		{
+			name: "a client crashes until its database listens", before: withDatabase,
+			after: func(f *fixture) {
+				startDatabaseSlowly(f)
+				f.crashLoop()
+				f.startAfter(40*time.Second, "web", withReadinessProbe)
+			},
+			want: "db=working, web=working", wantWait: 40 * time.Second,
+		},
+		{
+			name: "a long run that ends during the wait", before: withDatabase,
+			after: func(f *fixture) {
+				restartWeb(f)
+				f.pass(55 * time.Second)
+				f.setPod("db", runningFor(0))
+				f.after(8*time.Second, func() { f.setPod("web", restartedAfter(63*time.Second)) })
+				f.after(71*time.Second, func() { f.setPod("web", restartedAfter(63*time.Second)) })
+			},
+			want: "db=working, web=broken", wantText: []string{"exited with code 1 after 1m3s"}, wantWait: 71 * time.Second,
+		},
+		{
+			name: "a long run that ended while the database moved",
+			after: func(f *fixture) {
+				f.pass(90 * time.Second)
+				f.setPod("web", restartedAfter(80*time.Second))
+			},
+			want: "web=working", wantWait: trialUptime,
+		},
+		{
+			name: "a crash loop that looked ready before is not blamed",
+			before: func(f *fixture) {
+				c := restartedAfter(20 * time.Second)
+				c.State = runningFor(5 * time.Second).State
+				f.setPod("web", c)
+			},
+			after: func(f *fixture) { f.crashLoop() },
+			want:  "web=not tested",
+		},
+	})
+}
+
+func TestPortsAndProbes(t *testing.T) {
+	listening := func(ports ...int) func(*fixture) {
+		return func(f *fixture) { f.listen("web", ports...) }
+	}
+	restarted := func(ports ...int) func(*fixture) {
+		return func(f *fixture) {
+			restartWeb(f)
+			f.listen("web", ports...)
+		}
+	}
+	runSwaps(t, []swapCase{
+		{name: "the same port", before: listening(80), after: restarted(80), want: "web=working", wantWait: trialUptime},
+		{
+			name: "no port", before: listening(80), after: restarted(),
+			want: "web=broken", wantText: []string{"no longer listens on port 80"}, wantWait: silentPatience,
+		},
+		{
+			name: "a port on the loopback interface", before: listening(80),
+			after: func(f *fixture) {
+				restartWeb(f)
+				f.setListeners("web", agentapi.Listener{Port: 80, Loopback: true})
+			},
+			want: "web=broken", wantText: []string{"port 80 only on the loopback interface"}, wantWait: silentPatience,
+		},
+		{
+			name: "a declared port beside another",
+			before: func(f *fixture) {
+				f.setPod("web", runningFor(time.Hour), declaring(80))
+				f.listen("web", 80, 9090)
+			},
+			after: restarted(9090),
+			want:  "web=broken", wantText: []string{"port 80"}, wantWait: silentPatience,
+		},
+		{
+			name: "a further port that may be opened on demand", before: listening(80, 9090), after: restarted(80),
+			want: "web=working", wantText: []string{"port 9090"}, wantWarnings: 1, wantWait: trialUptime,
+		},
+		{name: "an ephemeral port", before: listening(40000), after: restarted(), want: "web=working", wantWait: trialUptime},
+		{
+			name:   "a liveness probe that begins to fail",
+			before: func(f *fixture) { f.setPod("web", runningFor(time.Hour), withLivenessProbe) },
+			after: func(f *fixture) {
+				f.setPod("web", runningFor(0), withLivenessProbe)
+				f.measured.Failing = []string{"web"}
+			},
+			want: "web=broken", wantText: []string{"fails the liveness probe of container web"}, wantWait: silentPatience,
+		},
+	})
+}
+
+func TestRuns(t *testing.T) {
+	succeeded := func(f *fixture) { f.setRun(batchv1.JobComplete) }
+	endingAfter := func(d time.Duration, code int32) func(*fixture) {
+		return func(f *fixture) {
+			restartWeb(f)
+			f.after(d, func() { f.finishRun(code) })
+		}
+	}
+	runSwaps(t, []swapCase{
+		{
+			name: "a run that completes", before: succeeded, after: endingAfter(5*time.Second, 0),
+			want: "cron=working, web=working", wantWait: trialUptime,
+		},
+		{
+			name: "a run that fails", before: succeeded, after: endingAfter(5*time.Second, 1),
+			want: "cron=broken, web=working", wantText: []string{"CronJob x/cron: ", "exited with code 1"}, wantWait: trialUptime,
+		},
+		{
+			name: "a run that fails while the others start", before: succeeded, after: endingAfter(time.Second, 1),
+			want: "cron=not tested, web=working", wantText: []string{"a run failed on c-1"}, wantWarnings: 1, wantWait: trialUptime,
+		},
+		{
+			name: "runs that failed before", before: func(f *fixture) { f.finishRun(1) }, after: endingAfter(5*time.Second, 1),
+			want: "cron=not tested, web=working", wantText: []string{"failing before"}, wantWait: trialUptime,
+		},
+		{
+			name: "a run that cannot start", before: succeeded,
+			after: func(f *fixture) {
+				restartWeb(f)
+				f.setRun("")
+				f.setPod("cron", corev1.ContainerStatus{}, ofJob(corev1.PodPending))
+				f.addEvent(kindPod, "cron", corev1.EventTypeWarning, "FailedMount")
+			},
+			want: "cron=broken, web=working", wantText: []string{"FailedMount"}, wantWait: errorPatience,
+		},
+	})
+}
+
+func TestRepeatedErrors(t *testing.T) {
+	const complaint = `[warn]: pattern not matched: "a line"`
+	complain := func(f *fixture) {
+		restartWeb(f)
+		f.logEverySecond("web", complaint, 60)
+	}
+	runSwaps(t, []swapCase{
+		{
+			name: "a new one", after: complain,
+			want: "web=working", wantText: []string{"log: " + complaint}, wantWarnings: 1, wantWait: trialUptime,
+		},
+		{
+			name: "one that was logged before", before: func(f *fixture) { f.log("web", complaint) }, after: complain,
+			want: "web=working", wantWait: trialUptime,
+		},
+		{
+			name: "one that ends when the database is back", before: withDatabase,
+			after: func(f *fixture) {
+				restartWeb(f)
+				startDatabaseSlowly(f)
+				f.logEverySecond("web", "ERROR connection refused", 27)
+			},
+			want: "db=working, web=working", wantWait: 29 * time.Second,
+		},
+	})
+}
+
+func TestOtherCommands(t *testing.T) {
+	clustertest.InBubble(t, "containers that keep running are not waited for", func(t *testing.T) {
+		f := newFixture(t)
+		f.setPod("web", runningFor(time.Second))
+		began := time.Now()
+
+		got, _ := f.end(Begin(t.Context(), f.Env, f.options(false)))
+
+		f.expect(got, "web=working")
+		f.expectWait(time.Since(began), 0)
+	})
+	clustertest.InBubble(t, "an untested workload is no failure, and needs no second line", func(t *testing.T) {
+		f := newFixture(t)
+		f.setPod("web", runningFor(time.Hour), unreadyFor(time.Hour))
+
+		got, _ := f.end(Begin(t.Context(), f.Env, f.options(false)))
+
+		if text := textOf(got); got.Fails() || strings.Count(text, "\n") != 1 || f.measurements > 0 {
+			t.Errorf("got Fails() = %t, %d measurements and %q; want false, none and one line", got.Fails(), f.measurements, text)
+		}
+	})
+	clustertest.InBubble(t, "a timeout of the command gives the last look", func(t *testing.T) {
+		f := newFixture(t)
+		check := Begin(t.Context(), f.Env, f.options(false))
+		f.setPod("web", corev1.ContainerStatus{})
+		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, &steps.TimeoutError{})
+		defer cancel()
+
+		got, err := check.End(ctx, nil, time.Hour)
+
+		f.must(err)
+		f.expect(got, "web=broken")
+	})
+}
+
+func TestStart(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		// found is the status when the API is back, and then what follows.
+		found, then func(*fixture)
+		want        string
+		wantWait    time.Duration
+	}{
+		{
+			name: "an outdated status", then: func(f *fixture) { f.startAfter(2*time.Second, "web") },
+			want: "web=working", wantWait: 2*time.Second + restartUptime,
+		},
+		{
+			name:  "a pod that lost its readiness in the boot",
+			found: func(f *fixture) { f.setPod("web", corev1.ContainerStatus{}) },
+			then:  func(f *fixture) { f.startAfter(2*time.Second, "web", withReadinessProbe) },
+			want:  "web=working", wantWait: 2 * time.Second,
+		},
+		{
+			name:  "a pod that was never ready",
+			found: func(f *fixture) { f.setPod("web", runningFor(0), unreadyFor(time.Hour)) },
+			then:  func(*fixture) {},
+			want:  "web=not tested",
+		},
+		{
+			name: "a container without a probe that crashes", found: restartWeb,
+			then: func(f *fixture) { f.after(4*time.Second, func() { f.setPod("web", crashed(time.Second)) }) },
+			want: "web=broken", wantWait: 4 * time.Second,
+		},
+		{
+			name: "a pod that is deleted and not replaced", then: func(f *fixture) { f.deletePod("web") },
+			want: "web=broken", wantWait: silentPatience,
+		},
+		{
+			name: "a client of a database that is Ready before it listens", found: withDatabase,
+			then: func(f *fixture) {
+				startDatabaseSlowly(f)
+				f.crashLoop()
+				f.startAfter(40*time.Second, "web", withReadinessProbe)
+			},
+			want: "db=working, web=working", wantWait: 40 * time.Second,
+		},
+	} {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			f := newFixture(t)
+			booted := time.Now()
+			if tt.found != nil {
+				tt.found(f)
+			}
+			check := BeginAfter(t.Context(), f.Env, f.options(false), map[string]time.Time{"c-1": booted})
+			check.RestartedAt("c-1", booted)
+			tt.then(f)
+
+			got, waited := f.end(check)
+
+			f.expect(got, tt.want)
+			f.expectWait(waited, tt.wantWait)
+		})
+	}
+}
+
+func TestRestore(t *testing.T) {
+	unschedulable := func(pod *corev1.Pod) {
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Reason: corev1.PodReasonUnschedulable}}
+	}
+	for _, tt := range []struct {
+		name              string
+		happen            func(*fixture)
+		wantErr, wantNote string
+	}{
+		{name: "a pod that needs minutes", happen: func(f *fixture) { f.startAfter(4*time.Minute, "web") }},
+		{
+			name: "a container without a probe that crashes",
+			happen: func(f *fixture) {
+				restartWeb(f)
+				f.after(4*time.Second, func() { f.setPod("web", crashed(time.Second)) })
+			},
+			wantErr: "Deployment x/web: container x/web/web is in CrashLoopBackOff",
+		},
+		{
+			name:     "a pod that cannot be scheduled",
+			happen:   func(f *fixture) { f.setPod("web", corev1.ContainerStatus{}, on(""), unschedulable) },
+			wantNote: "Unschedulable",
+		},
+		{name: "a deleted pod", happen: func(f *fixture) { f.deletePod("web") }, wantNote: "has not replaced"},
+	} {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			f := newFixture(t)
+			saved := Saved{Pods: []corev1.Pod{*podOf("web", runningFor(time.Hour))}, At: time.Now()}
+			f.setPod("web", corev1.ContainerStatus{})
+			tt.happen(f)
+			ctx, cancel := context.WithTimeoutCause(t.Context(), 5*time.Minute, &steps.TimeoutError{})
+			defer cancel()
+			printed := newNotes()
+
+			err := AwaitRestored(ctx, f.Env, f.options(false), saved, printed)
+
+			if (err != nil) != (tt.wantErr != "") || err != nil && !strings.Contains(err.Error(), tt.wantErr) {
+				t.Errorf("got the error %v, want %q", err, tt.wantErr)
+			}
+			if got := printed.text.String(); (got != "") != (tt.wantNote != "") || !strings.Contains(got, tt.wantNote) {
+				t.Errorf("got the notes %q, want %q", got, tt.wantNote)
 			}
 		})
 	}
 }
 
 func TestVerdictHidesSecrets(t *testing.T) {
-	const log = "fake logs" // what the fake client returns
 	for _, tt := range []struct {
 		name, value, wantLine string
 		listErr               error
 	}{
-		{name: "another value", value: "opensesame", wantLine: log},
-		{name: "a value in the log", value: log, wantLine: "(redacted)"},
-		{name: "Secrets that cannot be read", value: log, listErr: errors.New("forbidden")},
+		{name: "another value", value: "something else", wantLine: "ERROR opensesame"},
+		{name: "a value in the log", value: "opensesame", wantLine: "ERROR (redacted)"},
+		{name: "Secrets that cannot be read", value: "opensesame", listErr: errors.New("forbidden")},
 	} {
 		clustertest.InBubble(t, tt.name, func(t *testing.T) {
 			t.Helper()
 			f := newFixture(t)
+			withDatabase(f)
 			f.must(f.Client.Tracker().Add(&corev1.Secret{Data: map[string][]byte{"license": []byte(tt.value)}}))
 			f.Client.PrependReactor("list", "secrets", func(ktesting.Action) (bool, k8sruntime.Object, error) {
 				return tt.listErr != nil, nil, tt.listErr
 			})
-			check := Begin(t.Context(), f.Env, Options{Cluster: "c", Client: f.Client})
-			f.setPod(crashed(0))
 
-			got, err := check.End(t.Context(), nil, time.Second)
+			got, _ := f.swap(func() {
+				f.crashLoop()
+				f.log("web", "ERROR opensesame")
+				f.setPod("db", runningFor(0))
+				f.logEverySecond("db", "ERROR opensesame", 60)
+			})
 
-			if err != nil || len(got.Broken) != 1 || got.Broken[0].Line != tt.wantLine {
-				t.Errorf("got %+v, %v; want a broken workload with the line %q", got, err, tt.wantLine)
+			if len(got.Broken) != 1 || len(got.Warnings) != 1 || got.Broken[0].Line != tt.wantLine || got.Warnings[0].Line != tt.wantLine {
+				t.Errorf("got %+v, want a broken workload and a warning with the line %q", got, tt.wantLine)
 			}
 		})
 	}
 }
 
-func TestUnreadableWorkloadsAreNotReady(t *testing.T) {
-	f := newFixture(t)
-	f.Client.PrependReactor("list", "pods", func(ktesting.Action) (bool, k8sruntime.Object, error) {
-		return true, nil, errors.New("no quorum")
+func TestUnreadableWorkloads(t *testing.T) {
+	clustertest.InBubble(t, "the API is down", func(t *testing.T) {
+		f := newFixture(t)
+		f.Client.PrependReactor("list", "pods", func(ktesting.Action) (bool, k8sruntime.Object, error) {
+			return true, nil, context.DeadlineExceeded
+		})
+		began := time.Now()
+
+		got, _ := f.end(Begin(t.Context(), f.Env, f.options(false)))
+
+		if !got.Fails() || !strings.Contains(got.Error, "listing workloads") || time.Since(began) > baselineTimeout {
+			t.Errorf("got %+v after %s, want the API's error within %s", got, time.Since(began), baselineTimeout)
+		}
 	})
-	got, err := Begin(t.Context(), f.Env, Options{Cluster: "c", Client: f.Client}).End(t.Context(), nil, time.Minute)
-	if err != nil || got.Ready || !strings.Contains(got.Error, "no quorum") {
-		t.Errorf("got %+v, %v; want a verdict with the API's error", got, err)
-	}
+	clustertest.InBubble(t, "there is no client", func(t *testing.T) {
+		f := newFixture(t)
+		opt := Options{Cluster: "c", ClientErr: errors.New("no kubeconfig")}
+
+		got, _ := f.end(BeginAfter(t.Context(), f.Env, opt, nil))
+
+		if !got.Fails() || got.Error != "no kubeconfig" {
+			t.Errorf("got %+v, want the client's error", got)
+		}
+	})
 }

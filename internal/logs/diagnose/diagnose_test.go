@@ -147,6 +147,14 @@ func TestCauses(t *testing.T) {
 			func(r *run) { r.pendingPod("spec/p", 10, 70) },
 			[]string{"waiting: before its deletion, pod spec/p was not Ready for 60s: it is Pending"},
 		},
+		"a pod whose init container does not finish": {
+			func(r *run) {
+				running := corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}
+				r.pendingPod("spec/p", 10, 70).Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "c", State: running}}
+				r.log("spec/p", 0, 60, "ping: Operation not permitted")
+			},
+			[]string{"waiting: before its deletion, pod spec/p was not Ready for 60s: init container c has not finished"},
+		},
 		"a pod that recovered late": {
 			func(r *run) { r.pod("spec/p", 1); r.warn("kubelet", "Pod", "spec/p", 2, 62, "no volume").Count = 7 },
 			[]string{"warning: Pod spec/p: Bad: no volume (7 times)"},

@@ -113,6 +113,9 @@ func newest(lines []logLine, limit int) []logLine {
 	return lines[1:]
 }
 
+// LastWords returns the message that best says why a container has ended or is stuck, or "".
+func (l *Log) LastWords() string { return quote(l.lastWords().message) }
+
 // lastWords returns the line that best says why a container ended.
 func (l *Log) lastWords() logLine {
 	const justBefore = 5 * time.Second // a process may clean up after its error

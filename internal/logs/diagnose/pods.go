@@ -159,6 +159,12 @@ func (v *view) waitCause(pod *corev1.Pod) (Cause, bool) {
 		c.Kind, c.Text = KindUnschedulable, fmt.Sprintf("pod %s is Unschedulable: %s", c.Object, OneLine(scheduled.Message))
 	case scheduled.Reason == corev1.PodReasonSchedulingGated:
 		return c, false
+	case waited >= veryLongWait && RunningInitContainer(pod) != "":
+		name := RunningInitContainer(pod)
+		c.Text = fmt.Sprintf("pod %s was not Ready for %ds: init container %s has not finished", c.Object, waited/time.Second, name)
+		if l := v.lastLog(func(l *Log) bool { return l.PodUID == pod.UID && l.Container == name }); l != nil {
+			c.Line = l.LastWords()
+		}
 	case waited >= longWait && len(warnings) > 0:
 		last := warnings[len(warnings)-1]
 		c.Text = fmt.Sprintf("pod %s was not Ready for %ds: %s: %s", c.Object, waited/time.Second, last.Reason, quote(last.Message))
@@ -168,6 +174,18 @@ func (v *view) waitCause(pod *corev1.Pod) (Cause, bool) {
 		return c, false
 	}
 	return c, true
+}
+
+// RunningInitContainer returns the name of the init container that a pod is waiting for, or "". A sidecar
+// does not count.
+func RunningInitContainer(pod *corev1.Pod) string {
+	for _, s := range pod.Status.InitContainerStatuses {
+		isSidecar := func(c corev1.Container) bool { return c.Name == s.Name && c.RestartPolicy != nil }
+		if s.State.Running != nil && !slices.ContainsFunc(pod.Spec.InitContainers, isSidecar) {
+			return s.Name
+		}
+	}
+	return ""
 }
 
 // waitOf returns for how much of the test a pod has not been Ready, or 0 if it is Ready or done.

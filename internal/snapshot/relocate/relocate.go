@@ -14,7 +14,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -50,14 +49,14 @@ type Move struct {
 	gone sets.Set[string]
 	// shared holds the old node names that are also the name of an unrelated object, such as a pod.
 	shared sets.Set[string]
-	// Ready lists the pods that were Ready when the snapshot was saved.
-	Ready sets.Set[types.UID]
+	// Ready holds the pods that were Ready when the snapshot was saved, with their saved statuses.
+	Ready []corev1.Pod
 }
 
 // New returns a Move that pairs old and new nodes of the same role, in order. Surplus old nodes are
 // assigned round-robin to the new nodes, preferring untainted ones.
 func New(from, to Place) *Move {
-	m := &Move{from: from, to: to, Heirs: map[string]Node{}, gone: sets.New[string](), Ready: sets.New[types.UID]()}
+	m := &Move{from: from, to: to, Heirs: map[string]Node{}, gone: sets.New[string]()}
 	untainted := xslices.Filter(to.Nodes, func(n Node) bool { return len(n.Taints) == 0 })
 	if len(untainted) == 0 {
 		untainted = to.Nodes

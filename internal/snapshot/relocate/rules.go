@@ -132,7 +132,7 @@ func (m *Move) pod(p *corev1.Pod) bool {
 		p.Spec.NodeName = ""
 	}
 	if condition.PodReady(p) {
-		m.Ready.Insert(p.UID)
+		m.Ready = append(m.Ready, *p.DeepCopy())
 	}
 	ClearStatus(p)
 	for _, name := range PodNetworkAnnotations {

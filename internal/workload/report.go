@@ -1,0 +1,157 @@
+package workload
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+)
+
+// These keep the text short for a big cluster. JSON has all.
+const (
+	mostDetails = 20
+	mostNames   = 8
+)
+
+// users returns the results of the user's workloads.
+func (v *Verdict) users() []Result {
+	return xslices.Filter(v.All, func(r Result) bool { return !r.System })
+}
+
+func withStatus(all []Result, wanted Status) []Result {
+	return xslices.Filter(all, func(r Result) bool { return r.Status == wanted })
+}
+
+// summary counts the user's workloads, and kluster's own only if there are no others or one is broken.
+func (v *Verdict) summary() string {
+	if v.Error != "" {
+		return "cannot check the workloads: " + v.Error
+	}
+	users := v.users()
+	if !v.Trial { // the command is not meant to test them
+		users = xslices.Filter(users, func(r Result) bool { return r.Status != StatusNotTested })
+	}
+	broken := len(withStatus(users, StatusBroken))
+	ownBroken := len(v.Broken) - broken
+
+	var text string
+	switch {
+	case len(users) == 0 && v.Ready:
+		return "kluster's own workloads are ready again"
+	case broken == 0 && ownBroken > 0:
+		return fmt.Sprintf("%d of kluster's own workloads did not become ready again", ownBroken)
+	case broken > 0:
+		text = fmt.Sprintf("%d of %d workloads did not become ready again", broken, len(users))
+	default:
+		text = fmt.Sprintf("%d of %d workloads are ready again", len(withStatus(users, StatusWorking)), len(users))
+	}
+	if ownBroken > 0 {
+		text += fmt.Sprintf(", nor did %d of kluster's own", ownBroken)
+	}
+	if untested := len(withStatus(users, StatusNotTested)); untested > 0 {
+		text += fmt.Sprintf("; %d not tested", untested)
+	}
+	return text
+}
+
+// Report prints the verdict, if there is one.
+func (v *Verdict) Report(to status.Reporter) {
+	switch {
+	case v == nil:
+		return
+	case v.Ready && !v.NothingTested:
+		to.Note("%s", v.summary())
+	default:
+		to.Note("warning: %s", v.summary())
+	}
+	if v.Ready && !v.Trial {
+		return
+	}
+
+	v.reportBroken(to)
+	v.reportWarnings(to)
+	if v.Trial {
+		v.reportOthers(to)
+	}
+	v.Check.report(to)
+	for _, undo := range v.Undo {
+		to.Note("to go back, run: %s", undo)
+	}
+}
+
+func (v *Verdict) reportBroken(to status.Reporter) {
+	for i, b := range v.Broken {
+		switch {
+		case i == mostDetails:
+			to.Note("  also broken: %s", names(xslices.Map(v.Broken[i:], func(b Broken) Ref { return b.Ref })))
+			return
+		case b.isBatch():
+			to.Note("  %s: %s", b.Ref, b.Cause)
+		default:
+			to.Note("  %s (%d of %d ready): %s", b.Ref, b.ReadyPods, b.WantedPods, b.Cause)
+		}
+		reportLine(to, b.Line)
+		for _, change := range b.Changes {
+			to.Note("    %s", change)
+		}
+	}
+}
+
+func (v *Verdict) reportWarnings(to status.Reporter) {
+	for i, w := range v.Warnings {
+		if i == mostDetails {
+			to.Note("  further warnings: %s", names(xslices.Map(v.Warnings[i:], func(w Warning) Ref { return w.Ref })))
+			return
+		}
+		to.Note("  warning: %s: %s", w.Ref, w.Text)
+		reportLine(to, w.Line)
+	}
+}
+
+func reportLine(to status.Reporter, line string) {
+	if line != "" {
+		to.Note("    log: %s", line)
+	}
+}
+
+// reportOthers names the workloads that work again, and those that were not tested.
+func (v *Verdict) reportOthers(to status.Reporter) {
+	refOf := func(r Result) Ref { return r.Ref }
+	if again := xslices.Filter(v.All, func(r Result) bool { return r.WasBroken && r.isBack() }); len(again) > 0 {
+		to.Note("  working again: %s", names(xslices.Map(again, refOf)))
+	}
+
+	untested := withStatus(v.users(), StatusNotTested)
+	for _, reason := range xslices.Distinct(xslices.Map(untested, func(r Result) string { return r.Reason })) {
+		same := xslices.Filter(untested, func(r Result) bool { return r.Reason == reason })
+		to.Note("  not tested (%s): %s", reason, names(xslices.Map(same, refOf)))
+	}
+
+	if len(v.Move) > 0 {
+		to.Note("to test workloads on the changed nodes, move their pods there, and then repeat this command:")
+	}
+	for _, command := range v.Move {
+		to.Note("  %s", command)
+	}
+}
+
+func names(refs []Ref) string {
+	text := strings.Join(xslices.Map(refs[:min(len(refs), mostNames)], Ref.String), ", ")
+	if len(refs) > mostNames {
+		text += fmt.Sprintf(" and %d more", len(refs)-mostNames)
+	}
+	return text
+}
+
+func (u *UserCheck) report(to status.Reporter) {
+	switch {
+	case u == nil:
+	case u.Passed:
+		to.Note("the check passed: %s", u.Command)
+	case u.Evidence == "":
+		to.Note("warning: the check failed with status %d: %s", u.ExitCode, u.Command)
+	default:
+		to.Note("warning: the check failed with status %d: %s; logs were saved to %s", u.ExitCode, u.Command, u.Evidence)
+	}
+}

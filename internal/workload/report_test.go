@@ -1,0 +1,55 @@
+package workload
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestSummary(t *testing.T) {
+	dns := Ref{kindDeployment, "kube-system", "coredns"}
+	web := Ref{kindDeployment, "x", "web"}
+	result := func(ref Ref, status Status) Result { return Result{Ref: ref, Status: status, System: ref == dns} }
+	for _, tt := range []struct {
+		name string
+		all  []Result
+		want string
+	}{
+		{"only kluster's", []Result{result(dns, StatusWorking)}, "kluster's own workloads are ready again"},
+		{"all work", []Result{result(dns, StatusWorking), result(web, StatusWorking)}, "1 of 1 workloads are ready again"},
+		{
+			"DNS is broken", []Result{result(dns, StatusBroken), result(web, StatusWorking)},
+			"1 of kluster's own workloads did not become ready again",
+		},
+		{
+			"both are broken", []Result{result(dns, StatusBroken), result(web, StatusBroken)},
+			"1 of 1 workloads did not become ready again, nor did 1 of kluster's own",
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			v := &Verdict{All: tt.all, Broken: make([]Broken, len(withStatus(tt.all, StatusBroken)))}
+			v.Ready = len(v.Broken) == 0
+			if got := v.summary(); got != tt.want {
+				t.Errorf("got %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestTheTextOfABigClusterIsShort(t *testing.T) {
+	v := &Verdict{Ready: true, Trial: true}
+	for i := range 500 {
+		v.All = append(v.All, Result{Ref: Ref{kindJob, "x", fmt.Sprint(i)}, Status: StatusNotTested, Reason: "it has finished"})
+	}
+	if got := textOf(v); strings.Count(got, "\n") != 2 || !strings.HasSuffix(got, "Job x/7 and 492 more\n") {
+		t.Errorf("got %q, want two lines that name 8 Jobs", got)
+	}
+}
+
+func TestAFailedCheckFailsTheVerdict(t *testing.T) {
+	v := &Verdict{Ready: true, Trial: true, Check: &UserCheck{Command: "make test", ExitCode: 2, Evidence: "./logs"}}
+	const want = "warning: the check failed with status 2: make test; logs were saved to ./logs\n"
+	if got := textOf(v); !v.Fails() || !strings.HasSuffix(got, want) {
+		t.Errorf("got Fails() = %t and %q, want true and the last line %q", v.Fails(), got, want)
+	}
+}

@@ -1,0 +1,72 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+)
+
+// unschedulablePatience exceeds the ten seconds that the scheduler may take to retry after a change in the cluster.
+const unschedulablePatience = 15 * time.Second
+
+// Saved holds the pods that were Ready in a snapshot, with their statuses at that time.
+type Saved struct {
+	Pods []corev1.Pod
+	At   time.Time
+}
+
+// AwaitRestored waits until the workloads of a snapshot work in the cluster that was created from it. A
+// failure costs the user that cluster, so a pod that can run has time until ctx ends. Pods that cannot be
+// scheduled, have failed for good or are missing only cause a warning.
+func AwaitRestored(ctx context.Context, env *cluster.Env, opt Options, saved Saved, step status.Step) error {
+	c := newCheck(ctx, env, opt, apiTimeout)
+	before := c.Before()
+	before.setPods(saved.Pods)
+	before.at = saved.At.Add(c.clockAhead)
+	c.judge.expected = expectations(before, before.at, func(pod *corev1.Pod) bool { return before.works(pod, false) })
+
+	w := &waiter{Check: c, step: step, isFinal: c.judge.isRestored}
+	err := w.wait(ctx, math.MaxInt64)
+	switch {
+	case err == nil:
+	case w.last.State == nil || errors.Is(ctx.Err(), context.Canceled) && !hasTimedOut(ctx):
+		return err
+	default:
+		broken := c.verdictOf(context.WithoutCancel(ctx), w.last, nil).Broken
+		return fmt.Errorf("%w: %s", err, strings.Join(xslices.Map(broken, Broken.describe), "; "))
+	}
+
+	for _, b := range c.verdictOf(ctx, w.last, nil).Broken {
+		step.Note("warning: %s", b.describe())
+	}
+	if w.trafficErr != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		step.Note("warning: requests to Services may fail: %v", w.trafficErr)
+		return nil
+	}
+	return context.Cause(ctx)
+}
+
+func (b Broken) describe() string { return b.Ref.String() + ": " + b.Cause }
+
+// isRestored is like isFinal, but never gives up on a pod that has a node.
+func (j *judge) isRestored(l look) bool {
+	mayRun := func(pod *corev1.Pod) bool {
+		return conditionOf(pod, corev1.PodScheduled).Reason != corev1.PodReasonUnschedulable
+	}
+	for _, s := range xslices.Filter(l.standings, standing.isShort) {
+		if len(s.young) > 0 || slices.ContainsFunc(s.down, mayRun) || l.at.Sub(j.waitBegan) < unschedulablePatience {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(l.runs, func(r runs) bool { return r.isOpen })
+}

@@ -1,0 +1,202 @@
+package workload
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+)
+
+// This file turns the last look into a Verdict.
+
+const reasonElsewhere = "no pod runs on a changed node"
+
+// isBack reports whether a workload works, on whichever node.
+func (r Result) isBack() bool { return r.Status == StatusWorking || r.Reason == reasonElsewhere }
+
+func (c *Check) verdictOf(ctx context.Context, l look, complaints []Warning) *Verdict {
+	v := &Verdict{Broken: []Broken{}, Warnings: complaints, Trial: c.opt.Trial}
+	results := map[Ref]Result{}
+	for _, ref := range l.all() {
+		results[ref] = Result{Ref: ref, Status: StatusNotTested, Reason: c.judge.whyUnexpected(ref, l.State)}
+	}
+	c.judge.addStandings(v, results, l)
+	c.judge.addRuns(v, results, l)
+
+	slices.SortFunc(v.Broken, func(a, b Broken) int { return compareRefs(a.Ref, b.Ref) })
+	c.explain(ctx, v, l)
+	for _, b := range v.Broken {
+		results[b.Ref] = Result{Ref: b.Ref, Status: StatusBroken, Reason: b.Cause}
+	}
+	for _, ref := range slices.SortedFunc(maps.Keys(results), compareRefs) {
+		r := results[ref]
+		r.System = l.IsSystem(ref) || c.Before().IsSystem(ref)
+		r.WasBroken = c.judge.expected[ref] != nil && c.judge.expected[ref].WasBroken
+		v.All = append(v.All, r)
+	}
+
+	v.Ready = len(v.Broken) == 0
+	users := v.users()
+	v.NothingTested = c.opt.Trial && len(users) > 0 && len(withStatus(users, StatusNotTested)) == len(users)
+	v.Move = c.moveCommands(ctx, users, l.State)
+	return v
+}
+
+// whyUnexpected says why a workload has no expectation, or needs no pods.
+func (j *judge) whyUnexpected(ref Ref, now *State) string {
+	switch {
+	case ref.Kind == kindDaemonSet && now.controllers[ref].replicas == 0:
+		return "it selects no node"
+	case ref.hasReplicas() && now.controllers[ref].replicas == 0:
+		return "it is scaled to zero"
+	case j.before.identityOf(ref) == "":
+		return "it was created during the change"
+	case ref.isBatch() && j.before.isFailing(ref):
+		return "it was failing before the change"
+	case ref.isBatch(), !ref.hasReplicas() && len(now.Pods(ref)) == 0:
+		return "it has finished"
+	}
+	return "it was not ready before the change"
+}
+
+func (j *judge) addStandings(v *Verdict, results map[Ref]Result, l look) {
+	for _, s := range l.standings {
+		v.Workloads++
+		// If the time is up, a young pod gets the benefit of the doubt, unless it has crashed.
+		for _, pod := range s.young {
+			if _, crashed := j.lastCrashOf(pod, s.Ref); crashed {
+				s.down = append(s.down, pod)
+			} else {
+				s.back = append(s.back, pod)
+			}
+		}
+
+		tested := xslices.Filter(s.back, j.isTested)
+		switch {
+		case s.isShort():
+			v.Broken = append(v.Broken, Broken{Ref: s.Ref, ReadyPods: len(s.back), WantedPods: s.wanted, Pod: j.worst(s, l.State)})
+		case s.wanted == 0:
+		case len(tested) == 0:
+			results[s.Ref] = Result{Ref: s.Ref, Status: StatusNotTested, Reason: reasonElsewhere}
+		default:
+			results[s.Ref] = Result{Ref: s.Ref, Status: StatusWorking, Reason: "it is ready on " + nodesOf(tested)}
+			if pod, found := xslices.Find(tested, func(pod *corev1.Pod) bool { return j.compared[pod.UID].warning != "" }); found {
+				v.Warnings = append(v.Warnings, Warning{Ref: s.Ref, Text: "pod " + pod.Name + " " + j.compared[pod.UID].warning})
+			}
+		}
+	}
+}
+
+// worst returns the pod that best explains a broken workload, or nil.
+func (j *judge) worst(s standing, now *State) *corev1.Pod {
+	failed := xslices.Filter(now.pods[s.Ref], func(pod *corev1.Pod) bool { return pod.Status.Phase == corev1.PodFailed })
+	if pods := slices.Concat(xslices.Filter(s.down, j.isTested), s.down, failed); len(pods) > 0 {
+		return pods[0]
+	}
+	return nil
+}
+
+func (j *judge) lastCrashOf(pod *corev1.Pod, ref Ref) (crash, bool) {
+	for _, c := range containersOf(pod) {
+		if last, crashed := j.crashOf(pod, c, j.expected[ref]); crashed {
+			return last, true
+		}
+	}
+	return crash{}, false
+}
+
+// nodesOf names the nodes of some pods, or counts them if they are many.
+func nodesOf(pods []*corev1.Pod) string {
+	const most = 3
+	nodes := sets.List(sets.New(xslices.Map(pods, func(pod *corev1.Pod) string { return pod.Spec.NodeName })...))
+	if len(nodes) > most {
+		return status.Count(len(nodes), "node")
+	}
+	return strings.Join(nodes, ", ")
+}
+
+func (j *judge) addRuns(v *Verdict, results map[Ref]Result, l look) {
+	for _, r := range l.runs {
+		if _, exists := results[r.Ref]; !exists {
+			continue
+		}
+		if r.status == StatusNotTested && j.expected[r.Ref].WasBroken {
+			r.reason = "an earlier change broke it, and no run has succeeded since"
+		}
+		results[r.Ref] = Result{Ref: r.Ref, Status: r.status, Reason: r.reason}
+		if r.status == StatusBroken {
+			v.Workloads++ // so that it is never less than the number of broken ones
+			v.Broken = append(v.Broken, Broken{Ref: r.Ref, WantedPods: 1, Pod: r.pod})
+		}
+		if r.warning != "" {
+			v.Warnings = append(v.Warnings, Warning{Ref: r.Ref, Text: r.warning})
+		}
+	}
+}
+
+// moveCommands returns the commands that replace the pods of untested workloads while only the changed
+// nodes accept pods. They leave the workloads' specs alone, so the stored expectations still apply.
+func (c *Check) moveCommands(ctx context.Context, users []Result, now *State) []string {
+	pods := map[string][]string{}
+	for _, r := range users {
+		isMovable := r.Reason == reasonElsewhere && r.hasReplicas() && r.Kind != kindDaemonSet
+		if pod, found := xslices.Find(now.Pods(r.Ref), canMove); found && isMovable {
+			pods[r.Namespace] = append(pods[r.Namespace], pod.Name)
+		}
+	}
+	if len(pods) == 0 {
+		return nil
+	}
+	others := c.otherOpenNodes(ctx)
+	if others == "" {
+		return nil
+	}
+
+	kubectl := "kluster kubectl --cluster " + c.opt.Cluster + " -- "
+	commands := []string{kubectl + "cordon " + others}
+	for _, namespace := range slices.Sorted(maps.Keys(pods)) {
+		commands = append(commands, kubectl+"delete pod --namespace "+namespace+" "+strings.Join(pods[namespace], " "))
+	}
+	return append(commands, kubectl+"uncordon "+others)
+}
+
+// canMove is false for a pod with a PVC, because kluster's volumes are local.
+func canMove(pod *corev1.Pod) bool {
+	return !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
+}
+
+// otherOpenNodes names the unchanged nodes that are not cordoned. It returns "" if no changed node accepts pods.
+func (c *Check) otherOpenNodes(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, baselineTimeout)
+	defer cancel()
+	nodes, err := c.opt.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return "" // it is only advice
+	}
+
+	var others []string
+	hasTarget := false
+	for _, n := range xslices.Filter(nodes.Items, func(n corev1.Node) bool { return !n.Spec.Unschedulable }) {
+		if !c.judge.changed.Has(n.Name) {
+			others = append(others, n.Name)
+		} else if !slices.ContainsFunc(n.Spec.Taints, isLastingTaint) {
+			hasTarget = true
+		}
+	}
+	if !hasTarget {
+		return ""
+	}
+	return strings.Join(others, " ")
+}
+
+// isLastingTaint ignores the taints that follow a node's conditions, which may be seconds behind.
+func isLastingTaint(t corev1.Taint) bool {
+	return t.Effect != corev1.TaintEffectPreferNoSchedule && !strings.HasPrefix(t.Key, "node.kubernetes.io/")
+}
