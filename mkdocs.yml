@@ -62,6 +62,7 @@ nav:
   - Snapshots: snapshots.md
   - Fault injection: faults.md
   - Container runtimes: runtimes.md
+  - The verdict on workloads: verdict.md
   - Host devices and GPUs: devices.md
   - e2e tests: e2e.md
   - Node images: node-image.md

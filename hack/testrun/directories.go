@@ -64,7 +64,7 @@ var directories = map[string]string{
 
 	"test/internal/...":          core,
 	"test/internal/sequence":     "sequences",
-	"test/internal/ordinary/...": "pool reset sequences",
+	"test/internal/ordinary/...": "pool reset runtimes sequences",
 
 	"hack":                   "",
 	"hack/bench/...":         "",
@@ -156,7 +156,7 @@ var directories = map[string]string{
 	"internal/testing/testbed/...":        "downloads",
 	"internal/upgrade/...":                "nodes upgrade",
 	"internal/usercheck/...":              "runtimes",
-	"internal/workload/...":               "nodes runtimes sequences upgrade",
+	"internal/workload/...":               "lifecycle nodes runtimes sequences snapshots upgrade",
 	"internal/nodeagent/apiproxy/...":     "cluster ha nodes",
 	"internal/nodeagent/boot/...":         "cluster configs ha kind nodeimage snapshots",
 	"internal/nodeagent/bootstrap/...":    "cluster ha nodes snapshots",
