@@ -333,6 +333,15 @@ func TestRepeatedErrors(t *testing.T) {
 			want: "web=working", wantText: []string{"log: " + complaint}, wantWarnings: 1, wantWait: trialUptime,
 		},
 		{
+			name: "a new one behind a readiness probe",
+			after: func(f *fixture) {
+				f.setPod("web", runningFor(0), withReadinessProbe)
+				f.log("web", complaint)
+				f.logEverySecond("web", complaint, 60)
+			},
+			want: "web=working", wantWarnings: 1, wantWait: reconnection + slowInterval,
+		},
+		{
 			name: "one that was logged before", before: func(f *fixture) { f.log("web", complaint) }, after: complain,
 			want: "web=working", wantWait: trialUptime,
 		},
@@ -343,7 +352,7 @@ func TestRepeatedErrors(t *testing.T) {
 				startDatabaseSlowly(f)
 				f.logEverySecond("web", "ERROR connection refused", 27)
 			},
-			want: "db=working, web=working", wantWait: 29 * time.Second,
+			want: "db=working, web=working", wantWait: 30 * time.Second,
 		},
 	})
 }

@@ -86,7 +86,7 @@ func (c *Check) readBothEnds(ctx context.Context, pod *corev1.Pod, container str
 	return slices.Concat(head, []byte("\n"), tail), err
 }
 
-// newComplaint is a repeated complaint that a workload did not log before the change.
+// newComplaint is a complaint that a workload did not log before the change.
 type newComplaint struct {
 	*diagnose.Complaint
 	ref       Ref
@@ -121,7 +121,7 @@ func (c *Check) newComplaintsOf(ctx context.Context, s standing) []newComplaint 
 			return
 		}
 		for _, complaint := range diagnose.Complaints(text) {
-			if complaint.IsRepeated() && !slices.Contains(known, hashOf(complaint)) {
+			if !slices.Contains(known, hashOf(complaint)) {
 				found = append(found, newComplaint{complaint, s.Ref, container})
 			}
 		}
@@ -134,13 +134,13 @@ func (c *Check) newComplaintsOf(ctx context.Context, s standing) []newComplaint 
 func lastingComplaints(all []newComplaint, calm, now time.Time) (warnings []Warning, isOpen bool) {
 	named := map[Ref]bool{}
 	for _, c := range all {
-		if c.Last.After(calm) && !named[c.ref] {
+		if c.IsRepeated() && c.Last.After(calm) && !named[c.ref] {
 			named[c.ref] = true
 			text := fmt.Sprintf("container %s is Ready, but repeats a message that it did not log before (%d times)",
 				c.container, c.Times())
 			warnings = append(warnings, Warning{Ref: c.ref, Text: text, Line: c.Line})
 		}
 	}
-	mayContinue := func(c newComplaint) bool { return !named[c.ref] && now.Sub(c.Last) <= 2*c.LongestGap+time.Second }
+	mayContinue := func(c newComplaint) bool { return !named[c.ref] && now.Sub(c.Last) <= 2*c.LongestGap+propagation }
 	return warnings, now.Before(calm.Add(complaintPatience)) && slices.ContainsFunc(all, mayContinue)
 }
