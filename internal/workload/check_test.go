@@ -46,7 +46,8 @@ func runSwaps(t *testing.T, tests []swapCase) {
 			if len(got.Warnings) != tt.wantWarnings {
 				t.Errorf("got the warnings %+v, want %d", got.Warnings, tt.wantWarnings)
 			}
-			if want := strings.Contains(tt.want, "broken") || tt.want != "" && !strings.Contains(tt.want, "working"); got.Fails() != want {
+			isUntested := tt.want != "" && !strings.Contains(tt.want, "working")
+			if want := isUntested || strings.Contains(tt.want, "broken"); got.Fails() != want {
 				t.Errorf("got Fails() = %t, want %t", got.Fails(), want)
 			}
 		})
@@ -526,7 +527,8 @@ func TestVerdictHidesSecrets(t *testing.T) {
 				f.logEverySecond("db", "ERROR opensesame", 60)
 			})
 
-			if len(got.Broken) != 1 || len(got.Warnings) != 1 || got.Broken[0].Line != tt.wantLine || got.Warnings[0].Line != tt.wantLine {
+			if len(got.Broken) != 1 || len(got.Warnings) != 1 ||
+				got.Broken[0].Line != tt.wantLine || got.Warnings[0].Line != tt.wantLine {
 				t.Errorf("got %+v, want a broken workload and a warning with the line %q", got, tt.wantLine)
 			}
 		})

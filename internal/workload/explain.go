@@ -81,7 +81,8 @@ func (j *judge) hiddenCause(b Broken) (cause, container string) {
 		return fmt.Sprintf("pod %s is Ready, but %s", b.Pod.Name, fault), ""
 	case crashed && last.reason != diagnose.ReasonOOM:
 		ran := last.length().Round(time.Second)
-		return fmt.Sprintf("container %s of pod %s exited with code %d after %s", last.container, b.Pod.Name, last.code, ran), last.container
+		cause = fmt.Sprintf("container %s of pod %s exited with code %d after %s", last.container, b.Pod.Name, last.code, ran)
+		return cause, last.container
 	}
 	return "", ""
 }

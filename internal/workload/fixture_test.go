@@ -126,7 +126,8 @@ func (f *fixture) finishRun(code int32) {
 	if code != 0 {
 		phase, condition = corev1.PodFailed, batchv1.JobFailed
 	}
-	exit := &corev1.ContainerStateTerminated{ExitCode: code, ContainerID: "cron", StartedAt: ago(0), FinishedAt: ago(time.Millisecond)}
+	exit := &corev1.ContainerStateTerminated{ExitCode: code, ContainerID: "cron", StartedAt: ago(0)}
+	exit.FinishedAt = ago(time.Millisecond)
 	f.setRun(condition)
 	f.setPod("cron", corev1.ContainerStatus{State: corev1.ContainerState{Terminated: exit}}, ofJob(phase))
 }
@@ -134,7 +135,8 @@ func (f *fixture) finishRun(code int32) {
 func ago(d time.Duration) metav1.Time { return metav1.NewTime(time.Now().Add(-d)) }
 
 func runningFor(d time.Duration) corev1.ContainerStatus {
-	return corev1.ContainerStatus{Ready: true, State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: ago(d)}}}
+	running := &corev1.ContainerStateRunning{StartedAt: ago(d)}
+	return corev1.ContainerStatus{Ready: true, State: corev1.ContainerState{Running: running}}
 }
 
 // crashed returns a container whose last attempt began some time ago, and has just ended.

@@ -38,16 +38,16 @@ func (v *Verdict) summary() string {
 	var text string
 	switch {
 	case len(users) == 0 && v.Ready:
-		return "kluster's own workloads are ready again"
+		return "the system workloads are ready again"
 	case broken == 0 && ownBroken > 0:
-		return fmt.Sprintf("%d of kluster's own workloads did not become ready again", ownBroken)
+		return fmt.Sprintf("%s did not become ready again", status.Count(ownBroken, "system workload"))
 	case broken > 0:
 		text = fmt.Sprintf("%d of %d workloads did not become ready again", broken, len(users))
 	default:
 		text = fmt.Sprintf("%d of %d workloads are ready again", len(withStatus(users, StatusWorking)), len(users))
 	}
 	if ownBroken > 0 {
-		text += fmt.Sprintf(", nor did %d of kluster's own", ownBroken)
+		text += fmt.Sprintf(", nor did %s", status.Count(ownBroken, "system workload"))
 	}
 	if untested := len(withStatus(users, StatusNotTested)); untested > 0 {
 		text += fmt.Sprintf("; %d not tested", untested)

@@ -15,15 +15,15 @@ func TestSummary(t *testing.T) {
 		all  []Result
 		want string
 	}{
-		{"only kluster's", []Result{result(dns, StatusWorking)}, "kluster's own workloads are ready again"},
+		{"only kluster's", []Result{result(dns, StatusWorking)}, "the system workloads are ready again"},
 		{"all work", []Result{result(dns, StatusWorking), result(web, StatusWorking)}, "1 of 1 workloads are ready again"},
 		{
 			"DNS is broken", []Result{result(dns, StatusBroken), result(web, StatusWorking)},
-			"1 of kluster's own workloads did not become ready again",
+			"1 system workload did not become ready again",
 		},
 		{
 			"both are broken", []Result{result(dns, StatusBroken), result(web, StatusBroken)},
-			"1 of 1 workloads did not become ready again, nor did 1 of kluster's own",
+			"1 of 1 workloads did not become ready again, nor did 1 system workload",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -159,7 +159,9 @@ func (s *State) readBatch(ctx context.Context, client kubernetes.Interface) erro
 	if err != nil {
 		return err
 	}
-	slices.SortStableFunc(jobs.Items, func(a, b batchv1.Job) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	slices.SortStableFunc(jobs.Items, func(a, b batchv1.Job) int {
+		return a.CreationTimestamp.Compare(b.CreationTimestamp.Time)
+	})
 	for _, job := range jobs.Items {
 		s.addController(kindJob, &job, &job.Spec.Template, nil)
 		ref := s.topOf(Ref{kindJob, job.Namespace, job.Name})

@@ -59,7 +59,7 @@ func (s *State) identityOf(ref Ref) string {
 
 func (c *Check) controlPlanes(ctx context.Context) ([]provider.Node, error) {
 	machines, err := cluster.Machines(ctx, c.env.Provider, c.opt.Cluster)
-	return xslices.Filter(machines, func(n provider.Node) bool { return cluster.IsControlPlane(n) && cluster.IsRunning(n) }), err
+	return xslices.Filter(xslices.Filter(machines, cluster.IsControlPlane), cluster.IsRunning), err
 }
 
 // readStored returns the newest copy, because a node may have been down or added since.
