@@ -173,7 +173,7 @@ func (c *Cluster) RemoveNodes(ctx context.Context, opt RemoveOptions, nodes ...s
 	if len(nodes) == 0 {
 		return nil
 	}
-	_, err := node.Remove(ctx, c.engine.env, node.RemoveOptions{
+	_, _, err := node.Remove(ctx, c.engine.env, node.RemoveOptions{
 		Cluster: c.name, Nodes: nodes, Force: opt.Force, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
 	})
 	return markNotFound(err)

@@ -44,7 +44,7 @@ type BrokenWorkload struct {
 // broken workload is an error only if its PodDisruptionBudget stops the swap. The verdict is returned
 // in that case too.
 func (c *Cluster) SwapRuntime(ctx context.Context, opt SwapOptions) (Verdict, error) {
-	done, err := runtimeswap.Run(ctx, c.engine.env, runtimeswap.Options{
+	done, _, err := runtimeswap.Run(ctx, c.engine.env, runtimeswap.Options{
 		Cluster: c.name, Nodes: opt.Nodes, Runtime: opt.Runtime, OCIRuntime: opt.OCIRuntime,
 		Force: opt.Force, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
 	})

@@ -116,6 +116,8 @@ var directories = map[string]string{
 	"internal/cli/topcmd/...":             "docs",
 	"internal/cluster/...":                core + " kind snapshots",
 	"internal/cluster/devices/...":        "devices",
+	"internal/cluster/etcdmembers/...":    "components ha nodes",
+	"internal/change/...":                 "components crashes ha lifecycle nodes runtimes sequences upgrade",
 	"internal/cluster/drain/...":          "nodes runtimes upgrade",
 	"internal/cluster/localvolume/...":    "pool reset snapshots",
 	"internal/cluster/agent/...":          "nodes reset snapshots",

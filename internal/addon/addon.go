@@ -9,9 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/client-go/dynamic"
+
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
@@ -90,6 +94,10 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 	if err != nil {
 		return nil, err
 	}
+	how := change.Options{Kind: changespec.Addon, Cluster: opt.Cluster}
+	if _, err := change.Open(ctx, env, how); err != nil { // without the lock, which must not wait for an image build
+		return nil, err
+	}
 	nodes, f, err := cluster.MachinesOf(ctx, env.Provider, opt.Cluster)
 	if err != nil {
 		return nil, err
@@ -110,16 +118,19 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 	if err := j.Prepare(ctx, testimages.MissingAnywhere(lacking), step); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
-	defer cancel()
-	if err := j.Load(ctx, step); err != nil {
-		return nil, err
-	}
 	values := addonspec.Values{
 		Cluster: opt.Cluster, Kubernetes: f.Kubernetes, Subnets: f.Subnets, PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets,
 		SelfSignedKubelets: nodeConf.SelfSignedKubelet,
 	}
-	if err := j.Install(ctx, values, step); err != nil {
+	_, err = change.Run(ctx, env, how, func(ctx context.Context, _ *change.Cluster) error {
+		ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
+		defer cancel()
+		if err := j.Load(ctx, step); err != nil {
+			return err
+		}
+		return j.Install(ctx, values, step)
+	})
+	if err != nil {
 		return nil, err
 	}
 	for _, a := range j.All {
@@ -160,11 +171,18 @@ func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, node
 // user's custom resources. Images stay on the nodes. Uninstall fails without changing anything if
 // an add-on is not installed, is required by another add-on or by a VolumeSnapshot, or is the pod
 // network.
-func Uninstall(ctx context.Context, env *cluster.Env, opt Options) (err error) {
-	_, client, err := apiaccess.Clients(ctx, env, opt.Cluster)
-	if err != nil {
-		return err
-	}
+func Uninstall(ctx context.Context, env *cluster.Env, opt Options) error {
+	how := change.Options{Kind: changespec.Addon, Cluster: opt.Cluster}
+	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) error {
+		if err := c.Connect(ctx); err != nil {
+			return err
+		}
+		return uninstall(ctx, env, c.Dynamic, opt)
+	})
+	return err
+}
+
+func uninstall(ctx context.Context, env *cluster.Env, client dynamic.Interface, opt Options) (err error) {
 	have, err := readRecords(ctx, client)
 	if err != nil {
 		return err

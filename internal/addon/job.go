@@ -12,7 +12,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/load"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
@@ -148,23 +147,4 @@ func (j *Job) Load(ctx context.Context, reporter status.Reporter) error {
 		return err
 	}
 	return load.Send(ctx, j.env, j.Nodes, source, false, reporter)
-}
-
-// ApplyRuntimeClasses creates the RuntimeClasses for the named OCI runtimes.
-func ApplyRuntimeClasses(ctx context.Context, client dynamic.Interface, names []string) error {
-	table, err := addonspec.Load()
-	if err != nil {
-		return err
-	}
-	classes, err := table.RuntimeClasses(names)
-	if err != nil {
-		return err
-	}
-	for _, o := range classes {
-		err := apicall.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error { return apicall.ApplyObject(ctx, client, o) })
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -181,7 +182,7 @@ func (t *target) batch() *provision.Batch {
 	return batch
 }
 
-func (t *target) lock(ctx context.Context, w clusterlock.Work) (context.Context, func(), error) {
+func (t *target) lock(ctx context.Context, w changespec.Kind) (context.Context, func(), error) {
 	return clusterlock.Acquire(ctx, t.Env, w, t.name, t.machines)
 }
 

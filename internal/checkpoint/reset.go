@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
@@ -312,9 +313,9 @@ func (r *reset) hasWork() bool {
 }
 
 func (r *reset) apply(ctx context.Context) error {
-	work := clusterlock.ResetWork
+	work := changespec.Reset
 	if r.opt.pooled {
-		work = clusterlock.RecycleWork
+		work = changespec.Recycle
 	}
 	ctx, unlock, err := r.target.lock(ctx, work)
 	if err != nil {

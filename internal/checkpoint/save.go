@@ -17,10 +17,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -51,7 +51,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	if n, ok := xslices.Find(t.nodes, func(n apiservers.Member) bool { return n.State != provider.StateRunning }); ok {
 		return nil, cluster.PreconditionError(fmt.Errorf("%s is %s; all nodes must be running to save a checkpoint", n.Name, n.State), "start it: kluster start %s", t.name)
 	}
-	ctx, unlock, err := t.lock(ctx, clusterlock.CheckpointWork)
+	ctx, unlock, err := t.lock(ctx, changespec.Checkpoint)
 	if err != nil {
 		return nil, err
 	}

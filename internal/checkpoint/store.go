@@ -12,9 +12,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -208,7 +208,7 @@ func Delete(ctx context.Context, env *cluster.Env, clusterName, name string) err
 	if err != nil {
 		return err
 	}
-	ctx, unlock, err := t.lock(ctx, clusterlock.CheckpointWork)
+	ctx, unlock, err := t.lock(ctx, changespec.Checkpoint)
 	if err != nil {
 		return err
 	}

@@ -42,6 +42,7 @@ func newCertsCmd(a *app) *cobra.Command {
 	}
 	a.AddClusterArg(renew, &opts.Cluster)
 	command.AddKubeconfig(renew, &opts.Kubeconfig)
+	renew.Flags().BoolVar(&opts.Force, "force", false, "restart etcd even if it loses its quorum meanwhile")
 	addTimeout(renew, &opts.Timeout, "time limit, including restarts")
 	command.AddOutput(renew, &output, command.FormatName)
 	return command.NewGroupCmd("certs", "Manage the certificates of a cluster", renew)

@@ -85,6 +85,7 @@ func (o *componentOptions) addFlags(a *app, cmd *cobra.Command) {
 	f.StringSliceVar(&o.Nodes, "node", nil, "node to change (repeatable)")
 	f.BoolVar(&o.all, "all", false, "change all nodes that run the component (the default)")
 	f.BoolVar(&o.NoRollback, "no-rollback", false, "keep a binary that does not become healthy")
+	f.BoolVar(&o.Force, "force", false, "restart etcd even if it loses its quorum meanwhile")
 	f.DurationVar(&o.Timeout, "timeout", component.DefaultTimeout, "time for each component to become healthy")
 	command.AddOutput(cmd, &o.output, command.FormatName)
 	command.Complete(cmd, "node", a.Complete.AllNodeNames)

@@ -12,7 +12,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/node"
-	"github.com/kluster-project/kluster/internal/workload"
 )
 
 type nodeRemoveOptions struct {
@@ -84,14 +83,13 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 		}
 	}
 	began := time.Now()
-	removed, err := node.Remove(ctx, env, opts.RemoveOptions)
+	removed, verdict, err := node.Remove(ctx, env, opts.RemoveOptions)
+	verdict.Report(env.Reporter)
 	if err == nil {
 		a.Reporter().Note("removed %s from cluster %s in %s", plural(len(removed), "node"), opts.Cluster, status.Short(time.Since(began)))
 	}
 	names := make([]string, 0, len(removed))
-	var verdict *workload.Verdict
 	for _, n := range removed {
-		verdict = n.Verdict
 		names = append(names, n.Node)
 	}
 	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(removed), names...))

@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
-	"github.com/kluster-project/kluster/internal/workload"
 )
 
 type runtimeSwapOptions struct {
@@ -94,14 +93,13 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 		return err
 	}
 	began := time.Now()
-	done, err := runtimeswap.Run(ctx, env, opts.Options)
+	done, verdict, err := runtimeswap.Run(ctx, env, opts.Options)
+	verdict.Report(env.Reporter)
 	if opts.DryRun && err == nil {
 		return printRisks(a, opts, done)
 	}
 	var names []string // the swapped nodes
-	var verdict *workload.Verdict
 	for _, s := range done {
-		verdict = s.Verdict
 		if s.Swapped {
 			names = append(names, s.Node)
 		}

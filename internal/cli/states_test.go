@@ -177,7 +177,7 @@ func TestDocsOfStates(t *testing.T) {
 	rows := map[string][]string{}
 	all := leaves()
 	for _, path := range slices.Sorted(maps.Keys(accepted)) {
-		if refused := allBut(accepted[path]...); len(refused) > 0 && (all[path] == nil || !all[path].Hidden) {
+		if refused := clusterstate.AllBut(accepted[path]...); len(refused) > 0 && (all[path] == nil || !all[path].Hidden) {
 			key := strings.ReplaceAll(strings.Trim(fmt.Sprint(refused), "[]"), " ", ", ")
 			rows[key] = append(rows[key], "`"+path+"`")
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/upgrade"
-	"github.com/kluster-project/kluster/internal/workload"
 )
 
 const upgradeLong = `Upgrade all nodes of a running cluster to a newer patch release or the next minor version of
@@ -63,11 +62,10 @@ func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string
 		return err
 	}
 	began := time.Now()
-	done, err := upgrade.Run(ctx, env, opts)
+	done, verdict, err := upgrade.Run(ctx, env, opts)
+	verdict.Report(env.Reporter)
 	var names []string // the upgraded nodes
-	var verdict *workload.Verdict
 	for _, n := range done {
-		verdict = n.Verdict
 		if n.Upgraded {
 			names = append(names, n.Node)
 		}

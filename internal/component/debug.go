@@ -15,6 +15,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
@@ -58,7 +60,7 @@ type debugger struct {
 	component component
 	opt       DebugOptions
 	peers     []*node // the other nodes that compete for the component's leader lease
-	changes   []*change
+	changes   []*transaction
 	pid       string
 }
 
@@ -78,17 +80,16 @@ func Debug(ctx context.Context, env *cluster.Env, opt DebugOptions) error {
 		return cluster.PreconditionError(err, "choose another port with --port")
 	}
 	defer listener.Close()
-	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
-	if err != nil {
-		return err
-	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.DebugWork, opt.Cluster, machines)
-	if err != nil {
-		return err
-	}
-	defer unlock()
 	d := &debugger{component: c, opt: opt}
-	if err := d.choose(ctx, env, machines); err != nil {
+	how := change.Options{Kind: changespec.Debug, Cluster: opt.Cluster}
+	_, err = change.Run(ctx, env, how, func(ctx context.Context, locked *change.Cluster) error {
+		return d.run(ctx, locked, listener)
+	})
+	return err
+}
+
+func (d *debugger) run(ctx context.Context, c *change.Cluster, listener net.Listener) error {
+	if err := d.choose(ctx, c.Env, c.Machines); err != nil {
 		return err
 	}
 	if err := steps.InOrder(ctx, d.findProcess, d.checkDebugInfo); err != nil {
@@ -97,7 +98,7 @@ func Debug(ctx context.Context, env *cluster.Env, opt DebugOptions) error {
 	// Give Delve its own context, so that canceling ctx does not kill it before it has detached.
 	delve, kill := context.WithCancel(context.WithoutCancel(ctx))
 	defer kill()
-	err = steps.InOrder(ctx, d.stageDelve, d.protect, func(ctx context.Context) error { return d.serve(ctx, delve, listener) })
+	err := steps.InOrder(ctx, d.stageDelve, d.protect, func(ctx context.Context) error { return d.serve(ctx, delve, listener) })
 	return errors.Join(err, d.restore(ctx))
 }
 

@@ -29,12 +29,12 @@ type item struct {
 // job changes the components of one node. It changes all of them or none.
 type job struct {
 	*node
-	opt    Options
-	items  []item
-	edits  []edit
-	client kubernetes.Interface // nil unless the job changes Kubernetes objects
-	change *change
-	kept   error // health check failures that Options.NoRollback tolerated
+	opt         Options
+	items       []item
+	edits       []edit
+	client      kubernetes.Interface // nil unless the job changes Kubernetes objects
+	transaction *transaction
+	kept        error // health check failures that Options.NoRollback tolerated
 }
 
 // rollbackTimeout limits a rollback, including the wait for the components to become healthy.
@@ -97,7 +97,7 @@ func (j *job) run(ctx context.Context) (err error) {
 	whole := j.env.Reporter.Step(j.title(), 0)
 	defer func() { whole.End(err) }()
 	back := steps.Back{Title: "Rolling back", Time: rollbackTimeout, Untouched: "the node was not changed", Undone: "the node was rolled back"}
-	if err = steps.Run(ctx, j, whole, back, plan()); j.change == nil {
+	if err = steps.Run(ctx, j, whole, back, plan()); j.transaction == nil {
 		j.unstage(ctx)
 	}
 	if err == nil && j.kept != nil {
@@ -173,7 +173,7 @@ func (j *job) begin(ctx context.Context) (err error) {
 			undo = append(undo, j.function("restart", it.component))
 		}
 	}
-	j.change, err = j.node.begin(ctx, j.edits, append(undo, []string{"allow_api"}, []string{"remove_probes"}))
+	j.transaction, err = j.node.begin(ctx, j.edits, append(undo, []string{"allow_api"}, []string{"remove_probes"}))
 	return err
 }
 
@@ -208,7 +208,7 @@ func (j *job) restartAll(ctx context.Context) error {
 func (j *job) commit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout) // ignore Ctrl-C, so that the commit's outcome is known
 	defer cancel()
-	return j.change.commit(ctx)
+	return j.transaction.commit(ctx)
 }
 
 // updateCheckpoints keeps "kluster reset" from undoing the change.
@@ -227,10 +227,10 @@ func (j *job) updateCheckpoints(ctx context.Context) error {
 
 // rollBack restores the previous binaries and waits until they are healthy.
 func (j *job) rollBack(ctx context.Context) error {
-	if j.change == nil {
+	if j.transaction == nil {
 		return nil
 	}
-	err := j.change.end(ctx)
+	err := j.transaction.end(ctx)
 	if err == nil && j.changesHandlers() {
 		err = j.await(ctx, j.runtimeComponent(), "")
 	}

@@ -12,11 +12,11 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/logs"
-	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -30,6 +30,8 @@ type Options struct {
 	Nodes []string
 	// NoRollback leaves the new binary installed even if the component fails its health check.
 	NoRollback bool
+	// Force allows restarting etcd even if it then loses its quorum for a while.
+	Force bool
 	// Timeout is how long each component may take to become healthy.
 	Timeout time.Duration
 }
@@ -159,31 +161,33 @@ func Reset(ctx context.Context, env *cluster.Env, opt Options, names []string) (
 // run locks the cluster and updates one node at a time. The plan callback chooses the components to
 // change on each node.
 func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) error) (done []Replaced, err error) {
-	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.ComponentWork, opt.Cluster, machines)
-	if err != nil {
-		return nil, err
-	}
-	defer unlock()
-	defer func() {
-		if len(failure.Outputs(err)) > 0 { // a component's log; the API is back only after the rollback
-			err = logs.HideSecrets(ctx, env, opt.Cluster, err)
+	opt.Timeout = cmp.Or(opt.Timeout, DefaultTimeout)
+	how := change.Options{Kind: changespec.Component, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout}
+	_, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) error {
+		jobs, err := planJobs(ctx, c, opt, plan)
+		if err != nil {
+			return fmt.Errorf("%w; nothing was changed", err)
 		}
-	}()
-	jobs, err := planJobs(ctx, env, opt, machines, plan)
-	if err != nil {
-		return nil, fmt.Errorf("%w; nothing was changed", err)
+		done, err = runJobs(ctx, c, jobs)
+		return err
+	})
+	if len(failure.Outputs(err)) > 0 { // a component's log; the API is back only after the rollback
+		err = logs.HideSecrets(ctx, env, opt.Cluster, err)
+	}
+	return done, err
+}
+
+func runJobs(ctx context.Context, c *change.Cluster, jobs []*job) (done []Replaced, err error) {
+	if len(jobs) > 0 {
+		if err := c.Begin(ctx); err != nil {
+			return nil, err
+		}
+		c.Disturbed = true
 	}
 	// Sync even if no node needs changes: a restored snapshot or a killed kluster process may have
 	// left stale RuntimeClasses or a patched kube-proxy DaemonSet.
 	if len(jobs) == 0 || slices.ContainsFunc(jobs, func(j *job) bool { return j.client != nil }) {
-		defer func() { err = errors.Join(err, syncAPI(ctx, env, opt.Cluster)) }()
-	}
-	if len(jobs) > 0 {
-		defer nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "component", time.Now())
+		defer func() { err = errors.Join(err, syncAPI(ctx, c.Env, c.Cluster)) }()
 	}
 	for _, j := range jobs {
 		if err := j.run(ctx); err != nil {
@@ -195,12 +199,11 @@ func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) e
 }
 
 // planJobs prepares a job for each node that needs changes. It does not run the jobs.
-func planJobs(ctx context.Context, env *cluster.Env, opt Options, machines []provider.Node, plan func([]*job) error) ([]*job, error) {
-	nodes, err := openNodes(ctx, env, machines, opt.Nodes)
+func planJobs(ctx context.Context, c *change.Cluster, opt Options, plan func([]*job) error) ([]*job, error) {
+	nodes, err := openNodes(ctx, c.Env, c.Machines, opt.Nodes)
 	if err != nil {
 		return nil, err
 	}
-	opt.Timeout = cmp.Or(opt.Timeout, DefaultTimeout)
 	jobs := xslices.Map(nodes, func(n *node) *job { return &job{node: n, opt: opt} })
 	if err := plan(jobs); err != nil {
 		return nil, err
@@ -211,5 +214,6 @@ func planJobs(ctx context.Context, env *cluster.Env, opt Options, machines []pro
 			return nil, fmt.Errorf("node %s: %w", j.Name, err)
 		}
 	}
-	return jobs, nil
+	restartEtcd := xslices.Filter(jobs, func(j *job) bool { return j.has("etcd") })
+	return jobs, c.CheckQuorum(ctx, xslices.Map(restartEtcd, func(j *job) string { return j.Name })...)
 }

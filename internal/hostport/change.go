@@ -14,6 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -57,7 +58,7 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	timeout := portTimeout * time.Duration(len(ports))
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.PortWork, name, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, changespec.Port, name, machines)
 	if err != nil {
 		return nil, err
 	}
@@ -240,7 +241,7 @@ func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.Ad
 	if err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.PortWork, name, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, changespec.Port, name, machines)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ func TestCrashesOfSwap(t *testing.T) {
 		// earlier interruptions.
 		to := func(runtime string) clustertest.Command {
 			return func(ctx context.Context) error {
-				_, err := runtimeswap.Run(ctx, l.Env, runtimeswap.Options{Cluster: "c", Timeout: 10 * time.Second, Nodes: []string{"c-2"}, Runtime: runtime})
+				_, _, err := runtimeswap.Run(ctx, l.Env, runtimeswap.Options{Cluster: "c", Timeout: 10 * time.Second, Nodes: []string{"c-2"}, Runtime: runtime})
 				if err != nil || ctx.Err() != nil {
 					return err
 				}

@@ -10,14 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/client-go/kubernetes"
-
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -73,15 +72,14 @@ func (r *Result) Changed() bool {
 
 // operation holds the state of one call to Run.
 type operation struct {
+	cluster  *change.Cluster
 	env      *cluster.Env
 	opt      Options
-	plan     verbPlan
 	network  string     // name of the cluster's network
 	machines []*machine // all machines of the cluster
 	chosen   []*machine // the machines to act on
 	ports    []*machine // the host port forwarders, if acting on the whole cluster
 	batch    []*machine // the machines being processed right now
-	client   kubernetes.Interface
 }
 
 // machine is a node or load balancer container, with its progress during a call to Run.
@@ -96,8 +94,9 @@ type machine struct {
 	frozenAt time.Time
 	// leaving is true if a killed "kluster node add" or "kluster node remove" left this node
 	// incomplete. It may never become Ready, so the user is asked to remove it.
-	leaving bool
-	downs   int // number of readiness polls that found the machine stopped
+	leaving     bool
+	halfSwapped bool // by a killed runtime swap
+	downs       int  // number of readiness polls that found the machine stopped
 }
 
 const timeoutHint = "check the nodes with kluster get nodes and kluster logs NODE, or increase --timeout"
@@ -108,53 +107,58 @@ const timeoutHint = "check the nodes with kluster get nodes and kluster logs NOD
 // command holds the cluster lock.
 func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 	began := time.Now()
-	l, err := newOperation(ctx, env, opt)
-	if err != nil {
-		return nil, err
+	if verbPlans("")[opt.Verb] == nil {
+		return nil, &cluster.InputError{Err: fmt.Errorf("unknown verb %q", opt.Verb)}
 	}
 	if opt.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, opt.Timeout, &steps.TimeoutError{Goal: "done", After: opt.Timeout, Advice: timeoutHint})
 		defer cancel()
 	}
-	ctx, unlock, err := l.lock(ctx)
-	defer unlock()
-	if err == nil {
+
+	var l *operation
+	how := change.Options{Kind: changespec.Named(string(opt.Verb)), Cluster: opt.Cluster, Force: opt.Force, Timeout: workloadsTimeout}
+	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) (err error) {
+		if l, err = newOperation(ctx, c, opt); err != nil {
+			return err
+		}
 		err = steps.InOrder(ctx, l.check, l.endFaults, l.run)
+		c.Disturbed = l.result().Changed()
+		return err
+	})
+	if l == nil {
+		return nil, err
 	}
-	result := &Result{Cluster: opt.Cluster, Verb: opt.Verb, Nodes: []NodeResult{}, Seconds: time.Since(began).Seconds()}
+	result := l.result()
+	result.Seconds = time.Since(began).Seconds()
+	return result, err
+}
+
+func (l *operation) result() *Result {
+	result := &Result{Cluster: l.opt.Cluster, Verb: l.opt.Verb, Nodes: []NodeResult{}}
 	for _, n := range l.chosen {
 		n.result.State = string(n.State)
 		n.result.Changed = n.result.Changed || n.result.State != n.result.Before
 		result.Nodes = append(result.Nodes, n.result)
 	}
-	if slices.ContainsFunc(result.Nodes, func(n NodeResult) bool { return n.Changed }) {
-		nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, string(opt.Verb), began)
-	}
-	return result, err
+	return result
 }
 
-// newOperation looks up the steps to run for opt.Verb and the machines to run them on.
-func newOperation(ctx context.Context, env *cluster.Env, opt Options) (*operation, error) {
-	plan, ok := verbPlans("")[opt.Verb]
-	if !ok {
-		return nil, &cluster.InputError{Err: fmt.Errorf("unknown verb %q", opt.Verb)}
-	}
-	nodes, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	l := &operation{env: env, opt: opt, plan: plan, network: cluster.NetworkOf(nodes)}
-	for _, n := range nodes {
+// newOperation looks up the machines to act on.
+func newOperation(ctx context.Context, c *change.Cluster, opt Options) (l *operation, err error) {
+	l = &operation{cluster: c, env: c.Env, opt: opt, network: cluster.NetworkOf(c.Machines)}
+	for _, n := range c.Machines {
 		l.machines = append(l.machines, &machine{Node: n, result: NodeResult{
 			Node: n.Name, Role: n.Labels[nodespec.LabelRole], Before: string(n.State),
 		}})
 	}
-	l.chosen, err = l.choose()
-	if err != nil || len(opt.Nodes) > 0 {
-		return l, err
+	if l.chosen, err = l.choose(); err != nil {
+		return nil, err
 	}
-	ports, err := cluster.PortMachines(ctx, env.Provider, opt.Cluster)
+	if len(opt.Nodes) > 0 {
+		return l, nil
+	}
+	ports, err := cluster.PortMachines(ctx, c.Provider, opt.Cluster)
 	for _, n := range ports {
 		l.ports = append(l.ports, &machine{Node: n})
 	}
@@ -193,7 +197,22 @@ func (l *operation) check(ctx context.Context) error {
 			return err
 		}
 	}
-	return l.checkQuorum(ctx)
+	leaving := namesOf(xslices.Filter(l.chosen, func(n *machine) bool { return cluster.IsControlPlane(n.Node) && isUp(n) }))
+	if len(l.opt.Nodes) == 0 || len(leaving) == 0 {
+		return nil
+	}
+	if err := l.cluster.CheckQuorum(ctx, leaving...); err != nil {
+		return fmt.Errorf("%w; nothing was changed", err)
+	}
+	if l.isRolling() && len(xslices.Filter(l.machines, isControlPlaneMachine)) < 3 {
+		l.env.Reporter.Note("the API will be unavailable until %s is back", strings.Join(leaving, ", "))
+	}
+	return nil
+}
+
+// isRolling is true if the nodes are processed one at a time.
+func (l *operation) isRolling() bool {
+	return l.cluster.Kind.Nodes == changespec.Restarts && len(l.opt.Nodes) > 0
 }
 
 // checkMachine returns an error if the requested action, such as a reboot, is not possible on n.
@@ -201,7 +220,7 @@ func (l *operation) checkMachine(n *machine) error {
 	switch {
 	case l.opt.Verb == Pause:
 		return cluster.Unpausable(l.env.Provider, n.Node)
-	case l.plan.disruptive && n.Service != "" && len(l.opt.Nodes) > 0:
+	case l.cluster.Kind.Nodes != changespec.Keeps && n.Service != "" && len(l.opt.Nodes) > 0:
 		return cluster.ServiceError(n.Node)
 	case l.opt.Verb == Stop, l.opt.Verb == Restart:
 		return cluster.Unstoppable(l.env.Provider, n.Node)
@@ -219,11 +238,15 @@ func (l *operation) checkMachine(n *machine) error {
 // run acts on the selected machines: one by one to restart or reboot named nodes, else all at once.
 func (l *operation) run(ctx context.Context) error {
 	batches := [][]*machine{slices.Concat(l.chosen, l.ports)}
-	if l.plan.rolling && len(l.opt.Nodes) > 0 {
+	if l.isRolling() {
 		batches = slices.Collect(slices.Chunk(l.chosen, 1))
 	}
-	for _, l.batch = range batches {
-		if err := steps.Run(ctx, l, l.env.Reporter, steps.Back{}, verbPlans(l.target())[l.opt.Verb].steps); err != nil {
+	for i, batch := range batches {
+		if i > 0 && l.cluster.Workloads != nil { // keep replicas available; the verdict comes after the last node
+			_, _ = l.cluster.Workloads.End(ctx, nil, workloadsTimeout)
+		}
+		l.batch = batch
+		if err := steps.Run(ctx, l, l.env.Reporter, steps.Back{}, verbPlans(l.target())[l.opt.Verb]); err != nil {
 			return err
 		}
 	}

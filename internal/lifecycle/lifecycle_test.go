@@ -22,6 +22,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -44,9 +45,6 @@ type living struct {
 func newLiving(t *testing.T, nodes map[string]nodespec.Role) *living {
 	t.Helper()
 	l := &living{Cluster: clustertest.NewCluster(t, nodes), boots: map[string]int{}, mute: map[string]bool{}}
-	if err := l.Fake.WriteFile("c-1", nodespec.ReadyFile, nil); err != nil {
-		t.Fatal(err)
-	}
 	for name := range nodes {
 		if err := l.Client.Tracker().Add(&coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: corev1.NamespaceNodeLease}}); err != nil {
 			t.Fatal(err)
@@ -288,7 +286,7 @@ func TestLifecycleKeepsTheQuorum(t *testing.T) {
 	for name, test := range map[string]struct {
 		nodes  map[string]nodespec.Role
 		down   string // node to stop first
-		broken string // runs, and its API server does not answer
+		broken string // runs, and its etcd member does not respond
 		opt    Options
 		want   string // expected error text, or "" for success
 	}{
@@ -308,7 +306,7 @@ func TestLifecycleKeepsTheQuorum(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLiving(t, test.nodes)
-			l.breakAPI(test.broken)
+			l.LostMembers = []string{test.broken}
 			if test.down != "" {
 				if err := l.Fake.StopNode(t.Context(), test.down, 0); err != nil {
 					t.Fatal(err)
@@ -329,17 +327,6 @@ func TestLifecycleKeepsTheQuorum(t *testing.T) {
 				t.Errorf("changed from %s to %s", before, now)
 			}
 		})
-	}
-}
-
-// breakAPI makes a node's API server fail until the node is started again.
-func (l *living) breakAPI(node string) {
-	inner, since := l.Fake.Handle, len(l.Fake.Calls())
-	l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
-		if n.Name == node && cmd.Args[0] == "kubectl" && !slices.Contains(l.Fake.Calls()[since:], "StartNode "+node) {
-			return 1
-		}
-		return inner(ctx, n, cmd)
 	}
 }
 
@@ -377,7 +364,7 @@ func TestLifecycleOfLockedCluster(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, unlock, err := clusterlock.Acquire(t.Context(), l.Env, clusterlock.SwapWork, "c", nodes)
+	_, unlock, err := clusterlock.Acquire(t.Context(), l.Env, changespec.Swap, "c", nodes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -459,7 +446,7 @@ func TestLifecycleWithoutPodNetwork(t *testing.T) {
 		if _, err := l.Client.CoreV1().Nodes().Update(t.Context(), n, metav1.UpdateOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		if err := l.Fake.WriteFile(name, nodespec.NodeFile, fmt.Appendf(nil, `{"cni": %q}`, cni)); err != nil {
+		if err := l.Fake.WriteFile(name, nodespec.NodeFile, fmt.Appendf(nil, `{"cni": %q, "addrs": ["10.0.0.1"]}`, cni)); err != nil {
 			t.Fatal(err)
 		}
 		_, err = l.do(t, Options{Verb: Restart, Nodes: []string{name}, Timeout: time.Second})

@@ -42,54 +42,52 @@ const (
 
 // pausesCluster is false for single nodes. The rest of the cluster keeps running, and must notice.
 func pausesCluster(l *operation) bool {
-	return len(l.opt.Nodes) == 0 && !slices.ContainsFunc(l.machines, func(n *machine) bool { return !isUp(n) })
+	return len(l.opt.Nodes) == 0 && allUp(l.machines)
 }
 
 // preparePause never fails, because a cluster with a broken API can be paused too.
 func (l *operation) preparePause(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	if err := (renewer{l}).renewAll(bounded); err != nil && ctx.Err() == nil {
+	if err := l.renewAll(bounded); err != nil && ctx.Err() == nil {
 		l.env.Reporter.Note("warning: leaders may change when the cluster resumes: %v", err)
 	}
 	return context.Cause(ctx)
 }
 
-// renewer renews the Leases and heartbeats of a cluster that is about to pause.
-type renewer struct{ op *operation }
-
-func (r renewer) renewAll(ctx context.Context) error {
-	if err := r.op.connect(ctx); err != nil {
+// renewAll renews the Leases and heartbeats of a cluster that is about to pause.
+func (l *operation) renewAll(ctx context.Context) error {
+	if err := l.connect(ctx); err != nil {
 		return err
 	}
-	nodes, err := r.op.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+	nodes, err := l.cluster.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 	if err != nil {
 		return err
 	}
-	elections, err := r.freezeBetweenRenewals(ctx)
+	elections, err := l.freezeBetweenRenewals(ctx)
 	if err != nil {
 		return err
 	}
 	return errors.Join(
-		xslices.Parallel(ctx, elections, r.renewLease),
-		xslices.Parallel(ctx, nodes.Items, r.renewHeartbeat),
+		xslices.Parallel(ctx, elections, l.renewLease),
+		xslices.Parallel(ctx, nodes.Items, l.renewHeartbeat),
 	)
 }
 
 // freezeBetweenRenewals freezes the pods at a moment when no leader waits for the API, and returns
 // the Leases that they hold.
-func (r renewer) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1.Lease, error) {
+func (l *operation) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1.Lease, error) {
 	for attempt := 1; ; attempt++ {
-		at, err := r.freeze(ctx)
+		at, err := l.freeze(ctx)
 		if err != nil {
 			return nil, err
 		}
-		elections, err := electionsAt(ctx, r.op.client, at)
+		elections, err := electionsAt(ctx, l.cluster.Client, at)
 		isRenewing := func(lease coordinationv1.Lease) bool { return renewedSince(&lease, at.Add(-renewalTime)) }
 		if err != nil || attempt == maxFreezes || !slices.ContainsFunc(elections, isRenewing) {
 			return elections, err
 		}
-		if err := r.op.each(isNode, func(n *machine) error { return thaw(ctx, r.op.env.Provider, n) }); err != nil {
+		if err := l.each(isNode, func(n *machine) error { return thaw(ctx, l.env.Provider, n) }); err != nil {
 			return nil, err
 		}
 		wait.For(ctx, renewalTime)
@@ -97,10 +95,10 @@ func (r renewer) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1.Le
 }
 
 // freeze returns the time at which the first node's pods were frozen.
-func (r renewer) freeze(ctx context.Context) (time.Time, error) {
-	err := r.op.each(isNode, func(n *machine) error {
+func (l *operation) freeze(ctx context.Context) (time.Time, error) {
+	err := l.each(isNode, func(n *machine) error {
 		var out strings.Builder
-		err := innode.Script(ctx, r.op.env.Provider, n.ID, pauseScript, provider.Command{Args: []string{"freeze", pausedFile}, Stdout: &out})
+		err := innode.Script(ctx, l.env.Provider, n.ID, pauseScript, provider.Command{Args: []string{"freeze", pausedFile}, Stdout: &out})
 		if err == nil {
 			n.frozenAt, err = time.Parse(time.RFC3339, strings.TrimSpace(out.String()))
 		}
@@ -109,7 +107,7 @@ func (r renewer) freeze(ctx context.Context) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, fmt.Errorf("freezing the pods: %w", err)
 	}
-	return frozenAt(r.op.batch), nil
+	return frozenAt(l.batch), nil
 }
 
 // frozenAt returns the earliest time at which a node's pods were frozen, or zero if none were.
@@ -156,20 +154,20 @@ func durationOf(lease *coordinationv1.Lease) time.Duration {
 }
 
 // renewLease adds a whole second, because client-go compares whole seconds.
-func (r renewer) renewLease(ctx context.Context, lease coordinationv1.Lease) error {
+func (l *operation) renewLease(ctx context.Context, lease coordinationv1.Lease) error {
 	patch := fmt.Appendf(nil, `{"spec": {"renewTime": %q}}`, lease.Spec.RenewTime.Add(time.Second).UTC().Format(metav1.RFC3339Micro))
-	_, err := r.op.client.CoordinationV1().Leases(lease.Namespace).Patch(ctx, lease.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+	_, err := l.cluster.Client.CoordinationV1().Leases(lease.Namespace).Patch(ctx, lease.Name, types.MergePatchType, patch, metav1.PatchOptions{})
 	return err
 }
 
 // renewHeartbeat changes the Node rather than its Lease. If the node controller wakes up before its
 // cache, its attempt to mark the Node as not ready then fails with a conflict.
-func (r renewer) renewHeartbeat(ctx context.Context, node corev1.Node) error {
+func (l *operation) renewHeartbeat(ctx context.Context, node corev1.Node) error {
 	ready, ok := xslices.Find(node.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady })
 	if !ok {
 		return nil
 	}
 	patch := fmt.Appendf(nil, `{"status": {"conditions": [{"type": "Ready", "lastHeartbeatTime": %q}]}}`, ready.LastHeartbeatTime.Add(time.Second).UTC().Format(time.RFC3339))
-	_, err := r.op.client.CoreV1().Nodes().PatchStatus(ctx, node.Name, patch)
+	_, err := l.cluster.Client.CoreV1().Nodes().PatchStatus(ctx, node.Name, patch)
 	return err
 }

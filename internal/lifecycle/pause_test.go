@@ -128,11 +128,8 @@ func TestResumeWaitsUntilTheClusterHasRecovered(t *testing.T) {
 			t.Helper()
 			l, _ := newPausable(t)
 			acquired := time.Now().Add(-time.Second)
-			add := l.Client.Tracker().Add
-			pod := runningPod(acquired, "10.0.0.1")
-			endpoints := endpointsAt("10.0.0.1")
-			service := &corev1.Service{ObjectMeta: endpoints.ObjectMeta, Spec: corev1.ServiceSpec{Selector: pod.Labels}}
-			if err := errors.Join(add(pod), add(endpoints), add(service), add(leaseOf("l", acquired, acquired))); err != nil {
+			l.addWorkload(t, runningPod(acquired, "10.0.0.1"), endpointsAt("10.0.0.1"))
+			if err := l.Client.Tracker().Add(leaseOf("l", acquired, acquired)); err != nil {
 				t.Fatal(err)
 			}
 			if _, err := l.do(t, Options{Verb: Pause}); err != nil {

@@ -13,14 +13,13 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -49,7 +48,7 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		}
 		n.result.Seconds = time.Since(n.began).Seconds()
 	}
-	return nil
+	return l.cluster.Repair(ctx, nodesOf(xslices.Filter(l.batch, func(n *machine) bool { return n.halfSwapped })))
 }
 
 func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
@@ -59,30 +58,27 @@ func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.No
 func (l *operation) findUnfinished(ctx context.Context) error {
 	_ = l.each(isNode, func(n *machine) error {
 		work, _ := clusterlock.Unfinished(ctx, l.env.Provider, n.Node) // on error, wait for the node as usual
-		n.leaving = work == clusterlock.AddWork.Name || work == clusterlock.RemoveWork.Name
+		n.halfSwapped = work == changespec.Swap.Name
+		n.leaving = work == changespec.Add.Name || work == changespec.Remove.Name
 		if n.leaving {
 			l.env.Reporter.Note("not waiting for %s because an earlier %q did not finish; remove the node with: kluster node remove %[1]s", n.Name, "node "+work)
 		}
 		return nil
 	})
+	// Nodes that have just booted run their recorded runtime, and are repaired once they are Ready.
+	notBooted := xslices.Filter(l.machines, func(n *machine) bool { return n.since.IsZero() || n.resumed })
 	if l.opt.Verb != Start && l.opt.Verb != Resume {
 		return nil
 	}
-	// Recover from any interrupted container runtime swap. Skip the nodes that just booted, because
-	// they recover on their own at boot.
-	notBooted := xslices.Filter(l.machines, func(n *machine) bool { return n.since.IsZero() || n.resumed })
-	return runtimeswap.Recover(ctx, l.env, l.opt.Cluster, nodesOf(notBooted))
+	return l.cluster.Repair(ctx, nodesOf(notBooted))
 }
 
 // connect creates the API client, which requires a running load balancer.
-func (l *operation) connect(ctx context.Context) (err error) {
+func (l *operation) connect(ctx context.Context) error {
 	if lb, ok := xslices.Find(l.machines, func(n *machine) bool { return cluster.IsLoadBalancer(n.Node) }); ok && !isUp(lb) {
 		return cluster.PreconditionError(fmt.Errorf("cannot wait for nodes: the load balancer %s is %s", lb.Name, lb.State), "start it: kluster node start %s", lb.Name)
 	}
-	if l.client == nil {
-		l.client, _, err = apiaccess.Clients(ctx, l.env, l.opt.Cluster)
-	}
-	return err
+	return l.cluster.Connect(ctx)
 }
 
 // checkMachines fails the readiness wait if the cluster was deleted or a machine stays stopped.
@@ -146,11 +142,11 @@ func (l *operation) unready(ctx context.Context) []string {
 
 // listNodes returns the Node objects and their leases, by node name.
 func (l *operation) listNodes(ctx context.Context) (map[string]*corev1.Node, map[string]*coordinationv1.Lease, error) {
-	list, err := l.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+	list, err := l.cluster.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 	if err != nil {
 		return nil, nil, err
 	}
-	renewed, err := l.client.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
+	renewed, err := l.cluster.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -4,17 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
-
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -35,10 +30,9 @@ func wasResumed(n *machine) bool { return isNode(n) && n.resumed }
 
 func resumedCluster(l *operation) bool { return len(l.opt.Nodes) == 0 && some(wasResumed)(l) }
 
-// AwaitRecovery waits for a running cluster whose kubelets have just restarted. As after a pause, its
-// objects may look healthier than it is.
-func AwaitRecovery(ctx context.Context, env *cluster.Env, name string, step status.Step) error {
-	l, err := newOperation(ctx, env, Options{Verb: Start, Cluster: name})
+// AwaitKubelets waits for the nodes and leaders of a running cluster whose kubelets have just restarted.
+func AwaitKubelets(ctx context.Context, c *change.Cluster, step status.Step) error {
+	l, err := newOperation(ctx, c, Options{Cluster: c.Cluster})
 	if err != nil {
 		return err
 	}
@@ -47,14 +41,12 @@ func AwaitRecovery(ctx context.Context, env *cluster.Env, name string, step stat
 	}
 	l.batch = xslices.Filter(l.chosen, isNode)
 	for _, n := range l.batch {
-		n.since = time.Now()
-		n.resumed = true
-		n.result.Ready = true // so that it is checked
+		n.since, n.resumed = time.Now(), true
 	}
-	return thenTraffic((*operation).waitRecovered)(l, ctx, step)
+	return l.waitRecovered(ctx, step)
 }
 
-// waitRecovered waits until the nodes, leaders and pods are back, and stay so. What does
+// waitRecovered waits until the nodes and leaders are back, and stay so. What does
 // not recover causes only a warning, because it may have been failing before the pause.
 func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 	first, _ := xslices.Find(l.batch, wasResumed)
@@ -64,13 +56,13 @@ func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 	}
 	healthySince := time.Now()
 	for deadline := time.Now().Add(workloadsTimeout); ; {
-		why := recoveryCheck{l}.unrecovered(ctx, first.since)
+		why := l.unrecovered(ctx, first.since)
 		switch {
 		case why == "" && time.Since(healthySince) >= steady:
 			return nil
 		case why != "" && time.Now().After(deadline):
 			step.Note("warning: the cluster is running, but has not recovered: %s", why)
-			return status.Skip("some pods are not ready")
+			return status.Skip("it has not recovered")
 		case why != "":
 			healthySince = time.Now()
 			step.Detail(why)
@@ -81,12 +73,9 @@ func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 	}
 }
 
-// recoveryCheck looks for the effects of a pause.
-type recoveryCheck struct{ op *operation }
-
 // unrecovered describes something that has not recovered since the cluster resumed, or returns "".
-func (c recoveryCheck) unrecovered(ctx context.Context, resumed time.Time) string {
-	for _, check := range []func(context.Context, time.Time) (string, error){c.unreadyNode, c.absentLeader, c.unreadyPod} {
+func (l *operation) unrecovered(ctx context.Context, resumed time.Time) string {
+	for _, check := range []func(context.Context, time.Time) (string, error){l.unreadyNode, l.absentLeader} {
 		why, err := check(ctx, resumed)
 		if err != nil {
 			return "the API is not responding: " + err.Error()
@@ -98,13 +87,13 @@ func (c recoveryCheck) unrecovered(ctx context.Context, resumed time.Time) strin
 	return ""
 }
 
-func (c recoveryCheck) unreadyNode(ctx context.Context, _ time.Time) (string, error) {
-	nodes, leases, err := c.op.listNodes(ctx)
+func (l *operation) unreadyNode(ctx context.Context, _ time.Time) (string, error) {
+	nodes, leases, err := l.listNodes(ctx)
 	if err != nil {
 		return "", err
 	}
-	for _, n := range xslices.Filter(c.op.batch, func(n *machine) bool { return n.result.Ready }) {
-		if why := c.op.whyNot(ctx, n, nodes[n.Name], leases[n.Name]); why != "" {
+	for _, n := range xslices.Filter(l.batch, func(n *machine) bool { return isNode(n) && isUp(n) && !n.leaving }) {
+		if why := l.whyNot(ctx, n, nodes[n.Name], leases[n.Name]); why != "" {
 			return n.Name + ": " + why, nil
 		}
 	}
@@ -113,9 +102,9 @@ func (c recoveryCheck) unreadyNode(ctx context.Context, _ time.Time) (string, er
 
 // absentLeader waits until each leader has renewed its Lease. If another replica has taken over, it
 // waits for the Lease's duration, because the old leader exits only then.
-func (c recoveryCheck) absentLeader(ctx context.Context, resumed time.Time) (string, error) {
-	elections, err := electionsAt(ctx, c.op.client, frozenAt(c.op.batch))
-	onNodes := provider.NodeTime(ctx, c.op.env.Provider, resumed)
+func (l *operation) absentLeader(ctx context.Context, resumed time.Time) (string, error) {
+	elections, err := electionsAt(ctx, l.cluster.Client, frozenAt(l.batch))
+	onNodes := provider.NodeTime(ctx, l.env.Provider, resumed)
 	for _, lease := range elections {
 		takenOver := lease.Spec.AcquireTime != nil && lease.Spec.AcquireTime.After(onNodes)
 		mayChange := time.Since(resumed) < min(durationOf(&lease)+monitorPeriod, maxElectionTime)
@@ -124,23 +113,4 @@ func (c recoveryCheck) absentLeader(ctx context.Context, resumed time.Time) (str
 		}
 	}
 	return "", err
-}
-
-// unreadyPod describes a pod that has become unready.
-func (c recoveryCheck) unreadyPod(ctx context.Context, resumed time.Time) (string, error) {
-	pods, err := c.op.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Running"})
-	if err != nil {
-		return "", err
-	}
-	resumed = provider.NodeTime(ctx, c.op.env.Provider, resumed)
-	for _, pod := range xslices.Filter(pods.Items, func(pod corev1.Pod) bool { return pod.DeletionTimestamp == nil }) {
-		if slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool { return turnedUnready(c, resumed) }) {
-			return pod.Namespace + "/" + pod.Name + ": " + apicall.PodState(&pod), nil
-		}
-	}
-	return "", nil
-}
-
-func turnedUnready(c corev1.PodCondition, since time.Time) bool {
-	return c.Type == corev1.PodReady && c.Status != corev1.ConditionTrue && !c.LastTransitionTime.Time.Before(since.Truncate(time.Second))
 }

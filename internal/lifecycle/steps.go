@@ -15,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/certexpiry"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
@@ -24,20 +23,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// verbPlan holds the steps of one action, such as stop or restart.
-type verbPlan struct {
-	doing string // for messages, such as "stopping"
-	// rolling is true if the nodes listed in Options.Nodes are processed one at a time.
-	rolling bool
-	// disruptive is true if the action makes nodes unavailable, even temporarily.
-	disruptive bool
-	steps      []steps.Step[*operation]
-}
-
 // verbPlans returns the steps of each action (stop, start, ...). The target argument is the cluster
 // or node name to show in progress messages.
-func verbPlans(target string) map[Verb]verbPlan {
-	type plan = []steps.Step[*operation]
+func verbPlans(target string) map[Verb][]steps.Step[*operation] {
 	var (
 		// A paused machine cannot handle signals, so it must be resumed before it can stop.
 		resume = steps.Step[*operation]{Name: "resume", Title: "Resuming " + target, When: some(isPaused), Run: steps.Quiet((*operation).resume)}
@@ -54,19 +42,20 @@ func verbPlans(target string) map[Verb]verbPlan {
 		// out.
 		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
 		readiness = steps.Step[*operation]{Name: "readiness", Title: "Waiting for nodes", Run: (*operation).waitReady}
-		workloads = steps.Step[*operation]{Name: "workloads", Title: "Waiting for pods", When: some(mayHaveBooted), Run: thenTraffic((*operation).waitWorkloads)}
-		recovery  = steps.Step[*operation]{Name: "recovery", Title: "Waiting for leaders and pods", When: resumedCluster, Run: thenTraffic((*operation).waitRecovered)}
+		baseline  = steps.Step[*operation]{Name: "baseline", When: canMeasure, Run: steps.Quiet((*operation).measureWorkloads)}
+		workloads = steps.Step[*operation]{Name: "workloads", When: startsPods, Run: steps.Quiet((*operation).expectWorkloads)}
+		recovery  = steps.Step[*operation]{Name: "recovery", Title: "Waiting for leaders", When: resumedCluster, Run: (*operation).waitRecovered}
 		freeze    = steps.Step[*operation]{Name: "freeze pods", When: pausesCluster, Run: steps.Quiet((*operation).preparePause)}
 		reboot    = steps.Step[*operation]{Name: "reboot", Title: "Rebooting " + target, When: some(isUp), Run: (*operation).reboot}
 		pause     = steps.Step[*operation]{Name: "pause", Title: "Pausing " + target, When: some(isUp), Run: steps.Quiet((*operation).pause)}
 	)
-	return map[Verb]verbPlan{
-		Stop:    {"stopping", false, true, plan{resume, down}},
-		Start:   {"starting", false, false, plan{resume, settle, start, expiry, readiness, workloads, recovery}},
-		Restart: {"restarting", true, true, plan{resume, stop, start, expiry, readiness, workloads}},
-		Reboot:  {"rebooting", true, true, plan{resume, reboot, readiness, workloads}},
-		Pause:   {"pausing", false, true, plan{freeze, pause}},
-		Resume:  {"resuming", false, false, plan{resume, expiry, readiness, recovery}},
+	return map[Verb][]steps.Step[*operation]{
+		Stop:    {resume, down},
+		Start:   {resume, settle, start, expiry, readiness, workloads, recovery},
+		Restart: {baseline, resume, stop, start, expiry, readiness, workloads},
+		Reboot:  {baseline, resume, reboot, readiness, workloads},
+		Pause:   {freeze, pause},
+		Resume:  {resume, expiry, readiness, workloads, recovery},
 	}
 }
 
@@ -256,53 +245,4 @@ func (l *operation) initStartTime(ctx context.Context, n *machine) (string, erro
 		return "", fmt.Errorf("%s: unexpected format of /proc/1/stat", n.Name)
 	}
 	return fields[19], nil
-}
-
-// checkQuorum returns an error if etcd has a quorum now and the operation would break it.
-func (l *operation) checkQuorum(ctx context.Context) error {
-	leaving := namesOf(xslices.Filter(l.chosen, func(n *machine) bool { return cluster.IsControlPlane(n.Node) && isUp(n) }))
-	if !l.plan.disruptive || len(l.opt.Nodes) == 0 || l.opt.Force || len(leaving) == 0 {
-		return nil
-	}
-	members := xslices.Filter(l.machines, func(n *machine) bool { return cluster.IsControlPlane(n.Node) })
-	healthy := l.serving(ctx, members)
-	quorum := cluster.Quorum(len(members))
-	left := len(slices.DeleteFunc(slices.Clone(healthy), func(name string) bool { return slices.Contains(leaving, name) }))
-	if l.plan.rolling && left < len(healthy) { // a rolling restart stops one etcd member at a time
-		left = len(healthy) - 1
-	}
-	switch {
-	case len(healthy) < quorum || left >= quorum:
-		return nil
-	case l.plan.rolling && len(healthy) == len(members):
-		l.env.Reporter.Note("the API will be unavailable until %s is back", strings.Join(leaving, ", "))
-		return nil
-	}
-	return cluster.PreconditionError(
-		fmt.Errorf("%s %s would make the API unavailable: it leaves %d of %d control planes, but etcd needs %d; nothing was changed",
-			l.plan.doing, strings.Join(leaving, ", "), left, len(members), quorum),
-		"%s", l.quorumHint(members, healthy))
-}
-
-func (l *operation) quorumHint(members []*machine, healthy []string) string {
-	hint := fmt.Sprintf("use --force to continue anyway, or stop the whole cluster with kluster stop %s", l.opt.Cluster)
-	for _, n := range members {
-		if !slices.Contains(healthy, n.Name) {
-			return fmt.Sprintf("start or repair the unhealthy control plane %s first; otherwise %s", n.Name, hint)
-		}
-	}
-	return hint
-}
-
-// serving returns the names of the control plane nodes whose API server is ready. The API server's
-// readiness check also covers etcd.
-func (l *operation) serving(ctx context.Context, members []*machine) []string {
-	serves := xslices.ParallelMap(members, func(n *machine) bool { return isUp(n) && apiservers.OwnAPIServes(ctx, l.env.Provider, n.Node) == nil })
-	var names []string
-	for i, n := range members {
-		if serves[i] {
-			names = append(names, n.Name)
-		}
-	}
-	return names
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -19,7 +20,7 @@ import (
 // control planes it also waits for the API server.
 func WaitReady(ctx context.Context, env *cluster.Env, name string, nodes ...string) error {
 	for {
-		l, err := newOperation(ctx, env, Options{Verb: Start, Cluster: name, Nodes: nodes})
+		l, err := observe(ctx, env, name, nodes...)
 		if err != nil {
 			return err
 		}
@@ -30,6 +31,15 @@ func WaitReady(ctx context.Context, env *cluster.Env, name string, nodes ...stri
 			return fmt.Errorf("waiting for cluster %q: %w: %w", name, err, context.Cause(ctx))
 		}
 	}
+}
+
+// observe returns an operation that only waits, so it needs no lock.
+func observe(ctx context.Context, env *cluster.Env, name string, nodes ...string) (*operation, error) {
+	c := &change.Cluster{Env: env, Options: change.Options{Cluster: name}}
+	if err := c.Reread(ctx); err != nil {
+		return nil, err
+	}
+	return newOperation(ctx, c, Options{Verb: Start, Cluster: name, Nodes: nodes})
 }
 
 // checkReady returns nil if the selected machines are all running and ready. Otherwise the error
@@ -52,7 +62,7 @@ func (l *operation) checkReady(ctx context.Context) error {
 
 // WaitNotReady waits until a node is not Ready or has no Node object.
 func WaitNotReady(ctx context.Context, env *cluster.Env, name, node string) error {
-	l, err := newOperation(ctx, env, Options{Verb: Start, Cluster: name, Nodes: []string{node}})
+	l, err := observe(ctx, env, name, node)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,9 +25,26 @@ func runningPod(started time.Time, ip string) *corev1.Pod {
 	p := clustertest.Pod("web", "c-1", "ReplicaSet")
 	p.UID = "web"
 	p.Status.StartTime, p.Status.PodIPs = new(metav1.NewTime(time.Now().Add(-time.Hour))), []corev1.PodIP{{IP: ip}}
-	p.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	p.Spec.Containers = []corev1.Container{{ReadinessProbe: &corev1.Probe{}}}
+	p.Status.Conditions = []corev1.PodCondition{
+		{Type: corev1.PodReady, Status: corev1.ConditionTrue}, {Type: corev1.ContainersReady, Status: corev1.ConditionTrue},
+	}
 	p.Status.ContainerStatuses = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(started)}}}}
 	return p
+}
+
+// addWorkload adds the objects of the pod's workload and Service.
+func (l *living) addWorkload(t *testing.T, pod *corev1.Pod, endpoints *discoveryv1.EndpointSlice) {
+	t.Helper()
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "x"}}
+	owner := &appsv1.ReplicaSet{ObjectMeta: pod.ObjectMeta, Spec: appsv1.ReplicaSetSpec{Replicas: new(int32(1))}}
+	owner.OwnerReferences = nil
+	service := &corev1.Service{ObjectMeta: endpoints.ObjectMeta, Spec: corev1.ServiceSpec{Selector: pod.Labels}}
+
+	add := l.Client.Tracker().Add
+	if err := errors.Join(add(namespace), add(owner), add(pod), add(endpoints), add(service)); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func endpointsAt(ip string) *discoveryv1.EndpointSlice {
@@ -47,7 +65,7 @@ func TestStartWaitsForPods(t *testing.T) {
 		warning       string
 	}{
 		"pod and endpoint recover": {pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
-		"pod does not recover":     {pod: never, endpoint: never, waits: workloadsTimeout, warning: "x/web: not restarted yet"},
+		"pod does not recover":     {pod: never, endpoint: never, waits: workloadsTimeout, warning: "ReplicaSet x/web (0 of 1 ready)"},
 		"endpoint stays stale":     {pod: 10 * time.Second, endpoint: never, waits: 70 * time.Second, warning: "not yet an endpoint of Service x/web"},
 		"short timeout":            {opt: Options{Timeout: 30 * time.Second}, pod: never, endpoint: never, waits: 30 * time.Second, warning: "x/web"},
 		"pod never ran":            {neverRan: true, pod: never, endpoint: never},
@@ -68,16 +86,12 @@ func TestStartWaitsForPods(t *testing.T) {
 			}
 			pod := runningPod(time.Now().Add(-time.Hour), "10.0.0.1")
 			endpoints := endpointsAt("10.0.0.1")
-			service := &corev1.Service{ObjectMeta: endpoints.ObjectMeta, Spec: corev1.ServiceSpec{Selector: pod.Labels}}
 			if test.neverRan {
 				endpoints.Endpoints = nil
 				pod.Status.Conditions = nil
 				pod.Status.ContainerStatuses[0].State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "ErrImagePull"}}
 			}
-			add := l.Client.Tracker().Add
-			if err := errors.Join(add(pod), add(endpoints), add(service)); err != nil {
-				t.Fatal(err)
-			}
+			l.addWorkload(t, pod, endpoints)
 			defer time.AfterFunc(test.pod, func() {
 				_, _ = l.Client.CoreV1().Pods("x").Update(t.Context(), runningPod(time.Now(), "10.0.0.2"), metav1.UpdateOptions{})
 			}).Stop()

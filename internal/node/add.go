@@ -11,6 +11,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -19,7 +21,6 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load/clusterimages"
-	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -46,10 +47,10 @@ type Added struct {
 
 // addition is the state of one Add call. It provisions nodes the same way as "kluster create".
 type addition struct {
+	locked   *change.Cluster
 	batch    *provision.Batch
 	add      AddOptions
-	change   string // unique ID of this Add call
-	machines []provider.Node
+	change   string              // unique ID of this Add call
 	existing []apiservers.Member // the nodes that existed before Add
 	source   apiservers.Member   // the control plane that new nodes copy their files from
 	cluster  clusterDocs
@@ -96,30 +97,17 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	if err := opt.validate(); err != nil {
 		return nil, err
 	}
-	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
+	how := change.Options{Kind: changespec.Add, Cluster: opt.Cluster}
+	unlocked, err := change.Open(ctx, env, how)
 	if err != nil {
 		return nil, err
 	}
 	// Get the image before taking the lock, so that an image build does not block other commands.
-	if err := ensureImage(ctx, env, &opt, machines); err != nil {
-		return nil, err
-	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.AddWork, opt.Cluster, machines)
-	if err != nil {
-		return nil, err
-	}
-	defer unlock()
-	if err := runtimeswap.Recover(ctx, env, opt.Cluster, machines); err != nil {
-		return nil, err
-	}
-	if _, err := clearAdded(ctx, env, opt.Cluster); err != nil {
+	if err := ensureImage(ctx, env, &opt, unlocked.Machines); err != nil {
 		return nil, err
 	}
 	a := &addition{batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, change: rand.Text()}
-	whole := env.Reporter.Step(opt.title(), 0)
-	err = steps.Run(ctx, a, whole, rollback, a.plan())
-	whole.End(err)
-	if err != nil {
+	if _, err := change.Run(ctx, env, how, a.run); err != nil {
 		return nil, err
 	}
 	added := &Added{Cluster: opt.Cluster, Nodes: []cluster.NodeInfo{}, Notes: a.batch.Notes}
@@ -130,6 +118,16 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	}
 	added.Seconds = time.Since(began).Seconds()
 	return added, nil
+}
+
+func (a *addition) run(ctx context.Context, c *change.Cluster) (err error) {
+	a.locked = c
+	if _, err := clearAdded(ctx, c); err != nil {
+		return err
+	}
+	whole := c.Reporter.Step(a.add.title(), 0)
+	defer func() { whole.End(err) }()
+	return steps.Run(ctx, a, whole, rollback, a.plan())
 }
 
 // title returns the progress title, such as "Adding 2 workers".
@@ -171,5 +169,5 @@ func (a *addition) removeNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return removeAdded(ctx, a.batch.Env, a.batch.Cfg.Name, nodes)
+	return removeAdded(ctx, a.locked, nodes)
 }

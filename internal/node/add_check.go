@@ -20,7 +20,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -45,22 +44,12 @@ func (a *addition) check(ctx context.Context) error {
 
 // inspectMachines finds a running control plane to use as the template for the new nodes.
 func (a *addition) inspectMachines(ctx context.Context) (err error) {
-	if a.machines, err = cluster.Existing(ctx, a.batch.Provider, a.batch.Cfg.Name); err != nil {
-		return err
-	}
-	made, err := clusterstate.IsMade(ctx, a.batch.Provider, a.machines)
-	if err != nil {
-		return err
-	}
-	if !made {
-		return cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", a.batch.Cfg.Name), "wait for kluster create to finish, or delete the cluster")
-	}
 	if a.controlPlanesAdded() {
-		if err := apiservers.Unpaused(a.batch.Cfg.Name, a.machines); err != nil {
+		if err := apiservers.Unpaused(a.batch.Cfg.Name, a.locked.Machines); err != nil {
 			return err
 		}
 	}
-	if a.existing, err = apiservers.Members(ctx, a.batch.Provider, a.machines); err != nil {
+	if a.existing, err = apiservers.Members(ctx, a.batch.Provider, a.locked.Machines); err != nil {
 		return err
 	}
 	i := slices.IndexFunc(a.existing, func(n apiservers.Member) bool {
@@ -260,7 +249,7 @@ func (a *addition) freeNames() []string {
 // element is for one node and has one IP per family.
 func (a *addition) freeAddrs() [][]netip.Addr {
 	taken := sets.New[netip.Addr]()
-	for _, n := range a.machines {
+	for _, n := range a.locked.Machines {
 		taken.Insert(n.Addrs...)
 	}
 	var free [][]netip.Addr
@@ -297,21 +286,5 @@ func (a *addition) checkEtcd(ctx context.Context) error {
 	if !a.controlPlanesAdded() || a.cluster.facts.ExternalEtcd {
 		return nil
 	}
-	machines := apiservers.MachinesIn(a.existing)
-	e, err := findEtcd(ctx, a.batch.Env, machines)
-	if err != nil {
-		return cluster.PreconditionError(err, "run kluster get nodes to see which nodes are running")
-	}
-	members, err := e.members(ctx)
-	if err != nil {
-		return err
-	}
-	healthy := e.healthy(ctx, members, machines)
-	for _, m := range members {
-		if !healthy[m.ID] {
-			return cluster.PreconditionError(fmt.Errorf("etcd member %q is not responding, so adding another member would put the quorum at risk", m.Name),
-				"start or remove its node first: kluster node start %[1]s, or kluster node remove %[1]s", m.Name)
-		}
-	}
-	return nil
+	return a.locked.CheckQuorum(ctx, a.batch.Cfg.Nodes[0].Name)
 }

@@ -59,7 +59,7 @@ func TestUsedNodeOfAKilledAddNeedsForce(t *testing.T) {
 			g := grow(t, 1, object)
 			g.client.PrependReactor("create", "pods", g.evict)
 			g.killAdd(t)
-			if cleared, err := clearAdded(t.Context(), g.env, "c"); err != nil || len(cleared) > 0 {
+			if cleared, err := g.clearAdded(t); err != nil || len(cleared) > 0 {
 				t.Fatalf("cleared %q, %v", cleared, err)
 			}
 			opt := RemoveOptions{Nodes: []string{halfAdded}}

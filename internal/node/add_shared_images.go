@@ -13,7 +13,7 @@ import (
 )
 
 func (a *addition) surveyImages(ctx context.Context) (err error) {
-	a.images, err = clusterimages.Survey(ctx, a.batch.Env, a.api.Client, a.machines)
+	a.images, err = clusterimages.Survey(ctx, a.batch.Env, a.api.Client, a.locked.Machines)
 	return err
 }
 

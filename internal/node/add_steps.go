@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/kluster-project/kluster/internal/addon"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -186,7 +186,7 @@ func (a *addition) labelNodes(ctx context.Context) error {
 	if err := a.rendered.LabelNodes(ctx, a.api); err != nil {
 		return err
 	}
-	return addon.ApplyRuntimeClasses(ctx, a.api.Dynamic, a.placed.Classes())
+	return change.ApplyRuntimeClasses(ctx, a.api.Dynamic, a.placed.Classes())
 }
 
 // announce adds the new API servers to every node's API proxy and to the load balancer.
@@ -208,7 +208,7 @@ func (a *addition) announce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return apiservers.Set(ctx, a.batch.Provider, all, apiservers.Balancers(a.machines), servers)
+	return apiservers.Set(ctx, a.batch.Provider, all, apiservers.Balancers(a.locked.Machines), servers)
 }
 
 // restoreAPIServers removes the new API servers from the nodes' proxies and the load balancer.
@@ -216,7 +216,7 @@ func (a *addition) restoreAPIServers(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return nil
 	}
-	return syncAPIServers(ctx, a.batch.Env, a.machines)
+	return syncAPIServers(ctx, a.batch.Env, a.locked.Machines)
 }
 
 // awaitTraffic waits until a pod on a new node would reach DNS and the other Services.

@@ -326,7 +326,7 @@ func TestAddThatWasKilled(t *testing.T) {
 	// The node has been added to etcd as a learner, but its member has no name yet.
 	g.join(n)
 	g.members[1].Name, g.members[1].IsLearner = "", true
-	if _, err := clearAdded(t.Context(), g.env, "c"); err != nil {
+	if _, err := g.clearAdded(t); err != nil {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(before, g.state(t)); diff != "" || !slices.Equal(g.deleted, []string{"c-control-plane-2"}) {
@@ -351,7 +351,7 @@ func TestAddsThatAreRefused(t *testing.T) {
 		"a cluster that is stopped": {
 			1, func(t *testing.T, g *growing) { t.Helper(); g.stop(t, "c-control-plane-1") },
 			AddOptions{},
-			failure.CodeHost, "the cluster has no running control plane",
+			failure.CodeHost, "its API is down because nodes are not running",
 		},
 		"a worker that is paused": {
 			4, func(t *testing.T, g *growing) { t.Helper(); g.pause(t, "c-worker-1") },
@@ -361,7 +361,7 @@ func TestAddsThatAreRefused(t *testing.T) {
 		"a load balancer that is paused": {
 			3, func(t *testing.T, g *growing) { t.Helper(); g.pause(t, "c-lb") },
 			AddOptions{Role: nodespec.RoleControlPlane},
-			failure.CodeHost, "cannot update the API server list on paused nodes: c-lb",
+			failure.CodeHost, "its API is down because nodes are not running",
 		},
 		"a member of etcd that is silent": {
 			3, func(_ *testing.T, g *growing) { g.silent["c-control-plane-2"] = true },
@@ -401,7 +401,7 @@ func TestAddressesAreBelowThoseOfServices(t *testing.T) {
 		a := &addition{placed: &provision.Placed{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
 		for i := range tt.nodes {
 			n := provider.Node{Name: fmt.Sprint(i), Addrs: []netip.Addr{addrplan.NodeAddr(p, i)}}
-			a.machines, a.existing = append(a.machines, n), append(a.existing, apiservers.Member{Node: n})
+			a.locked.Machines, a.existing = append(a.locked.Machines, n), append(a.existing, apiservers.Member{Node: n})
 		}
 		a.source.NodeConf.BalancerAddrs = addrplan.BalancerAddrs([]netip.Prefix{p}, tt.nodes, netip.Addr{})
 		got := a.freeAddrs()

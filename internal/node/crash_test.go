@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -32,7 +33,7 @@ func (g *growing) world(t *testing.T, run clustertest.Command, machines int) clu
 	inner := g.Fake.Handle
 	g.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		g.mu.Lock()
-		joined := slices.ContainsFunc(g.members, func(m etcdMember) bool { return m.Name == n.Name })
+		joined := slices.ContainsFunc(g.members, func(m agentapi.EtcdMember) bool { return m.Name == n.Name })
 		g.mu.Unlock()
 		if slices.Contains(cmd.Args, "/readyz") && (!joined || g.stopped(n.Name)) {
 			return 1

@@ -24,6 +24,9 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	ktesting "k8s.io/client-go/testing"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -43,7 +46,7 @@ type growing struct {
 	client *fake.Clientset
 
 	mu       sync.Mutex
-	members  []etcdMember
+	members  []agentapi.EtcdMember
 	silent   map[string]bool // etcd members that do not respond although their node runs
 	commands []string        // the commands that change state, as "NODE: COMMAND"
 	broken   string          // commands that contain this text fail
@@ -126,7 +129,7 @@ func (g *growing) controlPlanes(t *testing.T) []provider.Node {
 
 // join adds an etcd member for a control plane.
 func (g *growing) join(n provider.Node) {
-	g.members = append(g.members, etcdMember{
+	g.members = append(g.members, agentapi.EtcdMember{
 		ID: uint64(100 + len(g.members)), Name: n.Name,
 		PeerURLs: []string{"https://" + netip.AddrPortFrom(n.Addrs[0], kubeadm.EtcdPeerPort).String()},
 	})
@@ -247,15 +250,16 @@ func (g *growing) answerEtcd(ctx context.Context, via provider.Node, request *ag
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	checkHealth := func(m etcdMember) bool {
+	checkHealth := func(m agentapi.EtcdMember) bool {
 		i := slices.IndexFunc(machines, func(n provider.Node) bool { return n.Name == m.Name })
 		return i >= 0 && machines[i].State == provider.StateRunning && !g.silent[m.Name]
 	}
-	asked := slices.IndexFunc(g.members, func(m etcdMember) bool { return strings.Contains(m.PeerURLs[0], "//"+at.String()+":") })
+	asked := slices.IndexFunc(g.members, func(m agentapi.EtcdMember) bool { return strings.Contains(m.PeerURLs[0], "//"+at.String()+":") })
 	if asked < 0 || !checkHealth(g.members[asked]) || g.broken == string(request.Action) {
 		return agentapi.Reply{Error: "no response"}
 	}
-	voters, healthy := voting(g.members), 0
+	voters := xslices.Filter(g.members, func(m agentapi.EtcdMember) bool { return !m.IsLearner })
+	healthy := 0
 	for _, m := range voters {
 		if checkHealth(m) {
 			healthy++
@@ -267,7 +271,7 @@ func (g *growing) answerEtcd(ctx context.Context, via provider.Node, request *ag
 	case agentapi.EtcdResign:
 		g.commands = append(g.commands, g.members[asked].Name+": hands over")
 	case agentapi.EtcdRemove:
-		i := slices.IndexFunc(g.members, func(m etcdMember) bool { return m.ID == request.Member })
+		i := slices.IndexFunc(g.members, func(m agentapi.EtcdMember) bool { return m.ID == request.Member })
 		if i < 0 {
 			return agentapi.Reply{Error: "etcdserver: member not found"}
 		}
@@ -354,7 +358,8 @@ func (g *growing) remove(ctx context.Context, opt RemoveOptions) ([]Removed, err
 	if opt.Timeout == 0 {
 		opt.Timeout = 10 * time.Second
 	}
-	return Remove(ctx, g.env, opt)
+	done, _, err := Remove(ctx, g.env, opt)
+	return done, err
 }
 
 // file returns the content of a file on a node, or "" if the file does not exist.
@@ -383,4 +388,13 @@ func oneNode(name string) ktesting.ReactionFunc {
 		}
 		return true, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}, nil
 	}
+}
+
+func (g *growing) clearAdded(t *testing.T) ([]string, error) {
+	t.Helper()
+	c, err := change.Open(t.Context(), g.env, change.Options{Kind: changespec.Add, Cluster: "c"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return clearAdded(t.Context(), c)
 }

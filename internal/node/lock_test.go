@@ -7,7 +7,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
@@ -25,8 +24,8 @@ func TestStopAgainstNodeAdd(t *testing.T) {
 				}
 				tried = true
 				before := lives(g.machinesNow(t))
-				for verb := range clusterlock.LifecycleWorks {
-					_, err := lifecycle.Run(ctx, g.env, lifecycle.Options{Verb: lifecycle.Verb(verb), Cluster: "c", Nodes: []string{"c-control-plane-1"}, Force: true})
+				for _, verb := range []lifecycle.Verb{lifecycle.Stop, lifecycle.Start, lifecycle.Restart, lifecycle.Reboot, lifecycle.Pause, lifecycle.Resume} {
+					_, err := lifecycle.Run(ctx, g.env, lifecycle.Options{Verb: verb, Cluster: "c", Nodes: []string{"c-control-plane-1"}, Force: true})
 					clustertest.RefusedBy(t, err, `nodes are being added to cluster "c" by process`)
 				}
 				if diff := cmp.Diff(before, lives(g.machinesNow(t))); diff != "" {

@@ -6,18 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/client-go/kubernetes"
-
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/logs/nodehistory"
-	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 	"github.com/kluster-project/kluster/internal/workload"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -47,38 +44,32 @@ type Removed struct {
 
 // removal is the state of removing one node.
 type removal struct {
-	env      *cluster.Env
-	opt      RemoveOptions
+	*change.Cluster
 	name     string
-	machines []provider.Node
+	drainer  *drain.Node
 	existing []apiservers.Member
 	node     *apiservers.Member // nil if its container is gone
-	client   kubernetes.Interface
 
-	workloads *workload.Check
-	drainer   *drain.Node
-	etcd      *etcd // nil if the node has no etcd member
-	drained   bool
-	isControl bool
+	isControl, isMember bool
 }
 
-func removePlan() []steps.Step[*removal] {
-	return []steps.Step[*removal]{
-		{Name: "check", Title: "Running preflight checks", Run: (*removal).check},
-		{Name: "checkpoints", Run: steps.Quiet((*removal).warnOfCheckpoints)},
-		{Name: "cordon", Run: steps.Quiet((*removal).cordon), Undo: (*removal).uncordon},
-		{Name: "drain", Title: "Draining the node", Run: (*removal).drain},
-		// Remove the node from the other nodes' API proxies and from the load balancer.
-		{Name: "API servers", Run: steps.Quiet((*removal).leaveAPI), Undo: (*removal).returnToAPI},
-		// Stop the API server gracefully, so that its clients reconnect to another one.
-		{Name: "services", Run: steps.Quiet((*removal).stopServices), Undo: (*removal).startServices},
-		// Remove the member while it is still running, so that etcd never loses quorum. This cannot
-		// be undone.
-		{Name: "etcd", Run: (*removal).leaveEtcd, NoReturn: true},
-		{Name: "node", Run: steps.Quiet((*removal).forgetNode)},
-		{Name: "machine", Title: "Deleting the node", Run: steps.Quiet((*removal).removeMachine)},
-		// Delete the node's remaining pods and close the load balancer's connections to it.
-		{Name: "rest", Run: steps.Quiet((*removal).sweep)},
+func (r *removal) turn() change.Turn[*removal] {
+	return change.Turn[*removal]{
+		Node: r.drainer, State: r, Title: "Removing " + r.name, Back: rollback,
+		Check: r.check, Warn: r.warnOfCheckpoints,
+		Steps: []steps.Step[*removal]{
+			// Remove the node from the other nodes' API proxies and from the load balancer.
+			{Name: "API servers", Run: steps.Quiet((*removal).leaveAPI), Undo: (*removal).returnToAPI},
+			// Stop the API server gracefully, so that its clients reconnect to another one.
+			{Name: "services", Run: steps.Quiet((*removal).stopServices), Undo: (*removal).startServices},
+			// Remove the member while it is still running, so that etcd never loses quorum. This cannot
+			// be undone.
+			{Name: "etcd", Run: (*removal).leaveEtcd, NoReturn: true},
+			{Name: "node", Run: steps.Quiet((*removal).forgetNode)},
+			{Name: "machine", Title: "Deleting the node", Run: steps.Quiet((*removal).removeMachine)},
+			// Delete the node's remaining pods and close the load balancer's connections to it.
+			{Name: "rest", Run: steps.Quiet((*removal).sweep)},
+		},
 	}
 }
 
@@ -88,67 +79,61 @@ func removePlan() []steps.Step[*removal] {
 // If a removal fails or is interrupted before the node's etcd member is removed, Remove rolls it
 // back, except for pod evictions. After that point, the removal runs to completion. If the process
 // is killed, calling Remove again finishes the removal.
-func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Removed, err error) {
-	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	if err := checkRemovable(machines, opt.Nodes); err != nil {
-		return nil, err
-	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.RemoveWork, opt.Cluster, machines)
-	if err != nil {
-		return nil, err
-	}
-	defer unlock()
-	defer func() { noteEvenLeft(env, opt.Cluster, machines, done) }()
-	staying := slices.DeleteFunc(slices.Clone(machines), func(n provider.Node) bool { return slices.Contains(opt.Nodes, n.Name) })
-	if err := runtimeswap.Recover(ctx, env, opt.Cluster, staying); err != nil {
-		return nil, err
-	}
-	if done, err = clearForRemoval(ctx, env, opt, machines); err != nil {
-		return nil, err
-	}
-	client, _, err := apiaccess.Clients(ctx, env, opt.Cluster)
-	workloads := workload.Begin(ctx, env, workload.Options{Cluster: opt.Cluster, Client: client, ClientErr: err})
-	done, err = removeEach(ctx, env, opt, workloads, done)
-	verdict, err := workloads.End(ctx, err, opt.Timeout)
-	verdict.Report(env.Reporter)
+func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Removed, verdict *workload.Verdict, err error) {
+	how := change.Options{Kind: changespec.Remove, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout, Removing: opt.Nodes}
+	verdict, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) (err error) {
+		machines := c.Machines
+		if err := checkRemovable(machines, opt.Nodes); err != nil {
+			return err
+		}
+		if done, err = clearForRemoval(ctx, c); err != nil {
+			return err
+		}
+		done, err = removeEach(ctx, c, done)
+		noteEvenLeft(env, opt.Cluster, machines, done)
+		return err
+	})
 	for i := range done {
 		done[i].Verdict = verdict
+	}
+	return done, verdict, err
+}
+
+// removeEach removes the nodes that are not in done yet, and appends their results to it.
+func removeEach(ctx context.Context, c *change.Cluster, done []Removed) ([]Removed, error) {
+	if err := steps.InOrder(ctx, c.Connect, c.Begin); err != nil {
+		return done, err
+	}
+	var removals []*removal
+	for _, name := range xslices.Distinct(c.Removing) {
+		if slices.ContainsFunc(done, func(r Removed) bool { return r.Node == name }) {
+			continue
+		}
+		machine, _ := xslices.Find(c.Machines, func(n provider.Node) bool { return n.Name == name })
+		machine.Name = name // also if its container is gone
+		removals = append(removals, &removal{Cluster: c, name: name, drainer: c.Node(machine)})
+	}
+
+	took, err := change.Roll(ctx, c, xslices.Map(removals, (*removal).turn))
+	for i, duration := range took {
+		r := removals[i]
+		done = append(done, Removed{Node: r.name, Role: r.role(), Drained: r.drainer.Drained, Seconds: duration.Seconds()})
 	}
 	return done, err
 }
 
-// removeEach removes the nodes that are not in done yet, and appends their results to it.
-func removeEach(ctx context.Context, env *cluster.Env, opt RemoveOptions, workloads *workload.Check, done []Removed) ([]Removed, error) {
-	for _, name := range opt.Nodes {
-		if slices.ContainsFunc(done, func(r Removed) bool { return r.Node == name }) {
-			continue
-		}
-		began := time.Now()
-		r := &removal{env: env, opt: opt, name: name, workloads: workloads}
-		if err := r.run(ctx); err != nil {
-			return done, fmt.Errorf("node %s: %w", name, err)
-		}
-		nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "node remove", began)
-		done = append(done, Removed{Node: name, Role: r.role(), Drained: r.drained, Seconds: time.Since(began).Seconds()})
-	}
-	return done, nil
-}
-
 // clearForRemoval removes the nodes that a killed "kluster node add" left behind. It returns
-// results only for the nodes in opt.Nodes.
-func clearForRemoval(ctx context.Context, env *cluster.Env, opt RemoveOptions, machines []provider.Node) (done []Removed, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
+// results only for the nodes that the user has named.
+func clearForRemoval(ctx context.Context, c *change.Cluster) (done []Removed, err error) {
+	ctx, cancel := c.Limit(ctx)
 	defer cancel()
-	began := time.Now()
-	cleared, err := clearAdded(ctx, env, opt.Cluster)
+	began, machines := time.Now(), c.Machines
+	cleared, err := clearAdded(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range machines {
-		if slices.Contains(cleared, n.Name) && slices.Contains(opt.Nodes, n.Name) {
+		if slices.Contains(cleared, n.Name) && slices.Contains(c.Removing, n.Name) {
 			done = append(done, Removed{Node: n.Name, Role: n.Labels[nodespec.LabelRole], Seconds: time.Since(began).Seconds()})
 		}
 	}
@@ -185,14 +170,6 @@ func checkRemovable(machines []provider.Node, names []string) error {
 		return nil
 	}
 	return &cluster.InputError{Err: failure.New("cannot remove the last control plane", failure.Hint("use kluster delete to remove the whole cluster"))}
-}
-
-func (r *removal) run(ctx context.Context) (err error) {
-	whole := r.env.Reporter.Step("Removing "+r.name, 0)
-	defer func() { whole.End(err) }()
-	bounded, cancel := context.WithTimeoutCause(ctx, r.opt.Timeout, cluster.ChangeTimeoutError(r.opt.Timeout))
-	defer cancel()
-	return steps.Run(bounded, r, whole, rollback, removePlan())
 }
 
 func (r *removal) role() string {

@@ -20,10 +20,10 @@ import (
 
 // checkData rejects a removal that would lose volumes, unless it is forced.
 func (r *removal) checkData(ctx context.Context) error {
-	if r.opt.Force || r.node == nil {
+	if r.Force || r.node == nil {
 		return nil
 	}
-	return checkVolumes(ctx, r.client, r.name)
+	return checkVolumes(ctx, r.Client, r.name)
 }
 
 func claimOf(v corev1.PersistentVolume) string {
@@ -92,14 +92,14 @@ func (r *removal) warnOfCheckpoints(ctx context.Context) error {
 		return nil
 	}
 	if r.isControl && !r.isRunning() {
-		r.env.Reporter.Note("warning: any checkpoints that are stored on %s are deleted with it", r.name)
+		r.Reporter.Note("warning: any checkpoints that are stored on %s are deleted with it", r.name)
 	}
-	names, err := checkpoint.Including(ctx, r.env, r.opt.Cluster, r.node.Node)
+	names, err := checkpoint.Including(ctx, r.Env, r.Options.Cluster, r.node.Node)
 	switch {
 	case err != nil && ctx.Err() == nil:
-		r.env.Reporter.Note("warning: checkpoints that include %s are lost with it; %v", r.name, err)
+		r.Reporter.Note("warning: checkpoints that include %s are lost with it; %v", r.name, err)
 	case len(names) > 0:
-		r.env.Reporter.Note("warning: these checkpoints include %s and are lost with it: %s", r.name, strings.Join(names, ", "))
+		r.Reporter.Note("warning: these checkpoints include %s and are lost with it: %s", r.name, strings.Join(names, ", "))
 	}
 	return context.Cause(ctx)
 }

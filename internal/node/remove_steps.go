@@ -10,49 +10,31 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/etcdmembers"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// cordon cordons the node, unless it has no Node object.
-func (r *removal) cordon(ctx context.Context) error {
-	return apicall.Ignore(r.drainer.Cordon(ctx), apierrors.IsNotFound)
-}
-
-func (r *removal) uncordon(ctx context.Context) error {
-	return apicall.Ignore(r.drainer.Uncordon(ctx), apierrors.IsNotFound)
-}
-
-func (r *removal) drain(ctx context.Context, step status.Step) error {
-	if !r.canDrain(ctx) {
-		return status.Skip("the kubelet is not responding")
-	}
-	if err := r.drainer.Drain(ctx, step); err != nil {
-		return err
-	}
-	r.drained = true
-	return nil
-}
-
 // leaveAPI stops routing new API connections to a control plane.
 func (r *removal) leaveAPI(ctx context.Context) error {
 	if !r.isControl {
 		return status.Skip("not needed for workers")
 	}
-	return apiservers.Set(ctx, r.env.Provider, r.others(), apiservers.Balancers(r.machines), apiservers.Backends(r.others()))
+	return apiservers.Set(ctx, r.Provider, r.others(), apiservers.Balancers(r.Machines), apiservers.Backends(r.others()))
 }
 
 func (r *removal) returnToAPI(ctx context.Context) error {
 	if !r.isControl {
 		return nil
 	}
-	return syncAPIServers(ctx, r.env, r.machines)
+	return syncAPIServers(ctx, r.Env, r.Machines)
 }
 
 // sweepTime is the timeout for the final cleanup in the API.
@@ -64,20 +46,20 @@ func (r *removal) stopServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return status.Skip("the node is not running")
 	}
-	_ = clusterlock.MarkChanging(ctx, r.env.Provider, r.node.Node, clusterlock.RemoveWork.Name) // ignore errors: a full disk must not block the removal
-	err := innode.Run(ctx, r.env.Provider, r.node.Node, "systemctl", "stop", "kubelet")
+	_ = clusterlock.MarkChanging(ctx, r.Provider, r.node.Node, changespec.Remove.Name) // ignore errors: a full disk must not block the removal
+	err := innode.Run(ctx, r.Provider, r.node.Node, "systemctl", "stop", "kubelet")
 	if err == nil && r.isControl {
 		err = r.stopControlPlane(ctx)
 	}
-	if err != nil && r.opt.Force && ctx.Err() == nil {
-		r.env.Reporter.Note("could not stop the services on %s; continuing because of --force: %v", r.name, err)
+	if err != nil && r.Force && ctx.Err() == nil {
+		r.Reporter.Note("could not stop the services on %s; continuing because of --force: %v", r.name, err)
 		return nil
 	}
 	return err
 }
 
 func (r *removal) stopControlPlane(ctx context.Context) error {
-	runtime, err := cluster.RuntimeOf(ctx, r.env.Provider, r.node.Node)
+	runtime, err := cluster.RuntimeOf(ctx, r.Provider, r.node.Node)
 	if err != nil || runtime.InKubelet() { // a runtime built into the kubelet has stopped with it
 		return err
 	}
@@ -88,13 +70,13 @@ func (r *removal) startServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return nil
 	}
-	return errors.Join(innode.Run(ctx, r.env.Provider, r.node.Node, "systemctl", "start", "kubelet"), clusterlock.MarkChanging(ctx, r.env.Provider, r.node.Node, ""))
+	return r.drainer.Do(ctx, "systemctl", "start", "kubelet")
 }
 
 // leaveEtcd removes the node's etcd member. Once started, it ignores cancellation, because the
 // caller needs the outcome to decide whether to roll back.
 func (r *removal) leaveEtcd(ctx context.Context, step status.Step) error {
-	if r.etcd == nil {
+	if !r.isMember {
 		return status.Skip("the node has no etcd member")
 	}
 	if ctx.Err() != nil {
@@ -102,27 +84,8 @@ func (r *removal) leaveEtcd(ctx context.Context, step status.Step) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
-	members, err := r.etcd.members(ctx)
-	if err != nil {
-		return err
-	}
-	own, has := r.memberOf(members)
-	if !has {
-		return nil
-	}
-	if via, ok := memberOf(members, r.etcd.via); ok && r.isRunning() {
-		etcd{r.env, r.node.Node}.resign(ctx, via)
-	}
-	err = r.etcd.remove(ctx, own)
-	if err == nil {
-		return nil
-	}
-	if now, e := r.etcd.members(ctx); e == nil {
-		if _, has := r.memberOf(now); !has {
-			return nil // the member was removed, and only the response was lost
-		}
-	}
-	if r.opt.Force {
+	err := etcdmembers.Remove(ctx, r.Env, apiservers.MachinesIn(r.others()), r.drainer.Machine)
+	if err != nil && r.Force {
 		step.Note("could not remove the etcd member of %s (%v); run kluster node remove %s again once etcd has a quorum", r.name, err, r.name)
 		return nil
 	}
@@ -131,15 +94,15 @@ func (r *removal) leaveEtcd(ctx context.Context, step status.Step) error {
 
 // forgetNode deletes the Node object. The kubelet is stopped by now, so it cannot re-register.
 func (r *removal) forgetNode(ctx context.Context) error {
-	return deleteNodeObject(ctx, r.client, r.name)
+	return deleteNodeObject(ctx, r.Client, r.name)
 }
 
 func (r *removal) removeMachine(ctx context.Context) error {
 	if r.node == nil {
 		return status.Skip("already removed")
 	}
-	sel := provider.Selector{nodespec.LabelCluster: r.opt.Cluster, nodespec.LabelNode: r.name}
-	return r.env.Provider.Remove(ctx, sel)
+	sel := provider.Selector{nodespec.LabelCluster: r.Options.Cluster, nodespec.LabelNode: r.name}
+	return r.Provider.Remove(ctx, sel)
 }
 
 // sweep closes the load balancer's connections to the node and deletes its remaining API objects.
@@ -147,15 +110,15 @@ func (r *removal) removeMachine(ctx context.Context) error {
 func (r *removal) sweep(ctx context.Context) error {
 	var errs []error
 	if r.isControl {
-		for _, lb := range apiservers.Balancers(r.machines) {
-			errs = append(errs, apiservers.SettleBalancer(ctx, r.env.Provider, lb, "cut"))
+		for _, lb := range apiservers.Balancers(r.Machines) {
+			errs = append(errs, apiservers.SettleBalancer(ctx, r.Provider, lb, "cut"))
 		}
 	}
 	bounded, cancel := context.WithTimeout(ctx, sweepTime)
 	defer cancel()
-	err := errors.Join(deleteNodeObject(bounded, r.client, r.name), deletePodsOf(bounded, r.client, r.name))
-	if err != nil && r.opt.Force {
-		r.env.Reporter.Note("could not delete the Node object and pods of %s: %v", r.name, err)
+	err := errors.Join(deleteNodeObject(bounded, r.Client, r.name), deletePodsOf(bounded, r.Client, r.name))
+	if err != nil && r.Force {
+		r.Reporter.Note("could not delete the Node object and pods of %s: %v", r.name, err)
 		err = nil
 	}
 	return errors.Join(append(errs, err)...)

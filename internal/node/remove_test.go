@@ -192,8 +192,12 @@ func TestRemovalsThatAreRefused(t *testing.T) {
 	}
 }
 
+func removalSteps() []string {
+	return append([]string{"check", "cordon", "drain"}, steps.Names(new(removal).turn().Steps)...)
+}
+
 func TestRemovalRollsBack(t *testing.T) {
-	names := steps.Names(removePlan())
+	names := removalSteps()
 	for _, step := range names[:slices.Index(names, "etcd")+1] {
 		clustertest.InBubble(t, "interrupted at "+step, func(t *testing.T) {
 			t.Helper()
@@ -231,7 +235,7 @@ func TestRemovalRollsBack(t *testing.T) {
 
 // A removal cannot be rolled back once the etcd member has been removed.
 func TestRemovalContinuesAfterEtcdMemberIsRemoved(t *testing.T) {
-	names := steps.Names(removePlan())
+	names := removalSteps()
 	for _, step := range names[slices.Index(names, "etcd")+1:] {
 		g := grow(t, 3)
 		ctx, cancel := context.WithCancelCause(t.Context())

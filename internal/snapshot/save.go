@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -95,7 +96,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	if !made {
 		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", opt.Cluster), "wait for kluster create to finish")
 	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.SnapshotWork, opt.Cluster, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, changespec.Snapshot, opt.Cluster, machines)
 	if err != nil {
 		return nil, err
 	}

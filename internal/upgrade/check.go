@@ -12,11 +12,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -27,8 +25,8 @@ import (
 
 // planNodes returns the cluster's nodes, control planes first, or an error if they cannot be
 // upgraded. It resolves opt.To and does not change the cluster.
-func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
+func planNodes(ctx context.Context, c *change.Cluster, opt *Options) ([]*node, error) {
+	ctx, cancel := c.Limit(ctx)
 	defer cancel()
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
@@ -39,7 +37,7 @@ func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, er
 		return nil, err
 	}
 	opt.To = to.Version
-	nodes, err := inspect(ctx, env, *opt)
+	nodes, err := inspect(ctx, c, *opt)
 	for _, n := range nodes {
 		if err == nil {
 			err = n.checkVersion(catalog, nodes[0].from)
@@ -52,7 +50,7 @@ func planNodes(ctx context.Context, env *cluster.Env, opt *Options) ([]*node, er
 		}
 	}
 	if err == nil {
-		err = checkDrainable(ctx, nodes)
+		err = checkDrainable(ctx, c, nodes)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; nothing was changed", err)
@@ -66,29 +64,19 @@ func isUpgraded(r nodespec.Replacement) bool {
 }
 
 // inspect returns the cluster's nodes with their current versions, control planes first.
-func inspect(ctx context.Context, env *cluster.Env, opt Options) ([]*node, error) {
-	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
-	if err != nil {
-		return nil, err
-	}
+func inspect(ctx context.Context, c *change.Cluster, opt Options) (nodes []*node, err error) {
+	machines := c.Machines
 	if i := slices.IndexFunc(machines, func(n provider.Node) bool { return n.State != provider.StateRunning }); i >= 0 {
 		return nil, cluster.PreconditionError(fmt.Errorf("%s is %s, but all nodes must be running for an upgrade", machines[i].Name, machines[i].State),
 			"start it first: kluster node start %s --cluster %s", machines[i].Name, opt.Cluster)
 	}
-	client, _, err := apiaccess.Clients(ctx, env, opt.Cluster)
-	if err != nil {
+	if err := c.Connect(ctx); err != nil {
 		return nil, err
 	}
-	balancers := apiservers.Balancers(machines)
-	machines = slices.DeleteFunc(machines, cluster.IsLoadBalancer)
-	machines = slices.Concat(xslices.Filter(machines, cluster.IsControlPlane), slices.DeleteFunc(slices.Clone(machines), cluster.IsControlPlane))
-	var nodes []*node
-	for i, machine := range machines {
-		n := &node{opt: opt, balancers: balancers, first: i == 0, drain: &drain.Node{
-			Env: env, Machine: machine, Cluster: machines, Client: client, Force: opt.Force, Work: clusterlock.UpgradeWork.Name,
-			NotReadyHint: fmt.Sprintf("check the kubelet's log: kluster logs %s --cluster %s", machine.Name, opt.Cluster),
-		}}
-		if n.holds, err = nodeparts.Manifest(ctx, env, machine); err != nil {
+	workers := slices.DeleteFunc(c.Nodes(), cluster.IsControlPlane)
+	for i, machine := range slices.Concat(xslices.Filter(machines, cluster.IsControlPlane), workers) {
+		n := &node{opt: opt, balancers: apiservers.Balancers(machines), first: i == 0, drain: c.Node(machine)}
+		if n.holds, err = nodeparts.Manifest(ctx, c.Env, machine); err != nil {
 			return nil, err
 		}
 		n.from = cluster.KubeletOf(n.holds)
@@ -133,18 +121,18 @@ func minor(version string) (n int) {
 
 // checkDrainable returns an error if a node cannot be drained. It stops checking at the first
 // half-upgraded node, because that node may be down and make the rest appear undrainable.
-func checkDrainable(ctx context.Context, nodes []*node) (err error) {
+func checkDrainable(ctx context.Context, c *change.Cluster, nodes []*node) (err error) {
 	for _, n := range nodes {
-		if n.halfUpgraded, err = n.drain.Left(ctx); err != nil {
+		if n.drain.HalfChanged, err = n.drain.Left(ctx); err != nil {
 			return err
 		}
 		if !n.due() {
 			continue
 		}
-		if n.halfUpgraded {
+		if n.drain.HalfChanged {
 			return nil
 		}
-		if err := n.drain.Refuse(ctx); err != nil {
+		if err := c.Refuse(ctx, n.drain); err != nil {
 			return fmt.Errorf("node %s: %w", n.drain.Machine.Name, err)
 		}
 	}

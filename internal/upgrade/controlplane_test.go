@@ -41,7 +41,7 @@ func TestUpgradeWaitsForRestartedStaticPods(t *testing.T) {
 		t.Fatal(err)
 	}
 	const all, waiting = "c-1 c-2 c-3", "c-2 restarts"
-	want := []string{"c-2 c-3", all, "c-1 c-3", waiting, waiting, waiting, all, "c-1 c-2", all}
+	want := []string{"c-2 c-3 (cut)", all, "c-1 c-3 (cut)", waiting, waiting, waiting, all, "c-1 c-2 (cut)", all}
 	if !slices.Equal(a.serving, want) {
 		t.Errorf("load balancer history = %q, want %q", a.serving, want)
 	}

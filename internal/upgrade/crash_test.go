@@ -18,7 +18,7 @@ func TestCrashesOfUpgrade(t *testing.T) {
 		return clustertest.World{
 			Engine: a.Provider, Env: a.env,
 			Run: func(ctx context.Context) error {
-				_, err := Run(ctx, a.env, Options{Cluster: "c", To: to, Timeout: time.Minute, images: kept{}})
+				_, _, err := Run(ctx, a.env, Options{Cluster: "c", To: to, Timeout: time.Minute, images: kept{}})
 				return err
 			},
 			Done: func() {

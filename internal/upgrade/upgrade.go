@@ -3,13 +3,15 @@ package upgrade
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/internal/workload"
 )
 
@@ -17,8 +19,10 @@ import (
 type Options struct {
 	Cluster string
 	To      string // the target version, such as "v1.37.3"
-	// Force allows deleting pods that have no controller.
+	// Force allows deleting pods that have no controller, and losing etcd's quorum.
 	Force bool
+	// Check is the user's test, a shell command that runs before and after the upgrade.
+	Check string
 	// Timeout is the time limit for upgrading each node.
 	Timeout time.Duration
 
@@ -39,64 +43,59 @@ type Upgraded struct {
 // Run upgrades all nodes of a cluster, control planes first. If the first control plane of an HA
 // cluster fails, it is rolled back. After any other failure, or if the process is killed, calling
 // Run again resumes the upgrade. Run returns the results of the finished nodes even on error.
-func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, error) {
-	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
-	if err != nil {
-		return nil, err
+func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, *workload.Verdict, error) {
+	how := change.Options{Kind: changespec.Upgrade, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout, Check: opt.Check}
+	r := &run{opt: opt}
+	verdict, err := change.Run(ctx, env, how, r.upgradeAll)
+	if errors.Is(err, errNeedsParts) { // the lock is released, so that a build does not block other commands
+		if r.parts, err = collectParts(ctx, env, r.opt, r.nodes[0]); err != nil {
+			return nil, nil, fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", r.opt.To, err)
+		}
+		defer r.parts.close()
+		verdict, err = change.Run(ctx, env, how, r.upgradeAll)
 	}
-	nodes, err := planNodes(ctx, env, &opt)
-	if err != nil {
-		return nil, err
+
+	for i := range r.done {
+		r.done[i].Verdict = verdict
 	}
-	if !slices.ContainsFunc(nodes, (*node).due) {
-		return upgradeEach(ctx, env, opt, nodes)
-	}
-	// Get the new binaries and images before locking, so a build does not block other commands.
-	parts, err := collectParts(ctx, env, opt, nodes[0])
-	if err != nil {
-		return nil, fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", opt.To, err)
-	}
-	defer parts.close()
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.UpgradeWork, opt.Cluster, machines)
-	if err != nil {
-		return nil, err
-	}
-	defer unlock()
-	if nodes, err = planNodes(ctx, env, &opt); err != nil { // the nodes may have changed before the lock was taken
-		return nil, err
-	}
-	if err := parts.distribute(ctx, nodes); err != nil {
-		return nil, fmt.Errorf("%w; running workloads were not affected", err)
-	}
-	defer nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "upgrade", time.Now())
-	workloads := workload.Begin(ctx, env, workload.Options{Cluster: opt.Cluster, Client: nodes[0].drain.Client, Trial: true})
-	for _, n := range nodes {
-		n.drain.IsBroken = workloads.IsBroken
-	}
-	done, err := upgradeEach(ctx, env, opt, nodes)
-	verdict, err := workloads.End(ctx, err, opt.Timeout)
-	verdict.Report(env.Reporter)
-	for i := range done {
-		done[i].Verdict = verdict
-	}
-	return done, err
+	return r.done, verdict, err
 }
 
-func upgradeEach(ctx context.Context, env *cluster.Env, opt Options, nodes []*node) ([]Upgraded, error) {
-	var done []Upgraded
-	for _, n := range nodes {
-		began := time.Now()
-		result := Upgraded{Node: n.drain.Machine.Name, From: n.from, To: opt.To, Upgraded: n.due()}
-		if !result.Upgraded {
-			env.Reporter.Note("%s already runs %s", n.drain.Machine.Name, opt.To)
-			if err := n.drain.Release(ctx); err != nil {
-				return done, fmt.Errorf("node %s: %w", n.drain.Machine.Name, err)
-			}
-		} else if err := n.run(ctx); err != nil {
-			return done, err
-		}
-		result.Seconds = time.Since(began).Seconds()
-		done = append(done, result)
+// run is the state of one command.
+type run struct {
+	opt   Options
+	nodes []*node
+	parts *parts
+	done  []Upgraded
+}
+
+var errNeedsParts = errors.New("nodes lack the new binaries")
+
+func (r *run) upgradeAll(ctx context.Context, c *change.Cluster) (err error) {
+	if r.nodes, err = planNodes(ctx, c, &r.opt); err != nil {
+		return err
 	}
-	return done, nil
+	isDue := slices.ContainsFunc(r.nodes, (*node).due)
+	if isDue && r.parts == nil {
+		return errNeedsParts
+	}
+
+	if err := c.Begin(ctx); err != nil {
+		return err
+	}
+	if isDue {
+		if err := r.parts.distribute(ctx, r.nodes); err != nil {
+			return fmt.Errorf("%w; running workloads were not affected", err)
+		}
+	}
+
+	turns := xslices.Map(r.nodes, (*node).turn)
+	took, err := change.Roll(ctx, c, turns)
+	for i, duration := range took {
+		n := r.nodes[i]
+		r.done = append(r.done, Upgraded{
+			Node: n.drain.Machine.Name, From: n.from, To: r.opt.To, Upgraded: turns[i].Skip == "", Seconds: duration.Seconds(),
+		})
+	}
+	return err
 }

@@ -24,8 +24,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -128,7 +129,10 @@ func (a *aging) add(t *testing.T, name string, role nodespec.Role) {
 		err = a.StartNode(t.Context(), n.ID)
 	}
 	if err == nil {
-		err = a.WriteFile(n.ID, nodespec.NodeFile, []byte(`{"runtime": "containerd", "apiHost": "c-api", "addrs": ["10.0.0.1"]}`))
+		err = a.WriteFile(n.ID, nodespec.NodeFile, fmt.Appendf(nil, `{"runtime": "containerd", "apiHost": "c-api", "addrs": ["10.0.0.%d"]}`, len(a.binaries)+1))
+	}
+	if err == nil {
+		err = a.WriteFile(n.ID, nodespec.ReadyFile, nil)
 	}
 	if err == nil {
 		err = a.WriteFile(n.ID, cluster.AdminConf, []byte(adminConf))
@@ -195,7 +199,8 @@ func kubeletOf(version string) corev1.NodeStatus {
 
 // handle simulates a command in a node.
 func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	if _, isNote := clustertest.NoteIn(cmd); isNote || clustertest.AnswerQuery(n, cmd) {
+	answer := func(r agentapi.Request) agentapi.Reply { return clustertest.AnswerEtcd(ctx, a.Provider, r) }
+	if _, isNote := clustertest.NoteIn(cmd); isNote || clustertest.AnswerAgent(cmd, answer) || clustertest.AnswerQuery(n, cmd) {
 		return 0
 	}
 	if cmd.Stdin != nil { // read before locking, because all nodes receive input concurrently
@@ -210,8 +215,10 @@ func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Comman
 		return 1
 	}
 	switch {
-	case strings.HasSuffix(line, "balancer cut"):
+	case strings.HasSuffix(line, "balancer"):
 		return a.served(n)
+	case strings.HasSuffix(line, "balancer cut"):
+		a.serving[len(a.serving)-1] += " (cut)"
 	case strings.HasSuffix(line, "/nodes/"+n.Name+"/proxy/pods"):
 		fmt.Fprintf(cmd.Stdout, "%s", encode.JSON(a.kubeletPods(n.Name)))
 	case cmd.Args[0] == "findmnt":
@@ -241,7 +248,7 @@ func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Comman
 
 func (a *aging) upgrade(t *testing.T, version string) ([]Upgraded, error) {
 	t.Helper()
-	done, err := Run(t.Context(), a.env, Options{Cluster: "c", To: version, Timeout: 10 * time.Second, images: kept{}})
+	done, _, err := Run(t.Context(), a.env, Options{Cluster: "c", To: version, Timeout: 10 * time.Second, images: kept{}})
 	for i := range done {
 		if err == nil && done[i].Upgraded && done[i].Verdict == nil {
 			t.Errorf("%s has no verdict", done[i].Node)
@@ -300,7 +307,7 @@ func TestUpgrade(t *testing.T) {
 			name+": systemctl restart kubelet", name+": pin kube-apiserver:"+to)
 	}
 	const all = "c-1 c-2 c-3"
-	serving := []string{"c-2 c-3", all, "c-1 c-3", all, "c-1 c-2", all}
+	serving := []string{"c-2 c-3 (cut)", all, "c-1 c-3 (cut)", all, "c-1 c-2 (cut)", all}
 	if diff := cmp.Diff(want, done) + cmp.Diff(commands, a.commands) + cmp.Diff(serving, a.serving) + cmp.Diff(upgraded, a.state(t)); diff != "" {
 		t.Error(diff)
 	}
@@ -332,7 +339,7 @@ func TestUpgradesThatAreRefused(t *testing.T) {
 		"a distant one":        {"v1.99.0", nil, failure.CodeUsage, "more than one minor version ahead"},
 		"an older one":         {"v1.36.3", nil, failure.CodeUsage, "cannot be downgraded to v1.36.3"},
 		"a node that is down":  {to, func(a *aging) error { return a.StopNode(context.Background(), "c-a-worker", 0) }, failure.CodeHost, "c-a-worker is stopped"},
-		"one that is not well": {to, func(a *aging) error { return a.unready("c-3") }, failure.CodeHost, "c-3 is not Ready"},
+		"one that is not well": {to, func(a *aging) error { return a.unready("c-3") }, failure.CodeHost, "node c-3: the node is not Ready"},
 		"a local build": {to, func(a *aging) error {
 			return a.WriteFile("c-a-worker", nodespec.ReplacedFile, []byte(`{"version": 1, "components": [{"name": "runc"}, {"name": "kubelet"}]}`))
 		}, failure.CodeHost, "cannot keep the local build of kubelet on node c-a-worker"},
@@ -385,7 +392,7 @@ func TestUpgradeOfFirstNodeRollsBack(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), "the node was rolled back to v1.36.8") {
 				t.Error(err)
 			}
-			if diff := cmp.Diff(before, a.state(t)) + cmp.Diff([]string{"c-2 c-3", "c-1 c-2 c-3"}, a.serving); diff != "" {
+			if diff := cmp.Diff(before, a.state(t)) + cmp.Diff([]string{"c-2 c-3 (cut)", "c-1 c-2 c-3"}, a.serving); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -423,7 +430,7 @@ func TestUpgradeThatWasKilledAtItsEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Spec.Unschedulable, n.Annotations = true, map[string]string{"kluster.dev/cordoned-for": clusterlock.UpgradeWork.Name}
+	n.Spec.Unschedulable, n.Annotations = true, map[string]string{"kluster.dev/cordoned-for": changespec.Upgrade.Name}
 	if _, err = a.client.CoreV1().Nodes().Update(t.Context(), n, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}

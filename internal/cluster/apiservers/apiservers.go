@@ -105,20 +105,9 @@ func setNodeServers(ctx context.Context, p provider.Provider, n Member, servers 
 	return innode.PutFiles(ctx, p, n.Node, nodespec.File{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(nodeConf)})
 }
 
-// SendClientsTo makes the load balancers route only to the given API servers, and closes
-// connections to all others. The change persists across restarts.
-func SendClientsTo(ctx context.Context, p provider.Provider, balancers []provider.Node, servers []loadbalancer.Backend) error {
-	for _, lb := range balancers {
-		if err := setBalancerServers(ctx, p, lb, servers, "cut"); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // setBalancerServers writes the API server list to the load balancer's configuration and applies
-// it. With the argument "cut", it also closes connections to servers that are no longer listed.
-func setBalancerServers(ctx context.Context, p provider.Provider, lb provider.Node, servers []loadbalancer.Backend, how ...string) error {
+// it.
+func setBalancerServers(ctx context.Context, p provider.Provider, lb provider.Node, servers []loadbalancer.Backend) error {
 	kind := BalancerKind(lb)
 	config, err := innode.ReadFile(ctx, p, lb.ID, kind.File)
 	if err != nil {
@@ -130,7 +119,7 @@ func setBalancerServers(ctx context.Context, p provider.Provider, lb provider.No
 	if err := innode.PutFiles(ctx, p, lb, nodespec.File{Path: kind.File, Mode: 0o644, Data: config}); err != nil {
 		return err
 	}
-	return SettleBalancer(ctx, p, lb, how...)
+	return SettleBalancer(ctx, p, lb)
 }
 
 // SettleBalancer makes a running load balancer apply its configuration file. With the argument

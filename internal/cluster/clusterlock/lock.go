@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -41,64 +41,16 @@ const (
 	RacePoll = 50 * time.Millisecond
 )
 
-// Work describes an operation that locks the cluster, such as an upgrade or a reset.
-type Work struct {
-	Name string
-	// format is a format string that describes the operation. Its argument is the cluster name.
-	format string
-	// End tells the user what interrupting the operation does, e.g. "the new nodes are removed".
-	End string
-	// Yields is true if "kluster delete" may proceed without waiting for the operation.
-	Yields bool
-}
-
-// The operations that take the lock.
-var (
-	SwapWork       = Work{"swap", "the container runtimes of cluster %q are being swapped", "the node being swapped reverts to its old runtime", false}
-	AddWork        = Work{"add", "nodes are being added to cluster %q", "the new nodes are removed", false}
-	RemoveWork     = Work{"remove", "nodes are being removed from cluster %q", "rerunning the command resumes the removal", false}
-	UpgradeWork    = Work{"upgrade", "cluster %q is being upgraded", "rerunning the command resumes the upgrade", false}
-	PortWork       = Work{"port", "host ports of cluster %q are being changed", "the new ports are removed", false}
-	SnapshotWork   = Work{"snapshot", "cluster %q is being saved", "nothing is saved", false}
-	CertsWork      = Work{"certs", "the certificates of cluster %q are being renewed", "rerunning the command renews the remaining certificates", false}
-	CheckpointWork = Work{"checkpoint", "a checkpoint of cluster %q is being saved", "nothing is saved", false}
-	ResetWork      = Work{"reset", "cluster %q is being reset", "rerunning the command completes the reset", false}
-	RecycleWork    = Work{"recycle", "cluster %q is being reset by its pool", "the next lease completes the reset", true}
-	ComponentWork  = Work{"component", "components of cluster %q are being replaced", "the node being changed is rolled back", false}
-	DebugWork      = Work{"debug", "cluster %q is being debugged", "the debugger detaches", true}
-	Works          = slices.AppendSeq([]Work{SwapWork, AddWork, RemoveWork, UpgradeWork, PortWork, SnapshotWork, CertsWork, CheckpointWork, ResetWork, RecycleWork, ComponentWork, DebugWork}, maps.Values(LifecycleWorks))
-)
-
-// LifecycleWorks maps names such as "stop" and "start" to lifecycle operations. Deleting a cluster
-// does not wait for these operations.
-var LifecycleWorks = map[string]Work{
-	"stop":    {"stop", "machines of cluster %q are being stopped", "stopped machines stay stopped", true},
-	"start":   {"start", "machines of cluster %q are being started", "started machines keep running", true},
-	"restart": {"restart", "machines of cluster %q are being restarted", "stopped machines may stay stopped", true},
-	"reboot":  {"reboot", "nodes of cluster %q are being rebooted", "a reboot that has begun continues", true},
-	"pause":   {"pause", "machines of cluster %q are being paused", "paused machines stay paused", true},
-	"resume":  {"resume", "machines of cluster %q are being resumed", "resumed machines keep running", true},
-}
-
-// WorkNamed returns the description of the named operation, such as "swap". An unknown name, which
-// may come from a newer kluster release, gets a generic description.
-func WorkNamed(name string) Work {
-	if i := slices.IndexFunc(Works, func(w Work) bool { return w.Name == name }); i >= 0 {
-		return Works[i]
-	}
-	return Work{name, "cluster %q is being changed", "it reports any unfinished changes", false}
-}
-
 // LockedError reports that another process holds a cluster's lock.
 type LockedError struct {
 	Cluster string
-	Work    Work
+	Work    changespec.Kind
 	By      Holder
 	since   time.Time
 }
 
 func (e *LockedError) Error() string {
-	return fmt.Sprintf(e.Work.format+" by %s since %s; nothing was changed", e.Cluster, e.By, e.since.Local().Format(time.TimeOnly))
+	return fmt.Sprintf(e.Work.Doing+" by %s since %s; nothing was changed", e.Cluster, e.By, e.since.Local().Format(time.TimeOnly))
 }
 
 // ExitCode returns failure.CodeHost.
@@ -118,7 +70,7 @@ var ErrLockLost = errors.New("lost the cluster lock: the cluster was deleted, or
 // Acquire acquires the cluster's lock and holds it until unlock is called. It takes over the lock if
 // the previous holder has died. The returned context is canceled if the lock is lost. On error,
 // Lock returns ctx itself and a no-op unlock function.
-func Acquire(ctx context.Context, env *cluster.Env, w Work, cluster string, nodes []provider.Node) (locked context.Context, unlock func(), err error) {
+func Acquire(ctx context.Context, env *cluster.Env, w changespec.Kind, cluster string, nodes []provider.Node) (locked context.Context, unlock func(), err error) {
 	id := rand.Text()
 	if err := takeLock(ctx, env, w, cluster, id, nodes[0]); err != nil {
 		return ctx, func() {}, err
@@ -132,7 +84,7 @@ func Acquire(ctx context.Context, env *cluster.Env, w Work, cluster string, node
 	}, nil
 }
 
-func takeLock(ctx context.Context, env *cluster.Env, w Work, clusterName, id string, like provider.Node) error {
+func takeLock(ctx context.Context, env *cluster.Env, w changespec.Kind, clusterName, id string, like provider.Node) error {
 	labels, err := HolderLabels()
 	if err != nil {
 		return err
@@ -213,5 +165,5 @@ func Underway(ctx context.Context, p provider.Provider, nodes []provider.Node) (
 	if by == nil {
 		return nil, err
 	}
-	return &LockedError{Cluster: lock.Labels[nodespec.LabelCluster], Work: WorkNamed(lock.Labels[LockWorkLabel]), By: *by, since: lock.Created}, nil
+	return &LockedError{Cluster: lock.Labels[nodespec.LabelCluster], Work: changespec.Named(lock.Labels[LockWorkLabel]), By: *by, since: lock.Created}, nil
 }

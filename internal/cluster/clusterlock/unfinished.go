@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -32,7 +33,7 @@ func Unfinished(ctx context.Context, p provider.Provider, n provider.Node) (stri
 	}
 	if n.Labels[AddedLabel] != "" {
 		if err := p.Stat(ctx, n.ID, nodespec.JoinedFile); errors.Is(err, provider.ErrNotFound) {
-			return AddWork.Name, nil
+			return changespec.Add.Name, nil
 		}
 	}
 	work, err := innode.ReadFile(ctx, p, n.ID, ChangingFile)

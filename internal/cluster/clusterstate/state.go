@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -35,6 +36,22 @@ const (
 
 // States lists all states.
 var States = []State{Creating, Incomplete, Running, Degraded, Unreachable, Stopping, Stopped, Paused, Locked}
+
+// AllBut returns all states except the given ones.
+func AllBut(refused ...State) []State {
+	return slices.DeleteFunc(slices.Clone(States), func(s State) bool { return slices.Contains(refused, s) })
+}
+
+// For returns the states in which a command may change a cluster.
+func For(kind changespec.Kind) []State { return statesWith[kind.Needs] }
+
+var statesWith = map[changespec.Needs][]State{
+	changespec.NeedsAPI:        {Running, Degraded},
+	changespec.NeedsAPIOnly:    {Running, Degraded, Incomplete},
+	changespec.NeedsNodes:      {Running, Degraded, Unreachable},
+	changespec.NeedsProcesses:  AllBut(Creating, Locked, Stopping, Stopped),
+	changespec.NeedsContainers: AllBut(Creating, Locked),
+}
 
 // refusals holds the error text for each state: why a command cannot run, and a hint on what to do
 // next.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,18 +19,13 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Refuse returns an error if the node cannot be taken out of service. It changes nothing.
-func (d *Node) Refuse(ctx context.Context) error {
-	return steps.InOrder(ctx, d.checkReady, d.checkQuorum, d.RefuseDrain)
-}
-
 // RefuseDrain returns an error if the node's pods cannot be evicted.
 func (d *Node) RefuseDrain(ctx context.Context) error {
 	return steps.InOrder(ctx, d.LosesPods, d.checkBudgets)
 }
 
-// checkReady checks that the node is running and Ready.
-func (d *Node) checkReady(ctx context.Context) error {
+// CheckReady checks that the node is running and Ready.
+func (d *Node) CheckReady(ctx context.Context, clusterName string) error {
 	if d.Machine.State != provider.StateRunning {
 		return cluster.PreconditionError(fmt.Errorf("the node is %s", d.Machine.State), "start the node first; to see which nodes are running, run: kluster get nodes")
 	}
@@ -38,7 +34,8 @@ func (d *Node) checkReady(ctx context.Context) error {
 		return err
 	}
 	if why := apicall.NotReady(n); why != "" {
-		return cluster.PreconditionError(fmt.Errorf("the node is not Ready: %s", why), "%s", d.NotReadyHint)
+		return cluster.PreconditionError(fmt.Errorf("the node is not Ready: %s", why),
+			"check the kubelet's log: kluster logs %s --cluster %s", d.Machine.Name, clusterName)
 	}
 	return nil
 }
@@ -47,28 +44,20 @@ func (d *Node) controlPlanes() []provider.Node {
 	return xslices.Filter(d.Cluster, cluster.IsControlPlane)
 }
 
-// checkQuorum checks that all other control planes are Ready, so that etcd keeps quorum while this
-// node is down.
-func (d *Node) checkQuorum(ctx context.Context) error {
-	if !cluster.IsControlPlane(d.Machine) {
-		return nil
+// IsHAControlPlane reports whether the node is one of several control planes.
+func (d *Node) IsHAControlPlane() bool {
+	return cluster.IsControlPlane(d.Machine) && len(d.controlPlanes()) > 1
+}
+
+// CanDrain is false if the node is stopped or its kubelet is not responding, so that pods would never terminate.
+func (d *Node) CanDrain(ctx context.Context) bool {
+	if !cluster.IsRunning(d.Machine) {
+		return false
 	}
-	for _, other := range d.controlPlanes() {
-		if other.ID == d.Machine.ID {
-			continue
-		}
-		if other.State != provider.StateRunning {
-			return cluster.PreconditionError(fmt.Errorf("control plane %s is %s, so taking this node down would leave two etcd members unavailable", other.Name, other.State), "start that control plane first")
-		}
-		n, err := d.objectOf(ctx, other.Name)
-		if err != nil {
-			return err
-		}
-		if why := apicall.NotReady(n); why != "" {
-			return cluster.PreconditionError(fmt.Errorf("control plane %s is not Ready (%s), so taking this node down would leave two etcd members unavailable", other.Name, why), "repair that control plane first")
-		}
-	}
-	return nil
+	n, err := d.Object(ctx)
+	return err == nil && slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionUnknown
+	})
 }
 
 // ErrWouldBeLost means that an operation would discard pods or volumes, and so requires --force.

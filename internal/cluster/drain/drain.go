@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
@@ -30,49 +31,37 @@ type Node struct {
 	Force bool
 	// Work is the reason for the drain, such as "upgrade". Cordon saves it in an annotation.
 	Work string
-	// NotReadyHint is shown if the node is not Ready.
-	NotReadyHint string
+	// StopsContainers is true if the caller calls StopContainers after Drain.
+	StopsContainers bool
 	// IsBroken, if set, reports whether the workload of one of the pods has replicas that will not
 	// become ready. A drain then stops waiting for the pods' budgets.
 	IsBroken func(context.Context, []corev1.Pod) bool
 
-	cordoned bool // cordoned by kluster, not by the user
+	// Drained is true once Drain has evicted the pods.
+	Drained bool
+	// HalfChanged is true if a killed command or a failed rollback has left the node out of service.
+	HalfChanged bool
 }
 
 // cordonedFor is the annotation that records why kluster cordoned a node, such as "upgrade". After
 // a crash, the next run uses it to distinguish a leftover cordon from one that the user set.
 const cordonedFor = "kluster.dev/cordoned-for"
 
-// Cordon marks the node unschedulable and remembers whether the user had already cordoned it.
+// Cordon marks the node unschedulable, unless the user has done that or it has no Node object.
 func (d *Node) Cordon(ctx context.Context) error {
 	n, err := d.Object(ctx)
-	if err != nil {
-		return err
+	if err != nil || n.Spec.Unschedulable && n.Annotations[cordonedFor] == "" {
+		return apicall.Ignore(err, apierrors.IsNotFound)
 	}
-	if n.Spec.Unschedulable {
-		d.cordoned = n.Annotations[cordonedFor] != ""
-		return nil
-	}
-	d.cordoned = true // set first, in case the patch succeeds but the response is lost
-	return d.setCordon(ctx, true, d.Work)
+	return apicall.Ignore(d.setCordon(ctx, true, d.Work), apierrors.IsNotFound)
 }
 
-// Uncordon marks the node schedulable, unless the user had cordoned it.
+// Uncordon undoes Cordon, also that of a killed run of the same command.
 func (d *Node) Uncordon(ctx context.Context) error {
-	if !d.cordoned {
-		return nil
+	if left, err := d.Left(ctx); !left {
+		return apicall.Ignore(err, apierrors.IsNotFound)
 	}
 	return d.setCordon(ctx, nil, nil)
-}
-
-// Release is like Uncordon, but also removes a cordon left by a killed run of the same command.
-func (d *Node) Release(ctx context.Context) error {
-	left, err := d.Left(ctx)
-	if err != nil {
-		return err
-	}
-	d.cordoned = d.cordoned || left
-	return d.Uncordon(ctx)
 }
 
 func (d *Node) setCordon(ctx context.Context, cordon, mark any) error {
@@ -82,7 +71,7 @@ func (d *Node) setCordon(ctx context.Context, cordon, mark any) error {
 	})
 }
 
-// Left reports whether a killed run of the same kluster command left the node cordoned.
+// Left reports whether this command, or a killed run of it, has cordoned the node.
 func (d *Node) Left(ctx context.Context) (bool, error) {
 	n, err := d.Object(ctx)
 	return err == nil && n.Annotations[cordonedFor] == d.Work, err
@@ -90,10 +79,7 @@ func (d *Node) Left(ctx context.Context) (bool, error) {
 
 // Object returns the node's API object.
 func (d *Node) Object(ctx context.Context) (*corev1.Node, error) {
-	return d.objectOf(ctx, d.Machine.Name)
-}
-
-func (d *Node) objectOf(ctx context.Context, name string) (*corev1.Node, error) {
+	name := d.Machine.Name
 	return apicall.Fetch(ctx, "getting node "+name, func(ctx context.Context) (*corev1.Node, error) {
 		return d.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 	})

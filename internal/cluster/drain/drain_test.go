@@ -49,7 +49,7 @@ func TestDrainWaitsForATerminatingNamespace(t *testing.T) {
 		time.AfterFunc(time.Minute, func() { _ = c.Client.Tracker().Delete(apicall.Pods, "x", "web") })
 		n := firstNode(t, c)
 
-		if err := errors.Join(n.Refuse(t.Context()), n.Drain(t.Context(), status.Discard)); err != nil {
+		if err := errors.Join(n.RefuseDrain(t.Context()), n.Drain(t.Context(), status.Discard)); err != nil {
 			t.Fatal(err)
 		}
 		if left, err := drain.PodsOn(t.Context(), c.Client, "c-1"); err != nil || len(left) > 0 {

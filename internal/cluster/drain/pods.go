@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,25 +31,26 @@ const pollEvery = 500 * time.Millisecond
 // ignores DaemonSet pods and pods scheduled after the drain began, because both tolerate the cordon
 // and would keep coming back. Drain has no timeout of its own, so ctx should have a deadline.
 func (d *Node) Drain(ctx context.Context, step status.Step) error {
-	return d.drain(ctx, step, func(corev1.Pod) bool { return false })
+	if !d.CanDrain(ctx) {
+		return cmp.Or(context.Cause(ctx), status.Skip("the kubelet is not responding"))
+	}
+	err := d.drain(ctx, step)
+	d.Drained = err == nil
+	return err
 }
 
-// DrainBeforeStop is like Drain, for a caller that then calls StopContainers. It leaves the wait for
-// CoreDNS to that call, because CoreDNS keeps serving for five seconds after its eviction.
-func (d *Node) DrainBeforeStop(ctx context.Context, step status.Step) error {
-	if len(d.controlPlanes()) == 1 && len(d.Cluster) != 1 { // its replacement needs the API to start
-		return d.Drain(ctx, step)
-	}
-	return d.drain(ctx, step, func(p corev1.Pod) bool {
-		return p.DeletionTimestamp != nil && isDNS(p.Namespace, p.Name)
-	})
+// mayStay leaves the wait for CoreDNS to StopContainers, because it keeps serving for five seconds after
+// its eviction. That does not work for the only control plane, whose API the replacement needs.
+func (d *Node) mayStay(p corev1.Pod) bool {
+	keepsAPI := len(d.controlPlanes()) > 1 || len(d.Cluster) == 1
+	return d.StopsContainers && keepsAPI && p.DeletionTimestamp != nil && isDNS(p.Namespace, p.Name)
 }
 
 func isDNS(namespace, pod string) bool {
 	return namespace == metav1.NamespaceSystem && strings.HasPrefix(pod, "coredns-")
 }
 
-func (d *Node) drain(ctx context.Context, step status.Step, mayStay func(corev1.Pod) bool) error {
+func (d *Node) drain(ctx context.Context, step status.Step) error {
 	var left, refused []string
 	first, err := d.pods(ctx)
 	if err != nil {
@@ -57,7 +59,7 @@ func (d *Node) drain(ctx context.Context, step status.Step, mayStay func(corev1.
 	for {
 		pods, err := d.pods(ctx)
 		pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool {
-			return mayStay(p) || !slices.ContainsFunc(first, func(f corev1.Pod) bool { return f.UID == p.UID })
+			return d.mayStay(p) || !slices.ContainsFunc(first, func(f corev1.Pod) bool { return f.UID == p.UID })
 		})
 		if err != nil && apicall.Permanent(err) != nil && ctx.Err() == nil {
 			return err
@@ -82,7 +84,7 @@ func (d *Node) drain(ctx context.Context, step status.Step, mayStay func(corev1.
 				}
 			}
 			step.Detail(status.Count(len(left), "pod") + " left")
-			if err := checkStuck(ctx, d.IsBroken, blocked); err != nil {
+			if err := d.checkStuck(ctx, blocked); err != nil {
 				return err
 			}
 		}
@@ -108,8 +110,8 @@ func (d *Node) remove(ctx context.Context, p corev1.Pod) error {
 }
 
 // checkStuck returns an error if the budgets of some pods wait in vain.
-func checkStuck(ctx context.Context, isBroken func(context.Context, []corev1.Pod) bool, blocked []corev1.Pod) error {
-	if len(blocked) == 0 || isBroken == nil || !isBroken(ctx, blocked) {
+func (d *Node) checkStuck(ctx context.Context, blocked []corev1.Pod) error {
+	if len(blocked) == 0 || d.IsBroken == nil || !d.IsBroken(ctx, blocked) {
 		return nil
 	}
 	names := strings.Join(xslices.Map(blocked, PodName), ", ")
@@ -181,7 +183,7 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 			return nil
 		case err == nil:
 			step.Detail("waiting for the PodDisruptionBudget of " + PodName(blocked[0]))
-			if err := checkStuck(ctx, d.IsBroken, blocked); err != nil {
+			if err := d.checkStuck(ctx, blocked); err != nil {
 				return err
 			}
 		case apicall.Permanent(err) != nil:

@@ -12,11 +12,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/certexpiry"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -24,7 +25,6 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
 	"github.com/kluster-project/kluster/internal/lifecycle"
-	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -34,7 +34,9 @@ type Options struct {
 	// Kubeconfig is the file to update with the new admin certificate, or "" for the default
 	// kubeconfig files. The file that "kluster create" wrote is always updated too.
 	Kubeconfig string
-	Timeout    time.Duration
+	// Force allows a renewal that makes etcd lose its quorum for a while.
+	Force   bool
+	Timeout time.Duration
 }
 
 // Renewed is the result of a renewal.
@@ -46,12 +48,12 @@ type Renewed struct {
 }
 
 type renewal struct {
-	*cluster.Env
+	*change.Cluster
 	opt           Options
-	machines      []provider.Node
 	nodes         []apiservers.Member
 	controlPlanes []apiservers.Member
 	ca            *pki.CAs
+	restarted     time.Time
 	result        Renewed
 }
 
@@ -65,29 +67,23 @@ var plan = []steps.Step[*renewal]{
 	{Name: "control plane restart", Title: "Restarting the control plane", Run: steps.Quiet((*renewal).restartControlPlanes)},
 	// A kubelet that starts while the API server is down reports its node as NotReady.
 	{Name: "kubelet restart", Title: "Restarting kubelets", Run: steps.Quiet((*renewal).restartKubelets)},
-	{Name: "recovery", Title: "Waiting for nodes and pods", Run: (*renewal).awaitRecovery},
+	{Name: "recovery", Title: "Waiting for nodes", Run: (*renewal).awaitRecovery},
 }
 
 // Renew issues new certificates from the cluster's CAs and restarts the components that use them.
 // Workloads keep running.
 func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error) {
-	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
+	r := &renewal{opt: opt, result: Renewed{Cluster: opt.Cluster, Kubeconfigs: []string{}}}
+	how := change.Options{Kind: changespec.Certs, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout}
+	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) error {
+		ctx, cancel := c.Limit(ctx)
+		defer cancel()
+		r.Cluster = c
+		return steps.Run(ctx, r, env.Reporter, steps.Back{}, plan)
+	})
 	if err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.CertsWork, opt.Cluster, machines)
-	if err != nil {
-		return nil, err
-	}
-	defer unlock()
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
-	defer cancel()
-	r := &renewal{Env: env, opt: opt, result: Renewed{Cluster: opt.Cluster, Kubeconfigs: []string{}}}
-	began := time.Now()
-	if err := steps.Run(ctx, r, env.Reporter, steps.Back{}, plan); err != nil {
-		return nil, err
-	}
-	nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "certs renew", began)
 	r.result.Expires = certexpiry.First(ctx, env.Provider, apiservers.MachinesIn(r.nodes)).At
 	return &r.result, nil
 }
@@ -95,10 +91,7 @@ func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error)
 var rewritten = regexp.MustCompile(`^(` + innode.KubeadmCerts + `|/var/lib/kubelet/pki/kubelet.*)$`)
 
 func (r *renewal) check(ctx context.Context) (err error) {
-	if r.machines, err = cluster.Existing(ctx, r.Provider, r.opt.Cluster); err != nil {
-		return err
-	}
-	if r.nodes, err = apiservers.Members(ctx, r.Provider, r.machines); err != nil {
+	if r.nodes, err = apiservers.Members(ctx, r.Provider, r.Machines); err != nil {
 		return err
 	}
 	for _, n := range r.nodes {
@@ -119,7 +112,14 @@ func (r *renewal) check(ctx context.Context) (err error) {
 	if len(r.controlPlanes) == 0 {
 		return apiservers.ErrNoAPI
 	}
-	return r.readCA(ctx)
+	if err := r.readCA(ctx); err != nil {
+		return err
+	}
+	controlPlanes := apiservers.MachinesIn(r.controlPlanes)
+	if certexpiry.First(ctx, r.Provider, controlPlanes).Fatal() {
+		return nil // a member with expired certificates comes back only through the renewal
+	}
+	return r.CheckQuorum(ctx, cluster.NodeNames(controlPlanes)...)
 }
 
 func (r *renewal) readCA(ctx context.Context) error {
@@ -156,7 +156,7 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range apiaccess.WithRecordedKubeconfig(cluster.CandidateKubeconfigs(r.opt.Kubeconfig), r.machines) {
+	for _, path := range apiaccess.WithRecordedKubeconfig(cluster.CandidateKubeconfigs(r.opt.Kubeconfig), r.Machines) {
 		if old, _ := os.ReadFile(path); !kubeconfig.HasAdminOf(old, entry) { // a missing file has no entry
 			continue
 		}
@@ -169,7 +169,7 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 		}
 		r.result.Kubeconfigs = append(r.result.Kubeconfigs, path)
 	}
-	return apiaccess.ShareKubeconfig(ctx, r.Env, r.opt.Cluster, r.machines)
+	return apiaccess.ShareKubeconfig(ctx, r.Env, r.opt.Cluster, r.Machines)
 }
 
 // renewKubelets issues new kubelet certificates. Rotation is not enough: a kubelet cannot rotate an
@@ -204,6 +204,7 @@ const stopStaticPods = `"$@" ps --quiet --label io.kubernetes.pod.namespace=kube
 
 // restartControlPlanes restarts one control plane at a time, so that an HA cluster stays available.
 func (r *renewal) restartControlPlanes(ctx context.Context) error {
+	r.Disturbed, r.restarted = true, time.Now()
 	for _, n := range r.controlPlanes {
 		runtime, err := cri.Get(n.NodeConf.Runtime)
 		if err != nil {
@@ -226,9 +227,14 @@ func (r *renewal) restartKubelets(ctx context.Context) error {
 }
 
 func (r *renewal) awaitRecovery(ctx context.Context, step status.Step) error {
-	if lb, found := xslices.Find(r.machines, cluster.IsLoadBalancer); found && !cluster.IsRunning(lb) {
+	if lb, found := xslices.Find(r.Machines, cluster.IsLoadBalancer); found && !cluster.IsRunning(lb) {
 		step.Note("warning: cannot wait for nodes without the load balancer; start it: kluster node start %s", lb.Name)
 		return status.Skip("the load balancer is not running")
 	}
-	return lifecycle.AwaitRecovery(ctx, r.Env, r.opt.Cluster, step)
+	since := map[string]time.Time{}
+	for _, n := range r.nodes {
+		since[n.Name] = r.restarted
+	}
+	r.BeginAfter(ctx, since)
+	return lifecycle.AwaitKubelets(ctx, r.Cluster, step)
 }

@@ -5,38 +5,28 @@ import (
 	"fmt"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// preflightWithTimeout runs preflight under the swap's timeout, because API requests are otherwise
-// retried forever.
-func (s *swap) preflightWithTimeout(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, s.opt.Timeout, cluster.ChangeTimeoutError(s.opt.Timeout))
-	defer cancel()
-	return steps.WithCause(ctx, s.preflight(ctx))
-}
-
 // preflight returns an error if the node's runtime cannot be swapped. It changes nothing.
 func (s *swap) preflight(ctx context.Context) error {
-	if s.from.same(s.to) {
+	if !s.isDue() {
 		return nil
 	}
-	if err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkCustomBinaries, s.checkOCI, s.checkAdded, s.node.Refuse); err != nil {
-		return fmt.Errorf("node %s: %w", s.node.Machine.Name, err)
+	ctx, cancel := s.cluster.Limit(ctx)
+	defer cancel()
+
+	err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkCustomBinaries, s.checkOCI, s.checkAdded)
+	if err == nil {
+		err = s.cluster.Refuse(ctx, s.node)
+	}
+	if err != nil {
+		return fmt.Errorf("node %s: %w", s.node.Machine.Name, steps.WithCause(ctx, err))
 	}
 	return nil
-}
-
-// check runs the preflight checks, then waits for PodDisruptionBudgets to allow the drain.
-func (s *swap) check(ctx context.Context, step status.Step) error {
-	if err := s.preflight(ctx); err != nil {
-		return err
-	}
-	return s.node.AwaitBudgets(ctx, step)
 }
 
 // checkNotBuiltIn rejects a swap to or from a runtime that is built into the kubelet. A swap has to

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -29,7 +30,7 @@ func (s *swapping) leaveLock(t *testing.T, by clusterlock.Creator, until time.Du
 	t.Helper()
 	_, err := s.CreateNode(t.Context(), provider.NodeSpec{Name: clusterlock.Name("c"), Image: clustertest.Image, Labels: map[string]string{
 		nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleLock), nodespec.LabelCreator: by.String(),
-		clusterlock.LockLabel: "left", clusterlock.LockWorkLabel: clusterlock.SwapWork.Name, clusterlock.LockUntilLabel: time.Now().Add(until).Format(time.RFC3339),
+		clusterlock.LockLabel: "left", clusterlock.LockWorkLabel: changespec.Swap.Name, clusterlock.LockUntilLabel: time.Now().Add(until).Format(time.RFC3339),
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -231,12 +232,12 @@ func TestSwapOfUnresponsiveCluster(t *testing.T) {
 
 // A LockedError names the running operation and the effect of interrupting it.
 func TestWorks(t *testing.T) {
-	for _, w := range append(slices.Clone(clusterlock.Works), clusterlock.WorkNamed("of tomorrow")) {
+	for _, w := range append(slices.Clone(changespec.All), changespec.Named("of tomorrow")) {
 		e := &clusterlock.LockedError{Cluster: "c", Work: w, By: clusterlock.Holder{PID: 7}}
 		if text := e.Error(); !strings.Contains(text, `cluster "c"`) || !strings.Contains(text, "by process 7") || !strings.Contains(e.Hint(), w.End) || w.End == "" {
 			t.Errorf("%s: %s; %s", w.Name, text, e.Hint())
 		}
-		if slices.Contains(clusterlock.Works, w) && clusterlock.WorkNamed(w.Name) != w {
+		if slices.Contains(changespec.All, w) && changespec.Named(w.Name) != w {
 			t.Errorf("%s is not found by its name", w.Name)
 		}
 	}

@@ -10,14 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/client-go/dynamic"
-
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
@@ -37,8 +36,10 @@ type Options struct {
 	// Runtime and OCIRuntime are the target runtimes. If OCIRuntime is empty, each node keeps its
 	// current one.
 	Runtime, OCIRuntime string
-	// Force allows evicting pods that have no controller.
+	// Force allows evicting pods that have no controller, and losing etcd's quorum.
 	Force bool
+	// Check is the user's test, a shell command that runs before and after the swap.
+	Check string
 	// DryRun only runs the checks and finds the risks.
 	DryRun bool
 	// Timeout is the time limit for each node, and for the workloads at the end.
@@ -86,10 +87,9 @@ type swap struct {
 	opt        Options
 	from       choice
 	to         choice
-	image      nodespec.Manifest // the contents of the node's image
-	holds      nodespec.Manifest // the node's current contents
-	classes    []string          // the installed OCI runtimes
-	dynamic    dynamic.Interface
+	image      nodespec.Manifest  // the contents of the node's image
+	holds      nodespec.Manifest  // the node's current contents
+	classes    []string           // the installed OCI runtimes
 	pause      string             // the sandbox image
 	started    time.Time          // when the kubelet was last started
 	config     agentapi.Checksums // before the swap
@@ -98,95 +98,131 @@ type swap struct {
 	lostImages []string
 
 	// All nodes of one command share these.
-	images    *clusterimages.Images
-	workloads *workload.Check
+	cluster *change.Cluster
+	images  *clusterimages.Images
 }
 
-// swapPlan returns the steps that switch one node's container runtime. The "record" step makes the
+// turn returns the steps that switch one node's container runtime. The "record" step makes the
 // switch permanent; a node that restarts before then returns to its old runtime.
-func swapPlan() []steps.Step[*swap] {
-	return []steps.Step[*swap]{
-		{Name: "check", Title: "Running preflight checks", Run: (*swap).check},
-		{Name: "cordon", Run: steps.Quiet((*swap).cordon), Undo: (*swap).uncordon},
-		{Name: "drain", Title: "Draining the node", Run: (*swap).drain},
-		// Stop the kubelet first, or it would restart the containers that the next step stops.
-		{Name: "kubelet stop", Run: steps.Quiet((*swap).stopKubelet), Undo: (*swap).restore},
-		{Name: "inventory", Run: steps.Quiet((*swap).noteNode)},
-		// This also stops the static and DaemonSet pods that remain after the drain.
-		{Name: "runtime stop", Title: "Stopping the old runtime", Run: steps.Quiet((*swap).stopRuntime)},
-		{Name: "configuration", Run: steps.Quiet((*swap).configure)},
-		{Name: "runtime start", Title: "Starting the new runtime", Run: steps.Quiet((*swap).startRuntime)},
-		{Name: "images", Title: "Copying images", Run: (*swap).copyImages},
-		{Name: "kubelet start", Run: steps.Quiet((*swap).startKubelet)},
-		{Name: "readiness", Title: "Waiting for the node", Run: (*swap).waitNew},
-		// RuntimeClasses select nodes by these labels.
-		{Name: "labels", Run: steps.Quiet((*swap).label), Undo: (*swap).undoLabel},
-		{Name: "record", Run: steps.Quiet((*swap).record), Undo: (*swap).undoRecord, NoReturn: true},
-		{Name: "checkpoints", Run: steps.Quiet((*swap).updateCheckpoints)},
-		{Name: "uncordon", Run: steps.Quiet((*swap).release)},
+func (s *swap) turn() change.Turn[*swap] {
+	name := s.node.Machine.Name
+	if !s.isDue() {
+		return change.Turn[*swap]{Node: s.node, Skip: name + " already uses " + s.to.String()}
+	}
+	return change.Turn[*swap]{
+		Node: s.node, State: s, Title: "Switching " + name + " to " + s.to.String(),
+		Steps: []steps.Step[*swap]{
+			// Stop the kubelet first, or it would restart the containers that the next step stops.
+			{Name: "kubelet stop", Run: steps.Quiet((*swap).stopKubelet), Undo: (*swap).restore},
+			{Name: "inventory", Run: steps.Quiet((*swap).noteNode)},
+			// This also stops the static and DaemonSet pods that remain after the drain.
+			{Name: "runtime stop", Title: "Stopping the old runtime", Run: steps.Quiet((*swap).stopRuntime)},
+			{Name: "configuration", Run: steps.Quiet((*swap).configure)},
+			{Name: "runtime start", Title: "Starting the new runtime", Run: steps.Quiet((*swap).startRuntime)},
+			{Name: "images", Title: "Copying images", Run: (*swap).copyImages},
+			{Name: "kubelet start", Run: steps.Quiet((*swap).startKubelet)},
+			{Name: "readiness", Title: "Waiting for the node", Run: (*swap).waitNew},
+		},
+		Commit: []steps.Step[*swap]{
+			{Name: "labels", Run: steps.Quiet((*swap).label)}, // RuntimeClasses select nodes by them
+			{Name: "record", Run: steps.Quiet((*swap).record), Undo: (*swap).undoRecord, NoReturn: true},
+			{Name: "checkpoints", Run: steps.Quiet((*swap).updateCheckpoints)},
+		},
+		Back: steps.Back{
+			Title: "Rolling back to " + s.from.String(), Time: rollbackTimeout,
+			Untouched: "the node was not changed", Undone: "the node was rolled back to " + s.from.String(),
+		},
+		StuckHint: fmt.Sprintf("switch the node back to %s by running: kluster exec %s -- %s; then: kluster kubectl -- uncordon %[2]s",
+			s.from, name, strings.Join(change.RestoreCommand, " ")),
 	}
 }
 
 // Run swaps the container runtime of nodes, one at a time, and waits for the workloads. A broken
 // workload is in the verdict, and is not an error.
 //
-// If a swap fails, that node is rolled
-// back and the remaining nodes are left unchanged. Run returns the results of the finished nodes
-// even on error. It fails without changes if another operation holds the cluster lock.
-func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, error) {
-	runtime, err := opt.validate()
-	if err != nil {
-		return nil, err
+// If a swap fails, that node is rolled back and the remaining nodes are left unchanged. Run returns
+// the results of the finished nodes even on error.
+func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *workload.Verdict, error) {
+	if err := opt.validate(); err != nil {
+		return nil, nil, err
 	}
-	targets, err := load.Targets(ctx, env, opt.Cluster, opt.Nodes)
-	if err != nil {
-		return nil, err
-	}
-	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
-	if err != nil {
-		return nil, err
-	}
+	how := change.Options{Kind: changespec.Swap, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout, Check: opt.Check}
 	if opt.DryRun {
-		swaps, err := checkedSwaps(ctx, env, opt, runtime, targets, machines)
-		if err != nil {
-			return nil, err
-		}
-		return dryRun(ctx, swaps)
+		planned, err := planOnly(ctx, env, how, opt)
+		return planned, nil, err
 	}
-	locked, unlock, err := clusterlock.Acquire(ctx, env, clusterlock.SwapWork, opt.Cluster, machines)
-	defer func() { unlock() }()
+
+	r := &run{opt: opt}
+	verdict, err := change.Run(ctx, env, how, r.swapAll)
+	if errors.Is(err, errNeedsDonors) { // the lock is released, so that an image build does not block other commands
+		if r.donors, err = findDonors(ctx, env, r.swaps); err != nil {
+			return nil, nil, err
+		}
+		defer r.donors.close()
+		verdict, err = change.Run(ctx, env, how, r.swapAll)
+	}
+
+	if verdict != nil && len(verdict.Broken) > 0 {
+		r.explain(ctx, env, verdict)
+		err = wait.CauseOr(ctx, err)
+	}
+	for i := range r.done {
+		r.done[i].Verdict = verdict
+	}
+	return r.done, verdict, err
+}
+
+func planOnly(ctx context.Context, env *cluster.Env, how change.Options, opt Options) ([]Swapped, error) {
+	c, err := change.Open(ctx, env, how)
 	if err != nil {
 		return nil, err
 	}
-	if err := Recover(locked, env, opt.Cluster, machines); err != nil {
-		return nil, err
-	}
-	swaps, err := checkedSwaps(locked, env, opt, runtime, targets, machines)
+	swaps, err := checkedSwaps(ctx, c, opt)
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(swaps, (*swap).needsInstall) {
-		// Release the lock, so that an image build does not block other commands.
-		unlock()
-		from, err := findDonors(ctx, env, swaps)
-		if err != nil {
-			return nil, err
-		}
-		defer from.close()
-		if locked, unlock, err = clusterlock.Acquire(ctx, env, clusterlock.SwapWork, opt.Cluster, machines); err != nil {
-			return nil, err
-		}
-		if swaps, err = checkedSwaps(locked, env, opt, runtime, targets, machines); err != nil {
-			return nil, err
-		}
-		if err := installRuntime(locked, env, swaps, from, time.Duration(len(swaps))*opt.Timeout); err != nil {
-			return nil, err
-		}
+	for _, s := range xslices.Filter(swaps, (*swap).isDue) {
+		s.node.WarnOfEmptyDirs(ctx)
 	}
-	if !slices.ContainsFunc(swaps, (*swap).isDue) {
-		return swapEach(locked, swaps)
+	return dryRun(ctx, swaps)
+}
+
+// run is the state of one command.
+type run struct {
+	opt    Options
+	swaps  []*swap
+	donors donors
+	before measurements
+	done   []Swapped
+}
+
+var errNeedsDonors = errors.New("nodes lack the new runtime")
+
+func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
+	if r.swaps, err = checkedSwaps(ctx, c, r.opt); err != nil {
+		return err
 	}
-	return swapAndCheck(locked, env, opt, swaps)
+	if r.donors == nil && slices.ContainsFunc(r.swaps, (*swap).needsInstall) {
+		return errNeedsDonors
+	}
+
+	if err := c.Begin(ctx); err != nil {
+		return err
+	}
+	if err := installRuntime(ctx, c.Env, r.swaps, r.donors, time.Duration(len(r.swaps))*c.Timeout); err != nil {
+		return err
+	}
+	if err := r.inspect(ctx, c); err != nil {
+		return fmt.Errorf("%w; running workloads were not affected", err)
+	}
+
+	took, err := change.Roll(ctx, c, xslices.Map(r.swaps, (*swap).turn))
+	for i, duration := range took {
+		result := r.swaps[i].result()
+		result.Swapped, result.Seconds = r.swaps[i].isDue(), duration.Seconds()
+		r.done = append(r.done, result)
+	}
+	return err
 }
 
 func (s *swap) isDue() bool { return !s.from.same(s.to) }
@@ -199,80 +235,51 @@ func (s *swap) result() Swapped {
 	return result
 }
 
-func swapEach(ctx context.Context, swaps []*swap) ([]Swapped, error) {
-	var done []Swapped
-	for _, s := range swaps {
-		began := time.Now()
-		run := s.run
-		if !s.isDue() {
-			s.node.Reporter.Note("%s already uses %s", s.node.Machine.Name, s.to)
-			run = s.release
-		}
-		if err := run(ctx); err != nil {
-			return done, err
-		}
-		result := s.result()
-		result.Swapped, result.Seconds = s.isDue(), time.Since(began).Seconds()
-		done = append(done, result)
-	}
-	return done, nil
-}
-
-// checkedSwaps plans and checks all swaps before any node is changed. The caller must hold the
-// lock, since another swap could change the nodes.
-func checkedSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cri.Runtime, targets, machines []provider.Node) ([]*swap, error) {
-	swaps, err := planSwaps(ctx, env, opt, runtime, targets, machines)
-	for _, s := range swaps {
-		if err == nil {
-			err = s.preflightWithTimeout(ctx)
-		}
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w; nothing was changed", err)
-	}
-	return swaps, nil
-}
-
-// validate checks that both runtimes are known, and returns the container runtime.
-func (o Options) validate() (cri.Runtime, error) {
-	runtime, err := cri.Get(o.Runtime)
-	if err != nil {
-		return cri.Runtime{}, &cluster.InputError{Err: err}
-	}
-	if _, err := cri.GetOCI(o.OCIRuntime); err != nil {
-		return cri.Runtime{}, &cluster.InputError{Err: err}
-	}
-	return runtime, nil
-}
-
-func planSwaps(ctx context.Context, env *cluster.Env, opt Options, runtime cri.Runtime, targets, machines []provider.Node) ([]*swap, error) {
-	client, other, err := apiaccess.Clients(ctx, env, opt.Cluster)
+// checkedSwaps plans and checks all swaps before any node is changed.
+func checkedSwaps(ctx context.Context, c *change.Cluster, opt Options) ([]*swap, error) {
+	targets, err := load.Targets(ctx, c.Env, opt.Cluster, opt.Nodes)
 	if err != nil {
 		return nil, err
 	}
+	if err := c.Connect(ctx); err != nil {
+		return nil, err
+	}
+
 	var swaps []*swap
 	for _, n := range targets {
-		if slices.ContainsFunc(swaps, func(s *swap) bool { return s.node.Machine.ID == n.ID }) {
-			continue // listed twice
-		}
-		nodes := slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer)
-		s := &swap{node: &drain.Node{Env: env, Machine: n, Cluster: nodes, Client: client, Force: opt.Force || opt.DryRun, Work: clusterlock.SwapWork.Name}, opt: opt, dynamic: other}
-		if err := s.choose(ctx, runtime); err != nil {
-			return nil, err
+		s := &swap{cluster: c, node: c.Node(n), opt: opt}
+		s.node.Force = opt.Force || opt.DryRun // a dry run lists those pods among the risks
+		s.node.StopsContainers = true
+		if err := steps.InOrder(ctx, s.choose, s.preflight); err != nil {
+			return nil, fmt.Errorf("%w; nothing was changed", err)
 		}
 		swaps = append(swaps, s)
 	}
 	return swaps, nil
 }
 
+// validate checks that both runtimes are known.
+func (o Options) validate() error {
+	if _, err := cri.Get(o.Runtime); err != nil {
+		return &cluster.InputError{Err: err}
+	}
+	if _, err := cri.GetOCI(o.OCIRuntime); err != nil {
+		return &cluster.InputError{Err: err}
+	}
+	return nil
+}
+
 // choose determines the node's current and target runtimes.
-func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
+func (s *swap) choose(ctx context.Context) error {
 	nodeConf, err := cluster.NodeConf(ctx, s.node.Provider, s.node.Machine)
 	if err != nil {
 		return err
 	}
 	s.pause = nodeConf.PauseImage
-	s.from.oci, s.to = nodeConf.OCIRuntime, choice{runtime, cmp.Or(s.opt.OCIRuntime, nodeConf.OCIRuntime)}
+	s.from.oci, s.to.oci = nodeConf.OCIRuntime, cmp.Or(s.opt.OCIRuntime, nodeConf.OCIRuntime)
+	if s.to.runtime, err = cri.Get(s.opt.Runtime); err != nil {
+		return err
+	}
 	if s.from.runtime, err = cri.Get(nodeConf.Runtime); err != nil {
 		return err
 	}
@@ -282,37 +289,8 @@ func (s *swap) choose(ctx context.Context, runtime cri.Runtime) error {
 	if s.holds, err = nodeparts.Manifest(ctx, s.node.Env, s.node.Machine); err != nil {
 		return err
 	}
-	s.node.NotReadyHint = "if a swap was interrupted, " + s.recoveryHint()
 	s.classes = nodeimages.OCIOf(s.holds)
 	return nil
 }
 
-// run swaps the node's runtime, and rolls back on failure.
-func (s *swap) run(ctx context.Context) (err error) {
-	whole := s.node.Reporter.Step("Switching "+s.node.Machine.Name+" to "+s.to.String(), 0)
-	defer func() { whole.End(err) }()
-	ctx, cancel := context.WithTimeoutCause(ctx, s.opt.Timeout, cluster.ChangeTimeoutError(s.opt.Timeout))
-	defer cancel()
-	back := steps.Back{
-		Title: "Rolling back to " + s.from.String(), Time: rollbackTimeout,
-		Untouched: "the node was not changed", Undone: fmt.Sprintf("the node was rolled back to %s", s.from),
-	}
-	if err = steps.Run(ctx, s, whole, back, swapPlan()); err == nil {
-		return nil
-	}
-	if _, stuck := errors.AsType[*steps.UndoError](err); stuck {
-		err = failure.With(err, failure.Hint("%s", s.recoveryHint()))
-	}
-	return fmt.Errorf("node %s: %w", s.node.Machine.Name, err)
-}
-
 const rollbackTimeout = 5 * time.Minute
-
-// restoreCommand switches a node back to the runtime recorded in its configuration.
-var restoreCommand = []string{"kluster-node", "runtime", "restore"}
-
-// recoveryHint returns the commands that restore the node manually.
-func (s *swap) recoveryHint() string {
-	return fmt.Sprintf("switch the node back to %s by running: kluster exec %s -- %s; then: kluster kubectl -- uncordon %s",
-		s.from, s.node.Machine.Name, strings.Join(restoreCommand, " "), s.node.Machine.Name)
-}

@@ -40,7 +40,8 @@ func (s *swapping) swap(ctx context.Context, opt Options) ([]Swapped, error) {
 	if opt.Timeout == 0 {
 		opt.Timeout = 10 * time.Second
 	}
-	return Run(ctx, s.Env, opt)
+	done, _, err := Run(ctx, s.Env, opt)
+	return done, err
 }
 
 // state describes each node's recorded runtimes, labels and cordon status.
@@ -84,6 +85,7 @@ func TestSwapOfANode(t *testing.T) {
 		t.Errorf("evicted: %s", diff)
 	}
 	if diff := cmp.Diff([]string{
+		"c-lb: /usr/local/bin/kluster-node balancer",
 		"c-2: systemctl stop kubelet",
 		"c-2: crictl --runtime-endpoint unix:///run/containerd/containerd.sock --timeout=2m stop --timeout 1 abc",
 		"c-2: kluster-node runtime stop containerd", "c-2: kluster-node runtime use cri-o crun",
@@ -91,6 +93,7 @@ func TestSwapOfANode(t *testing.T) {
 		"c-2: rmdir /run/containerd/containerd.sock /run/nri/nri.sock /run/docker.sock /run/cri-dockerd.sock /run/crio/crio.sock",
 		"c-2: kluster-node runtime start cri-o crun", "c-2: systemctl start kubelet",
 		"c-2: kubectl --kubeconfig /etc/kubernetes/admin.conf --server https://127.0.0.1:6443 get --raw /readyz",
+		"c-lb: /usr/local/bin/kluster-node balancer",
 		"c-2: kluster-node runtime record cri-o crun",
 	}, s.Commands); diff != "" {
 		t.Error(diff)
@@ -211,8 +214,11 @@ func TestSwapRollsBack(t *testing.T) {
 			if diff := cmp.Diff(before, after); diff != "" || s.Locked(t.Context(), t) {
 				t.Errorf("locked %v: %s", s.Locked(t.Context(), t), diff)
 			}
-			if slices.ContainsFunc(s.Commands, func(c string) bool { return !strings.HasPrefix(c, "c-1: ") }) {
+			if slices.ContainsFunc(s.Commands, func(c string) bool { return strings.HasPrefix(c, "c-2: ") || strings.HasPrefix(c, "c-3: ") }) {
 				t.Errorf("other nodes were touched: %q", s.Commands)
+			}
+			if got := s.Backends(t); len(got) != 3 {
+				t.Errorf("got backends %q, want all three", got)
 			}
 		})
 	}
@@ -291,7 +297,7 @@ func TestSwapsThatAreRefused(t *testing.T) {
 			if err := s.Fake.StopNode(t.Context(), "c-2", 0); err != nil {
 				t.Fatal(err)
 			}
-		}, Options{Runtime: "cri-o", Nodes: []string{"c-1"}}, failure.CodeHost, "control plane c-2 is stopped"},
+		}, Options{Runtime: "cri-o", Nodes: []string{"c-1"}}, failure.CodeHost, "it leaves 1 of 3 control planes"},
 		"a budget that never allows it": {clustertest.ThreeControlPlanes, []runtime.Object{clustertest.Pod("web", "c-3", "ReplicaSet"), budget}, func(_ *testing.T, s *swapping) {
 			s.Budgets["web"] = true
 		}, Options{Runtime: "cri-o"}, failure.CodeHost, "PodDisruptionBudget x/all-of-it"},

@@ -2,68 +2,50 @@ package runtimeswap
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/load/clusterimages"
-	"github.com/kluster-project/kluster/internal/logs/nodehistory"
 	"github.com/kluster-project/kluster/internal/workload"
 )
 
-// swapAndCheck swaps the nodes, and gives each result the verdict on the workloads.
-func swapAndCheck(ctx context.Context, env *cluster.Env, opt Options, swaps []*swap) ([]Swapped, error) {
-	before, err := inspectWorkloads(ctx, env, opt, swaps)
+// inspect records the images and container settings before the first swap, and warns of the risks.
+func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
+	if !slices.ContainsFunc(r.swaps, (*swap).isDue) {
+		return nil
+	}
+	ctx, cancel := c.Limit(ctx)
+	defer cancel()
+	images, err := clusterimages.Survey(ctx, c.Env, c.Client, c.Nodes())
 	if err != nil {
-		return nil, fmt.Errorf("%w; running workloads were not affected", err)
+		return err
 	}
-	began := time.Now()
-	done, err := swapEach(ctx, swaps)
-	nodehistory.NoteCommand(ctx, env.Provider, opt.Cluster, "runtime swap", began)
+	for _, s := range r.swaps {
+		s.images = images
+	}
 
-	verdict, err := swaps[0].workloads.End(ctx, err, opt.Timeout)
-	if verdict != nil && len(verdict.Broken) > 0 {
-		swapped := xslices.Filter(swaps[:len(done)], (*swap).isDue)
-		step := env.Reporter.Step("Comparing the settings of containers", 0)
-		verdict.Broken = xslices.ParallelMap(verdict.Broken, func(b workload.Broken) workload.Broken {
-			b.Changes = append(risksOf(b.Ref, swaps), before.changes(ctx, b, swapped)...)
-			return b
-		})
-		step.End(context.Cause(ctx))
-		verdict.Undo = undoCommands(swapped)
-		err = wait.CauseOr(ctx, err)
+	findRisks(c.Workloads.Before(), r.swaps)
+	for _, line := range Warnings(xslices.Map(r.swaps, (*swap).result)) {
+		c.Reporter.Note("%s", line)
 	}
-	verdict.Report(env.Reporter)
-	for i := range done {
-		done[i].Verdict = verdict
-	}
-	return done, err
+	r.before = measureAll(ctx, c.Workloads.Before(), r.swaps)
+	return context.Cause(ctx)
 }
 
-// inspectWorkloads records the images, workloads and container settings before the first swap.
-func inspectWorkloads(ctx context.Context, env *cluster.Env, opt Options, swaps []*swap) (measurements, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, opt.Timeout, cluster.ChangeTimeoutError(opt.Timeout))
-	defer cancel()
-	first := swaps[0].node
-	images, err := clusterimages.Survey(ctx, env, first.Client, first.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	workloads := workload.Begin(ctx, env, workload.Options{Cluster: opt.Cluster, Client: first.Client, Trial: true})
-	for _, s := range swaps {
-		s.images, s.workloads = images, workloads
-		s.node.IsBroken = workloads.IsBroken
-	}
-	findRisks(workloads.Before(), swaps)
-	for _, line := range Warnings(xslices.Map(swaps, (*swap).result)) {
-		env.Reporter.Note("%s", line)
-	}
-	return measureAll(ctx, workloads.Before(), swaps), context.Cause(ctx)
+// explain adds what the swap has changed for each broken workload, and how to go back.
+func (r *run) explain(ctx context.Context, env *cluster.Env, verdict *workload.Verdict) {
+	swapped := xslices.Filter(r.swaps[:len(r.done)], (*swap).isDue)
+	step := env.Reporter.Step("Comparing the settings of containers", 0)
+	verdict.Broken = xslices.ParallelMap(verdict.Broken, func(b workload.Broken) workload.Broken {
+		b.Changes = append(risksOf(b.Ref, r.swaps), r.before.changes(ctx, b, swapped)...)
+		return b
+	})
+	step.End(context.Cause(ctx))
+	verdict.Undo = undoCommands(swapped)
 }
 
 // undoCommands returns one command for each combination of runtimes that the nodes had.

@@ -71,7 +71,7 @@ var layers = []layer{
 	}},
 	{"specifications", []string{
 		"internal/clusterconfig", "internal/kube", "internal/addon/addonspec", "internal/fault/faultspec",
-		"internal/cluster/agentapi", "internal/logs/diagnose",
+		"internal/cluster/agentapi", "internal/logs/diagnose", "internal/change/changespec",
 	}},
 	{"providers, images and suites", []string{"provider", "node-image", "e2e", "internal/nodeagent", "internal/logs/logdump", "internal/logs/nodehistory"}},
 	{"formats", []string{
@@ -80,6 +80,7 @@ var layers = []layer{
 	}},
 	{"cluster", []string{"internal/cluster"}},
 	{"operations", []string{
+		"internal/change",
 		"internal/addon", "internal/bundle", "internal/checkpoint", "internal/cleanup", "internal/cluster/nodeparts", "internal/component",
 		"internal/create", "internal/e2e", "internal/fault", "internal/hostport", "internal/lifecycle", "internal/load", "internal/logs", "internal/node",
 		"internal/pool", "internal/prepare", "internal/registry", "internal/snapshot", "internal/testing", "internal/upgrade", "internal/workload",

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -22,11 +23,15 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 	ktesting "k8s.io/client-go/testing"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/internal/logs/history"
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/providertest"
@@ -55,6 +60,8 @@ type Cluster struct {
 	Evicted []string
 	Returns string // name of a pod that, once evicted, reappears on c-2 under a new name
 	Applied []string
+	// LostMembers names the running nodes whose etcd member does not respond.
+	LostMembers []string
 }
 
 // allRuntimes is the manifest of an image with all container runtimes.
@@ -107,13 +114,15 @@ func (s *Cluster) AddNode(t *testing.T, name string, role nodespec.Role, image n
 		t.Fatal(err)
 	}
 	if role == nodespec.RoleLoadBalancer {
+		s.configureBalancer(t, n)
 		return
 	}
-	nodeConf, err := json.Marshal(nodespec.Node{Cluster: "c", Name: name, Role: role, Runtime: "containerd"})
+	addr := netip.AddrFrom4([4]byte{10, 0, 0, byte(len(s.Uses) + 1)})
+	nodeConf, err := json.Marshal(nodespec.Node{Cluster: "c", Name: name, Role: role, Runtime: "containerd", Addrs: []netip.Addr{addr}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, data := range map[string][]byte{nodespec.NodeFile: nodeConf, cluster.AdminConf: []byte(adminConf)} {
+	for path, data := range map[string][]byte{nodespec.NodeFile: nodeConf, cluster.AdminConf: []byte(adminConf), nodespec.ReadyFile: nil} {
 		if err := s.Fake.WriteFile(n.ID, path, data); err != nil {
 			t.Fatal(err)
 		}
@@ -125,6 +134,34 @@ func (s *Cluster) AddNode(t *testing.T, name string, role nodespec.Role, image n
 	}); err != nil {
 		t.Fatal(err)
 	}
+}
+
+func (s *Cluster) configureBalancer(t *testing.T, lb provider.Node) {
+	t.Helper()
+	kind := loadbalancer.Get("")
+	first := loadbalancer.Backend{Name: "first", Addr: netip.MustParseAddrPort("10.0.0.1:6443")}
+	config, err := kind.Render(loadbalancer.Config{Port: nodespec.APIPort, Backends: []loadbalancer.Backend{first}})
+	if err == nil {
+		err = s.Fake.WriteFile(lb.ID, kind.File, config)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Backends returns the names of the nodes that the load balancer of cluster "c" sends connections to.
+func (s *Cluster) Backends(t *testing.T) []string {
+	t.Helper()
+	kind := loadbalancer.Get("")
+	config, err := s.Fake.ReadFile("c-lb", kind.File)
+	if err != nil {
+		t.Fatal(err)
+	}
+	backends, err := kind.Backends(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return xslices.Map(backends, func(b loadbalancer.Backend) string { return b.Name })
 }
 
 const adminConf = `apiVersion: v1
@@ -155,7 +192,8 @@ func NoteIn(cmd provider.Command) (note history.Disruption, ok bool) {
 
 // handle simulates a command in a node.
 func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	if AnswerQuery(n, cmd) {
+	answer := func(r agentapi.Request) agentapi.Reply { return AnswerEtcd(ctx, s.Provider, r, s.LostMembers...) }
+	if AnswerAgent(cmd, answer) || AnswerQuery(n, cmd) {
 		return 0
 	}
 	if cmd.Args[0] == "sh" { // a script that installs files in the node
@@ -186,7 +224,7 @@ func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 	case strings.HasPrefix(line, "kluster-node runtime use "):
 		s.Uses[n.Name] = cmd.Args[3]
 	case strings.HasPrefix(line, "kluster-node runtime record "):
-		return s.nodeConf(n, cmd.Args[3], cmd.Args[4])
+		return s.nodeConf(ctx, n, cmd.Args[3], cmd.Args[4])
 	case line == "kluster-node runtime restore":
 		nodeConf, err := cluster.NodeConf(ctx, s.Env.Provider, n)
 		if err != nil {
@@ -200,9 +238,10 @@ func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 	return 0
 }
 
-func (s *Cluster) nodeConf(n provider.Node, name, oci string) int {
-	nodeConf, err := json.Marshal(nodespec.Node{Cluster: "c", Name: n.Name, Runtime: name, OCIRuntime: oci})
-	if err != nil || s.Fake.WriteFile(n.ID, nodespec.NodeFile, nodeConf) != nil {
+func (s *Cluster) nodeConf(ctx context.Context, n provider.Node, name, oci string) int {
+	nodeConf, err := cluster.NodeConf(ctx, s.Provider, n)
+	nodeConf.Runtime, nodeConf.OCIRuntime = name, oci
+	if err != nil || s.Fake.WriteFile(n.ID, nodespec.NodeFile, encode.JSON(nodeConf)) != nil {
 		return 1
 	}
 	return 0

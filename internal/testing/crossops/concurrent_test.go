@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -288,7 +289,8 @@ func TestManyClustersShareOneKubeconfig(t *testing.T) {
 
 // TestDeleteDuringLifecycleCommand checks that delete does not wait for lifecycle operations.
 func TestDeleteDuringLifecycleCommand(t *testing.T) {
-	for verb, w := range clusterlock.LifecycleWorks {
+	for _, verb := range []string{"stop", "start", "restart", "reboot", "pause", "resume"} {
+		w := changespec.Named(verb)
 		t.Run(verb, func(t *testing.T) {
 			l := clustertest.NewLab(t)
 			aCluster(t, l)

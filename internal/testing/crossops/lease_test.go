@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
@@ -72,7 +73,7 @@ func TestLockOfAnotherHostLastsAsLongAsItsLease(t *testing.T) {
 			machines, err := cluster.Existing(t.Context(), w.Env.Provider, "c")
 			must(t, err)
 			alice, cutOff := w.alice(t)
-			_, unlock, err := clusterlock.Acquire(t.Context(), alice, clusterlock.UpgradeWork, "c", machines)
+			_, unlock, err := clusterlock.Acquire(t.Context(), alice, changespec.Upgrade, "c", machines)
 			must(t, err)
 			defer unlock()
 			time.Sleep(time.Hour)
@@ -98,7 +99,7 @@ func TestLostLockCancelsTheChange(t *testing.T) {
 		must(t, w.creation(t.Context()))
 		machines, err := cluster.Existing(t.Context(), w.Env.Provider, "c")
 		must(t, err)
-		locked, unlock, err := clusterlock.Acquire(t.Context(), w.Env, clusterlock.UpgradeWork, "c", machines)
+		locked, unlock, err := clusterlock.Acquire(t.Context(), w.Env, changespec.Upgrade, "c", machines)
 		must(t, err)
 		defer unlock()
 		must(t, w.Remove(t.Context(), provider.Selector{clusterlock.LockLabel: ""}))
@@ -186,7 +187,7 @@ func TestLoserOfARaceNamesTheWinner(t *testing.T) {
 			}
 			if tries++; tries == 10 {
 				w.Fake.Fail = nil
-				_, unlock, err = clusterlock.Acquire(t.Context(), alice, clusterlock.AddWork, "c", machines)
+				_, unlock, err = clusterlock.Acquire(t.Context(), alice, changespec.Add, "c", machines)
 				must(t, err)
 			}
 			return provider.ErrNameTaken

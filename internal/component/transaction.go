@@ -27,9 +27,9 @@ const heartbeat = 5 * time.Second
 
 var errRolledBack = errors.New("the node restarted or lost its connection to kluster, so the change is rolled back automatically")
 
-// change is a transaction of file edits in a node. The node rolls the edits back unless kluster
+// transaction is a transaction of file edits in a node. The node rolls the edits back unless kluster
 // commits them, so the node keeps working if kluster is killed.
-type change struct {
+type transaction struct {
 	stdin  *io.PipeWriter
 	stdout *output
 	abort  context.CancelFunc
@@ -49,7 +49,7 @@ func (n *node) checkMounts(edits []edit) error {
 
 // begin starts a transaction and applies the file edits. A rollback restores the files and then
 // runs the undo commands. The caller must commit or roll back, even if begin fails.
-func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*change, error) {
+func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*transaction, error) {
 	words := []string{"change", strings.Join(xslices.Map(undo, shellquote.Join), "\n")}
 	for _, e := range edits {
 		words = append(words, e.operation, e.from, e.path)
@@ -57,7 +57,7 @@ func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*chang
 	// Ignore ctx's cancellation, which would kill node.sh before it could roll back.
 	running, abort := context.WithCancel(context.WithoutCancel(ctx))
 	stdin, w := io.Pipe()
-	c := &change{stdin: w, stdout: newOutput(), abort: abort, done: make(chan struct{})}
+	c := &transaction{stdin: w, stdout: newOutput(), abort: abort, done: make(chan struct{})}
 	go func() {
 		defer close(c.done)
 		c.err = n.exec(running, provider.Command{Stdin: stdin, Stdout: c.stdout}, words...)
@@ -79,7 +79,7 @@ func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*chang
 }
 
 // takeError returns and clears the error from node.sh. If there is none, it returns errRolledBack.
-func (c *change) takeError() (err error) {
+func (c *transaction) takeError() (err error) {
 	err, c.err = c.err, nil
 	if err == nil {
 		return errRolledBack
@@ -87,7 +87,7 @@ func (c *change) takeError() (err error) {
 	return err
 }
 
-func (c *change) beat() {
+func (c *transaction) beat() {
 	ticker := time.NewTicker(heartbeat)
 	defer ticker.Stop()
 	for {
@@ -101,7 +101,7 @@ func (c *change) beat() {
 }
 
 // commit makes the file edits permanent.
-func (c *change) commit(ctx context.Context) error {
+func (c *transaction) commit(ctx context.Context) error {
 	_, _ = io.WriteString(c.stdin, "commit\n") // success is checked in stdout below
 	if err := c.end(ctx); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (c *change) commit(ctx context.Context) error {
 }
 
 // end closes the transaction. The node rolls back the file edits unless they were committed.
-func (c *change) end(ctx context.Context) error {
+func (c *transaction) end(ctx context.Context) error {
 	defer c.abort()
 	c.stdin.Close()
 	select {
