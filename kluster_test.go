@@ -49,6 +49,11 @@ func TestNotFound(t *testing.T) {
 		"StartNodes":        func() error { return c.StartNodes(ctx, "none-worker-1") },
 		"AddNodes":          func() error { _, err := c.AddNodes(ctx, AddOptions{}); return err },
 		"RemoveNodes":       func() error { return c.RemoveNodes(ctx, RemoveOptions{}, "none-worker-1") },
+		"RemoveNodesWithVerdict": func() error {
+			_, err := c.RemoveNodesWithVerdict(ctx, RemoveOptions{}, "none-worker-1")
+			return err
+		},
+		"SwapRuntime": func() error { _, err := c.SwapRuntime(ctx, SwapOptions{}); return err },
 		"Fault": func() error {
 			_, err := c.Fault(ctx, FaultSpec{Kind: FaultPause, Nodes: []string{"none-worker-1"}})
 			return err

@@ -10,6 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/node"
+	"github.com/kluster-project/kluster/internal/workload"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -168,13 +169,26 @@ type RemoveOptions struct {
 }
 
 // RemoveNodes drains and removes the named nodes one at a time, along with their etcd members.
-// Nodes that are not running are removed without a drain.
+// Nodes that are not running are removed without a drain. It waits for the workloads, but only logs
+// the verdict.
 func (c *Cluster) RemoveNodes(ctx context.Context, opt RemoveOptions, nodes ...string) error {
+	verdict, err := c.removeNodes(ctx, opt, nodes)
+	verdict.Report(c.engine.env.Reporter)
+	return markNotFound(err)
+}
+
+// RemoveNodesWithVerdict is like [Cluster.RemoveNodes], but returns the verdict, as
+// [Cluster.SwapRuntime] does.
+func (c *Cluster) RemoveNodesWithVerdict(ctx context.Context, opt RemoveOptions, nodes ...string) (Verdict, error) {
+	return c.conclude(c.removeNodes(ctx, opt, nodes))
+}
+
+func (c *Cluster) removeNodes(ctx context.Context, opt RemoveOptions, nodes []string) (*workload.Verdict, error) {
 	if len(nodes) == 0 {
-		return nil
+		return nil, nil
 	}
-	_, _, err := node.Remove(ctx, c.engine.env, node.RemoveOptions{
+	_, verdict, err := node.Remove(ctx, c.engine.env, node.RemoveOptions{
 		Cluster: c.name, Nodes: nodes, Force: opt.Force, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
 	})
-	return markNotFound(err)
+	return verdict, err
 }
