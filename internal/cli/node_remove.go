@@ -84,7 +84,6 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 	}
 	began := time.Now()
 	removed, verdict, err := node.Remove(ctx, env, opts.RemoveOptions)
-	verdict.Report(env.Reporter)
 	if err == nil {
 		a.Reporter().Note("removed %s from cluster %s in %s", plural(len(removed), "node"), opts.Cluster, status.Short(time.Since(began)))
 	}
@@ -93,5 +92,5 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 		names = append(names, n.Node)
 	}
 	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(removed), names...))
-	return withVerdict(err, verdict, opts.exitCode)
+	return endWithVerdict(a, err, verdict, opts.exitCode)
 }

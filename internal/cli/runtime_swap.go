@@ -38,14 +38,18 @@ Nothing is changed if:
   - the runtime is not available
   - a node is down
   - a PodDisruptionBudget blocks the drain
-  - pods without a controller would be deleted (see --force)
+  - etcd would lose quorum, or pods without a controller would be deleted (see --force)
+  - the command of --check fails
   - another swap is in progress
 
 If a swap fails, times out or is interrupted, the current node is rolled back. Nodes that were
-already swapped keep the new runtime.` + verdictHelp
+already swapped keep the new runtime.` + verdictHelp + checkHelp
 
 const runtimeSwapExample = `  # Switch all nodes to CRI-O
   kluster runtime swap --to cri-o --all
+
+  # Run your own test before and after the swap
+  kluster runtime swap --to cri-o --all --check ./test.sh
 
   # List what is known to break, and change nothing
   kluster runtime swap --to cri-dockerd --all --dry-run
@@ -66,6 +70,8 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 				return command.UsageError(cmd, "--to is required and must be one of: %s", strings.Join(cri.Names(), ", "))
 			case opts.all == (len(opts.Nodes) > 0):
 				return command.UsageError(cmd, "specify either --node NODE or --all")
+			case opts.DryRun && opts.Check != "":
+				return command.UsageError(cmd, "--check cannot be used with --dry-run")
 			}
 			return runRuntimeSwap(cmd.Context(), a, opts)
 		},
@@ -76,8 +82,9 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: unchanged)")
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to swap (repeatable)")
 	f.BoolVar(&opts.all, "all", false, "swap all nodes")
-	f.BoolVar(&opts.Force, "force", false, "delete pods without a controller")
+	f.BoolVar(&opts.Force, "force", false, forceUsage)
 	f.BoolVar(&opts.DryRun, "dry-run", false, "list what is known to break, and change nothing")
+	addCheck(cmd, &opts.Check)
 	addVerdictExitCode(cmd, &opts.exitCode)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
 	command.AddOutput(cmd, &opts.output, command.FormatName)
@@ -94,7 +101,6 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 	}
 	began := time.Now()
 	done, verdict, err := runtimeswap.Run(ctx, env, opts.Options)
-	verdict.Report(env.Reporter)
 	if opts.DryRun && err == nil {
 		return printRisks(a, opts, done)
 	}
@@ -108,7 +114,7 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 		a.Reporter().Note("swapped the runtime of %s in %s", plural(len(names), "node"), status.Short(time.Since(began)))
 	}
 	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(done), names...))
-	return withVerdict(err, verdict, opts.exitCode)
+	return endWithVerdict(a, err, verdict, opts.exitCode)
 }
 
 func printRisks(a *app, opts *runtimeSwapOptions, planned []runtimeswap.Swapped) error {

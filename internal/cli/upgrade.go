@@ -21,10 +21,11 @@ kubelet, and uncordons the node once it is Ready. With three control plane nodes
 available.
 
 Nothing is changed if the version is older or skips a minor version, a node is not Ready, a
-PodDisruptionBudget blocks the drain, or pods without a controller would be deleted (see --force).
+PodDisruptionBudget blocks the drain, or the command of --check fails. Without --force, the same
+applies if etcd would lose quorum, or if pods without a controller would be deleted.
 
 If the upgrade fails or is interrupted on the first of several control plane nodes, that node is
-rolled back. In all other cases, run the same command again to resume.` + verdictHelp
+rolled back. In all other cases, run the same command again to resume.` + verdictHelp + checkHelp
 
 func newUpgradeCmd(a *app) *cobra.Command {
 	var opts upgrade.Options
@@ -34,7 +35,7 @@ func newUpgradeCmd(a *app) *cobra.Command {
 		Use:     "upgrade --to VERSION",
 		Short:   "Upgrade Kubernetes in a running cluster",
 		Long:    upgradeLong,
-		Example: `  kluster upgrade --to v1.37.3`,
+		Example: "  kluster upgrade --to v1.37.3\n  kluster upgrade --to v1.37.3 --check ./test.sh",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.To == "" {
 				return command.UsageError(cmd, "--to is required: specify the Kubernetes version to upgrade to")
@@ -45,7 +46,8 @@ func newUpgradeCmd(a *app) *cobra.Command {
 	a.AddClusterArg(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.StringVar(&opts.To, "to", "", "Kubernetes version, such as v1.37.3, v1.37 or stable")
-	f.BoolVar(&opts.Force, "force", false, "delete pods without a controller")
+	f.BoolVar(&opts.Force, "force", false, forceUsage)
+	addCheck(cmd, &opts.Check)
 	addVerdictExitCode(cmd, &exitCode)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
 	command.AddOutput(cmd, &output, command.FormatName)
@@ -63,7 +65,6 @@ func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string
 	}
 	began := time.Now()
 	done, verdict, err := upgrade.Run(ctx, env, opts)
-	verdict.Report(env.Reporter)
 	var names []string // the upgraded nodes
 	for _, n := range done {
 		if n.Upgraded {
@@ -74,5 +75,5 @@ func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string
 		a.Reporter().Note("upgraded %s in %s", plural(len(names), "node"), status.Short(time.Since(began)))
 	}
 	err = errors.Join(err, a.Print(format, command.ListOf(done), names...))
-	return withVerdict(err, verdict, exitCode)
+	return endWithVerdict(a, err, verdict, exitCode)
 }
