@@ -3,6 +3,7 @@ package runtimeswap
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
@@ -50,25 +51,42 @@ func (s *swap) meter() containerenv.Meter {
 	return containerenv.Meter{Provider: s.node.Provider, Node: s.node.Machine, Client: s.node.Client, PauseImage: s.pause}
 }
 
-// changes returns the settings that differ for the first failing container of a broken workload.
+// swapOf returns the swap that changes a pod's node.
+func swapOf(pod *corev1.Pod, swaps []*swap) (*swap, bool) {
+	return xslices.Find(swaps, func(s *swap) bool { return s.isDue() && s.node.Machine.Name == pod.Spec.NodeName })
+}
+
+// suspectIn returns the container that most likely broke a pod. A broken pod may be Ready.
+func suspectIn(pod *corev1.Pod) (corev1.ContainerStatus, bool) {
+	created := xslices.Filter(history.Statuses(pod), func(c corev1.ContainerStatus) bool { return c.ContainerID != "" })
+	unready := xslices.Filter(created, func(c corev1.ContainerStatus) bool { return !c.Ready })
+	restarted := xslices.Filter(created, func(c corev1.ContainerStatus) bool { return c.RestartCount > 0 })
+	main := xslices.Filter(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.State.Running != nil })
+
+	suspects := slices.Concat(unready, restarted, main)
+	if len(suspects) == 0 {
+		return corev1.ContainerStatus{}, false
+	}
+	return suspects[0], true
+}
+
+// changes returns the settings that differ for the failing container of a broken workload.
 func (m measurements) changes(ctx context.Context, b workload.Broken, swapped []*swap) []string {
 	if b.Pod == nil {
 		return nil
 	}
 	s, isSwapped := swapOf(b.Pod, swapped)
-	failing, found := xslices.Find(history.Statuses(b.Pod), func(c corev1.ContainerStatus) bool {
-		return !c.Ready && c.ContainerID != ""
-	})
+	failing, found := suspectIn(b.Pod)
 	if !isSwapped || !found {
 		return nil
 	}
 	before := m[b.Ref][failing.Name]
-	if before == nil {
-		return []string{"the settings of container " + failing.Name + " were not measured before the swap"}
+	if before == nil { // it was not running, like a CronJob or a workload that an earlier swap broke
+		return nil
 	}
 	after, err := s.meter().Measure(ctx, b.Pod, failing)
 	if err != nil {
 		return []string{fmt.Sprintf("cannot measure the settings of container %s: %v", failing.Name, err)}
 	}
-	return containerenv.Compare(before, after)
+	return containerenv.Compare(before, after, b.Cause+"\n"+b.Line)
 }

@@ -2,6 +2,7 @@ package runtimeswap
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -33,14 +34,27 @@ func (s *swap) stopRuntime(ctx context.Context) error {
 }
 
 func (s *swap) configure(ctx context.Context) error {
-	if err := s.act(ctx, "use", s.to); err != nil || s.to.runtime.StateAt == nil {
+	if err := s.act(ctx, "use", s.to); err != nil {
 		return err
 	}
+	if err := s.keepEdits(ctx, agentapi.Request{RestoreEdits: true}); err != nil || s.to.runtime.StateAt == nil {
+		return err
+	}
+
 	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, "readlink", "-f", s.to.runtime.StateDir)
 	if err != nil {
 		return err
 	}
 	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.runtime.StateAt(strings.TrimSpace(out)))
+}
+
+// keepEdits sends a request to save or restore the user's edits, if there are any. The "runtime" commands
+// do that themselves, except in a node from an earlier release.
+func (s *swap) keepEdits(ctx context.Context, request agentapi.Request) error {
+	if !s.edits.AnySaved {
+		return nil
+	}
+	return agent.Do(ctx, s.node.Env, s.node.Machine, request)
 }
 
 func (s *swap) startRuntime(ctx context.Context) error {
@@ -50,8 +64,8 @@ func (s *swap) startRuntime(ctx context.Context) error {
 
 // noteNode records the images and the configuration files that the node has with its old runtime.
 func (s *swap) noteNode(ctx context.Context) error {
-	reply, err := agent.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{Config: true, Images: true})
-	s.config, s.imageIDs = reply.Config.Current, reply.Images
+	reply, err := agent.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{SaveEdits: true, Config: true, Images: true})
+	s.config, s.imageIDs, s.edits = reply.Config.Current, reply.Images, reply.Edits
 	if err != nil || !s.changesRuntime() {
 		return err
 	}
@@ -72,8 +86,8 @@ func (s *swap) updateCheckpoints(ctx context.Context) error {
 		From: agentapi.RuntimesOf(s.from.runtime.Name, s.from.oci),
 		To:   agentapi.RuntimesOf(s.to.runtime.Name, s.to.oci),
 	}
-	request := agentapi.Request{FollowSwap: &agentapi.FollowSwap{Swap: runtimes, Before: s.config, Images: s.imageIDs}}
-	if err := agent.Do(ctx, s.node.Env, s.node.Machine, request); err != nil {
+	follow := &agentapi.FollowSwap{Swap: runtimes, Before: s.config, Generated: s.edits.Generated, Images: s.imageIDs}
+	if err := agent.Do(ctx, s.node.Env, s.node.Machine, agentapi.Request{FollowSwap: follow}); err != nil {
 		s.node.Reporter.Note("warning: the cluster cannot be reset to its existing checkpoints: %v", err)
 	}
 	return nil
@@ -89,7 +103,15 @@ func (s *swap) restore(ctx context.Context) error {
 	if !s.started.IsZero() && s.node.Do(ctx, "systemctl", "stop", "kubelet") == nil {
 		_ = s.node.StopContainers(ctx, s.to.runtime) // the next command kills what is left
 	}
-	return s.cluster.RestoreRuntime(ctx, s.node, status.Discard)
+
+	saveErr := s.keepEdits(ctx, agentapi.Request{SaveEdits: true}) // it must not prevent the rollback
+	if err := s.cluster.RestoreRuntime(ctx, s.node, status.Discard); err != nil {
+		return err
+	}
+	if err := errors.Join(saveErr, s.keepEdits(ctx, agentapi.Request{RestoreEdits: true})); err != nil {
+		s.node.Reporter.Note("warning: your edits of the runtime's configuration may only be in .bak files: %v", err)
+	}
+	return nil
 }
 
 func (s *swap) waitNew(ctx context.Context, step status.Step) error {

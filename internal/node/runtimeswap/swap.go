@@ -53,11 +53,15 @@ type Swapped struct {
 	To      string  `json:"to"`
 	Swapped bool    `json:"swapped"` // false if the node already used the target runtimes
 	Seconds float64 `json:"seconds"`
-	// Risks lists what is known to break among the node's pods, and Limits the new runtime's limitations.
+	// Risks lists what is known to break among the node's workloads, and Limits the new runtime's limitations.
 	Risks  []Risk   `json:"risks,omitempty"`
 	Limits []string `json:"limits,omitempty"`
 	// LostImages names the images that could not be copied to the new runtime.
 	LostImages []string `json:"lostImages,omitempty"`
+	// LostSettings lists the user's settings that stop applying, and LostDefaults what containers no longer get.
+	LostSettings   []LostSetting  `json:"lostSettings,omitempty"`
+	LostDefaults   []string       `json:"lostDefaults,omitempty"`
+	LostRegistries []LostRegistry `json:"lostRegistries,omitempty"`
 	// Verdict covers the whole command, so it is the same for all nodes.
 	Verdict *workload.Verdict `json:"verdict,omitempty"`
 }
@@ -83,19 +87,24 @@ func (c choice) same(other choice) bool { return c.String() == other.String() }
 
 // swap is the state of swapping one node's runtime.
 type swap struct {
-	node       *drain.Node
-	opt        Options
-	from       choice
-	to         choice
-	image      nodespec.Manifest  // the contents of the node's image
-	holds      nodespec.Manifest  // the node's current contents
-	classes    []string           // the installed OCI runtimes
-	pause      string             // the sandbox image
-	started    time.Time          // when the kubelet was last started
-	config     agentapi.Checksums // before the swap
-	imageIDs   map[string]string  // likewise
-	risks      []Risk
-	lostImages []string
+	node     *drain.Node
+	opt      Options
+	from     choice
+	to       choice
+	image    nodespec.Manifest          // the contents of the node's image
+	holds    nodespec.Manifest          // the node's current contents
+	classes  []string                   // the installed OCI runtimes
+	pause    string                     // the sandbox image
+	started  time.Time                  // when the kubelet was last started
+	config   agentapi.Checksums         // before the swap
+	imageIDs map[string]string          // likewise
+	edits    agentapi.Edits             // likewise
+	access   map[string]agentapi.Access // likewise, by repository
+
+	risks          []Risk
+	lostImages     []string
+	lostSettings   []LostSetting
+	lostRegistries []LostRegistry
 
 	// All nodes of one command share these.
 	cluster *change.Cluster
@@ -141,14 +150,14 @@ func (s *swap) turn() change.Turn[*swap] {
 // workload is in the verdict, and is not an error.
 //
 // If a swap fails, that node is rolled back and the remaining nodes are left unchanged. Run returns
-// the results of the finished nodes even on error.
+// the results of the finished nodes even on error. So does a dry run of a swap that would be refused.
 func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *workload.Verdict, error) {
 	if err := opt.validate(); err != nil {
 		return nil, nil, err
 	}
 	how := change.Options{Kind: changespec.Swap, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout, Check: opt.Check}
 	if opt.DryRun {
-		planned, err := planOnly(ctx, env, how, opt)
+		planned, err := dryRun(ctx, env, how, opt)
 		return planned, nil, err
 	}
 
@@ -162,29 +171,14 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *worklo
 		verdict, err = change.Run(ctx, env, how, r.swapAll)
 	}
 
+	r.checkRegistries(ctx, verdict)
 	if verdict != nil && len(verdict.Broken) > 0 {
 		r.explain(ctx, env, verdict)
+	}
+	if verdict != nil {
 		err = wait.CauseOr(ctx, err)
 	}
-	for i := range r.done {
-		r.done[i].Verdict = verdict
-	}
-	return r.done, verdict, err
-}
-
-func planOnly(ctx context.Context, env *cluster.Env, how change.Options, opt Options) ([]Swapped, error) {
-	c, err := change.Open(ctx, env, how)
-	if err != nil {
-		return nil, err
-	}
-	swaps, err := checkedSwaps(ctx, c, opt)
-	if err != nil {
-		return nil, err
-	}
-	for _, s := range xslices.Filter(swaps, (*swap).isDue) {
-		s.node.WarnOfEmptyDirs(ctx)
-	}
-	return dryRun(ctx, swaps)
+	return r.results(verdict), verdict, err
 }
 
 // run is the state of one command.
@@ -192,14 +186,32 @@ type run struct {
 	opt    Options
 	swaps  []*swap
 	donors donors
+	survey *survey
 	before measurements
-	done   []Swapped
+	// took has an entry for each node that is finished.
+	took []time.Duration
+}
+
+// swapped returns the swaps that have changed a node.
+func (r *run) swapped() []*swap { return xslices.Filter(r.swaps[:len(r.took)], (*swap).isDue) }
+
+func (r *run) results(verdict *workload.Verdict) []Swapped {
+	var results []Swapped
+	for i, duration := range r.took {
+		result := r.swaps[i].result()
+		result.Swapped, result.Seconds, result.Verdict = r.swaps[i].isDue(), duration.Seconds(), verdict
+		results = append(results, result)
+	}
+	return results
 }
 
 var errNeedsDonors = errors.New("nodes lack the new runtime")
 
 func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
-	if r.swaps, err = checkedSwaps(ctx, c, r.opt); err != nil {
+	if r.swaps, err = planSwaps(ctx, c, r.opt); err != nil {
+		return err
+	}
+	if err := checkSwaps(ctx, r.swaps); err != nil {
 		return err
 	}
 	if r.donors == nil && slices.ContainsFunc(r.swaps, (*swap).needsInstall) {
@@ -216,27 +228,25 @@ func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
 		return fmt.Errorf("%w; running workloads were not affected", err)
 	}
 
-	took, err := change.Roll(ctx, c, xslices.Map(r.swaps, (*swap).turn))
-	for i, duration := range took {
-		result := r.swaps[i].result()
-		result.Swapped, result.Seconds = r.swaps[i].isDue(), duration.Seconds()
-		r.done = append(r.done, result)
-	}
+	r.took, err = change.Roll(ctx, c, xslices.Map(r.swaps, (*swap).turn))
 	return err
 }
 
 func (s *swap) isDue() bool { return !s.from.same(s.to) }
 
 func (s *swap) result() Swapped {
-	result := Swapped{Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Risks: s.risks, LostImages: s.lostImages}
+	result := Swapped{
+		Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Risks: s.risks,
+		LostImages: s.lostImages, LostSettings: s.lostSettings, LostRegistries: s.lostRegistries,
+	}
 	if s.changesRuntime() {
+		result.LostDefaults = lostDefaults(s.from.runtime.Defaults, s.to.runtime.Defaults)
 		result.Limits = s.to.runtime.Limits
 	}
 	return result
 }
 
-// checkedSwaps plans and checks all swaps before any node is changed.
-func checkedSwaps(ctx context.Context, c *change.Cluster, opt Options) ([]*swap, error) {
+func planSwaps(ctx context.Context, c *change.Cluster, opt Options) ([]*swap, error) {
 	targets, err := load.Targets(ctx, c.Env, opt.Cluster, opt.Nodes)
 	if err != nil {
 		return nil, err
@@ -250,7 +260,7 @@ func checkedSwaps(ctx context.Context, c *change.Cluster, opt Options) ([]*swap,
 		s := &swap{cluster: c, node: c.Node(n), opt: opt}
 		s.node.Force = opt.Force || opt.DryRun // a dry run lists those pods among the risks
 		s.node.StopsContainers = true
-		if err := steps.InOrder(ctx, s.choose, s.preflight); err != nil {
+		if err := s.choose(ctx); err != nil {
 			return nil, fmt.Errorf("%w; nothing was changed", err)
 		}
 		swaps = append(swaps, s)
@@ -258,9 +268,20 @@ func checkedSwaps(ctx context.Context, c *change.Cluster, opt Options) ([]*swap,
 	return swaps, nil
 }
 
+// checkSwaps checks all swaps before any node is changed.
+func checkSwaps(ctx context.Context, swaps []*swap) error {
+	for _, s := range swaps {
+		if err := s.preflight(ctx); err != nil {
+			return fmt.Errorf("%w; nothing was changed", err)
+		}
+	}
+	return nil
+}
+
 // validate checks that both runtimes are known.
 func (o Options) validate() error {
-	if _, err := cri.Get(o.Runtime); err != nil {
+	if _, err := cri.Get(o.Runtime); err != nil { // its error also lists dockershim, which a swap cannot use
+		err = fmt.Errorf("unknown container runtime %q (known: %s)", o.Runtime, strings.Join(cri.Names(), ", "))
 		return &cluster.InputError{Err: err}
 	}
 	if _, err := cri.GetOCI(o.OCIRuntime); err != nil {

@@ -77,7 +77,7 @@ func TestSwapOfANode(t *testing.T) {
 	}
 	want := []Swapped{{Node: "c-2", From: "containerd with runc", To: "cri-o with crun", Swapped: true}}
 	want[0].Verdict = &workload.Verdict{Ready: true, Broken: []workload.Broken{}, Trial: true}
-	got[0].Seconds, got[0].Limits = 0, nil
+	got[0].Seconds, got[0].Limits, got[0].LostDefaults = 0, nil, nil
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}

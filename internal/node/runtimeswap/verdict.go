@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -13,35 +15,48 @@ import (
 	"github.com/kluster-project/kluster/internal/workload"
 )
 
-// inspect records the images and container settings before the first swap, and warns of the risks.
+// inspect records the images, container settings and registries before the first swap, and warns of the risks.
 func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
 	if !slices.ContainsFunc(r.swaps, (*swap).isDue) {
 		return nil
 	}
 	ctx, cancel := c.Limit(ctx)
 	defer cancel()
-	images, err := clusterimages.Survey(ctx, c.Env, c.Client, c.Nodes())
-	if err != nil {
+
+	var group errgroup.Group
+	group.Go(func() error {
+		images, err := clusterimages.Survey(ctx, c.Env, c.Client, c.Nodes())
+		for _, s := range r.swaps {
+			s.images = images
+		}
+		return err
+	})
+	group.Go(func() error {
+		r.before = measureAll(ctx, c.Workloads.Before(), r.swaps)
+		return nil
+	})
+	group.Go(func() (err error) {
+		if r.survey, err = takeSurvey(ctx, c, c.Workloads.Before(), r.swaps); err != nil {
+			return err
+		}
+		return xslices.Parallel(ctx, xslices.Filter(r.swaps, (*swap).isDue), r.survey.measureAccess)
+	})
+	if err := group.Wait(); err != nil {
 		return err
 	}
-	for _, s := range r.swaps {
-		s.images = images
-	}
 
-	findRisks(c.Workloads.Before(), r.swaps)
 	for _, line := range Warnings(xslices.Map(r.swaps, (*swap).result)) {
 		c.Reporter.Note("%s", line)
 	}
-	r.before = measureAll(ctx, c.Workloads.Before(), r.swaps)
 	return context.Cause(ctx)
 }
 
 // explain adds what the swap has changed for each broken workload, and how to go back.
 func (r *run) explain(ctx context.Context, env *cluster.Env, verdict *workload.Verdict) {
-	swapped := xslices.Filter(r.swaps[:len(r.done)], (*swap).isDue)
+	swapped := r.swapped()
 	step := env.Reporter.Step("Comparing the settings of containers", 0)
 	verdict.Broken = xslices.ParallelMap(verdict.Broken, func(b workload.Broken) workload.Broken {
-		b.Changes = append(risksOf(b.Ref, r.swaps), r.before.changes(ctx, b, swapped)...)
+		b.Changes = slices.Concat(b.Changes, risksOf(b.Ref, r.swaps), r.before.changes(ctx, b, swapped))
 		return b
 	})
 	step.End(context.Cause(ctx))

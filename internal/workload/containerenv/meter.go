@@ -1,6 +1,6 @@
 // Package containerenv measures and compares what a container runtime gives a container: its
-// capabilities, seccomp mode, resource limits, sysctls and mounts. It asks the kernel, so that the
-// result does not depend on what a runtime reports.
+// capabilities, seccomp mode, resource limits, sysctls, mounts and marker files. It asks the kernel, so
+// that the result does not depend on what a runtime reports.
 package containerenv
 
 import (
@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
@@ -55,26 +57,78 @@ func (m Meter) Measure(ctx context.Context, pod *corev1.Pod, c corev1.ContainerS
 			return settings, nil
 		}
 	}
-	return m.measureStandIn(ctx, pod, spec)
-}
 
-func (m Meter) measureRunning(ctx context.Context, containerID string, spec corev1.Container) (*Settings, error) {
-	_, id, _ := strings.Cut(containerID, "://")
-	out, err := innode.Output(ctx, m.Provider, m.Node, "crictl", "inspect", "--output", "json", id)
+	// The kubelet may remove the container while the stand-in starts.
+	inspected, inspectErr := m.inspect(ctx, c.ContainerID)
+	settings, err := m.measureStandIn(ctx, pod, spec)
 	if err != nil {
 		return nil, err
 	}
-	var inspected struct{ Info struct{ PID int } }
+	settings.declared, settings.isPartial = inspected.declaredVolumes(), inspectErr != nil
+	return settings, nil
+}
+
+// inspection is the output of "crictl inspect".
+type inspection struct {
+	// Status.Mounts has the volumes of the image with Docker Engine, and Info.RuntimeSpec with the others.
+	Status struct {
+		Mounts []struct{ HostPath, ContainerPath string }
+	}
+	Info struct {
+		PID         int
+		RuntimeSpec struct {
+			Mounts []struct{ Source, Destination string }
+		}
+	}
+}
+
+func (i inspection) declaredVolumes() sets.Set[string] {
+	declared := sets.New[string]()
+	for _, mount := range i.Status.Mounts {
+		if declaredVolume.MatchString(mount.HostPath) {
+			declared.Insert(path.Clean(mount.ContainerPath))
+		}
+	}
+	for _, mount := range i.Info.RuntimeSpec.Mounts {
+		if declaredVolume.MatchString(mount.Source) {
+			declared.Insert(path.Clean(mount.Destination))
+		}
+	}
+	return declared
+}
+
+func (m Meter) inspect(ctx context.Context, containerID string) (inspected inspection, err error) {
+	_, id, _ := strings.Cut(containerID, "://")
+	out, err := innode.Output(ctx, m.Provider, m.Node, "crictl", "inspect", "--output", "json", id)
+	if err != nil {
+		return inspected, err
+	}
 	if err := json.Unmarshal([]byte(out), &inspected); err != nil {
-		return nil, fmt.Errorf("parsing the container's status: %w", err)
+		return inspected, fmt.Errorf("parsing the container's status: %w", err)
 	}
+	return inspected, nil
+}
+
+// readScript lists those of the markers in $1 that exist, because grep prints nothing for an empty file.
+const readScript = `ls -d $1 2>/dev/null; shift; exec "$@"`
+
+func (m Meter) measureRunning(ctx context.Context, containerID string, spec corev1.Container) (*Settings, error) {
+	inspected, err := m.inspect(ctx, containerID)
+	if err != nil {
+		return nil, err
+	}
+
 	pid := strconv.Itoa(inspected.Info.PID)
+	proc := "/proc/" + pid
+	markers := xslices.Map(markerFiles(), func(file string) string { return proc + "/root" + file })
 	args := []string{
-		"nsenter", "--target", pid, "--net", "--ipc", "grep", "--recursive", "--no-messages", "",
-		"/proc/" + pid + "/status", "/proc/" + pid + "/limits", "/proc/" + pid + "/mountinfo",
+		"sh", "-c", readScript, "sh", strings.Join(markers, " "),
+		"nsenter", "--target", pid, "--net", "--ipc", "--cgroup", "grep", "--recursive", "--no-messages", "",
+		proc + "/status", proc + "/limits", proc + "/mountinfo", proc + "/cgroup",
 	}
+
 	// grep always fails, because some sysctls are unreadable.
-	out, _ = innode.Output(ctx, m.Provider, m.Node, append(args, sysctlPaths...)...)
+	out, _ := innode.Output(ctx, m.Provider, m.Node, append(args, sysctlPaths...)...)
 	return parse(out, spec.VolumeMounts)
 }
 

@@ -1,0 +1,84 @@
+package runtimeswap
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+)
+
+// LostSetting is a part of the user's configuration of the old runtime that stops applying.
+type LostSetting struct {
+	// Source is a file in the node, or "patches.containerd".
+	Source string `json:"source"`
+	// Keys is empty if the whole file is meant.
+	Keys []string `json:"keys,omitempty"`
+}
+
+func lostSettings(settings []agentapi.Setting, from, to choice) []LostSetting {
+	var lost []LostSetting
+	for _, setting := range settings {
+		if !stillApplies(setting, from, to) {
+			lost = append(lost, LostSetting{Source: setting.Source, Keys: setting.Keys})
+		}
+	}
+	return lost
+}
+
+func stillApplies(setting agentapi.Setting, from, to choice) bool {
+	if setting.Source == agentapi.PatchesSource {
+		return to.runtime.TakesPatches
+	}
+
+	contains := func(dir string) bool { return innode.Within(setting.Source, dir) }
+	if !slices.ContainsFunc(to.runtime.SettingPaths(), contains) {
+		return false
+	}
+
+	// kluster never replaces a file that the user mounted, but another runtime has other needs.
+	if from.runtime.Name == to.runtime.Name && !setting.IsEdit {
+		return true
+	}
+	return bytes.Equal(from.generates(setting.Source), to.generates(setting.Source))
+}
+
+// generates returns kluster's text for a file, without the parts that depend on the node.
+func (c choice) generates(path string) []byte {
+	oci, _ := cri.GetOCI(c.oci) // the preflight checks have accepted it
+	if oci.Sandbox != nil {     // a sandbox is never the default
+		oci = cri.AllOCI()[0]
+	}
+	files, _ := c.runtime.Configure(cri.Settings{OCI: []cri.OCI{oci}}) // only patches can fail
+	file, _ := xslices.Find(files, func(f nodespec.File) bool { return f.Path == path })
+	return file.Data
+}
+
+// lostDefaults describes what containers got from one runtime, and do not get from another.
+func lostDefaults(from, to cri.Defaults) []string {
+	capabilities := xslices.Filter(from.Capabilities, func(c string) bool { return !slices.Contains(to.Capabilities, c) })
+	changes := []struct {
+		isLost bool
+		text   string
+	}{
+		{len(capabilities) > 0, "the capabilities " + strings.Join(capabilities, ", ")},
+		{from.LowPorts && !to.LowPorts, "ports below 1024, except for root with NET_BIND_SERVICE"},
+		{from.Ping && !to.Ping, "ping, except for root with NET_RAW"},
+		{from.DeclaredVolumes && !to.DeclaredVolumes, "a writable mount for each VOLUME of the image"},
+		{from.Marker != "" && from.Marker != to.Marker, "the file " + from.Marker},
+		{from.LogFormat != to.LogFormat, "log files in " + from.LogFormat},
+		{from.ShortNames && !to.ShortNames, "short image names, on a host with several search registries (kluster's nodes have one)"},
+	}
+
+	var lost []string
+	for _, change := range changes {
+		if change.isLost {
+			lost = append(lost, change.text)
+		}
+	}
+	return lost
+}
