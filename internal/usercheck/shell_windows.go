@@ -10,11 +10,11 @@ import (
 func shellCommand(line string) *exec.Cmd {
 	shell := cmp.Or(os.Getenv("ComSpec"), "cmd.exe")
 	cmd := exec.Command(shell) //nolint:noctx // procgroup ends it
-	// cmd.exe does not understand Go's quoting of arguments. Without "exit", it reports an unknown
-	// command as status 1.
-	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: `"` + shell + `" /d /s /c "` + line + ` & exit"`}
+	// cmd.exe does not understand Go's quoting of arguments.
+	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: `"` + shell + `" /d /s /c "` + line + `"`}
 	return cmd
 }
 
-// isNotRunnable reports whether the shell's exit status means "not found".
+// isNotRunnable reports whether the shell's exit status means "not found". cmd.exe may also
+// report that as 1, which is indistinguishable from a failed check.
 func isNotRunnable(status int) bool { return status == 9009 }
