@@ -3,7 +3,6 @@ package preflight
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
 // Free disk space thresholds per node. Specs fail below minDisk and may fail below recommendedDisk.
@@ -98,11 +98,11 @@ func (e *checker) images(ctx context.Context, node string) ([]Problem, error) {
 	if err != nil {
 		return nil, err
 	}
-	held, err := parseImages(out)
+	held, err := imagestream.ParseImages(string(out))
 	if err != nil {
 		return nil, err
 	}
-	missing := missingImages(e.Images, held)
+	missing := missingImages(e.Images, xslices.FlatMap(held, imagestream.Listed.Names))
 	if len(missing) == 0 {
 		return nil, nil
 	}
@@ -110,23 +110,6 @@ func (e *checker) images(ctx context.Context, node string) ([]Problem, error) {
 		Error, fmt.Sprintf("%d of %d suite images are missing", len(missing), len(e.Images)), strings.Join(missing, ", "),
 		"load the images (kluster load --archive FILE), or use a node image that includes them (kluster build node-image --conformance)",
 	}}, nil
-}
-
-// parseImages returns the image references in the JSON output of "crictl images".
-func parseImages(data []byte) ([]string, error) {
-	var response struct {
-		Images []struct {
-			RepoTags, RepoDigests []string
-		} `json:"images"`
-	}
-	if err := json.Unmarshal(data, &response); err != nil {
-		return nil, fmt.Errorf("parsing crictl output: %w", err)
-	}
-	var held []string
-	for _, i := range response.Images {
-		held = append(append(held, i.RepoTags...), i.RepoDigests...)
-	}
-	return held, nil
 }
 
 // missingImages returns the wanted image references that the node does not have. It compares

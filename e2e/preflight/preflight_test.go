@@ -1,7 +1,6 @@
 package preflight
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,6 +27,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 )
 
 // world is a fake healthy cluster that tests modify.
@@ -332,7 +333,7 @@ func TestCheck(t *testing.T) {
 		"a node that talks nonsense": {
 			func(w *world) { w.say = map[string]string{"crictl": "no", "sysctl": "a b", "df": "Avail 1 x"} },
 			[]string{
-				"warning cp, w1, w2: images could not be checked: parsing crictl output: invalid character 'o' in literal null (expecting 'u')",
+				"warning cp, w1, w2: images could not be checked: parsing the node's image list: invalid character 'o' in literal null (expecting 'u')",
 				`warning cp, w1, w2: inotify limits could not be checked: reading fs.inotify.max_user_instances: strconv.ParseInt: parsing "a": invalid syntax`,
 				`warning cp, w1, w2: disk could not be checked: reading free space in /var/lib/kubelet: strconv.ParseInt: parsing "x": invalid syntax`,
 			},
@@ -444,7 +445,8 @@ func FuzzImages(f *testing.F) {
 	f.Add([]byte(`{"images": [{"repoTags": ["a:b"], "repoDigests": ["a@sha256:c"]}]}`))
 	f.Add([]byte(`{"images": null}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		held, err := parseImages(bytes.Clone(data))
+		images, err := imagestream.ParseImages(string(data))
+		held := xslices.FlatMap(images, imagestream.Listed.Names)
 		if err == nil && len(missingImages(held, held)) > 0 {
 			t.Errorf("what is held is lacking: %q", missingImages(held, held))
 		}

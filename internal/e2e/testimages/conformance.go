@@ -3,7 +3,6 @@ package testimages
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,18 +33,12 @@ func PrepareConformance(ctx context.Context, env *cluster.Env, cluster string) e
 	return g.Wait()
 }
 
-// NodeImage is an image in a node's container runtime.
-type NodeImage struct {
-	ID   string   `json:"id"` // config digest, "sha256:..."
-	Refs []string `json:"repoTags"`
-}
-
 // conformance holds two sets of images: those the conformance tests need, and those on the nodes.
 type conformance struct {
 	nodes  []provider.Node
 	facts  cluster.Facts
 	wanted []nodeimage.ConformanceImage
-	held   map[string][]NodeImage // keyed by node name; running nodes only
+	held   map[string][]imagestream.Listed // keyed by node name; running nodes only
 }
 
 func conformanceOf(ctx context.Context, env *cluster.Env, clusterName string) (c conformance, err error) {
@@ -60,9 +53,9 @@ func conformanceOf(ctx context.Context, env *cluster.Env, clusterName string) (c
 }
 
 // ImagesOnNodes returns the images on each running node, keyed by node name.
-func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node) (map[string][]NodeImage, error) {
+func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node) (map[string][]imagestream.Listed, error) {
 	var mu sync.Mutex
-	held := map[string][]NodeImage{}
+	held := map[string][]imagestream.Listed{}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, n := range xslices.Filter(nodes, cluster.RunsContainers) {
 		g.Go(func() error {
@@ -75,7 +68,7 @@ func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 			if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: &out}); err != nil {
 				return fmt.Errorf("listing images on node %s: %w", n.Name, err)
 			}
-			list, err := parseImages(out.String())
+			list, err := imagestream.ParseImages(out.String())
 			if err != nil {
 				return fmt.Errorf("listing images on node %s: %w", n.Name, err)
 			}
@@ -86,17 +79,6 @@ func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 		})
 	}
 	return held, g.Wait()
-}
-
-// parseImages parses the JSON output of "crictl images".
-func parseImages(text string) ([]NodeImage, error) {
-	var list struct {
-		Images []NodeImage `json:"images"`
-	}
-	if err := json.Unmarshal([]byte(text), &list); err != nil {
-		return nil, fmt.Errorf("parsing crictl output: %w", err)
-	}
-	return list.Images, nil
 }
 
 // loadConformance loads missing conformance images into a cluster's running nodes. Node images
@@ -170,7 +152,7 @@ func recordsOf(ctx context.Context, env *cluster.Env, c conformance, placed []Pl
 func notPreloaded(placed []Placed, preloaded []nodespec.ImageRecord) []string {
 	var refs []string
 	for _, img := range placed {
-		describes := func(r nodespec.ImageRecord) bool { return r.Ref == img.Ref && (r.Upstream == "" || img.hasID(r.ID)) }
+		describes := func(r nodespec.ImageRecord) bool { return r.Ref == img.Ref && (r.Upstream == "" || img.ID == r.ID) }
 		if !slices.ContainsFunc(preloaded, describes) {
 			refs = append(refs, img.Ref)
 		}
@@ -178,25 +160,22 @@ func notPreloaded(placed []Placed, preloaded []nodespec.ImageRecord) []string {
 	return xslices.Distinct(refs)
 }
 
-// hasID compares image IDs. CRI-O omits the algorithm.
-func (p Placed) hasID(id string) bool { return id == "sha256:"+strings.TrimPrefix(p.ID, "sha256:") }
-
 // markUpstream fills in the Upstream digest of images that were pulled rather than built locally.
 func markUpstream(placed []Placed, known []nodespec.ImageRecord) {
 	for i, img := range placed {
 		for _, r := range known {
-			if r.Ref == img.Ref && r.Upstream != "" && img.hasID(r.ID) {
+			if r.Ref == img.Ref && r.Upstream != "" && img.ID == r.ID {
 				placed[i].StandIn, placed[i].Upstream = "", r.Upstream
 			}
 		}
 	}
 }
 
-func placedImages(wanted []nodeimage.ConformanceImage, held map[string][]NodeImage) []Placed {
+func placedImages(wanted []nodeimage.ConformanceImage, held map[string][]imagestream.Listed) []Placed {
 	var placed []Placed
 	for _, want := range wanted {
 		for _, node := range slices.Sorted(maps.Keys(held)) {
-			if i := slices.IndexFunc(held[node], func(img NodeImage) bool { return img.is(want.Ref) }); i >= 0 {
+			if i := slices.IndexFunc(held[node], tagged(want.Ref)); i >= 0 {
 				placed = append(placed, Placed{Ref: want.Ref, ID: held[node][i].ID, StandIn: want.StandIn})
 			}
 		}
@@ -205,11 +184,11 @@ func placedImages(wanted []nodeimage.ConformanceImage, held map[string][]NodeIma
 }
 
 // MissingImages returns the wanted images that are missing from each node, keyed by node name.
-func MissingImages(wanted []string, held map[string][]NodeImage) map[string][]string {
+func MissingImages(wanted []string, held map[string][]imagestream.Listed) map[string][]string {
 	lacking := map[string][]string{}
 	for node, images := range held {
 		for _, want := range wanted {
-			if !slices.ContainsFunc(images, func(img NodeImage) bool { return img.is(want) }) {
+			if !slices.ContainsFunc(images, tagged(want)) {
 				lacking[node] = append(lacking[node], want)
 			}
 		}
@@ -217,13 +196,10 @@ func MissingImages(wanted []string, held map[string][]NodeImage) map[string][]st
 	return lacking
 }
 
-// The "is" method reports whether name refers to img. It compares fully qualified names, because
-// Docker Engine omits the docker.io prefix.
-func (img NodeImage) is(name string) bool {
-	return slices.ContainsFunc(img.Refs, func(ref string) bool {
-		whole, err := imagestream.QualifiedName(ref)
-		return ref == name || err == nil && whole == name
-	})
+// tagged returns a function that reports whether an image has a tag.
+func tagged(tag string) func(imagestream.Listed) bool {
+	qualified, _ := imagestream.QualifiedName(tag) // no image has an invalid tag
+	return func(img imagestream.Listed) bool { return slices.Contains(img.Tags, qualified) }
 }
 
 // provideImages builds an archive of the missing images and loads it into each node that lacks at

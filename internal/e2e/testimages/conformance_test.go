@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
@@ -17,7 +18,7 @@ import (
 // crictlImages is shortened output of "crictl images --output json".
 const crictlImages = `{"images": [
   {"id": "sha256:1", "repoTags": ["registry.k8s.io/pause:3.10.2"], "repoDigests": [], "size": "756224", "pinned": true},
-  {"id": "sha256:2", "repoTags": ["a:1", "b:1"], "repoDigests": ["a@sha256:3"], "size": "1", "pinned": false}
+  {"id": "2", "repoTags": ["a:1", "b:1"], "repoDigests": ["a@sha256:3"], "size": "1", "pinned": false}
 ]}`
 
 func TestHeldImages(t *testing.T) {
@@ -38,7 +39,7 @@ func TestHeldImages(t *testing.T) {
 		}
 		return code
 	}
-	held := func(cluster string) (map[string][]NodeImage, error) {
+	held := func(cluster string) (map[string][]imagestream.Listed, error) {
 		c, err := conformanceOf(t.Context(), env, cluster)
 		return c.held, err
 	}
@@ -46,8 +47,10 @@ func TestHeldImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := map[string][]NodeImage{"c-control-plane-1": {
-		{ID: "sha256:1", Refs: []string{"registry.k8s.io/pause:3.10.2"}}, {ID: "sha256:2", Refs: []string{"a:1", "b:1"}},
+	want := map[string][]imagestream.Listed{"c-control-plane-1": {
+		{ID: "sha256:1", Tags: []string{"registry.k8s.io/pause:3.10.2"}},
+		// CRI-O omits the ID's algorithm, and Docker Engine the docker.io prefix.
+		{ID: "sha256:2", Tags: []string{"docker.io/library/a:1", "docker.io/library/b:1"}},
 	}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
@@ -68,11 +71,10 @@ func TestHeldImages(t *testing.T) {
 func TestLackingImages(t *testing.T) {
 	const a, c = "docker.io/x/a:1", "registry.k8s.io/c:1"
 	wanted := []string{a, c}
-	held := map[string][]NodeImage{
-		"all":    {{Refs: []string{a, "b:1"}}, {Refs: []string{c}}},
-		"engine": {{Refs: []string{"x/a:1"}}, {Refs: []string{c}}}, // Docker Engine omits the docker.io prefix
-		"some":   {{Refs: []string{c, "<none>"}}},
-		"none":   {},
+	held := map[string][]imagestream.Listed{
+		"all":  {{Tags: []string{a, "b:1"}}, {Tags: []string{c}}},
+		"some": {{Tags: []string{c, "<none>"}}},
+		"none": {},
 	}
 	want := map[string][]string{"some": {a}, "none": {a, c}}
 	if diff := cmp.Diff(want, MissingImages(wanted, held)); diff != "" {
@@ -81,38 +83,25 @@ func TestLackingImages(t *testing.T) {
 }
 
 func TestPlacedImages(t *testing.T) {
-	wanted := []nodeimage.ConformanceImage{{Ref: "a:1", StandIn: "another a"}, {Ref: "b:1"}, {Ref: "c:1"}}
-	held := map[string][]NodeImage{
-		"1": {{ID: "sha256:1", Refs: []string{"a:1"}}, {ID: "sha256:2", Refs: []string{"b:1"}}},
-		"2": {{ID: "sha256:1", Refs: []string{"x:1", "a:1"}}, {ID: "sha256:3", Refs: []string{"b:1"}}},
+	const a, b = "r.test/a:1", "r.test/b:1"
+	wanted := []nodeimage.ConformanceImage{{Ref: a, StandIn: "another a"}, {Ref: b}, {Ref: "r.test/c:1"}}
+	held := map[string][]imagestream.Listed{
+		"1": {{ID: "sha256:1", Tags: []string{a}}, {ID: "sha256:2", Tags: []string{b}}},
+		"2": {{ID: "sha256:1", Tags: []string{"r.test/x:1", a}}, {ID: "sha256:3", Tags: []string{b}}},
 	}
-	want := []Placed{
-		{Ref: "a:1", ID: "sha256:1", StandIn: "another a"}, {Ref: "b:1", ID: "sha256:2"}, {Ref: "b:1", ID: "sha256:3"},
-	}
+	want := []Placed{{Ref: a, ID: "sha256:1", StandIn: "another a"}, {Ref: b, ID: "sha256:2"}, {Ref: b, ID: "sha256:3"}}
 	if diff := cmp.Diff(want, placedImages(wanted, held)); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// FuzzParseImages checks that invalid output causes an error, not a panic.
-func FuzzParseImages(f *testing.F) {
-	for _, text := range []string{crictlImages, "", "null", `{"images": [null, {"repoTags": [1]}]}`} {
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		if images, err := parseImages(text); err != nil && images != nil {
-			t.Errorf("both %v and %v", images, err)
-		}
-	})
-}
-
 func TestOnlyUpstreamsIDIsNotAStandIn(t *testing.T) {
 	placed := []Placed{
-		{Ref: "a", ID: "sha256:1", StandIn: "s"}, {Ref: "a", ID: "1", StandIn: "s"}, {Ref: "a", ID: "sha256:2", StandIn: "s"}, {Ref: "b", ID: "sha256:1", StandIn: "s"},
+		{Ref: "a", ID: "sha256:1", StandIn: "s"}, {Ref: "a", ID: "sha256:2", StandIn: "s"}, {Ref: "b", ID: "sha256:1", StandIn: "s"},
 	}
 	markUpstream(placed, []nodespec.ImageRecord{{Ref: "a", ID: "sha256:1", Upstream: "sha256:9"}, {Ref: "b"}})
 	want := []Placed{
-		{Ref: "a", ID: "sha256:1", Upstream: "sha256:9"}, {Ref: "a", ID: "1", Upstream: "sha256:9"}, {Ref: "a", ID: "sha256:2", StandIn: "s"}, {Ref: "b", ID: "sha256:1", StandIn: "s"},
+		{Ref: "a", ID: "sha256:1", Upstream: "sha256:9"}, {Ref: "a", ID: "sha256:2", StandIn: "s"}, {Ref: "b", ID: "sha256:1", StandIn: "s"},
 	}
 	if diff := cmp.Diff(want, placed); diff != "" {
 		t.Error(diff)
@@ -128,7 +117,7 @@ func TestAnImageThatWasPulledAgainIsLookedUpUpstream(t *testing.T) {
 	placed := []Placed{
 		{Ref: "agnhost", ID: "sha256:rewritten"},
 		{Ref: "agnhost", ID: "sha256:original"},
-		{Ref: "busybox", ID: "same"},
+		{Ref: "busybox", ID: "sha256:same"},
 		{Ref: "compiled", ID: "sha256:any"},
 		{Ref: "loaded", ID: "sha256:any"},
 	}

@@ -73,6 +73,13 @@ func ParseInventory(text string) (Held, error) {
 	return h, fmt.Errorf("the node's image list is truncated: %q", text[max(0, len(text)-200):])
 }
 
+// ParseImages parses the output of "crictl images --output json".
+func ParseImages(text string) ([]Listed, error) {
+	h := Held{Names: map[string]string{}}
+	err := h.parseNames(text)
+	return h.Images, err
+}
+
 func (h *Held) parseNames(text string) error {
 	var list struct {
 		Images []struct {
