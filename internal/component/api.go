@@ -14,8 +14,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
@@ -35,23 +35,19 @@ func checkClass(ctx context.Context, client kubernetes.Interface, name string) e
 
 // syncAPI updates the kube-proxy DaemonSet and the RuntimeClasses to match the user-supplied
 // binaries that are installed in the nodes.
-func syncAPI(ctx context.Context, env *cluster.Env, name string) error {
+func syncAPI(ctx context.Context, c *change.Cluster) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.InspectTimeout)
 	defer cancel()
-	all, err := List(ctx, env, name)
-	if err != nil {
-		return err
-	}
-	client, _, err := apiaccess.Clients(ctx, env, name)
+	all, err := ListIn(ctx, c.Env, c.Machines)
 	if err != nil {
 		return err
 	}
 	if !slices.ContainsFunc(all, func(r Replaced) bool { return r.Name == kubeProxy }) {
-		if err := patchProxy(ctx, client, false); apicall.Ignore(err, apierrors.IsNotFound) != nil {
+		if err := patchProxy(ctx, c.Client, false); apicall.Ignore(err, apierrors.IsNotFound) != nil {
 			return err
 		}
 	}
-	return apicall.Persist(ctx, "updating RuntimeClasses", func(ctx context.Context) error { return syncClasses(ctx, client, all) })
+	return apicall.Persist(ctx, "updating RuntimeClasses", func(ctx context.Context) error { return syncClasses(ctx, c.Client, all) })
 }
 
 func syncClasses(ctx context.Context, client kubernetes.Interface, all []Replaced) error {

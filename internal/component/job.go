@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agent"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 )
 
@@ -32,7 +31,7 @@ type job struct {
 	opt         Options
 	items       []item
 	edits       []edit
-	client      kubernetes.Interface // nil unless the job changes Kubernetes objects
+	client      kubernetes.Interface
 	transaction *transaction
 	kept        error // health check failures that Options.NoRollback tolerated
 }
@@ -42,6 +41,10 @@ const rollbackTimeout = 3 * time.Minute
 
 func (j *job) has(name string) bool {
 	return slices.ContainsFunc(j.items, func(it item) bool { return it.name == name })
+}
+
+func (j *job) changesAPI() bool {
+	return slices.ContainsFunc(j.items, func(it item) bool { return j.result(it).InAPI() })
 }
 
 func (j *job) title() string {
@@ -58,11 +61,6 @@ func (j *job) prepare(ctx context.Context) (err error) {
 	defer cancel()
 	slices.SortStableFunc(j.items, func(a, b item) int { return a.rank() - b.rank() })
 	for _, it := range j.items {
-		if j.client == nil && j.result(it).InAPI() {
-			if j.client, _, err = apiaccess.Clients(ctx, j.env, j.opt.Cluster); err != nil {
-				return err
-			}
-		}
 		if it.handler != "" && it.binary != nil {
 			if err := checkClass(ctx, j.client, it.name); err != nil {
 				return err
@@ -193,6 +191,9 @@ func (j *job) restartAll(ctx context.Context) error {
 		}
 		limited, cancel := j.limit(ctx)
 		err := j.restart(limited, it.component, binary)
+		if err == nil && it.binary != nil {
+			err = j.tryNetwork(limited, it.component)
+		}
 		cancel()
 		if err != nil && j.opt.NoRollback && ctx.Err() == nil {
 			j.kept = errors.Join(j.kept, err)

@@ -186,8 +186,8 @@ func runJobs(ctx context.Context, c *change.Cluster, jobs []*job) (done []Replac
 	}
 	// Sync even if no node needs changes: a restored snapshot or a killed kluster process may have
 	// left stale RuntimeClasses or a patched kube-proxy DaemonSet.
-	if len(jobs) == 0 || slices.ContainsFunc(jobs, func(j *job) bool { return j.client != nil }) {
-		defer func() { err = errors.Join(err, syncAPI(ctx, c.Env, c.Cluster)) }()
+	if len(jobs) == 0 || slices.ContainsFunc(jobs, (*job).changesAPI) {
+		defer func() { err = errors.Join(err, syncAPI(ctx, c)) }()
 	}
 	for _, j := range jobs {
 		if err := j.run(ctx); err != nil {
@@ -204,7 +204,10 @@ func planJobs(ctx context.Context, c *change.Cluster, opt Options, plan func([]*
 	if err != nil {
 		return nil, err
 	}
-	jobs := xslices.Map(nodes, func(n *node) *job { return &job{node: n, opt: opt} })
+	if err := c.Connect(ctx); err != nil {
+		return nil, err
+	}
+	jobs := xslices.Map(nodes, func(n *node) *job { return &job{node: n, opt: opt, client: c.Client} })
 	if err := plan(jobs); err != nil {
 		return nil, err
 	}

@@ -86,6 +86,21 @@ func main() { println("planted failure"); os.Exit(1) }`
 	hangs = `package main
 import ("os/signal"; "syscall"; "time")
 func main() { println("planted failure"); signal.Ignore(syscall.SIGTERM); time.Sleep(time.Hour) }`
+	onlyVersion = `package main
+import "os"
+func main() {
+	if os.Getenv("CNI_COMMAND") != "VERSION" {
+		os.Stdout.WriteString("{\"code\": 100, \"msg\": \"planted failure\"}")
+		os.Exit(1)
+	}
+	os.Stdout.WriteString("{\"cniVersion\": \"1.0.0\", \"supportedVersions\": [\"0.3.1\", \"0.4.0\", \"1.0.0\", \"1.1.0\"]}")
+}`
+	onlyHealthz = `package main
+import "net/http"
+func main() {
+	println("planted failure")
+	http.ListenAndServe(":10256", http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+}`
 )
 
 var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
@@ -125,6 +140,8 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 		Entry("an API server that hangs", harness.Long, "kube-apiserver", hangs),
 		Entry("an etcd that exits", harness.Long, "etcd", exits),
 		Entry("a kube-proxy that exits", harness.Long, "kube-proxy", exits),
+		Entry("a CNI plugin that only knows its version", harness.Long, "ptp", onlyVersion),
+		Entry("a kube-proxy that writes no rules", harness.Long, "kube-proxy", onlyHealthz),
 	)
 
 	DescribeTable("the node rolls back by itself when kluster is killed", func(ctx SpecContext, name, step string) {
