@@ -17,7 +17,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/addrplan"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
@@ -71,9 +70,8 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 	nodeConf := a.source.NodeConf
 	a.batch.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
 	a.batch.Cfg.Networking = clusterconfig.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
-	a.api = &provision.API{Batch: a.batch}
-	a.api.Client, a.api.Dynamic, err = apiaccess.Clients(ctx, a.batch.Env, a.batch.Cfg.Name)
-	return err
+	a.api = &provision.API{Batch: a.batch, Client: a.locked.Client, Dynamic: a.locked.Dynamic}
+	return nil
 }
 
 // inspectCluster reads the cluster's configuration and nodes from the API.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
@@ -20,18 +20,13 @@ import (
 // names. It keeps a node if removing it would lose pods or volumes. The caller must hold the
 // cluster lock, so that no Add call is running.
 func clearAdded(ctx context.Context, c *change.Cluster) ([]string, error) {
-	nodes, err := c.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: c.Cluster, clusterlock.AddedLabel: ""})
-	if err != nil {
+	if err := c.Connect(ctx); err != nil {
 		return nil, err
 	}
 	var unused []provider.Node
-	for _, n := range nodes {
-		err := c.Provider.Stat(ctx, n.ID, nodespec.JoinedFile)
-		if err == nil {
+	for _, n := range c.Machines {
+		if work, _ := clusterlock.Unfinished(ctx, c.Provider, n); work != changespec.Add.Name {
 			continue
-		}
-		if !errors.Is(err, provider.ErrNotFound) {
-			return nil, err
 		}
 		switch err := checkUnused(ctx, c, n); {
 		case err == nil:
@@ -51,9 +46,6 @@ func clearAdded(ctx context.Context, c *change.Cluster) ([]string, error) {
 
 // checkUnused returns drain.ErrWouldBeLost if removing a node would lose volumes or pods.
 func checkUnused(ctx context.Context, c *change.Cluster, n provider.Node) error {
-	if err := c.Connect(ctx); err != nil {
-		return err
-	}
 	if err := checkVolumes(ctx, c.Client, n.Name); err != nil {
 		return err
 	}
@@ -68,7 +60,7 @@ func removeAdded(ctx context.Context, c *change.Cluster, nodes []provider.Node) 
 	if len(nodes) == 0 {
 		return nil
 	}
-	if err := steps.InOrder(ctx, c.Reread, c.Connect); err != nil {
+	if err := c.Reread(ctx); err != nil {
 		return err
 	}
 	left := slices.DeleteFunc(slices.Clone(c.Machines), func(n provider.Node) bool { return slices.Contains(cluster.NodeNames(nodes), n.Name) })

@@ -194,21 +194,11 @@ func (a *addition) announce(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return status.Skip("unchanged")
 	}
-	servers := apiservers.Backends(a.existing)
-	for _, n := range a.batch.Cfg.Nodes {
-		node := a.batch.Nodes[n.Name]
-		node.Addrs = a.placed.Addrs[n.Name]
-		servers = append(servers, apiservers.Backends([]apiservers.Member{{Node: node}})...)
-	}
 	machines, err := cluster.Existing(ctx, a.batch.Provider, a.batch.Cfg.Name) // includes the new nodes
 	if err != nil {
 		return err
 	}
-	all, err := apiservers.Members(ctx, a.batch.Provider, machines)
-	if err != nil {
-		return err
-	}
-	return apiservers.Set(ctx, a.batch.Provider, all, apiservers.Balancers(a.locked.Machines), servers)
+	return syncAPIServers(ctx, a.batch.Env, machines)
 }
 
 // restoreAPIServers removes the new API servers from the nodes' proxies and the load balancer.

@@ -101,7 +101,7 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 
 // removeEach removes the nodes that are not in done yet, and appends their results to it.
 func removeEach(ctx context.Context, c *change.Cluster, done []Removed) ([]Removed, error) {
-	if err := steps.InOrder(ctx, c.Connect, c.Begin); err != nil {
+	if err := c.Begin(ctx); err != nil {
 		return done, err
 	}
 	var removals []*removal

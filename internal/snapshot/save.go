@@ -13,11 +13,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -85,25 +84,19 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 		quiet.Reporter = status.Discard
 		env = &quiet
 	}
-	machines, err := cluster.Existing(ctx, env.Provider, opt.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	made, err := clusterstate.IsMade(ctx, env.Provider, machines)
-	if err != nil {
-		return nil, err
-	}
-	if !made {
-		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", opt.Cluster), "wait for kluster create to finish")
-	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, changespec.Snapshot, opt.Cluster, machines)
-	if err != nil {
-		return nil, err
-	}
-	defer unlock()
+	var info *Info
+	how := change.Options{Kind: changespec.Snapshot, Cluster: opt.Cluster}
+	_, err := change.Run(ctx, env, how, func(ctx context.Context, _ *change.Cluster) (err error) {
+		info, err = saveLocked(ctx, env, opt)
+		return err
+	})
+	return info, err
+}
+
+func saveLocked(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error) {
 	s := &saver{Env: env, opt: opt, draft: snapshotfmt.NewDraft(env.CacheDir), archives: map[string]*os.File{}}
 	s.content = snapshotfmt.Content{Name: opt.Name, Cluster: opt.Cluster, VolumeData: opt.Volumes}
-	err = steps.Run(ctx, s, env.Reporter, steps.Back{}, savePlan)
+	err := steps.Run(ctx, s, env.Reporter, steps.Back{}, savePlan)
 	if host.DiskFull(err) {
 		err = cluster.PreconditionError(err, "free up space at the snapshot's destination and in %s (KLUSTER_CACHE), which holds a temporary copy", env.CacheDir)
 	}

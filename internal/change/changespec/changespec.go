@@ -87,6 +87,7 @@ var (
 		Name: "addon", Needs: NeedsAPIOnly, Repairs: true, Yields: true,
 		Doing: "add-ons of cluster %q are being changed", End: "rerunning the command completes the change",
 	}
+	Snapshot = Kind{Name: "snapshot", Needs: NeedsAPI, Doing: "cluster %q is being saved", End: "nothing is saved"}
 
 	// Start and Resume repair a killed swap themselves, once the API is back.
 	Start   = power("start", NeedsContainers, Keeps, "started", "started machines keep running")
@@ -96,8 +97,7 @@ var (
 	Restart = power("restart", NeedsContainers, Restarts, "restarted", "stopped machines may stay stopped")
 	Reboot  = power("reboot", NeedsProcesses, Restarts, "rebooted", "a reboot that has begun continues")
 
-	// These only take the lock. A create runs some of them too.
-	Snapshot   = Kind{Name: "snapshot", Doing: "cluster %q is being saved", End: "nothing is saved"}
+	// These take the lock without package change, because they also run during a create.
 	Checkpoint = Kind{Name: "checkpoint", Doing: "a checkpoint of cluster %q is being saved", End: "nothing is saved"}
 	Port       = Kind{
 		Name: "port", Needs: NeedsNodes,
