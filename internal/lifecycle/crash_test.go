@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
@@ -187,4 +189,22 @@ func TestStartOfANodeThatExits(t *testing.T) {
 			t.Error(said.String())
 		}
 	})
+}
+
+func TestStartUncordonsANodeThatWasStoppedAfterAKilledSwap(t *testing.T) {
+	l := newLiving(t, clustertest.ThreeControlPlanes)
+	cordon := []byte(`{"spec": {"unschedulable": true}, "metadata": {"annotations": {"kluster.dev/cordoned-for": "swap"}}}`)
+	_, err := l.Client.CoreV1().Nodes().Patch(t.Context(), "c-2", types.MergePatchType, cordon, metav1.PatchOptions{})
+	err = errors.Join(err, l.Fake.WriteFile("c-2", clusterlock.ChangingFile, []byte("swap")), life(l.Env, Stop)(t.Context()))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if err := life(l.Env, Start)(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	n, err := l.Client.CoreV1().Nodes().Get(t.Context(), "c-2", metav1.GetOptions{})
+	if err != nil || n.Spec.Unschedulable {
+		t.Errorf("got a cordoned node or the error %v, want a node in service", err)
+	}
 }

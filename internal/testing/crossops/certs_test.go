@@ -139,3 +139,15 @@ func TestRenewalKeepsAMountedCertificate(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A member whose certificates have expired does not respond, and only the renewal brings it back.
+func TestExpiredCertificatesAreRenewedDespiteALostMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newHAWorld(t)
+		must(t, w.creation(t.Context()))
+		w.loseMember()
+		time.Sleep(400 * day) // uses synctest's fake clock
+
+		must(t, w.renewal(t.Context()))
+	})
+}
