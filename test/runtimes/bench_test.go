@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,6 +45,35 @@ var _ = Describe("The swap benchmark", Ordered, harness.Long, Label("bench"), fu
 			}
 		}, createLimit)
 	}
+
+	It("starts three control planes", func(ctx SpecContext) {
+		var clusters []*harness.Cluster
+		for _, binary := range binaries {
+			k := harness.New()
+			k.Bin = cmp.Or(binary.file, k.Bin)
+			c := createWithAllRuntimes(ctx, k)
+			harness.App{Databases: []string{"db"}, Replicas: 3}.Deploy(ctx, c, "1")
+			c.Must(ctx, "stop", c.Name)
+			clusters = append(clusters, c)
+		}
+
+		const rounds = 3
+		took := make([][]time.Duration, len(clusters))
+		for range rounds {
+			for i, c := range clusters {
+				took[i] = append(took[i], c.Must(ctx, "start", c.Name).Took)
+				c.Must(ctx, "stop", c.Name)
+			}
+		}
+		var medians []float64
+		for i, times := range took {
+			medians = append(medians, slices.Sorted(slices.Values(times))[rounds/2].Seconds())
+			AddReportEntry("start with "+binaries[i].title, fmt.Sprintf("median %.1f s of %v", medians[i], times))
+		}
+		if len(medians) == 2 {
+			AddReportEntry("ratio of start to BEFORE", fmt.Sprintf("%.2f", medians[0]/medians[1]))
+		}
+	}, createLimit)
 
 	It("swaps three control planes with 2 GB of images", func(ctx SpecContext) {
 		const large = "kluster.test/large:1"
