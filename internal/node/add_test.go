@@ -17,6 +17,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/addrplan"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
@@ -398,7 +399,7 @@ func TestAddressesAreBelowThoseOfServices(t *testing.T) {
 		{"10.0.0.0/28", 7, 0},  // the last nodes already use part of the Service range
 	} {
 		p := netip.MustParsePrefix(tt.subnet)
-		a := &addition{placed: &provision.Placed{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
+		a := &addition{locked: &change.Cluster{}, placed: &provision.Placed{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
 		for i := range tt.nodes {
 			n := provider.Node{Name: fmt.Sprint(i), Addrs: []netip.Addr{addrplan.NodeAddr(p, i)}}
 			a.locked.Machines, a.existing = append(a.locked.Machines, n), append(a.existing, apiservers.Member{Node: n})
