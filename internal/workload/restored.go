@@ -25,8 +25,8 @@ type Saved struct {
 	At   time.Time
 }
 
-// AwaitRestored waits until the workloads of a snapshot work in the cluster that was created from it. A
-// failure costs the user that cluster, so a pod that can run has time until ctx ends. Pods that cannot be
+// AwaitRestored waits until the workloads of a snapshot work in the cluster that was created from it. An
+// error fails the command, so a pod that can run has time until ctx ends. Pods that cannot be
 // scheduled, have failed for good or are missing only cause a warning.
 func AwaitRestored(ctx context.Context, env *cluster.Env, opt Options, saved Saved, step status.Step) error {
 	c := newCheck(ctx, env, opt, apiTimeout)
@@ -56,7 +56,12 @@ func AwaitRestored(ctx context.Context, env *cluster.Env, opt Options, saved Sav
 	return context.Cause(ctx)
 }
 
-func (b Broken) describe() string { return b.Ref.String() + ": " + b.Cause }
+func (b Broken) describe() string {
+	if b.Line == "" {
+		return fmt.Sprintf("%s: %s", b.Ref, b.Cause)
+	}
+	return fmt.Sprintf("%s: %s, log: %s", b.Ref, b.Cause, b.Line)
+}
 
 // isRestored is like isFinal, but never gives up on a pod that has a node.
 func (j *judge) isRestored(l look) bool {
