@@ -17,7 +17,9 @@ import (
 type expectation struct {
 	// Since is when the change began, with the precision of a pod's status.
 	Since time.Time `json:"since"`
-	Ready int       `json:"ready"`
+	// Restarted is judge.restarted of the earlier commands. What ran on a node before then ran on other software.
+	Restarted map[string]time.Time `json:"restarted,omitzero"`
+	Ready     int                  `json:"ready"`
 	// Startup is the longest time that one of its pods took to become ready.
 	Startup  time.Duration `json:"startup,omitzero"`
 	IsStatic bool          `json:"static,omitzero"`

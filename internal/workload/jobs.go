@@ -121,14 +121,14 @@ func (j *judge) runsOf(ref Ref, now *State) runs {
 	}
 	a := j.attemptsOf(ref, now)
 	switch {
+	case a.starting != nil && a.failed == nil && j.hasFailed(a.starting, ref, now):
+		r.status, r.pod = StatusBroken, a.starting
 	case a.good != nil && a.good.Status.Phase == corev1.PodSucceeded:
 		r.status, r.reason = StatusWorking, "a run completed on "+a.good.Spec.NodeName
 	case a.good != nil:
 		r.status, r.reason = StatusWorking, "it is running on "+a.good.Spec.NodeName
 	case a.failed != nil:
 		j.judgeFailure(&r, a, now)
-	case a.starting != nil && j.hasFailed(a.starting, ref, now):
-		r.status, r.pod = StatusBroken, a.starting
 	case a.starting != nil:
 		r.reason, r.isOpen = "its run has only just begun", true
 	default:

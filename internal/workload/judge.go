@@ -70,7 +70,8 @@ func (j *judge) isTested(pod *corev1.Pod) bool {
 
 // since returns the time from which a pod's starts and crashes count.
 func (j *judge) since(pod *corev1.Pod, e *expectation) time.Time {
-	return later(e.Since, j.restarted[pod.Spec.NodeName])
+	node := pod.Spec.NodeName
+	return later(e.Since, later(e.Restarted[node], j.restarted[node]))
 }
 
 // crashOf returns the last crash of a container, if that run began after the change did.

@@ -101,6 +101,9 @@ func (c *Check) store(ctx context.Context, keep func(Ref) bool) {
 	for _, ref := range slices.SortedFunc(maps.Keys(c.judge.expected), compareRefs) {
 		if ref.Kind != kindJob && keep(ref) { // a Job does not run again
 			w := storedWorkload{ref, c.judge.before.identityOf(ref), *c.judge.expected[ref]}
+			w.Restarted = map[string]time.Time{}
+			maps.Copy(w.Restarted, c.judge.expected[ref].Restarted)
+			maps.Copy(w.Restarted, c.judge.restarted)
 			content.Workloads = append(content.Workloads, w)
 		}
 	}

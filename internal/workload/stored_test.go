@@ -107,6 +107,23 @@ func TestStoredExpectations(t *testing.T) {
 
 		f.expect(got, "web=broken")
 	})
+	clustertest.InBubble(t, "a run from before a swap does not count when the swap is repeated", func(t *testing.T) {
+		f := newFixture(t)
+		f.finishRun(0)
+		check := Begin(t.Context(), f.Env, f.options(true))
+		f.pass(time.Second)
+		f.finishRun(0)
+		f.pass(time.Minute)
+		check.Restarting(t.Context(), "c-1")
+		check.Changed("c-1")
+		restartWeb(f)
+		got, _ := f.end(check)
+		f.expect(got, "cron=not tested, web=working")
+
+		got, _ = f.repeat()
+
+		f.expect(got, "cron=not tested, web=working")
+	})
 	clustertest.InBubble(t, "a swap that fails after its first node", func(t *testing.T) {
 		f := newFixture(t)
 		check := Begin(t.Context(), f.Env, f.options(true))
