@@ -45,11 +45,31 @@ func (v *survey) pulledImages() []string {
 func (v *survey) pulledBy(pod *corev1.Pod) []string {
 	var names []string
 	for _, use := range imageUses(pod) {
-		if use.policy != corev1.PullNever && v.images[use.name].IsPulled {
+		if use.policy != corev1.PullNever && v.isPulled(use.name) {
 			names = append(names, use.name)
 		}
 	}
 	return names
+}
+
+// isPulled is also true for an image that no node has yet, like that of a nightly CronJob, if its
+// registry is in use.
+func (v *survey) isPulled(name string) bool {
+	if image, exists := v.images[name]; exists {
+		return image.IsPulled
+	}
+	for other, image := range v.images {
+		if image.IsPulled && registryOf(other) == registryOf(name) {
+			return true
+		}
+	}
+	return false
+}
+
+// registryOf takes the fully qualified name of an image or a repository.
+func registryOf(name string) string {
+	registry, _, _ := strings.Cut(name, "/")
+	return registry
 }
 
 func repositoryOf(image string) string {
@@ -74,12 +94,16 @@ func (s *swap) probe(ctx context.Context, repositories []string, timeout time.Du
 }
 
 // measureAccess records how far the old runtime gets in each repository. What an earlier swap has lost
-// is still expected, or the next runtime would look like the cure.
+// is still expected, or the next runtime, or a repeated command, would look like the cure.
 func (v *survey) measureAccess(ctx context.Context, s *swap) error {
-	repositories := xslices.Distinct(xslices.Map(v.pulledImages(), repositoryOf))
 	earlier := v.nodes[s.node.Machine.Name].LostAccess
+	if !s.isDue() {
+		s.access = earlier
+		return nil
+	}
 
 	s.access = map[string]agentapi.Access{}
+	repositories := xslices.Distinct(xslices.Map(v.pulledImages(), repositoryOf))
 	for repository, result := range s.probe(ctx, repositories, oldProbeTimeout) {
 		access := result.Access
 		if access.IsBelow(earlier[repository]) {
@@ -126,7 +150,7 @@ func (v *survey) lostRegistries(lost map[string]agentapi.RegistryProbe) []LostRe
 				continue
 			}
 
-			name, _, _ := strings.Cut(repository, "/")
+			name := registryOf(repository)
 			users := xslices.Distinct(append(registries[name].Workloads, s.ref))
 			registries[name] = LostRegistry{Registry: name, Workloads: users, Error: string(redact.Text([]byte(result.Error)))}
 		}
@@ -137,7 +161,7 @@ func (v *survey) lostRegistries(lost map[string]agentapi.RegistryProbe) []LostRe
 // checkRegistries sets and reports the lost registries of the swapped nodes, and amends the verdict if
 // there is one. It runs after the wait for the workloads, because a registry may be one of them.
 func (r *run) checkRegistries(ctx context.Context, verdict *workload.Verdict) {
-	swapped := r.swapped()
+	swapped := xslices.Filter(r.swaps[:len(r.took)], func(s *swap) bool { return s.isDue() || len(s.access) > 0 })
 	if len(swapped) == 0 || len(r.survey.pulledImages()) == 0 || ctx.Err() != nil {
 		return
 	}

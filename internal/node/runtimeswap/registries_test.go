@@ -135,6 +135,7 @@ func TestALostRegistryBreaksWorkloadsUntilARuntimeReachesIt(t *testing.T) {
 		want     []string
 	}{
 		{"c-1", "cri-o", []string{"shop"}},
+		{"c-1", "cri-o", []string{"shop"}}, // changes no node
 		{"c-1", "cri-dockerd", []string{"shop"}},
 		{"c-1", "containerd", nil},
 		{"c-2", "cri-o", nil}, // shop does not run there
@@ -146,5 +147,20 @@ func TestALostRegistryBreaksWorkloadsUntilARuntimeReachesIt(t *testing.T) {
 		if diff := cmp.Diff(step.want, brokenIn(done[0])); diff != "" {
 			t.Errorf("broken after swapping %s to %s (-want +got):\n%s", step.node, step.to, diff)
 		}
+	}
+}
+
+func TestAnImageOnNoNodeCountsIfItsRegistryIsInUse(t *testing.T) {
+	v := &survey{images: map[string]agentapi.Image{shopImage: {IsPulled: true}, "reg:5000/loaded:1": {}, "local/app:1": {}}}
+	tests := []struct {
+		name string
+		want bool
+	}{{"reg:5000/nightly:1", true}, {"reg:5000/loaded:1", false}, {"local/nightly:1", false}}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			if got := v.isPulled(tt.name); got != tt.want {
+				t.Errorf("got %t, want %t", got, tt.want)
+			}
+		})
 	}
 }

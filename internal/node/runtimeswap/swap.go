@@ -192,9 +192,6 @@ type run struct {
 	took []time.Duration
 }
 
-// swapped returns the swaps that have changed a node.
-func (r *run) swapped() []*swap { return xslices.Filter(r.swaps[:len(r.took)], (*swap).isDue) }
-
 func (r *run) results(verdict *workload.Verdict) []Swapped {
 	var results []Swapped
 	for i, duration := range r.took {

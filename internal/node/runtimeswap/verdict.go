@@ -17,14 +17,14 @@ import (
 
 // inspect records the images, container settings and registries before the first swap, and warns of the risks.
 func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
-	if !slices.ContainsFunc(r.swaps, (*swap).isDue) {
-		return nil
-	}
 	ctx, cancel := c.Limit(ctx)
 	defer cancel()
 
 	var group errgroup.Group
 	group.Go(func() error {
+		if !slices.ContainsFunc(r.swaps, (*swap).isDue) {
+			return nil
+		}
 		images, err := clusterimages.Survey(ctx, c.Env, c.Client, c.Nodes())
 		for _, s := range r.swaps {
 			s.images = images
@@ -39,7 +39,7 @@ func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
 		if r.survey, err = takeSurvey(ctx, c, c.Workloads.Before(), r.swaps); err != nil {
 			return err
 		}
-		return xslices.Parallel(ctx, xslices.Filter(r.swaps, (*swap).isDue), r.survey.measureAccess)
+		return xslices.Parallel(ctx, r.swaps, r.survey.measureAccess)
 	})
 	if err := group.Wait(); err != nil {
 		return err
@@ -53,7 +53,7 @@ func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
 
 // explain adds what the swap has changed for each broken workload, and how to go back.
 func (r *run) explain(ctx context.Context, env *cluster.Env, verdict *workload.Verdict) {
-	swapped := r.swapped()
+	swapped := xslices.Filter(r.swaps[:len(r.took)], (*swap).isDue)
 	step := env.Reporter.Step("Comparing the settings of containers", 0)
 	verdict.Broken = xslices.ParallelMap(verdict.Broken, func(b workload.Broken) workload.Broken {
 		b.Changes = slices.Concat(b.Changes, risksOf(b.Ref, r.swaps), r.before.changes(ctx, b, swapped))
