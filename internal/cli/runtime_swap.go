@@ -88,7 +88,7 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	addVerdictExitCode(cmd, &opts.exitCode)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
 	command.AddOutput(cmd, &opts.output, command.FormatName)
-	command.Complete(cmd, "to", a.Complete.RuntimeNames)
+	command.Complete(cmd, "to", cobra.FixedCompletions(cri.Names(), cobra.ShellCompDirectiveNoFileComp))
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	command.Complete(cmd, "node", a.Complete.AllNodeNames)
 	return cmd
@@ -101,8 +101,8 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 	}
 	began := time.Now()
 	done, verdict, err := runtimeswap.Run(ctx, env, opts.Options)
-	if opts.DryRun && err == nil {
-		return printRisks(a, opts, done)
+	if opts.DryRun {
+		return printRisks(a, opts, done, err)
 	}
 	var names []string // the swapped nodes
 	for _, s := range done {
@@ -117,12 +117,17 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 	return endWithVerdict(a, err, verdict, opts.exitCode)
 }
 
-func printRisks(a *app, opts *runtimeSwapOptions, planned []runtimeswap.Swapped) error {
+// printRisks prints the results of a dry run, even if refusal says that the swap could not start.
+func printRisks(a *app, opts *runtimeSwapOptions, planned []runtimeswap.Swapped, refusal error) error {
+	if len(planned) == 0 {
+		return refusal
+	}
 	hasRisks := slices.ContainsFunc(planned, func(s runtimeswap.Swapped) bool { return len(s.Risks) > 0 })
-	if !hasRisks {
+	if !hasRisks && refusal == nil {
 		a.Reporter().Note("no workload is known to break; only a swap shows the effect of the runtime's defaults")
 	}
-	err := a.Print(opts.output.Value, planned, runtimeswap.Warnings(planned)...)
+
+	err := errors.Join(refusal, a.Print(opts.output.Value, planned, runtimeswap.Warnings(planned)...))
 	if err == nil && hasRisks && opts.exitCode {
 		return command.ExitStatus(failure.CodeTests)
 	}
