@@ -360,6 +360,7 @@ func TestRepeatedErrors(t *testing.T) {
 
 func TestOtherCommands(t *testing.T) {
 	clustertest.InBubble(t, "containers that keep running are not waited for", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		f.setPod("web", runningFor(time.Second))
 		began := time.Now()
@@ -370,6 +371,7 @@ func TestOtherCommands(t *testing.T) {
 		f.expectWait(time.Since(began), 0)
 	})
 	clustertest.InBubble(t, "an untested workload is no failure, and needs no second line", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		f.setPod("web", runningFor(time.Hour), unreadyFor(time.Hour))
 
@@ -380,6 +382,7 @@ func TestOtherCommands(t *testing.T) {
 		}
 	})
 	clustertest.InBubble(t, "a timeout of the command gives the last look", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		check := Begin(t.Context(), f.Env, f.options(false))
 		f.setPod("web", corev1.ContainerStatus{})
@@ -537,6 +540,7 @@ func TestVerdictHidesSecrets(t *testing.T) {
 
 func TestUnreadableWorkloads(t *testing.T) {
 	clustertest.InBubble(t, "the API is down", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		f.Client.PrependReactor("list", "pods", func(ktesting.Action) (bool, k8sruntime.Object, error) {
 			return true, nil, context.DeadlineExceeded
@@ -550,6 +554,7 @@ func TestUnreadableWorkloads(t *testing.T) {
 		}
 	})
 	clustertest.InBubble(t, "there is no client", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		opt := Options{Cluster: "c", ClientErr: errors.New("no kubeconfig")}
 

@@ -18,11 +18,13 @@ func TestSummary(t *testing.T) {
 		{"only kluster's", []Result{result(dns, StatusWorking)}, "the system workloads are ready again"},
 		{"all work", []Result{result(dns, StatusWorking), result(web, StatusWorking)}, "1 of 1 workloads are ready again"},
 		{
-			"DNS is broken", []Result{result(dns, StatusBroken), result(web, StatusWorking)},
+			"DNS is broken",
+			[]Result{result(dns, StatusBroken), result(web, StatusWorking)},
 			"1 system workload did not become ready again",
 		},
 		{
-			"both are broken", []Result{result(dns, StatusBroken), result(web, StatusBroken)},
+			"both are broken",
+			[]Result{result(dns, StatusBroken), result(web, StatusBroken)},
 			"1 of 1 workloads did not become ready again, nor did 1 system workload",
 		},
 	} {

@@ -74,6 +74,7 @@ func TestAWorkloadThatASwapBroke(t *testing.T) {
 
 func TestStoredExpectations(t *testing.T) {
 	clustertest.InBubble(t, "a lost port is missed by the next swap too", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		f.listen("web", 80)
 		for range 2 {
@@ -86,6 +87,7 @@ func TestStoredExpectations(t *testing.T) {
 		}
 	})
 	clustertest.InBubble(t, "an error is new to the next swap too", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		for range 2 {
 			got, _ := f.swap(func() {
@@ -97,6 +99,7 @@ func TestStoredExpectations(t *testing.T) {
 		}
 	})
 	clustertest.InBubble(t, "a workload breaks when the user moves it to the canary", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		got, _ := f.swap(func() { f.setPod("web", runningFor(0), on("c-2")) })
 		f.expect(got, "web=not tested")
@@ -108,6 +111,7 @@ func TestStoredExpectations(t *testing.T) {
 		f.expect(got, "web=broken")
 	})
 	clustertest.InBubble(t, "a run from before a swap does not count when the swap is repeated", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		f.finishRun(0)
 		check := Begin(t.Context(), f.Env, f.options(true))
@@ -125,6 +129,7 @@ func TestStoredExpectations(t *testing.T) {
 		f.expect(got, "cron=not tested, web=working")
 	})
 	clustertest.InBubble(t, "a swap that fails after its first node", func(t *testing.T) {
+		t.Helper()
 		f := newFixture(t)
 		check := Begin(t.Context(), f.Env, f.options(true))
 		check.Changed("c-1")
