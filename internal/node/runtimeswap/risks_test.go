@@ -134,8 +134,9 @@ func TestDryRunReadsPodsAndTemplates(t *testing.T) {
 		{"a CronJob", []runtime.Object{
 			&batchv1.CronJob{ObjectMeta: meta, Spec: batchv1.CronJobSpec{JobTemplate: batchv1.JobTemplateSpec{Spec: job}}},
 		}, []string{"c-1: CronJob x/app", "c-2: CronJob x/app"}},
-		{"the user's agent", []runtime.Object{deployment(managedBy("argocd-controller"), template)},
-			[]string{"c-1: Deployment kube-system/app", "c-2: Deployment kube-system/app"}},
+		{"the user's agent", []runtime.Object{
+			deployment(managedBy("argocd-controller"), template),
+		}, []string{"c-1: Deployment kube-system/app", "c-2: Deployment kube-system/app"}},
 		{"an add-on", []runtime.Object{deployment(managedBy("kluster"), template)}, nil},
 		{"an old revision", []runtime.Object{&appsv1.ReplicaSet{ObjectMeta: owned, Spec: appsv1.ReplicaSetSpec{Template: template}}}, nil},
 		{"a template for other nodes", []runtime.Object{deployment(meta, pinned)}, nil},
@@ -151,7 +152,7 @@ func TestDryRunReadsPodsAndTemplates(t *testing.T) {
 			}
 
 			got := xslices.FlatMap(planned, func(result Swapped) []string {
-				return xslices.Map(result.Risks, func(r Risk) string { return result.Node + ": " + r.Ref.String() })
+				return xslices.Map(result.Risks, func(r Risk) string { return result.Node + ": " + r.String() })
 			})
 			if diff := cmp.Diff(tt.want, got); diff != "" {
 				t.Errorf("risks (-want +got):\n%s", diff)

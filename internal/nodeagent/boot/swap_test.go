@@ -1,7 +1,9 @@
 package boot
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -204,24 +206,20 @@ func TestEditsComeBackWithTheirRuntime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	swapBack := func(ctx context.Context, m *Machine) error { return UseRuntime(ctx, m, mustGet(t, "containerd"), "") }
+	restartAndSwapBack := func(ctx context.Context, m *Machine) error {
+		m.Node.Runtime = "cri-dockerd"
+		return errors.Join(configureRuntime(ctx, m), UseRuntime(ctx, m, mustGet(t, "cri-o"), ""), swapBack(ctx, m))
+	}
 	tests := []struct {
 		name, runtime, oci string
-		back               func(*testing.T, *Machine)
+		back               func(context.Context, *Machine) error
 	}{
-		{"a swap back", "cri-dockerd", "", func(t *testing.T, m *Machine) { use(t, m, "containerd", "") }},
-		{"a swap back from another OCI runtime", "containerd", "crun", func(t *testing.T, m *Machine) { use(t, m, "containerd", "") }},
-		{"a restart during the swap", "cri-dockerd", "", func(t *testing.T, m *Machine) { mustStep(t, m, "runtime-configuration") }},
-		{"a rollback", "cri-dockerd", "", func(t *testing.T, m *Machine) {
-			if err := RestoreRuntime(t.Context(), m); err != nil {
-				t.Fatal(err)
-			}
-		}},
-		{"a restart and another runtime in between", "cri-dockerd", "", func(t *testing.T, m *Machine) {
-			m.Node.Runtime = "cri-dockerd"
-			mustStep(t, m, "runtime-configuration")
-			use(t, m, "cri-o", "")
-			use(t, m, "containerd", "")
-		}},
+		{"a swap back", "cri-dockerd", "", swapBack},
+		{"a swap back from another OCI runtime", "containerd", "crun", swapBack},
+		{"a restart during the swap", "cri-dockerd", "", configureRuntime},
+		{"a rollback", "cri-dockerd", "", RestoreRuntime},
+		{"a restart and another runtime in between", "cri-dockerd", "", restartAndSwapBack},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -234,7 +232,9 @@ func TestEditsComeBackWithTheirRuntime(t *testing.T) {
 				t.Fatalf("got the old file after the swap, want a new one:\n%s", got)
 			}
 
-			tt.back(t, m)
+			if err := tt.back(t.Context(), m); err != nil {
+				t.Fatal(err)
+			}
 			if got := m.text(t, file); got != generated+edit {
 				t.Errorf("got\n%s\nwant the edited file", got)
 			}
