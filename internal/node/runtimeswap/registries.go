@@ -152,7 +152,8 @@ func (v *survey) lostRegistries(lost map[string]agentapi.RegistryProbe) []LostRe
 
 			name := registryOf(repository)
 			users := xslices.Distinct(append(registries[name].Workloads, s.ref))
-			registries[name] = LostRegistry{Registry: name, Workloads: users, Error: string(redact.Text([]byte(result.Error)))}
+			message := redact.Text([]byte(strings.ReplaceAll(result.Error, "\n", ": ")))
+			registries[name] = LostRegistry{Registry: name, Workloads: users, Error: string(message)}
 		}
 	}
 	return xslices.Map(slices.Sorted(maps.Keys(registries)), func(name string) LostRegistry { return registries[name] })
