@@ -56,7 +56,12 @@ func (r *run) explain(ctx context.Context, env *cluster.Env, verdict *workload.V
 	swapped := xslices.Filter(r.swaps[:len(r.took)], (*swap).isDue)
 	step := env.Reporter.Step("Comparing the settings of containers", 0)
 	verdict.Broken = xslices.ParallelMap(verdict.Broken, func(b workload.Broken) workload.Broken {
-		b.Changes = slices.Concat(b.Changes, risksOf(b.Ref, r.swaps), r.before.changes(ctx, b, swapped))
+		b.Changes = append(b.Changes, risksOf(b.Ref, r.swaps)...)
+		if result, _ := xslices.Find(verdict.All, func(r workload.Result) bool { return r.Ref == b.Ref }); result.WasBroken {
+			b.Changes = append(b.Changes, "an earlier swap or upgrade broke it") // so this swap's changes would mislead
+		} else {
+			b.Changes = append(b.Changes, r.before.changes(ctx, b, swapped)...)
+		}
 		return b
 	})
 	step.End(context.Cause(ctx))
