@@ -409,6 +409,11 @@ func TestStart(t *testing.T) {
 			want: "web=working", wantWait: 2*time.Second + restartUptime,
 		},
 		{
+			name: "a container without a probe that listens", found: restartWeb,
+			then: func(f *fixture) { f.after(time.Second, func() { f.listen("web", 80) }) },
+			want: "web=working", wantWait: time.Second,
+		},
+		{
 			name:  "a pod that lost its readiness in the boot",
 			found: func(f *fixture) { f.setPod("web", corev1.ContainerStatus{}) },
 			then:  func(f *fixture) { f.startAfter(2*time.Second, "web", withReadinessProbe) },

@@ -170,7 +170,7 @@ func (j *judge) uptimeNeeded(pod *corev1.Pod, c container, e *expectation) time.
 	case !c.isUnprobed() || c.State.Running.StartedAt.Time.Before(e.Since):
 	case j.isTrial:
 		needed = trialUptime
-	default:
+	case !j.trustsListening(pod) || !j.isListening(pod):
 		needed = restartUptime
 	}
 

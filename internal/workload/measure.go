@@ -104,7 +104,12 @@ func (c *Check) ask(ctx context.Context, n provider.Node, pods []*corev1.Pod) (a
 			}
 		}
 	}
-	reply, err := agent.Call(ctx, c.env, n, agentapi.Request{Measure: request})
+
+	call := agent.Try
+	if c.opt.Trial {
+		call = agent.Call
+	}
+	reply, err := call(ctx, c.env, n, agentapi.Request{Measure: request})
 	return reply.Measured, err
 }
 

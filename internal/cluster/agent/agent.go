@@ -50,6 +50,11 @@ func Call(ctx context.Context, env *cluster.Env, n provider.Node, request agenta
 	return send(ctx, env.Provider, n, request)
 }
 
+// Try is like Call, but fails for a node from another release, because a matching agent may need compiling.
+func Try(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Request) (agentapi.Reply, error) {
+	return send(ctx, env.Provider, n, request)
+}
+
 // Do is like Call, for a request that has no result.
 func Do(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Request) error {
 	_, err := Call(ctx, env, n, request)
