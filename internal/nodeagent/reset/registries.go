@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/status"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
@@ -16,7 +17,7 @@ import (
 
 // CRI has no codes for the answers of a registry, so these match the messages of the runtimes.
 var (
-	missingTag   = regexp.MustCompile(`(?i)not[ _]found|(manifest|name)[ _]unknown|\b404\b`)
+	missingTag   = regexp.MustCompile(`(?i)not[ _]found|(manifest|name)[ _]unknown|\b404\b|daemon: unknown:`)
 	accessDenied = regexp.MustCompile(`(?i)unauthorized|authoriz\w+ failed|authentication required|denied|forbidden|` +
 		`no basic auth|username/password|\b40[13]\b`)
 )
@@ -24,8 +25,11 @@ var (
 func (n *Node) probeRegistries(ctx context.Context, r agentapi.ProbeRegistries) (map[string]agentapi.RegistryProbe, error) {
 	probes := map[string]agentapi.RegistryProbe{}
 	err := n.withRuntime(ctx, func(ctx context.Context, c criClient) error {
-		ctx, cancel := context.WithTimeoutCause(ctx, r.Timeout, fmt.Errorf("no answer within %s", r.Timeout))
-		defer cancel()
+		// A deadline would also reach the runtime, which may then reset the stream first.
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		timer := time.AfterFunc(r.Timeout, func() { cancel(fmt.Errorf("no answer within %s", r.Timeout)) })
+		defer timer.Stop()
 
 		probe := func(repository string) agentapi.RegistryProbe { return c.probe(ctx, repository) }
 		for i, result := range xslices.ParallelMap(r.Repositories, probe) {

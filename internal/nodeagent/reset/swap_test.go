@@ -126,6 +126,7 @@ func TestAccessOf(t *testing.T) {
 		{"containerd finds no tag", `failed to resolve image: ` + image + `: not found`, agentapi.Readable},
 		{"CRI-O finds no tag", `reading manifest TAG in ` + repository + `: manifest unknown`, agentapi.Readable},
 		{"Docker finds no tag", `manifest for ` + image + ` not found: manifest unknown`, agentapi.Readable},
+		{"Docker gets a web page", `Error response from daemon: unknown: <html>Nothing here</html>`, agentapi.Readable},
 		{"no credentials", `pull access denied: authorization failed: no basic auth credentials`, agentapi.Denied},
 		{"CRI-O has no credentials", `reading manifest TAG in ` + repository + `: authentication required`, agentapi.Denied},
 		{"plain HTTP", `docker://` + image + `: http: server gave HTTP response to HTTPS client`, agentapi.Unreachable},
