@@ -381,6 +381,19 @@ func TestOtherCommands(t *testing.T) {
 			t.Errorf("got Fails() = %t, %d measurements and %q; want false, none and one line", got.Fails(), f.measurements, text)
 		}
 	})
+	clustertest.InBubble(t, "the exit in a node's restart is not a cause", func(t *testing.T) {
+		t.Helper()
+		f := newFixture(t)
+		check := Begin(t.Context(), f.Env, f.options(false))
+		check.Restarting(t.Context(), "c-1")
+		f.pass(time.Second)
+		lost := &corev1.ContainerStateTerminated{ContainerID: "web", ExitCode: 255, StartedAt: ago(time.Hour), FinishedAt: ago(0)}
+		f.setPod("web", corev1.ContainerStatus{State: corev1.ContainerState{Terminated: lost}})
+
+		got, _ := f.end(check)
+
+		f.expect(got, "web=broken", "was not Ready for")
+	})
 	clustertest.InBubble(t, "a timeout of the command gives the last look", func(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)

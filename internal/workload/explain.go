@@ -61,7 +61,13 @@ func (c *Check) withCause(ctx context.Context, b Broken, now *State) Broken {
 		b.Cause = "its controller has not replaced the missing pods"
 	}
 
-	if causes := diagnose.Causes(facts, nil); len(causes) > 0 {
+	causes := diagnose.Causes(facts, nil)
+	if b.Pod != nil && !c.judge.restarted[b.Pod.Spec.NodeName].IsZero() {
+		if _, crashed := c.judge.lastCrashOf(b.Pod, b.Ref); !crashed { // any exit is from the node's restart
+			causes = xslices.Filter(causes, func(cause diagnose.Cause) bool { return cause.Kind != diagnose.KindExit })
+		}
+	}
+	if len(causes) > 0 {
 		b.Cause, b.Line = causes[0].Text, causes[0].Line
 	}
 	return b
