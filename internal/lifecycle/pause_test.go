@@ -122,7 +122,7 @@ func TestResumeWaitsUntilTheClusterHasRecovered(t *testing.T) {
 		"a node fails":        {set: setNode, repair: 9 * time.Second, renewal: time.Millisecond, waits: 9 * time.Second},
 		"an endpoint fails":   {set: setEndpoint, repair: 9 * time.Second, renewal: time.Millisecond, waits: 9 * time.Second},
 		"a pod fails":         {set: setPod, repair: 9 * time.Second, renewal: time.Millisecond, waits: 9 * time.Second},
-		"a pod stays unready": {set: setPod, repair: never, renewal: time.Millisecond, waits: workloadsTimeout, warning: "x/web"},
+		"a pod stays unready": {set: setPod, repair: never, renewal: time.Millisecond, waits: time.Minute, warning: "x/web"},
 	} {
 		clustertest.InBubble(t, name, func(t *testing.T) {
 			t.Helper()

@@ -23,6 +23,7 @@ const (
 	monitorPeriod = 5 * time.Second
 	// maxElectionTime limits the wait for a Lease, which may have a long duration and no successor.
 	maxElectionTime = 30 * time.Second
+	recoveryTimeout = time.Minute
 	recoveryPoll    = 250 * time.Millisecond
 )
 
@@ -55,7 +56,7 @@ func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 		steady += monitorPeriod
 	}
 	healthySince := time.Now()
-	for deadline := time.Now().Add(workloadsTimeout); ; {
+	for deadline := time.Now().Add(recoveryTimeout); ; {
 		why := l.unrecovered(ctx, first.since)
 		switch {
 		case why == "" && time.Since(healthySince) >= steady:

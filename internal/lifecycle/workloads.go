@@ -10,9 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 )
 
-// workloadsTimeout limits the wait for pods, because a pod that was failing before the cluster
-// stopped may never become Ready.
-const workloadsTimeout = time.Minute
+// workloadsTimeout is a last resort. The verdict itself gives up on a pod a minute after the last progress.
+const workloadsTimeout = 5 * time.Minute
 
 // recentBoot is how long after a boot a node's pods may still be starting.
 const recentBoot = 3 * time.Minute

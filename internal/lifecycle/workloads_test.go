@@ -65,7 +65,7 @@ func TestStartWaitsForPods(t *testing.T) {
 		warning       string
 	}{
 		"pod and endpoint recover": {pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
-		"pod does not recover":     {pod: never, endpoint: never, waits: workloadsTimeout, warning: "ReplicaSet x/web (0 of 1 ready)"},
+		"pod does not recover":     {pod: never, endpoint: never, waits: time.Minute, warning: "ReplicaSet x/web (0 of 1 ready)"},
 		"endpoint stays stale":     {pod: 10 * time.Second, endpoint: never, waits: 70 * time.Second, warning: "not yet an endpoint of Service x/web"},
 		"short timeout":            {opt: Options{Timeout: 30 * time.Second}, pod: never, endpoint: never, waits: 30 * time.Second, warning: "x/web"},
 		"pod never ran":            {neverRan: true, pod: never, endpoint: never},
