@@ -226,7 +226,21 @@ func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
 	}
 
 	r.took, err = change.Roll(ctx, c, xslices.Map(r.swaps, (*swap).turn))
+	r.countOtherNodes(ctx, c)
 	return err
+}
+
+// countOtherNodes makes pods count as tested on the nodes that had the new runtime before the command.
+func (r *run) countOtherNodes(ctx context.Context, c *change.Cluster) {
+	for _, n := range c.Nodes() {
+		if slices.ContainsFunc(r.swaps, func(s *swap) bool { return s.node.Machine.ID == n.ID }) {
+			continue
+		}
+		other := &swap{node: c.Node(n), opt: r.opt}
+		if other.choose(ctx) == nil && !other.isDue() {
+			c.Workloads.Changed(n.Name)
+		}
+	}
 }
 
 func (s *swap) isDue() bool { return !s.from.same(s.to) }

@@ -345,3 +345,25 @@ func TestWhatAnEarlierSwapBrokeIsNotCompared(t *testing.T) {
 		t.Errorf("changes (-want +got):\n%s", diff)
 	}
 }
+
+// Undoing a canary leaves its pods on the other nodes, which have the requested runtime too.
+func TestPodsOnOtherNodesWithTheNewRuntimeAreTested(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pod := clustertest.Pod("web", "c-1", "")
+		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+		s := newSwapping(t, clustertest.ThreeControlPlanes, pod, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "x"}})
+
+		for _, step := range []struct {
+			to   string
+			want workload.Status
+		}{{to: "cri-o", want: workload.StatusNotTested}, {to: "containerd", want: workload.StatusWorking}} {
+			done, err := s.swap(t.Context(), Options{Nodes: []string{"c-2"}, Runtime: step.to})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := done[0].Verdict.All; len(got) != 1 || got[0].Status != step.want {
+				t.Errorf("after a swap to %s, got %+v, want the status %q", step.to, got, step.want)
+			}
+		}
+	})
+}
