@@ -157,7 +157,7 @@ var _ = Describe("Three control planes whose runtimes are swapped", harness.Time
 		w.Mark()
 		w.AwaitMore(ctx, 10, time.Minute) // give the load balancer time to notice the dead node
 		m.refuses(ctx, 4, "node "+down+": the node is stopped", way{to: "cri-dockerd"}.swap(m.Name, "--node", down)...)
-		m.refuses(ctx, 4, "control plane "+down+" is stopped", way{to: "cri-dockerd"}.swap(m.Name, "--all")...)
+		m.refuses(ctx, 4, "repair the unhealthy control plane "+down, way{to: "cri-dockerd"}.swap(m.Name, "--all")...)
 		Expect(e.Start(ctx, down)).To(Succeed())
 		m.AwaitNodes(ctx, e, 3*time.Minute)
 		m.AwaitDeployment(ctx, m.ns, "web")
