@@ -51,7 +51,7 @@ func Await(ctx context.Context, env *cluster.Env, name string, step status.Step)
 	if err != nil {
 		return err
 	}
-	checks := []check{checkEndpoints, w.checkProxies, checkTaints, w.checkAddresses, w.checkHostPorts}
+	checks := []check{checkEndpoints, w.checkProxies, w.checkRoutes, checkTaints, w.checkAddresses, w.checkHostPorts}
 	var why error
 	for pace := wait.Every(pollInterval); ; {
 		checks, err = w.advance(ctx, checks)

@@ -37,6 +37,8 @@ type world struct {
 	forwardsTo []string
 	// taints holds the taints of that node.
 	taints []corev1.Taint
+	// routes is the routing table of the other nodes.
+	routes string
 	// connectError is what socat prints, and lastCheck is haproxy's result.
 	connectError, lastCheck string
 }
@@ -59,7 +61,10 @@ func newWorld() *world {
 		Ports:      []discoveryv1.EndpointPort{{Port: new(int32(8080)), Protocol: new(corev1.ProtocolTCP)}},
 	}
 	proxy := &appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: proxyName}}
-	return &world{pod: pod, service: web, slice: slice, proxy: proxy, forwardsTo: []string{podEndpoint}, lastCheck: "3"}
+	return &world{
+		pod: pod, service: web, slice: slice, proxy: proxy,
+		forwardsTo: []string{podEndpoint}, routes: "10.244.2.0/24 via 172.28.1.3 dev eth0", lastCheck: "3",
+	}
 }
 
 func endpointAt(ip string) discoveryv1.Endpoint {
@@ -75,6 +80,8 @@ func (w *world) addTerminatingEndpoint() {
 
 func (w *world) handle(_ context.Context, n provider.Node, cmd provider.Command) int {
 	switch {
+	case cmd.Args[0] == "ip":
+		fmt.Fprintln(cmd.Stdout, w.routes)
 	case cluster.IsPort(n):
 		fmt.Fprintf(cmd.Stdout, "1\n3 service 1 0 172.28.1.128 2 0 1 1 9 6 %s 2 6 0 0 0 - 80 - 0 0 - - 0\n", w.lastCheck)
 	case cluster.IsLoadBalancer(n) && w.connectError != "":
@@ -105,10 +112,12 @@ func (w *world) start(t *testing.T) *clustertest.Cluster {
 		t.Fatal(err)
 	}
 	node.Spec.Taints = w.taints
+	node.Spec.PodCIDRs = []string{"10.244.2.0/24"}
+	node.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "172.28.1.3"}}
 	if _, err := c.Client.CoreV1().Nodes().Update(t.Context(), node, metav1.UpdateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	facts := cluster.Facts{Subnets: []netip.Prefix{netip.MustParsePrefix("172.28.1.0/24")}}
+	facts := cluster.Facts{CNI: nodespec.OwnNetwork, Subnets: []netip.Prefix{netip.MustParsePrefix("172.28.1.0/24")}}
 	for _, role := range []nodespec.Role{nodespec.RolePort, nodespec.RoleWorker} { // the worker only carries the facts
 		spec := provider.NodeSpec{Name: "c-" + string(role), Image: clustertest.Image, Labels: map[string]string{
 			nodespec.LabelCluster: "c", nodespec.LabelRole: string(role), nodespec.LabelSpec: string(encode.JSON(facts)),
@@ -131,6 +140,7 @@ var lagCases = []struct {
 	want   string
 }{
 	{name: "everything is up to date", change: func(*world) {}},
+	{name: "a missing route", change: func(w *world) { w.routes = "" }, want: "has no route to the pods in 10.244.2.0/24"},
 	{
 		name:   "a missing endpoint",
 		change: func(w *world) { w.slice.Endpoints = nil },
