@@ -271,3 +271,13 @@ func TestTheUsersCheckRunsAroundTheChange(t *testing.T) {
 		})
 	}
 }
+
+func TestRollStopsBeforeANodeThatEtcdHasComeToNeed(t *testing.T) {
+	c, _ := newCluster(t, clustertest.ThreeControlPlanes)
+	c.LostMembers = []string{"c-1"}
+
+	_, err := roll(t.Context(), c, optionsOf(changespec.Swap), func() error { return errors.New("the node was changed") })
+	if got := service(t, c); failure.Code(err) != failure.CodeHost || !strings.HasPrefix(got, "cordoned false") {
+		t.Errorf("got %s and the error %v, want a refusal and a node in service", got, err)
+	}
+}

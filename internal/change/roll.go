@@ -50,19 +50,26 @@ func (c *Cluster) Node(machine provider.Node) *drain.Node {
 
 // Refuse returns an error if a node cannot be taken out of service. It changes nothing.
 func (c *Cluster) Refuse(ctx context.Context, n *drain.Node) error {
+	if err := c.refuseDrain(ctx, n); err != nil {
+		return err
+	}
+	return c.CheckQuorum(ctx, n.Machine.Name)
+}
+
+func (c *Cluster) refuseDrain(ctx context.Context, n *drain.Node) error {
 	if c.Kind.Nodes != changespec.Removes {
 		if err := n.CheckReady(ctx, c.Cluster); err != nil {
 			return err
 		}
 	}
-	if err := c.CheckQuorum(ctx, n.Machine.Name); err != nil || !n.CanDrain(ctx) {
-		return err
+	if !n.CanDrain(ctx) {
+		return context.Cause(ctx)
 	}
 	return n.RefuseDrain(ctx)
 }
 
 // Roll changes one node after the other, and stops at the first failure. It returns how long each finished
-// turn took, even on error. Begin must have been called.
+// turn took, even on error. The caller must have called Begin, and checked the quorum.
 func Roll[T any](ctx context.Context, c *Cluster, turns []Turn[T]) ([]time.Duration, error) {
 	for _, t := range turns {
 		if t.Skip == "" {
@@ -134,7 +141,14 @@ func (t Turn[T]) plan(c *Cluster) []steps.Step[T] {
 	if c.Kind.Nodes == changespec.Removes {
 		return t.withRollback(slices.Concat(before, t.Steps))
 	}
-	before = append(before, quiet("leave the load balancer", leave, rejoin))
+
+	// The command has checked the quorum before its first turn. This check is for a member that was lost since.
+	quorum := quiet("quorum", func(ctx context.Context) error { return c.CheckQuorum(ctx, n.Machine.Name) }, nil)
+	quorum.After = []string{"cordon"}
+	quorum.When = func(T) bool { return !n.HalfChanged }
+	leaving := quiet("leave the load balancer", leave, rejoin)
+	leaving.After = []string{"drain", "quorum"}
+	before = append(before, quorum, leaving)
 	after := slices.Concat([]steps.Step[T]{quiet("back to the load balancer", rejoin, nil)}, t.Commit)
 	after = append(after, quiet("uncordon", putBack, nil))
 	return t.withRollback(slices.Concat(before, t.Steps, after))
@@ -170,7 +184,7 @@ func (t Turn[T]) check(ctx context.Context, c *Cluster, step status.Step) error 
 			return err
 		}
 	}
-	if err := c.Refuse(ctx, t.Node); err != nil {
+	if err := c.refuseDrain(ctx, t.Node); err != nil {
 		return err
 	}
 	if t.Warn != nil {
