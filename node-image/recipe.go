@@ -16,10 +16,11 @@ import (
 // Spec describes the requested node image.
 type Spec struct {
 	Kubernetes string   // "v1.36.3"; "" for the default
-	Runtimes   []string // "containerd"
+	Runtimes   []string // "containerd" or "containerd@1.7"
 	// Conformance, if true, also preloads the images that the Kubernetes conformance tests use.
 	Conformance bool
-	// Extra lists optional layers to include; see Component.OnDemand.
+	// Extra lists optional layers to include; see Component.OnDemand. It may also choose a version of
+	// runc, as in "runc@1.2".
 	Extra []string
 	// Source selects where the binaries and images come from: SourceModules (the default),
 	// SourceRelease or SourceAuto.
@@ -68,11 +69,13 @@ type Recipe struct {
 	Arch       string
 	OS         string `json:",omitempty"` // "" means linux; only e2e test binaries use another OS
 	Runtimes   []string
-	Graphs     []GraphInput
-	Programs   []Program
-	Roots      []Root
-	Images     []ContainerImage
-	RootFS     string // digest of the embedded files
+	// ChosenVersions has the full versions of the runtimes' products that are not the defaults.
+	ChosenVersions map[string]string `json:",omitempty"`
+	Graphs         []GraphInput
+	Programs       []Program
+	Roots          []Root
+	Images         []ContainerImage
+	RootFS         string // digest of the embedded files
 	// AskKubeadm is true if the Kubernetes version is not in the version table. The build then asks
 	// kubeadm which etcd, CoreDNS and pause images to use. See WithImages.
 	AskKubeadm bool `json:",omitempty"`

@@ -92,7 +92,7 @@ func (c *Cluster) RestoreRuntime(ctx context.Context, n *drain.Node, step status
 // FreeSockets removes the empty directories that appear when a pod mounts the socket of a stopped
 // runtime. They would keep that runtime from starting.
 func FreeSockets(ctx context.Context, n *drain.Node) {
-	sockets := xslices.FlatMap(cri.All(), func(r cri.Runtime) []string { return r.Sockets })
+	sockets := xslices.FlatMap(cri.All(), func(r cri.Runtime) []string { return r.MountableSockets })
 	_ = n.Do(ctx, append([]string{"rmdir"}, xslices.Distinct(sockets)...)...) // most are not directories
 }
 

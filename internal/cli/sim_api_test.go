@@ -143,7 +143,7 @@ func (s *simulation) reportStatus(n *simNode) {
 	next := time.Now().Add(time.Second) // timestamps have a resolution of one second
 	merge(api[key], object{"status": object{
 		"conditions": []any{object{"type": "Ready", "status": "True", "lastHeartbeatTime": next.Format(time.RFC3339)}},
-		"nodeInfo":   object{"containerRuntimeVersion": runtime.Reports + "://1.0", "kubeletVersion": n.Labels[nodespec.LabelKubernetes]},
+		"nodeInfo":   object{"containerRuntimeVersion": runtime.ReportedName + "://1.0", "kubeletVersion": n.Labels[nodespec.LabelKubernetes]},
 	}})
 	api["/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/"+n.Name] = object{
 		"metadata": object{"name": n.Name}, "spec": object{"renewTime": next.Format(metav1.RFC3339Micro)},

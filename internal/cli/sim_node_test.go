@@ -139,7 +139,7 @@ func (n *simNode) importImages(archive []byte) error {
 func listsImages(args []string) bool {
 	return slices.ContainsFunc(cri.Names(), func(name string) bool {
 		r, err := cri.Get(name)
-		return err == nil && slices.Equal(args, r.Holds)
+		return err == nil && slices.Equal(args, r.InventoryCommand)
 	})
 }
 

@@ -41,19 +41,15 @@ var criMoves = []criMove{
 	{"stream_idle_timeout", criV2, "stream_idle_timeout"},
 	{"enable_tls_streaming", criV2, "enable_tls_streaming"},
 	{"x509_key_pair_streaming", criV2, "x509_key_pair_streaming"},
-	{"enable_cdi", "", ""}, // always on
 }
 
 // movePath converts the path of a CRI setting from containerd config version 2 to version 3. The
-// result is relative to "plugins". ok is false if version 3 removed the setting.
-func movePath(path []string) (moved []string, ok bool) {
+// result is relative to "plugins".
+func movePath(path []string) []string {
 	for _, m := range criMoves {
 		from := strings.Split(m.from, "/")
 		if len(path) < len(from) || !slices.EqualFunc(from, path[:len(from)], func(f, s string) bool { return f == "*" || f == s }) {
 			continue
-		}
-		if m.plugin == "" {
-			return nil, false
 		}
 		to := strings.Split(m.to, "/")
 		for i := range to {
@@ -61,9 +57,9 @@ func movePath(path []string) (moved []string, ok bool) {
 				to[i] = path[i]
 			}
 		}
-		return append(append([]string{m.plugin}, to...), path[len(from):]...), true
+		return append(append([]string{m.plugin}, to...), path[len(from):]...)
 	}
-	return append([]string{criRuntime}, path...), true
+	return append([]string{criRuntime}, path...)
 }
 
 type table = map[string]any
@@ -155,14 +151,10 @@ func upgradeTOML(doc table) {
 		}
 		delete(plugins, name)
 		eachLeaf(old, nil, func(path []string, value any) {
-			moved, ok := movePath(path)
-			if !ok {
-				return
-			}
 			if s, isString := value.(string); isString && slices.Equal(path, []string{"cni", "bin_dir"}) {
 				value = []string{s}
 			}
-			put(plugins, moved, value)
+			put(plugins, movePath(path), value)
 		})
 	}
 	preferMirrors(plugins)
@@ -221,13 +213,15 @@ func containerdJSONPatches(texts []patchText, p *problems) []string {
 		}
 		var kept []operation
 		for _, op := range ops {
-			path, okPath := upgradePointer(op.path)
-			from, okFrom := upgradePointer(op.from)
-			if okPath && okFrom {
-				if op.value != nil && slices.Equal(path, []string{"plugins", criImages, "snapshotter"}) && !checkSnapshotter(op.value.Value, t.field, p) {
+			op.path, op.from = upgradePointer(op.path), upgradePointer(op.from)
+			if slices.Equal(op.path, []string{"plugins", criRuntime, "enable_cdi"}) { // kind sets this key, kluster does not
+				if op.op != "add" && op.op != "replace" {
 					continue
 				}
-				op.path, op.from = path, from
+				op.op = "add"
+			}
+			setsSnapshotter := op.value != nil && slices.Equal(op.path, []string{"plugins", criImages, "snapshotter"})
+			if !setsSnapshotter || checkSnapshotter(op.value.Value, t.field, p) {
 				kept = append(kept, op)
 			}
 		}
@@ -241,12 +235,10 @@ func containerdJSONPatches(texts []patchText, p *problems) []string {
 	return out
 }
 
-// upgradePointer converts a JSON patch path from containerd config version 2 to version 3. It
-// returns false if version 3 removed the setting.
-func upgradePointer(path []string) ([]string, bool) {
+// upgradePointer converts a JSON patch path from containerd config version 2 to version 3.
+func upgradePointer(path []string) []string {
 	if len(path) < 3 || path[0] != "plugins" || path[1] != criV2 && path[1] != "cri" {
-		return path, true
+		return path
 	}
-	moved, ok := movePath(path[2:])
-	return append([]string{"plugins"}, moved...), ok
+	return append([]string{"plugins"}, movePath(path[2:])...)
 }

@@ -29,7 +29,7 @@ func (n *node) subject(c component) string {
 		return c.unit
 	case c.kind == plugin:
 		return c.path
-	case c.kind == runtime && (c.unit != "" || !n.runtime.Classes):
+	case c.kind == runtime && (c.unit != "" || !n.runtime.SupportsRuntimeClasses):
 		return "" // the default handler
 	}
 	return c.name

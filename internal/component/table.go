@@ -118,7 +118,7 @@ func (c component) unusedOn(n *node) string {
 	case c.unit != "" && c.unit != kubeletUnit && !slices.Contains(n.runtime.Units, c.unit),
 		c.handler != "" && !n.runtime.Selects(cri.AddedOCI(c.name, c.handler)):
 		return "its container runtime is " + n.runtime.Name
-	case c.kind == runtime && c.unit == "" && !n.runtime.Classes && c.name != oci.Name:
+	case c.kind == runtime && c.unit == "" && !n.runtime.SupportsRuntimeClasses && c.name != oci.Name:
 		return "its OCI runtime is " + oci.Name
 	}
 	return ""

@@ -136,7 +136,7 @@ func unpack(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot
 func savedImages(ctx context.Context, from *snapshotfmt.Snapshot, runtime cri.Runtime, step status.Step) (all []*imagestream.Image, err error) {
 	for _, saved := range from.Content.Images {
 		img := &imagestream.Image{Names: saved.Tags}
-		if runtime.TakesDigestNames {
+		if runtime.AcceptsDigestNames {
 			img.Names = slices.Concat(saved.Tags, saved.Digests)
 		}
 		if len(img.Names) == 0 {

@@ -32,8 +32,8 @@ func noteRuntimes(b *provision.Imaged) {
 			continue
 		}
 		noted = append(noted, runtime.Name)
-		if len(runtime.Limits) > 0 {
-			b.Note("limitations of " + runtime.Name + ": " + strings.Join(runtime.Limits, "; "))
+		if len(runtime.Limitations) > 0 {
+			b.Note("limitations of " + runtime.Name + ": " + strings.Join(runtime.Limitations, "; "))
 		}
 		if !runtime.TakesPatches && len(b.Cfg.Patches.Containerd)+len(b.Cfg.Patches.ContainerdJSON6902) > 0 {
 			b.Note("containerd configuration patches are ignored on nodes that use " + runtime.Name)

@@ -82,7 +82,7 @@ func (r *run) prepareCRINode(ctx context.Context, _ status.Step) (err error) {
 		return fmt.Errorf("reading critest: %w", err)
 	}
 	defer critest.Close()
-	pods := shellquote.Join(runtime.Debug)
+	pods := shellquote.Join(runtime.CrictlCommand)
 	for _, command := range []struct {
 		what, script string
 		in           io.Reader
@@ -120,8 +120,8 @@ func wrapForNode(runs *Runner, binaries []binary, cleanups *cleanups, cluster, n
 	p := &binaries[0]
 	p.Path = filepath.Join(dir, build.PartCRI)
 	p.Args = []string{"--runtime-endpoint=" + runtime.Socket, "--image-endpoint=" + runtime.Socket}
-	if runtime.NRISocket != "" {
-		p.Args = append(p.Args, "--nri-socket="+runtime.NRISocket)
+	if runtime.SupportsNRI {
+		p.Args = append(p.Args, "--nri-socket="+cri.NRISocket)
 	}
 	if err := os.WriteFile(p.Path, []byte(script), 0o755); err != nil {
 		return fmt.Errorf("writing critest wrapper script: %w", err)

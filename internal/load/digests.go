@@ -21,7 +21,7 @@ func addDigestNames(src imagestream.Source) {
 
 // dropDigestNames leaves the images only their tags, if a target's runtime accepts nothing else.
 func (l *loader) dropDigestNames() error {
-	t, found := xslices.Find(l.targets, func(t *target) bool { return !t.runtime.TakesDigestNames })
+	t, found := xslices.Find(l.targets, func(t *target) bool { return !t.runtime.AcceptsDigestNames })
 	if !found {
 		return nil
 	}

@@ -230,10 +230,10 @@ type target struct {
 
 // command returns the command that reads the image stream in the node.
 func (t *target) command() []string {
-	if t.imports && len(t.runtime.Import) > 0 {
-		return t.runtime.Import
+	if t.imports && len(t.runtime.ImportCommand) > 0 {
+		return t.runtime.ImportCommand
 	}
-	return t.runtime.Load
+	return t.runtime.LoadCommand
 }
 
 func (t *target) result() error {

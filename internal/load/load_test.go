@@ -74,7 +74,7 @@ func (l *loadNodes) handle(_ context.Context, n provider.Node, cmd provider.Comm
 		return 1
 	}
 	switch {
-	case slices.Equal(cmd.Args, runtime.Holds):
+	case slices.Equal(cmd.Args, runtime.InventoryCommand):
 		l.print(n.Name, cmd.Stdout)
 		return 0
 	case readsStream(cmd):
@@ -86,7 +86,7 @@ func (l *loadNodes) handle(_ context.Context, n provider.Node, cmd provider.Comm
 // readsStream reports whether a command is one of the two import commands.
 func readsStream(cmd provider.Command) bool {
 	runtime, err := cri.Get("containerd")
-	return err == nil && (slices.Equal(cmd.Args, runtime.Load) || slices.Equal(cmd.Args, runtime.Import))
+	return err == nil && (slices.Equal(cmd.Args, runtime.LoadCommand) || slices.Equal(cmd.Args, runtime.ImportCommand))
 }
 
 func (l *loadNodes) print(node string, w io.Writer) {
@@ -361,7 +361,7 @@ func TestLoadFallsBackToNativeImport(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
-		if slices.Equal(cmd.Args, runtime.Load) && n.Name == bothNodes[1] {
+		if slices.Equal(cmd.Args, runtime.LoadCommand) && n.Name == bothNodes[1] {
 			_, _ = io.Copy(io.Discard, cmd.Stdin)
 			return 1
 		}

@@ -137,7 +137,7 @@ func (n *node) restartKubelet(ctx context.Context, version string) error {
 // Kubernetes version.
 func (n *node) setFeatureGates(ctx context.Context, version string) error {
 	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
-	if err != nil || len(runtime.Gates) == 0 {
+	if err != nil || len(runtime.FeatureGates) == 0 {
 		return err
 	}
 	text, err := runtime.KubeletDropIn(version)
@@ -197,11 +197,11 @@ func (n *node) rollBack(ctx context.Context) error {
 // pinImages pins the new version's images, so that "crictl rmi --prune" does not remove them.
 func (n *node) pinImages(ctx context.Context) error {
 	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
-	if err != nil || runtime.Pin == nil {
+	if err != nil || runtime.PinCommand == nil {
 		return err
 	}
 	refs := xslices.Map(n.parts.images.Images(), func(img nodespec.ImageRecord) string { return img.Ref })
-	return n.drain.Do(ctx, slices.Concat(runtime.Pin, refs)...)
+	return n.drain.Do(ctx, slices.Concat(runtime.PinCommand, refs)...)
 }
 
 func (n *node) record(ctx context.Context) error {

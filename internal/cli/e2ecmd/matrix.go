@@ -192,7 +192,7 @@ func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrix
 func plannedOf(c e2e.Combination) plannedCombination {
 	p := plannedCombination{Name: c.Name, Fields: c.Fields, Runtime: cmp.Or(c.Fields["runtime"], c.Runtime), OCIRuntime: c.Fields["oci-runtime"]}
 	if known, err := cri.Get(p.Runtime); err == nil {
-		p.Limits = known.Limits
+		p.Limits = known.Limitations
 	}
 	if c.Cluster == nil {
 		p.Refused = c.Refused.Error()

@@ -46,7 +46,7 @@ func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 
 // Classes returns the OCI runtimes that pods on the node can select by RuntimeClass.
 func (r Runs) Classes() []string {
-	if !r.Runtime.Classes {
+	if !r.Runtime.SupportsRuntimeClasses {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(r.OCI), func(name string) bool { return cri.Together(r.Runtime.Name, name) != nil })

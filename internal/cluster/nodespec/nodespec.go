@@ -305,6 +305,11 @@ type Manifest struct {
 	Unavailable []string `json:"unavailable,omitempty"`
 	// KubeadmDefaults is true if the node image supports --kubeadm-defaults.
 	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
+	// ChosenVersions maps the runtimes' products, such as "containerd", to the full versions that the user
+	// chose instead of the defaults.
+	ChosenVersions map[string]string `json:"chosenVersions,omitempty"`
+	// ConfiguresVersions is true if kluster-node configures a runtime according to its version.
+	ConfiguresVersions bool `json:"configuresVersions,omitempty"`
 }
 
 // ComponentRecord describes one binary in the image.

@@ -64,7 +64,7 @@ func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 				return err
 			}
 			var out strings.Builder
-			args := append(slices.Clone(runtime.Debug), "images", "--output", "json")
+			args := append(slices.Clone(runtime.CrictlCommand), "images", "--output", "json")
 			if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: &out}); err != nil {
 				return fmt.Errorf("listing images on node %s: %w", n.Name, err)
 			}

@@ -10,25 +10,28 @@ import (
 
 const containerdSocket = "unix:///run/containerd/containerd.sock"
 
+var containerdDaemon = Supervisor{Containerd, "containerd.service", []string{"containerd", "--version"}}
+
 var containerd = Runtime{
-	Name:         "containerd",
-	Reports:      "containerd",
-	Socket:       containerdSocket,
-	NRISocket:    nriSocket,
-	Units:        []string{"containerd.service"},
-	LogUnits:     []string{"containerd.service"},
-	Configure:    configureContainerd,
-	TakesPatches: true,
-	DefaultSpec:  []string{"ctr", "oci", "spec"},
-	Holds:        script("load/containerd.sh"),
-	Load:         []string{"kluster-containerd"},
-	Import:       []string{"ctr", "-n", "k8s.io", "images", "import", "-"},
-	Pin:          []string{"sh", "-ec", `for image; do ctr -n k8s.io images label "$image" io.cri-containerd.pinned=pinned; done`, "sh"},
-	Read:         scriptText("read/containerd.sh"),
-	Debug:        []string{"crictl", "--runtime-endpoint", containerdSocket},
-	Mirrors:      Mirrors{Files: containerdMirrors, Glob: containerdHosts + "/*/hosts.toml"},
-	StateDir:     "/var/lib/containerd",
-	Volumes:      []string{"/var/lib/containerd"},
+	Name:               Containerd,
+	ReportedName:       "containerd",
+	Socket:             containerdSocket,
+	Products:           []string{Containerd},
+	Supervisor:         containerdDaemon,
+	Units:              []string{"containerd.service"},
+	LogUnits:           []string{"containerd.service"},
+	Configure:          configureContainerd,
+	TakesPatches:       true,
+	DefaultSpecCommand: []string{"ctr", "oci", "spec"},
+	InventoryCommand:   script("load/containerd.sh"),
+	LoadCommand:        []string{"kluster-containerd"},
+	ImportCommand:      []string{"ctr", "-n", "k8s.io", "images", "import", "-"},
+	PinCommand:         []string{"sh", "-ec", `for image; do ctr -n k8s.io images label "$image" io.cri-containerd.pinned=pinned; done`, "sh"},
+	ReadFunctions:      scriptText("read/containerd.sh"),
+	CrictlCommand:      []string{"crictl", "--runtime-endpoint", containerdSocket},
+	Mirrors:            Mirrors{Files: containerdMirrors, Glob: containerdHosts + "/*/hosts.toml"},
+	StateDir:           "/var/lib/containerd",
+	Volumes:            []string{"/var/lib/containerd"},
 	Store: Store{
 		Fill: scriptText("fill/containerd.sh"),
 		Parts: []string{
@@ -41,15 +44,16 @@ var containerd = Runtime{
 		Blobs:  "io.containerd.content.v1.content/blobs/sha256",
 		Copied: []string{"io.containerd.snapshotter.v1.overlayfs/metadata.db", "io.containerd.metadata.v1.bolt/meta.db"},
 	},
-	Classes:          true,
-	CDI:              true,
-	Sandboxes:        true,
-	TakesDigestNames: true,
-	ImageVolumes:     true,
-	UserNamespaces:   true,
-	Sockets:          []string{"/run/containerd/containerd.sock", "/run/nri/nri.sock"},
-	Dirs:             []string{"/run/containerd", "/run/nri", "/var/lib/containerd", "/etc/containerd"},
-	Config:           []string{"/etc/containerd"},
+	SupportsRuntimeClasses: true,
+	SupportsCDI:            true,
+	SupportsNRI:            true,
+	SupportsSandboxes:      true,
+	AcceptsDigestNames:     true,
+	SupportsImageVolumes:   true,
+	SupportsUserNamespaces: true,
+	MountableSockets:       []string{"/run/containerd/containerd.sock", "/run/nri/nri.sock"},
+	MountableDirs:          []string{"/run/containerd", "/run/nri", "/var/lib/containerd", "/etc/containerd"},
+	ConfigLocations:        []string{"/etc/containerd"},
 	Defaults: Defaults{
 		Capabilities: dockerCapabilities, LowPorts: true, Ping: true, DeclaredVolumes: true, ShortNames: true,
 		LogFormat: criLogFormat,
@@ -73,7 +77,7 @@ func configureContainerd(s Settings) ([]nodespec.File, error) {
 		return nil, err
 	}
 	files := takeHosts(conf)
-	trees := map[string]tomlTree{containerdConfig: asVersion2(conf)}
+	trees := map[string]tomlTree{containerdConfig: asVersion2(conf, s.containerdSchema())}
 	for _, o := range s.allOCI() {
 		if o.Sandbox != nil && o.Sandbox.Config != nil {
 			trees[o.Sandbox.File] = o.Sandbox.Config(s)
@@ -158,7 +162,7 @@ func containerdRuntime(s Settings) tomlTree {
 		"containerd":                          tomlTree{"default_runtime_name": s.defaultOCI().Name, "runtimes": handlers(s)},
 		"cni":                                 defaultCNI(),
 	}
-	if !s.Untuned {
+	if !s.Untuned && !s.containerdSchema().noStatsPeriod {
 		t["stats_collect_period"] = "10s" // match the kubelet; the default wakes every shim each second
 	}
 	return t

@@ -21,19 +21,22 @@ const Default = "containerd"
 // SocketAnnotation is the annotation of a Node in which older versions of kubeadm look up its runtime.
 const SocketAnnotation = "kubeadm.alpha.kubernetes.io/cri-socket"
 
-const nriSocket = "/var/run/nri/nri.sock"
+// NRISocket is the path at which NRI plugins connect.
+const NRISocket = "/var/run/nri/nri.sock"
 
-// Runtime describes a container runtime.
+// Runtime describes a container runtime at its default version. See At for other versions.
 type Runtime struct {
 	// Name identifies the runtime in configuration files and in node.json.
 	Name string
-	// Reports is the runtime's name in a Node's containerRuntimeVersion, such as "containerd" in
+	// ReportedName is the runtime's name in a Node's containerRuntimeVersion, such as "containerd" in
 	// "containerd://2.4.2".
-	Reports string
+	ReportedName string
+	// Products lists the software that makes up the runtime and whose version can be chosen.
+	Products []string
 	// Socket is the CRI endpoint as a URL ("unix:///run/...").
 	Socket string
-	// NRISocket is the path at which NRI plugins connect, or "" if the runtime lacks NRI.
-	NRISocket string
+	// Supervisor is the daemon whose version determines the configuration.
+	Supervisor Supervisor
 	// Units are the runtime's systemd units in start order. Socket is ready once the last unit is
 	// up. LogUnits are the units whose journals help with debugging.
 	Units, LogUnits []string
@@ -42,61 +45,62 @@ type Runtime struct {
 	// TakesPatches is true if the user's containerd patches (Settings.Patches) apply to this
 	// runtime.
 	TakesPatches bool
-	// DefaultSpec is the command that prints the default OCI spec. Its output is the basis for
-	// Settings.BaseSpec. DefaultSpec is nil if the runtime does not use a base spec.
-	DefaultSpec []string
-	// Debug is the crictl command line for this runtime.
-	Debug []string
-	// Holds is the command that lists a node's images and layers, for imagestream.ParseInventory.
-	//
-	// Load is the command that imports an imagestream.Stream from stdin. The stream may omit layers
-	// that the node already has. If the command fails or is killed, it imports no images.
-	//
-	// Import is a slower fallback command for streams that Load rejects. It may be nil.
-	Holds, Load, Import []string
-	// Pin is the command that protects images from being pruned. The caller appends the image
-	// names. Pin is nil if the runtime cannot protect images.
-	Pin []string
-	// Read is a bash script that defines functions for locating image content. See ReadScript.
-	Read string
-	// TakesDigestNames is true if the runtime can import an image under a REPOSITORY@DIGEST name
+	// DefaultSpecCommand prints the default OCI spec, which is the basis for Settings.BaseSpec. It is
+	// nil if the runtime does not use a base spec.
+	DefaultSpecCommand []string
+	// CrictlCommand is crictl with the flags that select this runtime.
+	CrictlCommand []string
+	// InventoryCommand lists a node's images and layers, for imagestream.ParseInventory.
+	InventoryCommand []string
+	// LoadCommand imports an imagestream.Stream from stdin. The stream may omit layers that the node
+	// already has. If the command fails or is killed, it imports no images.
+	LoadCommand []string
+	// ImportCommand is a slower fallback for streams that LoadCommand rejects. It may be nil.
+	ImportCommand []string
+	// PinCommand protects images from being pruned. The caller appends the image names. It is nil if
+	// the runtime cannot protect images.
+	PinCommand []string
+	// ReadFunctions is a bash script that defines functions for locating image content. See ReadScript.
+	ReadFunctions string
+	// AcceptsDigestNames is true if the runtime can import an image under a REPOSITORY@DIGEST name
 	// without checking that the digest matches the image.
-	TakesDigestNames bool
+	AcceptsDigestNames bool
 	// Mirrors describes how to configure registry mirrors.
 	Mirrors Mirrors
 	// StateDir is the directory that stores images and containers. Volumes lists the node
 	// directories that must be mounted as volumes. Volumes[0] contains StateDir.
 	StateDir string
 	Volumes  []string
-	// StateAt returns a configuration file that sets the runtime's state directory to dir. It is set
-	// only for runtimes that fail if StateDir is a symlink.
-	StateAt func(dir string) nodespec.File
+	// StateDirConfig returns a configuration file that sets the runtime's state directory to dir. It is
+	// set only for runtimes that fail if StateDir is a symlink.
+	StateDirConfig func(dir string) nodespec.File
 	// Store describes the on-disk layout of the runtime's preloaded images.
 	Store Store
-	// Gates are the kubelet feature gates that this runtime requires.
-	Gates []Gate
-	// Classes is true if a pod can choose its OCI runtime through a RuntimeClass. The class's
-	// handler is the OCI runtime's name. If Classes is false, all pods use the node's default.
-	Classes bool
-	// CDI is true if the runtime injects CDI devices into containers.
-	CDI bool
-	// Sandboxes is true if the runtime supports sandboxed OCI runtimes (see OCI.Sandbox).
-	Sandboxes bool
-	// ImageVolumes and UserNamespaces are true if pods can use those features.
-	ImageVolumes, UserNamespaces bool
-	// Sockets and Dirs are the paths through which a pod can use the runtime, if it mounts them.
-	Sockets, Dirs []string
-	// Config lists the files and directories from which the runtime reads its settings.
-	Config   []string
-	Defaults Defaults
-	// Limits lists the runtime's limitations, as text to show to users.
-	Limits []string
+	// FeatureGates are the kubelet feature gates that this runtime requires.
+	FeatureGates []Gate
+	// SupportsRuntimeClasses is true if a pod can choose its OCI runtime through a RuntimeClass, whose
+	// handler is the OCI runtime's name. Otherwise, all pods use the node's default.
+	SupportsRuntimeClasses bool
+	// SupportsCDI is true if the runtime injects CDI devices into containers.
+	SupportsCDI bool
+	// SupportsNRI is true if NRI plugins can connect to NRISocket.
+	SupportsNRI bool
+	// SupportsSandboxes is true if the runtime can use sandboxed OCI runtimes (see OCI.Sandbox).
+	SupportsSandboxes bool
+	// SupportsImageVolumes and SupportsUserNamespaces are true if pods can use those features.
+	SupportsImageVolumes, SupportsUserNamespaces bool
+	// MountableSockets and MountableDirs are the paths through which a pod can use the runtime.
+	MountableSockets, MountableDirs []string
+	// ConfigLocations lists the files and directories from which the runtime reads its settings.
+	ConfigLocations []string
+	Defaults        Defaults
+	// Limitations is text to show to users.
+	Limitations []string
 	// KubeletArgs holds the kubelet flags that enable dockershim. It is nil for other runtimes.
 	// dockershim is part of the kubelet, so its socket works only while the kubelet runs.
-	//
-	// Last is the last Kubernetes version that supports the runtime ("v1.23"), or "" for no limit.
 	KubeletArgs map[string]string
-	Last        string
+	// LastKubernetes is the last minor version that supports the runtime ("v1.23"), or "" for no limit.
+	LastKubernetes string
 }
 
 // ReadScript returns a script preamble that defines these functions. Digests omit the "sha256:"
@@ -106,22 +110,14 @@ type Runtime struct {
 //	config ID                    prints an image's configuration
 //	layer CHAIN-ID DIFF-ID...    prints the directory of the last of these layers
 func (r Runtime) ReadScript() string {
-	return fmt.Sprintf("set -e\nimage_store=%s/%s snapshot_store=%s/%[2]s\n%[4]s", nodespec.StoreDir, r.Name, nodespec.SnapshotStoreDir, r.Read)
+	return fmt.Sprintf("set -e\nimage_store=%s/%s snapshot_store=%s/%[2]s\n%[4]s", nodespec.StoreDir, r.Name, nodespec.SnapshotStoreDir, r.ReadFunctions)
 }
 
 // Crictl returns a crictl command line for this runtime.
-func (r Runtime) Crictl(args ...string) []string { return slices.Concat(r.Debug, args) }
+func (r Runtime) Crictl(args ...string) []string { return slices.Concat(r.CrictlCommand, args) }
 
 // InKubelet reports whether the runtime's CRI is built into the kubelet.
 func (r Runtime) InKubelet() bool { return r.KubeletArgs != nil }
-
-// Fits returns an error if the given Kubernetes version does not support the runtime.
-func (r Runtime) Fits(kubernetes string) error {
-	if r.Last == "" || semver.Compare(semver.MajorMinor(kubernetes), r.Last) <= 0 {
-		return nil
-	}
-	return fmt.Errorf("%s is not available in Kubernetes %s: it was removed after %s", r.Name, kubernetes, r.Last)
-}
 
 // Gate is a kubelet feature gate. Since is the minor version that introduced it, such as "v1.36".
 type Gate struct {
@@ -134,7 +130,7 @@ type Gate struct {
 // ("v1.36.3").
 func (r Runtime) KubeletGates(kubernetes string) map[string]bool {
 	gates := map[string]bool{}
-	for _, g := range r.Gates {
+	for _, g := range r.FeatureGates {
 		if semver.Compare(semver.MajorMinor(kubernetes), g.Since) >= 0 {
 			gates[g.Name] = g.Value
 		}
@@ -192,15 +188,14 @@ func Get(name string) (Runtime, error) {
 	return all[i], nil
 }
 
-// Reported returns the runtime that matches a Node's containerRuntimeVersion, such as
-// "docker://28.5.2".
+// Reported describes the runtime at a Node's containerRuntimeVersion, such as "docker://28.5.2".
 func Reported(version string) (Runtime, bool) {
 	name, _, _ := strings.Cut(version, "://")
-	i := slices.IndexFunc(table, func(r Runtime) bool { return r.Reports == name })
+	i := slices.IndexFunc(table, func(r Runtime) bool { return r.ReportedName == name })
 	if i < 0 {
 		return Runtime{}, false
 	}
-	return table[i], true
+	return table[i].At(Versions{name: FindVersion(version)}), true
 }
 
 // Names returns the names of the runtimes that current Kubernetes versions support, the default
@@ -233,6 +228,8 @@ func Volumes(names ...string) []string {
 
 // Settings are the inputs to a runtime's configuration.
 type Settings struct {
+	// Versions has the full version of the runtime's Supervisor, if it is known.
+	Versions Versions
 	// CgroupVersion is 1 or 2.
 	CgroupVersion int
 	// PauseImage is the sandbox image, or "" for the runtime's default.

@@ -19,11 +19,11 @@ func TestGet(t *testing.T) {
 		for what, empty := range map[string]bool{
 			"socket": !strings.HasPrefix(r.Socket, "unix://"), "units": len(r.Units) == 0, "log units": len(r.LogUnits) == 0,
 			"configuration": r.Configure == nil,
-			"way to load":   len(r.Holds) == 0 || len(r.Load) == 0, "debug": len(r.Debug) == 0, "state": r.StateDir == "", "reports": r.Reports == "",
+			"way to load":   len(r.InventoryCommand) == 0 || len(r.LoadCommand) == 0, "debug": len(r.CrictlCommand) == 0, "state": r.StateDir == "", "reports": r.ReportedName == "",
 			"way to fill a store":    r.Store.Fill == "" || len(r.Store.Parts) == 0 || len(r.Store.Copied) == 0,
 			"volume for its state":   !slices.ContainsFunc(r.Volumes, func(v string) bool { return strings.HasPrefix(r.StateDir+"/", v+"/") }),
 			"volumes of its name":    len(Volumes(r.Name)) != len(r.Volumes),
-			"limits, but no classes": len(r.Limits) == 0 && !r.Classes,
+			"limits, but no classes": len(r.Limitations) == 0 && !r.SupportsRuntimeClasses,
 		} {
 			if empty {
 				t.Errorf("runtime %q has no %s", r.Name, what)

@@ -14,6 +14,10 @@ type Defaults struct {
 	DeclaredVolumes bool
 	// ShortNames is true if an image name without a registry always means Docker Hub.
 	ShortNames bool
+	// OpenFiles is the limit on open files as a value of systemd's LimitNOFILE, or "" for 1,024.
+	OpenFiles string
+	// IOUring is true if the RuntimeDefault seccomp profile permits io_uring.
+	IOUring bool
 	// Marker is a file by which a process can tell that it is in a container, or "".
 	Marker string
 	// LogFormat is the format of the files in /var/log/pods, as text to show to users.
@@ -30,7 +34,7 @@ const OrderDropIn = "10-kluster-runtime.conf"
 
 // SettingPaths returns the files and directories that configure the runtime, including its systemd units.
 func (r Runtime) SettingPaths() []string {
-	paths := slices.Clone(r.Config)
+	paths := slices.Clone(r.ConfigLocations)
 	for _, unit := range r.Units {
 		paths = append(paths, "/etc/systemd/system/"+unit+".d")
 	}

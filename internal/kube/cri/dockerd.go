@@ -18,19 +18,21 @@ const mirrorsUnit = "kluster-mirrors.service"
 
 // dockerd is Docker Engine with Mirantis' cri-dockerd adapter.
 var dockerd = Runtime{
-	Name:    "cri-dockerd",
-	Reports: "docker",
-	Socket:  dockerdSocket,
+	Name:         CRIDockerd,
+	ReportedName: "docker",
+	Socket:       dockerdSocket,
+	Products:     []string{CRIDockerd, Docker, Containerd},
+	Supervisor:   containerdDaemon,
 	// Docker Engine only supports mirrors for Docker Hub, so all its pulls go through a proxy.
-	Units:     []string{"containerd.service", mirrorsUnit, DockerUnit, CRIDockerUnit},
-	LogUnits:  []string{mirrorsUnit, DockerUnit, CRIDockerUnit},
-	Configure: configureDockerd,
-	Holds:     script("load/dockerd.sh"),
-	Load:      []string{"kluster-node", "docker-load"},
-	Import:    script("load/dockerd-import.sh"),
-	Read:      scriptText("read/dockerd.sh"),
-	Debug:     []string{"crictl", "--runtime-endpoint", dockerdSocket},
-	StateDir:  "/var/lib/docker",
+	Units:            []string{"containerd.service", mirrorsUnit, DockerUnit, CRIDockerUnit},
+	LogUnits:         []string{mirrorsUnit, DockerUnit, CRIDockerUnit},
+	Configure:        configureDockerd,
+	InventoryCommand: script("load/dockerd.sh"),
+	LoadCommand:      []string{"kluster-node", "docker-load"},
+	ImportCommand:    script("load/dockerd-import.sh"),
+	ReadFunctions:    scriptText("read/dockerd.sh"),
+	CrictlCommand:    []string{"crictl", "--runtime-endpoint", dockerdSocket},
+	StateDir:         "/var/lib/docker",
 	// Docker stores the state of its containers in containerd's directory.
 	Volumes: []string{"/var/lib/docker", "/var/lib/containerd"},
 	Store: Store{
@@ -42,15 +44,15 @@ var dockerd = Runtime{
 	},
 	// Disable WebSockets to the kubelet. cri-dockerd returns streaming URLs without a scheme, which
 	// breaks exec, attach and port-forward over WebSockets.
-	Gates:   []Gate{{Name: "ExtendWebSocketsToKubelet", Value: false, Since: "v1.36"}},
-	Sockets: []string{"/run/docker.sock", "/run/cri-dockerd.sock"},
-	Dirs:    []string{"/run/docker", "/var/lib/docker", "/etc/docker"},
-	Config:  []string{"/etc/docker", "/etc/default/cri-docker", containerdConfig},
+	FeatureGates:     []Gate{{Name: "ExtendWebSocketsToKubelet", Value: false, Since: "v1.36"}},
+	MountableSockets: []string{"/run/docker.sock", "/run/cri-dockerd.sock"},
+	MountableDirs:    []string{"/run/docker", "/var/lib/docker", "/etc/docker"},
+	ConfigLocations:  []string{"/etc/docker", "/etc/default/cri-docker", containerdConfig},
 	Defaults: Defaults{
 		Capabilities: dockerCapabilities, LowPorts: true, Ping: true, DeclaredVolumes: true, ShortNames: true,
 		Marker: "/.dockerenv", LogFormat: "Docker's JSON format",
 	},
-	Limits: []string{
+	Limitations: []string{
 		"all pods on a node use the same OCI runtime, regardless of RuntimeClass",
 		"no image volumes, user namespaces, pod-level statistics or container events",
 		"containers see the host's product name and UUID",
@@ -86,8 +88,8 @@ func engineFiles(s Settings) []nodespec.File {
 		"default-runtime": dockerRuntime(s.defaultOCI()), "runtimes": runtimes,
 	})
 	return []nodespec.File{
-		// This containerd only serves Docker, so disable its CRI plugins.
-		textFile(containerdConfig, "version = 3\ndisabled_plugins = ['"+pluginImages+"', '"+pluginRuntime+"', '"+pluginGRPC+"']\n"),
+		// This containerd only serves Docker, so disable its CRI plugins. All releases read version 2.
+		textFile(containerdConfig, "version = 2\ndisabled_plugins = ['"+pluginImages+"', '"+pluginRuntime+"', '"+pluginGRPC+"']\n"),
 		textFile("/etc/docker/daemon.json", string(text)+"\n"),
 	}
 }

@@ -40,7 +40,7 @@ type Sandbox struct {
 	KVM bool
 }
 
-var runc = OCI{Name: "runc", Binary: "/usr/local/sbin/runc", Shim: "/usr/local/sbin/kluster-oci"}
+var runc = OCI{Name: Runc, Binary: "/usr/local/sbin/runc", Shim: "/usr/local/sbin/kluster-oci"}
 
 // ociTable lists the OCI runtimes, the default first.
 var ociTable = []OCI{
@@ -102,10 +102,10 @@ func (o OCI) Class() string {
 }
 
 // Runs reports whether the container runtime supports an OCI runtime.
-func (r Runtime) Runs(o OCI) bool { return o.Sandbox == nil || r.Sandboxes }
+func (r Runtime) Runs(o OCI) bool { return o.Sandbox == nil || r.SupportsSandboxes }
 
 // Selects reports whether pods can select an OCI runtime through a RuntimeClass.
-func (r Runtime) Selects(o OCI) bool { return r.Classes && r.Runs(o) }
+func (r Runtime) Selects(o OCI) bool { return r.SupportsRuntimeClasses && r.Runs(o) }
 
 // Together checks that a container runtime and an OCI runtime work together. It returns nil if
 // either name is unknown.

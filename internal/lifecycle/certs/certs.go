@@ -210,7 +210,7 @@ func (r *renewal) restartControlPlanes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := innode.Script(ctx, r.Provider, n.ID, stopStaticPods, provider.Command{Args: runtime.Debug}); err != nil {
+		if err := innode.Script(ctx, r.Provider, n.ID, stopStaticPods, provider.Command{Args: runtime.CrictlCommand}); err != nil {
 			return fmt.Errorf("restarting the control plane of %s: %w", n.Name, err)
 		}
 		if err := apiservers.WaitOwnAPI(ctx, r.Provider, n.Node, nil); err != nil {

@@ -81,7 +81,7 @@ func (c *Images) wantedBy(n provider.Node, runtime cri.Runtime) builds {
 func missingImages(wanted builds, held imagestream.Held, runtime cri.Runtime) []Image {
 	var missing []Image
 	for _, image := range wanted.images() {
-		if tags := image.Tags(); len(tags) > 0 && !runtime.TakesDigestNames {
+		if tags := image.Tags(); len(tags) > 0 && !runtime.AcceptsDigestNames {
 			image.Names = tags
 		}
 		// A digest always names the same content, even if a copy has another ID.
@@ -95,7 +95,7 @@ func missingImages(wanted builds, held imagestream.Held, runtime cri.Runtime) []
 
 // obstacle returns the reason why an image cannot be copied, or nil.
 func (c *Images) obstacle(ctx context.Context, image Image, to cri.Runtime) error {
-	if !to.TakesDigestNames && len(image.Tags()) == 0 {
+	if !to.AcceptsDigestNames && len(image.Tags()) == 0 {
 		return fmt.Errorf("it has no tag, and %s knows a digest only if it pulled the image", to.Name)
 	}
 	return c.packer.open(ctx, image.build).err

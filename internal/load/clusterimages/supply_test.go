@@ -48,7 +48,7 @@ func TestMissingImages(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			missing := missingImages(wanted, imagestream.Held{Names: tt.held}, cri.Runtime{TakesDigestNames: tt.takesDigests})
+			missing := missingImages(wanted, imagestream.Held{Names: tt.held}, cri.Runtime{AcceptsDigestNames: tt.takesDigests})
 			got := xslices.FlatMap(missing, func(b Image) []string { return b.Names })
 			if !slices.Equal(got, tt.want) {
 				t.Errorf("got %q, want %q", got, tt.want)
@@ -65,9 +65,9 @@ func TestImagesThatCannotBeCopiedAreNamed(t *testing.T) {
 	record := c.Fake.Handle // its nodes cannot read any image
 	c.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		switch {
-		case slices.Equal(cmd.Args, from.Holds):
+		case slices.Equal(cmd.Args, from.InventoryCommand):
 			fmt.Fprintf(cmd.Stdout, "images\n"+`{"images": [{"id": "1", "repoTags": [%q]}, {"id": "2", "repoDigests": [%q]}]}`, tag, byDigest)
-		case slices.Equal(cmd.Args, to.Holds):
+		case slices.Equal(cmd.Args, to.InventoryCommand):
 			fmt.Fprintf(cmd.Stdout, "images\n"+`{"images": [{"id": "0", "repoTags": [%q]}]}`, tag)
 		default:
 			return record(ctx, n, cmd)

@@ -30,7 +30,7 @@ type Store struct {
 
 // List returns the images and layers. The runtime must be running.
 func (s Store) List(ctx context.Context) (imagestream.Held, error) {
-	out, err := innode.Output(ctx, s.Provider, s.Node, s.Runtime.Holds...)
+	out, err := innode.Output(ctx, s.Provider, s.Node, s.Runtime.InventoryCommand...)
 	if err != nil {
 		return imagestream.Held{}, fmt.Errorf("listing images on %s: %w", s.Node.Name, err)
 	}

@@ -97,7 +97,7 @@ func (e *export) awaitReports(ctx context.Context) error {
 // hasUnreportedExit reports whether a container has ended that the listed pods show as running.
 func (n *nodeExport) hasUnreportedExit(ctx context.Context) bool {
 	var running bytes.Buffer
-	if n.State != provider.StateRunning || n.run(ctx, slices.Concat(n.Runtime.Debug, []string{"ps", "--quiet"}), &running) != nil {
+	if n.State != provider.StateRunning || n.run(ctx, slices.Concat(n.Runtime.CrictlCommand, []string{"ps", "--quiet"}), &running) != nil {
 		return false
 	}
 	for _, pod := range n.export.api.Pods {

@@ -175,14 +175,14 @@ func (n *nodeExport) containerStates(ctx context.Context) {
 // inspectAll runs "crictl inspect" on all containers and writes the output to the given buffer.
 func (n *nodeExport) inspectAll(ctx context.Context, states *bytes.Buffer) error {
 	var ids bytes.Buffer
-	if err := n.run(ctx, slices.Concat(n.Runtime.Debug, []string{"ps", "--all", "--quiet"}), &ids); err != nil {
+	if err := n.run(ctx, slices.Concat(n.Runtime.CrictlCommand, []string{"ps", "--all", "--quiet"}), &ids); err != nil {
 		return err
 	}
 	list := bytes.Fields(ids.Bytes())
 	if len(list) == 0 {
 		return nil
 	}
-	args := slices.Concat(n.Runtime.Debug, []string{"inspect", "--output", "json"})
+	args := slices.Concat(n.Runtime.CrictlCommand, []string{"inspect", "--output", "json"})
 	for _, id := range list[:min(len(list), maxContainers)] {
 		args = append(args, string(id))
 	}

@@ -87,7 +87,7 @@ func resolved(hostPath string) string {
 }
 
 func belongsTo(hostPath string, runtime cri.Runtime) bool {
-	own := slices.Concat(runtime.Sockets, runtime.Dirs)
+	own := slices.Concat(runtime.MountableSockets, runtime.MountableDirs)
 	return slices.ContainsFunc(own, func(dir string) bool { return innode.Within(resolved(hostPath), dir) })
 }
 
@@ -110,7 +110,7 @@ func socketRisks(m move) []string {
 	text := strings.Join(words, " ")
 
 	var reasons []string
-	for _, socket := range m.from.Sockets {
+	for _, socket := range m.from.MountableSockets {
 		dir, isMounted := xslices.Find(hostPaths(m.pod), func(dir string) bool {
 			return !belongsTo(dir, m.from) && innode.Within(socket, strings.TrimSuffix(resolved(dir), "/"))
 		})
@@ -198,14 +198,14 @@ func (m move) mayBindLowPorts(c corev1.Container, podUser *int64) bool {
 func featureRisks(m move) []string {
 	var reasons []string
 	for _, v := range m.pod.Spec.Volumes {
-		if v.Image != nil && !m.to.ImageVolumes {
+		if v.Image != nil && !m.to.SupportsImageVolumes {
 			reasons = append(reasons, fmt.Sprintf("has the image volume %q, which %s does not support", v.Name, m.to.Name))
 		}
 	}
 	if class := m.pod.Spec.RuntimeClassName; class != nil && m.changesRuntime() && !offersClass(m.to, *class) {
 		reasons = append(reasons, fmt.Sprintf("uses the RuntimeClass %q, which %s does not support", *class, m.to.Name))
 	}
-	if hostUsers := m.pod.Spec.HostUsers; hostUsers != nil && !*hostUsers && !m.to.UserNamespaces {
+	if hostUsers := m.pod.Spec.HostUsers; hostUsers != nil && !*hostUsers && !m.to.SupportsUserNamespaces {
 		reasons = append(reasons, fmt.Sprintf("uses a user namespace, which %s does not support", m.to.Name))
 	}
 	if metav1.GetControllerOf(m.pod) == nil && drain.Evicts(m.pod) {
@@ -220,7 +220,7 @@ func offersClass(runtime cri.Runtime, class string) bool {
 }
 
 func digestRisks(m move) []string {
-	if !m.changesRuntime() || m.to.TakesDigestNames {
+	if !m.changesRuntime() || m.to.AcceptsDigestNames {
 		return nil
 	}
 	var reasons []string

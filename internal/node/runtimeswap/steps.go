@@ -37,7 +37,7 @@ func (s *swap) configure(ctx context.Context) error {
 	if err := s.act(ctx, "use", s.to); err != nil {
 		return err
 	}
-	if err := s.keepEdits(ctx, agentapi.Request{RestoreEdits: true}); err != nil || s.to.runtime.StateAt == nil {
+	if err := s.keepEdits(ctx, agentapi.Request{RestoreEdits: true}); err != nil || s.to.runtime.StateDirConfig == nil {
 		return err
 	}
 
@@ -45,7 +45,7 @@ func (s *swap) configure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.runtime.StateAt(strings.TrimSpace(out)))
+	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.runtime.StateDirConfig(strings.TrimSpace(out)))
 }
 
 // keepEdits sends a request to save or restore the user's edits, if there are any. The "runtime" commands

@@ -252,7 +252,7 @@ func (s *swap) result() Swapped {
 	}
 	if s.changesRuntime() {
 		result.LostDefaults = lostDefaults(s.from.runtime.Defaults, s.to.runtime.Defaults)
-		result.Limits = s.to.runtime.Limits
+		result.Limits = s.to.runtime.Limitations
 	}
 	return result
 }

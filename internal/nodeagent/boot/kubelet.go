@@ -85,7 +85,7 @@ func replaceSocket(m *Machine, file string, runtime cri.Runtime) (bool, error) {
 // removes the drop-in if the runtime needs none. An existing drop-in is assumed to be correct,
 // which avoids running "kubelet --version".
 func writeKubeletGates(ctx context.Context, m *Machine, runtime cri.Runtime) error {
-	if len(runtime.Gates) == 0 {
+	if len(runtime.FeatureGates) == 0 {
 		return m.remove(nodespec.RuntimeDropIn)
 	}
 	if m.exists(nodespec.RuntimeDropIn) {

@@ -27,7 +27,11 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 	if err := edits.Save(m.Root, edits.Generated(m.Root)); err != nil {
 		return err
 	}
-	if err := generateConfig(ctx, m, runtime); err != nil {
+	versions := installedVersions(ctx, m, runtime.Supervisor)
+	if err := generateConfig(ctx, m, runtime, versions); err != nil {
+		return err
+	}
+	if err := setUnitLimits(m, runtime.At(versions)); err != nil {
 		return err
 	}
 	if _, err := edits.Restore(m.Root, edits.Generated(m.Root)); err != nil {
@@ -40,11 +44,22 @@ func configureRuntime(ctx context.Context, m *Machine) error {
 	return enableUnits(m, runtime)
 }
 
-func generateConfig(ctx context.Context, m *Machine, runtime cri.Runtime) error {
+// installedVersions asks the binary, because a swap or the user may have replaced it. A binary that
+// reports no version is configured like the default one.
+func installedVersions(ctx context.Context, m *Machine, daemon cri.Supervisor) cri.Versions {
+	output, err := m.Kernel.Output(ctx, "", daemon.VersionCommand[0], daemon.VersionCommand[1:]...)
+	if err != nil {
+		m.Log.Warn("cannot get the version of the container runtime", "error", err)
+	}
+	return cri.Versions{daemon.Product: cri.FindVersion(output)}
+}
+
+func generateConfig(ctx context.Context, m *Machine, runtime cri.Runtime, versions cri.Versions) error {
 	settings, err := runtimeSettings(ctx, m, runtime)
 	if err != nil {
 		return err
 	}
+	settings.Versions = versions
 	rendered, err := runtime.Configure(settings)
 	if err != nil {
 		return fmt.Errorf("rendering the configuration of %s: %w", runtime.Name, err)
@@ -83,7 +98,7 @@ func runtimeSettings(ctx context.Context, m *Machine, runtime cri.Runtime) (cri.
 	if m.hasProductFiles() {
 		settings.Hook = productHook
 	}
-	settings.BaseSpec, err = baseSpec(ctx, m, runtime.DefaultSpec, settings.Hook)
+	settings.BaseSpec, err = baseSpec(ctx, m, runtime.DefaultSpecCommand, settings.Hook)
 	return settings, err
 }
 

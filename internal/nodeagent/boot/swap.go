@@ -135,7 +135,7 @@ func (m *Machine) controlRuntime(ctx context.Context, verb string, runtime cri.R
 }
 
 func (m *Machine) crictl(ctx context.Context, runtime cri.Runtime, args ...string) (string, error) {
-	return m.Kernel.Output(ctx, "", runtime.Debug[0], slices.Concat(runtime.Debug[1:], args)...)
+	return m.Kernel.Output(ctx, "", runtime.CrictlCommand[0], slices.Concat(runtime.CrictlCommand[1:], args)...)
 }
 
 func (m *Machine) systemctl(ctx context.Context, args ...string) error {

@@ -56,3 +56,13 @@ func orderUnit(m *Machine, unit, need string, after []string) error {
 	}
 	return m.write(filepath.Join("/etc/systemd/system", unit+".d", cri.OrderDropIn), text, 0o644)
 }
+
+// setUnitLimits gives the runtime's unit the limits of its version in upstream's unit. The drop-in's name
+// sorts first, so that the user's drop-ins override it.
+func setUnitLimits(m *Machine, runtime cri.Runtime) error {
+	dropIn := unitDir + runtime.Supervisor.Unit + ".d/00-upstream-limits.conf"
+	if runtime.Defaults.OpenFiles == "" {
+		return m.remove(dropIn)
+	}
+	return m.write(dropIn, "[Service]\nLimitNOFILE="+runtime.Defaults.OpenFiles+"\n", 0o644)
+}

@@ -38,7 +38,7 @@ func Settings(root string, node nodespec.Node, runtime cri.Runtime) []agentapi.S
 
 // isKlusters recognizes the files of kluster that have neither a mark nor a copy in WrittenDir.
 func isKlusters(file string, runtime cri.Runtime) bool {
-	isStateFile := runtime.StateAt != nil && file == runtime.StateAt("").Path
+	isStateFile := runtime.StateDirConfig != nil && file == runtime.StateDirConfig("").Path
 	return isStateFile || path.Base(file) == cri.OrderDropIn || path.Ext(file) == ".bak"
 }
 

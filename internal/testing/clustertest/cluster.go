@@ -175,7 +175,7 @@ users: [{name: a, user: {}}]
 func (s *Cluster) status(name string) corev1.NodeStatus {
 	r, _ := cri.Get(name)
 	return corev1.NodeStatus{
-		NodeInfo:   corev1.NodeSystemInfo{ContainerRuntimeVersion: r.Reports + "://1.0"},
+		NodeInfo:   corev1.NodeSystemInfo{ContainerRuntimeVersion: r.ReportedName + "://1.0"},
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastHeartbeatTime: metav1.Now()}},
 	}
 }

@@ -18,7 +18,7 @@ import (
 func AnswerQuery(n provider.Node, cmd provider.Command) bool {
 	line := strings.Join(slices.Concat(cmd.Args, cmd.Env), " ")
 	switch {
-	case slices.ContainsFunc(cri.All(), func(r cri.Runtime) bool { return slices.Equal(cmd.Args, r.Holds) }):
+	case slices.ContainsFunc(cri.All(), func(r cri.Runtime) bool { return slices.Equal(cmd.Args, r.InventoryCommand) }):
 		fmt.Fprint(cmd.Stdout, "images\n{}")
 	case strings.HasSuffix(line, " ps --output json"):
 		fmt.Fprintf(cmd.Stdout, `{"containers": [{"id": "abc", "labels": {

@@ -2,7 +2,7 @@
 # The arguments name the images to pin against garbage collection.
 mkdir -p /etc/containerd /run/containerd
 cat > /tmp/containerd.toml <<'TOML'
-version = 3
+version = 2
 disabled_plugins = ['io.containerd.cri.v1.images', 'io.containerd.cri.v1.runtime', 'io.containerd.grpc.v1.cri']
 TOML
 containerd --config /tmp/containerd.toml > /tmp/containerd.log 2>&1 &

@@ -2,7 +2,7 @@
 # the store of Docker Engine at /var/lib/docker.
 mkdir -p /etc/containerd /etc/docker /run/containerd
 cat > /etc/containerd/config.toml <<'TOML'
-version = 3
+version = 2
 disabled_plugins = ['io.containerd.cri.v1.images', 'io.containerd.cri.v1.runtime', 'io.containerd.grpc.v1.cri']
 TOML
 cat > /etc/docker/daemon.json <<'JSON'

@@ -1,0 +1,135 @@
+package cri
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+)
+
+// series describes the releases of a product from one version until the next row. It lists what differs
+// from the default version, as found in upstream's source. Defaults that are compiled in, such as the
+// seccomp profile, need no configuration, and are listed so that a swap can warn of them.
+type series struct {
+	product, since string
+	// openFiles is LimitNOFILE in upstream's systemd unit. Without it, systemd sets a soft limit of 1,024.
+	openFiles string
+	// allowsIOUring is true if the default seccomp profile permits io_uring.
+	allowsIOUring bool
+	lacks         []feature
+	schema        containerdSchema
+	// unusableFrom is the first Kubernetes version whose kubelet cannot use the series, and why.
+	unusableFrom, reason string
+}
+
+// allSeries has the rows of each product in ascending order. The first is the oldest supported version.
+var allSeries = []series{
+	{
+		product: Containerd, since: "v1.7", openFiles: "infinity", allowsIOUring: true,
+		lacks:  []feature{lowPorts, ping, cdi, nri, imageVolumes, userNamespaces},
+		schema: containerdSchema{onePlugin: true, oneBinDir: true, noDefaultHosts: true, noStatsPeriod: true},
+		// The kubelet of v1.38.0-rc.0 still has the fallback, so pre-releases are accepted.
+		unusableFrom: "v1.38.0", reason: "it does not report its cgroup driver to the kubelet (KEP-4033)",
+	},
+	{
+		product: Containerd, since: "v2.0", lacks: []feature{imageVolumes},
+		schema: containerdSchema{oneBinDir: true, noDefaultHosts: true, noStatsPeriod: true},
+	},
+	{product: Containerd, since: "v2.1", schema: containerdSchema{noDefaultHosts: true, noStatsPeriod: true}},
+	{product: Containerd, since: "v2.2", schema: containerdSchema{noStatsPeriod: true}},
+	{product: Containerd, since: "v2.3"},
+
+	// Older releases do not reload registry mirrors.
+	{product: CRIO, since: "v1.30", openFiles: "1048576", lacks: []feature{imageVolumes}},
+	{product: CRIO, since: "v1.31", openFiles: "1048576"},
+	{product: CRIO, since: "v1.33"},
+
+	// Older releases report a wrong cgroup driver.
+	{product: CRIDockerd, since: "v0.3.17"},
+	{product: Docker, since: "v25.0"},
+
+	{product: Runc, since: "v1.1", lacks: []feature{userNamespaces}},
+	{product: Runc, since: "v1.2"},
+}
+
+// feature is something that the default version of a runtime has, or has turned on.
+type feature func(*Runtime) *bool
+
+func lowPorts(r *Runtime) *bool       { return &r.Defaults.LowPorts }
+func ping(r *Runtime) *bool           { return &r.Defaults.Ping }
+func cdi(r *Runtime) *bool            { return &r.SupportsCDI }
+func nri(r *Runtime) *bool            { return &r.SupportsNRI }
+func imageVolumes(r *Runtime) *bool   { return &r.SupportsImageVolumes }
+func userNamespaces(r *Runtime) *bool { return &r.SupportsUserNamespaces }
+
+// Products returns all products whose version can be chosen.
+func Products() []string {
+	var products []string
+	for _, s := range allSeries {
+		products = append(products, s.product)
+	}
+	return slices.Compact(products)
+}
+
+// Oldest returns the oldest supported version of one of Products.
+func Oldest(product string) string {
+	i := slices.IndexFunc(allSeries, func(s series) bool { return s.product == product })
+	return allSeries[i].since
+}
+
+// seriesOf returns the row for a product. The default version has no differences.
+func (v Versions) seriesOf(product string) series {
+	var found series
+	if v[product] == "" {
+		return found
+	}
+	release, _, _ := strings.Cut(v[product], "-") // a pre-release behaves like its release
+	for _, s := range allSeries {
+		if s.product == product && (found.product == "" || semver.Compare(s.since, release) <= 0) {
+			found = s
+		}
+	}
+	return found
+}
+
+// At describes the runtime at the given full versions, including runc's.
+func (r Runtime) At(v Versions) Runtime {
+	own := v.seriesOf(r.Name)
+	for _, lacking := range slices.Concat(own.lacks, v.seriesOf(Runc).lacks) {
+		*lacking(&r) = false
+	}
+	r.Defaults.IOUring = own.allowsIOUring
+	r.Defaults.OpenFiles = v.seriesOf(r.Supervisor.Product).openFiles
+	return r
+}
+
+// CheckKubelet returns an error if a Kubernetes version cannot use the runtime at the given full versions.
+func (r Runtime) CheckKubelet(kubernetes string, v Versions) error {
+	if r.LastKubernetes != "" && semver.Compare(semver.MajorMinor(kubernetes), r.LastKubernetes) > 0 {
+		return fmt.Errorf("%s is not available in Kubernetes %s: it was removed after %s", r.Name, kubernetes, r.LastKubernetes)
+	}
+	if s := v.seriesOf(r.Name); s.unusableFrom != "" && semver.Compare(kubernetes, s.unusableFrom) >= 0 {
+		return fmt.Errorf("%s %s does not work with Kubernetes %s: %s", r.Name, v[r.Name][1:], kubernetes, s.reason)
+	}
+	return nil
+}
+
+// Supervisor is the daemon that starts a runtime's containers, which inherit its resource limits.
+type Supervisor struct {
+	Product, Unit string
+	// VersionCommand prints the version; see FindVersion.
+	VersionCommand []string
+}
+
+var versionWord = regexp.MustCompile(`\bv?(\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.?\d+)?)`)
+
+// FindVersion returns the first version in the output of a command, or "" if there is none.
+func FindVersion(output string) string {
+	match := versionWord.FindStringSubmatch(output)
+	if match == nil {
+		return ""
+	}
+	return "v" + match[1]
+}

@@ -1,0 +1,139 @@
+package cri
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+)
+
+// The products whose version can be chosen. Each names a graph and a release in components.yaml.
+const (
+	Containerd = "containerd"
+	CRIO       = "cri-o"
+	CRIDockerd = "cri-dockerd"
+	Docker     = "docker"
+	Runc       = "runc"
+)
+
+// Versions maps products to versions, which may be partial: "v1.7" or "v1.7.36". A product that is not
+// listed has its default version.
+type Versions map[string]string
+
+// Parse reads the name of a container runtime with optional versions, such as "containerd",
+// "containerd@1.7" or "cri-dockerd@0.3+docker@27".
+func Parse(text string) (Runtime, Versions, error) {
+	runtime, err := Get(NameOf(text))
+	if err != nil {
+		return Runtime{}, nil, err
+	}
+	versions, err := parseVersions(text, runtime.Products)
+	return runtime, versions, err
+}
+
+// ParseOCI is like Parse for an OCI runtime, such as "runc@1.2.6".
+func ParseOCI(text string) (OCI, Versions, error) {
+	oci, err := GetOCI(NameOf(text))
+	if err != nil {
+		return OCI{}, nil, err
+	}
+	versions, err := parseVersions(text, oci.Products())
+	return oci, versions, err
+}
+
+// NameOf returns the name of a runtime without its versions.
+func NameOf(text string) string {
+	if i := strings.IndexAny(text, "@+"); i > 0 {
+		return text[:i]
+	}
+	return text
+}
+
+func parseVersions(text string, products []string) (Versions, error) {
+	var versions Versions
+	for i, term := range strings.Split(text, "+") {
+		product, number, hasVersion := strings.Cut(term, "@")
+		if i == 0 && !hasVersion {
+			continue
+		}
+		if len(products) == 0 {
+			return nil, fmt.Errorf("invalid runtime %q: %s has only one version", text, NameOf(text))
+		}
+		if !slices.Contains(products, product) {
+			return nil, fmt.Errorf("invalid runtime %q: only these versions can be chosen: %s", text, strings.Join(products, ", "))
+		}
+		if versions[product] != "" {
+			return nil, fmt.Errorf("invalid runtime %q: %s has two versions", text, product)
+		}
+
+		version := "v" + strings.TrimPrefix(number, "v")
+		if !semver.IsValid(version) {
+			return nil, fmt.Errorf("invalid runtime %q: the version must look like %s@%s", text, product, Oldest(product)[1:])
+		}
+		if oldest := Oldest(product); semver.Compare(version, oldest) < 0 && !Matches(version, oldest) {
+			return nil, fmt.Errorf("%s %s is too old: kluster supports %s and later", product, number, oldest[1:])
+		}
+		versions = versions.With(Versions{product: version})
+	}
+	return versions, nil
+}
+
+// Matches reports whether a full version is the wanted one, or belongs to the wanted major or minor version.
+func Matches(wanted, version string) bool {
+	return wanted == version || wanted == semver.MajorMinor(version) || wanted == semver.Major(version)
+}
+
+// Text returns a runtime's name with the versions of its products, in the form that Parse reads.
+func (r Runtime) Text(v Versions) string { return v.text(r.Name, r.Products) }
+
+// Text returns an OCI runtime's name and version, in the form that ParseOCI reads.
+func (o OCI) Text(v Versions) string { return v.text(o.Name, o.Products()) }
+
+func (v Versions) text(name string, products []string) string {
+	text := name
+	for _, product := range products {
+		if v[product] == "" {
+			continue
+		}
+		if product != name {
+			text += "+" + product
+		}
+		text += "@" + strings.TrimPrefix(v[product], "v")
+	}
+	return text
+}
+
+// Products lists the software of an OCI runtime whose version can be chosen.
+func (o OCI) Products() []string {
+	if o.Name != Runc {
+		return nil
+	}
+	return []string{Runc}
+}
+
+// With returns the versions of both sets, preferring the other's. It returns nil if there are none.
+func (v Versions) With(other Versions) Versions {
+	if len(v)+len(other) == 0 {
+		return nil
+	}
+	all := Versions{}
+	maps.Copy(all, v)
+	maps.Copy(all, other)
+	return all
+}
+
+// Only returns the versions of the given products, or nil if there are none.
+func (v Versions) Only(products ...string) Versions {
+	var kept Versions
+	for _, product := range products {
+		if v[product] != "" {
+			kept = kept.With(Versions{product: v[product]})
+		}
+	}
+	return kept
+}
+
+// Products returns the listed products in alphabetical order.
+func (v Versions) Products() []string { return slices.Sorted(maps.Keys(v)) }
