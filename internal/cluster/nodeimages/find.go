@@ -268,8 +268,10 @@ func hasCompiled(m nodespec.Manifest) bool {
 	return len(m.Unavailable) > 0 || slices.ContainsFunc(m.Components, compiledKubelet)
 }
 
-// hasCustom reports whether an image contains user-supplied binaries.
-func hasCustom(m nodespec.Manifest) bool { return slices.ContainsFunc(m.Components, isCustom) }
+// hasCustom reports whether an image contains user-supplied binaries or container images.
+func hasCustom(m nodespec.Manifest) bool {
+	return len(m.UserImages) > 0 || slices.ContainsFunc(m.Components, isCustom)
+}
 
 // isCustom reports whether a component comes from a user's file or checkout.
 func isCustom(c nodespec.ComponentRecord) bool {

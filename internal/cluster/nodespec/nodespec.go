@@ -300,6 +300,9 @@ type Manifest struct {
 	Components []ComponentRecord `json:"components"`
 	Packages   []PackageRecord   `json:"packages"` // Debian packages in the base image
 	Images     []ImageRecord     `json:"images"`   // preloaded container images
+	// UserImages lists the images of --preload. They are not in Images, so that they count as loaded
+	// images, which follow runtime swaps, new nodes and snapshots.
+	UserImages []ImageRecord `json:"userImages,omitempty"`
 	// Unavailable lists the URLs and image references that could not be downloaded. Those artifacts
 	// were built from source instead.
 	Unavailable []string `json:"unavailable,omitempty"`

@@ -138,7 +138,7 @@ func (n *Node) readOrigins() origins {
 	var manifest nodespec.Manifest
 	_ = files.ReadJSON(n.path(nodespec.ManifestFile), &manifest)
 	_ = files.ReadJSON(n.path(swapPullsFile), &o.swapped)
-	o.preloaded = manifest.Images
+	o.preloaded = slices.Concat(manifest.Images, manifest.UserImages)
 	o.mirrors, _ = mirrors.Read(n.Root)
 	return o
 }
