@@ -107,6 +107,7 @@ func (c *creation) installChosen(ctx context.Context, plan *blueprint, b *provis
 	if err != nil || job == nil {
 		return err
 	}
+	c.undo.installing = true
 	return c.do(ctx, "chosen add-ons", "Installing add-ons", func(ctx context.Context, step status.Step) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 		defer cancel()

@@ -36,6 +36,11 @@ type Options struct {
 	// KeepReady skips the rollback if the cluster is already ready when a later step fails or is
 	// interrupted, such as installing add-ons or applying the configuration's "prepare" section.
 	KeepReady bool
+	// PrepareWait, if set, replaces Wait as the limit for the "prepare" section.
+	PrepareWait time.Duration
+	// OnInstallFailure, if set, is called before the rollback if the cluster is ready but its add-ons
+	// or its "prepare" section fail. Run then leaves collecting the logs to it.
+	OnInstallFailure func(ctx context.Context, err error)
 	// Kubeconfig is the file to merge the cluster's entry into. If empty, the default kubeconfig is
 	// used.
 	Kubeconfig string

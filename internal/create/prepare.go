@@ -1,6 +1,7 @@
 package create
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -22,8 +23,10 @@ func (c *creation) prepareCluster(ctx context.Context, site *site, api endpoint)
 		return nil
 	}
 	b := c.batch
+	limit := cmp.Or(c.opt.PrepareWait, c.opt.Wait)
+	c.undo.installing = true
 	return c.do(ctx, "prepare", "Preparing the cluster", func(ctx context.Context, step status.Step) error {
-		ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
+		ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.ReadyTimeoutError(limit))
 		defer cancel()
 		nodes := slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
 		err := site.preparation.Run(ctx, prepare.Target{Nodes: nodes, Client: api.Client, Dynamic: api.Dynamic, Kubeconfig: api.kubeconfig}, step)

@@ -27,6 +27,7 @@ type undo struct {
 	kubeconfig string         // the file that may have the cluster's entry
 	facts      cluster.Facts  // names the volumes with a snapshot's images
 	api        *inventory.API // for the logs; nil until the nodes have started
+	installing bool           // the cluster is ready, and its add-ons or prepare section have begun
 	keep       keep
 	images     *steps.Task[unpacking]
 	closers    []func()
@@ -88,6 +89,8 @@ func (c *creation) fail(ctx context.Context, err error) error {
 		return withoutAddons(b.Cfg, err)
 	case c.undo.keep == keepRestored && !interrupted:
 		return fmt.Errorf("cluster %q was restored and kept, but some of its pods did not recover: %w", b.Cfg.Name, err)
+	case !interrupted && c.undo.installing && c.opt.OnInstallFailure != nil:
+		c.opt.OnInstallFailure(ctx, err)
 	case !interrupted:
 		if _, late := errors.AsType[*steps.TimeoutError](err); late && !c.opt.Retain {
 			err = failure.With(err, failure.Hint("use --retain to keep the nodes for debugging"))
