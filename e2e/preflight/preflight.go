@@ -100,6 +100,13 @@ func Check(ctx context.Context, t Target) (report.Cluster, []Problem, error) {
 	return (&checker{Target: t, client: client}).run(ctx)
 }
 
+// Describe returns a cluster's description for the report, without checking the cluster.
+func Describe(ctx context.Context, name string, client kubernetes.Interface) (report.Cluster, error) {
+	e := &checker{Target: Target{Name: name}, client: client}
+	problems := e.connect(ctx)
+	return e.cluster(), Err(problems)
+}
+
 type checker struct {
 	Target
 	client kubernetes.Interface

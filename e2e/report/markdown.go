@@ -42,11 +42,11 @@ func (r *Report) facts() []string {
 	if nodes := len(r.nodes()); nodes > 0 {
 		facts = append(facts, plural(len(r.Clusters), "cluster", "clusters"), plural(nodes, "node", "nodes"))
 	}
-	return append(facts,
-		plural(r.Procs, "process", "processes"),
-		fmt.Sprintf("seed %d", r.Seed),
-		r.Started.UTC().Format(time.DateTime)+" UTC",
-		status.Short(r.Wall()))
+	facts = append(facts, plural(r.Procs, "process", "processes"))
+	if r.Seed != 0 { // a test command has none
+		facts = append(facts, fmt.Sprintf("seed %d", r.Seed))
+	}
+	return append(facts, r.Started.UTC().Format(time.DateTime)+" UTC", status.Short(r.Wall()))
 }
 
 // markdownSpecs writes the specs in the given state, up to a limit, and returns the number written.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -27,11 +28,18 @@ func ClustersOf(env *cluster.Env) Clusters { return envClusters{env} }
 type Clusters interface {
 	Host(ctx context.Context) (provider.Host, error)
 	Create(ctx context.Context, opt create.Options) (*cluster.Summary, error)
+	// Check returns the error that Create would return before it starts a node.
+	Check(ctx context.Context, opt create.Options) error
 	Delete(ctx context.Context, name, kubeconfig string) (existed bool, err error)
 	Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error)
 	Exec(ctx context.Context, name, node string, cmd provider.Command) error
 	// AddNodes adds a cluster's nodes to an export of its logs.
 	AddNodes(ctx context.Context, export *logdump.Options) error
+	ExportLogs(ctx context.Context, opt logs.ExportOptions) (*logdump.Summary, error)
+	// Redactor hides a cluster's secrets; see logs.Redactor.
+	Redactor(ctx context.Context, name string) (*redact.Redactor, error)
+	// CommandEnv returns the environment of a user's command that tests a cluster.
+	CommandEnv(name, kubeconfig string) []string
 	SaveSnapshot(ctx context.Context, opt snapshot.SaveOptions) (*snapshot.Info, error)
 	FindImage(ctx context.Context, spec nodeimage.Spec, from string, step status.Step) (string, error)
 	// PrepareConformance loads the conformance images into a cluster and starts a registry for the
@@ -70,6 +78,18 @@ func (c envClusters) Host(ctx context.Context) (provider.Host, error) { return c
 
 func (c envClusters) Create(ctx context.Context, opt create.Options) (*cluster.Summary, error) {
 	return create.Run(ctx, c.Env, opt)
+}
+
+func (c envClusters) Check(ctx context.Context, opt create.Options) error {
+	return create.Check(ctx, c.Env, opt)
+}
+
+func (c envClusters) ExportLogs(ctx context.Context, opt logs.ExportOptions) (*logdump.Summary, error) {
+	return logs.Export(ctx, c.Env, opt)
+}
+
+func (c envClusters) Redactor(ctx context.Context, name string) (*redact.Redactor, error) {
+	return logs.Redactor(ctx, c.Env, name)
 }
 
 func (c envClusters) AddNodes(ctx context.Context, export *logdump.Options) error {

@@ -56,7 +56,7 @@ type Options struct {
 	// Show, if set, creates the progress display from each spec's expected duration.
 	Show func(seconds map[string]float64) Shown
 	// ImageFor lists additional cluster configurations that the node image must support. This lets
-	// all runs of a matrix share one image.
+	// the runs of a matrix share one image, unless they choose different versions of runtimes.
 	ImageFor []*clusterconfig.Cluster
 	// Expectations, if set, lists the known failures to check the results against.
 	Expectations expect.Table

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/component"
 )
@@ -32,7 +33,7 @@ type Combination struct {
 	Name string
 	// Fields maps each field that the matrix varies to this combination's value.
 	Fields map[string]string
-	// Runtime is the container runtime of the cluster's nodes.
+	// Runtime is the name of the container runtime of the cluster's nodes, without a version.
 	Runtime string
 	// Cluster is the cluster to create. If the combination is invalid, Cluster is nil and Refused
 	// holds the reason.
@@ -51,6 +52,9 @@ type MatrixOptions struct {
 	// and Flags. Dir is the parent of the runs' report directories.
 	Options
 	Combinations []Combination
+	// TestCommand, if set, is a shell command line that runs instead of a suite. Of Options, only
+	// Dir, Timeout and Kill then apply.
+	TestCommand string
 	// AtOnce is the number of concurrent runs (default 1). Concurrent runs ignore Options.Show.
 	AtOnce int
 }
@@ -72,11 +76,16 @@ type Matrix struct {
 // PlanMatrix validates a matrix without starting anything, and returns the plan for its first
 // Kubernetes version. It returns an error for problems that affect every run.
 func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Planned, err error) {
-	var refused []error
+	if err := allRefused(opt.Combinations); err != nil {
+		return Planned{}, err
+	}
+	if opt.TestCommand != "" {
+		return Planned{Specs: []runner.Spec{{Name: opt.TestCommand}}}, nil
+	}
 	var runtimes, versions []string
 	var planned []Planned
 	for _, c := range opt.Combinations {
-		runtimes, refused = append(runtimes, c.Runtime), append(refused, c.Refused)
+		runtimes = append(runtimes, c.Runtime)
 		if c.Cluster == nil || slices.Contains(versions, c.Cluster.KubernetesVersion) {
 			continue
 		}
@@ -88,9 +97,6 @@ func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Plann
 			return Planned{}, err
 		}
 		planned, versions = append(planned, p), append(versions, c.Cluster.KubernetesVersion)
-	}
-	if len(planned) == 0 {
-		return Planned{}, errors.Join(refused...)
 	}
 	first = planned[0]
 	first.expected, err = listsFor(first.Suite, opt.Expectations)
@@ -104,9 +110,23 @@ func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Plann
 	return first, err
 }
 
-// Matrix runs a suite on one cluster per combination and compares the reports. The result is
-// non-nil if at least one run produced a report. Failed specs are not an error. Each report gets
-// its own subdirectory of Dir, and the comparison is written to Dir.
+// allRefused returns the distinct reasons if no combination can run.
+func allRefused(combinations []Combination) error {
+	var reasons []error
+	for _, c := range combinations {
+		if c.Cluster != nil {
+			return nil
+		}
+		if !slices.ContainsFunc(reasons, func(err error) bool { return err.Error() == c.Refused.Error() }) {
+			reasons = append(reasons, c.Refused)
+		}
+	}
+	return errors.Join(reasons...)
+}
+
+// Matrix runs a suite or a test command on one cluster per combination and compares the reports. The
+// result is non-nil if at least one run produced a report. Failed specs are not an error. Each report
+// gets its own subdirectory of Dir, and the comparison is written to Dir.
 func (r *Runner) Matrix(ctx context.Context, opt MatrixOptions) (*Matrix, error) {
 	if err := checkMatrixDir(opt); err != nil {
 		return nil, err
@@ -198,15 +218,21 @@ func (r *Runner) runOne(ctx context.Context, c Combination, opt MatrixOptions) (
 	if version := c.Cluster.KubernetesVersion; version != "" {
 		one.Expectations = opt.Expectations.For(c.Runtime, version)
 	}
-	runner := *r
+	own := *r
+	run := own.Run
+	if opt.TestCommand != "" {
+		run = func(ctx context.Context, one Options) (*report.Report, error) {
+			return own.runCommand(ctx, one, c, opt.TestCommand)
+		}
+	}
 	if opt.AtOnce < 2 {
 		r.Reporter.Note("%s", c.Name)
-		return runner.Run(ctx, one)
+		return run(ctx, one)
 	}
 	step := r.Reporter.Step(c.Name, 0)
-	runner.Reporter = step
+	own.Reporter = step
 	one.Show = func(map[string]float64) Shown { return &stepDisplay{step: step, name: c.Name} }
-	got, err := runner.Run(ctx, one)
+	got, err := run(ctx, one)
 	step.End(err)
 	return got, err
 }

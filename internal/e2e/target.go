@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,10 +21,12 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -179,19 +182,7 @@ func (r *run) createClusters(ctx context.Context) error {
 		if cfg.Image, err = imageOf(ctx, r.runner, r.opt, r.suite, r.version, cfg); err != nil {
 			return err
 		}
-		r.cleanups.add(warnIfKilled(r.runner, r.opt, cfg.Name))
-		// If Create fails, do not delete the cluster. Create cleans up after itself, and the name
-		// may belong to someone else's cluster.
-		if _, err := r.runner.Clusters.Create(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From}); err != nil {
-			return err
-		}
-		r.cleanups.add(func() { deleteCluster(context.WithoutCancel(ctx), r.runner, cfg.Name, kubeconfig) })
-		if len(r.components) > 0 {
-			if err := r.runner.Clusters.SetComponents(ctx, cfg.Name, r.components); err != nil {
-				return err
-			}
-		}
-		t, err := klusterTarget(ctx, r.runner, r.cleanups, cfg.Name)
+		t, err := r.createCluster(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From})
 		if err != nil {
 			return err
 		}
@@ -201,6 +192,24 @@ func (r *run) createClusters(ctx context.Context) error {
 		r.clusters = append(r.clusters, t)
 	}
 	return nil
+}
+
+// createCluster creates one cluster with the run's components, and schedules its deletion.
+func (r *run) createCluster(ctx context.Context, opt create.Options) (*target, error) {
+	name := opt.Config.Name
+	r.cleanups.add(warnIfKilled(r.runner, r.opt, name))
+	// If Create fails, do not delete the cluster. Create cleans up after itself, and the name
+	// may belong to someone else's cluster.
+	if _, err := r.runner.Clusters.Create(ctx, opt); err != nil {
+		return nil, err
+	}
+	r.cleanups.add(func() { deleteCluster(context.WithoutCancel(ctx), r.runner, name, opt.Kubeconfig) })
+	if len(r.components) > 0 {
+		if err := r.runner.Clusters.SetComponents(ctx, name, r.components); err != nil {
+			return nil, err
+		}
+	}
+	return klusterTarget(ctx, r.runner, r.cleanups, name)
 }
 
 // removeLeftover deletes the cluster that a killed run left behind. It checks the cluster's
@@ -239,6 +248,10 @@ func imageOf(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, k
 	conformance := suite.Program != plan.CRI && knowsImages(kubernetes) // critest pulls its own images, so none are preloaded
 	spec := nodeimage.Spec{Kubernetes: kubernetes, Source: opt.Source, Conformance: conformance}
 	for _, c := range append([]*clusterconfig.Cluster{cfg}, opt.ImageFor...) {
+		// An image has one version of each product, and runtimes share products such as runc.
+		if !slices.Equal(chosenVersions(c), chosenVersions(cfg)) {
+			continue
+		}
 		spec.Runtimes = append(spec.Runtimes, c.Runtimes()...)
 		spec.Extra = append(append(spec.Extra, c.OCIRuntimes()...), c.Networking.APIBalancer)
 	}
@@ -246,6 +259,15 @@ func imageOf(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, k
 	ref, err := runs.Clusters.FindImage(ctx, spec, cfg.ImageFrom, step)
 	step.End(err)
 	return ref, err
+}
+
+// chosenVersions returns a cluster's runtimes that do not have their default version, such as
+// "containerd@1.7".
+func chosenVersions(cfg *clusterconfig.Cluster) []string {
+	all := slices.Concat(cfg.Runtimes(), cfg.OCIRuntimes())
+	chosen := xslices.Filter(all, func(text string) bool { return cri.NameOf(text) != text })
+	slices.Sort(chosen)
+	return chosen
 }
 
 // removeTimeout is the timeout for deleting a cluster after the run.

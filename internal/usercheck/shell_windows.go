@@ -2,6 +2,7 @@ package usercheck
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"os/exec"
 	"syscall"
@@ -18,3 +19,6 @@ func shellCommand(line string) *exec.Cmd {
 // isNotRunnable reports whether the shell's exit status means "not found". cmd.exe may also
 // report that as 1, which is indistinguishable from a failed check.
 func isNotRunnable(status int) bool { return status == 9009 }
+
+// isShellCommand accepts every name, because cmd.exe cannot be asked about its builtins.
+func isShellCommand(context.Context, string) bool { return true }

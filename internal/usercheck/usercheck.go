@@ -1,5 +1,5 @@
-// Package usercheck runs the user's own test, the command line of --check, before and after a
-// cluster is changed.
+// Package usercheck runs the user's own test: the command line of --check, before and after a
+// cluster is changed, and that of "e2e matrix --command".
 package usercheck
 
 import (
@@ -55,7 +55,7 @@ func After(
 	check.Evidence, err = saveEvidence(ctx, env, logs.ExportOptions{
 		Cluster: clusterName,
 		Since:   began,
-		Failure: logs.FailedCommand(command, exitError(status)),
+		Failure: logs.FailedCommand(command, ExitError(status)),
 		Output:  output,
 	})
 	if ctx.Err() != nil {

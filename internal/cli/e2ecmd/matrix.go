@@ -14,30 +14,39 @@ import (
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/e2e"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/usercheck"
 )
 
 type e2eMatrixOptions struct {
 	e2eRunOptions
 	runtimes, ociRuntimes, over []string
 	atOnce                      int
+	testCommand                 string
 	fields                      []matrixField // parsed from runtimes, ociRuntimes and over
 }
 
-const e2eMatrixLong = `Run a test suite once per combination of cluster settings and compare the results. Each run gets a
-temporary cluster, and all runs use the same seed.
+const e2eMatrixLong = `Run a test suite or your own test command once per combination of cluster settings, and compare the
+results. Each run gets a temporary cluster, and all runs use the same seed.
 
 --over takes runtime, oci-runtime, kubernetes, cni, kube-proxy, ip-family or any other config field,
 such as hardened=true,false. It also takes component.NAME, whose values are "stock" or the paths of
 local builds. --runtimes and --oci-runtimes are shorthands for --over. Without --over or --runtimes,
-all container runtimes are tested.
+all container runtimes are tested. A runtime may have a version, such as containerd@1.7.
+
+--command runs a shell command line instead of a suite, after the add-ons and the prepare section of
+--config are ready. $KUBECONFIG selects the cluster, $KLUSTER_MATRIX names the combination, and
+variables such as $KLUSTER_MATRIX_RUNTIME hold its values. A run fails, and saves the cluster's logs,
+if the command fails or the application does not become ready. --timeout then limits the prepare
+section (default: 10m) and the command (default: none) separately.
 
 Each run writes its report to a subdirectory of --report-dir. The comparison.html, .json and .txt
 files show which field each difference depends on, and why any combination could not run. Partial
-results are saved on Ctrl-C; continue an unfinished run with "kluster e2e run --resume".
+results are saved on Ctrl-C; continue an unfinished suite with "kluster e2e run --resume".
 
 Known failures (--expectations) do not fail a run, but unexpected passes do.
 
@@ -45,6 +54,9 @@ Known failures (--expectations) do not fail a run, but unexpected passes do.
 
 const e2eMatrixExample = `  # Compare container runtimes
   kluster e2e matrix --runtimes containerd,cri-dockerd,cri-o
+
+  # Run your own test against your application on each runtime
+  kluster e2e matrix --over runtime=containerd@1.7,containerd,cri-o --config app.yaml --command ./test.sh
 
   # Test two Kubernetes versions with two kube-proxy modes
   kluster e2e matrix --over kubernetes=v1.36.8,v1.37.3 --over kube-proxy=iptables,nftables
@@ -62,11 +74,14 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 	opts := &e2eMatrixOptions{}
 	cmd := &cobra.Command{
 		Use:     "matrix [DIR] [-- TEST_ARGS...]",
-		Short:   "Run a test suite across cluster configurations",
+		Short:   "Run a test suite or command across cluster configurations",
 		Long:    e2eMatrixLong,
 		Example: e2eMatrixExample,
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := opts.checkTestCommand(cmd, args); err != nil {
+				return err
+			}
 			if err := opts.setSuite(cmd, args); err != nil {
 				return err
 			}
@@ -88,11 +103,12 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 	f.StringSliceVar(&opts.runtimes, "runtimes", cri.Names(), "runtimes to test")
 	f.StringSliceVar(&opts.ociRuntimes, "oci-runtimes", nil, "OCI runtimes to test: "+strings.Join(cri.OCINames(), ", "))
 	f.StringArrayVar(&opts.over, "over", nil, "config field and values to test, as `FIELD=VALUES` (repeatable)")
+	f.StringVar(&opts.testCommand, "command", "", "shell `COMMAND` to run instead of a suite")
 	f.IntVar(&opts.atOnce, "at-once", 1, "number of parallel runs")
 	f.StringVar(&opts.flags.Name, "name", "e2e", "cluster name prefix")
 	f.StringVar(&opts.Dir, "report-dir", "", "report `DIR` (default: kluster-matrix-SUITE-TIME)")
 	f.StringArrayVar(&opts.expectations, "expectations", []string{expect.BuiltIn}, "known failures: `FILE`, builtin or none")
-	command.Common(cmd, "suite", "focus", "runtimes", "over", "report-dir", "dry-run", "timeout", "output")
+	command.Common(cmd, "suite", "focus", "command", "config", "runtimes", "over", "report-dir", "dry-run", "timeout", "output")
 	command.Complete(cmd, "runtimes", a.Complete.RuntimeNames)
 	command.Complete(cmd, "oci-runtimes", a.Complete.OciRuntimeNames)
 	return cmd
@@ -100,6 +116,33 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 
 // matrixFlags lists the flags that apply to the whole matrix and are not passed to individual runs.
 var matrixFlags = []string{"runtimes", "oci-runtimes", "over", "at-once", "name"}
+
+// suiteFlags lists the flags that apply only to suites.
+var suiteFlags = []string{
+	"suite", "label-filter", "focus", "skip", "csi-driver", "procs", "seed", "rerun-failed", "allow-flaky", "source",
+	"expectations",
+}
+
+// checkTestCommand rejects the flags and arguments that would have no effect with --command.
+func (o *e2eMatrixOptions) checkTestCommand(cmd *cobra.Command, args []string) error {
+	if !cmd.Flags().Changed("command") {
+		return nil
+	}
+	if strings.TrimSpace(o.testCommand) == "" {
+		return command.UsageError(cmd, "--command must not be empty")
+	}
+	if len(args) > 0 {
+		return command.UsageError(cmd, "unexpected argument %q: quote the whole command, as in --command './test.sh -v'", args[0])
+	}
+	if name, found := xslices.Find(suiteFlags, cmd.Flags().Changed); found {
+		return command.UsageError(cmd, "--%s cannot be used with --command: it applies only to suites", name)
+	}
+	if err := usercheck.CheckRunnable(cmd.Context(), o.testCommand); err != nil {
+		return fmt.Errorf("--command: %w", err)
+	}
+	o.Suite, o.expectations = e2e.CommandSuite, nil
+	return nil
+}
 
 // check validates the flags and parses which configuration fields vary between the runs.
 func (o *e2eMatrixOptions) check(cmd *cobra.Command) error {
@@ -130,7 +173,9 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 		return err
 	}
 	opts.resolveDir("matrix")
-	m := e2e.MatrixOptions{Options: opts.Options, Combinations: combinations(a, opts), AtOnce: opts.atOnce}
+	m := e2e.MatrixOptions{
+		Options: opts.Options, Combinations: combinations(a, opts), TestCommand: opts.testCommand, AtOnce: opts.atOnce,
+	}
 	if opts.dryRun {
 		return printMatrixPlan(ctx, a, r, opts, m)
 	}
@@ -144,7 +189,11 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 		return err
 	}
 	printErr := printOutcome(a, &opts.e2eRunOptions, got.Comparison, "comparison: "+filepath.Join(opts.Dir, e2e.ComparisonHTMLFile), matrixMarkdown(got, opts.Suite))
-	return errors.Join(matrixVerdict(got, opts.allowFlaky), printErr, err)
+	verdict := matrixVerdict(got, opts.allowFlaky)
+	if opts.testCommand != "" {
+		verdict = withEvidence(verdict, got, opts.Dir)
+	}
+	return errors.Join(verdict, printErr, err)
 }
 
 // plannedCombination describes one combination of matrix values in the --dry-run output.
@@ -162,11 +211,16 @@ type plannedCombination struct {
 }
 
 func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrixOptions, m e2e.MatrixOptions) error {
+	if m.TestCommand != "" {
+		r.Rehearse(ctx, m.Combinations)
+	}
 	planned, err := r.PlanMatrix(ctx, m)
 	if err != nil {
 		return err
 	}
-	notePlan(a, planned)
+	if m.TestCommand == "" {
+		notePlan(a, planned)
+	}
 	a.Close()
 	combinations := xslices.Map(m.Combinations, plannedOf)
 	if command.IsData(opts.output.Value) {
@@ -191,8 +245,8 @@ func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrix
 
 func plannedOf(c e2e.Combination) plannedCombination {
 	p := plannedCombination{Name: c.Name, Fields: c.Fields, Runtime: cmp.Or(c.Fields["runtime"], c.Runtime), OCIRuntime: c.Fields["oci-runtime"]}
-	if known, err := cri.Get(p.Runtime); err == nil {
-		p.Limits = known.Limitations
+	if known, versions, err := cri.Parse(p.Runtime); err == nil {
+		p.Limits = known.At(versions).Limitations
 	}
 	if c.Cluster == nil {
 		p.Refused = c.Refused.Error()
@@ -226,6 +280,9 @@ func matrixVerdict(m *e2e.Matrix, allowFlaky bool) error {
 		if o.Report != nil {
 			s := o.Report.Summarize()
 			verdict, headline = s.Verdict, s.Headline()
+			if o.Report.Suite == e2e.CommandSuite {
+				headline, _, _ = strings.Cut(o.Report.Specs[0].Message(), "\n")
+			}
 		}
 		if err := verdictError(verdict, allowFlaky, o.Combination.Name+": "+headline); err != nil {
 			messages = append(messages, err.Error())
@@ -233,4 +290,18 @@ func matrixVerdict(m *e2e.Matrix, allowFlaky bool) error {
 		}
 	}
 	return verdictError(severity[worst], allowFlaky, strings.Join(messages, "; "))
+}
+
+// withEvidence adds the evidence of each failed test command to a verdict.
+func withEvidence(verdict error, m *e2e.Matrix, dir string) error {
+	for _, o := range m.Outcomes {
+		if o.Report == nil {
+			continue
+		}
+		if failed := o.Report.Specs[0].Failure(); failed != nil && failed.Evidence != "" {
+			evidence := filepath.Join(dir, o.Combination.Name, failed.Evidence)
+			verdict = failure.With(verdict, failure.Hint("see the evidence of %s in %s", o.Combination.Name, evidence))
+		}
+	}
+	return verdict
 }

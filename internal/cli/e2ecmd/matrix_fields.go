@@ -2,6 +2,7 @@ package e2ecmd
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -39,11 +40,11 @@ type fieldFlag struct {
 var fieldFlags = map[string]fieldFlag{
 	"runtime": {
 		"runtime", func(f *clusterconfig.Flags) *string { return &f.Runtime },
-		func(name string) error { _, err := cri.Get(name); return err },
+		func(name string) error { _, _, err := cri.Parse(name); return err },
 	},
 	"oci-runtime": {
 		"oci-runtime", func(f *clusterconfig.Flags) *string { return &f.OCIRuntime },
-		func(name string) error { _, err := cri.GetOCI(name); return err },
+		func(name string) error { _, _, err := cri.ParseOCI(name); return err },
 	},
 	"kubernetes": {"kubernetes-version", func(f *clusterconfig.Flags) *string { return &f.KubernetesVersion }, nil},
 }
@@ -126,20 +127,54 @@ func combinations(a *app, opts *e2eMatrixOptions) []e2e.Combination {
 		}
 		chosen = longer
 	}
-	return xslices.Map(chosen, func(values []string) e2e.Combination { return combination(a, opts, values) })
+	var all []e2e.Combination
+	for i, name := range combinationNames(opts.fields, chosen) {
+		all = append(all, combination(a, opts, name, chosen[i]))
+	}
+	return all
+}
+
+// combinationNames returns a distinct name for each list of field values.
+func combinationNames(fields []matrixField, chosen [][]string) []string {
+	var names []string
+	for _, values := range chosen {
+		var labels []string
+		for i, f := range fields {
+			labels = append(labels, f.label(values[i]))
+		}
+		plain := strings.Join(labels, "-")
+		name := plain
+		for n := 2; slices.Contains(names, name); n++ { // different values may have the same label
+			name = fmt.Sprint(plain, "-", n)
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
+// maxClusterName leaves room for "-control-plane-1" in a host name of 63 characters.
+const maxClusterName = 47
+
+// clusterName joins --name and a combination's name. It replaces the end of a long name with a hash.
+func clusterName(prefix, combination string) string {
+	name := prefix + "-" + combination
+	if len(name) <= maxClusterName {
+		return name
+	}
+	sum := sha256.Sum256([]byte(name))
+	suffix := fmt.Sprintf("-%x", sum[:3])
+	return strings.TrimRight(name[:maxClusterName-len(suffix)], "-.") + suffix
 }
 
 // combination configures one run of the matrix, in which opts.fields[i] is set to values[i].
-func combination(a *app, opts *e2eMatrixOptions, values []string) e2e.Combination {
-	c := e2e.Combination{Fields: map[string]string{}, Flags: maps.Clone(opts.given), Command: append(slices.Clone(opts.Command), "--create")}
+func combination(a *app, opts *e2eMatrixOptions, name string, values []string) e2e.Combination {
+	c := e2e.Combination{Name: name, Fields: map[string]string{}, Flags: maps.Clone(opts.given), Command: append(slices.Clone(opts.Command), "--create")}
 	flags := opts.flags
 	flags.Set = slices.Clone(flags.Set)
-	var names []string
 	components := opts.given["component"]
 	for i, f := range opts.fields {
 		value := values[i]
 		c.Fields[f.name] = value
-		names = append(names, f.label(value))
 		own, ok := fieldFlags[f.name]
 		switch {
 		case ok:
@@ -159,9 +194,8 @@ func combination(a *app, opts *e2eMatrixOptions, values []string) e2e.Combinatio
 		}
 		c.Command = append(c.Command, "--"+own.flag, value)
 	}
-	c.Name = strings.Join(names, "-")
-	flags.Name += "-" + c.Name
-	c.Runtime = flags.Runtime
+	flags.Name = clusterName(flags.Name, c.Name)
+	c.Runtime = cri.NameOf(flags.Runtime)
 	c.Components, c.Refused = parseComponents(components)
 	if c.Refused == nil {
 		c.Cluster, c.Refused = resolveCluster(a, nil, opts.file, flags)
@@ -183,8 +217,8 @@ func combination(a *app, opts *e2eMatrixOptions, values []string) e2e.Combinatio
 
 var notInLabels = regexp.MustCompile(`[^a-z0-9]+`)
 
-// label formats a field value for use in cluster and directory names, such as "cri-o", "v1-37-3" or
-// "hardened-true".
+// label formats a field value for use in cluster and directory names, such as "containerd-1-7",
+// "v1-37-3" or "hardened-true".
 func (f matrixField) label(value string) string {
 	if f.componentArg(value) != "" { // a path may be long, and two may have the same base name
 		local := xslices.Filter(f.values, func(v string) bool { return f.componentArg(v) != "" })
@@ -196,5 +230,6 @@ func (f matrixField) label(value string) string {
 	if _, err := strconv.ParseBool(value); err == nil {
 		value = f.name[strings.LastIndex(f.name, ".")+1:] + "-" + value
 	}
-	return notInLabels.ReplaceAllString(strings.ToLower(value), "-")
+	label := notInLabels.ReplaceAllString(strings.ToLower(value), "-")
+	return cmp.Or(strings.Trim(label, "-"), "empty")
 }
