@@ -11,13 +11,15 @@ import (
 	"slices"
 )
 
-// Components describes the software that can go into a node image. It is versions.yaml,
+// Components describes the software that can go into a node image. It is versions.yaml, runtimes.yaml,
 // components.yaml and releases.yaml joined into one YAML document, which package nodeimage decodes.
-var Components = slices.Concat(versions, components, releases)
+var Components = slices.Concat(versions, runtimes, components, releases)
 
 var (
 	//go:embed versions.yaml
 	versions []byte
+	//go:embed runtimes.yaml
+	runtimes []byte
 	//go:embed components.yaml
 	components []byte
 	//go:embed releases.yaml

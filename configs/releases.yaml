@@ -14,7 +14,7 @@
 # - CoreDNS: tianon/dockerfiles, coredns/Dockerfile and its history.
 # - CNI plugins: kops, kubespray and minikube's cni-plugins-latest.hash; all must agree.
 # - Docker, cri-dockerd: minikube, the hash files in deploy/iso/minikube-iso/arch/*/package.
-# - CRI-O: kubespray, as above.
+# - CRI-O, cri-dockerd v0.3: kubespray, as above.
 # - distribution: the Dockerfile of the official registry image.
 # - container images, containerd, runc, and etcd v3.7, which kubespray lacks: any two unrelated
 #   projects that pin the same tag or file to the same checksum.
@@ -249,6 +249,7 @@ releases:
 - name: containerd
   version: v2.4.2
   url: https://github.com/containerd/containerd/releases/download/{version}/containerd-{number}-linux-{arch}.tar.gz
+  checksums: "{url}.sha256sum"
   member: bin/{name}
   sha256:
     v2.4.2/amd64: 35880c1dd4627e8ce56526bfabb39c144e83458ffdb197ce6f05d17d94d7d91e
@@ -298,18 +299,39 @@ releases:
   sha256:
     v28.5.2/amd64: ea90cfd12e1eeb12aa1c971741adb8bd4ed88e2a574eaac13f5029a1dbc6300d
     v28.5.2/arm64: 9e4f82996ab790724094475ebed33a736434bfe5d45231b676fef22ffb80044d
+    v27.3.1/amd64: 9b4f6fe406e50f9085ee474c451e2bb5adb119a03591f467922d3b4e2ddf31d3
+    v27.3.1/arm64: 4da6a6c7502b7ab561675a5ff5ac192d9b49d76d0b8847cf17ade246122279f4
+    v26.1.4/amd64: a9cede81aa3337f310132c2c920dba2edc8d29b7d97065b63ba41cf47ae1ca4f
+    v26.1.4/arm64: 6f1a5fb161aef875d305ee4f79e65492b3c13e90dbe0a339df2ad6515e4f6849
+    v25.0.4/amd64: 23db817b99aac6d5d7fcb1f706e50b5a412d78a9438975d6b4a54c58dc409bfb
+    v25.0.4/arm64: ce7b2ffb522cde59f2bb4b67a17db4aaf66b058532effcd583ab85d02ede529f
 - name: cri-dockerd
   url: https://github.com/Mirantis/cri-dockerd/releases/download/{version}/cri-dockerd-{number}.{arch}.tgz
   member: cri-dockerd/{name}
   sha256:
     v0.4.3/amd64: c94c3d6de364a13375d8d7448e4c64f5cb12960fbb1cdd7ac708bece418e4dba
     v0.4.3/arm64: f1b693ca030f2809b789eacd3fc26ab5f6d85ab68ab184fa3c003572fafe3109
+    v0.3.26/amd64: 87f31c964d974cdce9c883c79b69e355c3c323e51d3a7d36cda140e6df7b8d5a
+    v0.3.26/arm64: d33e46e0d7ce28b22fdf7fa6327961cf0220ec3814fd7cc482f8cb77e7fd986a
 - name: cri-o
   url: https://storage.googleapis.com/cri-o/artifacts/cri-o.{arch}.{version}.tar.gz
+  checksums: "{url}.sha256sum"
   member: cri-o/bin/{name}
   sha256:
     v1.36.1/amd64: d4130449e5b74eede2448864efbca233b819ad0df92a7227780a7b9e4400b2c4
     v1.36.1/arm64: 133eb38d40cd5904b89635c5b30aa41ecf1c8fba56f98a05e067cb6a591ca35e
+    v1.35.6/amd64: 481c1de44de8a71dc299b3605c7b5f6044f656207cf5d39c14d4c840653bb7f5
+    v1.35.6/arm64: 90142d24760afe66fd082a58d2ce752f01aef58b5a2bb96e03dca23e96cff834
+    v1.34.11/amd64: 412d3f0490a37c45933134f4c899cc5b97faf9408a35daf562f672c277d37a0b
+    v1.34.11/arm64: 8c8080cb799155b7a40d706c48fcced6869d8942f321042fc16502b42fcbec26
+    v1.33.12/amd64: a1b0677be57fc803b61fefc31874af0fcedfa3e24b60d636a75e9150a351d657
+    v1.33.12/arm64: b30556d67779e591b4ab449f100764cedfc18700a153d7f5ba648960d3960816
+    v1.32.13/amd64: 27e2bf049f589a568d45c4fdd0eaf119680176c202bd09219f8726ba37f9c21e
+    v1.32.13/arm64: f40004183d93bb203231385b5dd07a32e17eced47213817c1958ccc9eea73f70
+    v1.31.13/amd64: e0231cfdac55c85b0902c97d5836b2467b0354c9c5c43bbef266faae13cbc5e2
+    v1.31.13/arm64: 2415aa2b897bef13d65e45e185d2f4bd628c404d5c5d9419dbf278bf3e64f29a
+    v1.30.13/amd64: 8a40791ee8be099f861574bfca0908fa1c17f9513c47cb8025c833fe59c6c3c7
+    v1.30.13/arm64: f9eda79e902660e8dd53231d533e6f4f0feaa6a3fc1b15bb30b8f17e8d9bf93c
 - name: gvisor
   version: "20260223.0"
   url: https://storage.googleapis.com/gvisor/releases/release/{version}/{uname}/{name}

@@ -6,6 +6,7 @@ package nodeimage
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -46,6 +47,9 @@ func (g *Graph) ModuleVersion(version string) string {
 	}
 	return version
 }
+
+// PinName returns the directory in configs/modules that has the graph's go.mod and go.sum for a version.
+func (g *Graph) PinName(version string) string { return cmp.Or(g.Product, g.Name) + "-" + version }
 
 // Graph returns the named Go build, or nil.
 func (c *Catalog) Graph(name string) *Graph {

@@ -11,6 +11,7 @@ import (
 // Catalog is the parsed configs.Components, which lists everything that can go into a node image.
 type Catalog struct {
 	Kubernetes []KubernetesVersion `yaml:"kubernetes"`
+	Runtimes   []RuntimeProduct    `yaml:"runtimes"`
 	Graphs     []Graph             `yaml:"graphs"`
 	Components []Component         `yaml:"components"`
 	Suite      SuiteTable          `yaml:"suite"`
@@ -30,6 +31,8 @@ type Graph struct {
 	Name    string   `yaml:"name"`
 	Version string   `yaml:"version"` // if empty, versions.yaml supplies the version
 	Modules []string `yaml:"modules"` // all at the same version
+	// Product is set if the graph builds a version of a RuntimeProduct other than the default.
+	Product string `yaml:"-"`
 	// Incompatible marks "+incompatible" modules, which have no go.mod and list their dependencies
 	// in vendor.mod.
 	Incompatible bool `yaml:"incompatible"`

@@ -40,7 +40,7 @@ func TestOwnBinaries(t *testing.T) {
 func runOwnTests(t *testing.T, c *Catalog, g Graph, name string) {
 	t.Helper()
 	dir := t.TempDir()
-	modules := filepath.Join("..", "configs", modulesDir(g.Name, c.VersionOf(g.Name, c.Kubernetes[0])))
+	modules := filepath.Join("..", "configs", "modules", g.PinName(c.VersionOf(g.Name, c.Kubernetes[0])))
 	for from, to := range map[string]string{filepath.Join(modules, "mod"): "go.mod", filepath.Join(modules, "sum"): "go.sum"} {
 		text, err := os.ReadFile(from)
 		if err == nil {

@@ -15,7 +15,6 @@ import (
 
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // SpecError reports an invalid or unsupported field of a Spec.
@@ -75,25 +74,6 @@ func (c *Catalog) check(spec *Spec) error {
 	return nil
 }
 
-// orderRuntimes checks that the Kubernetes version supports the requested runtimes. It also sorts
-// them, so that their order in the spec does not affect the image.
-func (x *Resolver) orderRuntimes() error {
-	for _, name := range x.Spec.Runtimes {
-		runtime, err := cri.Get(name)
-		if err == nil {
-			err = runtime.CheckKubelet(x.K.Version, nil)
-		}
-		if err != nil {
-			return &SpecError{"runtime", err.Error()}
-		}
-	}
-	if len(x.Spec.Runtimes) == 0 {
-		x.Spec.Runtimes = []string{cri.Default}
-	}
-	x.Spec.Runtimes = slices.DeleteFunc(cri.Known(), func(name string) bool { return !slices.Contains(x.Spec.Runtimes, name) })
-	return nil
-}
-
 func (c *Catalog) names() []string {
 	var out []string
 	for _, x := range c.Components {
@@ -136,11 +116,12 @@ func (c *Catalog) Begin(ctx context.Context, spec Spec, env Env) (*Resolver, err
 	if err := x.version(ctx); err != nil {
 		return nil, err
 	}
-	if err := x.orderRuntimes(); err != nil {
-		return nil, err
+	chosen, err := x.chooseRuntimes()
+	if err != nil {
+		return nil, &SpecError{"runtime", err.Error()}
 	}
 	x.R = &Recipe{Format: format, Kubernetes: x.K.Version, Arch: spec.Arch, OS: spec.OS, Env: env.WithDefaults(), Steps: map[string]time.Duration{}}
-	x.R.Unavailable, x.R.pins = spec.Unavailable, map[string]string{}
+	x.R.ChosenVersions, x.R.Unavailable, x.R.pins = chosen, spec.Unavailable, map[string]string{}
 	maps.Copy(x.R.pins, c.ImageDigests)
 	maps.Copy(x.R.pins, spec.Pins)
 	x.R.Base = x.R.pulled(ContainerImage{Ref: c.Base}, c.Base)
@@ -268,6 +249,9 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	if slices.Contains(x.K.Without, g.Name) && !x.fromTree(&g) {
 		return GraphInput{}, &SpecError{FieldKubernetes, fmt.Sprintf("%s cannot be built for %s", g.Name, x.K.Version)}
 	}
+	if err := x.checkCompilable(g); err != nil {
+		return GraphInput{}, err
+	}
 	version := x.C.VersionOf(g.Name, x.K)
 	in := GraphInput{Name: g.Name, Version: version, Modules: g.Modules, CGO: g.CGO, Tags: g.Tags, Estimate: g.Estimate, EarlierSums: g.EarlierSums}
 	if x.fromTree(&g) {
@@ -288,7 +272,7 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	if err := in.addOwn(x.ownOf(g)); err != nil {
 		return in, err
 	}
-	dir := modulesDir(g.Name, version) + "/"
+	dir := path.Join("modules", g.PinName(version)) + "/"
 	var err error
 	in.ModFile, err = fs.ReadFile(configs.Modules, dir+"mod")
 	if err == nil {
@@ -300,8 +284,6 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	in.Mod, in.Sum = DigestOf(in.ModFile), DigestOf(in.SumFile)
 	return in, nil
 }
-
-func modulesDir(graph, version string) string { return path.Join("modules", graph+"-"+version) }
 
 // ownOf returns the kluster main packages in g.Own that must be compiled. It skips those whose
 // binary is unused or is downloaded instead.

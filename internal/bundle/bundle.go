@@ -3,6 +3,7 @@
 package bundle
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -28,7 +29,7 @@ type request struct {
 
 // resolveRequest applies defaults and rejects unavailable versions, runtimes and add-ons.
 func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, addons []string) (request, error) {
-	req := request{runtimes: runtimes, e2e: e2e}
+	req := request{e2e: e2e}
 	if len(addons) > 0 {
 		var err error
 		if req.addons, err = addon.NewJob(env, addons); err != nil {
@@ -55,25 +56,41 @@ func resolveRequest(env *cluster.Env, kubernetes, runtimes []string, e2e bool, a
 			return req, failure.With(err, failure.Hint("use --no-e2e to leave the Kubernetes e2e tests out of the bundle"))
 		}
 	}
-	for _, name := range runtimes {
-		if _, err := cri.Get(name); err != nil {
-			return req, failure.With(fmt.Errorf("--runtime: %w", err), failure.Exit(failure.CodeUsage))
-		}
+	if req.runtimes, err = sortRuntimes(runtimes, catalog.KnownRuntimes()); err != nil {
+		return req, failure.With(fmt.Errorf("--runtime: %w", err), failure.Exit(failure.CodeUsage))
 	}
-	if len(runtimes) == 0 {
-		req.runtimes = []string{cri.Default}
-	}
-	req.runtimes = slices.DeleteFunc(cri.Known(), func(name string) bool { return !slices.Contains(req.runtimes, name) })
 	return req, nil
 }
 
+// sortRuntimes checks the runtimes and their versions, and returns them without duplicates in a fixed order.
+func sortRuntimes(texts []string, known cri.KnownVersions) ([]string, error) {
+	if len(texts) == 0 {
+		return []string{cri.Default}, nil
+	}
+	var sorted []string
+	for _, text := range texts {
+		runtime, versions, err := cri.Parse(text)
+		if err == nil {
+			_, err = known.Resolve(versions)
+		}
+		if err != nil {
+			return nil, err
+		}
+		sorted = append(sorted, cri.Text(runtime.Name, versions))
+	}
+
+	rank := func(text string) int { return slices.Index(cri.Known(), cri.NameOf(text)) }
+	slices.SortFunc(sorted, func(a, b string) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b)) })
+	return slices.Compact(sorted), nil
+}
+
 // images returns the node images to bundle. Each Kubernetes version needs one image per container
-// runtime, and one with all requested runtimes. For e2e tests, each of these also has a variant
-// with the conformance images preloaded. One more image per version has the registry binary.
+// runtime, and one with all that have their default versions. For e2e tests, each of these also has a
+// variant with the conformance images preloaded. One more image per version has the registry binary.
 func (req request) images() []nodeimages.Options {
 	sets := xslices.Map(req.runtimes, func(r string) []string { return []string{r} })
-	if len(req.runtimes) > 1 {
-		sets = append(sets, req.runtimes)
+	if defaults := xslices.Filter(req.runtimes, func(r string) bool { return r == cri.NameOf(r) }); len(defaults) > 1 {
+		sets = append(sets, defaults)
 	}
 	var specs []nodeimages.Options
 	for _, v := range req.kubernetes {

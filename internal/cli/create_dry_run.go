@@ -40,5 +40,5 @@ func describeConfig(cfg *clusterconfig.Cluster) string {
 		roles[n.Role]++
 	}
 	return fmt.Sprintf("cluster %q with %s and %s (%s, %s)", cfg.Name, plural(roles[nodespec.RoleControlPlane], "control plane node"),
-		plural(roles[nodespec.RoleWorker], "worker"), cmp.Or(cfg.Image, "Kubernetes "+cfg.KubernetesVersion), cfg.Runtime)
+		plural(roles[nodespec.RoleWorker], "worker"), cmp.Or(cfg.Image, "Kubernetes "+cfg.KubernetesVersion), cfg.RuntimeText())
 }

@@ -4,11 +4,11 @@ package clusterconfig
 
 import (
 	"net/netip"
-	"slices"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // Cluster is a resolved configuration. All defaults are applied except the node subnet and the API
@@ -31,8 +31,10 @@ type Cluster struct {
 	// ImageFrom selects where the node image comes from. If empty, the fastest available source is
 	// used.
 	ImageFrom string `json:",omitempty"`
-	// Runtime and OCIRuntime are the defaults for nodes that do not set their own.
+	// Runtime and OCIRuntime are the defaults for nodes that do not set their own. Versions has the
+	// versions that were chosen for them.
 	Runtime, OCIRuntime string
+	Versions            cri.Versions `json:",omitempty"`
 	// Ephemeral trades durability for speed: a host power failure may corrupt the cluster.
 	Ephemeral bool
 	// Hardened enables stricter security, such as Secret encryption; see docs/security.md.
@@ -68,31 +70,6 @@ type Cluster struct {
 	Asked v1alpha1.Cluster `json:"-"`
 }
 
-// Runtimes returns the container runtimes that the cluster's default node image must contain.
-func (c *Cluster) Runtimes() []string {
-	return c.defaultImageValues(c.Runtime, func(n Node) string { return n.Runtime })
-}
-
-// OCIRuntimes returns the OCI runtimes that the cluster's default node image must contain.
-func (c *Cluster) OCIRuntimes() []string {
-	return c.defaultImageValues(c.OCIRuntime, func(n Node) string { return n.OCIRuntime })
-}
-
-// defaultImageValues returns the distinct values of one setting, such as the runtime, among the
-// nodes that use the default node image. If there are no such nodes, it returns fallback.
-func (c *Cluster) defaultImageValues(fallback string, get func(Node) string) []string {
-	var names []string
-	for _, n := range c.Nodes {
-		if n.Image == "" && !slices.Contains(names, get(n)) {
-			names = append(names, get(n))
-		}
-	}
-	if len(names) == 0 {
-		names = []string{fallback}
-	}
-	return names
-}
-
 // Node is a resolved node. Cluster.Nodes lists control plane nodes first, and otherwise keeps the
 // requested order.
 type Node struct {
@@ -101,8 +78,10 @@ type Node struct {
 	Image string // "" for the cluster's image
 	// KubernetesVersion is the kubelet version, or "" for the cluster's version.
 	KubernetesVersion string `json:",omitempty"`
-	// Runtime and OCIRuntime are the node's container runtime and OCI runtime.
+	// Runtime and OCIRuntime are the node's container runtime and OCI runtime. Versions has the
+	// versions that were chosen for them.
 	Runtime, OCIRuntime string
+	Versions            cri.Versions `json:",omitempty"`
 	Labels              map[string]string
 	// Taints are passed to kubeadm. They are nil on a schedulable control plane node.
 	Taints []Taint

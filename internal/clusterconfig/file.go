@@ -54,11 +54,11 @@ func (c *Cluster) fileNode(n Node) v1alpha1.Node {
 		Role: string(n.Role), KubernetesVersion: n.KubernetesVersion, Image: n.Image, Labels: n.Labels, Taints: c.fileTaints(n), Env: n.Env,
 		Devices: n.Devices, ExtraPortMappings: filePorts(n.Ports), Patches: n.Patches.file(),
 	}
-	if n.Runtime != c.Runtime {
-		out.Runtime = n.Runtime
+	if n.RuntimeText() != c.RuntimeText() {
+		out.Runtime = n.RuntimeText()
 	}
-	if n.OCIRuntime != c.OCIRuntime {
-		out.OCIRuntime = n.OCIRuntime
+	if n.OCIText() != c.OCIText() {
+		out.OCIRuntime = n.OCIText()
 	}
 	if n.CPUs != 0 {
 		out.CPUs = v1alpha1.Number(strconv.FormatFloat(n.CPUs, 'f', -1, 64))

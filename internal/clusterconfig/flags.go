@@ -6,6 +6,7 @@ import (
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 )
 
@@ -51,6 +52,8 @@ type Options struct {
 	Runtimes []string
 	// OCIRuntimes are the supported OCI runtimes. The first is the default.
 	OCIRuntimes []string
+	// RuntimeVersions are the known versions of both kinds of runtime.
+	RuntimeVersions cri.KnownVersions
 	// ImageSources are the valid values of imageFrom.
 	ImageSources []string
 	// Addons are the available add-ons. PodNetworks are the add-ons that replace kluster's built-in

@@ -19,7 +19,7 @@ func resolveNodes(w *rawConfig, c *Cluster, o Options, p *problems) {
 		role := nodespec.Role(oneOf("role", spec.Role, nodeRoles, field+".role", p))
 		count := bounded(field+".count", spec.Count, 1, MaxNodes, 1, p)
 		n := resolveNode(w, spec, field, o, p)
-		n.Runtime, n.OCIRuntime = nodeRuntimes(spec, c, field, o, p)
+		resolveNodeRuntimes(&n, spec, c, field, o, p)
 		if i < len(w.nodePatches) {
 			n.Patches = w.nodePatches[i]
 		}

@@ -40,8 +40,7 @@ func resolve(w rawConfig, o Options, p *problems) (*Cluster, error) {
 	}
 	c.KubeadmDefaults = w.KubeadmDefaults != nil && *w.KubeadmDefaults
 	resolveVersion(&w, c, o, p)
-	c.Runtime = oneOf("container runtime", w.Runtime, o.Runtimes, "runtime", p)
-	c.OCIRuntime = oneOf("OCI runtime", w.OCIRuntime, o.OCIRuntimes, "ociRuntime", p)
+	resolveRuntimes(&w, c, o, p)
 	c.Name = cmp.Or(w.Name, c.Naming.DefaultCluster())
 	resolveNodes(&w, c, o, p)
 	resolveNetworking(&w, c, o, p)

@@ -81,7 +81,7 @@ func (c *Cluster) Lacking() []Problem {
 		if unknown != nil || version == "" { // checked elsewhere
 			continue
 		}
-		if err := runtime.CheckKubelet(version, nil); err != nil {
+		if err := runtime.CheckKubelet(version, n.Versions); err != nil {
 			list = append(list, Problem{Field: "runtime", Message: err.Error()})
 			break
 		}

@@ -45,8 +45,8 @@ func checkDevices(host provider.Host, n clusterconfig.Node) error {
 			"run kluster on that host, or use --privileged and a hostPath volume")
 	}
 	runtime, err := cri.Get(n.Runtime)
-	if err == nil && !runtime.SupportsCDI && slices.ContainsFunc(n.Devices, devices.IsCDI) {
-		return cluster.PreconditionError(fmt.Errorf("node %s cannot use CDI devices with the runtime %s", n.Name, n.Runtime), "use containerd or cri-o, or list device paths")
+	if err == nil && !runtime.At(n.Versions).SupportsCDI && slices.ContainsFunc(n.Devices, devices.IsCDI) {
+		return cluster.PreconditionError(fmt.Errorf("node %s cannot use CDI devices with the runtime %s", n.Name, n.RuntimeText()), "use containerd 2 or cri-o, or list device paths")
 	}
 	return err
 }

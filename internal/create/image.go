@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -27,16 +28,11 @@ type preloaded struct{ pause, busybox, provisioner string }
 // Kubernetes version if none exists.
 func ensureImage(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot, step status.Step) (preloaded, error) {
 	forgetSavedImage(ctx, b.Batch, from)
-	fallback := b.Cfg.Image
-	if fallback == "" {
-		var err error
-		if fallback, err = findImage(ctx, b.Env, b.Cfg, from, step); err != nil {
-			return preloaded{}, err
-		}
+	refs, err := findImages(ctx, b.Env, b.Cfg, from, step)
+	if err != nil {
+		return preloaded{}, err
 	}
-	for _, n := range b.Cfg.Nodes {
-		b.Image[n.Name] = cmp.Or(n.Image, fallback)
-	}
+	maps.Copy(b.Image, refs)
 	for _, ref := range slices.Compact(slices.Sorted(maps.Values(b.Image))) {
 		if err := nodeimages.Offer(ctx, b.Env, ref, step); err != nil {
 			return preloaded{}, err
@@ -45,29 +41,52 @@ func ensureImage(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Sna
 	return checkImages(ctx, b)
 }
 
-// DefaultImage returns the image that Run would use for the nodes that do not set their own. It pulls
-// or builds that image if necessary.
-func DefaultImage(ctx context.Context, env *cluster.Env, config *clusterconfig.Cluster) (string, error) {
-	if config.Image != "" {
-		return config.Image, nil
-	}
+// NodeImages returns the image that Run would use for each node, by node name. It pulls or builds the
+// default images if necessary.
+func NodeImages(ctx context.Context, env *cluster.Env, config *clusterconfig.Cluster) (map[string]string, error) {
 	if release, err := cache.UseCache(ctx, env.CacheDir); err == nil { // see Run
 		defer release()
 	}
 	cfg := *config
-	return findImage(ctx, env, &cfg, nil, status.Hidden(env.Reporter))
+	return findImages(ctx, env, &cfg, nil, status.Hidden(env.Reporter))
 }
 
-// findImage returns the node image for the cluster's Kubernetes version. If that version is
+// findImages returns the image of each node. Nodes that name none share an image if they chose the same
+// versions of their runtimes.
+func findImages(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot, step status.Step) (map[string]string, error) {
+	refs := map[string]string{}
+	for _, n := range cfg.Nodes {
+		refs[n.Name] = cmp.Or(n.Image, cfg.Image)
+	}
+
+	for _, first := range cfg.Nodes {
+		if refs[first.Name] != "" {
+			continue
+		}
+		group := xslices.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return n.Image == "" && maps.Equal(n.Versions, first.Versions) })
+		spec := nodeimages.Options{
+			Runtimes:    xslices.Map(group, clusterconfig.Node.RuntimeText),
+			Extra:       append(xslices.Map(group, clusterconfig.Node.OCIText), loadbalancer.Get(cfg.Networking.APIBalancer).Name),
+			Conformance: from != nil && from.Content.Conformance,
+		}
+		ref, err := findImage(ctx, env, cfg, spec, step)
+		if err != nil {
+			return nil, err
+		}
+		for _, n := range group {
+			refs[n.Name] = ref
+		}
+	}
+	return refs, nil
+}
+
+// findImage returns a node image for the cluster's Kubernetes version. If that version is
 // unavailable, it may switch the cluster to a fallback patch release.
-func findImage(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot, step status.Step) (ref string, err error) {
-	balancer := loadbalancer.Get(cfg.Networking.APIBalancer).Name
+func findImage(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, spec nodeimages.Options, step status.Step) (ref string, err error) {
 	asked := cfg.KubernetesVersion
 	cfg.KubernetesVersion, err = kubeversion.OrSubstitute(asked, cfg.Substitutes[asked], env.Reporter.Note, func(version string) (err error) {
-		ref, err = nodeimages.Find(ctx, env, nodeimages.Options{
-			Kubernetes: version, Runtimes: cfg.Runtimes(), Extra: append(cfg.OCIRuntimes(), balancer),
-			Conformance: from != nil && from.Content.Conformance,
-		}, cfg.ImageFrom, step)
+		spec.Kubernetes = version
+		ref, err = nodeimages.Find(ctx, env, spec, cfg.ImageFrom, step)
 		return err
 	})
 	return ref, err
@@ -89,6 +108,9 @@ func checkImages(ctx context.Context, b *provision.Imaged) (preloaded, error) {
 		}
 		if err := checkImage(b.Cfg, n, ref, m); err != nil {
 			return images, err
+		}
+		if note := nodeimages.SkewNote(n.Runtime, m, cmp.Or(n.KubernetesVersion, m.Kubernetes)); note != "" && !slices.Contains(b.Notes, note) {
+			b.Note(note)
 		}
 		if i > 0 {
 			if err := clusterconfig.CheckSkew(m.Kubernetes, b.Cfg.KubernetesVersion); err != nil {

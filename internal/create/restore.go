@@ -52,13 +52,13 @@ func forgetSavedImage(ctx context.Context, b *provision.Batch, from *snapshotfmt
 	if from == nil || ref != from.Setup.Config.Cluster.Image || !strings.HasPrefix(ref, nodespec.ImageRepository+":") {
 		return
 	}
-	if err := canRun(ctx, b.Provider, ref, b.Cfg.Nodes[0]); err != nil {
+	if err := canRun(ctx, b.Provider, ref, b.Cfg.Nodes); err != nil {
 		b.Note(fmt.Sprintf("using the default node image instead of the snapshot's %s: %v", ref, err))
 		b.Cfg.Image = ""
 	}
 }
 
-func canRun(ctx context.Context, p provider.Provider, ref string, n clusterconfig.Node) error {
+func canRun(ctx context.Context, p provider.Provider, ref string, nodes []clusterconfig.Node) error {
 	img, err := p.Image(ctx, ref)
 	if err != nil {
 		return err
@@ -67,8 +67,12 @@ func canRun(ctx context.Context, p provider.Provider, ref string, n clusterconfi
 	if err != nil {
 		return err
 	}
-	_, err = nodeimages.RunsOf(n, holds)
-	return err
+	for _, n := range nodes {
+		if err := nodeimages.Suits(n, holds); err != nil && n.Image == "" {
+			return err
+		}
+	}
+	return nil
 }
 
 // readSnapshot reads the snapshot's etcd data. Its result is nil if there is no snapshot.

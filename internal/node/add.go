@@ -29,7 +29,7 @@ type AddOptions struct {
 	Cluster string
 	Role    nodespec.Role
 	Count   int
-	// Runtime and OCIRuntime default to those of the first running control plane.
+	// Runtime and OCIRuntime may have versions. They default to those of the first running control plane.
 	Runtime, OCIRuntime string
 	// Image is the node image. By default, an existing node's image is reused if it has both runtimes.
 	Image string
@@ -50,6 +50,8 @@ type addition struct {
 	locked   *change.Cluster
 	batch    *provision.Batch
 	add      AddOptions
+	image    string              // the new nodes' image; until the step "check", it is "" if an existing node has it
+	runtimes clusterconfig.Node  // the new nodes' runtimes
 	change   string              // unique ID of this Add call
 	existing []apiservers.Member // the nodes that existed before Add
 	source   apiservers.Member   // the control plane that new nodes copy their files from
@@ -103,10 +105,11 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 		return nil, err
 	}
 	// Get the image before taking the lock, so that an image build does not block other commands.
-	if err := ensureImage(ctx, env, &opt, unlocked.Machines); err != nil {
+	image, err := ensureImage(ctx, env, opt, unlocked.Machines)
+	if err != nil {
 		return nil, err
 	}
-	a := &addition{batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, change: rand.Text()}
+	a := &addition{batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, image: image, change: rand.Text()}
 	if _, err := change.Run(ctx, env, how, a.run); err != nil {
 		return nil, err
 	}
@@ -148,11 +151,11 @@ func (o AddOptions) validate() error {
 		errs = append(errs, fmt.Errorf("invalid node count %d: must be from 1 to %d", o.Count, clusterconfig.MaxNodes))
 	}
 	if o.Runtime != "" {
-		_, err := cri.Get(o.Runtime)
-		errs = append(errs, err, cri.Together(o.Runtime, o.OCIRuntime))
+		_, _, err := cri.Parse(o.Runtime)
+		errs = append(errs, err, cri.Together(cri.NameOf(o.Runtime), cri.NameOf(o.OCIRuntime)))
 	}
 	if o.OCIRuntime != "" {
-		_, err := cri.GetOCI(o.OCIRuntime)
+		_, _, err := cri.ParseOCI(o.OCIRuntime)
 		errs = append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {

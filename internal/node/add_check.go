@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -112,12 +113,12 @@ func configOf(ctx context.Context, client kubernetes.Interface, name, key string
 
 // chooseImage chooses and validates the new nodes' image and runtimes.
 func (a *addition) chooseImage(ctx context.Context) error {
-	if a.add.OCIRuntime == "" && (a.add.Runtime == "" || a.add.Runtime == a.source.NodeConf.Runtime) {
-		a.add.OCIRuntime = a.source.NodeConf.OCIRuntime
+	holds, err := nodeparts.Manifest(ctx, a.batch.Env, a.source.Node)
+	if err != nil {
+		return err
 	}
-	a.add.Runtime = cmp.Or(a.add.Runtime, a.source.NodeConf.Runtime)
-	want := clusterconfig.Node{Runtime: a.add.Runtime, OCIRuntime: a.add.OCIRuntime}
-	ref := cmp.Or(a.add.Image, a.imageWith(want))
+	want := a.add.runtimes(a.source.NodeConf, holds)
+	ref := cmp.Or(a.image, a.imageWith(want))
 	if err := nodeimages.Offer(ctx, a.batch.Env, ref, a.batch.Reporter); err != nil {
 		return err
 	}
@@ -137,7 +138,10 @@ func (a *addition) chooseImage(ctx context.Context) error {
 			return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
 		}
 	}
-	a.add.Image, a.placed.Runs[""] = ref, held
+	if note := nodeimages.SkewNote(want.Runtime, m, m.Kubernetes); note != "" {
+		a.batch.Note(note)
+	}
+	a.image, a.runtimes, a.placed.Runs[""] = ref, want, held
 	a.batch.Cfg.KubernetesVersion = m.Kubernetes
 	return nil
 }
@@ -178,11 +182,12 @@ func (a *addition) chooseNodes(context.Context) error {
 			"create the cluster with a larger networking.nodeSubnet; the remaining addresses are reserved for LoadBalancer Services")
 	}
 	for i := range a.add.Count {
-		n := clusterconfig.Node{Name: names[i], Role: a.add.Role, Runtime: a.add.Runtime, OCIRuntime: a.add.OCIRuntime}
+		n := a.runtimes
+		n.Name, n.Role = names[i], a.add.Role
 		if a.controlPlanesAdded() {
 			n.Taints, n.KeepExcludeLB = a.controlPlaneTaints()
 		}
-		a.placed.Addrs[n.Name], a.placed.Image[n.Name], a.placed.Runs[n.Name] = addrs[i], a.add.Image, a.placed.Runs[""]
+		a.placed.Addrs[n.Name], a.placed.Image[n.Name], a.placed.Runs[n.Name] = addrs[i], a.image, a.placed.Runs[""]
 		a.batch.Cfg.Nodes = append(a.batch.Cfg.Nodes, n)
 	}
 	if note := evenNote(a.batch.Cfg.Name, len(apiservers.Backends(a.existing))+a.add.Count); a.controlPlanesAdded() && note != "" {

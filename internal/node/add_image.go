@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -8,40 +9,54 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/provider"
 )
 
+// runtimes returns the new nodes' runtimes. The defaults come from the configuration and the software of an
+// existing node, because a swap may have changed both.
+func (o AddOptions) runtimes(like nodespec.Node, holds nodespec.Manifest) clusterconfig.Node {
+	inherited := cri.Versions(holds.ChosenVersions)
+	if o.Image != "" { // the image has its own versions
+		inherited = nil
+	}
+	runtimeText := cmp.Or(o.Runtime, cri.Text(like.Runtime, inherited))
+	ociText := o.OCIRuntime
+	if ociText == "" && cri.NameOf(runtimeText) == like.Runtime {
+		ociText = cri.Text(cmp.Or(like.OCIRuntime, cri.Runc), inherited)
+	}
+
+	_, versions, _ := cri.Parse(runtimeText) // validate has accepted both
+	_, ociVersions, _ := cri.ParseOCI(ociText)
+	return clusterconfig.Node{Runtime: cri.NameOf(runtimeText), OCIRuntime: cri.NameOf(ociText), Versions: versions.With(ociVersions)}
+}
+
 // ensureImage finds or builds a node image if none of the cluster's images has the requested
 // runtimes. It ignores other problems, because the check step reports them later.
-func ensureImage(ctx context.Context, env *cluster.Env, opt *AddOptions, machines []provider.Node) error {
-	if err := hostcheck.KVM(ctx, env, opt.OCIRuntime); err != nil {
-		return err
+func ensureImage(ctx context.Context, env *cluster.Env, opt AddOptions, machines []provider.Node) (string, error) {
+	if err := hostcheck.KVM(ctx, env, cri.NameOf(opt.OCIRuntime)); err != nil {
+		return "", err
 	}
 	controlPlane := slices.IndexFunc(machines, func(n provider.Node) bool { return cluster.IsControlPlane(n) && n.State == provider.StateRunning })
 	if opt.Image != "" || controlPlane < 0 {
-		return nil
+		return opt.Image, nil
 	}
-	want := clusterconfig.Node{Runtime: opt.Runtime, OCIRuntime: opt.OCIRuntime}
-	if want.Runtime == "" {
-		// Query the node, because a runtime swap may have installed a runtime that its image lacks.
-		now, err := cluster.RuntimeOf(ctx, env.Provider, machines[controlPlane])
-		if err != nil {
-			return nil
-		}
-		want.Runtime = now.Name
+	conf, confErr := cluster.NodeConf(ctx, env.Provider, machines[controlPlane])
+	holds, holdsErr := nodeparts.Manifest(ctx, env, machines[controlPlane])
+	if confErr != nil || holdsErr != nil {
+		return "", nil
 	}
-	now, err := nodeparts.Manifest(ctx, env, machines[controlPlane])
-	if err != nil || cri.Together(want.Runtime, want.OCIRuntime) != nil || slices.ContainsFunc(machines, func(n provider.Node) bool { return nodeimages.NodeHas(n, want, now.Kubernetes) }) {
-		return nil
+
+	want := opt.runtimes(conf, holds)
+	hasImage := slices.ContainsFunc(machines, func(n provider.Node) bool { return nodeimages.NodeHas(n, want, holds.Kubernetes) })
+	if hasImage || cri.Together(want.Runtime, want.OCIRuntime) != nil {
+		return "", nil
 	}
-	spec := nodeimages.Options{Kubernetes: now.Kubernetes, Runtimes: []string{want.Runtime}}
-	if want.OCIRuntime != "" {
-		spec.Extra = []string{want.OCIRuntime}
-	}
+	spec := nodeimages.Options{Kubernetes: holds.Kubernetes, Runtimes: []string{want.RuntimeText()}, Extra: []string{want.OCIText()}}
 	step := env.Reporter.Step("Preparing the node image", 0)
-	opt.Image, err = nodeimages.Find(ctx, env, spec, "", step)
+	ref, err := nodeimages.Find(ctx, env, spec, "", step)
 	step.End(err)
-	return err
+	return ref, err
 }

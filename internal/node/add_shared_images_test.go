@@ -14,7 +14,7 @@ import (
 // loadImage makes every node list an image.
 func (g *growing) loadImage() {
 	g.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
-		if !slices.Equal(cmd.Args, cri.All()[0].Holds) {
+		if !slices.Equal(cmd.Args, cri.All()[0].InventoryCommand) {
 			return g.handle(ctx, n, cmd)
 		}
 		fmt.Fprint(cmd.Stdout, "images\n"+`{"images": [{"id": "1", "repoTags": ["app:1"]}]}`)

@@ -82,12 +82,12 @@ func (e *engine) hostProxy(ctx context.Context) (string, error) {
 
 // nodeImages does not use the images' IDs, because an image gets another ID when it is pushed.
 func (e *engine) nodeImages(ctx context.Context, cfg *clusterconfig.Cluster) ([]input, error) {
-	fallback, err := create.DefaultImage(ctx, e.env, cfg)
+	refs, err := create.NodeImages(ctx, e.env, cfg)
 	if err != nil {
 		return nil, err
 	}
 	var inputs []input
-	for _, ref := range xslices.Distinct(xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, fallback) })) {
+	for _, ref := range xslices.Distinct(xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return refs[n.Name] })) {
 		img, err := e.env.Provider.Image(ctx, ref)
 		if errors.Is(err, provider.ErrNotFound) {
 			err = fmt.Errorf("image %q: %w", ref, cluster.ErrNoImage)

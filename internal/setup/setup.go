@@ -146,6 +146,7 @@ func Config() (clusterconfig.Options, error) {
 		KubernetesVersions: catalog.Versions(),
 		Runtimes:           cri.Known(),
 		OCIRuntimes:        cri.OCINames(),
+		RuntimeVersions:    catalog.KnownRuntimes(),
 		PathExists: func(path string) bool {
 			_, err := os.Stat(path)
 			return err == nil

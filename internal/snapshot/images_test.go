@@ -32,7 +32,7 @@ func savedFrom(t *testing.T, builds buildOn) (nodes []string, saved []snapshotfm
 		switch {
 		case builds[n.Name] == "":
 			return others(ctx, n, cmd)
-		case slices.Equal(cmd.Args, containerd.Holds):
+		case slices.Equal(cmd.Args, containerd.InventoryCommand):
 			fmt.Fprintf(cmd.Stdout, "images\n"+`{"images": [{"id": %q, "repoTags": ["example.test/app:dev"]}]}`, id)
 		case slices.Contains(cmd.Args, id.Encoded()):
 			nodes = append(nodes, n.Name)

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,10 +16,12 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/hostport"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -46,8 +49,7 @@ func (s *saver) readSetup(ctx context.Context) error {
 	manifest, err := nodeimages.ManifestOf(provider.Image{Labels: first.Labels})
 	s.content.Kubernetes, s.content.Arch, s.content.Subnets = s.facts.Kubernetes, manifest.Arch, s.facts.Subnets
 	s.content.Conformance = nodeimages.HasConformance(manifest)
-	s.recordNodes(ctx)
-	return err
+	return errors.Join(err, s.recordNodes(ctx))
 }
 
 func (s *saver) readKeys(ctx context.Context, from provider.Node) error {
@@ -72,18 +74,23 @@ func (s *saver) readPorts(ctx context.Context) error {
 
 // recordNodes updates the snapshot's cluster configuration to match the current nodes. Since the
 // cluster was created, nodes may have been added, removed, upgraded or switched to another runtime.
-func (s *saver) recordNodes(ctx context.Context) {
+func (s *saver) recordNodes(ctx context.Context) error {
 	was, is := s.setup.Config, &s.setup.Config
 	upgraded := was.Cluster.KubernetesVersion != s.facts.Kubernetes
 	is.Nodes, is.Cluster.KubernetesVersion = nil, s.facts.Kubernetes
-	is.Cluster.Runtime, is.Cluster.OCIRuntime = s.members[0].NodeConf.Runtime, s.members[0].NodeConf.OCIRuntime
 	for i, now := range cluster.DescribeLive(ctx, s.Provider, apiservers.MachinesIn(s.members)) {
 		conf := s.members[i].NodeConf
 		n := was.Another(conf.Role)
 		if at := slices.IndexFunc(was.Nodes, func(n clusterconfig.RecordedNode) bool { return n.Name == now.Name }); at >= 0 {
 			n = was.Nodes[at]
 		}
-		n.Name, n.Spec.Runtime, n.Spec.OCIRuntime, n.Spec.KubernetesVersion = now.Name, conf.Runtime, conf.OCIRuntime, ""
+		holds, err := nodeparts.Manifest(ctx, s.Env, s.members[i].Node)
+		if err != nil {
+			return err
+		}
+		n.Name, n.Spec.KubernetesVersion = now.Name, ""
+		n.Spec.Runtime = cri.Text(conf.Runtime, holds.ChosenVersions)
+		n.Spec.OCIRuntime = cri.Text(cmp.Or(conf.OCIRuntime, cri.Runc), holds.ChosenVersions)
 		if upgraded {
 			n.Spec.Image, is.Cluster.Image = "", ""
 		}
@@ -98,6 +105,8 @@ func (s *saver) recordNodes(ctx context.Context) {
 		s.content.Nodes = append(s.content.Nodes, saved)
 	}
 	is.Nodes[0].Patches = was.Nodes[0].Patches // the first node's patches apply to the whole cluster
+	is.Cluster.Runtime, is.Cluster.OCIRuntime = is.Nodes[0].Spec.Runtime, is.Nodes[0].Spec.OCIRuntime
+	return nil
 }
 
 // dropRemovedMetadata deletes labels and taints from the snapshot's cluster configuration if the

@@ -11,13 +11,16 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
@@ -43,7 +46,7 @@ func planNodes(ctx context.Context, c *change.Cluster, opt *Options) ([]*node, e
 			err = n.checkVersion(catalog, nodes[0].from)
 		}
 		if err == nil && n.due() {
-			err = n.checkMounts(ctx)
+			err = steps.InOrder(ctx, n.checkRuntime, n.checkMounts)
 		}
 		if err == nil && n.due() {
 			err = cluster.RefuseReplaced(ctx, n.drain.Provider, n.drain.Machine, "an upgrade", isUpgraded)
@@ -112,6 +115,22 @@ func (n *node) checkVersion(catalog *nodeimage.Catalog, clusterVersion string) e
 		err = failure.With(err, failure.Hint("upgrade one minor version at a time, starting with: kluster upgrade --to %s", next))
 	}
 	return &cluster.InputError{Err: err}
+}
+
+// checkRuntime rejects an upgrade to a kubelet that cannot use the node's container runtime.
+func (n *node) checkRuntime(ctx context.Context) error {
+	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
+	if err != nil {
+		return err
+	}
+	if err := runtime.CheckKubelet(n.opt.To, nodeimages.VersionsOf(n.holds)); err != nil {
+		return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Machine.Name, err),
+			failure.Hint("swap the runtime first: kluster runtime swap --cluster %s --to %s --all", n.opt.Cluster, cri.Default))}
+	}
+	if note := nodeimages.SkewNote(runtime.Name, n.holds, n.opt.To); note != "" && n.first {
+		n.drain.Reporter.Note("after the upgrade, %s", note)
+	}
+	return nil
 }
 
 func minor(version string) (n int) {

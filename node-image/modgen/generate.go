@@ -26,8 +26,19 @@ type job struct {
 	tests    []string // packages that are compiled to test binaries
 }
 
-// jobs returns one job for each go.mod that the supported Kubernetes versions need.
+// jobs returns one job for each go.mod that the supported versions of Kubernetes and the runtimes need.
 func jobs(c *nodeimage.Catalog) []job {
+	out := jobsOf(c)
+	for _, product := range c.Runtimes {
+		for _, version := range c.CompilableVersions(product.Name)[1:] {
+			isDefault := func(j job) bool { return j.graph.Product == "" }
+			out = append(out, slices.DeleteFunc(jobsOf(c.AtVersion(product.Name, version)), isDefault)...)
+		}
+	}
+	return out
+}
+
+func jobsOf(c *nodeimage.Catalog) []job {
 	var out []job
 	seen := map[string]bool{}
 	for _, k := range c.Kubernetes {

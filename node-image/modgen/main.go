@@ -42,7 +42,7 @@ func run(ctx context.Context, dir string, want []string) error {
 		return err
 	}
 	for _, j := range jobs(c) {
-		out := filepath.Join(dir, j.graph.Name+"-"+j.version)
+		out := filepath.Join(dir, j.graph.PinName(j.version))
 		_, err := os.Stat(filepath.Join(out, "mod"))
 		if slices.Contains(want, filepath.Base(out)) || (len(want) == 0 && err != nil) {
 			fmt.Fprintln(os.Stderr, out)

@@ -13,9 +13,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 	"github.com/kluster-project/kluster/provider"
@@ -241,7 +243,7 @@ func (r *request) findCompatible(ctx context.Context) (*found, error) {
 	for _, img := range local {
 		manifest, err := ManifestOf(img)
 		if err != nil || manifest.Kubernetes != want.Kubernetes || manifest.Arch != want.Arch || hasCustom(manifest) ||
-			!containsAll(manifest.Runtimes, want.Runtimes) || !containsAll(ExtraOf(manifest), spec.Extra) || spec.Conformance && !HasConformance(manifest) {
+			!hasRuntimes(manifest, spec) || spec.Conformance && !HasConformance(manifest) {
 			continue
 		}
 		for _, ref := range img.Refs {
@@ -258,6 +260,16 @@ func (r *request) findCompatible(ctx context.Context) (*found, error) {
 	})
 	manifest, err := ManifestOf(matches[ref])
 	return &found{ref: ref, otherRelease: true, otherCompiled: hasCompiled(manifest)}, err
+}
+
+// hasRuntimes reports whether an image has the runtimes and the extra layers of a valid spec.
+func hasRuntimes(m nodespec.Manifest, spec Options) bool {
+	names, versions, _ := cri.ParseAll(spec.Runtimes, spec.Extra)
+	if len(versions) > 0 && !m.ConfiguresVersions {
+		return false
+	}
+	return containsAll(m.Runtimes, names) && containsAll(ExtraOf(m), xslices.Map(spec.Extra, cri.NameOf)) &&
+		len(Differing(m, versions, cri.Products()...)) == 0
 }
 
 // hasCompiled reports whether an image has compiled components in place of downloaded ones.
@@ -302,9 +314,5 @@ func containsAll(have, wanted []string) bool {
 // that the node configuration requires.
 func NodeHas(n provider.Node, want clusterconfig.Node, kubernetes string) bool {
 	manifest, err := ManifestOf(provider.Image{Labels: n.Labels})
-	if err != nil || manifest.Kubernetes != kubernetes {
-		return false
-	}
-	_, err = RunsOf(want, manifest)
-	return err == nil
+	return err == nil && manifest.Kubernetes == kubernetes && Suits(want, manifest) == nil
 }

@@ -125,8 +125,7 @@ func (r *request) refs(ctx context.Context, unavailable []string) ([]string, err
 // CurrentRefs returns the possible names of an up-to-date node image with the same Kubernetes
 // version and runtimes as manifest.
 func CurrentRefs(ctx context.Context, env *cluster.Env, manifest nodespec.Manifest) ([]string, error) {
-	spec := Options{Kubernetes: manifest.Kubernetes, Arch: manifest.Arch, Runtimes: manifest.Runtimes, Extra: ExtraOf(manifest)}
-	r, err := newRequest(ctx, env, spec, status.Discard)
+	r, err := newRequest(ctx, env, SpecOf(manifest), status.Discard)
 	if err != nil {
 		return nil, err
 	}

@@ -58,6 +58,13 @@ func OpenParts(ctx context.Context, env *cluster.Env, spec Options, dirs []strin
 // Close releases the lock on kluster's cache, if p holds it.
 func (p *Parts) Close() { p.f.close() }
 
+// Only returns a view of some of the directories. It is valid until p is closed.
+func (p *Parts) Only(dirs ...string) *Parts {
+	view := *p
+	view.Layers = slices.DeleteFunc(slices.Clone(p.Layers), func(l Layer) bool { return !slices.Contains(dirs, l.Dir) })
+	return &view
+}
+
 // findLayers looks up the layer of each directory.
 func (p *Parts) findLayers(ctx context.Context, dirs []string) error {
 	img, sizes, err := p.describe(ctx)

@@ -1,6 +1,7 @@
 package nodeimages
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ import (
 
 // Runs describes the container and OCI runtimes available on a node.
 type Runs struct {
-	// Runtime is the container runtime that the node uses.
+	// Runtime is the container runtime that the node uses, at the version in its image.
 	Runtime cri.Runtime
 	// Held names all container runtimes in the node's image.
 	Held []string
@@ -28,7 +29,7 @@ func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 	r := Runs{Held: m.Runtimes, OCI: OCIOf(m)}
 	if !slices.Contains(r.Held, n.Runtime) {
 		return r, fmt.Errorf("the image has %s but not container runtime %s; to build an image with it, run: kluster build node-image --runtime %s",
-			strings.Join(r.Held, ", "), n.Runtime, n.Runtime)
+			strings.Join(r.Held, ", "), n.Runtime, n.RuntimeText())
 	}
 	oci, err := cri.GetOCI(n.OCIRuntime)
 	if err != nil {
@@ -38,10 +39,30 @@ func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 		return r, fmt.Errorf("the image has %s but not OCI runtime %s; to build an image with it, run: kluster build node-image --oci-runtime %s",
 			strings.Join(r.OCI, ", "), oci.Name, oci.Name)
 	}
-	if r.Runtime, err = cri.Get(n.Runtime); err != nil {
+	if other := Differing(m, n.Versions, n.Versions.Products()...); len(other) > 0 {
+		product := other[0]
+		return r, fmt.Errorf("the image has %s %s, not %s; to build an image with it, run: kluster build node-image --runtime %s --oci-runtime %s",
+			product, cmp.Or(VersionsOf(m)[product], "of an unknown version"), n.Versions[product], n.RuntimeText(), cri.Text(oci.Name, n.Versions))
+	}
+	runtime, err := cri.Get(n.Runtime)
+	if err != nil {
 		return r, err
 	}
+	r.Runtime = runtime.At(VersionsOf(m))
 	return r, cri.Together(n.Runtime, n.OCIRuntime)
+}
+
+// Suits is like RunsOf for an image that the user did not name. Such an image must also have the default
+// versions wherever the node chooses none.
+func Suits(n clusterconfig.Node, m nodespec.Manifest) error {
+	runs, err := RunsOf(n, m)
+	if err != nil {
+		return err
+	}
+	if other := Differing(m, n.Versions, slices.Concat(runs.Runtime.Products, []string{cri.Runc})...); len(other) > 0 {
+		return fmt.Errorf("the image has %s %s, not the default version", other[0], m.ChosenVersions[other[0]])
+	}
+	return nil
 }
 
 // Classes returns the OCI runtimes that pods on the node can select by RuntimeClass.

@@ -85,13 +85,14 @@ func Matches(wanted, version string) bool {
 	return wanted == version || wanted == semver.MajorMinor(version) || wanted == semver.Major(version)
 }
 
-// Text returns a runtime's name with the versions of its products, in the form that Parse reads.
-func (r Runtime) Text(v Versions) string { return v.text(r.Name, r.Products) }
+// Text returns the name of a container runtime or an OCI runtime with the versions of its products, in the
+// form that Parse or ParseOCI reads.
+func Text(name string, v Versions) string {
+	products := OCI{Name: name}.Products()
+	if runtime, err := Get(name); err == nil && name != "" {
+		products = runtime.Products
+	}
 
-// Text returns an OCI runtime's name and version, in the form that ParseOCI reads.
-func (o OCI) Text(v Versions) string { return v.text(o.Name, o.Products()) }
-
-func (v Versions) text(name string, products []string) string {
 	text := name
 	for _, product := range products {
 		if v[product] == "" {
@@ -137,3 +138,82 @@ func (v Versions) Only(products ...string) Versions {
 
 // Products returns the listed products in alphabetical order.
 func (v Versions) Products() []string { return slices.Sorted(maps.Keys(v)) }
+
+// ParseAll reads the container runtimes of one node image, and the OCI runtimes among its extra layers. It
+// returns the names of the container runtimes in the order of Known, or the default if there are none.
+func ParseAll(runtimes, extra []string) ([]string, Versions, error) {
+	var all Versions
+	texts := map[string]string{}
+	for _, text := range runtimes {
+		runtime, versions, err := Parse(text)
+		if err != nil {
+			return nil, nil, err
+		}
+		if other := texts[runtime.Name]; other != "" && other != Text(runtime.Name, versions) {
+			return nil, nil, fmt.Errorf("one node image cannot hold both %s and %s", other, text)
+		}
+		texts[runtime.Name] = Text(runtime.Name, versions)
+		if all, err = all.join(versions); err != nil {
+			return nil, nil, err
+		}
+	}
+
+	for _, text := range extra {
+		if text == NameOf(text) {
+			continue
+		}
+		_, versions, err := ParseOCI(text)
+		if err != nil {
+			return nil, nil, err
+		}
+		if all, err = all.join(versions); err != nil {
+			return nil, nil, err
+		}
+	}
+
+	if len(texts) == 0 {
+		return []string{Default}, all, nil
+	}
+	return slices.DeleteFunc(Known(), func(name string) bool { return texts[name] == "" }), all, nil
+}
+
+// join is like With, but fails if the sets disagree.
+func (v Versions) join(other Versions) (Versions, error) {
+	for _, product := range other.Products() {
+		if v[product] != "" && v[product] != other[product] {
+			return nil, fmt.Errorf("one node image cannot hold both %s %s and %s", product, v[product][1:], other[product][1:])
+		}
+	}
+	return v.With(other), nil
+}
+
+// KnownVersions maps each product to the full versions that kluster knows: the default, then the others
+// from newest to oldest.
+type KnownVersions map[string][]string
+
+// Resolve completes partial versions. Full versions need not be known.
+func (k KnownVersions) Resolve(wanted Versions) (Versions, error) {
+	full := maps.Clone(wanted)
+	for _, product := range wanted.Products() {
+		version := wanted[product]
+		if semver.Canonical(version) == version {
+			continue
+		}
+		i := slices.IndexFunc(k[product], func(known string) bool { return Matches(version, known) })
+		if i < 0 {
+			return nil, fmt.Errorf("unknown version %s@%s: use a full version, or one of: %s",
+				product, version[1:], strings.Join(k.Minors(product), ", "))
+		}
+		full[product] = k[product][i]
+	}
+	return full, nil
+}
+
+// Minors returns the known minor versions of a product, such as "1.7".
+func (k KnownVersions) Minors(product string) []string {
+	var minors []string
+	for _, version := range k[product] {
+		minors = append(minors, semver.MajorMinor(version)[1:])
+	}
+	return slices.Compact(minors)
+}

@@ -1,0 +1,40 @@
+# The known versions of the runtimes' products besides the default, which is the version of the graph in
+# components.yaml. A minor version such as containerd@1.7 means the first row that matches, so list the
+# newest first. Other releases are downloaded if they can be verified; see releases.yaml.
+# internal/kube/cri/series.go says how the versions differ.
+#   followsKubernetes  makes the version with Kubernetes' minor version the default for downloads
+#   source             can be compiled; "go run ./node-image/modgen" pins its modules
+#   module             replaces the graph's module path
+runtimes:
+- name: containerd
+  versions:
+  - {version: v2.3.9}
+  - {version: v2.2.10}
+  - {version: v2.1.9, source: true}
+  - {version: v2.0.15}
+  - {version: v1.7.36, source: true, module: github.com/containerd/containerd}
+- name: cri-o
+  followsKubernetes: true
+  versions:
+  - {version: v1.37.0}
+  - {version: v1.35.6}
+  - {version: v1.34.11}
+  - {version: v1.33.12}
+  - {version: v1.32.13}
+  - {version: v1.31.13}
+  - {version: v1.30.13}
+- name: cri-dockerd
+  versions:
+  - {version: v0.3.26}
+- name: docker
+  versions:
+  - {version: v27.3.1, source: true}
+  - {version: v26.1.4}
+  - {version: v25.0.4}
+- name: runc
+  versions:
+  - {version: v1.4.5}
+  - {version: v1.3.7}
+  - {version: v1.2.9, source: true}
+  - {version: v1.2.6, source: true}
+  - {version: v1.1.15, source: true}

@@ -1,0 +1,169 @@
+package nodeimage
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/internal/kube/cri"
+)
+
+// RuntimeProduct is an entry of runtimes.yaml. Its name is also that of a graph and of a release.
+type RuntimeProduct struct {
+	Name string `yaml:"name"`
+	// FollowsKubernetes is true if the product's minor version should match that of Kubernetes.
+	FollowsKubernetes bool             `yaml:"followsKubernetes"`
+	Versions          []RuntimeVersion `yaml:"versions"`
+}
+
+// RuntimeVersion is a known version of a product other than the default.
+type RuntimeVersion struct {
+	Version string `yaml:"version"`
+	// Source is true if the version can be compiled.
+	Source bool `yaml:"source"`
+	// Module is the version's module path, if it differs from the default version's.
+	Module string `yaml:"module"`
+}
+
+// KnownRuntimes returns the known versions of each product.
+func (c *Catalog) KnownRuntimes() cri.KnownVersions {
+	known := cri.KnownVersions{}
+	for _, product := range c.Runtimes {
+		known[product.Name] = []string{c.Graph(product.Name).Version}
+		for _, v := range product.Versions {
+			known[product.Name] = append(known[product.Name], v.Version)
+		}
+	}
+	return known
+}
+
+// CompilableVersions returns the versions of a product that can be compiled, the default first.
+func (c *Catalog) CompilableVersions(product string) []string {
+	versions := []string{c.Graph(product).Version}
+	for _, v := range c.runtimeProduct(product).Versions {
+		if v.Source {
+			versions = append(versions, v.Version)
+		}
+	}
+	return versions
+}
+
+func (c *Catalog) runtimeProduct(name string) *RuntimeProduct {
+	return named(c.Runtimes, name, func(p RuntimeProduct) string { return p.Name })
+}
+
+// AtVersion returns a copy of the catalog in which a product has another full version. kluster's own
+// binaries stay in the default version's graph, because releases embed them.
+func (c *Catalog) AtVersion(product, version string) *Catalog {
+	other := *c
+	other.Graphs, other.Components, other.Releases = slices.Clone(c.Graphs), slices.Clone(c.Components), slices.Clone(c.Releases)
+	other.Release(product).Version = version
+
+	base := c.Graph(product)
+	if version == base.Version {
+		return &other
+	}
+	move := c.moduleMove(product, version)
+	graph := Graph{
+		Name: product + "-" + version, Product: product, Version: version, Modules: []string{move.Replace(base.Modules[0])},
+		Incompatible: base.Incompatible, CGO: base.CGO, Static: base.Static, Tags: base.Tags, Estimate: base.Estimate,
+		Stamp: map[string]string{},
+	}
+	for variable, value := range base.Stamp {
+		graph.Stamp[move.Replace(variable)] = value
+	}
+	other.Graphs = append(other.Graphs, graph)
+
+	for i, comp := range other.Components {
+		if comp.Graph == product && comp.Own == "" {
+			other.Components[i].Graph, other.Components[i].Package = graph.Name, move.Replace(comp.Package)
+		}
+	}
+	return &other
+}
+
+// moduleMove rewrites the import paths of a product's default version for another version.
+func (c *Catalog) moduleMove(product, version string) *strings.Replacer {
+	from := c.Graph(product).Modules[0]
+	to := from
+	for _, v := range c.runtimeProduct(product).Versions {
+		if v.Version == version {
+			to = cmp.Or(v.Module, from)
+		}
+	}
+	return strings.NewReplacer(from, to)
+}
+
+// chooseRuntimes replaces the spec's runtimes with their bare names, in a fixed order, and gives the
+// catalog the versions that the spec chose. It returns those that are not the defaults.
+func (x *Resolver) chooseRuntimes() (cri.Versions, error) {
+	names, wanted, err := cri.ParseAll(x.Spec.Runtimes, x.Spec.Extra)
+	if err != nil {
+		return nil, err
+	}
+	x.Spec.Runtimes = names
+	full, err := x.C.KnownRuntimes().Resolve(wanted)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		runtime, _ := cri.Get(name) // ParseAll has accepted it
+		if err := runtime.CheckKubelet(x.K.Version, full); err != nil {
+			return nil, err
+		}
+	}
+
+	var chosen cri.Versions
+	for _, product := range x.C.Runtimes {
+		version := x.defaultVersion(product)
+		if want := wanted[product.Name]; want != "" && !cri.Matches(want, version) {
+			version = full[product.Name]
+			chosen = chosen.With(cri.Versions{product.Name: version})
+		}
+		if version != x.catalogVersion(product.Name) {
+			x.C = x.C.AtVersion(product.Name, version)
+		}
+	}
+	return chosen, nil
+}
+
+// catalogVersion returns the version of a product that the catalog downloads or compiles.
+func (x *Resolver) catalogVersion(product string) string {
+	if release := x.C.Release(product); x.downloads() && release.Version != "" {
+		return release.Version
+	}
+	return x.C.Graph(product).Version
+}
+
+// defaultVersion returns the version of a product for a spec that does not choose one.
+func (x *Resolver) defaultVersion(product RuntimeProduct) string {
+	if product.FollowsKubernetes && x.downloads() {
+		for _, v := range product.Versions {
+			url := x.Expand(x.C.Release(product.Name).URL, "", v.Version)
+			if cri.Matches(semver.MajorMinor(x.K.Version), v.Version) && !slices.Contains(x.Spec.Unavailable, url) {
+				return v.Version
+			}
+		}
+	}
+	return x.catalogVersion(product.Name)
+}
+
+// checkCompilable returns an error if a graph is for a version whose modules are not pinned.
+func (x *Resolver) checkCompilable(g Graph) error {
+	if g.Product == "" || slices.Contains(x.C.CompilableVersions(g.Product), g.Version) {
+		return nil
+	}
+
+	release := x.C.Release(g.Product)
+	url := x.Expand(release.URL, "", g.Version)
+	if x.downloads() && !slices.Contains(x.Spec.Unavailable, url) {
+		return &SpecError{"runtime", fmt.Sprintf(
+			"cannot verify %s %s, because upstream publishes no checksum: add the sha256 of %s to the file in KLUSTER_PINS",
+			g.Product, g.Version, url)}
+	}
+	return &SpecError{"runtime", fmt.Sprintf("%s %s can be downloaded but not compiled; these versions can be compiled: %s",
+		g.Product, g.Version, strings.Join(x.C.CompilableVersions(g.Product), ", "))}
+}
