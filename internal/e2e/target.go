@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -179,7 +180,7 @@ func (r *run) createClusters(ctx context.Context) error {
 		if err := removeLeftover(ctx, r.runner, r.opt, r.record, r.cleanups, i, kubeconfig); err != nil {
 			return err
 		}
-		if cfg.Image, err = imageOf(ctx, r.runner, r.opt, r.suite, r.version, cfg); err != nil {
+		if cfg, err = r.withSuiteImages(ctx, cfg); err != nil {
 			return err
 		}
 		t, err := r.createCluster(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From})
@@ -239,35 +240,53 @@ func identityOf(opt Options, t *target) string {
 	return digest(t.config.CAData)
 }
 
-// imageOf returns the node image for a cluster. For Kubernetes suites, the image includes the test
-// images in layers that all nodes share.
-func imageOf(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, kubernetes string, cfg *clusterconfig.Cluster) (string, error) {
-	if suite.Program == plan.Package || cfg.Image != "" {
-		return cfg.Image, nil
+// withSuiteImages returns a cluster's configuration with the node images for a suite. For Kubernetes
+// suites, they include the test images in layers that all nodes share. An image has one version of each
+// runtime, so nodes that chose other versions than the first get an image of their own.
+func (r *run) withSuiteImages(ctx context.Context, given *clusterconfig.Cluster) (*clusterconfig.Cluster, error) {
+	if r.suite.Program == plan.Package || given.Image != "" {
+		return given, nil
 	}
-	conformance := suite.Program != plan.CRI && knowsImages(kubernetes) // critest pulls its own images, so none are preloaded
-	spec := nodeimage.Spec{Kubernetes: kubernetes, Source: opt.Source, Conformance: conformance}
-	for _, c := range append([]*clusterconfig.Cluster{cfg}, opt.ImageFor...) {
-		// An image has one version of each product, and runtimes share products such as runc.
-		if !slices.Equal(chosenVersions(c), chosenVersions(cfg)) {
+	cfg := *given // the other runs of a matrix read the original
+	cfg.Nodes = slices.Clone(given.Nodes)
+	refs := map[string]string{}
+	for i, n := range given.Nodes {
+		if n.Image != "" {
 			continue
 		}
-		spec.Runtimes = append(spec.Runtimes, c.Runtimes()...)
-		spec.Extra = append(append(spec.Extra, c.OCIRuntimes()...), c.Networking.APIBalancer)
+		versions := fmt.Sprint(n.Versions)
+		if refs[versions] == "" {
+			step := r.runner.Reporter.Step("Preparing the suite's node image", 0)
+			ref, err := r.runner.Clusters.FindImage(ctx, r.imageSpec(given, n.Versions), cfg.ImageFrom, step)
+			step.End(err)
+			if err != nil {
+				return nil, err
+			}
+			refs[versions] = ref
+		}
+		cfg.Image = cmp.Or(cfg.Image, refs[versions])
+		if refs[versions] != cfg.Image {
+			cfg.Nodes[i].Image = refs[versions]
+		}
 	}
-	step := runs.Reporter.Step("Preparing the suite's node image", 0)
-	ref, err := runs.Clusters.FindImage(ctx, spec, cfg.ImageFrom, step)
-	step.End(err)
-	return ref, err
+	return &cfg, nil
 }
 
-// chosenVersions returns a cluster's runtimes that do not have their default version, such as
-// "containerd@1.7".
-func chosenVersions(cfg *clusterconfig.Cluster) []string {
-	all := slices.Concat(cfg.Runtimes(), cfg.OCIRuntimes())
-	chosen := xslices.Filter(all, func(text string) bool { return cri.NameOf(text) != text })
-	slices.Sort(chosen)
-	return chosen
+// imageSpec describes an image for all nodes that chose the given versions, in a cluster and in those of
+// Options.ImageFor.
+func (r *run) imageSpec(cfg *clusterconfig.Cluster, versions cri.Versions) nodeimage.Spec {
+	conformance := r.suite.Program != plan.CRI && knowsImages(r.version) // critest pulls its own images, so none are preloaded
+	spec := nodeimage.Spec{Kubernetes: r.version, Source: r.opt.Source, Conformance: conformance}
+	for _, c := range append([]*clusterconfig.Cluster{cfg}, r.opt.ImageFor...) {
+		for _, n := range c.Nodes {
+			if n.Image == "" && maps.Equal(n.Versions, versions) {
+				spec.Runtimes = append(spec.Runtimes, n.RuntimeText())
+				spec.Extra = append(spec.Extra, n.OCIText(), c.Networking.APIBalancer)
+			}
+		}
+	}
+	spec.Runtimes, spec.Extra = xslices.Distinct(spec.Runtimes), xslices.Distinct(spec.Extra)
+	return spec
 }
 
 // removeTimeout is the timeout for deleting a cluster after the run.

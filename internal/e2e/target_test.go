@@ -1,44 +1,71 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// builtFor is a fake Clusters that records which node image was requested.
-type builtFor struct {
-	Clusters
-	spec nodeimage.Spec
+// imageNames is a fake Clusters that names a node image after its contents.
+type imageNames struct{ Clusters }
+
+func (imageNames) FindImage(_ context.Context, spec nodeimage.Spec, _ string, _ status.Step) (string, error) {
+	if _, _, err := cri.ParseAll(spec.Runtimes, spec.Extra); err != nil || !spec.Conformance {
+		return "", fmt.Errorf("got %+v, want a valid spec with test images: %w", spec, err)
+	}
+	return strings.Join(slices.Concat(spec.Runtimes, spec.Extra), " "), nil
 }
 
-func (b *builtFor) FindImage(_ context.Context, spec nodeimage.Spec, _ string, _ status.Step) (string, error) {
-	b.spec = spec
-	return "node", nil
-}
+func TestSuiteImages(t *testing.T) {
+	type nodes = []clusterconfig.Node
+	var (
+		containerd = clusterconfig.Node{Runtime: "containerd", OCIRuntime: "runc"}
+		crio       = clusterconfig.Node{Runtime: "cri-o", OCIRuntime: "runsc"}
+		docker     = clusterconfig.Node{Runtime: "cri-dockerd", OCIRuntime: "runc"}
+		old        = clusterconfig.Node{Runtime: "containerd", OCIRuntime: "runc", Versions: cri.Versions{cri.Containerd: "v1.7"}}
+		oldRunc    = clusterconfig.Node{Runtime: "cri-o", OCIRuntime: "runc", Versions: cri.Versions{cri.Runc: "v1.2"}}
+		named      = clusterconfig.Node{Runtime: "cri-o", OCIRuntime: "runc", Image: "mine"}
+	)
+	for _, test := range []struct {
+		name       string
+		own, other nodes // of this cluster, and of another one in the matrix
+		want       []string
+	}{
+		{"a matrix shares one image", nodes{containerd}, nodes{crio}, []string{"containerd cri-o runc haproxy runsc nginx"}},
+		{"a chosen version is not shared", nodes{old}, nodes{containerd, crio}, []string{"containerd@1.7 runc haproxy"}},
+		{"Docker keeps its containerd and runc", nodes{docker}, nodes{old, oldRunc}, []string{"cri-dockerd runc haproxy"}},
+		{"versions by node", nodes{old, containerd}, nil, []string{"containerd@1.7 runc haproxy", "containerd runc haproxy"}},
+		{"a node names its image", nodes{named, containerd}, nil, []string{"mine", "containerd runc haproxy"}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			own := &clusterconfig.Cluster{Nodes: slices.Clone(test.own), Networking: clusterconfig.Networking{APIBalancer: "haproxy"}}
+			other := &clusterconfig.Cluster{Nodes: test.other, Networking: clusterconfig.Networking{APIBalancer: "nginx"}}
+			r := (&Runner{Clusters: imageNames{}, Reporter: status.Discard}).newRun(Options{ImageFor: []*clusterconfig.Cluster{own, other}})
+			r.suite.Program = plan.Stock
+			cfg, err := r.withSuiteImages(t.Context(), own)
+			if err != nil {
+				t.Fatal(err)
+			}
 
-// TestNodeImageSupportsAllClusters checks that the requested node image has the components that all
-// clusters need, including those that the default image lacks.
-func TestNodeImageSupportsAllClusters(t *testing.T) {
-	clusters := &builtFor{}
-	other := &clusterconfig.Cluster{Runtime: "cri-o", Networking: clusterconfig.Networking{APIBalancer: "nginx"}}
-	r := (&Runner{Clusters: clusters, Reporter: status.Discard}).newRun(Options{ImageFor: []*clusterconfig.Cluster{other}})
-	r.suite.Program = plan.Stock
-	if _, err := imageOf(t.Context(), r.runner, r.opt, r.suite, r.version, &clusterconfig.Cluster{Runtime: "containerd", OCIRuntime: "runsc"}); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{"runsc", "nginx"} {
-		if !slices.Contains(clusters.spec.Extra, want) {
-			t.Errorf("no %s among %q", want, clusters.spec.Extra)
-		}
-	}
-	if !slices.Equal(clusters.spec.Runtimes, []string{"containerd", "cri-o"}) || !clusters.spec.Conformance {
-		t.Errorf("%+v", clusters.spec)
+			got := xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return cmp.Or(n.Image, cfg.Image) })
+			if !slices.Equal(got, test.want) {
+				t.Errorf("got the images %q, want %q", got, test.want)
+			}
+			if own.Image != "" || !reflect.DeepEqual(own.Nodes, test.own) {
+				t.Errorf("got %+v, want the configuration that other runs share unchanged", own)
+			}
+		})
 	}
 }
 

@@ -222,7 +222,13 @@ func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrix
 		notePlan(a, planned)
 	}
 	a.Close()
-	combinations := xslices.Map(m.Combinations, plannedOf)
+	config, err := a.Deps.Config()
+	if err != nil {
+		return err
+	}
+	combinations := xslices.Map(m.Combinations, func(c e2e.Combination) plannedCombination {
+		return plannedOf(c, config.RuntimeVersions)
+	})
 	if command.IsData(opts.output.Value) {
 		return command.PrintData(a.Streams.Out, opts.output.Value, struct {
 			Combinations []plannedCombination `json:"combinations"`
@@ -243,16 +249,18 @@ func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrix
 	return a.PrintNames(command.FormatName, specNames(planned), nil)
 }
 
-func plannedOf(c e2e.Combination) plannedCombination {
+func plannedOf(c e2e.Combination, known cri.KnownVersions) plannedCombination {
 	p := plannedCombination{Name: c.Name, Fields: c.Fields, Runtime: cmp.Or(c.Fields["runtime"], c.Runtime), OCIRuntime: c.Fields["oci-runtime"]}
-	if known, versions, err := cri.Parse(p.Runtime); err == nil {
-		p.Limits = known.At(versions).Limitations
-	}
+	var versions cri.Versions
 	if c.Cluster == nil {
 		p.Refused = c.Refused.Error()
-		return p
+	} else {
+		p.Runtime, p.Cluster, p.Nodes = c.Cluster.RuntimeText(), c.Cluster.Name, len(c.Cluster.Nodes)
+		versions, _ = known.Resolve(c.Cluster.Versions) // the configuration is valid
 	}
-	p.Cluster, p.Nodes = c.Cluster.Name, len(c.Cluster.Nodes)
+	if runtime, err := cri.Get(c.Runtime); err == nil {
+		p.Limits = runtime.LimitationsAt(versions)
+	}
 	return p
 }
 

@@ -231,5 +231,5 @@ func (f matrixField) label(value string) string {
 		value = f.name[strings.LastIndex(f.name, ".")+1:] + "-" + value
 	}
 	label := notInLabels.ReplaceAllString(strings.ToLower(value), "-")
-	return cmp.Or(strings.Trim(label, "-"), "empty")
+	return cmp.Or(strings.TrimSuffix(label, "-"), "empty") // a cluster name must not end with "-"
 }

@@ -20,7 +20,10 @@ func combined(t *testing.T, args ...string) []e2e.Combination {
 	t.Helper()
 	a := quietApp()
 	a.Deps.Config = func() (clusterconfig.Options, error) {
-		return clusterconfig.Options{KubernetesVersions: []string{"v1.36.3"}, Runtimes: []string{"containerd", "cri-o"}, OCIRuntimes: []string{"runc", "crun", "runsc"}, Addons: []string{"gvisor"}}, nil
+		return clusterconfig.Options{
+			KubernetesVersions: []string{"v1.36.3"}, Runtimes: []string{"containerd", "cri-o"},
+			OCIRuntimes: []string{"runc", "crun", "runsc"}, Addons: []string{"gvisor"}, RuntimeVersions: knownVersions,
+		}, nil
 	}
 	var all []e2e.Combination
 	cmd := newE2EMatrixCmd(a, func(_ context.Context, a *app, o *e2eMatrixOptions) error { all = combinations(a, o); return nil })
@@ -82,7 +85,7 @@ func TestARefusedCombinationIsShown(t *testing.T) {
 	if all[0].Refused != nil || all[1].Refused == nil || all[1].Cluster != nil {
 		t.Fatalf("%+v", all)
 	}
-	p := plannedOf(all[1])
+	p := plannedOf(all[1], knownVersions)
 	if p.Refused == "" || len(p.Limits) == 0 {
 		t.Errorf("%+v", p)
 	}
@@ -140,6 +143,8 @@ func TestInvalidMatrixFlags(t *testing.T) {
 		"component runc: ":          {"--over", "component.runc=stock,./missing"},
 		"duplicate value none":      {"--over", "cni=none,none"},
 		"unknown container runtime": {"--over", "runtime=containerdd"},
+		"containerd 1.6 is too old": {"--over", "runtime=containerd@1.6"},
+		"crun has only one version": {"--oci-runtimes", "crun@1.20"},
 	} {
 		cmd := newE2EMatrixCmd(quietApp(), func(context.Context, *app, *e2eMatrixOptions) error { return nil })
 		cmd.SetArgs(args)

@@ -7,7 +7,32 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/e2e"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
+
+var knownVersions = cri.KnownVersions{cri.Containerd: {"v2.4.3", "v1.7.36"}, cri.Runc: {"v1.5.2", "v1.1.15"}}
+
+func TestPlanHasTheLimitsOfTheChosenVersions(t *testing.T) {
+	for _, test := range []struct {
+		name, runtime, oci string
+		want               []string
+	}{
+		{"default", "containerd", "runc", nil},
+		{"newest of a major version", "containerd@2", "runc", nil},
+		{"old containerd", "containerd@1.7", "runc", []string{"no image volumes", "no user namespaces", "CDI is off", "NRI is off"}},
+		{"old runc", "containerd", "runc@1.1", []string{"no user namespaces"}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			got := plannedOf(combined(t, "--runtimes", test.runtime, "--oci-runtimes", test.oci)[0], knownVersions)
+			if got.Refused != "" || got.Runtime != test.runtime {
+				t.Errorf("got %+v, want a valid cluster with %s", got, test.runtime)
+			}
+			if diff := cmp.Diff(test.want, got.Limits); diff != "" {
+				t.Errorf("limits (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
 
 func TestCombinationNames(t *testing.T) {
 	const docker = "runtime=cri-dockerd@0.3.17+docker@27.5.1"
@@ -34,7 +59,11 @@ func TestCombinationNames(t *testing.T) {
 			[]string{"image=a:1.0,a:1-0,a:1-0-2"},
 			map[string]string{"a-1-0": "e2e-a-1-0", "a-1-0-2": "e2e-a-1-0-2", "a-1-0-2-2": "e2e-a-1-0-2-2"},
 		},
-		{"punctuation", []string{"addons=[],[gvisor]"}, map[string]string{"empty": "e2e-empty", "gvisor": "e2e-gvisor"}},
+		{
+			"ends with punctuation",
+			[]string{"networking.apiServerAddress=::,fd00::"},
+			map[string]string{"empty": "e2e-empty", "fd00": "e2e-fd00"},
+		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var args []string
@@ -78,7 +107,7 @@ func TestResumeKeepsVersions(t *testing.T) {
 	if got.flags.Runtime != "containerd@1.7" || got.flags.OCIRuntime != "runc@1.2.6" {
 		t.Errorf("got %s and %s, want containerd@1.7 and runc@1.2.6", got.flags.Runtime, got.flags.OCIRuntime)
 	}
-	if c.Runtime != "containerd" {
-		t.Errorf("got %q for looking up known failures, want containerd", c.Runtime)
+	if c.Refused != nil || c.Runtime != "containerd" {
+		t.Errorf("got %q (%v) for looking up known failures, want containerd", c.Runtime, c.Refused)
 	}
 }
