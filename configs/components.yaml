@@ -79,11 +79,17 @@ graphs:
   stamp: {gvisor.dev/gvisor/runsc/version.version: "{version}"}
   estimate: 150s
 - name: docker
-  version: v28.5.2
+  version: &docker v28.5.2
   modules: [github.com/docker/docker]
   incompatible: true
   stamp: {github.com/docker/docker/dockerversion.Version: "{number}"}
   estimate: 100s
+- name: docker-cli
+  version: *docker
+  modules: [github.com/docker/cli]
+  incompatible: true
+  stamp: {github.com/docker/cli/cli/version.Version: "{number}"}
+  estimate: 40s
 - name: cri-dockerd
   version: v0.4.3
   modules: [github.com/Mirantis/cri-dockerd]
@@ -242,6 +248,8 @@ components:
 - {name: kluster-oci, graph: kluster-node, own: kluster-oci, target: /usr/local/sbin/kluster-oci, layer: kluster-node, shared: true}
 - {name: runc, graph: runc, package: github.com/opencontainers/runc, release: runc, target: /usr/local/sbin/runc, layer: runc, shared: true}
 - {name: dockerd, graph: docker, package: github.com/docker/docker/cmd/dockerd, release: docker, target: /usr/local/bin/dockerd, layer: docker, shared: true, runtimes: [cri-dockerd, dockershim]}
+- {name: docker-proxy, graph: docker, package: github.com/docker/docker/cmd/docker-proxy, release: docker, target: /usr/local/bin/docker-proxy, layer: docker, shared: true, runtimes: [cri-dockerd, dockershim]}
+- {name: docker, graph: docker-cli, package: github.com/docker/cli/cmd/docker, release: docker, target: /usr/local/bin/docker, layer: docker, shared: true, runtimes: [cri-dockerd, dockershim]}
 - {name: cri-dockerd, graph: cri-dockerd, package: github.com/Mirantis/cri-dockerd, release: cri-dockerd, target: /usr/local/bin/cri-dockerd, layer: docker, shared: true, runtimes: [cri-dockerd]}
 - {name: crio, graph: cri-o, package: github.com/cri-o/cri-o/cmd/crio, release: cri-o, target: /usr/local/bin/crio, layer: cri-o, shared: true, runtimes: [cri-o]}
 - {name: kluster-images, graph: kluster-images, own: kluster-images, target: /usr/local/bin/kluster-images, layer: cri-o, shared: true, runtimes: [cri-o]}

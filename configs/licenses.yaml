@@ -15,7 +15,8 @@
 - {license: Apache-2.0, source: "https://github.com/opencontainers/runc", names: [runc]}
 - {license: Apache-2.0, source: "https://github.com/containernetworking/plugins", names: [cni-plugins]}
 - {license: Apache-2.0, source: "https://github.com/kubernetes-sigs/cri-tools", names: [cri-tools]}
-- {license: Apache-2.0, source: "https://github.com/moby/moby", names: [docker]}
+- {license: Apache-2.0, source: "https://github.com/moby/moby", names: [dockerd, docker-proxy]}
+- {license: Apache-2.0, source: "https://github.com/docker/cli", names: [docker-cli]}
 - {license: Apache-2.0, source: "https://github.com/Mirantis/cri-dockerd", names: [cri-dockerd]}
 - {license: Apache-2.0, source: "https://github.com/cri-o/cri-o", names: [cri-o]}
 - {license: Apache-2.0, source: "https://github.com/google/gvisor", names: [gvisor]}
