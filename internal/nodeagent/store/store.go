@@ -183,6 +183,9 @@ func linkEntry(from, to string) error {
 // and copies the metadata files next to it.
 func (s *filler) linkInner(from, to string) error {
 	entries, err := os.ReadDir(from)
+	if errors.Is(err, unix.ENOTDIR) {
+		return nil // earlier releases packed the device backingFsBlockDev, which dockerd creates on XFS
+	}
 	if err != nil {
 		return err
 	}
