@@ -56,4 +56,8 @@ type Patches struct {
 	KubeProxy Document `json:"kubeProxy,omitempty"`
 	// TOML patches for containerd's configuration. Default: none.
 	Containerd []string `json:"containerd,omitempty"`
+	// Patch for Docker Engine's daemon.json, as YAML or JSON. Default: none.
+	Docker Document `json:"docker,omitempty"`
+	// TOML patches for CRI-O's crio.conf. Default: none.
+	CRIO []string `json:"crio,omitempty"`
 }

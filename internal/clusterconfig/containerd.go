@@ -92,21 +92,27 @@ func containerdPatches(texts []patchText, p *problems) []string {
 	return out
 }
 
+// parseTOML parses a patch within the size limits.
+func parseTOML(text string, p *problems) (table, error) {
+	if err := p.budget.checkTOMLText(text); err != nil {
+		return nil, err
+	}
+	var doc table
+	if err := toml.Unmarshal([]byte(text), &doc); err != nil {
+		if at, ok := errors.AsType[*toml.DecodeError](err); ok {
+			row, column := at.Position()
+			return nil, fmt.Errorf("invalid TOML at line %d, column %d of the patch: %s", row, column, strings.TrimPrefix(err.Error(), "toml: "))
+		}
+		return nil, fmt.Errorf("invalid TOML: %w", err)
+	}
+	return doc, p.budget.checkTOML(doc, 0)
+}
+
 // readTOMLPatch parses and validates a TOML patch. Syntax and size errors are returned. Unsupported
 // settings are recorded in p instead, with a hint. In both cases the returned patch is empty.
 func readTOMLPatch(t patchText, p *problems) (tomlPatch, error) {
-	if err := p.budget.checkTOMLText(t.text); err != nil {
-		return tomlPatch{}, err
-	}
-	var doc table
-	if err := toml.Unmarshal([]byte(t.text), &doc); err != nil {
-		if at, ok := errors.AsType[*toml.DecodeError](err); ok {
-			row, column := at.Position()
-			return tomlPatch{}, fmt.Errorf("invalid TOML at line %d, column %d of the patch: %s", row, column, strings.TrimPrefix(err.Error(), "toml: "))
-		}
-		return tomlPatch{}, fmt.Errorf("invalid TOML: %w", err)
-	}
-	if err := p.budget.checkTOML(doc, 0); err != nil {
+	doc, err := parseTOML(t.text, p)
+	if err != nil {
 		return tomlPatch{}, err
 	}
 	version, _ := doc["version"].(int64)

@@ -129,6 +129,8 @@ func filePatches(spec v1alpha1.Patches, field string, p *problems) Patches {
 	return Patches{
 		Kubeadm:    kubeadmPatches(texts, p),
 		Containerd: containerdPatches(numbered(spec.Containerd, field+".containerd"), p),
+		Docker:     dockerPatches(patchText{field + ".docker", string(spec.Docker)}, p),
+		CRIO:       crioPatches(numbered(spec.CRIO, field+".crio"), p),
 	}
 }
 
@@ -143,22 +145,15 @@ func numbered[S ~string](list []S, field string) []patchText {
 // typedPatch adds a "kind" key to a patch that lacks one, and returns the patch. For an invalid
 // patch, it records a problem and returns "".
 func typedPatch(written, kind, field string, p *problems) string {
-	roots, err := p.budget.parseYAML([]byte(written))
-	switch {
-	case err != nil:
-		p.add(field, "", "invalid patch: %v", err)
-		return ""
-	case len(roots) == 0:
-		return ""
-	case len(roots) > 1 || roots[0].Kind != yaml.MappingNode:
-		p.add(field, "", "must be a single mapping")
+	root := singleMapping(patchText{field, written}, p)
+	if root == nil {
 		return ""
 	}
-	if k := get(roots[0], "kind"); isNull(k) {
-		set(roots[0], "kind", text(kind))
+	if k := get(root, "kind"); isNull(k) {
+		set(root, "kind", text(kind))
 	} else if k.Value != kind {
 		p.add(field, "", "must be a %s, not a %s", kind, quote(k.Value))
 		return ""
 	}
-	return encodeYAML(roots[0])
+	return encodeYAML(root)
 }

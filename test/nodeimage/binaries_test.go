@@ -49,6 +49,8 @@ var mains = map[string]string{
 	"ptp":                     "github.com/containernetworking/plugins/plugins/main/ptp",
 	"crio":                    "github.com/cri-o/cri-o/cmd/crio",
 	"dockerd":                 "github.com/docker/docker/cmd/dockerd",
+	"docker-proxy":            "github.com/docker/docker/cmd/docker-proxy",
+	"docker":                  "github.com/docker/cli/cmd/docker",
 	"cri-dockerd":             "github.com/Mirantis/cri-dockerd",
 }
 
@@ -74,7 +76,7 @@ var _ = DescribeTable("A node image built from source has upstream's main packag
 		slices.Sort(problems)
 		Expect(strings.Join(problems, "\n")).To(BeEmpty())
 	},
-	Entry("with containerd", "containerd", []string{"crio", "dockerd", "cri-dockerd"}),
+	Entry("with containerd", "containerd", []string{"crio", "dockerd", "docker-proxy", "docker", "cri-dockerd"}),
 	Entry("with all runtimes", harness.Long, "containerd,cri-dockerd,cri-o", nil),
 )
 

@@ -243,11 +243,13 @@ type Node struct {
 	// PauseImage is the sandbox image of every pod, as kubeadm names it
 	// ("registry.k8s.io/pause:3.10.2").
 	PauseImage string `json:"pauseImage,omitempty"`
-	// RuntimePatches are TOML documents to merge into the container runtime's configuration.
-	// RuntimeJSONPatches are RFC 6902 patches for that configuration. Both are stored even if the
-	// current runtime does not support patches, because the node may switch runtimes later.
+	// RuntimePatches are TOML documents to merge into containerd's configuration, and RuntimeJSONPatches
+	// are RFC 6902 patches for it. DockerPatches are JSON merge patches for daemon.json, and CRIOPatches are
+	// TOML documents to merge into crio.conf. A node has all of them, because it may switch runtimes later.
 	RuntimePatches     []string `json:"runtimePatches,omitempty"`
 	RuntimeJSONPatches []string `json:"runtimeJSONPatches,omitempty"`
+	DockerPatches      []string `json:"dockerPatches,omitempty"`
+	CRIOPatches        []string `json:"crioPatches,omitempty"`
 	// KubeadmDefaults makes the node use kubeadm's default settings instead of kluster's tuned
 	// ones.
 	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
@@ -313,6 +315,8 @@ type Manifest struct {
 	ChosenVersions map[string]string `json:"chosenVersions,omitempty"`
 	// ConfiguresVersions is true if kluster-node configures a runtime according to its version.
 	ConfiguresVersions bool `json:"configuresVersions,omitempty"`
+	// PatchesAllRuntimes is true if kluster-node applies Node.DockerPatches and Node.CRIOPatches.
+	PatchesAllRuntimes bool `json:"patchesAllRuntimes,omitempty"`
 }
 
 // ComponentRecord describes one binary in the image.

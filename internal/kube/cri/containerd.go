@@ -21,7 +21,7 @@ var containerd = Runtime{
 	Units:              []string{"containerd.service"},
 	LogUnits:           []string{"containerd.service"},
 	Configure:          configureContainerd,
-	TakesPatches:       true,
+	Patchable:          ContainerdConfig,
 	DefaultSpecCommand: []string{"ctr", "oci", "spec"},
 	InventoryCommand:   script("load/containerd.sh"),
 	LoadCommand:        []string{"kluster-containerd"},

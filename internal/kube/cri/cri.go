@@ -42,9 +42,8 @@ type Runtime struct {
 	Units, LogUnits []string
 	// Configure returns the files that must exist on a node before the runtime's units start.
 	Configure func(Settings) ([]nodespec.File, error)
-	// TakesPatches is true if the user's containerd patches (Settings.Patches) apply to this
-	// runtime.
-	TakesPatches bool
+	// Patchable is the file to which Settings.Patches apply.
+	Patchable Patchable
 	// DefaultSpecCommand prints the default OCI spec, which is the basis for Settings.BaseSpec. It is
 	// nil if the runtime does not use a base spec.
 	DefaultSpecCommand []string
@@ -252,8 +251,10 @@ type Settings struct {
 	// Store is the directory of preloaded images. SnapshotStore is the directory of images restored
 	// from a snapshot. Only runtimes that read images in place (CRI-O) use them.
 	Store, SnapshotStore string
-	// Patches are merged into the configuration, and then JSONPatches (RFC 6902, as JSON or YAML)
-	// are applied.
+	// Bridge is the network of containers outside pods (Docker Engine only). The zero value turns it off.
+	Bridge Bridge
+	// Patches are merged into the runtime's Patchable file, and then JSONPatches (RFC 6902, as JSON or
+	// YAML) are applied.
 	Patches, JSONPatches []string
 }
 

@@ -8,7 +8,10 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-const crioSocket = "unix:///var/run/crio/crio.sock"
+const (
+	crioListen = "/var/run/crio/crio.sock"
+	crioSocket = "unix://" + crioListen
+)
 
 var crio = Runtime{
 	Name:             CRIO,
@@ -19,6 +22,7 @@ var crio = Runtime{
 	Units:            []string{"crio.service"},
 	LogUnits:         []string{"crio.service"},
 	Configure:        configureCRIO,
+	Patchable:        CRIOConfig,
 	InventoryCommand: script("load/crio.sh"),
 	LoadCommand:      script("load/crio-import.sh"),
 	ReadFunctions:    scriptText("read/crio.sh"),
@@ -53,19 +57,32 @@ const (
 	crioHooks      = "/etc/containers/oci/hooks.d"
 )
 
-func configureCRIO(s Settings) ([]nodespec.File, error) {
-	conf, err := encodeTOML(tomlTree{"crio": tomlTree{
+func crioConf(s Settings) ([]byte, error) {
+	base := tomlTree{"crio": tomlTree{
 		"root": crioStorage, "runroot": crioRun, "storage_driver": "overlay",
 		"log_dir": "/var/log/crio/pods",
 		// Stop CRI-O from wiping its images after a crash or an upgrade. Killing a node loses no
 		// writes, because they are in the host's page cache. An upgrade uses a new node image, which
 		// has its own preloaded images.
 		"version_file_persist": "", "clean_shutdown_file": "", "internal_repair": false,
-		"api":     tomlTree{"listen": "/var/run/crio/crio.sock", "stream_address": "127.0.0.1", "stream_port": "0"},
+		"api":     tomlTree{"listen": crioListen, "stream_address": "127.0.0.1", "stream_port": "0"},
 		"runtime": crioRuntime(s),
 		"image":   crioImage(s),
 		"network": tomlTree{"network_dir": "/etc/cni/net.d", "plugin_dirs": []any{"/opt/cni/bin"}},
-	}})
+	}}
+	conf, err := patched(base, s.Patches, s.JSONPatches)
+	if err != nil {
+		return nil, err
+	}
+
+	if s.CgroupVersion == 1 { // nodes are set up only for cgroupfs
+		merge(conf, tomlTree{"crio": tomlTree{"runtime": tomlTree{"cgroup_manager": drivers[1], "conmon_cgroup": "pod"}}})
+	}
+	return encodeTOML(conf)
+}
+
+func configureCRIO(s Settings) ([]nodespec.File, error) {
+	conf, err := crioConf(s)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +91,7 @@ func configureCRIO(s Settings) ([]nodespec.File, error) {
 		return nil, err
 	}
 	files := []nodespec.File{
-		{Path: "/etc/crio/crio.conf", Mode: 0o644, Data: conf},
+		{Path: CRIOConfig.File, Mode: 0o644, Data: conf},
 		{Path: "/etc/containers/storage.conf", Mode: 0o644, Data: storage},
 		textFile("/etc/containers/policy.json", `{"default": [{"type": "insecureAcceptAnything"}]}`+"\n"),
 		textFile("/etc/containers/registries.conf", "unqualified-search-registries = ['docker.io']\n"),

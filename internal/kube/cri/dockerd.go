@@ -1,11 +1,21 @@
 package cri
 
 import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 )
 
-const dockerdSocket = "unix:///run/cri-dockerd.sock"
+const (
+	dockerdSocket    = "unix:///run/cri-dockerd.sock"
+	dockerStorage    = "/var/lib/docker"
+	dockerContainerd = "/run/containerd/containerd.sock"
+)
 
 // The systemd units of Docker Engine and cri-dockerd in a node.
 const (
@@ -27,12 +37,13 @@ var dockerd = Runtime{
 	Units:            []string{"containerd.service", mirrorsUnit, DockerUnit, CRIDockerUnit},
 	LogUnits:         []string{mirrorsUnit, DockerUnit, CRIDockerUnit},
 	Configure:        configureDockerd,
+	Patchable:        DockerConfig,
 	InventoryCommand: script("load/dockerd.sh"),
 	LoadCommand:      []string{"kluster-node", "docker-load"},
 	ImportCommand:    script("load/dockerd-import.sh"),
 	ReadFunctions:    scriptText("read/dockerd.sh"),
 	CrictlCommand:    []string{"crictl", "--runtime-endpoint", dockerdSocket},
-	StateDir:         "/var/lib/docker",
+	StateDir:         dockerStorage,
 	// Docker stores the state of its containers in containerd's directory.
 	Volumes: []string{"/var/lib/docker", "/var/lib/containerd"},
 	Store: Store{
@@ -65,32 +76,101 @@ func configureDockerd(s Settings) ([]nodespec.File, error) {
 	if s.PauseImage != "" {
 		flags = "--pod-infra-container-image=" + s.PauseImage
 	}
-	return append(engineFiles(s), textFile("/etc/default/cri-docker", "CRI_DOCKERD_FLAGS="+flags+"\n"), crictlFile(dockerdSocket)), nil
+	files, err := engineFiles(s)
+	return append(files, textFile("/etc/default/cri-docker", "CRI_DOCKERD_FLAGS="+flags+"\n"), crictlFile(dockerdSocket)), err
 }
 
 // engineFiles returns the configuration files for Docker Engine and its containerd. Both
 // cri-dockerd and dockershim use these files.
-func engineFiles(s Settings) []nodespec.File {
-	runtimes := map[string]any{}
-	for _, o := range s.allOCI() {
-		runtimes[dockerRuntime(o)] = map[string]string{"path": o.binary(s.restricted())}
+func engineFiles(s Settings) ([]nodespec.File, error) {
+	daemon := daemonSettings(s)
+	merge(daemon, s.Bridge.daemonSettings())
+	for i, text := range s.Patches {
+		if err := patchDaemon(daemon, text); err != nil {
+			return nil, fmt.Errorf("reading runtime patch %d as JSON: %w", i+1, err)
+		}
 	}
-	text := encode.Indented(map[string]any{
-		"data-root": "/var/lib/docker", "storage-driver": "overlay2", "log-driver": "json-file",
-		// The kubelet cannot rotate Docker's logs. These limits are the kubelet's defaults.
-		"log-opts":   map[string]string{"max-size": "10m", "max-file": "5"},
-		"exec-opts":  []string{"native.cgroupdriver=" + drivers[s.CgroupVersion]},
-		"containerd": "/run/containerd/containerd.sock", "features": map[string]bool{"containerd-snapshotter": false},
-		// CNI manages the pod network, so Docker must not create networks or iptables rules.
-		"bridge": "none", "iptables": false, "ip6tables": false, "ip-masq": false, "userland-proxy": false,
-		"live-restore": true, "max-concurrent-downloads": 3,
-		// The OCI runtime names have a prefix because Docker reserves the name "runc".
-		"default-runtime": dockerRuntime(s.defaultOCI()), "runtimes": runtimes,
-	})
+	if s.CgroupVersion == 1 {
+		dropSystemdDriver(daemon)
+	}
+
 	return []nodespec.File{
 		// This containerd only serves Docker, so disable its CRI plugins. All releases read version 2.
 		textFile(containerdConfig, "version = 2\ndisabled_plugins = ['"+pluginImages+"', '"+pluginRuntime+"', '"+pluginGRPC+"']\n"),
-		textFile("/etc/docker/daemon.json", string(text)+"\n"),
+		textFile(DockerConfig.File, string(encode.Indented(daemon))+"\n"),
+	}, nil
+}
+
+const cgroupDriverOption = "native.cgroupdriver="
+
+func daemonSettings(s Settings) map[string]any {
+	runtimes := map[string]any{}
+	for _, o := range s.allOCI() {
+		runtimes[dockerRuntime(o)] = map[string]any{"path": o.binary(s.restricted())}
+	}
+	return map[string]any{
+		"data-root": dockerStorage, "storage-driver": "overlay2", "log-driver": "json-file",
+		// The kubelet cannot rotate Docker's logs. These limits are the kubelet's defaults.
+		"log-opts":   map[string]any{"max-size": "10m", "max-file": "5"},
+		"exec-opts":  []any{cgroupDriverOption + drivers[s.CgroupVersion]},
+		"containerd": dockerContainerd, "features": map[string]any{"containerd-snapshotter": false},
+		"live-restore": true, "max-concurrent-downloads": 3,
+		// Docker Engine 27 would set the policy of ip6tables' FORWARD chain to DROP. The IPv4 policy stays
+		// ACCEPT, because the node has already turned on forwarding.
+		"ip6tables": false,
+		// The OCI runtime names have a prefix because Docker reserves the name "runc".
+		"default-runtime": dockerRuntime(s.defaultOCI()), "runtimes": runtimes,
+	}
+}
+
+// Bridge describes docker0 and the networks of "docker network create". Pods do not use them.
+type Bridge struct {
+	// Pool holds a /24 for each network.
+	Pool netip.Prefix
+	// MTU is that of the node's network, or 0 if it is unknown.
+	MTU int
+}
+
+func (b Bridge) daemonSettings() map[string]any {
+	if !b.Pool.IsValid() {
+		return map[string]any{"bridge": "none", "iptables": false, "ip-masq": false, "userland-proxy": false}
+	}
+
+	// A pool, unlike "bip", also covers the other networks, and does not conflict with a patch.
+	settings := map[string]any{"default-address-pools": []any{map[string]any{"base": b.Pool, "size": 24}}}
+	if b.MTU > 0 && b.MTU < dockerMTU {
+		settings["mtu"] = b.MTU
+		settings["default-network-opts"] = map[string]any{
+			"bridge": map[string]any{"com.docker.network.driver.mtu": fmt.Sprint(b.MTU)},
+		}
+	}
+	return settings
+}
+
+// dockerMTU is Docker Engine's default, whatever the host's network has.
+const dockerMTU = 1500
+
+func patchDaemon(daemon map[string]any, text string) error {
+	var patch map[string]any
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber() // a limit may be too large for a float64
+	if err := decoder.Decode(&patch); err != nil {
+		return err
+	}
+
+	// dockerd refuses the options of another log driver.
+	if driver, _ := patch["log-driver"].(string); driver != "" && driver != daemon["log-driver"] {
+		delete(daemon, "log-opts")
+	}
+	merge(daemon, patch)
+	return nil
+}
+
+// dropSystemdDriver undoes a patch of the cgroup driver. On cgroup v1, nodes are set up only for cgroupfs, which
+// is Docker's default there.
+func dropSystemdDriver(daemon map[string]any) {
+	if options, isList := daemon["exec-opts"].([]any); isList {
+		daemon["exec-opts"] = slices.DeleteFunc(options, func(o any) bool { return o == cgroupDriverOption+"systemd" })
 	}
 }
 

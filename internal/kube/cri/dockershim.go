@@ -14,6 +14,7 @@ var dockershim = Runtime{
 	Units:            []string{"containerd.service", mirrorsUnit, "docker.service"},
 	LogUnits:         []string{mirrorsUnit, "docker.service"},
 	Configure:        configureDockershim,
+	Patchable:        DockerConfig,
 	InventoryCommand: dockerd.InventoryCommand,
 	LoadCommand:      dockerd.LoadCommand,
 	ImportCommand:    dockerd.ImportCommand,
@@ -31,5 +32,6 @@ var dockershim = Runtime{
 }
 
 func configureDockershim(s Settings) ([]nodespec.File, error) {
-	return append(engineFiles(s), crictlFile(dockershimSocket)), nil
+	files, err := engineFiles(s)
+	return append(files, crictlFile(dockershimSocket)), err
 }

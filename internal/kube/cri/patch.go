@@ -41,16 +41,20 @@ func encodeTOML(tree tomlTree) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// merge merges its second argument into base. Tables merge recursively; other values are replaced.
+// merge merges its second argument into base. Tables merge recursively, nil removes a key, and other values are
+// replaced.
 func merge(base, over tomlTree) {
 	for key, value := range over {
 		below, isTable := base[key].(tomlTree)
 		above, wantsTable := value.(tomlTree)
-		if isTable && wantsTable {
+		switch {
+		case isTable && wantsTable:
 			merge(below, above)
-			continue
+		case value == nil:
+			delete(base, key)
+		default:
+			base[key] = value
 		}
-		base[key] = value
 	}
 }
 

@@ -74,7 +74,7 @@ func TestDockerd(t *testing.T) {
 				t.Error(diff)
 			}
 			if conf.Bridge != "none" || conf.IPTables == nil || *conf.IPTables || conf.IP6Tables == nil || *conf.IP6Tables {
-				t.Error("Docker would make networks of its own")
+				t.Error("Docker would create networks without a subnet for them")
 			}
 		})
 	}

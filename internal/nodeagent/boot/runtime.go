@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/edits"
@@ -64,10 +65,27 @@ func generateConfig(ctx context.Context, m *Machine, runtime cri.Runtime, versio
 	if err != nil {
 		return fmt.Errorf("rendering the configuration of %s: %w", runtime.Name, err)
 	}
+	if err := validatePatched(ctx, m, runtime.Patchable, rendered); err != nil {
+		return err
+	}
 	for _, f := range rendered {
 		if err := m.writeChanged(f.Path, string(f.Data), os.FileMode(f.Mode)); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// validatePatched asks the runtime, because otherwise systemd would restart it until the node times out.
+func validatePatched(ctx context.Context, m *Machine, config cri.Patchable, rendered []nodespec.File) error {
+	command := config.ValidateCommand
+	if command == nil || !config.IsPatched(m.Node) {
+		return nil
+	}
+
+	file, _ := xslices.Find(rendered, func(f nodespec.File) bool { return f.Path == config.File })
+	if _, err := m.Kernel.Output(ctx, string(file.Data), command[0], command[1:]...); err != nil {
+		return fmt.Errorf("%s rejects %s: %w", config.Owner, config.Field, err)
 	}
 	return nil
 }
@@ -84,10 +102,11 @@ func runtimeSettings(ctx context.Context, m *Machine, runtime cri.Runtime) (cri.
 		LacksCaps:     m.lacksCapabilities(),
 		Untuned:       m.Node.KubeadmDefaults,
 	}
-	if runtime.TakesPatches {
-		settings.Patches, settings.JSONPatches = m.Node.RuntimePatches, m.Node.RuntimeJSONPatches
-	}
+	settings.Patches, settings.JSONPatches = runtime.Patchable.Of(m.Node)
 	var err error
+	if settings.Bridge, err = dockerNetwork(m); err != nil {
+		return settings, err
+	}
 	if settings.OCI, err = ociRuntimes(m, runtime); err != nil {
 		return settings, err
 	}

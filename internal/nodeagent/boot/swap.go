@@ -25,10 +25,15 @@ const (
 // StopRuntime removes all of a runtime's pods and then stops its units. To give containers their
 // grace periods, stop them first.
 func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
-	if m.systemctl(ctx, "is-active", runtime.Unit()) == nil {
-		if _, err := m.crictl(ctx, runtime, removeTimeout, "rmp", "--force", "--all"); err != nil {
-			return fmt.Errorf("removing %s pods: %w", runtime.Name, err)
-		}
+	if m.systemctl(ctx, "is-active", runtime.Unit()) != nil {
+		return m.controlRuntime(ctx, "stop", runtime)
+	}
+
+	if _, err := m.crictl(ctx, runtime, removeTimeout, "rmp", "--force", "--all"); err != nil {
+		return fmt.Errorf("removing %s pods: %w", runtime.Name, err)
+	}
+	if slices.Contains(runtime.Units, cri.DockerUnit) {
+		return stopDocker(ctx, m, runtime)
 	}
 	return m.controlRuntime(ctx, "stop", runtime)
 }

@@ -22,8 +22,8 @@ import (
 // Settings returns what the user has added to the configuration of a node's runtime.
 func Settings(root string, node nodespec.Node, runtime cri.Runtime) []agentapi.Setting {
 	var settings []agentapi.Setting
-	if keys := patchedKeys(node); runtime.TakesPatches && len(keys) > 0 {
-		settings = append(settings, agentapi.Setting{Source: agentapi.PatchesSource, Keys: keys})
+	if keys := patchedKeys(node, runtime.Patchable); len(keys) > 0 {
+		settings = append(settings, agentapi.Setting{Source: runtime.Patchable.Field, Keys: keys})
 	}
 
 	for _, top := range runtime.SettingPaths() {
@@ -104,15 +104,16 @@ func changedKeys(before, now map[string]any) []string {
 }
 
 // patchedKeys ignores errors, because a node with an invalid patch does not boot.
-func patchedKeys(node nodespec.Node) []string {
+func patchedKeys(node nodespec.Node, config cri.Patchable) []string {
 	var keys []string
-	for _, patch := range node.RuntimePatches {
-		values, _ := flatten("patch.toml", []byte(patch))
+	merges, jsonPatches := config.Of(node)
+	for _, patch := range merges {
+		values, _ := flatten(config.File, []byte(patch))
 		delete(values, "version")
 		keys = slices.AppendSeq(keys, maps.Keys(values))
 	}
 
-	for _, patch := range node.RuntimeJSONPatches {
+	for _, patch := range jsonPatches {
 		var operations []struct{ Path string }
 		_ = yaml.Unmarshal([]byte(patch), &operations)
 		for _, operation := range operations {

@@ -22,6 +22,7 @@ func TestSettings(t *testing.T) {
 	patched := nodespec.Node{
 		RuntimePatches:     []string{"version = 3\n[debug]\nlevel = 'trace'"},
 		RuntimeJSONPatches: []string{"- {op: add, path: /oom_score, value: 1}"},
+		DockerPatches:      []string{`{"log-opts": {"tag": "a"}}`, `{"debug": true}`},
 	}
 	tests := []struct {
 		name, runtime string
@@ -51,7 +52,13 @@ func TestSettings(t *testing.T) {
 			unitDropIn: "[Service]\nLimitNOFILE=infinity",
 		}, want: []agentapi.Setting{{Source: unitDropIn}}},
 		{name: "patches", runtime: "containerd", node: patched, want: []agentapi.Setting{
-			{Source: agentapi.PatchesSource, Keys: []string{"/oom_score", "debug.level"}},
+			{Source: "patches.containerd", Keys: []string{"/oom_score", "debug.level"}},
+		}},
+		{name: "patches of Docker Engine", runtime: "cri-dockerd", node: patched, want: []agentapi.Setting{
+			{Source: "patches.docker", Keys: []string{"debug", "log-opts"}},
+		}},
+		{name: "patches of CRI-O", runtime: "cri-o", node: nodespec.Node{CRIOPatches: []string{"[crio.a]\nb = 1"}}, want: []agentapi.Setting{
+			{Source: "patches.crio", Keys: []string{"crio.a.b"}},
 		}},
 		{name: "patches and files of another runtime", runtime: "cri-o", node: patched, files: map[string]string{hosts: "x"}},
 		{name: "kluster's files", runtime: "cri-o", files: map[string]string{

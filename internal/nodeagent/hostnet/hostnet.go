@@ -59,6 +59,29 @@ func Addresses() ([]netip.Addr, error) {
 	return found, nil
 }
 
+// LinkSubnets returns the IPv4 subnets that each interface reaches without a gateway.
+func LinkSubnets(root string) (map[string][]netip.Prefix, error) {
+	lines, err := table(root, "/proc/net/route")
+	if err != nil {
+		return nil, err
+	}
+
+	subnets := map[string][]netip.Prefix{}
+	for _, f := range lines {
+		if len(f) < 8 || f[2] != "00000000" || f[7] == "00000000" { // see defaultIPv4 for the columns
+			continue
+		}
+		addr, addrErr := hexAddr(f[1])
+		mask, maskErr := hexAddr(f[7])
+		if err := errors.Join(addrErr, maskErr); err != nil {
+			return nil, err
+		}
+		bits, _ := net.IPMask(mask.AsSlice()).Size()
+		subnets[f[0]] = append(subnets[f[0]], netip.PrefixFrom(addr, bits))
+	}
+	return subnets, nil
+}
+
 func defaultIPv4(root string) (Route, error) {
 	lines, err := table(root, "/proc/net/route")
 	if err != nil {
