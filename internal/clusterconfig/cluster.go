@@ -138,7 +138,7 @@ type Networking struct {
 	DNSSearch *[]string
 }
 
-// Patches holds the user's changes to the generated kubeadm and containerd configuration.
+// Patches holds the user's changes to the generated configuration of kubeadm and the runtimes.
 type Patches struct {
 	// Kubeadm holds YAML merge patches (RFC 7386). Each patch's "kind" field selects the document
 	// to patch: InitConfiguration, ClusterConfiguration, JoinConfiguration, KubeletConfiguration or
@@ -155,6 +155,10 @@ type Patches struct {
 	// ContainerdJSON6902 holds RFC 6902 patches in JSON, which are applied afterwards.
 	Containerd         []string
 	ContainerdJSON6902 []string
+	// Docker holds at most one JSON merge patch for daemon.json. CRIO holds TOML documents to merge into
+	// crio.conf.
+	Docker []string `json:",omitempty"`
+	CRIO   []string `json:",omitempty"`
 }
 
 // JSON6902 is an RFC 6902 patch for the kubeadm configuration document named by Kind. Version

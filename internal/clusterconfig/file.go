@@ -99,7 +99,10 @@ func filePorts(ports []PortMapping) []v1alpha1.PortMapping {
 func (p Patches) hasJSON() bool { return len(p.KubeadmJSON6902)+len(p.ContainerdJSON6902) > 0 }
 
 func (p Patches) file() v1alpha1.Patches {
-	out := v1alpha1.Patches{Containerd: p.Containerd}
+	out := v1alpha1.Patches{Containerd: p.Containerd, CRIO: p.CRIO}
+	if len(p.Docker) > 0 {
+		out.Docker = v1alpha1.Document(p.Docker[0])
+	}
 	for _, text := range p.Kubeadm {
 		out.Kubeadm = append(out.Kubeadm, v1alpha1.Document(text))
 	}

@@ -55,7 +55,7 @@ func labFor(t *testing.T, file string) (*clustertest.Lab, Options) {
 	l.Fake.Auth = map[string]provider.Credentials{"private.example": {Username: "me", Password: "secret"}}
 	for _, ref := range []string{fullImage, otherImage} {
 		clustertest.Hold(t, l.Fake, ref, clustertest.Booted, nodespec.Manifest{
-			Kubernetes: "v1.36.3", Runtimes: cri.Names(), KubeadmDefaults: true,
+			Kubernetes: "v1.36.3", Runtimes: cri.Names(), KubeadmDefaults: true, PatchesAllRuntimes: true,
 			Components: []nodespec.ComponentRecord{{Name: "runc"}, {Name: "crun"}, {Name: loadbalancer.Get("nginx").Package}},
 			Images:     []nodespec.ImageRecord{{Ref: "a/pause:1"}, {Ref: "a/agnhost:1"}, {Ref: "a/busybox:1"}, {Ref: "a/local-path-provisioner:1"}},
 		})
@@ -159,6 +159,8 @@ func effects(t *testing.T) map[string][2]string {
 		"kubelet":    {"{maxPods: 77}", "\nmaxPods: 77"},
 		"kubeProxy":  {"{metricsBindAddress: '0.0.0.0:7'}", "\nmetricsBindAddress: 0.0.0.0:7"},
 		"containerd": {"['oom_score = 77']", `"runtimePatches"`},
+		"docker":     {"{debug: true}", `"dockerPatches"`},
+		"crio":       {"['crio.runtime.pids_limit = 77']", `"crioPatches"`},
 	} {
 		all["patches."+field] = [2]string{"patches: {" + field + ": " + patch[0] + "}", patch[1]}
 		all["nodes.patches."+field] = [2]string{"nodes: [{patches: {" + field + ": " + patch[0] + "}}]", patch[1]}

@@ -138,6 +138,9 @@ func checkImage(cfg *clusterconfig.Cluster, n clusterconfig.Node, ref string, m 
 		return cluster.PreconditionError(fmt.Errorf("node image %q was built by a kluster release that does not support --kubeadm-defaults", ref),
 			"build a current image: kluster build node-image --kubernetes-version %s", m.Kubernetes)
 	}
+	if err := nodeimages.CheckPatches(cfg.WithRuntimePatches(nodespec.Node{}, n), ref, m); err != nil {
+		return err
+	}
 	if n.Role != nodespec.RoleControlPlane {
 		return nil
 	}

@@ -2,7 +2,6 @@ package create
 
 import (
 	"context"
-	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -23,9 +22,8 @@ func (p *blueprint) nodeConf(n clusterconfig.Node) nodespec.Node {
 		Addrs: p.batch.Addrs[n.Name], APIHost: cluster.APIHost(p.batch.Cfg.Name), APIServers: apiservers.AddrsOf(apiServers(p.batch.Placed)),
 		PodSubnets: net.PodSubnets, ServiceSubnets: net.ServiceSubnets, CNI: net.CNI, CNIFile: p.batch.Cfg.Naming.CNIFile(), BalancerAddrs: balancerAddrs(p.batch.Placed), VirtualAddr: p.batch.Facts.VirtualAddr(),
 		KeepDNSSearch: net.DNSSearch == nil, MissingCaps: p.site.host.MissingCaps, PauseImage: p.preloaded.pause,
-		RuntimePatches:     slices.Concat(p.batch.Cfg.Patches.Containerd, n.Patches.Containerd),
-		RuntimeJSONPatches: slices.Concat(p.batch.Cfg.Patches.ContainerdJSON6902, n.Patches.ContainerdJSON6902),
 	}
+	conf = p.batch.Cfg.WithRuntimePatches(conf, n)
 	conf.KubeadmDefaults, conf.SelfSignedKubelet = p.batch.Cfg.KubeadmDefaults, selfSignedKubelets(p.batch.Cfg)
 	conf.HostAddr = hostAddr(p.site.host)
 	conf.BalancerYields = p.batch.Cfg.Naming == naming.Kind

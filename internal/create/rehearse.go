@@ -53,19 +53,20 @@ func rehearse(ctx context.Context, b *provision.Batch, site *site, from *snapsho
 func (p *blueprint) renderRuntime(n clusterconfig.Node) error {
 	conf := p.nodeConf(n)
 	runtime, err := cri.Get(n.Runtime)
-	if err != nil || !runtime.TakesPatches || len(conf.RuntimePatches)+len(conf.RuntimeJSONPatches) == 0 {
+	if err != nil || !runtime.Patchable.IsPatched(conf) {
 		return err
 	}
 	oci, err := cri.GetOCI(n.OCIRuntime)
 	if err != nil {
 		return err
 	}
+	merges, operations := runtime.Patchable.Of(conf)
 	_, err = runtime.Configure(cri.Settings{
 		CgroupVersion: p.site.host.CgroupVersion, OCI: []cri.OCI{oci}, Untuned: p.batch.Cfg.KubeadmDefaults,
 		// Use placeholder values so that the generated configuration has these keys. A patch may
 		// need to replace them.
 		PauseImage: "pause", BaseSpec: "spec.json",
-		Patches: conf.RuntimePatches, JSONPatches: conf.RuntimeJSONPatches,
+		Patches: merges, JSONPatches: operations,
 	})
 	return err
 }
@@ -105,8 +106,8 @@ func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *sn
 	return nil
 }
 
-// cgroupDriverKey matches containerd's option, and the kubelet's field and flag.
-var cgroupDriverKey = regexp.MustCompile(`SystemdCgroup|cgroupDriver|cgroup-driver`)
+// cgroupDriverKey matches the runtimes' options, and the kubelet's field and flag.
+var cgroupDriverKey = regexp.MustCompile(`SystemdCgroup|native\.cgroupdriver|cgroup_manager|cgroupDriver|cgroup-driver`)
 
 func patchesCgroupDriver(cfg *clusterconfig.Cluster) bool {
 	patches := []clusterconfig.Patches{cfg.Patches}

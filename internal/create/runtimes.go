@@ -8,6 +8,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -35,8 +36,22 @@ func noteRuntimes(b *provision.Imaged) {
 		if len(runtime.Limitations) > 0 {
 			b.Note("limitations of " + runtime.Name + ": " + strings.Join(runtime.Limitations, "; "))
 		}
-		if !runtime.TakesPatches && len(b.Cfg.Patches.Containerd)+len(b.Cfg.Patches.ContainerdJSON6902) > 0 {
-			b.Note("containerd configuration patches are ignored on nodes that use " + runtime.Name)
+	}
+	for _, config := range cri.Patchables() {
+		noteIgnoredPatches(b, config)
+	}
+}
+
+func noteIgnoredPatches(b *provision.Imaged, config cri.Patchable) {
+	var others []string
+	for _, n := range b.Cfg.Nodes {
+		runtime := b.Runs[n.Name].Runtime
+		isPatched := config.IsPatched(b.Cfg.WithRuntimePatches(nodespec.Node{}, n))
+		if isPatched && runtime.Patchable.Field != config.Field && !slices.Contains(others, runtime.Name) {
+			others = append(others, runtime.Name)
 		}
+	}
+	if len(others) > 0 {
+		b.Note(config.Owner + " configuration patches are ignored on nodes that use " + strings.Join(others, " or "))
 	}
 }

@@ -130,6 +130,9 @@ func (a *addition) chooseImage(ctx context.Context) error {
 	if err != nil {
 		return &cluster.InputError{Err: failure.With(fmt.Errorf("image %q: %w", ref, err), failure.Hint("use --image to choose an image with that runtime; kluster get images lists the available images"))}
 	}
+	if err := nodeimages.CheckPatches(a.withCommonPatches(nodespec.Node{}), ref, m); err != nil {
+		return err
+	}
 	if err := a.checkVersion(m.Kubernetes); err != nil {
 		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
 	}

@@ -123,8 +123,14 @@ func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	if n.Role == nodespec.RoleControlPlane {
 		conf.APIServers = append(conf.APIServers, netip.AddrPortFrom(conf.Addrs[0], nodespec.APIServerPort).String())
 	}
+	return a.withCommonPatches(conf)
+}
+
+func (a *addition) withCommonPatches(conf nodespec.Node) nodespec.Node {
 	conf.RuntimePatches = common(a.existing, func(t nodespec.Node) []string { return t.RuntimePatches })
 	conf.RuntimeJSONPatches = common(a.existing, func(t nodespec.Node) []string { return t.RuntimeJSONPatches })
+	conf.DockerPatches = common(a.existing, func(t nodespec.Node) []string { return t.DockerPatches })
+	conf.CRIOPatches = common(a.existing, func(t nodespec.Node) []string { return t.CRIOPatches })
 	return conf
 }
 

@@ -17,13 +17,10 @@ type RuntimeInfo struct {
 	LostAccess map[string]Access `json:",omitzero"`
 }
 
-// PatchesSource is the Source of the settings that come from the cluster's configuration file.
-const PatchesSource = "patches.containerd"
-
 // Setting is a part of a runtime's configuration that the user wrote. It has no values, because they
 // may be secret.
 type Setting struct {
-	// Source is a path in the node, or PatchesSource.
+	// Source is a path in the node, or the field of the cluster's configuration file, such as "patches.docker".
 	Source string
 	// Keys is empty if the file has an unknown format.
 	Keys []string

@@ -14,7 +14,7 @@ import (
 
 // LostSetting is a part of the user's configuration of the old runtime that stops applying.
 type LostSetting struct {
-	// Source is a file in the node, or "patches.containerd".
+	// Source is a file in the node, or a field such as "patches.containerd".
 	Source string `json:"source"`
 	// Keys is empty if the whole file is meant.
 	Keys []string `json:"keys,omitempty"`
@@ -31,8 +31,8 @@ func lostSettings(settings []agentapi.Setting, from, to choice) []LostSetting {
 }
 
 func stillApplies(setting agentapi.Setting, from, to choice) bool {
-	if setting.Source == agentapi.PatchesSource {
-		return to.runtime.TakesPatches
+	if setting.Source == from.runtime.Patchable.Field {
+		return setting.Source == to.runtime.Patchable.Field
 	}
 
 	contains := func(dir string) bool { return innode.Within(setting.Source, dir) }
