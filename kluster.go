@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
@@ -112,8 +113,8 @@ type CreateOptions struct {
 	// Nodes is the total number of nodes; a cluster of three or more gets three control planes.
 	// Alternatively, set ControlPlanes and Workers to give the count per role.
 	Nodes, ControlPlanes, Workers int
-	// Image is a node image in the container engine. If it is empty, Create uses the image for
-	// KubernetesVersion and builds that image if necessary.
+	// Image is a node image, which is pulled if the container engine lacks it. If it is empty, Create
+	// uses the image for KubernetesVersion and builds that image if necessary.
 	Image, KubernetesVersion string
 	// Runtime and OCIRuntime select the container runtime and OCI runtime for all nodes.
 	Runtime, OCIRuntime string
@@ -158,10 +159,11 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 		defer from.Close()
 		opt.KubernetesVersion = cmp.Or(opt.KubernetesVersion, from.Content.Kubernetes)
 	}
-	cfg, err := opt.resolve(ctx, e.env.Provider, from)
+	cfg, err := opt.resolve(ctx, e.env, from)
 	if err != nil {
 		return nil, err
 	}
+	e.printNotes(cfg)
 	_, err = create.Run(ctx, e.env, create.Options{
 		Config: cfg, Wait: cmp.Or(opt.Timeout, defaultTimeout), Retain: opt.Retain, Kubeconfig: opt.Kubeconfig, NoKubeconfig: opt.Kubeconfig == "",
 		From: from, NewCA: opt.NewCA,
@@ -172,13 +174,20 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 	return &Cluster{engine: e, name: cfg.Name}, nil
 }
 
+func (e *Engine) printNotes(cfg *clusterconfig.Cluster) {
+	for _, note := range cfg.Notes {
+		e.env.Reporter.Note("%s", note)
+	}
+}
+
 // resolve returns the validated cluster configuration, or all validation errors together.
-func (o CreateOptions) resolve(ctx context.Context, engine provider.Provider, from *snapshotfmt.Snapshot) (*clusterconfig.Cluster, error) {
+func (o CreateOptions) resolve(ctx context.Context, env *cluster.Env, from *snapshotfmt.Snapshot) (*clusterconfig.Cluster, error) {
 	options, err := setup.Config()
 	if err != nil {
 		return nil, err
 	}
-	options.LookupVersion = kubeversion.Upstream(ctx, setup.Proxies(func(context.Context) (provider.Provider, error) { return engine, nil }))
+	options.LookupVersion = kubeversion.Upstream(ctx, setup.Proxies(func(context.Context) (provider.Provider, error) { return env.Provider, nil }))
+	options.IsNodeImage = func(ref string) (bool, error) { return nodeimages.IsNodeImage(ctx, env, ref) }
 	flags := clusterconfig.Flags{
 		Name: o.Name, Image: o.Image, KubernetesVersion: o.KubernetesVersion, Runtime: o.Runtime, OCIRuntime: o.OCIRuntime,
 		Nodes: ptrIfSet(o.Nodes), ControlPlanes: ptrIfSet(o.ControlPlanes), Workers: ptrIfSet(o.Workers),

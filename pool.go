@@ -56,10 +56,11 @@ func (e *Engine) LeaseFrom(ctx context.Context, from PoolOptions, opt CreateOpti
 	if opt.Name != "" || opt.From != "" || opt.Kubeconfig != "" || opt.Retain {
 		return nil, errors.New("cannot set Name, From, Kubeconfig or Retain when leasing a cluster from a pool")
 	}
-	cfg, err := opt.resolve(ctx, e.env.Provider, nil)
+	cfg, err := opt.resolve(ctx, e.env, nil)
 	if err != nil {
 		return nil, err
 	}
+	e.printNotes(cfg)
 	pools, err := pool.Open(ctx, e.env)
 	if err != nil {
 		return nil, err

@@ -33,6 +33,8 @@ type Spec struct {
 	Pins map[string]string
 	// Overrides maps component names to locally built binaries that replace them.
 	Overrides map[string]string
+	// Preload lists the user's own container images to preload.
+	Preload []UserImage
 	// Checkout is an optional Kubernetes source directory to compile instead of the Go modules.
 	Checkout string
 	Arch     string // GOARCH; "" for the host's
@@ -75,7 +77,8 @@ type Recipe struct {
 	Programs       []Program
 	Roots          []Root
 	Images         []ContainerImage
-	RootFS         string // digest of the embedded files
+	UserImages     []UserImage `json:",omitempty"`
+	RootFS         string      // digest of the embedded files
 	// AskKubeadm is true if the Kubernetes version is not in the version table. The build then asks
 	// kubeadm which etcd, CoreDNS and pause images to use. See WithImages.
 	AskKubeadm bool `json:",omitempty"`

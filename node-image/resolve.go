@@ -48,6 +48,9 @@ func ResolveFrom(ctx context.Context, c *Catalog, spec Spec, env Env) (*Recipe, 
 	if err := x.Pin("node"); err != nil {
 		return nil, err
 	}
+	if err := x.userImages(); err != nil {
+		return nil, err
+	}
 	x.R.RootFS = rootfsDigest()
 	x.R.AskKubeadm = x.K.Like != "" && x.tree == nil
 	x.R.Seal()

@@ -24,6 +24,8 @@ func (x *Resolver) program(comp Component) (Program, error) {
 			return p, fmt.Errorf("reading component %s: %w", comp.Name, err)
 		}
 		p.Kind, p.Source, p.Digest, p.Path = KindFile, SourceFile, digest, file
+		p.Version = "" // the build asks the binary
+		return p, checkPlatform(comp.Name, file, x.Spec.Arch)
 	case comp.Member != "" || x.Published(comp):
 		return p, x.release(&p, comp)
 	case comp.Extract != "":

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -29,6 +30,8 @@ type buildNodeImageOptions struct {
 	arch        string
 	source      string
 	components  []string
+	preload     []string
+	tags        []string
 	output      command.Choice
 }
 
@@ -39,7 +42,8 @@ downloaded are compiled. All inputs are verified and cached. Use --source to cha
 
   release   download only; fail instead of compiling
   modules   compile everything from the Go module proxy
-  DIR       compile Kubernetes from a local checkout`
+  DIR       compile Kubernetes from a local checkout
+  FILE|URL  take Kubernetes from kubernetes-server-linux-ARCH.tar.gz`
 
 const buildNodeImageExample = `  # Build the default node image
   kluster build node-image
@@ -50,12 +54,16 @@ const buildNodeImageExample = `  # Build the default node image
 
   # Include more runtimes, another API load balancer or the conformance test images
   kluster build node-image --runtime containerd,cri-dockerd,cri-o
-  kluster build node-image --oci-runtime runsc
+  kluster build node-image --runtime containerd@1.7 --oci-runtime runc@1.2,runsc
   kluster build node-image --api-balancer nginx
   kluster build node-image --conformance
 
-  # Use your own Kubernetes checkout or kubelet binary
+  # Include your application, and name the image for "docker push"
+  kluster build node-image --preload app:dev --tag registry.example/team/node:1
+
+  # Use your own Kubernetes checkout, server archive or kubelet binary
   kluster build node-image --source ~/go/src/k8s.io/kubernetes
+  kluster build node-image --source kubernetes-server-linux-amd64.tar.gz
   kluster build node-image --component kubelet=_output/bin/kubelet`
 
 func newBuildNodeImageCmd(a *app) *cobra.Command {
@@ -70,13 +78,15 @@ func newBuildNodeImageCmd(a *app) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&opts.version, "kubernetes-version", "", "Kubernetes version (default: see kluster get versions)")
-	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes to include: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
-	f.StringSliceVar(&opts.ociRuntimes, "oci-runtime", nil, "OCI runtimes: "+strings.Join(cri.OCINames(), ", ")+" (always included: runc, crun)")
+	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes, as NAME[@VERSION]: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
+	f.StringSliceVar(&opts.ociRuntimes, "oci-runtime", nil, "OCI runtimes, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (always included: runc, crun)")
 	command.AddChoice(cmd, &opts.balancer, "api-balancer", "", "API load balancer to include besides haproxy", loadbalancer.Names()...)
 	f.BoolVar(&opts.conformance, "conformance", false, "include the conformance test images")
 	f.StringVar(&opts.arch, "arch", "", "architecture: amd64 or arm64 (default: the container engine's)")
-	f.StringVar(&opts.source, "source", nodeimage.SourceAuto, "source of binaries: auto, release, modules or a checkout")
+	f.StringVar(&opts.source, "source", nodeimage.SourceAuto, "source of binaries: auto, release, modules, a checkout or a server archive")
 	f.StringArrayVar(&opts.components, "component", nil, "use a local binary, as `NAME=PATH` (repeatable)")
+	f.StringSliceVar(&opts.preload, "preload", nil, "include a container `IMAGE`, which is pulled if missing (repeatable)")
+	f.StringArrayVarP(&opts.tags, "tag", "t", nil, "name the image `NAME:TAG` (repeatable)")
 	command.AddOutput(cmd, &opts.output, command.FormatName)
 	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
 	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
@@ -87,51 +97,67 @@ func newBuildNodeImageCmd(a *app) *cobra.Command {
 }
 
 func runBuildNodeImage(ctx context.Context, a *app, opts *buildNodeImageOptions) error {
-	spec, err := opts.spec()
+	request, err := opts.request()
 	if err != nil {
 		return err
 	}
-	if spec.Kubernetes, err = a.ResolveVersion(spec.Kubernetes); err != nil {
-		return err
-	}
-	env, err := a.Env(ctx)
-	if err != nil {
-		return err
-	}
-	image, err := nodeimages.Build(ctx, env, spec)
+	image, err := a.BuildImage(ctx, request)
 	if err != nil {
 		return err
 	}
 	return a.Print(opts.output.Value, image, image.Ref)
 }
 
-func (o *buildNodeImageOptions) spec() (nodeimage.Spec, error) {
-	spec := nodeimage.Spec{Kubernetes: o.version, Runtimes: o.runtimes, Extra: append(o.ociRuntimes, o.balancer.Value), Source: o.source, Conformance: o.conformance, Arch: o.arch}
-	for _, name := range o.ociRuntimes {
-		if err := checkOCIRuntime(o.runtimes, name); err != nil {
-			return spec, command.BadInput("invalid --oci-runtime: %w", err)
+func (o *buildNodeImageOptions) request() (request command.ImageBuild, err error) {
+	if err := o.check(); err != nil {
+		return request, err
+	}
+	request = command.ImageBuild{Preload: o.preload, Tags: o.tags, Spec: nodeimage.Spec{
+		Kubernetes: o.version, Runtimes: o.runtimes, Extra: append(o.ociRuntimes, o.balancer.Value),
+		Source: nodeimage.SourceAuto, Conformance: o.conformance, Arch: o.arch,
+	}}
+	switch {
+	case slices.Contains(nodeimage.Sources, o.source):
+		request.Spec.Source = o.source
+	case nodeimages.IsServerArchive(o.source):
+		request.Archive = o.source
+	default:
+		if request.Spec.Checkout, err = checkoutPath(o.source); err != nil {
+			return request, err
 		}
 	}
-	if !slices.Contains(nodeimage.Sources, o.source) {
-		dir, err := checkoutPath(o.source)
-		if err != nil {
-			return nodeimage.Spec{}, err
+	request.Spec.Overrides, err = parseComponents(o.components)
+	return request, err
+}
+
+func (o *buildNodeImageOptions) check() error {
+	for _, runtime := range o.runtimes {
+		if _, _, err := cri.Parse(runtime); err != nil {
+			return command.BadInput("invalid --runtime: %w", err)
 		}
-		spec.Source, spec.Checkout = nodeimage.SourceAuto, dir
 	}
-	var err error
-	spec.Overrides, err = parseComponents(o.components)
-	return spec, err
+	for _, oci := range o.ociRuntimes {
+		if err := checkOCIRuntime(o.runtimes, oci); err != nil {
+			return command.BadInput("invalid --oci-runtime: %w", err)
+		}
+	}
+	for _, tag := range o.tags {
+		// kluster takes images of that name for its own: it reuses and prunes them.
+		if repository, _, _ := strings.Cut(strings.TrimPrefix(tag, "docker.io/"), ":"); repository == nodespec.ImageRepository {
+			return command.BadInput("invalid tag %q: the name %s is reserved", tag, repository)
+		}
+	}
+	return nil
 }
 
 // checkOCIRuntime checks that at least one of the container runtimes supports the OCI runtime.
-func checkOCIRuntime(runtimes []string, oci string) error {
-	_, err := cri.GetOCI(oci)
+func checkOCIRuntime(runtimes []string, text string) error {
+	oci, _, err := cri.ParseOCI(text)
 	if err != nil || len(runtimes) == 0 {
 		return err
 	}
 	for _, runtime := range runtimes {
-		if err = cri.Together(runtime, oci); err == nil {
+		if err = cri.Together(cri.NameOf(runtime), oci.Name); err == nil {
 			return nil
 		}
 	}
@@ -164,7 +190,7 @@ func parseComponents(components []string) (map[string]string, error) {
 // checkoutPath checks that dir is a Kubernetes checkout and returns its absolute path.
 func checkoutPath(dir string) (string, error) {
 	if _, err := os.Stat(filepath.Join(dir, "cmd", "kubeadm")); err != nil {
-		return "", command.BadInput("invalid --source %q: must be auto, release, modules, or the directory of a Kubernetes checkout", dir)
+		return "", command.BadInput("invalid --source %q: must be auto, release, modules, a server archive, or the directory of a Kubernetes checkout", dir)
 	}
 	return filepath.Abs(dir)
 }

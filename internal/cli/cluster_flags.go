@@ -23,7 +23,7 @@ func addClusterFlags(a *app, cmd *cobra.Command, flags *clusterconfig.Flags, fil
 	f.IntVar(&controlPlanes, "control-planes", 0, "number of control plane nodes: 1, 3, 5 or 7")
 	f.IntVar(&workers, "workers", 0, "number of workers")
 	f.StringVarP(file, "config", "f", "", "configuration `FILE`, or - for standard input")
-	f.StringVar(&flags.Image, "image", "", "node image (default: based on the Kubernetes version)")
+	f.StringVar(&flags.Image, "image", "", "node image, pulled if missing (default: based on the Kubernetes version)")
 	addFields(cmd, reflect.ValueOf(&flags.Fields).Elem())
 	f.BoolVar(&build, "build", false, "same as --image-from source")
 	f.StringVar(&flags.KubernetesVersion, "kubernetes-version", "", "version, such as v1.36.1, v1.36, stable or ci/latest")

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
@@ -116,11 +119,24 @@ func nodeTable(nodes []nodeStatus) command.Table {
 }
 
 func imageTable(images []nodeimages.Info) command.Table {
-	t := command.Table{Head: []string{"IMAGE", "KUBERNETES", "RUNTIMES", "SIZE"}, Optional: []string{"RUNTIMES", "KUBERNETES"}}
+	t := command.Table{Head: []string{"IMAGE", "KUBERNETES", "RUNTIMES", "SIZE", "CUSTOM"}, Optional: []string{"RUNTIMES", "KUBERNETES"}}
 	for _, i := range images {
 		t.Rows = append(t.Rows, []string{
-			i.Ref, i.Manifest.Kubernetes, strings.Join(i.Manifest.Runtimes, ","), fmt.Sprintf("%d MB", i.Size/1e6),
+			i.Ref, i.Manifest.Kubernetes, strings.Join(i.Manifest.Runtimes, ","), fmt.Sprintf("%d MB", i.Size/1e6), customCell(i.Custom),
 		})
 	}
+	if !slices.ContainsFunc(images, func(i nodeimages.Info) bool { return len(i.Custom) > 0 }) {
+		return t.Without("CUSTOM")
+	}
 	return t
+}
+
+// customCell names the first of an image's custom parts. -o json lists all of them.
+func customCell(custom []string) string {
+	const shown = 2
+	cell := strings.Join(xslices.Map(custom[:min(shown, len(custom))], path.Base), ",")
+	if len(custom) > shown {
+		cell += fmt.Sprintf(" and %d more", len(custom)-shown)
+	}
+	return cmp.Or(cell, "-")
 }

@@ -56,7 +56,7 @@ func newNodeAddCmd(a *app) *cobra.Command {
 	f.IntVar(&opts.Count, "count", 1, "number of nodes to add")
 	f.StringVar(&opts.Runtime, "runtime", "", "container runtime: "+strings.Join(cri.Names(), ", ")+" (default: the first control plane's)")
 	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: the first control plane's, if --runtime matches)")
-	f.StringVar(&opts.Image, "image", "", "node image (default: from an existing node with that runtime)")
+	f.StringVar(&opts.Image, "image", "", "node image, pulled if missing (default: that of a node with the runtime)")
 	addTimeout(cmd, &opts.Wait, "time to wait for the nodes to be Ready")
 	command.AliasFlag(cmd, "wait", "timeout")
 	command.AddOutput(cmd, &opts.output, command.FormatName)

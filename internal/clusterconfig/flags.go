@@ -61,9 +61,9 @@ type Options struct {
 	Addons, PodNetworks []string
 	// AddonOCIRuntimes maps an add-on name to the OCI runtime that the add-on requires.
 	AddonOCIRuntimes map[string]string
-	// IsNodeImage reports whether ref is a local kluster node image. It is used to recognize a
-	// kluster image that has been tagged as kindest/node. It may be nil.
-	IsNodeImage func(ref string) bool
+	// IsNodeImage reports whether an image that is named like kind's was built by kluster, or why
+	// that is unknown. It may be nil.
+	IsNodeImage func(ref string) (bool, error)
 	// PathExists reports whether a host path exists. If nil, paths are not checked. It is not used for
 	// kind files, where the container engine creates missing paths.
 	PathExists func(path string) bool
@@ -98,7 +98,7 @@ func overlay(to, from reflect.Value) {
 }
 
 // applyFlags overrides the file's settings with the flags. --image, --runtime and --oci-runtime
-// also override per-node settings. --kubernetes-version also overrides kindest/node image tags.
+// also override per-node settings.
 func (w *rawConfig) applyFlags(f Flags, p *problems) {
 	override := func(value *string, field, flag, given string) {
 		if given != "" {
@@ -130,7 +130,7 @@ func (w *rawConfig) applyFlags(f Flags, p *problems) {
 	}
 	w.Nodes = slices.Clone(w.Nodes)
 	for i := range w.Nodes {
-		if f.Image != "" || f.KubernetesVersion != "" && isKindImage(w.Nodes[i].Image) {
+		if f.Image != "" {
 			w.Nodes[i].Image = ""
 		}
 		if f.Runtime != "" {
@@ -139,9 +139,6 @@ func (w *rawConfig) applyFlags(f Flags, p *problems) {
 		if f.OCIRuntime != "" {
 			w.Nodes[i].OCIRuntime = ""
 		}
-	}
-	if f.KubernetesVersion != "" && isKindImage(w.Image) && f.Image == "" {
-		w.Image = ""
 	}
 	w.nodesFromFlags(f, p)
 	w.devicesFromFlags(f.Devices, p)

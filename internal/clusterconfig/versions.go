@@ -2,9 +2,11 @@ package clusterconfig
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/mod/semver"
 
@@ -21,7 +23,14 @@ var (
 		`:(v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+|-[a-z0-9.]+_[0-9a-f]+)?)(?:-[0-9a-f]+)?(?:@.*)?$`)
 )
 
-func isKindImage(image string) bool { return kindImage.MatchString(image) }
+// HasKindName reports whether an image is named kindest/node, in any registry.
+func HasKindName(image string) bool { return kindImage.MatchString(image) }
+
+// IsKindsOwn reports whether a reference names kind's repository on Docker Hub.
+func IsKindsOwn(image string) bool {
+	registry, _, _ := strings.Cut(image, "kindest/node")
+	return HasKindName(image) && slices.Contains([]string{"", "docker.io/", "index.docker.io/", "registry-1.docker.io/"}, registry)
+}
 
 // versionRequest is a requested Kubernetes version and the field it came from.
 type versionRequest struct {
@@ -43,8 +52,10 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 			requests = append(requests, v)
 		}
 	}
+	o.IsNodeImage = askOnce(o.IsNodeImage)
+	ofImage := w.versionOfImage(&w.Image, "image", o, p)
 	add(versionRequest{version: givenVersion(w, o, p), field: "kubernetesVersion"})
-	add(w.versionOfImage(&w.Image, "image", o, p))
+	add(ofImage)
 	for _, role := range []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker} {
 		for i := range w.Nodes {
 			n := &w.Nodes[i]
@@ -128,7 +139,7 @@ func givenVersion(w *rawConfig, o Options, p *problems) string {
 		return ""
 	}
 	version := kubeversion.Normalize(w.KubernetesVersion)
-	if w.Image != "" && !isKindImage(w.Image) && semver.Canonical(version)+semver.Build(version) == version {
+	if w.Image != "" && semver.Canonical(version)+semver.Build(version) == version {
 		return version
 	}
 	return checkedVersion(w.KubernetesVersion, "kubernetesVersion", o, p)
@@ -159,11 +170,38 @@ func (w *rawConfig) versionOfImage(image *string, field string, o Options, p *pr
 		return versionRequest{version: kubeversion.Normalize(m[1]), field: field}
 	}
 	m := kindImage.FindStringSubmatch(*image)
-	if m == nil || o.IsNodeImage != nil && o.IsNodeImage(*image) {
+	if m == nil {
 		return versionRequest{}
 	}
+	isOwn, unknown := o.IsNodeImage(*image)
+	if isOwn {
+		return versionRequest{}
+	}
+	if unknown != nil {
+		w.note(fmt.Sprintf("WARNING: using kluster's node image instead of %s, which is assumed to be kind's (%v); "+
+			"if kluster built it, pull it first", *image, unknown))
+	} else {
+		w.note(fmt.Sprintf("using kluster's node image instead of %s, which is built for kind", *image))
+	}
 	*image = ""
+	if p.displayName("kubernetesVersion") == "--kubernetes-version" && p.displayName(field) != "--image" {
+		return versionRequest{} // the flag overrides the file's tag
+	}
 	return versionRequest{version: w.versionOfKindTag(m[1], field, o, p), field: field, fromKindImage: true}
+}
+
+// askOnce wraps Options.IsNodeImage, which may query a registry, because most nodes have the same image.
+func askOnce(isNodeImage func(string) (bool, error)) func(string) (bool, error) {
+	answers := map[string]func() (bool, error){}
+	return func(image string) (bool, error) {
+		if isNodeImage == nil {
+			return false, nil
+		}
+		if answers[image] == nil {
+			answers[image] = sync.OnceValues(func() (bool, error) { return isNodeImage(image) })
+		}
+		return answers[image]()
+	}
 }
 
 func (w *rawConfig) versionOfKindTag(tag, field string, o Options, p *problems) string {

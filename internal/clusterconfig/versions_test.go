@@ -3,6 +3,7 @@ package clusterconfig
 import (
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -75,6 +76,9 @@ func TestVersions(t *testing.T) {
 				return "v1.38.2", nil
 			}
 			c, err := Parse("f", []byte(test.file), test.flags, o)
+			if err == nil { // TestImagesNamedLikeKinds covers these notes
+				c.Notes = slices.DeleteFunc(c.Notes, func(note string) bool { return strings.Contains(note, "built for kind") })
+			}
 			switch {
 			case test.err != "":
 				if err == nil || !strings.Contains(err.Error(), test.err) {

@@ -67,13 +67,10 @@ func WarnOfLatest(reporter status.Reporter, src imagestream.Source) {
 		// Warn about the "latest" tag only if the image has no other tag that pods could use.
 		tags := slices.DeleteFunc(slices.Clone(img.Names), isDigestName)
 		if len(tags) > 0 && !slices.ContainsFunc(tags, func(name string) bool { return !strings.HasSuffix(name, ":latest") }) {
-			reporter.Note(latestWarning, tags[0])
+			reporter.Note(imagestream.LatestWarning, tags[0])
 		}
 	}
 }
-
-const latestWarning = "WARNING: pods will try to pull %s from a registry, because imagePullPolicy defaults to Always " +
-	"for the tag \"latest\"; use another tag, or set imagePullPolicy: IfNotPresent"
 
 // Send loads the images from src into the target nodes.
 func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src imagestream.Source, check bool, reporter status.Reporter) error {

@@ -58,5 +58,8 @@ func ensureImage(ctx context.Context, env *cluster.Env, opt AddOptions, machines
 	step := env.Reporter.Step("Preparing the node image", 0)
 	ref, err := nodeimages.Find(ctx, env, spec, "", step)
 	step.End(err)
+	if err == nil {
+		nodeimages.NoteStock(env.Reporter, machines[controlPlane], ref)
+	}
 	return ref, err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
 	"github.com/kluster-project/kluster/internal/load"
@@ -88,6 +89,9 @@ func (e *engine) nodeImages(ctx context.Context, cfg *clusterconfig.Cluster) ([]
 	}
 	var inputs []input
 	for _, ref := range xslices.Distinct(xslices.Map(cfg.Nodes, func(n clusterconfig.Node) string { return refs[n.Name] })) {
+		if err := nodeimages.Offer(ctx, e.env, ref, e.env.Reporter); err != nil {
+			return nil, err
+		}
 		img, err := e.env.Provider.Image(ctx, ref)
 		if errors.Is(err, provider.ErrNotFound) {
 			err = fmt.Errorf("image %q: %w", ref, cluster.ErrNoImage)

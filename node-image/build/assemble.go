@@ -1,6 +1,7 @@
 package build
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,6 +23,11 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 	if err != nil {
 		return nil, none, err
 	}
+	userImages, err := b.userImages(ctx)
+	if err != nil {
+		return nil, none, err
+	}
+	images = append(images, userImages...)
 	for i, img := range images {
 		if images[i], err = b.applyDeletions(ctx, img); err != nil {
 			return nil, none, fmt.Errorf("image %s: %w", img.spec.Ref, err)
@@ -123,6 +129,10 @@ func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage)
 	m := nodespec.Manifest{Kubernetes: b.r.Kubernetes, Arch: b.r.Arch, Runtimes: b.r.Runtimes, Recipe: b.r.Digest(), Unavailable: b.r.Unavailable}
 	m.PatchesAllRuntimes = true
 	m.KubeadmDefaults, m.ConfiguresVersions, m.ChosenVersions = true, true, b.r.ChosenVersions
+	reported, err := b.userVersions(ctx, p)
+	if err != nil {
+		return m, err
+	}
 	for _, prog := range b.r.Programs {
 		if prog.Kind == nodeimage.KindDebian {
 			continue // listed with the Debian packages instead; see addPackages
@@ -131,11 +141,12 @@ func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage)
 		if err != nil {
 			return m, err
 		}
-		m.Components = append(m.Components, nodespec.ComponentRecord{Name: prog.Name, Version: prog.Version, Source: prog.Source, Digest: digest, Differs: prog.Differs})
+		version := cmp.Or(reported[prog.Name], prog.Version)
+		m.Components = append(m.Components, nodespec.ComponentRecord{Name: prog.Name, Version: version, Source: prog.Source, Digest: digest, Differs: prog.Differs})
 	}
 	b.addPackages(p, &m)
-	var err error
 	m.Images, err = records(b.r.Runtimes, images)
+	b.separateUserImages(&m)
 	return m, err
 }
 

@@ -11,6 +11,7 @@ package build
 import (
 	"cmp"
 	"context"
+	"io"
 	"io/fs"
 	"runtime"
 	"sync"
@@ -37,6 +38,9 @@ type Options struct {
 	// Published, if not nil, downloads a prebuilt cache entry into dir and reports whether it was
 	// found. Entries that are not found are built locally.
 	Published func(ctx context.Context, name, dir string) (found bool, err error)
+	// ReadImage passes each layer of a user's image in the container engine to put, and returns the
+	// image's config. It is needed only for Spec.Preload.
+	ReadImage func(ctx context.Context, img nodeimage.UserImage, put func(diffID string, layer io.Reader) error) ([]byte, error)
 	// Offline forbids all network access: only cached inputs are used.
 	Offline bool
 	// Downloads is the client that downloads files and images. If it is nil, a default client is

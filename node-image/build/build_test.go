@@ -209,7 +209,7 @@ func TestOneComponentChangedIsOneLayer(t *testing.T) {
 			}
 			changed := 0
 			old := diffIDs(t, before)
-			for i, d := range diffIDs(t, after) {
+			for i, d := range diffIDs(t, after)[:len(old)-1] { // the last layer lists the versions
 				if d != old[i] {
 					changed++
 				}

@@ -127,13 +127,18 @@ func Blobs(ctx context.Context, ref string, blobs []v1.Descriptor, opts Options)
 // unpackLayer decompresses a layer into dir and returns its diff ID.
 func unpackLayer(packed, dir string) (diffID v1.Hash, err error) {
 	err = readDecompressed(os.Open, packed, func(r io.Reader) (err error) {
-		diffID, err = storeLayerFile(dir, func(w io.Writer) error {
-			_, err := io.Copy(w, r)
-			return err
-		})
+		diffID, err = storeLayerFile(dir, copyOf(r))
 		return err
 	})
 	return diffID, err
+}
+
+// copyOf returns a function that writes the content of r.
+func copyOf(r io.Reader) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := io.Copy(w, r)
+		return err
+	}
 }
 
 // pulledImage is an image with upstream's configuration and uncompressed layers.

@@ -60,6 +60,7 @@ var titles = []struct{ prefix, text string }{
 	{"layer-", "packing %s"},
 	{"image-", "building image %s"},
 	{"file-", "copying %s"},
+	{"version-", "reading the version of %s"},
 	{"store-", "preloading images for %s"},
 }
 

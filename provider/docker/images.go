@@ -29,6 +29,7 @@ func (p *Provider) Images(ctx context.Context, sel provider.Selector) ([]provide
 		images = append(images, provider.Image{
 			ID:      held.ID,
 			Refs:    realTags(held.RepoTags),
+			Digests: slices.DeleteFunc(held.RepoDigests, func(d string) bool { return d == "<none>@<none>" }),
 			Labels:  held.Labels,
 			Size:    held.Size,
 			Created: time.Unix(held.Created, 0),
@@ -90,7 +91,28 @@ func (p *Provider) pullAs(ctx context.Context, ref reference.Named, user provide
 		return explain(err)
 	}
 	defer answer.Close()
-	return loadError(answer)
+	return readAnswer(answer, followPull(ctx))
+}
+
+// followPull returns a function that adds up the progress of a pull's layers.
+func followPull(ctx context.Context) func(answerLine) {
+	layers := map[string]layerProgress{}
+	return func(line answerLine) {
+		switch line.Status {
+		case "Downloading":
+			layers[line.ID] = line.ProgressDetail
+		case "Download complete":
+			layers[line.ID] = layerProgress{Current: layers[line.ID].Total, Total: layers[line.ID].Total}
+		default:
+			return
+		}
+		var done, total int64
+		for _, layer := range layers {
+			done += layer.Current
+			total += layer.Total
+		}
+		provider.ReportPull(ctx, done, total)
+	}
 }
 
 // TagImage implements provider.ImageStore.

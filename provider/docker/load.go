@@ -146,11 +146,20 @@ func (p *Provider) load(ctx context.Context, tar io.Reader) error {
 }
 
 // loadError returns the first error in Docker's response to an image load.
-func loadError(answer io.Reader) error {
+func loadError(answer io.Reader) error { return readAnswer(answer, func(answerLine) {}) }
+
+// answerLine is one message in the response to a load or a pull.
+type answerLine struct {
+	ID, Status, Error string
+	ProgressDetail    layerProgress
+}
+
+type layerProgress struct{ Current, Total int64 }
+
+// readAnswer is like loadError, and passes the other messages to a function.
+func readAnswer(answer io.Reader, follow func(answerLine)) error {
 	for decoder := json.NewDecoder(answer); ; {
-		var message struct {
-			Error string `json:"error"`
-		}
+		var message answerLine
 		switch err := decoder.Decode(&message); {
 		case errors.Is(err, io.EOF):
 			return nil
@@ -159,5 +168,6 @@ func loadError(answer io.Reader) error {
 		case message.Error != "":
 			return explain(errors.New(message.Error))
 		}
+		follow(message)
 	}
 }

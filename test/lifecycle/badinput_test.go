@@ -65,7 +65,7 @@ var _ = DescribeTable("Invalid input is rejected with a reason, and nothing is c
 	Entry("a negative --timeout", input{args: []string{"--timeout", "-1s"}, code: 2, says: []string{"--timeout"}}),
 	Entry("a negative --wait, the old name of --timeout", input{args: []string{"--wait", "-1s"}, code: 2, says: []string{"--timeout"}}),
 	Entry("an unknown output format", input{args: []string{"-o", "xml"}, code: 2, says: []string{"xml"}}),
-	Entry("a missing image", input{args: []string{"--image", "kluster.test/none:v0"}, code: 1, says: []string{"kluster.test/none:v0"}}),
+	Entry("a missing image", input{args: []string{"--image", "kluster/node:none"}, code: 1, says: []string{"kluster/node:none"}}),
 
 	Entry("a kubeconfig that is a directory", input{args: []string{"--kubeconfig", "DIR"}, code: 2, says: []string{"DIR", "not a regular file"}}),
 	Entry("an invalid kubeconfig", input{args: []string{"--kubeconfig", "DIR/binary"}, code: 2, says: []string{"DIR/binary", "not a kubeconfig"}}),

@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/kube/kubeversion"
@@ -46,6 +47,7 @@ func NewApp(streams Streams, deps Deps) *App {
 	a.Deps.Config = func() (clusterconfig.Options, error) {
 		options, err := deps.Config()
 		options.LookupVersion = a.labels
+		options.IsNodeImage = a.isNodeImage
 		return options, err
 	}
 	return a
@@ -178,8 +180,28 @@ func (a *App) LoadConfig(flags clusterconfig.Flags, file string) (*clusterconfig
 	if err != nil {
 		return nil, err
 	}
+	a.printNotes(cfg)
+	return cfg, nil
+}
+
+func (a *App) printNotes(cfg *clusterconfig.Cluster) {
 	for _, note := range cfg.Notes {
 		a.Reporter().Note("%s", note)
 	}
-	return cfg, nil
+}
+
+// isNodeImage implements clusterconfig.Options.IsNodeImage. It works without a container engine, as
+// a dry run must.
+func (a *App) isNodeImage(ref string) (bool, error) {
+	if a.ctx == nil {
+		return false, nil // shell completion
+	}
+	env, err := a.Reach(a.ctx)
+	if err == nil {
+		return nodeimages.IsNodeImage(a.ctx, env, ref)
+	}
+	if clusterconfig.IsKindsOwn(ref) {
+		return false, nil
+	}
+	return false, err
 }

@@ -120,5 +120,9 @@ func (a *App) ConfigFrom(s *snapshotfmt.Snapshot, flags clusterconfig.Flags, fil
 		return nil, err
 	}
 	cfg, err := s.Setup.Config.Resolve(flags, options)
-	return cfg, failure.With(err, failure.Hint("use --config FILE to replace the snapshot's configuration"))
+	if err != nil {
+		return nil, failure.With(err, failure.Hint("use --config FILE to replace the snapshot's configuration"))
+	}
+	a.printNotes(cfg)
+	return cfg, nil
 }

@@ -48,7 +48,7 @@ server responds. If --wait expires, the cluster is kept.`,
 	command.AddKubeconfig(cmd, &opts.kubeconfig)
 	f := cmd.Flags()
 	f.StringVar(&opts.file, "config", "", "kind or kluster config `FILE`, or - for stdin")
-	f.StringVar(&opts.image, "image", "", "node image; kindest/node:VERSION maps to kluster's image")
+	f.StringVar(&opts.image, "image", "", "node image; kind's kindest/node:VERSION selects only the version")
 	f.BoolVar(&opts.retain, "retain", false, "keep nodes for debugging if creation fails")
 	f.DurationVar(&opts.wait, "wait", 0, "time to wait for Ready nodes (default: until Ready)")
 	return cmd

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -27,18 +26,16 @@ type app struct {
 	*command.App
 	verbosity int
 	engine    provider.Provider
-	http      *http.Client
 }
 
 // Main runs the kind CLI with args, which exclude the executable name. Like kind, it returns exit
 // status 0 or 1.
 func Main(ctx context.Context, args []string, streams command.Streams, deps command.Deps) int {
-	a := &app{http: http.DefaultClient}
+	a := &app{}
 	options := deps.Config
 	deps.Config = func() (clusterconfig.Options, error) {
 		o, err := options()
 		o.Naming = naming.Kind
-		o.IsNodeImage = func(ref string) bool { return isNodeImage(ctx, a, ref) }
 		return o, err
 	}
 	a.App = command.NewApp(streams, deps)

@@ -3,13 +3,13 @@ package nodeimages
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"strings"
 	"syscall"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -66,21 +66,36 @@ func fullCacheError(env *cluster.Env, err error) error {
 		cacheNeed, env.CacheDir, os.TempDir()))
 }
 
-// Build finds or builds a node image like Ensure, shows progress, and returns the image's details.
-func Build(ctx context.Context, env *cluster.Env, spec Options) (Info, error) {
+// Build finds or builds a node image like Ensure, shows progress, adds the tags, and returns the
+// image's details. Their reference is the first tag, if any.
+func Build(ctx context.Context, env *cluster.Env, spec Options, tags ...string) (Info, error) {
 	step := env.Reporter.Step("Preparing the node image", 0)
-	ref, err := Ensure(ctx, env, spec, step)
+	ref, err := ensureForTags(ctx, env, spec, tags, step)
 	step.End(err)
 	if err != nil {
 		return Info{}, err
 	}
-	img, err := env.Provider.Image(ctx, ref)
+	lookUp := env.Provider.Image
+	if len(tags) > 0 {
+		ref, lookUp = tags[0], env.ImageStore().Image
+	}
+	img, err := lookUp(ctx, ref)
 	if err != nil {
 		return Info{}, err
 	}
-	manifest, err := ManifestOf(img)
+	return infoOf(ref, img)
+}
+
+func ensureForTags(ctx context.Context, env *cluster.Env, spec Options, tags []string, step status.Step) (string, error) {
+	// Only a local image can be tagged, even if the host cluster's registry has it.
+	ref, err := provide(ctx, env, spec, exactSources, len(tags) == 0, step)
 	if err != nil {
-		return Info{}, fmt.Errorf("image %s: %w", ref, err)
+		return "", err
 	}
-	return Info{Ref: ref, ID: img.ID, Size: img.Size, KubernetesVersion: manifest.Kubernetes, Manifest: manifest}, nil
+	for _, tag := range tags {
+		if err := env.ImageStore().TagImage(ctx, ref, tag); err != nil {
+			return "", err
+		}
+	}
+	return ref, nil
 }

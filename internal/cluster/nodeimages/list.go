@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -65,27 +66,49 @@ type Info struct {
 	Size              int64             `json:"size"` // bytes
 	KubernetesVersion string            `json:"kubernetesVersion"`
 	Manifest          nodespec.Manifest `json:"manifest"`
+	// Custom names the user's own binaries and container images in the image.
+	Custom []string `json:"custom,omitempty"`
 }
 
-// List returns the node images in the container engine, with their manifests.
+func infoOf(ref string, img provider.Image) (Info, error) {
+	manifest, err := ManifestOf(img)
+	if err != nil {
+		return Info{}, fmt.Errorf("image %s: %w", ref, err)
+	}
+	info := Info{Ref: ref, ID: img.ID, Size: img.Size, KubernetesVersion: manifest.Kubernetes, Manifest: manifest}
+	for _, c := range xslices.Filter(manifest.Components, isCustom) {
+		info.Custom = append(info.Custom, c.Name)
+	}
+	for _, user := range manifest.UserImages {
+		info.Custom = append(info.Custom, user.Ref)
+	}
+	return info, nil
+}
+
+// List returns the node images in the container engine, with their manifests. An image is listed under
+// each of its tags, or under its digests if it has no tag. The user's names come last.
 func List(ctx context.Context, env *cluster.Env) ([]Info, error) {
 	imgs, err := env.ImageStore().Images(ctx, provider.Selector{nodespec.LabelManifest: ""})
 	if err != nil {
 		return nil, err
 	}
-	infos := []Info{}
+	generated := []Info{}
+	var named []Info
 	for _, img := range imgs {
-		for _, ref := range img.Refs {
-			if !strings.HasPrefix(ref, nodespec.ImageRepository+":") {
-				continue
+		refs := img.Refs
+		if len(refs) == 0 {
+			refs = img.Digests
+		}
+		for _, ref := range refs {
+			switch info, err := infoOf(ref, img); {
+			case err != nil:
+				env.Reporter.Note("%v", err)
+			case isGenerated(ref):
+				generated = append(generated, info)
+			default:
+				named = append(named, info)
 			}
-			manifest, err := ManifestOf(img)
-			if err != nil {
-				env.Reporter.Note("image %s: %v", ref, err)
-				continue
-			}
-			infos = append(infos, Info{Ref: ref, ID: img.ID, Size: img.Size, KubernetesVersion: manifest.Kubernetes, Manifest: manifest})
 		}
 	}
-	return infos, nil
+	return append(generated, named...), nil
 }

@@ -45,6 +45,7 @@ func BuildOptions(ctx context.Context, env *cluster.Env, step status.Step) (buil
 			return publishedOutput(ctx, env, opts.Downloads, name, dir, step)
 		}
 	}
+	opts.ReadImage = localImageReader(env)
 	opts.Pins, err = loadPins(env)
 	return opts, err
 }

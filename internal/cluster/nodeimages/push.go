@@ -53,10 +53,10 @@ func OpenHostRepository(ctx context.Context, env *cluster.Env, ref string) (*Hos
 	return r, err
 }
 
-// Offer pushes a local node image to the host cluster's registry, unless the registry already has
-// it. Offer does nothing if there is no such image or no such registry.
-func Offer(ctx context.Context, env *cluster.Env, ref string, to status.Reporter) error {
-	if env.HostCluster() == nil || provider.NamesRegistry(ref) || provider.Lacks(env.ImageStore()) != nil {
+// pushToHost pushes a local node image to the host cluster's registry, unless the registry already has
+// it. It does nothing if there is no such image or no such registry.
+func pushToHost(ctx context.Context, env *cluster.Env, ref string, to status.Reporter) error {
+	if provider.NamesRegistry(ref) || provider.Lacks(env.ImageStore()) != nil {
 		return nil
 	}
 	local, err := env.ImageStore().Image(ctx, ref)
@@ -87,7 +87,7 @@ func (r *HostRepository) has(ref string, local provider.Image) bool {
 		return false
 	}
 	id, err := img.ConfigName()
-	return err == nil && (id.String() == local.Config || strings.HasPrefix(ref, nodespec.ImageRepository+":"))
+	return err == nil && (id.String() == local.Config || isGenerated(ref))
 }
 
 var layerMedia = map[provider.Compression]types.MediaType{

@@ -151,6 +151,10 @@ func QualifiedName(name string) (string, error) {
 	return named.String(), nil
 }
 
+// LatestWarning is the format of the warning about an image that nodes have under the tag "latest".
+const LatestWarning = "WARNING: pods will try to pull %s from a registry, because imagePullPolicy defaults to Always " +
+	"for the tag \"latest\"; use another tag, or set imagePullPolicy: IfNotPresent"
+
 // qualifiedNames qualifies names and removes duplicates.
 func qualifiedNames(names []string) ([]string, error) {
 	var all []string
