@@ -32,7 +32,12 @@ patches:
   kubelet: {maxPods: 200}
   kubeadm:
   - kind: ClusterConfiguration
-    apiServer: {certSANs: [api.example]}`,
+    apiServer: {certSANs: [api.example]}
+  docker: {log-opts: {max-size: 100m}}
+  crio:
+  - |
+    [crio.runtime]
+    default_ulimits = ["nofile=65536:65536"]`,
 	"Prepare": `
 prepare:
   images: [app:dev]
