@@ -188,7 +188,7 @@ func classes(ctx SpecContext, m *made) {
 	for _, oci := range cri.OCINames() {
 		for _, n := range m.Nodes(ctx) {
 			label := n.Labels["oci.kluster.dev/"+oci]
-			picked := on(n).Classes && slices.Contains(held[n.Name], oci)
+			picked := on(n).SupportsRuntimeClasses && slices.Contains(held[n.Name], oci)
 			Expect(label == "true").To(Equal(picked), "%s: label for %s is %q", n.Name, oci, label)
 			if !picked {
 				continue
