@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/e2e"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
 // matrixField is a cluster configuration field whose value differs between the runs of a matrix.
@@ -40,13 +41,26 @@ type fieldFlag struct {
 var fieldFlags = map[string]fieldFlag{
 	"runtime": {
 		"runtime", func(f *clusterconfig.Flags) *string { return &f.Runtime },
-		func(name string) error { _, _, err := cri.Parse(name); return err },
+		func(text string) error { return checkRuntime(cri.Parse(text)) },
 	},
 	"oci-runtime": {
 		"oci-runtime", func(f *clusterconfig.Flags) *string { return &f.OCIRuntime },
-		func(name string) error { _, _, err := cri.ParseOCI(name); return err },
+		func(text string) error { return checkRuntime(cri.ParseOCI(text)) },
 	},
 	"kubernetes": {"kubernetes-version", func(f *clusterconfig.Flags) *string { return &f.KubernetesVersion }, nil},
+}
+
+// checkRuntime takes the results of cri.Parse or cri.ParseOCI, and also rejects an unknown minor version.
+func checkRuntime[R any](_ R, versions cri.Versions, err error) error {
+	if err != nil || versions == nil {
+		return err
+	}
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return err
+	}
+	_, err = catalog.KnownRuntimes().Resolve(versions)
+	return err
 }
 
 // shortFields maps aliases to the full paths of nested fields.
