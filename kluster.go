@@ -116,7 +116,8 @@ type CreateOptions struct {
 	// Image is a node image, which is pulled if the container engine lacks it. If it is empty, Create
 	// uses the image for KubernetesVersion and builds that image if necessary.
 	Image, KubernetesVersion string
-	// Runtime and OCIRuntime select the container runtime and OCI runtime for all nodes.
+	// Runtime and OCIRuntime select the container runtime and OCI runtime for all nodes. They may
+	// have versions, as in "containerd@1.7" and "runc@1.2".
 	Runtime, OCIRuntime string
 	// Ephemeral reduces disk writes at the cost of durability: the cluster does not survive a power
 	// failure.

@@ -11,7 +11,8 @@ import (
 
 // SwapOptions configures [Cluster.SwapRuntime].
 type SwapOptions struct {
-	// Runtime is "containerd" (the default), "cri-o" or "cri-dockerd". If OCIRuntime is empty, each
+	// Runtime is "containerd" (the default), "cri-o" or "cri-dockerd", with an optional version as in
+	// "containerd@1.7". If OCIRuntime is empty, each
 	// node keeps its own.
 	Runtime, OCIRuntime string
 	// Nodes names the nodes to swap. If it is empty, all nodes are swapped.

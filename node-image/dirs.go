@@ -27,6 +27,11 @@ func (c *Catalog) FoldersOf(runtime string) []string {
 	return append(dirs, StoreFolder(runtime))
 }
 
+// ProductFolders returns the node directories that hold the binaries of the runtimes' products.
+func (c *Catalog) ProductFolders(products ...string) []string {
+	return c.dirsWith(func(comp Component) bool { return slices.Contains(products, comp.Release) })
+}
+
 // KubernetesFolders returns the node directories that hold the Kubernetes binaries.
 func (c *Catalog) KubernetesFolders() []string {
 	return c.dirsWith(func(comp Component) bool { return comp.Target != "" && c.isKubernetes(comp) })

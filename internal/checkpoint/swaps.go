@@ -45,7 +45,8 @@ func (i Info) node(name string) Node {
 func checkSwaps(t *target, from *source, seen *observation, pooled bool) error {
 	for _, n := range t.nodes {
 		saved, current := from.node(n.Name).runtimes(), nodeOf(n).runtimes()
-		if pooled && saved != current {
+		// Any swap may have changed versions, which a checkpoint does not record.
+		if pooled && (saved != current || len(seen.nodes[n.Name].config.Saved[from.ID].Swaps) > 0) {
 			return fmt.Errorf("the runtime of node %s was swapped", n.Name)
 		}
 		if !seen.nodes[n.Name].config.Follows(from.ID, saved, current) {

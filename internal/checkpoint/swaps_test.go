@@ -14,6 +14,7 @@ func TestResetAfterASwap(t *testing.T) {
 	swap := agentapi.Swap{From: agentapi.RuntimesOf("containerd", ""), To: agentapi.RuntimesOf("cri-o", "")}
 	saved := agentapi.Config{Saved: map[string]agentapi.SavedConfig{"ID": {}}}
 	followed := agentapi.Config{Saved: map[string]agentapi.SavedConfig{"ID": {Swaps: []agentapi.Swap{swap}}}}
+	versions := agentapi.Config{Saved: map[string]agentapi.SavedConfig{"ID": {Swaps: []agentapi.Swap{{From: swap.From, To: swap.From}}}}}
 	tests := []struct {
 		name, runtime       string
 		config              agentapi.Config
@@ -24,6 +25,8 @@ func TestResetAfterASwap(t *testing.T) {
 		{name: "a checkpoint without configuration files", runtime: "cri-o"},
 		{name: "a swap by an older release", runtime: "cri-o", config: saved, wantRefusal: true},
 		{name: "a swap back by an older release", runtime: "containerd", config: followed, wantRefusal: true},
+		{name: "another version", runtime: "containerd", config: versions},
+		{name: "another version in a pool's cluster", runtime: "containerd", config: versions, pooled: true, wantRefusal: true},
 		{name: "a pool's cluster", runtime: "cri-o", config: followed, pooled: true, wantRefusal: true},
 	}
 	for _, tt := range tests {

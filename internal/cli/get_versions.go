@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -18,7 +17,9 @@ since ` + kubeversion.Oldest + `. This command needs no container engine or netw
   DOWNLOAD   "pinned" if kluster has built-in checksums for the binaries, or "checksum" if they
              are verified against the checksums that upstream publishes
   SOURCE     whether the version can be compiled from the Go module proxy
-  TESTED     the tests that were run on that version`
+  TESTED     the tests that were run on that version
+
+With --runtimes, list the versions of the container runtimes and of runc instead.`
 
 // versionInfo is one item of "get versions -o json".
 type versionInfo struct {
@@ -31,9 +32,10 @@ type versionInfo struct {
 
 func newGetVersionsCmd(a *app) *cobra.Command {
 	var output command.Choice
+	var runtimes bool
 	cmd := &cobra.Command{
 		Use:   "versions",
-		Short: "List the pinned and tested Kubernetes versions",
+		Short: "List the known versions of Kubernetes and the runtimes",
 		Long:  getVersionsLong,
 		Args:  command.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
@@ -41,24 +43,28 @@ func newGetVersionsCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if runtimes {
+				return command.Show(a.Streams.Out, output.Value, runtimeVersionInfos(catalog), runtimeVersionTable)
+			}
 			if err := command.Show(a.Streams.Out, output.Value, versionInfos(catalog), versionTable); err != nil {
 				return err
 			}
 			a.Reporter().Note("any other release from %s on can be downloaded too: kluster create --kubernetes-version VERSION", kubeversion.Oldest)
+			a.Reporter().Note("%s", runtimeSummary(catalog.KnownRuntimes()))
 			return nil
 		},
 	}
+	cmd.Flags().BoolVar(&runtimes, "runtimes", false, "list the versions of the runtimes")
 	command.AddListOutput(cmd, &output)
 	return cmd
 }
 
 func versionInfos(catalog *nodeimage.Catalog) []versionInfo {
-	pins := slices.Collect(maps.Keys(catalog.Release("kubernetes").SHA256))
 	var infos []versionInfo
 	for i, k := range catalog.Kubernetes {
 		infos = append(infos, versionInfo{
 			Version: k.Version, Default: i == 0,
-			Pinned: slices.ContainsFunc(pins, func(key string) bool { return strings.HasPrefix(key, k.Version+"/") }),
+			Pinned: isPinned(catalog.Release("kubernetes"), k.Version),
 			Source: !slices.Contains(k.Without, "kubernetes"), Tested: command.ListOf(k.Tested),
 		})
 	}
@@ -68,11 +74,14 @@ func versionInfos(catalog *nodeimage.Catalog) []versionInfo {
 func versionTable(infos []versionInfo) command.Table {
 	t := command.Table{Head: []string{"VERSION", "DEFAULT", "DOWNLOAD", "SOURCE", "TESTED"}}
 	for _, v := range infos {
-		download := "checksum"
-		if v.Pinned {
-			download = "pinned"
-		}
-		t.Rows = append(t.Rows, []string{v.Version, yesOrDash(v.Default), download, yesOrDash(v.Source), command.OrDash(strings.Join(v.Tested, ","))})
+		t.Rows = append(t.Rows, []string{v.Version, yesOrDash(v.Default), verification(v.Pinned), yesOrDash(v.Source), command.OrDash(strings.Join(v.Tested, ","))})
 	}
 	return t
+}
+
+func verification(pinned bool) string {
+	if pinned {
+		return "pinned"
+	}
+	return "checksum"
 }

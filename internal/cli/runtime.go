@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 )
 
@@ -20,10 +21,14 @@ func newRuntimeCmd(a *app) *cobra.Command {
 }
 
 func runtimeTable(nodes []runtimeswap.NodeRuntime) command.Table {
-	t := command.Table{Head: []string{"NODE", "RUNTIME", "OCI-RUNTIME", "RUNTIMES", "OCI-RUNTIMES"}, Optional: []string{"OCI-RUNTIMES", "RUNTIMES"}}
+	t := command.Table{
+		Head:     []string{"NODE", "RUNTIME", "OCI-RUNTIME", "RUNTIMES", "OCI-RUNTIMES", "VERSIONS"},
+		Optional: []string{"OCI-RUNTIMES", "RUNTIMES"},
+	}
 	for _, n := range nodes {
 		t.Rows = append(t.Rows, []string{
 			n.Node, n.Runtime, n.OCIRuntime, strings.Join(n.Runtimes, ","), command.OrDash(strings.Join(n.OCIRuntimes, ",")),
+			cri.Text(n.Runtime, n.Versions) + "," + cri.Text(n.OCIRuntime, n.Versions),
 		})
 	}
 	return t

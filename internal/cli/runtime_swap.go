@@ -30,8 +30,9 @@ Ready. Static pods and DaemonSet pods restart on the new runtime. The node keeps
 certificates, etcd data, volumes and images, and "kluster reset" keeps the new runtime. With three
 control plane nodes, the API stays available.
 
-If the runtime is not installed on a node (see "kluster runtime list"), it is first copied from a
-node image, which is pulled or built if needed.
+A name without @VERSION means the default version. If that runtime or version is not installed on a
+node (see "kluster runtime list"), it is first copied from a node image, which is pulled or built
+if needed.
 
 Nothing is changed if:
 
@@ -47,6 +48,10 @@ already swapped keep the new runtime.` + verdictHelp + checkHelp
 
 const runtimeSwapExample = `  # Switch all nodes to CRI-O
   kluster runtime swap --to cri-o --all
+
+  # Move from containerd 1.7 to 2.4, and back
+  kluster runtime swap --to containerd@2.4 --all
+  kluster runtime swap --to containerd@1.7 --all
 
   # Run your own test before and after the swap
   kluster runtime swap --to cri-o --all --check ./test.sh
@@ -78,8 +83,8 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	}
 	a.AddClusterArg(cmd, &opts.Cluster)
 	f := cmd.Flags()
-	f.StringVar(&opts.Runtime, "to", "", "container runtime: "+strings.Join(cri.Names(), ", "))
-	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime: "+strings.Join(cri.OCINames(), ", ")+" (default: unchanged)")
+	f.StringVar(&opts.Runtime, "to", "", "container runtime, as NAME[@VERSION]: "+strings.Join(cri.Names(), ", "))
+	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (default: unchanged)")
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to swap (repeatable)")
 	f.BoolVar(&opts.all, "all", false, "swap all nodes")
 	f.BoolVar(&opts.Force, "force", false, forceUsage)
@@ -88,7 +93,9 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	addVerdictExitCode(cmd, &opts.exitCode)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
 	command.AddOutput(cmd, &opts.output, command.FormatName)
-	command.Complete(cmd, "to", cobra.FixedCompletions(cri.Names(), cobra.ShellCompDirectiveNoFileComp))
+	command.Complete(cmd, "to", func(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		return a.Complete.WithVersions(cri.Names(), prefix)
+	})
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	command.Complete(cmd, "node", a.Complete.AllNodeNames)
 	return cmd

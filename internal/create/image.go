@@ -109,7 +109,8 @@ func checkImages(ctx context.Context, b *provision.Imaged) (preloaded, error) {
 		if err := checkImage(b.Cfg, n, ref, m); err != nil {
 			return images, err
 		}
-		if note := nodeimages.SkewNote(n.Runtime, m, cmp.Or(n.KubernetesVersion, m.Kubernetes)); note != "" && !slices.Contains(b.Notes, note) {
+		note := nodeimages.SkewNote(n.Runtime, nodeimages.VersionsOf(m), cmp.Or(n.KubernetesVersion, m.Kubernetes))
+		if note != "" && !slices.Contains(b.Notes, note) {
 			b.Note(note)
 		}
 		if i > 0 {

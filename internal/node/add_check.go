@@ -141,7 +141,7 @@ func (a *addition) chooseImage(ctx context.Context) error {
 			return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
 		}
 	}
-	if note := nodeimages.SkewNote(want.Runtime, m, m.Kubernetes); note != "" {
+	if note := nodeimages.SkewNote(want.Runtime, nodeimages.VersionsOf(m), m.Kubernetes); note != "" {
 		a.batch.Note(note)
 	}
 	a.image, a.runtimes, a.placed.Runs[""] = ref, want, held

@@ -123,11 +123,12 @@ func (n *node) checkRuntime(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := runtime.CheckKubelet(n.opt.To, nodeimages.VersionsOf(n.holds)); err != nil {
+	versions := nodeimages.VersionsOf(n.holds)
+	if err := runtime.CheckKubelet(n.opt.To, versions); err != nil {
 		return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Machine.Name, err),
 			failure.Hint("swap the runtime first: kluster runtime swap --cluster %s --to %s --all", n.opt.Cluster, cri.Default))}
 	}
-	if note := nodeimages.SkewNote(runtime.Name, n.holds, n.opt.To); note != "" && n.first {
+	if note := nodeimages.SkewNote(runtime.Name, versions, n.opt.To); note != "" && n.first {
 		n.drain.Reporter.Note("after the upgrade, %s", note)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/snapshot"
 )
 
@@ -81,13 +82,18 @@ func (c Completions) KubernetesVersions(*cobra.Command, []string, string) ([]str
 }
 
 // RuntimeNames completes container runtimes.
-func (c Completions) RuntimeNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	return c.options().Runtimes, cobra.ShellCompDirectiveNoFileComp
+func (c Completions) RuntimeNames(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return c.WithVersions(c.options().Runtimes, prefix)
 }
 
 // OciRuntimeNames completes OCI runtimes.
-func (c Completions) OciRuntimeNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	return c.options().OCIRuntimes, cobra.ShellCompDirectiveNoFileComp
+func (c Completions) OciRuntimeNames(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return c.WithVersions(c.options().OCIRuntimes, prefix)
+}
+
+// WithVersions completes the names of runtimes. Once the prefix has a whole name, it adds that runtime's versions.
+func (c Completions) WithVersions(names []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return slices.Concat(names, c.options().RuntimeVersions.Choices(cri.NameOf(prefix))), cobra.ShellCompDirectiveNoFileComp
 }
 
 // AddonNames completes add-ons that are not on the command line yet.

@@ -52,8 +52,8 @@ func SpecOf(m nodespec.Manifest) Options {
 }
 
 // SkewNote returns a note if a node's CRI-O does not have the minor version of its kubelet, or "".
-func SkewNote(runtime string, m nodespec.Manifest, kubernetes string) string {
-	has, want := semver.MajorMinor(VersionsOf(m)[cri.CRIO]), semver.MajorMinor(kubernetes)
+func SkewNote(runtime string, installed cri.Versions, kubernetes string) string {
+	has, want := semver.MajorMinor(installed[cri.CRIO]), semver.MajorMinor(kubernetes)
 	if runtime != cri.CRIO || has == "" || has == want {
 		return ""
 	}

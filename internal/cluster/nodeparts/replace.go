@@ -24,7 +24,11 @@ var (
 // Replace points a node's symlinks at the unpacked binaries, replacing the current binaries of the
 // same names. Running processes are not affected.
 func Replace(ctx context.Context, env *cluster.Env, n provider.Node, parts *nodeimages.Parts) error {
-	return nodeOf(env, n).run(ctx, replaceScript, append([]string{beforeDir}, xslices.Map(parts.Layers, layerDir)...)...)
+	return nodeOf(env, n).replace(ctx, beforeDir, parts)
+}
+
+func (n *node) replace(ctx context.Context, backup string, parts *nodeimages.Parts) error {
+	return n.run(ctx, replaceScript, append([]string{backup}, xslices.Map(parts.Layers, layerDir)...)...)
 }
 
 // Restore undoes Replace. It works even if the process that called Replace was killed.

@@ -217,3 +217,25 @@ func (k KnownVersions) Minors(product string) []string {
 	}
 	return slices.Compact(minors)
 }
+
+// Choices returns a runtime's name with each known minor version of each of its products.
+func (k KnownVersions) Choices(name string) []string {
+	var choices []string
+	for _, product := range Products() {
+		if OwnerOf(product) != name {
+			continue
+		}
+		for _, minor := range k.Minors(product) {
+			choices = append(choices, Text(name, Versions{product: minor}))
+		}
+	}
+	return choices
+}
+
+// OwnerOf returns the container runtime or OCI runtime with which a product's version is usually chosen.
+func OwnerOf(product string) string {
+	if product == Docker {
+		return CRIDockerd
+	}
+	return product
+}

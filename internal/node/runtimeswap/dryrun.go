@@ -14,12 +14,12 @@ import (
 
 // dryRun returns what is known about each swap. If the cluster's state rules out the swaps, it returns
 // that error with the results.
-func dryRun(ctx context.Context, env *cluster.Env, how change.Options, opt Options) ([]Swapped, error) {
+func dryRun(ctx context.Context, env *cluster.Env, how change.Options, opt Options, to target) ([]Swapped, error) {
 	c, err := change.Open(ctx, env, how)
 	if err != nil {
 		return nil, err
 	}
-	swaps, err := planSwaps(ctx, c, opt)
+	swaps, err := planSwaps(ctx, c, opt, to)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // NodeRuntime describes the active and the installed runtimes of a node.
@@ -19,6 +20,8 @@ type NodeRuntime struct {
 	Runtimes    []string `json:"runtimes"`
 	OCIRuntimes []string `json:"ociRuntimes"`
 	Image       string   `json:"image"`
+	// Versions maps the installed products, such as "containerd" and "runc", to their versions.
+	Versions cri.Versions `json:"versions,omitempty"`
 }
 
 // List returns the runtimes of each node in a cluster, including stopped nodes.
@@ -42,6 +45,7 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]NodeRuntime, er
 		}
 		if manifest, err := nodeparts.Manifest(ctx, env, n); err == nil {
 			one.Runtimes, one.OCIRuntimes = slices.Clone(manifest.Runtimes), nodeimages.OCIOf(manifest)
+			one.Versions = nodeimages.VersionsOf(manifest)
 		}
 		all = append(all, one)
 	}

@@ -31,7 +31,11 @@ type move struct {
 	pod      *corev1.Pod
 	from, to cri.Runtime
 	images   map[string]agentapi.Image
+	// shown has the versions to name in messages.
+	shown cri.Versions
 }
+
+func (m move) target() string { return cri.Text(m.to.Name, m.shown) }
 
 // riskRules return the reasons why a pod may not survive a swap.
 var riskRules = []func(move) []string{
@@ -44,7 +48,8 @@ func (v *survey) risksOn(s *swap) []Risk {
 		if !subject.isOn(s.node.Machine.Name) {
 			continue
 		}
-		for _, reason := range (move{subject.pod, s.from.runtime, s.to.runtime, v.images}).risks() {
+		m := move{pod: subject.pod, from: s.from.runtime, to: s.to.runtime, images: v.images, shown: s.to.shown}
+		for _, reason := range m.risks() {
 			risks = append(risks, Risk{subject.ref, reason})
 		}
 	}
@@ -148,7 +153,7 @@ func declaredVolumeRisks(m move) []string {
 			covers := func(mount corev1.VolumeMount) bool { return innode.Within(resolved(dir), resolved(mount.MountPath)) }
 			if !slices.ContainsFunc(c.VolumeMounts, covers) {
 				reasons = append(reasons, fmt.Sprintf(
-					"has a read-only root and no volume at %s, a VOLUME of its image that %s does not mount", dir, m.to.Name))
+					"has a read-only root and no volume at %s, a VOLUME of its image that %s does not mount", dir, m.target()))
 			}
 		}
 	}
@@ -169,7 +174,7 @@ func lowPortRisks(m move) []string {
 		port, isLow := xslices.Find(c.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort < 1024 })
 		if isLow && !m.mayBindLowPorts(c, podContext.RunAsUser) {
 			reasons = append(reasons, fmt.Sprintf(
-				"declares port %d, which needs root and NET_BIND_SERVICE with %s", port.ContainerPort, m.to.Name))
+				"declares port %d, which needs root and NET_BIND_SERVICE with %s", port.ContainerPort, m.target()))
 		}
 	}
 	return reasons
@@ -199,14 +204,14 @@ func featureRisks(m move) []string {
 	var reasons []string
 	for _, v := range m.pod.Spec.Volumes {
 		if v.Image != nil && !m.to.SupportsImageVolumes {
-			reasons = append(reasons, fmt.Sprintf("has the image volume %q, which %s does not support", v.Name, m.to.Name))
+			reasons = append(reasons, fmt.Sprintf("has the image volume %q, which %s does not support", v.Name, m.target()))
 		}
 	}
 	if class := m.pod.Spec.RuntimeClassName; class != nil && m.changesRuntime() && !offersClass(m.to, *class) {
-		reasons = append(reasons, fmt.Sprintf("uses the RuntimeClass %q, which %s does not support", *class, m.to.Name))
+		reasons = append(reasons, fmt.Sprintf("uses the RuntimeClass %q, which %s does not support", *class, m.target()))
 	}
 	if hostUsers := m.pod.Spec.HostUsers; hostUsers != nil && !*hostUsers && !m.to.SupportsUserNamespaces {
-		reasons = append(reasons, fmt.Sprintf("uses a user namespace, which %s does not support", m.to.Name))
+		reasons = append(reasons, fmt.Sprintf("uses a user namespace, which %s does not support", m.target()))
 	}
 	if metav1.GetControllerOf(m.pod) == nil && drain.Evicts(m.pod) {
 		reasons = append(reasons, "has no controller, so the swap deletes it and requires --force")
@@ -226,7 +231,7 @@ func digestRisks(m move) []string {
 	var reasons []string
 	for _, c := range containersOf(m.pod) {
 		if strings.Contains(c.Image, "@") {
-			reasons = append(reasons, fmt.Sprintf("names %s by digest, so %s must pull it", c.Image, m.to.Name))
+			reasons = append(reasons, fmt.Sprintf("names %s by digest, so %s must pull it", c.Image, m.target()))
 		}
 	}
 	return reasons

@@ -53,7 +53,7 @@ func (c choice) generates(path string) []byte {
 	if oci.Sandbox != nil {     // a sandbox is never the default
 		oci = cri.AllOCI()[0]
 	}
-	files, _ := c.runtime.Configure(cri.Settings{OCI: []cri.OCI{oci}}) // only patches can fail
+	files, _ := c.runtime.Configure(cri.Settings{Versions: c.versions, OCI: []cri.OCI{oci}}) // only patches can fail
 	file, _ := xslices.Find(files, func(f nodespec.File) bool { return f.Path == path })
 	return file.Data
 }
@@ -66,6 +66,8 @@ func lostDefaults(from, to cri.Defaults) []string {
 		text   string
 	}{
 		{len(capabilities) > 0, "the capabilities " + strings.Join(capabilities, ", ")},
+		{from.OpenFiles != "" && to.OpenFiles == "", "more than 1,024 open files, unless a process raises its own soft limit"},
+		{from.IOUring && !to.IOUring, "io_uring, under the RuntimeDefault seccomp profile"},
 		{from.LowPorts && !to.LowPorts, "ports below 1024, except for root with NET_BIND_SERVICE"},
 		{from.Ping && !to.Ping, "ping, except for root with NET_RAW"},
 		{from.DeclaredVolumes && !to.DeclaredVolumes, "a writable mount for each VOLUME of the image"},

@@ -72,7 +72,7 @@ func (s *swap) noteNode(ctx context.Context) error {
 	return s.images.Keep(ctx, s.node.Machine, s.from.runtime, s.to.runtime)
 }
 
-// changesRuntime is false if only the OCI runtime changes.
+// changesRuntime is false if only versions or the OCI runtime change. The images then stay where they are.
 func (s *swap) changesRuntime() bool { return s.from.runtime.Name != s.to.runtime.Name }
 
 func (s *swap) copyImages(ctx context.Context, step status.Step) (err error) {

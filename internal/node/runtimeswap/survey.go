@@ -24,7 +24,7 @@ type survey struct {
 	nodes map[string]agentapi.RuntimeInfo
 }
 
-// takeSurvey reads the workloads and the nodes, and sets the risks and the lost settings of each swap.
+// takeSurvey reads the workloads and the nodes, and sets what is known about each swap.
 func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swaps []*swap) (*survey, error) {
 	subjects, err := readSubjects(ctx, c.Client, now)
 	if err != nil {
@@ -39,8 +39,10 @@ func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swa
 		nodes = c.Nodes()
 	}
 	v.inspectNodes(ctx, c.Env, xslices.Filter(nodes, cluster.IsRunning), names)
+	deprecations := xslices.ParallelMap(due, func(s *swap) []Deprecation { return s.readDeprecations(ctx) })
 
-	for _, s := range due {
+	for i, s := range due {
+		s.deprecations = deprecations[i]
 		s.risks = v.risksOn(s)
 		s.lostSettings = lostSettings(v.nodes[s.node.Machine.Name].Settings, s.from, s.to)
 	}

@@ -2,7 +2,6 @@
 package runtimeswap
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,13 +18,10 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/load"
 	"github.com/kluster-project/kluster/internal/load/clusterimages"
 	"github.com/kluster-project/kluster/internal/workload"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Options configures Run.
@@ -33,8 +29,8 @@ type Options struct {
 	Cluster string
 	// Nodes names the nodes to swap. If empty, all nodes are swapped.
 	Nodes []string
-	// Runtime and OCIRuntime are the target runtimes. If OCIRuntime is empty, each node keeps its
-	// current one.
+	// Runtime and OCIRuntime are the target runtimes, such as "containerd@1.7". A name alone means
+	// the default version. If OCIRuntime is empty, each node keeps its current one.
 	Runtime, OCIRuntime string
 	// Force allows evicting pods that have no controller, and losing etcd's quorum.
 	Force bool
@@ -62,33 +58,19 @@ type Swapped struct {
 	LostSettings   []LostSetting  `json:"lostSettings,omitempty"`
 	LostDefaults   []string       `json:"lostDefaults,omitempty"`
 	LostRegistries []LostRegistry `json:"lostRegistries,omitempty"`
+	// Deprecations lists the warnings of the node's containerd before the swap.
+	Deprecations []Deprecation `json:"deprecations,omitempty"`
 	// Verdict covers the whole command, so it is the same for all nodes.
 	Verdict *workload.Verdict `json:"verdict,omitempty"`
 }
-
-// choice is a combination of container runtime and OCI runtime.
-type choice struct {
-	runtime cri.Runtime
-	oci     string // as in the node's configuration, where "" means the default
-}
-
-func (c choice) String() string { return c.runtime.Name + " with " + ociName(c.oci) }
-
-// ociName returns the name of an OCI runtime, resolving "" to the default.
-func ociName(name string) string {
-	oci, err := cri.GetOCI(name)
-	if err != nil {
-		return name
-	}
-	return oci.Name
-}
-
-func (c choice) same(other choice) bool { return c.String() == other.String() }
 
 // swap is the state of swapping one node's runtime.
 type swap struct {
 	node     *drain.Node
 	opt      Options
+	target   target
+	replaced []string          // the products whose binaries change
+	binaries *nodeimages.Parts // their new binaries
 	from     choice
 	to       choice
 	image    nodespec.Manifest          // the contents of the node's image
@@ -102,6 +84,7 @@ type swap struct {
 	access   map[string]agentapi.Access // likewise, by repository
 
 	risks          []Risk
+	deprecations   []Deprecation
 	lostImages     []string
 	lostSettings   []LostSetting
 	lostRegistries []LostRegistry
@@ -126,6 +109,7 @@ func (s *swap) turn() change.Turn[*swap] {
 			{Name: "inventory", Run: steps.Quiet((*swap).noteNode)},
 			// This also stops the static and DaemonSet pods that remain after the drain.
 			{Name: "runtime stop", Title: "Stopping the old runtime", Run: steps.Quiet((*swap).stopRuntime)},
+			{Name: "binaries", When: (*swap).changesVersions, Run: steps.Quiet((*swap).switchVersions)},
 			{Name: "configuration", Run: steps.Quiet((*swap).configure)},
 			{Name: "runtime start", Title: "Starting the new runtime", Run: steps.Quiet((*swap).startRuntime)},
 			{Name: "images", Title: "Copying images", Run: (*swap).copyImages},
@@ -135,6 +119,7 @@ func (s *swap) turn() change.Turn[*swap] {
 		Commit: []steps.Step[*swap]{
 			{Name: "labels", Run: steps.Quiet((*swap).label)}, // RuntimeClasses select nodes by them
 			{Name: "record", Run: steps.Quiet((*swap).record), Undo: (*swap).undoRecord, NoReturn: true},
+			{Name: "versions", When: (*swap).changesVersions, Run: steps.Quiet((*swap).keepVersions)},
 			{Name: "checkpoints", Run: steps.Quiet((*swap).updateCheckpoints)},
 		},
 		Back: steps.Back{
@@ -152,16 +137,17 @@ func (s *swap) turn() change.Turn[*swap] {
 // If a swap fails, that node is rolled back and the remaining nodes are left unchanged. Run returns
 // the results of the finished nodes even on error. So does a dry run of a swap that would be refused.
 func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *workload.Verdict, error) {
-	if err := opt.validate(); err != nil {
-		return nil, nil, err
+	to, err := opt.target()
+	if err != nil {
+		return nil, nil, &cluster.InputError{Err: err}
 	}
 	how := change.Options{Kind: changespec.Swap, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout, Check: opt.Check}
 	if opt.DryRun {
-		planned, err := dryRun(ctx, env, how, opt)
+		planned, err := dryRun(ctx, env, how, opt, to)
 		return planned, nil, err
 	}
 
-	r := &run{opt: opt}
+	r := &run{opt: opt, target: to}
 	verdict, err := change.Run(ctx, env, how, r.swapAll)
 	if errors.Is(err, errNeedsDonors) { // the lock is released, so that an image build does not block other commands
 		if r.donors, err = findDonors(ctx, env, r.swaps); err != nil {
@@ -184,6 +170,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *worklo
 // run is the state of one command.
 type run struct {
 	opt    Options
+	target target
 	swaps  []*swap
 	donors donors
 	survey *survey
@@ -205,13 +192,13 @@ func (r *run) results(verdict *workload.Verdict) []Swapped {
 var errNeedsDonors = errors.New("nodes lack the new runtime")
 
 func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
-	if r.swaps, err = planSwaps(ctx, c, r.opt); err != nil {
+	if r.swaps, err = planSwaps(ctx, c, r.opt, r.target); err != nil {
 		return err
 	}
 	if err := checkSwaps(ctx, r.swaps); err != nil {
 		return err
 	}
-	if r.donors == nil && slices.ContainsFunc(r.swaps, (*swap).needsInstall) {
+	if r.donors == nil && slices.ContainsFunc(r.swaps, (*swap).needsDonor) {
 		return errNeedsDonors
 	}
 
@@ -236,28 +223,29 @@ func (r *run) countOtherNodes(ctx context.Context, c *change.Cluster) {
 		if slices.ContainsFunc(r.swaps, func(s *swap) bool { return s.node.Machine.ID == n.ID }) {
 			continue
 		}
-		other := &swap{node: c.Node(n), opt: r.opt}
+		other := &swap{node: c.Node(n), opt: r.opt, target: r.target}
 		if other.choose(ctx) == nil && !other.isDue() {
 			c.Workloads.Changed(n.Name)
 		}
 	}
 }
 
-func (s *swap) isDue() bool { return !s.from.same(s.to) }
-
 func (s *swap) result() Swapped {
 	result := Swapped{
 		Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Risks: s.risks,
 		LostImages: s.lostImages, LostSettings: s.lostSettings, LostRegistries: s.lostRegistries,
+		Deprecations: s.deprecations,
+	}
+	if s.isDue() {
+		result.LostDefaults = lostDefaults(s.from.runtime.Defaults, s.to.runtime.Defaults)
 	}
 	if s.changesRuntime() {
-		result.LostDefaults = lostDefaults(s.from.runtime.Defaults, s.to.runtime.Defaults)
 		result.Limits = s.to.runtime.Limitations
 	}
 	return result
 }
 
-func planSwaps(ctx context.Context, c *change.Cluster, opt Options) ([]*swap, error) {
+func planSwaps(ctx context.Context, c *change.Cluster, opt Options, to target) ([]*swap, error) {
 	targets, err := load.Targets(ctx, c.Env, opt.Cluster, opt.Nodes)
 	if err != nil {
 		return nil, err
@@ -268,7 +256,7 @@ func planSwaps(ctx context.Context, c *change.Cluster, opt Options) ([]*swap, er
 
 	var swaps []*swap
 	for _, n := range targets {
-		s := &swap{cluster: c, node: c.Node(n), opt: opt}
+		s := &swap{cluster: c, node: c.Node(n), opt: opt, target: to}
 		s.node.Force = opt.Force || opt.DryRun // a dry run lists those pods among the risks
 		s.node.StopsContainers = true
 		if err := s.choose(ctx); err != nil {
@@ -286,42 +274,6 @@ func checkSwaps(ctx context.Context, swaps []*swap) error {
 			return fmt.Errorf("%w; nothing was changed", err)
 		}
 	}
-	return nil
-}
-
-// validate checks that both runtimes are known.
-func (o Options) validate() error {
-	if _, err := cri.Get(o.Runtime); err != nil { // its error also lists dockershim, which a swap cannot use
-		err = fmt.Errorf("unknown container runtime %q (known: %s)", o.Runtime, strings.Join(cri.Names(), ", "))
-		return &cluster.InputError{Err: err}
-	}
-	if _, err := cri.GetOCI(o.OCIRuntime); err != nil {
-		return &cluster.InputError{Err: err}
-	}
-	return nil
-}
-
-// choose determines the node's current and target runtimes.
-func (s *swap) choose(ctx context.Context) error {
-	nodeConf, err := cluster.NodeConf(ctx, s.node.Provider, s.node.Machine)
-	if err != nil {
-		return err
-	}
-	s.pause = nodeConf.PauseImage
-	s.from.oci, s.to.oci = nodeConf.OCIRuntime, cmp.Or(s.opt.OCIRuntime, nodeConf.OCIRuntime)
-	if s.to.runtime, err = cri.Get(s.opt.Runtime); err != nil {
-		return err
-	}
-	if s.from.runtime, err = cri.Get(nodeConf.Runtime); err != nil {
-		return err
-	}
-	if s.image, err = nodeimages.ManifestOf(provider.Image{Labels: s.node.Machine.Labels}); err != nil {
-		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", s.node.Machine.Image, err)}
-	}
-	if s.holds, err = nodeparts.Manifest(ctx, s.node.Env, s.node.Machine); err != nil {
-		return err
-	}
-	s.classes = nodeimages.OCIOf(s.holds)
 	return nil
 }
 

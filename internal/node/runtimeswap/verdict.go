@@ -8,9 +8,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/load/clusterimages"
 	"github.com/kluster-project/kluster/internal/workload"
 )
@@ -48,7 +50,20 @@ func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
 	for _, line := range Warnings(xslices.Map(r.swaps, (*swap).result)) {
 		c.Reporter.Note("%s", line)
 	}
+	r.noteSkew(c.Reporter)
 	return context.Cause(ctx)
+}
+
+// noteSkew reports a new runtime whose version does not match the kubelets'.
+func (r *run) noteSkew(to status.Reporter) {
+	notes := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string {
+		return nodeimages.SkewNote(s.to.runtime.Name, s.to.versions, cluster.KubeletOf(s.holds))
+	})
+	for _, note := range xslices.Distinct(notes) {
+		if note != "" {
+			to.Note("%s", note)
+		}
+	}
 }
 
 // explain adds what the swap has changed for each broken workload, and how to go back.
@@ -72,9 +87,9 @@ func (r *run) explain(ctx context.Context, env *cluster.Env, verdict *workload.V
 func undoCommands(swapped []*swap) []string {
 	nodes := map[string][]string{}
 	for _, s := range swapped {
-		line := "kluster runtime swap --cluster " + s.opt.Cluster + " --to " + s.from.runtime.Name
-		if ociName(s.from.oci) != ociName(s.to.oci) {
-			line += " --oci-runtime " + ociName(s.from.oci)
+		line := "kluster runtime swap --cluster " + s.opt.Cluster + " --to " + s.from.runtimeText()
+		if s.from.ociText() != s.to.ociText() {
+			line += " --oci-runtime " + s.from.ociText()
 		}
 		nodes[line] = append(nodes[line], s.node.Machine.Name)
 	}

@@ -12,13 +12,16 @@ import (
 // mostKeys limits the keys of one file in a warning. JSON has all.
 const mostKeys = 8
 
-// Warnings returns the lines that describe what is known before a swap: the risks, the lost settings and
-// defaults, and the new runtime's limitations.
+// Warnings returns the lines that describe what is known before a swap: the risks, containerd's
+// deprecations, the lost settings and defaults, and the new runtime's limitations.
 func Warnings(results []Swapped) []string {
 	var risks, defaults, limits []string
 	for _, result := range results {
 		for _, risk := range result.Risks {
 			risks = append(risks, fmt.Sprintf("warning: %s %s", risk.Ref, risk.Reason))
+		}
+		for _, deprecation := range result.Deprecations {
+			risks = append(risks, "containerd warns: "+deprecation.Message)
 		}
 		defaults = append(defaults, xslices.Map(result.LostDefaults, func(text string) string { return "  - " + text })...)
 		if len(result.Limits) > 0 {
@@ -75,7 +78,7 @@ func registryWarnings(swapped []*swap) []string {
 
 	return xslices.Map(all, func(lost LostRegistry) string {
 		names := xslices.Map(xslices.Distinct(users[lost.Registry]), workload.Ref.String)
-		return fmt.Sprintf("warning: %s on %s cannot pull from %s, the registry of %s: %s", swapped[0].to.runtime.Name,
+		return fmt.Sprintf("warning: %s on %s cannot pull from %s, the registry of %s: %s", swapped[0].to.runtimeText(),
 			strings.Join(nodes[lost.Registry], ", "), lost.Registry, strings.Join(names, ", "), lost.Error)
 	})
 }

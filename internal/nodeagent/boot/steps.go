@@ -122,6 +122,11 @@ var Steps = []Step{
 		Run: shareAddress,
 	},
 	{
+		Name: "runtime-versions", Required: true, When: (*Machine).isSwappingVersions,
+		Why: "after an interrupted swap between versions, the node runs the new version or a mix of both",
+		Run: restoreVersions,
+	},
+	{
 		Name: "runtime-configuration", Required: true,
 		Why: "the container runtime's config does not match the cgroup version, capabilities and user patches",
 		Run: configureRuntime,

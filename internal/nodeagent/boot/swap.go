@@ -104,13 +104,19 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 		return fmt.Errorf("stopping the kubelet: %w", err)
 	}
 	for _, other := range cri.All() {
-		if other.Name == recorded.Name || !hasUnits(m, other) {
+		// An older version may be unable to take over the containers of a newer one.
+		if other.Name == recorded.Name && !m.isSwappingVersions() || !hasUnits(m, other) {
 			continue
 		}
 		if err := StopRuntime(ctx, m, other); err != nil {
 			// Stop the runtime even if its pods could not be removed. Leftover pods are harmless.
 			err = errors.Join(err, m.controlRuntime(ctx, "stop", other))
 			m.Log.Warn("cannot stop an unused container runtime cleanly", "error", err)
+		}
+	}
+	if m.isSwappingVersions() {
+		if err := restoreVersions(ctx, m); err != nil {
+			return err
 		}
 	}
 	if err := UseRuntime(ctx, m, recorded, m.Node.OCIRuntime); err != nil {

@@ -1,0 +1,31 @@
+package nodeparts
+
+import (
+	"context"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Switch is like Replace for a runtime swap, and also replaces the node's manifest. Until Commit, the node's
+// agent undoes both when it boots or restores its runtime.
+func Switch(ctx context.Context, env *cluster.Env, n provider.Node, parts *nodeimages.Parts, was, now nodespec.Manifest) error {
+	if err := nodeOf(env, n).replace(ctx, nodespec.BeforeSwapDir, parts); err != nil {
+		return err
+	}
+	backup := nodespec.File{Path: nodespec.BeforeSwapDir + nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(was)}
+	if err := innode.PutFiles(ctx, env.Provider, n, backup); err != nil {
+		return err
+	}
+	return writeManifest(ctx, env, n, now)
+}
+
+// Commit makes Switch permanent.
+func Commit(ctx context.Context, env *cluster.Env, n provider.Node) error {
+	// The rename is atomic, so that the agent never restores a part of the files.
+	return nodeOf(env, n).run(ctx, `rm -rf "$1.done" && mv -T "$1" "$1.done" && rm -rf "$1.done"`, nodespec.BeforeSwapDir)
+}
