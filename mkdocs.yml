@@ -44,6 +44,7 @@ nav:
 - Guides:
   - Local development: local-development.md
   - CI: ci.md
+  - Rehearse a runtime migration: migration.md
   - Compare container runtimes: compare-runtimes.md
   - Run your own components: components.md
   - Debugging: debugging.md

@@ -21,14 +21,11 @@ func newRuntimeCmd(a *app) *cobra.Command {
 }
 
 func runtimeTable(nodes []runtimeswap.NodeRuntime) command.Table {
-	t := command.Table{
-		Head:     []string{"NODE", "RUNTIME", "OCI-RUNTIME", "RUNTIMES", "OCI-RUNTIMES", "VERSIONS"},
-		Optional: []string{"OCI-RUNTIMES", "RUNTIMES"},
-	}
+	t := command.Table{Head: []string{"NODE", "RUNTIME", "OCI-RUNTIME", "RUNTIMES", "OCI-RUNTIMES"}, Optional: []string{"OCI-RUNTIMES", "RUNTIMES"}}
 	for _, n := range nodes {
 		t.Rows = append(t.Rows, []string{
-			n.Node, n.Runtime, n.OCIRuntime, strings.Join(n.Runtimes, ","), command.OrDash(strings.Join(n.OCIRuntimes, ",")),
-			cri.Text(n.Runtime, n.Versions) + "," + cri.Text(n.OCIRuntime, n.Versions),
+			n.Node, cri.Text(n.Runtime, n.ChosenVersions), cri.Text(n.OCIRuntime, n.ChosenVersions),
+			strings.Join(n.Runtimes, ","), command.OrDash(strings.Join(n.OCIRuntimes, ",")),
 		})
 	}
 	return t

@@ -93,8 +93,8 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	addVerdictExitCode(cmd, &opts.exitCode)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
 	command.AddOutput(cmd, &opts.output, command.FormatName)
-	command.Complete(cmd, "to", func(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-		return a.Complete.WithVersions(cri.Names(), prefix)
+	command.Complete(cmd, "to", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		return a.Complete.WithVersions(cri.Names())
 	})
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	command.Complete(cmd, "node", a.Complete.AllNodeNames)

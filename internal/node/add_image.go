@@ -25,7 +25,7 @@ func (o AddOptions) runtimes(like nodespec.Node, holds nodespec.Manifest) cluste
 	runtimeText := cmp.Or(o.Runtime, cri.Text(like.Runtime, inherited))
 	ociText := o.OCIRuntime
 	if ociText == "" && cri.NameOf(runtimeText) == like.Runtime {
-		ociText = cri.Text(cmp.Or(like.OCIRuntime, cri.Runc), inherited)
+		ociText = cri.Text(like.OCIRuntime, inherited)
 	}
 
 	_, versions, _ := cri.Parse(runtimeText) // validate has accepted both

@@ -116,7 +116,9 @@ func TestAWorkerLikeAControlPlaneThatWasSwapped(t *testing.T) {
 	g := grow(t, 1)
 	g.Fake.HostInfo.Arch = runtime.GOARCH
 	with := nodespec.ImageRepository + ":other"
-	clustertest.Hold(t, g.Fake, with, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH})
+	clustertest.Hold(t, g.Fake, with, clustertest.Booted, nodespec.Manifest{
+		Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH, Components: []nodespec.ComponentRecord{{Name: "runc"}},
+	})
 	const first = "c-control-plane-1"
 	nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, g.machineOf(t, first))
 	if err != nil {

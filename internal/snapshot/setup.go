@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -90,7 +89,7 @@ func (s *saver) recordNodes(ctx context.Context) error {
 		}
 		n.Name, n.Spec.KubernetesVersion = now.Name, ""
 		n.Spec.Runtime = cri.Text(conf.Runtime, holds.ChosenVersions)
-		n.Spec.OCIRuntime = cri.Text(cmp.Or(conf.OCIRuntime, cri.Runc), holds.ChosenVersions)
+		n.Spec.OCIRuntime = cri.Text(conf.OCIRuntime, holds.ChosenVersions)
 		if upgraded {
 			n.Spec.Image, is.Cluster.Image = "", ""
 		}

@@ -5,9 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -60,7 +64,24 @@ func explainMissing(spec nodeimage.Spec, err error) error {
 		err = fmt.Errorf("%w; check that Kubernetes %s exists", err, k.Version)
 		return failure.With(err, failure.Exit(failure.CodeUsage), failure.Hint("kluster get versions lists the tested versions"))
 	}
+	if product, version := missingRuntime(spec, err); product != "" {
+		err = fmt.Errorf("%w; check that %s %s exists", err, product, version)
+		return failure.With(err, failure.Exit(failure.CodeUsage), failure.Hint("kluster get versions --runtimes lists the known versions"))
+	}
 	return failure.With(err, failure.Hint("to compile from source instead, set %s=off", download.UpstreamVariable))
+}
+
+// missingRuntime returns the product and the full version that the user chose, if upstream lacks that release.
+func missingRuntime(spec nodeimage.Spec, err error) (product, version string) {
+	missing, _ := errors.AsType[*missingError](err)
+	_, wanted, _ := cri.ParseAll(spec.Runtimes, spec.Extra) // the build has accepted them
+	for product, version := range wanted {
+		isRelease := func(url string) bool { return strings.Contains(url, product) && strings.Contains(url, version[1:]) }
+		if errors.Is(err, download.ErrNotFound) && semver.Canonical(version) == version && slices.ContainsFunc(missing.refs, isRelease) {
+			return product, version
+		}
+	}
+	return "", ""
 }
 
 // explainDownloadOnly adds the next step to the error for something that kluster cannot compile.

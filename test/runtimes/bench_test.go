@@ -46,6 +46,21 @@ var _ = Describe("The swap benchmark", Ordered, harness.Long, Label("bench"), fu
 		}, createLimit)
 	}
 
+	It("swaps three control planes from containerd 1.7", func(ctx SpecContext) {
+		k := harness.New()
+		for _, runtime := range []string{cri.Containerd, cri.CRIO} { // so that no swap builds an image
+			k.Must(ctx, "build", "node-image", "--runtime", runtime)
+		}
+		m := create(ctx, "", "--nodes", "3", "--runtime", "containerd@1.7")
+		m.Deploy(ctx, m.ns, m.script("idle", "trap exit TERM; sleep 3600 & wait"))
+		swap := func(to string) float64 { return m.Must(ctx, way{to: to}.swap(m.Name, "--all")...).Took.Seconds() }
+
+		newer, back, other := swap("containerd@2.4"), swap("containerd@1.7"), swap(cri.CRIO)
+
+		AddReportEntry("from containerd 1.7", fmt.Sprintf("%.1f s to 2.4, %.1f s back, %.1f s to CRI-O: ratio %.2f",
+			newer, back, other, newer/other))
+	}, createLimit)
+
 	It("starts three control planes", func(ctx SpecContext) {
 		var clusters []*harness.Cluster
 		for _, binary := range binaries {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/snapshot"
 )
 
@@ -82,18 +82,19 @@ func (c Completions) KubernetesVersions(*cobra.Command, []string, string) ([]str
 }
 
 // RuntimeNames completes container runtimes.
-func (c Completions) RuntimeNames(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	return c.WithVersions(c.options().Runtimes, prefix)
+func (c Completions) RuntimeNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return c.WithVersions(c.options().Runtimes)
 }
 
 // OciRuntimeNames completes OCI runtimes.
-func (c Completions) OciRuntimeNames(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	return c.WithVersions(c.options().OCIRuntimes, prefix)
+func (c Completions) OciRuntimeNames(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return c.WithVersions(c.options().OCIRuntimes)
 }
 
-// WithVersions completes the names of runtimes. Once the prefix has a whole name, it adds that runtime's versions.
-func (c Completions) WithVersions(names []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	return slices.Concat(names, c.options().RuntimeVersions.Choices(cri.NameOf(prefix))), cobra.ShellCompDirectiveNoFileComp
+// WithVersions completes runtimes, alone and with each of their known minor versions.
+func (c Completions) WithVersions(names []string) ([]string, cobra.ShellCompDirective) {
+	known := c.options().RuntimeVersions
+	return slices.Concat(names, xslices.FlatMap(names, known.Choices)), cobra.ShellCompDirectiveNoFileComp
 }
 
 // AddonNames completes add-ons that are not on the command line yet.

@@ -86,7 +86,7 @@ func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, e
 		step.End(err)
 		if err != nil {
 			found.close()
-			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to, s.node.Machine.Name, err)
+			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to.runtimeText(), s.node.Machine.Name, err)
 		}
 		found[donorOf(s)] = parts
 	}

@@ -21,7 +21,9 @@ type NodeRuntime struct {
 	OCIRuntimes []string `json:"ociRuntimes"`
 	Image       string   `json:"image"`
 	// Versions maps the installed products, such as "containerd" and "runc", to their versions.
-	Versions cri.Versions `json:"versions,omitempty"`
+	// ChosenVersions has those that are not the defaults.
+	Versions       cri.Versions `json:"versions,omitempty"`
+	ChosenVersions cri.Versions `json:"chosenVersions,omitempty"`
 }
 
 // List returns the runtimes of each node in a cluster, including stopped nodes.
@@ -45,7 +47,7 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]NodeRuntime, er
 		}
 		if manifest, err := nodeparts.Manifest(ctx, env, n); err == nil {
 			one.Runtimes, one.OCIRuntimes = slices.Clone(manifest.Runtimes), nodeimages.OCIOf(manifest)
-			one.Versions = nodeimages.VersionsOf(manifest)
+			one.Versions, one.ChosenVersions = nodeimages.VersionsOf(manifest), manifest.ChosenVersions
 		}
 		all = append(all, one)
 	}

@@ -91,7 +91,7 @@ func TestRiskRules(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			pod := clustertest.Pod("web", "c-2", "ReplicaSet")
 			pod.Spec = specOf(t, tt.spec)
-			m := move{pod, runtimeNamed(t, tt.from), runtimeNamed(t, tt.to), images}
+			m := move{pod: pod, from: runtimeNamed(t, tt.from), to: runtimeNamed(t, tt.to), images: images}
 
 			got := strings.Join(m.risks(), "; ")
 

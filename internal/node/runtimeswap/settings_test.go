@@ -10,7 +10,8 @@ import (
 
 func TestStillApplies(t *testing.T) {
 	containerd, crio := choice{runtime: runtimeNamed(t, "containerd")}, choice{runtime: runtimeNamed(t, "cri-o")}
-	docker, withCrun := choice{runtime: runtimeNamed(t, "cri-dockerd")}, choice{containerd.runtime, "crun"}
+	docker, withCrun := choice{runtime: runtimeNamed(t, "cri-dockerd")}, choice{runtime: containerd.runtime, oci: "crun"}
+	older := choice{runtime: containerd.runtime, versions: map[string]string{"containerd": "v1.7.36"}}
 	edit := func(file string) agentapi.Setting { return agentapi.Setting{Source: file, IsEdit: true} }
 	added := func(file string) agentapi.Setting { return agentapi.Setting{Source: file} }
 
@@ -25,6 +26,7 @@ func TestStillApplies(t *testing.T) {
 		{"config.toml, which names the OCI runtime", edit("/etc/containerd/config.toml"), containerd, withCrun, false},
 		{"a mounted config.toml and another OCI runtime", added("/etc/containerd/config.toml"), containerd, withCrun, true},
 		{"the base spec and another OCI runtime", edit("/etc/containerd/cri-base.json"), containerd, withCrun, true},
+		{"config.toml, which depends on the version", edit("/etc/containerd/config.toml"), older, containerd, false},
 		{"hosts.toml", added("/etc/containerd/certs.d/reg/hosts.toml"), containerd, crio, false},
 		{"patches", added("patches.containerd"), containerd, docker, false},
 		{"patches and another OCI runtime", added("patches.containerd"), containerd, withCrun, true},

@@ -1,0 +1,133 @@
+package nodeimage
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/kluster-project/kluster/internal/kube/cri"
+)
+
+func specWith(source, runtime, oci string) Spec {
+	return Spec{Arch: "amd64", Source: source, Runtimes: []string{runtime}, Extra: []string{oci}}
+}
+
+func mustResolve(t *testing.T, spec Spec) *Recipe {
+	t.Helper()
+	recipe, err := Resolve(t.Context(), spec, Env{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return recipe
+}
+
+func TestSourceOfAChosenVersion(t *testing.T) {
+	const crioURL = "https://storage.googleapis.com/cri-o/artifacts/cri-o.amd64."
+	olderKubernetes := specWith(SourceAuto, "cri-o", "")
+	olderKubernetes.Kubernetes = "v1.35.4"
+	unavailable := olderKubernetes
+	unavailable.Unavailable = []string{crioURL + "v1.35.6.tar.gz"}
+
+	tests := []struct {
+		name          string
+		spec          Spec
+		binary, want  string
+		wantIsDefault bool
+	}{
+		{
+			name: "another module path", spec: specWith(SourceModules, "containerd@1.7", ""),
+			binary: "ctr", want: "module github.com/containerd/containerd@v1.7.36",
+		},
+		{
+			name: "an unlisted release", spec: specWith(SourceRelease, "containerd@2.1.5", ""),
+			binary: "containerd", want: "/v2.1.5/containerd-2.1.5-linux-amd64.tar.gz (upstream's checksum)",
+		},
+		{name: "a signed release", spec: specWith(SourceRelease, "", "runc@1.1.12"), binary: "runc", want: "/v1.1.12/runc.amd64 (sha256 signed"},
+		{name: "Docker Engine", spec: specWith(SourceRelease, "cri-dockerd+docker@27", ""), binary: "dockerd", want: "docker-27.3.1.tgz (sha256 pinned)"},
+		{
+			name: "the default's minor version", spec: specWith(SourceRelease, "containerd@2.4", ""),
+			binary: "containerd", want: "(sha256 pinned)", wantIsDefault: true,
+		},
+		{name: "CRI-O follows Kubernetes", spec: olderKubernetes, binary: "crio", want: crioURL + "v1.35.6", wantIsDefault: true},
+		{name: "unless that release is unavailable", spec: unavailable, binary: "crio", want: crioURL + "v1.36.1", wantIsDefault: true},
+		{name: "or kluster compiles", spec: specWith(SourceModules, "cri-o", ""), binary: "crio", want: "cri-o@v1.36.1", wantIsDefault: true},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			recipe := mustResolve(t, tt.spec)
+			if got := recipe.Program(tt.binary).Source; !strings.Contains(got, tt.want) {
+				t.Errorf("got the source %q, want %q", got, tt.want)
+			}
+			if got := recipe.ChosenVersions; (len(got) == 0) != tt.wantIsDefault {
+				t.Errorf("got the chosen versions %v, want none: %t", got, tt.wantIsDefault)
+			}
+		})
+	}
+}
+
+func TestVersionsThatAreRefused(t *testing.T) {
+	newer := specWith(SourceRelease, "containerd@1.7", "")
+	newer.Kubernetes = "v1.38.0"
+	tests := []struct {
+		name string
+		spec Spec
+		want string
+	}{
+		{"an unknown minor version", specWith(SourceRelease, "containerd@1.9", ""), "unknown version containerd@1.9"},
+		{"a kubelet that cannot use it", newer, "does not work with Kubernetes v1.38.0"},
+		{"a release without a checksum", specWith(SourceRelease, "cri-dockerd+docker@27.5.1", ""), "docker-27.5.1.tgz to the file in KLUSTER_PINS"},
+		{"unpinned modules", specWith(SourceModules, "containerd@1.7.27", ""), "can be downloaded but not compiled"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			_, err := Resolve(t.Context(), tt.spec, Env{})
+			if got := fmt.Sprintf("%T: %[1]v", err); !strings.Contains(got, "SpecError") || !strings.Contains(got, tt.want) {
+				t.Errorf("got %s, want a SpecError with %q", got, tt.want)
+			}
+		})
+	}
+}
+
+// Releases embed kluster's own binaries, so a user without Go can choose any version.
+func TestAChosenDownloadCompilesNothingMore(t *testing.T) {
+	packages := func(r *Recipe) []string {
+		var all []string
+		for _, g := range r.Graphs {
+			all = append(all, g.Name+g.Version+fmt.Sprint(g.Packages))
+		}
+		return all
+	}
+	want := packages(mustResolve(t, specWith(SourceRelease, "containerd", "")))
+	got := packages(mustResolve(t, specWith(SourceRelease, "containerd@1.7", "runc@1.2")))
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("Go builds (-want +got):\n%s", diff)
+	}
+}
+
+func TestEveryKnownVersionResolves(t *testing.T) {
+	catalog, err := LoadCatalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, product := range cri.Products() {
+		for _, version := range catalog.KnownRuntimes()[product] {
+			text := cri.Text(cri.OwnerOf(product), cri.Versions{product: version})
+			t.Run(text, func(t *testing.T) {
+				spec := specWith(SourceRelease, text, "")
+				if product == cri.Runc {
+					spec = specWith(SourceRelease, "", text)
+				}
+				for _, spec.Arch = range []string{"amd64", "arm64"} {
+					mustResolve(t, spec)
+				}
+				if slices.Contains(catalog.CompilableVersions(product), version) {
+					spec.Source = SourceModules
+					mustResolve(t, spec)
+				}
+			})
+		}
+	}
+}
