@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -79,7 +80,12 @@ func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *sn
 	for _, n := range b.Cfg.Nodes {
 		imaged.Image[n.Name] = cmp.Or(n.Image, b.Cfg.Image)
 	}
-	if named := !slices.Contains(slices.Collect(maps.Values(imaged.Image)), ""); named && b.HostCluster() == nil {
+	refs := slices.Compact(slices.Sorted(maps.Values(imaged.Image)))
+	missing := xslices.Filter(refs, func(ref string) bool { return nodeimages.WouldPull(ctx, b.Env, ref) })
+	for _, ref := range missing {
+		b.Note("would pull " + ref + ", so its content was not checked")
+	}
+	if !slices.Contains(refs, "") && len(missing) == 0 && b.HostCluster() == nil {
 		if _, err := checkImages(ctx, imaged); err != nil {
 			return err
 		}

@@ -26,14 +26,11 @@ func Offer(ctx context.Context, env *cluster.Env, ref string, to status.Reporter
 	if env.HostCluster() != nil {
 		return pushToHost(ctx, env, ref, to)
 	}
-	if exists, err := imageExists(ctx, env, ref); exists || err != nil {
+	if exists, err := imageExists(ctx, env, ref); exists || err != nil || !canPull(env, ref) {
 		return err
 	}
 	if isGenerated(ref) { // Docker Hub's repository of that name is not kluster's
 		return pullPublished(ctx, env, ref, status.Hidden(to))
-	}
-	if _, err := imagestream.QualifiedName(ref); err != nil || env.Provider.Abilities().Pull == nil {
-		return nil
 	}
 	if clusterconfig.HasKindName(ref) {
 		if is, err := IsNodeImage(ctx, env, ref); !is && err == nil {
@@ -43,6 +40,26 @@ func Offer(ctx context.Context, env *cluster.Env, ref string, to status.Reporter
 	}
 	// A missing node image has always had status 1, whatever the reason.
 	return failure.With(Pull(ctx, env, ref, to), failure.Exit(failure.CodeFailed))
+}
+
+// WouldPull reports whether Offer would try to download an image.
+func WouldPull(ctx context.Context, env *cluster.Env, ref string) bool {
+	if env.HostCluster() != nil || !canPull(env, ref) {
+		return false
+	}
+	if client, err := download.FromEnv(envLookup(env)); err != nil || client.Offline {
+		return false
+	}
+	exists, err := imageExists(ctx, env, ref)
+	return !exists && err == nil
+}
+
+func canPull(env *cluster.Env, ref string) bool {
+	if isGenerated(ref) {
+		return env.Repository != ""
+	}
+	_, err := imagestream.QualifiedName(ref)
+	return err == nil && env.Provider.Abilities().Pull != nil
 }
 
 // isGenerated reports whether a reference is in the repository in which kluster names its builds.
