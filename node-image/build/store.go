@@ -77,7 +77,8 @@ func storeLayer(w *layerWriter, runtime cri.Runtime, r io.Reader) error {
 	inStore := func(name string) (string, bool) {
 		_, rest, _ := strings.Cut(strings.Trim(strings.TrimPrefix(name, "./"), "/"), "/")
 		listed := slices.ContainsFunc(runtime.Store.Parts, func(part string) bool { return strings.HasPrefix(rest+"/", part+"/") })
-		return rest, listed && !strings.Contains(rest, "/ingest/")
+		isQuotaDevice := strings.HasSuffix(rest, "/backingFsBlockDev") // storage drivers create it on XFS
+		return rest, listed && !isQuotaDevice && !strings.Contains(rest, "/ingest/")
 	}
 	prefix := strings.Trim(nodeimage.StoreFolder(runtime.Name), "/")
 	w.dir(prefix, 0o755)

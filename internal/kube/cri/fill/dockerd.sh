@@ -26,5 +26,3 @@ kill $daemon
 wait $daemon || true
 kill $containerd
 wait $containerd || true
-# On XFS, dockerd creates a device for quotas, which belongs to this host.
-rm -f /var/lib/docker/overlay2/backingFsBlockDev
