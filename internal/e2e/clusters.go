@@ -28,18 +28,11 @@ func ClustersOf(env *cluster.Env) Clusters { return envClusters{env} }
 type Clusters interface {
 	Host(ctx context.Context) (provider.Host, error)
 	Create(ctx context.Context, opt create.Options) (*cluster.Summary, error)
-	// Check returns the error that Create would return before it starts a node.
-	Check(ctx context.Context, opt create.Options) error
 	Delete(ctx context.Context, name, kubeconfig string) (existed bool, err error)
 	Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error)
 	Exec(ctx context.Context, name, node string, cmd provider.Command) error
 	// AddNodes adds a cluster's nodes to an export of its logs.
 	AddNodes(ctx context.Context, export *logdump.Options) error
-	ExportLogs(ctx context.Context, opt logs.ExportOptions) (*logdump.Summary, error)
-	// Redactor hides a cluster's secrets; see logs.Redactor.
-	Redactor(ctx context.Context, name string) (*redact.Redactor, error)
-	// CommandEnv returns the environment of a user's command that tests a cluster.
-	CommandEnv(name, kubeconfig string) []string
 	SaveSnapshot(ctx context.Context, opt snapshot.SaveOptions) (*snapshot.Info, error)
 	FindImage(ctx context.Context, spec nodeimage.Spec, from string, step status.Step) (string, error)
 	// PrepareConformance loads the conformance images into a cluster and starts a registry for the
@@ -57,6 +50,20 @@ type Clusters interface {
 	Replaced(ctx context.Context, name string) ([]component.Replaced, error)
 	// BuildOptions returns the options for downloading or building the test binaries.
 	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
+}
+
+// CommandSupportOf returns an implementation of the CommandSupport interface that uses env.
+func CommandSupportOf(env *cluster.Env) CommandSupport { return envClusters{env} }
+
+// CommandSupport is what a test command needs besides Clusters.
+type CommandSupport interface {
+	// Check returns the error that Clusters.Create would return before it starts a node.
+	Check(ctx context.Context, opt create.Options) error
+	// CommandEnv returns the environment of a user's command that tests a cluster.
+	CommandEnv(name, kubeconfig string) []string
+	// Redactor hides a cluster's secrets; see logs.Redactor.
+	Redactor(ctx context.Context, name string) (*redact.Redactor, error)
+	ExportLogs(ctx context.Context, opt logs.ExportOptions) (*logdump.Summary, error)
 }
 
 // WithoutEngine returns a stub Clusters for testing an external cluster when no container engine is

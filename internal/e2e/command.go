@@ -44,7 +44,7 @@ func (r *Runner) Rehearse(ctx context.Context, combinations []Combination) {
 		if c.Cluster == nil {
 			continue
 		}
-		if err := r.Clusters.Check(ctx, create.Options{Config: c.Cluster, NoKubeconfig: true}); err != nil {
+		if err := r.Commands.Check(ctx, create.Options{Config: c.Cluster, NoKubeconfig: true}); err != nil {
 			c.Cluster, c.Refused = nil, err
 		}
 	}
@@ -184,7 +184,7 @@ var notInVariables = regexp.MustCompile(`[^A-Z0-9]+`)
 
 // environment returns what --check and Ginkgo suites get, and the combination.
 func (x *commandRun) environment(t *target) []string {
-	env := slices.Concat(x.runner.Clusters.CommandEnv(t.name, t.kubeconfig), t.env, plan.Suite{}.Handover(t.kubeconfig, t.facts))
+	env := slices.Concat(x.runner.Commands.CommandEnv(t.name, t.kubeconfig), t.env, plan.Suite{}.Handover(t.kubeconfig, t.facts))
 	env = append(env, matrixVariable+"="+x.combination.Name, reportDirVariable+"="+x.opt.Dir)
 	for _, field := range slices.Sorted(maps.Keys(x.combination.Fields)) {
 		name := matrixVariable + "_" + notInVariables.ReplaceAllString(strings.ToUpper(field), "_")
@@ -198,7 +198,7 @@ func (x *commandRun) hideSecrets(ctx context.Context, output []byte) string {
 	if len(output) == 0 {
 		return ""
 	}
-	redactor, err := x.runner.Clusters.Redactor(context.WithoutCancel(ctx), x.combination.Cluster.Name)
+	redactor, err := x.runner.Commands.Redactor(context.WithoutCancel(ctx), x.combination.Cluster.Name)
 	if err != nil {
 		x.runner.Reporter.Note("warning: the report of %s may show values of Secrets: %v", x.combination.Name, err)
 	}
@@ -209,7 +209,7 @@ func (x *commandRun) hideSecrets(ctx context.Context, output []byte) string {
 func (x *commandRun) saveEvidence(ctx context.Context, cause error, output []byte) string {
 	ctx, cancel := context.WithTimeout(ctx, logs.EvidenceTimeout)
 	defer cancel()
-	summary, err := x.runner.Clusters.ExportLogs(ctx, logs.ExportOptions{
+	summary, err := x.runner.Commands.ExportLogs(ctx, logs.ExportOptions{
 		Cluster: x.combination.Cluster.Name,
 		Dir:     filepath.Join(x.opt.Dir, evidenceDir),
 		Failure: logs.FailedCommand(x.line, cause),

@@ -25,8 +25,8 @@ import (
 	"github.com/kluster-project/kluster/internal/logs/logdump"
 )
 
-// commandClusters is a fake Clusters for test commands. It panics if it is asked for a test binary or
-// a node image with test images.
+// commandClusters is a fake Clusters and CommandSupport. It panics if it is asked for a test binary
+// or a node image with test images.
 type commandClusters struct {
 	*fakeClusters
 	unready   string // the cluster whose application does not become ready
@@ -70,7 +70,7 @@ func commandMatrix(t *testing.T, line string, names ...string) (*Runner, *comman
 	t.Helper()
 	r, fake := newRunner(t)
 	clusters := &commandClusters{fakeClusters: fake}
-	r.Clusters = clusters
+	r.Clusters, r.Commands = clusters, clusters
 	opt := MatrixOptions{Options: Options{Dir: filepath.Join(t.TempDir(), "matrix")}, TestCommand: line}
 	for _, name := range names {
 		fields := map[string]string{"oci-runtime": name, "runtime": "containerd@1.7"}

@@ -87,6 +87,7 @@ type Target struct {
 // Runner runs suites.
 type Runner struct {
 	Clusters Clusters
+	Commands CommandSupport // required for MatrixOptions.TestCommand
 	Reporter status.Reporter
 	CacheDir string
 	// Binary is the path of the kluster binary, used by kluster's own specs and the CRI suite.

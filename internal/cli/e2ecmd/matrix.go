@@ -40,8 +40,8 @@ all container runtimes are tested. A runtime may have a version, such as contain
 
 --command runs a shell command line instead of a suite, after the add-ons and the prepare section of
 --config are ready. $KUBECONFIG selects the cluster, $KLUSTER_MATRIX names the combination, and
-variables such as $KLUSTER_MATRIX_RUNTIME hold its values. A run fails, and saves the cluster's logs,
-if the command fails or the application does not become ready. --timeout then limits the prepare
+variables such as $KLUSTER_MATRIX_RUNTIME hold its values. If the command fails or the application
+does not become ready, the run fails and saves the cluster's logs. --timeout limits the prepare
 section (default: 10m) and the command (default: none) separately.
 
 Each run writes its report to a subdirectory of --report-dir. The comparison.html, .json and .txt
@@ -56,7 +56,7 @@ const e2eMatrixExample = `  # Compare container runtimes
   kluster e2e matrix --runtimes containerd,cri-dockerd,cri-o
 
   # Run your own test against your application on each runtime
-  kluster e2e matrix --over runtime=containerd@1.7,containerd,cri-o --config app.yaml --command ./test.sh
+  kluster e2e matrix --runtimes containerd@1.7,containerd,cri-o -f app.yaml --command ./test.sh
 
   # Test two Kubernetes versions with two kube-proxy modes
   kluster e2e matrix --over kubernetes=v1.36.8,v1.37.3 --over kube-proxy=iptables,nftables
@@ -172,6 +172,7 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if err != nil {
 		return err
 	}
+	r.Commands = e2e.CommandSupportOf(env)
 	opts.resolveDir("matrix")
 	m := e2e.MatrixOptions{
 		Options: opts.Options, Combinations: combinations(a, opts), TestCommand: opts.testCommand, AtOnce: opts.atOnce,
