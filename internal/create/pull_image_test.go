@@ -3,18 +3,15 @@ package create
 import (
 	"context"
 	"testing"
-
-	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
 func TestOnlyARealCreatePullsANodesImage(t *testing.T) {
 	const ref = "registry.example/team/node:1"
 	l, opt := labFor(t, "image: "+fullImage+"\nnodes: [{role: control-plane, image: '"+ref+"'}]")
 	pulls := 0
-	l.Fake.Pull = func(_ context.Context, pulled string) error {
+	l.Fake.Pull = func(ctx context.Context, pulled string) error {
 		pulls++
-		clustertest.Hold(t, l.Fake, pulled, clustertest.Booted, clustertest.Manifest("v1.36.3"))
-		return nil
+		return l.Fake.TagImage(ctx, fullImage, pulled)
 	}
 	env := l.Env(t, l)
 	if err := Check(t.Context(), env, opt); err != nil || pulls != 0 {
