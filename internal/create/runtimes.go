@@ -26,15 +26,11 @@ func noteRuntimes(b *provision.Imaged) {
 			b.Note("pods with runtimeClassName: " + oci.Class() + " run with " + name + "; all others run with runc")
 		}
 	}
-	var noted []string
 	for _, n := range b.Cfg.Nodes {
-		runtime := b.Runs[n.Name].Runtime
-		if slices.Contains(noted, runtime.Name) {
-			continue
-		}
-		noted = append(noted, runtime.Name)
-		if len(runtime.Limitations) > 0 {
-			b.Note("limitations of " + runtime.Name + ": " + strings.Join(runtime.Limitations, "; "))
+		limitations := b.Runs[n.Name].Runtime.Limitations
+		note := "limitations of " + n.RuntimeText() + ": " + strings.Join(limitations, "; ")
+		if len(limitations) > 0 && !slices.Contains(b.Notes, note) {
+			b.Note(note)
 		}
 	}
 	for _, config := range cri.Patchables() {

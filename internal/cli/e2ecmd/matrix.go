@@ -260,7 +260,7 @@ func plannedOf(c e2e.Combination, known cri.KnownVersions) plannedCombination {
 		versions, _ = known.Resolve(c.Cluster.Versions) // the configuration is valid
 	}
 	if runtime, err := cri.Get(c.Runtime); err == nil {
-		p.Limits = runtime.LimitationsAt(versions)
+		p.Limits = runtime.At(versions).Limitations
 	}
 	return p
 }

@@ -28,7 +28,7 @@ type series struct {
 var allSeries = []series{
 	{
 		product: Containerd, since: "v1.7", openFiles: "infinity", allowsIOUring: true,
-		lacks:  []feature{lowPorts, ping, cdi, nri, imageVolumes, userNamespaces},
+		lacks:  []feature{lowPorts, ping, imageVolumes, userNamespaces, cdi, nri},
 		schema: containerdSchema{onePlugin: true, oneBinDir: true, noDefaultHosts: true, noStatsPeriod: true},
 		// The kubelet of v1.38.0-rc.0 still has the fallback, so pre-releases are accepted.
 		unusableFrom: "v1.38.0", reason: "it does not report its cgroup driver to the kubelet (KEP-4033)",
@@ -55,14 +55,20 @@ var allSeries = []series{
 }
 
 // feature is something that the default version of a runtime has, or has turned on.
-type feature func(*Runtime) *bool
+type feature struct {
+	field func(*Runtime) *bool
+	// limitation is the text for a version without the feature. It is empty for a default that pods can override.
+	limitation string
+}
 
-func lowPorts(r *Runtime) *bool       { return &r.Defaults.LowPorts }
-func ping(r *Runtime) *bool           { return &r.Defaults.Ping }
-func cdi(r *Runtime) *bool            { return &r.SupportsCDI }
-func nri(r *Runtime) *bool            { return &r.SupportsNRI }
-func imageVolumes(r *Runtime) *bool   { return &r.SupportsImageVolumes }
-func userNamespaces(r *Runtime) *bool { return &r.SupportsUserNamespaces }
+var (
+	lowPorts       = feature{field: func(r *Runtime) *bool { return &r.Defaults.LowPorts }}
+	ping           = feature{field: func(r *Runtime) *bool { return &r.Defaults.Ping }}
+	cdi            = feature{func(r *Runtime) *bool { return &r.SupportsCDI }, "CDI is off"}
+	nri            = feature{func(r *Runtime) *bool { return &r.SupportsNRI }, "NRI is off"}
+	imageVolumes   = feature{func(r *Runtime) *bool { return &r.SupportsImageVolumes }, "no image volumes"}
+	userNamespaces = feature{func(r *Runtime) *bool { return &r.SupportsUserNamespaces }, "no user namespaces"}
+)
 
 // Products returns all products whose version can be chosen.
 func Products() []string {
@@ -98,7 +104,11 @@ func (v Versions) seriesOf(product string) series {
 func (r Runtime) At(v Versions) Runtime {
 	own := v.seriesOf(r.Name)
 	for _, lacking := range slices.Concat(own.lacks, v.seriesOf(Runc).lacks) {
-		*lacking(&r) = false
+		has := lacking.field(&r)
+		if *has && lacking.limitation != "" {
+			r.Limitations = append(slices.Clip(r.Limitations), lacking.limitation)
+		}
+		*has = false
 	}
 	r.Defaults.IOUring = own.allowsIOUring
 	r.Defaults.OpenFiles = v.seriesOf(r.Supervisor.Product).openFiles

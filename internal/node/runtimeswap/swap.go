@@ -239,7 +239,7 @@ func (s *swap) result() Swapped {
 	if s.isDue() {
 		result.LostDefaults = lostDefaults(s.from.runtime.Defaults, s.to.runtime.Defaults)
 	}
-	if s.changesRuntime() {
+	if s.changesRuntime() || s.changesVersions() {
 		result.Limits = s.to.runtime.Limitations
 	}
 	return result
