@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
@@ -122,7 +120,7 @@ func imageTable(images []nodeimages.Info) command.Table {
 	t := command.Table{Head: []string{"IMAGE", "KUBERNETES", "RUNTIMES", "SIZE", "CUSTOM"}, Optional: []string{"RUNTIMES", "KUBERNETES"}}
 	for _, i := range images {
 		t.Rows = append(t.Rows, []string{
-			i.Ref, i.Manifest.Kubernetes, strings.Join(i.Manifest.Runtimes, ","), fmt.Sprintf("%d MB", i.Size/1e6), customCell(i.Custom),
+			i.Ref, i.Manifest.Kubernetes, strings.Join(i.Manifest.Runtimes, ","), fmt.Sprintf("%d MB", i.Size/1e6), customCell(i),
 		})
 	}
 	if !slices.ContainsFunc(images, func(i nodeimages.Info) bool { return len(i.Custom) > 0 }) {
@@ -131,12 +129,14 @@ func imageTable(images []nodeimages.Info) command.Table {
 	return t
 }
 
-// customCell names the first of an image's custom parts. -o json lists all of them.
-func customCell(custom []string) string {
-	const shown = 2
-	cell := strings.Join(xslices.Map(custom[:min(shown, len(custom))], path.Base), ",")
-	if len(custom) > shown {
-		cell += fmt.Sprintf(" and %d more", len(custom)-shown)
+// customCell names the kinds of an image's custom parts. -o json lists the parts.
+func customCell(image nodeimages.Info) string {
+	var kinds []string
+	if len(image.Custom) > len(image.Manifest.UserImages) {
+		kinds = append(kinds, "binaries")
 	}
-	return cmp.Or(cell, "-")
+	if len(image.Manifest.UserImages) > 0 {
+		kinds = append(kinds, "images")
+	}
+	return cmp.Or(strings.Join(kinds, ","), "-")
 }

@@ -101,7 +101,7 @@ var _ = Describe("A node image with a tag and a preloaded application", func() {
 		DeferCleanup(removeImage, tag)
 		Expect(built.Ref).To(Equal(tag))
 		Expect(built.Manifest.Components).To(ContainElement(And(HaveField("Name", "etcdutl"), HaveField("Version", "v9.8.7-mine"))))
-		Expect(k.Must(ctx, "get", "images").Lines()).To(ContainElement(And(HavePrefix(tag), HaveSuffix("etcdutl,"+app))))
+		Expect(k.Must(ctx, "get", "images").Lines()).To(ContainElement(And(HavePrefix(tag), HaveSuffix("binaries,images"))))
 
 		By("pushing it")
 		docker(ctx, "--config", dir, "push", tag)
