@@ -188,6 +188,7 @@ var _ = It("A matrix fails in the cells where a server cannot open 2,000 files",
 	r := k.Run(ctx, append([]string{
 		"e2e", "matrix", "--over", "runtime=containerd@1.7,containerd,cri-o", "--command", test,
 		"--name", harness.Name("matrix"), "--report-dir", filepath.Join(dir, "reports"),
+		"--timeout", "2m", // a failing cell waits this long for its server
 	}, config...)...)
 
 	GinkgoWriter.Print(r.Stderr, r.Stdout)
