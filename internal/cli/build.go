@@ -58,7 +58,7 @@ const buildNodeImageExample = `  # Build the default node image
   kluster build node-image --api-balancer nginx
   kluster build node-image --conformance
 
-  # Include your application, and name the image for "docker push"
+  # Include your application, and name the image for your registry
   kluster build node-image --preload app:dev --tag registry.example/team/node:1
 
   # Use your own Kubernetes checkout, server archive or kubelet binary

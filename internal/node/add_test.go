@@ -116,9 +116,7 @@ func TestAWorkerLikeAControlPlaneThatWasSwapped(t *testing.T) {
 	g := grow(t, 1)
 	g.Fake.HostInfo.Arch = runtime.GOARCH
 	with := nodespec.ImageRepository + ":other"
-	clustertest.Hold(t, g.Fake, with, clustertest.Booted, nodespec.Manifest{
-		Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH, Components: []nodespec.ComponentRecord{{Name: "runc"}},
-	})
+	clustertest.Hold(t, g.Fake, with, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH})
 	const first = "c-control-plane-1"
 	nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, g.machineOf(t, first))
 	if err != nil {

@@ -28,6 +28,7 @@ func TestVersionOfAnAddedNode(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Setenv("PATH", t.TempDir()) // a missing image must not be compiled
 			g := grow(t, 1)
 			g.Fake.HostInfo.Arch = runtime.GOARCH
 			clustertest.Hold(t, g.Fake, oldImage, clustertest.Booted, old)

@@ -66,7 +66,6 @@ func grow(t *testing.T, nodes int, objects ...runtime.Object) *growing {
 // growBehind is like grow, but uses the given kind of load balancer.
 func growBehind(t *testing.T, balancer string, nodes int, objects ...runtime.Object) *growing {
 	t.Helper()
-	t.Setenv("PATH", t.TempDir()) // a missing image must not be compiled
 	l := clustertest.NewLab(t)
 	l.HoldAlso(t, loadbalancer.Get(balancer).Package)
 	opt := wanted(t, "c", nodes)
