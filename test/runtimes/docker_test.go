@@ -45,10 +45,10 @@ func (m *made) lostInSwap(ctx context.Context, to string) []runtimeswap.LostSett
 var _ = Describe("Docker Engine in a node", Ordered, harness.Long, func() {
 	const networkState = "ip -o link; iptables-save"
 	var m *made
-	var node, service string
+	var node, service, balancer string
 
 	// fetch is a command that needs DNS and a route out of the node.
-	fetch := func() string { return fmt.Sprintf("nc -w 5 %s-lb 16443 </dev/null", m.Name) }
+	fetch := func() string { return "nc -w 5 " + balancer + " 16443 </dev/null" }
 	run := func(ctx context.Context, network, script string) harness.Result {
 		return m.Exec(ctx, node, "docker", "run", "--rm", "--network", network, m.busybox, "sh", "-ec", script)
 	}
@@ -56,10 +56,13 @@ var _ = Describe("Docker Engine in a node", Ordered, harness.Long, func() {
 	BeforeAll(func(ctx SpecContext) {
 		m = create(ctx, patchedRuntimes, "--runtime", "cri-dockerd")
 		node = m.Nodes(ctx)[0].Name
+		networks, err := harness.SpecEngine(ctx).Networks(ctx, m.Name)
+		Expect(err).NotTo(HaveOccurred())
+		balancer = m.Name + "-lb." + networks[0] // on a user's network, Docker forwards only names with a dot
 
 		m.Deploy(ctx, m.ns, harness.Deployment("web", 1, harness.Web(m.agnhost)))
 		web := harness.Service("web", "web", corev1.ServiceTypeClusterIP)
-		web, err := m.Client.CoreV1().Services(m.ns).Create(ctx, web, metav1.CreateOptions{})
+		web, err = m.Client.CoreV1().Services(m.ns).Create(ctx, web, metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
 		service = "wget -q -T 2 -O - http://" + web.Spec.ClusterIP + "/hostname"
 	}, createLimit)
@@ -111,14 +114,14 @@ var _ = Describe("Docker Engine in a node", Ordered, harness.Long, func() {
 	It("leaves no bridge, rule or container running after a swap", func(ctx SpecContext) {
 		Expect(m.MustExec(ctx, node, "sh", "-c", networkState)).To(ContainSubstring("docker0"))
 
-		m.swapOnlyNode(ctx, "containerd", 0)
+		m.Must(ctx, way{to: "containerd"}.swap(m.Name, "--all")...)
 
 		Expect(m.MustExec(ctx, node, "sh", "-c", networkState)).NotTo(MatchRegexp(`docker0|br-|DOCKER[ \n-]`))
 		Expect(m.MustExec(ctx, node, "ps", "-eo", "args")).NotTo(ContainSubstring("-namespace moby"))
 	}, swapLimit)
 
 	It("has its networks, containers and patches again after a swap back", func(ctx SpecContext) {
-		m.swapOnlyNode(ctx, "cri-dockerd", 0)
+		m.Must(ctx, way{to: "cri-dockerd"}.swap(m.Name, "--all")...)
 
 		Expect(run(ctx, "bridge", fetch())).To(HaveField("Code", 0))
 		Eventually(ctx, run).WithArguments("mine", "wget -q -T 2 -O - http://server:8080").
@@ -140,7 +143,7 @@ var _ = Describe("Patches of CRI-O", Ordered, harness.Long, func() {
 	}, swapLimit)
 
 	It("give way to Docker Engine's in a swap, which brings the docker command", func(ctx SpecContext) {
-		m.swapOnlyNode(ctx, "cri-dockerd", 0)
+		m.Must(ctx, way{to: "cri-dockerd"}.swap(m.Name, "--all")...)
 
 		Expect(m.openFiles(ctx, "docker")).To(Equal([]string{"2001", "2002"}))
 		Expect(m.MustExec(ctx, m.Nodes(ctx)[0].Name, "docker", "network", "ls")).To(ContainSubstring("bridge"))
