@@ -34,7 +34,7 @@ func main() {
 	})
 	flag.Usage = func() {
 		parts, _ := upstream.Parts() // ignore the error here: run() reports it later
-		fmt.Fprintf(os.Stderr, "usage: testbed [flags] [PART...]\nThe default node image is always served. Other parts: %s\n", strings.Join(parts, ", "))
+		fmt.Fprintf(os.Stderr, "usage: testbed [flags] [PART...]\nThe default node image is always served. Other parts: RUNTIME@VERSION, %s\n", strings.Join(parts, ", "))
 		flag.PrintDefaults()
 	}
 	flag.Parse()

@@ -28,20 +28,23 @@ const fillTimeout = NodeTimeout(time.Hour)
 const commandTimeout = NodeTimeout(20 * time.Minute)
 
 // release is the path of a kluster binary that embeds the binaries that run inside nodes.
-var release string
+// releaseOverlay is the -overlay file with which it was built.
+var release, releaseOverlay string
 
 func buildRelease(ctx context.Context, dir string) {
 	GinkgoHelper()
-	release = filepath.Join(dir, "kluster")
-	for _, args := range [][]string{
-		{"run", "./hack/carry", "-o", dir, "-arch", runtime.GOARCH, "kluster-node", "kluster-oci", "kluster-containerd"},
-		{"build", "-overlay", filepath.Join(dir, "overlay.json"), "-o", release, "./cmd/kluster"},
-	} {
-		cmd := exec.CommandContext(ctx, "go", args...)
-		cmd.Dir, cmd.Env = "../..", append(os.Environ(), "CGO_ENABLED=0")
-		out, err := cmd.CombinedOutput()
-		Expect(err).NotTo(HaveOccurred(), "go %s: %s", args, out)
-	}
+	release, releaseOverlay = filepath.Join(dir, "kluster"), filepath.Join(dir, "overlay.json")
+	runGo(ctx, "run", "./hack/carry", "-o", dir, "-arch", runtime.GOARCH, "kluster-node", "kluster-oci", "kluster-containerd")
+	runGo(ctx, "build", "-overlay", releaseOverlay, "-o", release, "./cmd/kluster")
+}
+
+// runGo runs the go command in the repository's root.
+func runGo(ctx context.Context, args ...string) {
+	GinkgoHelper()
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.Env = "../..", append(os.Environ(), "CGO_ENABLED=0")
+	out, err := cmd.CombinedOutput()
+	Expect(err).NotTo(HaveOccurred(), "go %s: %s", args, out)
 }
 
 var _ = BeforeSuite(func(ctx SpecContext) { buildRelease(ctx, GinkgoT().TempDir()) }, fillTimeout)
@@ -72,7 +75,12 @@ func newHost(ctx context.Context, parts ...string) *host {
 func (h *host) useEnv(env ...string) {
 	GinkgoHelper()
 	h.env = env
-	h.kluster = h.Kluster(release, append(env, "HOME="+h.Path("home"), "PATH="+h.Path("empty"))...)
+	h.useBinary(release)
+}
+
+func (h *host) useBinary(binary string) {
+	GinkgoHelper()
+	h.kluster = h.Kluster(binary, append(h.env, "HOME="+h.Path("home"), "PATH="+h.Path("empty"))...)
 	h.kluster.Kubeconfig = h.kubeconfig()
 	h.run = h.kluster.Run
 }

@@ -65,11 +65,20 @@ func OpenFor(ctx context.Context, log io.Writer, arch string, names ...string) (
 		return nil, err
 	}
 	steps := []part{(*filler).addBase, nodePart(nodeimage.Spec{})}
+	var versioned []string
 	for _, name := range names {
-		if table[name] == nil {
-			return nil, fmt.Errorf("unknown test bed content %q: must be one of %s", name, strings.Join(slices.Sorted(maps.Keys(table)), ", "))
+		switch {
+		case strings.Contains(name, "@"):
+			versioned = append(versioned, name)
+		case table[name] == nil:
+			known := strings.Join(slices.Sorted(maps.Keys(table)), ", ")
+			return nil, fmt.Errorf("unknown test bed content %q: must be RUNTIME@VERSION or one of %s", name, known)
+		default:
+			steps = append(steps, table[name])
 		}
-		steps = append(steps, table[name])
+	}
+	if len(versioned) > 0 {
+		steps = append(steps, versionsPart(versioned))
 	}
 	engine, err := setup.Connect(ctx, "")
 	if err != nil {

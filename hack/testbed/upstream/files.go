@@ -75,7 +75,7 @@ func addFile(store testbed.Store, url string, members map[string]binary, version
 }
 
 // addChecksum serves the checksum file for a binary. If kluster expects a hard-coded or signed
-// checksum, which the test bed cannot match, it adds an override to the KLUSTER_PINS file instead.
+// checksum, which the test bed cannot match, it also adds an override to the KLUSTER_PINS file.
 func (b *filler) addChecksum(p nodeimage.Program) error {
 	pinned, algorithm := p.Sums == nil || p.Sums.Signature != "", digest.SHA256
 	if !pinned && strings.HasSuffix(p.Sums.URL, ".sha512") {
@@ -96,14 +96,32 @@ func (b *filler) addChecksum(p nodeimage.Program) error {
 	}
 	if pinned {
 		b.pins[p.URL] = sum
+	}
+	if p.Sums == nil {
 		return nil
 	}
-	text := sum.Encoded()
-	if !strings.HasSuffix(p.Sums.URL, ".sha256") { // .sha256 files hold only the checksum
-		text += "  " + path.Base(p.URL) + "\n"
+	data, err := checksumFile(p, sum)
+	if err != nil {
+		return err
 	}
-	_, err = b.server.AddFile(p.Sums.URL, []byte(text))
+	_, err = b.server.AddFile(p.Sums.URL, data)
 	return err
+}
+
+// checksumFile returns a binary's checksum file as upstream's release scripts write it.
+func checksumFile(p nodeimage.Program, sum digest.Digest) ([]byte, error) {
+	if strings.HasSuffix(p.Sums.URL, ".sha256") {
+		return []byte(sum.Encoded()), nil
+	}
+	line := sum.Encoded() + "  " + path.Base(p.URL) + "\n" // as sha256sum prints it
+	if p.Sums.Signature != nodeimage.SignatureInside {
+		return []byte(line), nil
+	}
+	signer, err := testbed.NewSigner()
+	if err != nil {
+		return nil, err
+	}
+	return signer.ClearSign(line)
 }
 
 // readBinary reads a binary from the layers of a node image.

@@ -20,7 +20,8 @@ import (
 type part func(*filler, context.Context) error
 
 // Parts lists the optional content that Open can serve besides the default node image: container
-// runtimes, add-on images, "registry", "e2e" and "patch".
+// runtimes, add-on images, "registry", "e2e" and "patch". Open also takes runtimes with a version
+// that can be compiled, such as "containerd@1.7.36" and "runc@1.2.6".
 func Parts() ([]string, error) {
 	table, err := parts()
 	return slices.Sorted(maps.Keys(table)), err
@@ -59,6 +60,19 @@ func parts() (map[string]part, error) {
 
 func nodePart(spec nodeimage.Spec) part {
 	return func(b *filler, ctx context.Context) error { return b.addNode(ctx, spec, stamp{}) }
+}
+
+// versionsPart serves container and OCI runtimes at chosen versions. They are built in one node image.
+func versionsPart(runtimes []string) part {
+	var spec nodeimage.Spec
+	for _, text := range runtimes {
+		if slices.Contains(cri.OCINames(), cri.NameOf(text)) {
+			spec.Extra = append(spec.Extra, text)
+		} else {
+			spec.Runtimes = append(spec.Runtimes, text)
+		}
+	}
+	return nodePart(spec)
 }
 
 // addNode publishes the binaries and images that kluster downloads to build a node image.
