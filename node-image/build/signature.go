@@ -15,6 +15,7 @@ import (
 	pgperrors "github.com/ProtonMail/go-crypto/openpgp/errors"
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -27,7 +28,7 @@ func (d *fetcher) verified(ctx context.Context, s *nodeimage.SumFile, data []byt
 	if s.Signature == nodeimage.SignatureInside {
 		block, _ := clearsign.Decode(data)
 		if block == nil {
-			return nil, &nodeimage.ChecksumError{What: s.URL, Err: errors.New("signature is missing or malformed")}
+			return nil, untrusted(s, errors.New("signature is missing or malformed"))
 		}
 		// Use only the block's text, because any text around it is not signed.
 		data, err = block.Plaintext, checkSignature(keys, s.Fingerprints, block.Bytes, block.ArmoredSignature.Body)
@@ -39,9 +40,15 @@ func (d *fetcher) verified(ctx context.Context, s *nodeimage.SumFile, data []byt
 		err = checkSignature(keys, s.Fingerprints, data, signaturePackets(signature))
 	}
 	if err != nil {
-		return nil, &nodeimage.ChecksumError{What: s.URL, Err: fmt.Errorf("untrusted checksum file: %w", err)}
+		return nil, untrusted(s, fmt.Errorf("untrusted checksum file: %w", err))
 	}
 	return data, nil
+}
+
+// untrusted returns the error for a checksum file without a valid signature.
+func untrusted(s *nodeimage.SumFile, cause error) error {
+	return failure.With(&nodeimage.ChecksumError{What: s.URL, Err: cause},
+		failure.Hint("check your proxy or mirror; if you have verified the release yourself, add its sha256 to the file in KLUSTER_PINS"))
 }
 
 // readKeys parses a file of armored public keys.
