@@ -18,6 +18,7 @@ import (
 	"github.com/docker/docker/api/types/image"
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -206,8 +207,8 @@ var _ = Describe("runtime versions without a pinned checksum", Ordered, Continue
 		Expect(h.cached(containerdArchive)).NotTo(BeEmpty(), "the specs above looked for files in the right place")
 
 		Expect(c.Nodes(ctx)).To(HaveEach(HaveField("Status.NodeInfo.ContainerRuntimeVersion", MatchRegexp(`^containerd://v?1\.7\.36`))))
-		runc := h.must(ctx, "exec", "--cluster", c.Name, "control-plane-1", "--", "runc", "--version")
-		Expect(runc.Stdout).To(MatchRegexp(`runc version v?1\.2\.6\b`))
+		runc := h.must(ctx, "exec", "--cluster", c.Name, "control-plane-1", "--", "sh", "-c", `sha256sum "$(command -v runc)"`)
+		Expect(runc.Stdout).To(HavePrefix(digest.FromBytes(read(h.fileOf(runcBinary))).Encoded()))
 		h.delete(ctx, c)
 	}, commandTimeout)
 })
