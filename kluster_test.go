@@ -119,9 +119,10 @@ func TestConfigurations(t *testing.T) {
 func TestInvalidConfigurations(t *testing.T) {
 	for want, opt := range map[string]CreateOptions{
 		"only one of Config and ConfigFile may be set": {Config: &v1alpha1.Cluster{}, ConfigFile: "x"},
-		"no such file": {ConfigFile: "/none/such.yaml"},
-		"name":         {Name: "Not A Name"},
-		"runtime":      {Config: &v1alpha1.Cluster{Runtime: "rkt"}},
+		"no such file":    {ConfigFile: "/none/such.yaml"},
+		"name":            {Name: "Not A Name"},
+		"unknown version": {Runtime: "containerd@1.9"},
+		"runtime":         {Config: &v1alpha1.Cluster{Runtime: "rkt"}},
 	} {
 		_, err := opt.resolve(t.Context(), nil, nil)
 		if err == nil || !strings.Contains(err.Error(), want) {

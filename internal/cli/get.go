@@ -16,6 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 func newGetCmd(a *app) *cobra.Command {
@@ -116,11 +118,20 @@ func nodeTable(nodes []nodeStatus) command.Table {
 	return t
 }
 
+// runtimesCell lists an image's container runtimes with the chosen versions, and runc if it has one.
+func runtimesCell(m nodespec.Manifest) string {
+	runtimes := nodeimages.SpecOf(m).Runtimes
+	if m.ChosenVersions[cri.Runc] != "" {
+		runtimes = append(runtimes, cri.Text(cri.Runc, m.ChosenVersions))
+	}
+	return strings.Join(runtimes, ",")
+}
+
 func imageTable(images []nodeimages.Info) command.Table {
 	t := command.Table{Head: []string{"IMAGE", "KUBERNETES", "RUNTIMES", "SIZE", "CUSTOM"}, Optional: []string{"RUNTIMES", "KUBERNETES"}}
 	for _, i := range images {
 		t.Rows = append(t.Rows, []string{
-			i.Ref, i.Manifest.Kubernetes, strings.Join(i.Manifest.Runtimes, ","), fmt.Sprintf("%d MB", i.Size/1e6), customCell(i),
+			i.Ref, i.Manifest.Kubernetes, runtimesCell(i.Manifest), fmt.Sprintf("%d MB", i.Size/1e6), customCell(i),
 		})
 	}
 	if !slices.ContainsFunc(images, func(i nodeimages.Info) bool { return len(i.Custom) > 0 }) {

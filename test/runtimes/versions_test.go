@@ -175,6 +175,15 @@ var _ = Describe("Nodes with different versions", Ordered, harness.Long, func() 
 	}, createLimit)
 })
 
+var _ = It("An older Docker Engine on containerd 1.7 has its limit on open files", harness.Long, func(ctx SpecContext) {
+	m := create(ctx, "", "--runtime", "cri-dockerd+docker@27+containerd@1.7")
+	Expect(m.Nodes(ctx)[0].Status.NodeInfo.ContainerRuntimeVersion).To(HavePrefix("docker://27."))
+
+	limits := strings.Fields(m.FinishPod(ctx, m.ns, harness.Pod("limits", "", harness.Command(m.busybox, "sh", "-c", "ulimit -Sn; ulimit -Hn"))))
+
+	Expect(limits[0]).To(Equal(limits[1]), "the soft limit is not the hard limit")
+}, createLimit)
+
 var _ = It("A matrix fails in the cells where a server cannot open 2,000 files", harness.Long, func(ctx SpecContext) {
 	k, dir := harness.New(), GinkgoT().TempDir()
 	manifest := filepath.Join(dir, "server.yaml")
