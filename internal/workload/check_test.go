@@ -186,6 +186,20 @@ func TestCrashes(t *testing.T) {
 			want: "web=broken", wantText: []string{"CrashLoopBackOff"}, wantWait: 8 * time.Second,
 		},
 		{
+			name: "a crash whose container the kubelet has just removed",
+			after: func(f *fixture) {
+				restartWeb(f)
+				f.after(8*time.Second, func() {
+					f.log("web", "too many open files")
+					f.mu.Lock()
+					f.removedLogs = 2
+					f.mu.Unlock()
+					f.setPod("web", crashed(time.Second))
+				})
+			},
+			want: "web=broken", wantText: []string{"log: too many open files"}, wantWait: 9 * time.Second,
+		},
+		{
 			name: "a client that crashed during the change gets another attempt",
 			after: func(f *fixture) {
 				f.setPod("web", crashed(0))

@@ -1,12 +1,15 @@
 package workload
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/logs"
@@ -120,7 +123,7 @@ func (c *Check) logsOf(ctx context.Context, pod *corev1.Pod) []*diagnose.Log {
 		}
 		options := tailOf(s.Name)
 		options.Previous = crashed && s.isRunning()
-		text, err := c.readLog(ctx, pod, options)
+		text, err := c.readSettledLog(ctx, pod, options)
 		if err != nil {
 			continue
 		}
@@ -132,4 +135,23 @@ func (c *Check) logsOf(ctx context.Context, pod *corev1.Pod) []*diagnose.Log {
 		all = append(all, l)
 	}
 	return all
+}
+
+// logIsGone starts the kubelet's successful reply for a container that it has just removed.
+const logIsGone = "unable to retrieve container logs for "
+
+// readSettledLog tries again while the pod's status still names a container that a newer crash has replaced.
+func (c *Check) readSettledLog(ctx context.Context, pod *corev1.Pod, options corev1.PodLogOptions) ([]byte, error) {
+	const attempts, pause = 6, 500 * time.Millisecond
+	for range attempts {
+		text, err := c.readLog(ctx, pod, options)
+		if !bytes.HasPrefix(text, []byte(logIsGone)) {
+			return text, err
+		}
+		if !wait.For(ctx, pause) {
+			break
+		}
+		options.Previous = !options.Previous // the other container may have the same error
+	}
+	return nil, errors.New("the container was removed")
 }

@@ -37,6 +37,8 @@ type fixture struct {
 	logs     map[string]string
 	// measurements counts the requests to agents.
 	measurements int
+	// removedLogs is the number of requests for logs that find no container.
+	removedLogs int
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -75,6 +77,10 @@ func (f *fixture) serveLog(a ktesting.Action) (bool, k8sruntime.Object, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.removedLogs > 0 {
+		f.removedLogs--
+		return true, &k8sruntime.Unknown{Raw: []byte("unable to retrieve container logs for containerd://1")}, nil
+	}
 	options := a.(ktesting.GenericAction).GetValue().(*corev1.PodLogOptions)
 	return true, &k8sruntime.Unknown{Raw: []byte(f.logs[options.Container])}, nil
 }
