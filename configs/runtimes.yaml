@@ -5,6 +5,7 @@
 #   followsKubernetes  makes the version with Kubernetes' minor version the default for downloads
 #   source             can be compiled; "go run ./node-image/modgen" pins its modules
 #   module             replaces the graph's module path
+#   stamp              adds to the graph's linker values
 runtimes:
 - name: containerd
   versions:
@@ -35,6 +36,6 @@ runtimes:
   versions:
   - {version: v1.4.5}
   - {version: v1.3.7}
-  - {version: v1.2.9, source: true}
-  - {version: v1.2.6, source: true}
-  - {version: v1.1.15, source: true}
+  - {version: v1.2.9, source: true, stamp: &runc-stamp {main.version: "{number}"}}
+  - {version: v1.2.6, source: true, stamp: *runc-stamp}
+  - {version: v1.1.15, source: true, stamp: *runc-stamp}

@@ -3,6 +3,7 @@ package nodeimage
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,6 +27,8 @@ type RuntimeVersion struct {
 	Source bool `yaml:"source"`
 	// Module is the version's module path, if it differs from the default version's.
 	Module string `yaml:"module"`
+	// Stamp adds to the linker -X values of the default version.
+	Stamp map[string]string `yaml:"stamp"`
 }
 
 // KnownRuntimes returns the known versions of each product.
@@ -66,7 +69,11 @@ func (c *Catalog) AtVersion(product, version string) *Catalog {
 	if version == base.Version {
 		return &other
 	}
-	move := c.moduleMove(product, version)
+	var row RuntimeVersion // empty for an unlisted version
+	if listed := named(c.runtimeProduct(product).Versions, version, func(v RuntimeVersion) string { return v.Version }); listed != nil {
+		row = *listed
+	}
+	move := strings.NewReplacer(base.Modules[0], cmp.Or(row.Module, base.Modules[0]))
 	graph := Graph{
 		Name: product + "-" + version, Product: product, Version: version, Modules: []string{move.Replace(base.Modules[0])},
 		Incompatible: base.Incompatible, CGO: base.CGO, Static: base.Static, Tags: base.Tags, Estimate: base.Estimate,
@@ -75,6 +82,7 @@ func (c *Catalog) AtVersion(product, version string) *Catalog {
 	for variable, value := range base.Stamp {
 		graph.Stamp[move.Replace(variable)] = value
 	}
+	maps.Copy(graph.Stamp, row.Stamp)
 	other.Graphs = append(other.Graphs, graph)
 
 	for i, comp := range other.Components {
@@ -83,18 +91,6 @@ func (c *Catalog) AtVersion(product, version string) *Catalog {
 		}
 	}
 	return &other
-}
-
-// moduleMove rewrites the import paths of a product's default version for another version.
-func (c *Catalog) moduleMove(product, version string) *strings.Replacer {
-	from := c.Graph(product).Modules[0]
-	to := from
-	for _, v := range c.runtimeProduct(product).Versions {
-		if v.Version == version {
-			to = cmp.Or(v.Module, from)
-		}
-	}
-	return strings.NewReplacer(from, to)
 }
 
 // chooseRuntimes replaces the spec's runtimes with their bare names, in a fixed order, and gives the

@@ -119,7 +119,7 @@ var _ = Describe("Three nodes with containerd 1.7", Ordered, harness.Long, func(
 		m.Must(ctx, "snapshot", "save", "old", "--to", file, "--volumes", "--cluster", m.Name)
 		m.Must(ctx, "delete", m.Name)
 
-		m.Cluster = m.Create(ctx, m.Name, "--from", file)
+		*m.Cluster = *m.Create(ctx, m.Name, "--from", file) // the cleanups must use the new clients too
 
 		m.runs(ctx, "1.7.", "")
 		m.servesItsData(ctx)
