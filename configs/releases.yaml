@@ -265,6 +265,15 @@ releases:
   sha256:
     v1.5.2/amd64: 599f6f94ff8c5057241eff0d54c3c74f95c34935b6457b33fe545defc61e9488
     v1.5.2/arm64: d10ecae898361832a059be2089bab92d158aec54661b18ed7346ed79628b46b0
+    # These releases were signed with a subkey that has since been revoked.
+    v1.1.4/amd64: db772be63147a4e747b4fe286c7c16a2edc4a8458bd3092ea46aaee77750e8ce
+    v1.1.4/arm64: dbb71e737eaef454a406ce21fd021bd8f1b35afb7635016745992bbd7c17a223
+    v1.1.3/amd64: 6e8b24be90fffce6b025d254846da9d2ca6d65125f9139b6354bab0272253d01
+    v1.1.3/arm64: 00c9ad161a77a01d9dcbd25b1d76fa9822e57d8e4abf26ba8907c98f6bcfcd0f
+    v1.1.2/amd64: e0436dfc5d26ca88f00e84cbdab5801dd9829b1e5ded05dcfc162ce5718c32ce
+    v1.1.2/arm64: 6ebd968d46d00a3886e9a0cae2e0a7b399e110cf5d7b26e63ce23c1d81ea10ef
+    v1.1.0/amd64: ab1c67fbcbdddbe481e48a55cf0ef9a86b38b166b5079e0010737fd87d7454bb
+    v1.1.0/arm64: 9ec8e68feabc4e7083a4cfa45ebe4d529467391e0b03ee7de7ddda5770b05e68
 - name: cni-plugins
   url: https://github.com/containernetworking/plugins/releases/download/{version}/cni-plugins-linux-{arch}-{version}.tgz
   member: "{name}"

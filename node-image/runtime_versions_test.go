@@ -46,6 +46,7 @@ func TestSourceOfAChosenVersion(t *testing.T) {
 			binary: "containerd", want: "/v2.1.5/containerd-2.1.5-linux-amd64.tar.gz (upstream's checksum)",
 		},
 		{name: "a signed release", spec: specWith(SourceRelease, "", "runc@1.1.12"), binary: "runc", want: "/v1.1.12/runc.amd64 (sha256 signed"},
+		{name: "a release whose key is revoked", spec: specWith(SourceRelease, "", "runc@1.1.4"), binary: "runc", want: "(sha256 pinned)"},
 		{name: "Docker Engine", spec: specWith(SourceRelease, "cri-dockerd+docker@27", ""), binary: "dockerd", want: "docker-27.3.1.tgz (sha256 pinned)"},
 		{
 			name: "the default's minor version", spec: specWith(SourceRelease, "containerd@2.4", ""),
