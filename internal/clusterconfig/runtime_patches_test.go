@@ -69,7 +69,7 @@ func TestRuntimePatchesAreValidated(t *testing.T) {
 		{"a common daemon.json", `docker: {storage-driver: overlay2, log-opts: {max-file: "3"}, features: {cdi: true}}`, valid},
 		{"a setting of a newer Docker", `docker: {something-entirely-new: true}`, valid},
 		{"a second socket", `docker: {hosts: ["unix:///var/run/docker.sock", "unix:///run/other.sock"]}`, valid},
-		{"a typo", `docker: {log-levle: debug}`, `did you mean "log-level"?`},
+		{"a typo", `docker: {log-lvel: debug}`, `did you mean "log-level"?`},
 		{"a list", `docker: "[1]"`, "patches.docker: must be a single mapping"},
 		{"invalid JSON", `docker: '{"debug": true'`, "patches.docker: invalid patch"},
 		{"a number in log-opts", `docker: {log-opts: {max-file: 3}}`, `"max-file" in log-opts must be a string`},

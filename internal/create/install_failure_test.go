@@ -56,6 +56,7 @@ func TestOnInstallFailureIgnoresOtherFailures(t *testing.T) {
 		{"the nodes do not start in time", "nodes", func(context.CancelCauseFunc) { <-time.After(24 * time.Hour) }},
 	} {
 		clustertest.InBubble(t, test.name, func(t *testing.T) {
+			t.Helper()
 			l := clustertest.NewLab(t)
 			opt := neverReady(t, l)
 			opt.OnInstallFailure = func(_ context.Context, err error) { t.Errorf("got a call with %v, want none", err) }

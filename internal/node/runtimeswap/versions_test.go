@@ -45,7 +45,8 @@ func TestWhatASwapReplaces(t *testing.T) {
 		wantFrom, wantTo string
 	}{
 		{
-			"an older version", imageWith("v2.4.3"), "containerd@1.7", "", []string{"containerd"},
+			"an older version", imageWith("v2.4.3"), "containerd@1.7", "",
+			[]string{"containerd"},
 			"containerd@2.4.3 with runc", "containerd@1.7.36 with runc",
 		},
 		{"a name means the default", imageWith("v1.7.36"), "containerd", "", []string{"containerd"}, "containerd@1.7.36 with runc", "containerd with runc"},
@@ -54,7 +55,8 @@ func TestWhatASwapReplaces(t *testing.T) {
 		{"only runc", imageWith("v2.4.3"), "containerd", "runc@1.2", []string{"runc"}, "containerd with runc@1.5.2", "containerd with runc@1.2.9"},
 		{"CRI-O leaves containerd alone", imageWith("v1.7.36"), "cri-o", "", nil, "containerd@1.7.36 with runc", "cri-o with runc"},
 		{
-			"Docker Engine gets the default containerd", imageWith("v1.7.36"), "cri-dockerd", "", []string{"containerd", "cri-dockerd", "docker"},
+			"Docker Engine gets the default containerd", imageWith("v1.7.36"), "cri-dockerd", "",
+			[]string{"containerd", "cri-dockerd", "docker"},
 			"containerd@1.7.36 with runc", "cri-dockerd with runc",
 		},
 	}
