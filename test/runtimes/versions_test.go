@@ -164,7 +164,9 @@ var _ = Describe("Nodes with different versions", Ordered, harness.Long, func() 
 
 	It("roll back an interrupted swap", func(ctx SpecContext) {
 		args := way{to: "containerd"}.swap(m.Name, "--node", "worker-1")
-		Expect(m.InterruptedAt("readiness").Run(ctx, args...).Code).To(Equal(130))
+		r := m.InterruptedAt("readiness").Run(ctx, args...)
+		Expect(r.Code).To(Equal(130), r.String())
+		Expect(r.Stderr).To(ContainSubstring("the node was rolled back to containerd@2.1"))
 		Expect(versionsOf(ctx, "worker-1")).To(MatchRegexp(`v2\.1\..* runc version 1\.1\.`))
 		m.AwaitDeployment(ctx, m.ns, "idle")
 	}, createLimit)

@@ -9,20 +9,20 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
 func (m *Machine) isSwappingVersions() bool { return m.exists(nodespec.BeforeSwapDir) }
 
 // restoreVersions puts back the binaries and the manifest that an unfinished swap has replaced. It removes
 // the copies last, so that it can be repeated.
-func restoreVersions(ctx context.Context, m *Machine) error {
+func restoreVersions(_ context.Context, m *Machine) error {
 	before := m.path(nodespec.BeforeSwapDir)
 	err := filepath.WalkDir(before, func(saved string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		_, err = m.Kernel.Output(ctx, "", "cp", "--archive", "--remove-destination", saved, m.path(strings.TrimPrefix(saved, before)))
-		return err
+		return files.Mirror(saved, m.path(strings.TrimPrefix(saved, before)))
 	})
 	if err != nil {
 		return fmt.Errorf("restoring the runtime's binaries: %w", err)

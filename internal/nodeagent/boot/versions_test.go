@@ -1,6 +1,9 @@
 package boot
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -38,8 +41,10 @@ func TestConfigurationFollowsTheInstalledVersion(t *testing.T) {
 func TestRestoreStopsTheNewVersionAndPutsBackTheOld(t *testing.T) {
 	const binary = "/usr/local/bin/containerd"
 	m, kernel, _ := swappable(t, "containerd")
-	if err := m.write(nodespec.BeforeSwapDir+binary, "old", 0o755); err != nil {
-		t.Fatal(err)
+	for link, target := range map[string]string{nodespec.BeforeSwapDir + binary: "old", binary: "new"} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(m.path(link)), 0o755), os.Symlink(target, m.path(link))); err != nil {
+			t.Fatal(err)
+		}
 	}
 	kernel.calls = nil
 
@@ -47,15 +52,13 @@ func TestRestoreStopsTheNewVersionAndPutsBackTheOld(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	want := []string{
-		"systemctl stop containerd.service",
-		"cp --archive --remove-destination " + nodespec.BeforeSwapDir + binary + " " + binary,
-		"containerd --version",
-		"systemctl restart containerd.service",
-	}
+	want := []string{"systemctl stop containerd.service", "containerd --version", "systemctl restart containerd.service"}
 	got := slices.DeleteFunc(kernel.calls, func(call string) bool { return !slices.Contains(want, call) })
 	if !slices.Equal(got, want) {
 		t.Errorf("got the calls %q, want %q", got, want)
+	}
+	if got, err := os.Readlink(m.path(binary)); got != "old" {
+		t.Errorf("got a link to %q (%v), want one to the old binary", got, err)
 	}
 	if m.isSwappingVersions() {
 		t.Error("the old binaries are still saved, so the next boot would restore them again")

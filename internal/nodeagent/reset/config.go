@@ -2,7 +2,6 @@ package reset
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
@@ -178,43 +177,9 @@ func (c configFiles) followFiles(copyRoot string, changed []agentapi.File, befor
 // mirror makes files under one root equal to those under another, which includes removing them.
 func mirror(fromRoot, toRoot string, paths ...string) error {
 	for _, file := range paths {
-		if err := mirrorFile(fromRoot+file, toRoot+file); err != nil {
+		if err := files.Mirror(fromRoot+file, toRoot+file); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// mirrorFile is atomic, and never writes through a symlink.
-func mirrorFile(from, to string) error {
-	info, err := os.Lstat(from)
-	if errors.Is(err, fs.ErrNotExist) {
-		return files.Remove(to)
-	}
-	if err != nil {
-		return err
-	}
-	staged := filepath.Join(filepath.Dir(to), ".kluster-new") // the kubelet ignores a hidden manifest
-	if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o755), files.Remove(staged)); err != nil {
-		return err
-	}
-	if err := copyEntry(from, staged, info.Mode()); err != nil {
-		return err
-	}
-	return os.Rename(staged, to)
-}
-
-func copyEntry(from, to string, mode fs.FileMode) error {
-	if mode.Type() == fs.ModeSymlink {
-		target, err := os.Readlink(from)
-		if err != nil {
-			return err
-		}
-		return os.Symlink(target, to)
-	}
-	data, err := os.ReadFile(from)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(to, data, mode.Perm())
 }
