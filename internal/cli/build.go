@@ -78,12 +78,15 @@ func newBuildNodeImageCmd(a *app) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&opts.version, "kubernetes-version", "", "Kubernetes version (default: see kluster get versions)")
-	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes, as NAME[@VERSION]: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
-	f.StringSliceVar(&opts.ociRuntimes, "oci-runtime", nil, "OCI runtimes, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (always included: runc, crun)")
+	f.StringSliceVar(&opts.runtimes, "runtime", nil,
+		"container runtimes, as NAME[@VERSION]: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
+	f.StringSliceVar(&opts.ociRuntimes, "oci-runtime", nil,
+		"OCI runtimes, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (always included: runc, crun)")
 	command.AddChoice(cmd, &opts.balancer, "api-balancer", "", "API load balancer to include besides haproxy", loadbalancer.Names()...)
 	f.BoolVar(&opts.conformance, "conformance", false, "include the conformance test images")
 	f.StringVar(&opts.arch, "arch", "", "architecture: amd64 or arm64 (default: the container engine's)")
-	f.StringVar(&opts.source, "source", nodeimage.SourceAuto, "source of binaries: auto, release, modules, a checkout or a server archive")
+	f.StringVar(&opts.source, "source", nodeimage.SourceAuto,
+		"source of binaries: auto, release, modules, a checkout or a server archive")
 	f.StringArrayVar(&opts.components, "component", nil, "use a local binary, as `NAME=PATH` (repeatable)")
 	f.StringSliceVar(&opts.preload, "preload", nil, "include a container `IMAGE`, which is pulled if missing (repeatable)")
 	f.StringArrayVarP(&opts.tags, "tag", "t", nil, "name the image `NAME:TAG` (repeatable)")

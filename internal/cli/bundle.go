@@ -74,8 +74,9 @@ func newBundleSaveCmd(a *app) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringSliceVar(&opts.versions, "kubernetes-version", nil, "Kubernetes versions (default: see kluster get versions)")
-	f.StringSliceVar(&opts.runtimes, "runtime", nil, "container runtimes, as NAME[@VERSION]: "+strings.Join(cri.Names(), ", ")+
-		" (default: "+cri.Default+"); saves one node image for each, and one with all that have no version")
+	f.StringSliceVar(&opts.runtimes, "runtime", nil,
+		"container runtimes, as NAME[@VERSION]: "+strings.Join(cri.Names(), ", ")+
+			" (default: "+cri.Default+"); saves one node image for each, and one with all that have no version")
 	f.StringSliceVar(&opts.addons, "addon", nil, "add-on to include (repeatable)")
 	command.AddChoice(cmd, &opts.arch, "arch", "", "architecture of the target host (default: the container engine's)", "amd64", "arm64")
 	opts.arch.Value, cmd.Flag("arch").DefValue = "", ""

@@ -27,8 +27,10 @@ func addClusterFlags(a *app, cmd *cobra.Command, flags *clusterconfig.Flags, fil
 	addFields(cmd, reflect.ValueOf(&flags.Fields).Elem())
 	f.BoolVar(&build, "build", false, "same as --image-from source")
 	f.StringVar(&flags.KubernetesVersion, "kubernetes-version", "", "version, such as v1.36.1, v1.36, stable or ci/latest")
-	f.StringVar(&flags.Runtime, "runtime", "", "container runtime, as NAME[@VERSION]: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
-	f.StringVar(&flags.OCIRuntime, "oci-runtime", "", "OCI runtime, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (default: runc)")
+	f.StringVar(&flags.Runtime, "runtime", "",
+		"container runtime, as NAME[@VERSION]: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
+	f.StringVar(&flags.OCIRuntime, "oci-runtime", "",
+		"OCI runtime, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (default: runc)")
 	f.StringArrayVar(&flags.Mirrors, "registry-mirror", nil, "registry mirror, as `REGISTRY=URL` (repeatable)")
 	f.StringSliceVar(&flags.Addons, "addon", nil, "add-on to install (repeatable)")
 	f.StringArrayVar(&flags.Load, "load", nil, "`IMAGE` or image archive to load into the nodes (repeatable)")

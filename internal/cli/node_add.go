@@ -54,8 +54,10 @@ func newNodeAddCmd(a *app) *cobra.Command {
 	command.AddChoice(cmd, &opts.role, "role", "", "role of the new nodes", string(nodespec.RoleWorker), string(nodespec.RoleControlPlane))
 	f := cmd.Flags()
 	f.IntVar(&opts.Count, "count", 1, "number of nodes to add")
-	f.StringVar(&opts.Runtime, "runtime", "", "container runtime, as NAME[@VERSION]: "+strings.Join(cri.Names(), ", ")+" (default: the first control plane's)")
-	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (default: the first control plane's, if --runtime matches)")
+	f.StringVar(&opts.Runtime, "runtime", "",
+		"container runtime, as NAME[@VERSION]: "+strings.Join(cri.Names(), ", ")+" (default: the first control plane's)")
+	f.StringVar(&opts.OCIRuntime, "oci-runtime", "",
+		"OCI runtime, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (default: the first control plane's, if --runtime matches)")
 	f.StringVar(&opts.Image, "image", "", "node image, pulled if missing (default: that of a node with the runtime)")
 	addTimeout(cmd, &opts.Wait, "time to wait for the nodes to be Ready")
 	command.AliasFlag(cmd, "wait", "timeout")

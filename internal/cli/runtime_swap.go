@@ -83,8 +83,10 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	}
 	a.AddClusterArg(cmd, &opts.Cluster)
 	f := cmd.Flags()
-	f.StringVar(&opts.Runtime, "to", "", "container runtime, as NAME[@VERSION]: "+strings.Join(cri.Names(), ", "))
-	f.StringVar(&opts.OCIRuntime, "oci-runtime", "", "OCI runtime, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (default: unchanged)")
+	f.StringVar(&opts.Runtime, "to", "",
+		"container runtime, as NAME[@VERSION]: "+strings.Join(cri.Names(), ", "))
+	f.StringVar(&opts.OCIRuntime, "oci-runtime", "",
+		"OCI runtime, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (default: unchanged)")
 	f.StringSliceVar(&opts.Nodes, "node", nil, "node to swap (repeatable)")
 	f.BoolVar(&opts.all, "all", false, "swap all nodes")
 	f.BoolVar(&opts.Force, "force", false, forceUsage)

@@ -46,7 +46,8 @@ func checkDevices(host provider.Host, n clusterconfig.Node) error {
 	}
 	runtime, err := cri.Get(n.Runtime)
 	if err == nil && !runtime.At(n.Versions).SupportsCDI && slices.ContainsFunc(n.Devices, devices.IsCDI) {
-		return cluster.PreconditionError(fmt.Errorf("node %s cannot use CDI devices with the runtime %s", n.Name, n.RuntimeText()), "use containerd 2 or cri-o, or list device paths")
+		return cluster.PreconditionError(fmt.Errorf("node %s cannot use CDI devices with the runtime %s", n.Name, n.RuntimeText()),
+			"use containerd 2 or cri-o, or list device paths")
 	}
 	return err
 }

@@ -53,7 +53,9 @@ func NodeImages(ctx context.Context, env *cluster.Env, config *clusterconfig.Clu
 
 // findImages returns the image of each node. Nodes that name none share an image if they chose the same
 // versions of their runtimes.
-func findImages(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot, step status.Step) (map[string]string, error) {
+func findImages(
+	ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot, step status.Step,
+) (map[string]string, error) {
 	refs := map[string]string{}
 	for _, n := range cfg.Nodes {
 		refs[n.Name] = cmp.Or(n.Image, cfg.Image)
@@ -63,7 +65,9 @@ func findImages(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluste
 		if refs[first.Name] != "" {
 			continue
 		}
-		group := xslices.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return n.Image == "" && maps.Equal(n.Versions, first.Versions) })
+		group := xslices.Filter(cfg.Nodes, func(n clusterconfig.Node) bool {
+			return n.Image == "" && maps.Equal(n.Versions, first.Versions)
+		})
 		spec := nodeimages.Options{
 			Runtimes:    xslices.Map(group, clusterconfig.Node.RuntimeText),
 			Extra:       append(xslices.Map(group, clusterconfig.Node.OCIText), loadbalancer.Get(cfg.Networking.APIBalancer).Name),
@@ -82,7 +86,9 @@ func findImages(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluste
 
 // findImage returns a node image for the cluster's Kubernetes version. If that version is
 // unavailable, it may switch the cluster to a fallback patch release.
-func findImage(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, spec nodeimages.Options, step status.Step) (ref string, err error) {
+func findImage(
+	ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, spec nodeimages.Options, step status.Step,
+) (ref string, err error) {
 	asked := cfg.KubernetesVersion
 	cfg.KubernetesVersion, err = kubeversion.OrSubstitute(asked, cfg.Substitutes[asked], env.Reporter.Note, func(version string) (err error) {
 		spec.Kubernetes = version

@@ -66,7 +66,8 @@ func explainMissing(spec nodeimage.Spec, err error) error {
 	}
 	if product, version := missingRuntime(spec, err); product != "" {
 		err = fmt.Errorf("%w; check that %s %s exists", err, product, version)
-		return failure.With(err, failure.Exit(failure.CodeUsage), failure.Hint("kluster get versions --runtimes lists the known versions"))
+		hint := failure.Hint("kluster get versions --runtimes lists the known versions")
+		return failure.With(err, failure.Exit(failure.CodeUsage), hint)
 	}
 	return failure.With(err, failure.Hint("to compile from source instead, set %s=off", download.UpstreamVariable))
 }

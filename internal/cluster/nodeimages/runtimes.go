@@ -41,8 +41,10 @@ func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 	}
 	if other := Differing(m, n.Versions, n.Versions.Products()...); len(other) > 0 {
 		product := other[0]
-		return r, fmt.Errorf("the image has %s %s, not %s; to build an image with it, run: kluster build node-image --runtime %s --oci-runtime %s",
-			product, cmp.Or(VersionsOf(m)[product], "of an unknown version"), n.Versions[product], n.RuntimeText(), cri.Text(oci.Name, n.Versions))
+		has := cmp.Or(VersionsOf(m)[product], "of an unknown version")
+		build := "kluster build node-image --runtime " + n.RuntimeText() + " --oci-runtime " + cri.Text(oci.Name, n.Versions)
+		return r, fmt.Errorf("the image has %s %s, not %s; to build an image with it, run: %s",
+			product, has, n.Versions[product], build)
 	}
 	runtime, err := cri.Get(n.Runtime)
 	if err != nil {

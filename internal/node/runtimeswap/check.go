@@ -60,9 +60,11 @@ func (s *swap) checkCustomBinaries(context.Context) error {
 	if err != nil || len(own) == 0 || !s.needsInstall() {
 		return err
 	}
-	return &cluster.InputError{Err: failure.With(
-		fmt.Errorf("image %q contains custom binaries (%s), which would be lost by switching to %s", s.node.Machine.Image, strings.Join(own, ", "), s.to.runtime.Name),
-		failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", strings.Join(append(slices.Clone(s.image.Runtimes), s.to.runtimeText()), ",")))}
+	err = fmt.Errorf("image %q contains custom binaries (%s), which would be lost by switching to %s",
+		s.node.Machine.Image, strings.Join(own, ", "), s.to.runtime.Name)
+	runtimes := strings.Join(append(slices.Clone(s.image.Runtimes), s.to.runtimeText()), ",")
+	hint := failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", runtimes)
+	return &cluster.InputError{Err: failure.With(err, hint)}
 }
 
 // checkOCI checks that the target OCI runtime is installed on the node and works with the target

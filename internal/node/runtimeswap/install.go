@@ -48,8 +48,7 @@ func (s *swap) donor() nodeimages.Options {
 	return spec
 }
 
-// The directories of the donor that a swap adds, that it replaces, and that replace the agent.
-
+// addedDirs returns the directories of the donor that hold a runtime which the node lacks.
 func (s *swap) addedDirs() []string {
 	if !s.needsInstall() {
 		return nil
