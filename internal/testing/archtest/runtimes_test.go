@@ -6,7 +6,6 @@ import (
 	"go/parser"
 	"go/token"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"testing"
@@ -82,19 +81,16 @@ func TestSchemaKnowsTheRuntimes(t *testing.T) {
 		}
 		for field, want := range map[string][]string{"runtime": cri.Known(), "ociRuntime": cri.OCINames()} {
 			property, ok := object[field].(map[string]any)
-			if !ok || property["pattern"] == nil {
+			if !ok || property["enum"] == nil {
 				continue
 			}
 			found++
-			pattern := regexp.MustCompile(property["pattern"].(string))
-			got := slices.DeleteFunc(slices.Concat(cri.Known(), cri.OCINames(), []string{"rkt"}), func(name string) bool {
-				return !pattern.MatchString(name)
-			})
+			var got []string
+			for _, name := range property["enum"].([]any) {
+				got = append(got, name.(string))
+			}
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("%s: %s", field, diff)
-			}
-			if versioned := want[0] + "@1.7"; !pattern.MatchString(versioned) {
-				t.Errorf("%s: the pattern %s rejects %s", field, pattern, versioned)
 			}
 		}
 		for _, inner := range object {

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Imports the OCI layout in /images into /var/lib/containerd, keeping only the unpacked layers.
 # The arguments name the images to pin against garbage collection.
 mkdir -p /etc/containerd /run/containerd

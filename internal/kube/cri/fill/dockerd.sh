@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Imports the images of /images (an OCI layout with docker's manifest.json) into
 # the store of Docker Engine at /var/lib/docker.
 mkdir -p /etc/containerd /etc/docker /run/containerd
