@@ -44,7 +44,20 @@ func schemaOf(base, source string) (*jsonschema.Schema, error) {
 	schema := r.Reflect(v1alpha1.Cluster{})
 	schema.ID = "https://kluster.dev/schemas/v1alpha1/cluster.json"
 	schema.Title = "kluster " + v1alpha1.Kind
+	allowVersions(schema)
+	allowVersions(schema.Definitions["Node"])
 	return schema, nil
+}
+
+// allowVersions lets a field that has both an enum and a pattern match either, so that editors complete
+// the names of runtimes and accept their versions.
+func allowVersions(object *jsonschema.Schema) {
+	for field := object.Properties.Oldest(); field != nil; field = field.Next() {
+		if s := field.Value; len(s.Enum) > 0 && s.Pattern != "" {
+			s.OneOf = []*jsonschema.Schema{{Enum: s.Enum}, {Pattern: s.Pattern}}
+			s.Enum, s.Pattern = nil, ""
+		}
+	}
 }
 
 // mixed is the schema of the types that are written in either of two forms.
@@ -115,6 +128,8 @@ func kindOf(s *jsonschema.Schema) (kind, part string) {
 		first, _ := kindOf(s.OneOf[0])
 		second, _ := kindOf(s.OneOf[1])
 		return first + " or " + second, ""
+	case s.Type == "" && s.Pattern != "": // see allowVersions
+		return "`NAME@VERSION`", ""
 	case len(s.Enum) > 0:
 		var values []string
 		for _, v := range s.Enum {

@@ -21,13 +21,13 @@ type Cluster struct {
 	// published one (registry), or build it from upstream's release binaries (release) or from
 	// source code (source). Default: the fastest one available.
 	ImageFrom string `json:"imageFrom,omitempty" jsonschema:"enum=engine,enum=registry,enum=release,enum=source" flag:"source of the node image: engine, registry, release, source (default: the fastest available)"`
-	// Container runtime, unless a node sets its own: containerd, cri-dockerd, cri-o or dockershim.
-	// Add @VERSION to choose a version. Default: containerd.
-	Runtime string `json:"runtime,omitempty" jsonschema:"pattern=^(containerd|cri-dockerd|cri-o|dockershim)([@+].+)?$,example=containerd@1.7"`
-	// OCI runtime, unless a node sets its own: runc, runc@VERSION, crun, runsc or kata. With runsc,
+	// Container runtime, unless a node sets its own. It may have a version, as in containerd@1.7.
+	// Default: containerd.
+	Runtime string `json:"runtime,omitempty" jsonschema:"enum=containerd,enum=cri-dockerd,enum=cri-o,enum=dockershim,pattern=^[a-z-]+[@+].+$"`
+	// OCI runtime, unless a node sets its own. runc may have a version, as in runc@1.2. With runsc,
 	// pods that use the RuntimeClass gvisor run in gVisor, and all other pods use runc. kata works
 	// the same way and requires /dev/kvm. Default: runc.
-	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"pattern=^(runc(@.+)?|crun|runsc|kata)$,example=runc@1.2"`
+	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata,pattern=^runc@.+$"`
 	// Trades durability for speed: etcd skips fsync. The cluster may not survive a power failure or a
 	// host crash, but killing a node still loses no data. Default: false.
 	Ephemeral *bool `json:"ephemeral,omitempty" flag:"faster and lighter for CI: no etcd fsync"`
@@ -84,9 +84,9 @@ type Node struct {
 	// Node image. Default: the cluster's image.
 	Image string `json:"image,omitempty"`
 	// Container runtime. Default: the cluster's runtime.
-	Runtime string `json:"runtime,omitempty" jsonschema:"pattern=^(containerd|cri-dockerd|cri-o|dockershim)([@+].+)?$,example=containerd@1.7"`
+	Runtime string `json:"runtime,omitempty" jsonschema:"enum=containerd,enum=cri-dockerd,enum=cri-o,enum=dockershim,pattern=^[a-z-]+[@+].+$"`
 	// OCI runtime. Default: the cluster's ociRuntime.
-	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"pattern=^(runc(@.+)?|crun|runsc|kata)$,example=runc@1.2"`
+	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata,pattern=^runc@.+$"`
 	// Additional labels for the Node object. Default: none.
 	Labels map[string]string `json:"labels,omitempty"`
 	// Taints for the Node object; an empty list means no taints. Default:

@@ -112,6 +112,12 @@ func walk(schema, at map[string]any, path string) []string {
 	for _, v := range values {
 		lines = append(lines, fmt.Sprintf("%s = %v", path, v))
 	}
+	forms, _ := at["oneOf"].([]any)
+	for _, form := range forms {
+		if form, ok := form.(map[string]any); ok && form["enum"] != nil {
+			lines = append(lines, walk(schema, form, path)...)
+		}
+	}
 	if items, ok := at["items"].(map[string]any); ok {
 		lines = append(lines, walk(schema, items, path+"[]")...)
 	}

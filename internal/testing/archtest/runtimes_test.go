@@ -81,12 +81,13 @@ func TestSchemaKnowsTheRuntimes(t *testing.T) {
 		}
 		for field, want := range map[string][]string{"runtime": cri.Known(), "ociRuntime": cri.OCINames()} {
 			property, ok := object[field].(map[string]any)
-			if !ok || property["enum"] == nil {
+			if !ok || property["oneOf"] == nil {
 				continue
 			}
 			found++
 			var got []string
-			for _, name := range property["enum"].([]any) {
+			names := property["oneOf"].([]any)[0].(map[string]any) // the other form has a version
+			for _, name := range names["enum"].([]any) {
 				got = append(got, name.(string))
 			}
 			if diff := cmp.Diff(want, got); diff != "" {
