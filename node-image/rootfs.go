@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
@@ -48,7 +47,7 @@ var enabled = []string{"keepalived.service", "kubelet.service", "kluster-api-pro
 
 // rootLinks maps additional symlinks in a node to their targets.
 var rootLinks = map[string]string{
-	"opt/cni/bin/kluster-ipam":               nodespec.NodeBinary,
+	"opt/cni/bin/kluster-ipam":               "/usr/local/sbin/kluster-oci",
 	"usr/local/sbin/kluster-oci-crun":        "kluster-oci",
 	"etc/systemd/system/default.target":      "/usr/lib/systemd/system/multi-user.target",
 	"etc/mtab":                               "../proc/self/mounts",

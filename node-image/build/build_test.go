@@ -92,7 +92,7 @@ func TestBuildMakesANode(t *testing.T) {
 		"opt/kluster/programs/containerd/containerd":     "github.com/containerd/containerd/v2/cmd/containerd\n",
 		"opt/kluster/programs/runc/runc":                 "build-runc",
 		"opt/cni/bin/ptp":                                "github.com/containernetworking/plugins/plugins/main/ptp\n",
-		"opt/cni/bin/kluster-ipam":                       nodespec.NodeBinary,
+		"opt/cni/bin/kluster-ipam":                       "/usr/local/sbin/kluster-oci",
 		"usr/local/sbin/kluster-oci":                     "/opt/kluster/programs/kluster-node/kluster-oci",
 		"usr/local/sbin/kluster-oci-crun":                "kluster-oci",
 		nodespec.NodeBinary[1:]:                          "/opt/kluster/programs/kluster-node/kluster-node",

@@ -9,6 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
+	"github.com/kluster-project/kluster/internal/nodeagent/ipam"
 )
 
 const (
@@ -37,7 +38,7 @@ func configurePodNetwork(_ context.Context, m *Machine) error {
 	}
 	// Dockershim does not support newer CNI versions.
 	text := encode.Indented(map[string]any{"cniVersion": "0.4.0", "name": "kluster", "plugins": []map[string]any{
-		{"type": "ptp", "mtu": mtu, "ipam": map[string]any{"type": "kluster-ipam"}},
+		{"type": "ptp", "mtu": mtu, "ipam": map[string]any{"type": ipam.Name}},
 		// Without an explicit backend, portmap runs iptables for each pod to detect one.
 		{"type": "portmap", "backend": "iptables", "capabilities": map[string]bool{"portMappings": true}},
 	}})

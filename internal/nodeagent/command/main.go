@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/inject"
+	"github.com/kluster-project/kluster/internal/nodeagent/ipam"
 )
 
 type command struct {
@@ -44,7 +45,7 @@ func commands() []command {
 		{"devices", "offer the node's host devices to pods", noArgs(runDevices)},
 		{"registry", "serve container images from an OCI layout: DIR ADDRESS", runRegistry},
 		{"hide-product", "OCI hook: hide the host's DMI product files in a container", noArgs(runHideProduct)},
-		{"kluster-ipam", "CNI IPAM plugin for the default pod network", runIPAM},
+		{ipam.Name, "CNI IPAM plugin for the default pod network", runIPAM},
 		{"mirrors", "configure the runtime's registry mirrors: [serve] (run a proxy for runtimes without mirror support)", runMirrors},
 		{"docker-load", "stream images from stdin into Docker Engine, layer by layer", noArgs(runDockerLoad)},
 		{"pull", "pull the images listed on stdin and pipe them to a command: COMMAND", runPull},

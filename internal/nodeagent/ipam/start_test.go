@@ -6,8 +6,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
-
-	"github.com/kluster-project/kluster/internal/nodeagent/netpol"
 )
 
 func TestStart(t *testing.T) {
@@ -16,7 +14,7 @@ func TestStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := netpol.Start{Namespace: "x", Pod: "web", UID: "u", Addrs: []netip.Addr{
+	want := StartingPod{Namespace: "x", Pod: "web", UID: "u", Addrs: []netip.Addr{
 		netip.MustParseAddr("10.244.1.7"), netip.MustParseAddr("fd00:10:244:1::7"),
 	}}
 	if diff := cmp.Diff(want, got, cmpopts.EquateComparable(netip.Addr{})); diff != "" {

@@ -1,23 +1,20 @@
 package netpol
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/nodeagent/ipam"
 )
 
 // Gate blocks pod startup until the pod's policies are enforced. The API only reports a pod's IPs
@@ -33,17 +30,9 @@ type Gate struct {
 	listener *net.UnixListener
 }
 
-// Start identifies a pod that has been assigned addresses but has not started any containers.
-type Start struct {
-	Namespace string       `json:"namespace"`
-	Pod       string       `json:"pod"`
-	UID       string       `json:"uid,omitempty"` // if the runtime provides it
-	Addrs     []netip.Addr `json:"addrs"`
-}
-
 // startingPod is a pod whose startup the Gate is blocking.
 type startingPod struct {
-	Start
+	ipam.StartingPod
 	since time.Time
 	// enforced is closed when the pod's policies are enforced.
 	enforced chan struct{}
@@ -142,7 +131,7 @@ func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 	if err := conn.SetReadDeadline(time.Now().Add(requestTimeout)); err != nil {
 		return
 	}
-	if err := json.NewDecoder(conn).Decode(&a.Start); err != nil {
+	if err := json.NewDecoder(conn).Decode(&a.StartingPod); err != nil {
 		g.Log.Warn("cannot read the pod start request", "error", err)
 		return
 	}
@@ -162,48 +151,10 @@ func (g *Gate) answer(conn net.Conn, closed <-chan struct{}) {
 	}
 	select {
 	case <-a.enforced:
-		if _, err := conn.Write([]byte(enforcedReply)); err != nil {
+		if _, err := conn.Write([]byte(ipam.EnforcedReply)); err != nil {
 			g.Log.Warn("cannot notify the IPAM plugin that the pod's policies are enforced", "pod", a.Pod, "error", err)
 		}
 	case <-closed:
 	case <-gone:
 	}
-}
-
-// enforcedReply tells the IPAM plugin that the pod's policies are enforced, so the pod may start.
-const enforcedReply = "held\n"
-
-// askPoll is how often Ask retries while the network policy socket does not respond.
-const askPoll = 50 * time.Millisecond
-
-// Ask blocks until a pod's policies are enforced. It returns immediately if the cluster has no
-// policies, and fails if ctx is done before the gate replies.
-func Ask(ctx context.Context, socket string, s Start) error {
-	for {
-		err := ask(ctx, socket, s)
-		if err == nil || errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		if !wait.For(ctx, askPoll) {
-			return fmt.Errorf("waiting for the network policies of pod %s/%s: %w", s.Namespace, s.Pod, err)
-		}
-	}
-}
-
-func ask(ctx context.Context, socket string, s Start) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	defer stop()
-	if err := json.NewEncoder(conn).Encode(s); err != nil {
-		return err
-	}
-	answer := make([]byte, len(enforcedReply))
-	if _, err := io.ReadFull(conn, answer); err != nil {
-		return fmt.Errorf("no reply from the pod network service: %w", err)
-	}
-	return nil
 }

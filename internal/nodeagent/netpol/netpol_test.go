@@ -17,6 +17,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	source "k8s.io/client-go/tools/cache/testing"
+
+	"github.com/kluster-project/kluster/internal/nodeagent/ipam"
 )
 
 // patience is the timeout for events that should happen immediately.
@@ -160,7 +162,7 @@ func TestRun(t *testing.T) {
 func TestGate(t *testing.T) {
 	r := start(t)
 	r.want(fresh)
-	if err := Ask(t.Context(), r.gate.Socket, Start{Namespace: "x", Pod: "db"}); err != nil {
+	if err := ipam.Ask(t.Context(), r.gate.Socket, ipam.StartingPod{Namespace: "x", Pod: "db"}); err != nil {
 		t.Errorf("asked without policies: %v", err)
 	}
 	deny := policies(t, "podSelector: {}")[0]
@@ -171,7 +173,7 @@ func TestGate(t *testing.T) {
 	r.until("the gate is shut", func() bool { return there(r.gate.Socket) })
 	answer := make(chan error)
 	go func() {
-		answer <- Ask(t.Context(), r.gate.Socket, Start{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.3")}})
+		answer <- ipam.Ask(t.Context(), r.gate.Socket, ipam.StartingPod{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.3")}})
 	}()
 	select {
 	case text := <-r.applied:
@@ -190,7 +192,7 @@ func TestGate(t *testing.T) {
 	db.Status.PodIPs = []corev1.PodIP{{IP: "10.244.0.3"}}
 	r.pods.Modify(db)
 	go func() {
-		answer <- Ask(t.Context(), r.gate.Socket, Start{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.4")}})
+		answer <- ipam.Ask(t.Context(), r.gate.Socket, ipam.StartingPod{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.4")}})
 	}()
 	r.want("add element inet kluster-policy ingress4 { 10.244.0.4 : jump ingress-")
 	if err := <-answer; err != nil {
@@ -217,13 +219,13 @@ func TestGateAtStart(t *testing.T) {
 	if _, err := os.Stat(socket); err != nil {
 		t.Fatalf("pods would not wait: %v", err)
 	}
-	short, cancel := context.WithTimeout(t.Context(), 10*askPoll)
+	short, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 	defer cancel()
-	if err := Ask(short, socket, Start{Namespace: "x", Pod: "db"}); err == nil || !strings.Contains(err.Error(), "x/db") {
+	if err := ipam.Ask(short, socket, ipam.StartingPod{Namespace: "x", Pod: "db"}); err == nil || !strings.Contains(err.Error(), "x/db") {
 		t.Errorf("nobody is there, and asking gives %v", err)
 	}
 	answer := make(chan error)
-	go func() { answer <- Ask(t.Context(), socket, Start{Namespace: "x", Pod: "db"}) }()
+	go func() { answer <- ipam.Ask(t.Context(), socket, ipam.StartingPod{Namespace: "x", Pod: "db"}) }()
 	if g, err = NewGate(socket, mark, slog.Default()); err != nil {
 		t.Fatal(err)
 	}
@@ -257,7 +259,7 @@ func TestUnwatchedPod(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := startingPods{}
-			a := &startingPod{Start: Start{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.3")}}, since: time.Now(), enforced: make(chan struct{})}
+			a := &startingPod{StartingPod: ipam.StartingPod{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.3")}}, since: time.Now(), enforced: make(chan struct{})}
 			e.add(a)
 			e.join(nil)
 			if e.settle(false); a.released || len(e.dueForLookup()) > 0 {
@@ -305,7 +307,7 @@ func TestUnwatchedPodWithPolicies(t *testing.T) {
 	}
 	answer := make(chan error)
 	go func() {
-		answer <- Ask(t.Context(), r.gate.Socket, Start{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.3")}})
+		answer <- ipam.Ask(t.Context(), r.gate.Socket, ipam.StartingPod{Namespace: "x", Pod: "db", UID: "1", Addrs: []netip.Addr{netip.MustParseAddr("10.244.0.3")}})
 	}()
 	select {
 	case text := <-r.applied:

@@ -194,6 +194,19 @@ func TestNodeProgramStartsQuickly(t *testing.T) {
 	}
 }
 
+// The IPAM plugin runs three times or more for each pod, and every import slows its start.
+func TestIPAMPluginStartsQuickly(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", module+"/internal/nodeagent/ipam").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	for dependency := range strings.FieldsSeq(string(out)) {
+		if strings.HasPrefix(dependency, "k8s.io/") || dependency == "net/http" {
+			t.Errorf("the IPAM plugin imports %s, want no Kubernetes or HTTP packages", dependency)
+		}
+	}
+}
+
 // engineWords matches Docker's commands, environment variables and packages, which only the Docker
 // provider may mention.
 var engineWords = regexp.MustCompile(`\bdocker [a-z]|\bDOCKER_|\bdocker\.(service|sock)\b|\binstall docker\.io\b`)
