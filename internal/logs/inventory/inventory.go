@@ -54,6 +54,9 @@ func (a *API) Kinds(ctx context.Context) ([]Kind, error) {
 	var kinds []Kind
 	for _, path := range []string{"/api", "/apis"} {
 		groups, err := a.discover(ctx, path)
+		if apierrors.IsNotAcceptable(err) {
+			return a.kindsByGroup(ctx)
+		}
 		if err != nil {
 			return kinds, fmt.Errorf("discovering API resources at %s: %w", path, err)
 		}
@@ -68,8 +71,7 @@ func (a *API) Kinds(ctx context.Context) ([]Kind, error) {
 // one response.
 const aggregated = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 
-// discover requests aggregated discovery directly, because client-go's discovery methods take no
-// context.
+// discover requests aggregated discovery. Unlike client-go, it does not fail for an unavailable group.
 func (a *API) discover(ctx context.Context, path string) ([]apidiscoveryv2.APIGroupDiscovery, error) {
 	data, err := a.Client.Discovery().RESTClient().Get().AbsPath(path).SetHeader("Accept", aggregated).Do(ctx).Raw()
 	if err != nil {
@@ -80,6 +82,26 @@ func (a *API) discover(ctx context.Context, path string) ([]apidiscoveryv2.APIGr
 		return nil, err
 	}
 	return list.Items, nil
+}
+
+// kindsByGroup is Kinds for Kubernetes before v1.30, which lacks that form of discovery.
+func (a *API) kindsByGroup(ctx context.Context) ([]Kind, error) {
+	lists, err := a.Client.Discovery().ServerPreferredResourcesWithContext(ctx)
+	var kinds []Kind
+	for _, list := range lists {
+		gv, _ := schema.ParseGroupVersion(list.GroupVersion) // client-go formatted it
+		version := apidiscoveryv2.APIVersionDiscovery{Version: gv.Version}
+		for _, r := range list.APIResources {
+			version.Resources = append(version.Resources, apidiscoveryv2.APIResourceDiscovery{Resource: r.Name, Verbs: r.Verbs})
+		}
+		group := apidiscoveryv2.APIGroupDiscovery{Versions: []apidiscoveryv2.APIVersionDiscovery{version}}
+		group.Name = gv.Group
+		kinds = append(kinds, kindsOf(group)...)
+	}
+	if err != nil {
+		return kinds, fmt.Errorf("discovering API resources: %w", err)
+	}
+	return kinds, nil
 }
 
 // kindsOf returns the listable resources of a group, each in the server's preferred version.

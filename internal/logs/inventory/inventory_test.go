@@ -62,6 +62,31 @@ func TestKinds(t *testing.T) {
 	}
 }
 
+func TestKindsWithoutAggregatedDiscovery(t *testing.T) {
+	old := answers{
+		"/api":  `{"versions":["v1"]}`,
+		"/apis": `{"groups":[]}`,
+		"/api/v1": `{"groupVersion":"v1","resources":[{"name":"pods","verbs":["list"]},
+			{"name":"pods/log","verbs":["get"]},{"name":"events","verbs":["list"]}]}`,
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Accept") == aggregated {
+			w.WriteHeader(http.StatusNotAcceptable)
+			return
+		}
+		old.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	a, err := New(&rest.Config{Host: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	kinds, err := a.Kinds(t.Context())
+	if err != nil || len(kinds) != 1 || kinds[0].Name != "pods" {
+		t.Errorf("got %v (%v), want only pods", kinds, err)
+	}
+}
+
 func TestObjects(t *testing.T) {
 	const secrets = `{"kind":"SecretList","apiVersion":"v1","metadata":{"remainingItemCount":3},
 		"items":[{"kind":"Secret","apiVersion":"v1","metadata":{"name":"s"},"data":{"k":"c2VjcmV0"}}]}`
