@@ -160,7 +160,7 @@ func records(runtimes []string, images []clusterImage) ([]nodespec.ImageRecord, 
 			if err != nil {
 				return nil, err
 			}
-			if len(stored(runtime, []clusterImage{img})) == 0 {
+			if !isStored(runtime, img, images) {
 				r.Without = append(r.Without, name)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -38,14 +39,26 @@ func (b *builder) store(ctx context.Context, runtime cri.Runtime, under v1.Image
 	return openLayer(dir)
 }
 
-// stored returns the images to preload for a container runtime. For CRI-O, it omits the images that
-// tests use as image volumes. CRI-O cannot mount a preloaded image, even after pulling it again
-// ("layer not known", github.com/containers/storage/issues/1864).
+// stored returns the images to preload for a container runtime.
 func stored(runtime cri.Runtime, images []clusterImage) []clusterImage {
-	if !runtime.Store.InPlace {
-		return images
+	return xslices.Filter(images, func(img clusterImage) bool { return isStored(runtime, img, images) })
+}
+
+// isStored reports whether a runtime preloads img. CRI-O omits the images that tests use as image
+// volumes, because it cannot mount a preloaded image, even after pulling it again ("layer not known",
+// github.com/containers/storage/issues/1864). It also omits the test images with the same base layer:
+// on overlayfs, a volume with a preloaded layer exceeds the kernel's limit of two stacked overlays.
+func isStored(runtime cri.Runtime, img clusterImage, all []clusterImage) bool {
+	if !runtime.Store.InPlace || img.spec.Pinned {
+		return true
 	}
-	return slices.DeleteFunc(slices.Clone(images), func(img clusterImage) bool { return img.spec.Mounted })
+	blocksMount := func(other clusterImage) bool { return other.spec.Mounted && img.hasBaseOf(other) }
+	return !img.spec.Mounted && !slices.ContainsFunc(all, blocksMount)
+}
+
+// hasBaseOf reports whether two images have the same first layer, without which they share none.
+func (c *clusterImage) hasBaseOf(other clusterImage) bool {
+	return len(c.layers) > 0 && len(other.layers) > 0 && c.layers[0].meta.DiffID == other.layers[0].meta.DiffID
 }
 
 func (b *builder) fillStore(ctx context.Context, dir string, runtime cri.Runtime, under v1.Image, images []clusterImage) error {

@@ -55,3 +55,28 @@ func TestRecordsListRuntimesWithoutImage(t *testing.T) {
 		}
 	}
 }
+
+func TestCRIOPreloadsNoTestImageWithTheBaseOfAMountedOne(t *testing.T) {
+	image := func(spec nodeimage.ContainerImage, base string) clusterImage {
+		layer := &fileLayer{}
+		layer.meta.DiffID.Hex = base
+		return clusterImage{spec: spec, layers: []*fileLayer{layer}}
+	}
+	images := []clusterImage{
+		image(nodeimage.ContainerImage{Ref: "kube-proxy", Pinned: true}, "alpine"),
+		image(nodeimage.ContainerImage{Ref: "nautilus"}, "alpine"),
+		image(nodeimage.ContainerImage{Ref: "kitten", Mounted: true}, "alpine"),
+		image(nodeimage.ContainerImage{Ref: "dns"}, "debian"),
+	}
+	crio, err := cri.Get("cri-o")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, img := range stored(crio, images) {
+		got = append(got, img.spec.Ref)
+	}
+	if want := []string{"kube-proxy", "dns"}; !slices.Equal(got, want) {
+		t.Errorf("got images %q, want %q", got, want)
+	}
+}

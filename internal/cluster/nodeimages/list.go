@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -25,8 +26,10 @@ func Preloaded(m nodespec.Manifest, name string) (string, error) {
 
 // HasConformance reports whether a node image includes the container images for conformance tests.
 func HasConformance(m nodespec.Manifest) bool {
-	_, err := Preloaded(m, "nautilus") // only the conformance tests use this image
-	return err == nil
+	// Only the conformance tests use these images. CRI-O may lack nautilus, which shares layers with kitten.
+	return slices.ContainsFunc(m.Images, func(img nodespec.ImageRecord) bool {
+		return slices.Contains([]string{"nautilus", "sample-apiserver"}, nodeimage.ShortName(img.Ref))
+	})
 }
 
 // ManifestOf decodes the manifest from a node image's labels.
