@@ -33,7 +33,7 @@ graphs:
     k8s.io/client-go/pkg/version.gitMinor: "{minor}"
     k8s.io/client-go/pkg/version.gitTreeState: clean
     k8s.io/client-go/pkg/version.buildDate: "2000-01-01T00:00:00Z"
-  stampCheckout: &stampCheckout # {version} comes from "git describe", {commit} and {state} from the work tree
+  stampCheckout: &stampCheckout # {version} comes from "git describe", {commit} and {state} from the work tree or versions.yaml
     k8s.io/component-base/version.gitCommit: "{commit}"
     k8s.io/component-base/version.gitTreeState: "{state}"
     k8s.io/client-go/pkg/version.gitCommit: "{commit}"
@@ -320,7 +320,8 @@ components:
 
 # Files that an e2e run needs on the host: the test binary of package "test", the list of
 # conformance specs, and other binaries of the same graph. "downloads" replace the first two
-# when the suite comes from upstream's release.
+# when the suite comes from upstream's release. Those need "glibc" (the loader, then the
+# libraries), which kluster supplies if the host has another C library.
 suite:
   graph: e2e
   test: k8s.io/kubernetes/test/e2e
@@ -332,6 +333,12 @@ suite:
   downloads:
   - {name: e2e.test, graph: e2e, release: kubernetes-test}
   - {name: conformance.yaml, graph: e2e, release: kubernetes-src}
+  glibc:
+  - {name: ld.so, root: glibc, extract: usr/bin/ld.so}
+  - {name: libc.so.6, root: glibc, extract: "usr/lib/{triplet}/libc.so.6"}
+  - {name: libdl.so.2, root: glibc, extract: "usr/lib/{triplet}/libdl.so.2"}
+  - {name: libpthread.so.0, root: glibc, extract: "usr/lib/{triplet}/libpthread.so.0"}
+  - {name: libresolv.so.2, root: glibc, extract: "usr/lib/{triplet}/libresolv.so.2"}
 
 # Root file systems made of Debian packages. apt installs them in a container of "base", or
 # mmdebstrap on the host if that image is not available. "extract" only unpacks the packages.
@@ -350,6 +357,11 @@ roots:
   suite: trixie
   variant: extract
   packages: [nftables, libnftables1, libnftnl11, libedit2, libjansson4, libc6, libc-bin]
+  estimate: 5s
+- name: glibc
+  suite: trixie
+  variant: extract
+  packages: [libc6, libc-bin]
   estimate: 5s
 - name: crun
   suite: bookworm
@@ -603,17 +615,19 @@ images:
   labels: {io.kluster.image: previous} # changes the image ID, because specs check which of the two a container runs
 - ref: registry.k8s.io/e2e-test-images/nautilus:{nautilus}
   conformance: only
-  standIn: upstream's files on top of the agnhost stand-in
-  from: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
+  standIn: upstream's files and agnhost in an otherwise empty image
   files:
+  - {component: agnhost, path: /agnhost}
   - {graph: kubernetes, file: test/images/nautilus/html/data.json, path: /data.json}
   - {graph: kubernetes, file: test/images/nautilus/html/nautilus.jpg, path: /nautilus.jpg}
+  entrypoint: [/agnhost]
   cmd: [test-webserver]
 - ref: registry.k8s.io/e2e-test-images/kitten:{kitten}
   conformance: only
   pulled: true
   mounted: true # by the image volume spec
-  standIn: only upstream's files, because the spec only mounts the image; its os-release says Alpine Linux, as the spec expects
+  standIn: upstream's files on top of the nautilus stand-in; its os-release says Alpine Linux, as the spec expects
+  from: registry.k8s.io/e2e-test-images/nautilus:{nautilus} # upstream's two images share their base layers too
   files:
   - {graph: kubernetes, file: test/images/kitten/html/data.json, path: /data.json}
   - {graph: kubernetes, file: test/images/kitten/html/kitten.jpg, path: /kitten.jpg}
@@ -622,6 +636,45 @@ images:
       NAME="Alpine Linux"
       ID=kluster-stand-in
       PRETTY_NAME="Alpine Linux is what a spec looks for; this is kluster's stand-in for that image"
+- ref: registry.k8s.io/e2e-test-images/httpd:{httpd}
+  conformance: only
+  standIn: Debian 12's Apache httpd with three of its modules instead of httpd 2.4.38
+  root: tools
+  extract: &httpd-binaries
+  - {root: httpd, from: usr/sbin/apache2, path: /usr/local/bin/httpd}
+  - {root: httpd, from: usr/lib/apache2/modules/mod_authz_core.so, path: /usr/local/apache2/modules/mod_authz_core.so}
+  - {root: httpd, from: usr/lib/apache2/modules/mod_dir.so, path: /usr/local/apache2/modules/mod_dir.so}
+  - {root: httpd, from: usr/lib/apache2/modules/mod_mpm_event.so, path: /usr/local/apache2/modules/mod_mpm_event.so}
+  - {root: httpd, from: "usr/lib/{triplet}/libapr-1.so.0", path: "/usr/lib/{triplet}/libapr-1.so.0"}
+  - {root: httpd, from: "usr/lib/{triplet}/libaprutil-1.so.0", path: "/usr/lib/{triplet}/libaprutil-1.so.0"}
+  - {root: httpd, from: "lib/{triplet}/libexpat.so.1", path: "/usr/lib/{triplet}/libexpat.so.1"}
+  files: &httpd-files
+  - path: /usr/local/apache2/htdocs/index.html
+    text: "<html><body><h1>It works!</h1></body></html>\n"
+  - path: /usr/local/apache2/conf/httpd.conf
+    text: |
+      ServerRoot /usr/local/apache2
+      ServerName localhost
+      Listen 80
+      PidFile /tmp/httpd.pid
+      DefaultRuntimeDir /tmp
+      LoadModule mpm_event_module modules/mod_mpm_event.so
+      LoadModule authz_core_module modules/mod_authz_core.so
+      LoadModule dir_module modules/mod_dir.so
+      User www-data
+      Group www-data
+      DocumentRoot /usr/local/apache2/htdocs
+      ErrorLog /dev/stderr
+  cmd: &httpd-command [httpd, -D, FOREGROUND, -f, /usr/local/apache2/conf/httpd.conf]
+- ref: registry.k8s.io/e2e-test-images/httpd:{httpd-new}
+  conformance: only
+  standIn: the stand-in for the older httpd, with a label that distinguishes it
+  from: registry.k8s.io/e2e-test-images/httpd:{httpd}
+  labels: {io.kluster.image: new}
+- ref: registry.k8s.io/etcd:{etcd-in-specs}-0 # if the specs use another version than kubeadm
+  conformance: only
+  standIn: the stand-in for the cluster's etcd, which is a later patch release
+  from: registry.k8s.io/etcd:{etcd}-0
 - ref: registry.k8s.io/e2e-test-images/nginx:{nginx}
   conformance: only
   standIn: Debian 12's nginx instead of nginx 1.15
@@ -655,7 +708,7 @@ images:
   standIn: upstream's binary, setuid root, in an otherwise empty image
   files: [{component: nonewprivs, path: /usr/local/bin/nnp, mode: 0o4755}]
   cmd: [nnp]
-- ref: registry.k8s.io/e2e-test-images/sample-apiserver:1.29.2 # v0.29.2, as upstream numbers it
+- ref: registry.k8s.io/e2e-test-images/sample-apiserver:{sample-apiserver-image}
   conformance: only
   standIn: the published sample-apiserver v0.29.2, compiled with a newer Go, in an otherwise empty image
   files: [{component: sample-apiserver, path: /sample-apiserver}]
@@ -727,32 +780,9 @@ cri:
   - ref: registry.k8s.io/e2e-test-images/httpd:2.4.39-4
     standIn: Debian 12's Apache httpd with three of its modules instead of httpd 2.4.39
     root: tools
-    extract:
-    - {root: httpd, from: usr/sbin/apache2, path: /usr/local/bin/httpd}
-    - {root: httpd, from: usr/lib/apache2/modules/mod_authz_core.so, path: /usr/local/apache2/modules/mod_authz_core.so}
-    - {root: httpd, from: usr/lib/apache2/modules/mod_dir.so, path: /usr/local/apache2/modules/mod_dir.so}
-    - {root: httpd, from: usr/lib/apache2/modules/mod_mpm_event.so, path: /usr/local/apache2/modules/mod_mpm_event.so}
-    - {root: httpd, from: "usr/lib/{triplet}/libapr-1.so.0", path: "/usr/lib/{triplet}/libapr-1.so.0"}
-    - {root: httpd, from: "usr/lib/{triplet}/libaprutil-1.so.0", path: "/usr/lib/{triplet}/libaprutil-1.so.0"}
-    - {root: httpd, from: "lib/{triplet}/libexpat.so.1", path: "/usr/lib/{triplet}/libexpat.so.1"}
-    files:
-    - path: /usr/local/apache2/htdocs/index.html
-      text: "<html><body><h1>It works!</h1></body></html>\n"
-    - path: /usr/local/apache2/conf/httpd.conf
-      text: |
-        ServerRoot /usr/local/apache2
-        ServerName localhost
-        Listen 80
-        PidFile /tmp/httpd.pid
-        DefaultRuntimeDir /tmp
-        LoadModule mpm_event_module modules/mod_mpm_event.so
-        LoadModule authz_core_module modules/mod_authz_core.so
-        LoadModule dir_module modules/mod_dir.so
-        User www-data
-        Group www-data
-        DocumentRoot /usr/local/apache2/htdocs
-        ErrorLog /dev/stderr
-    cmd: [httpd, -D, FOREGROUND, -f, /usr/local/apache2/conf/httpd.conf]
+    extract: *httpd-binaries
+    files: *httpd-files
+    cmd: *httpd-command
   - ref: registry.k8s.io/e2e-test-images/nonewprivs:1.3
     standIn: a newer version of upstream's binary, setuid root, in an otherwise empty image
     files: [{component: nonewprivs, path: /usr/local/bin/nnp, mode: 0o4755}]

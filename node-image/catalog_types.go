@@ -91,6 +91,8 @@ type SuiteTable struct {
 	// Downloads lists the upstream files to download when the suite is not built from source.
 	Downloads []Component   `yaml:"downloads"`
 	Estimate  time.Duration `yaml:"estimate"` // expected time to compile Test
+	// Glibc lists the dynamic loader and then the libraries that upstream's binaries need.
+	Glibc []Component `yaml:"glibc" json:"-"`
 }
 
 // Component is a binary or other file that goes into a node image or a container image.

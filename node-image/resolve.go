@@ -206,7 +206,7 @@ func (x *Resolver) Expand(s, name, version string) string {
 	out := strings.NewReplacer("{os}", cmp.Or(x.Spec.OS, "linux"), "{exe}", Exe(x.Spec.OS), "{channel}", channel(x.K.Version),
 		"{uname}", strings.TrimSuffix(triplets[x.Spec.Arch], "-linux-gnu"), "{version}", version, "{number}", number, "{major}", parts[0], "{minor}", parts[1],
 		"{kubernetes}", imageTag(x.K.Version), "{arch}", x.Spec.Arch, "{name}", name, "{triplet}", triplets[x.Spec.Arch],
-		"{commit}", x.tree.commitID(), "{state}", x.tree.treeState()).Replace(s)
+		"{commit}", cmp.Or(x.tree.commitID(), x.K.Commit), "{state}", x.tree.treeState()).Replace(s)
 	return versionOf.ReplaceAllStringFunc(out, func(m string) string {
 		return strings.TrimPrefix(x.C.VersionOf(m[1:len(m)-1], x.K), "v")
 	})
@@ -311,7 +311,7 @@ func (x *Resolver) ldflags(g Graph, version string) string {
 	}
 	fixed := len(flags)
 	stamp := maps.Clone(g.Stamp)
-	if x.fromTree(&g) {
+	if x.fromTree(&g) || x.K.Commit != "" {
 		maps.Copy(stamp, g.StampCheckout)
 	}
 	for name, value := range stamp {

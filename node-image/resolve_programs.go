@@ -57,12 +57,13 @@ func (x *Resolver) program(comp Component) (Program, error) {
 
 // differs describes how the binaries compiled from g differ from upstream's, or returns "".
 func (x *Resolver) differs(g *Graph) string {
-	if !g.Staging || len(x.K.Staging) == 0 || x.fromTree(g) {
+	substitutes := x.C.Substitutes(*g, x.K)
+	if len(substitutes) == 0 || x.fromTree(g) {
 		return g.Differs
 	}
 	var modules []string
-	for _, m := range slices.Sorted(maps.Keys(x.K.Staging)) {
-		modules = append(modules, m+" "+x.K.Staging[m])
+	for _, m := range slices.Sorted(maps.Keys(substitutes)) {
+		modules = append(modules, m+" "+substitutes[m])
 	}
 	return "built with " + strings.Join(modules, ", ") + ", because the module proxy does not serve the matching versions"
 }

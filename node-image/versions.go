@@ -3,6 +3,7 @@ package nodeimage
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,6 +20,10 @@ type KubernetesVersion struct {
 	// Staging maps a k8s.io staging module to a substitute patch release. It is needed when the Go
 	// module proxy does not serve the module at this Kubernetes version.
 	Staging map[string]string `yaml:"staging"`
+	// SuiteStaging is like Staging, for the modules that only the e2e suite needs.
+	SuiteStaging map[string]string `yaml:"suiteStaging"`
+	// Commit is the release's Git commit. It is needed if a conformance test checks it.
+	Commit string `yaml:"commit"`
 	// Schema is the Go package that generates the OpenAPI schema, if this version does not ship it.
 	Schema string `yaml:"schema"`
 	// Conformance is set if the catalog has all images that this version's conformance tests use.
@@ -86,4 +91,16 @@ func (c *Catalog) nearest(version string) KubernetesVersion {
 		}
 		return cmp.Compare(gap(aMinor, minor), gap(bMinor, minor))
 	})
+}
+
+// Substitutes returns the k8s.io modules that graph g takes from another patch release than k's.
+func (c *Catalog) Substitutes(g Graph, k KubernetesVersion) map[string]string {
+	substitutes := map[string]string{}
+	if g.Staging {
+		maps.Copy(substitutes, k.Staging)
+	}
+	if g.Name == c.Suite.Graph {
+		maps.Copy(substitutes, k.SuiteStaging)
+	}
+	return substitutes
 }

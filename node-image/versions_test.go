@@ -2,6 +2,7 @@ package nodeimage
 
 import (
 	"errors"
+	"strings"
 	"testing"
 )
 
@@ -32,5 +33,16 @@ func TestFind(t *testing.T) {
 		if _, err := c.Find(asked); !errors.As(err, &unknown) {
 			t.Errorf("Find(%q): got %v, want an UnknownVersionError", asked, err)
 		}
+	}
+}
+
+// A conformance spec of v1.25 requires a commit in the output of "kubectl version".
+func TestBinariesReportTheCommitOfTheirRow(t *testing.T) {
+	recipe, err := Resolve(t.Context(), Spec{Kubernetes: "v1.25.0"}, Env{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := recipe.Graph("kubernetes").LDFlags, "version.gitCommit=a866cbe2"; !strings.Contains(got, want) {
+		t.Errorf("got linker flags %q, want them to contain %q", got, want)
 	}
 }

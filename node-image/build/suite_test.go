@@ -98,7 +98,7 @@ func TestBuildSuiteRefuses(t *testing.T) {
 		says   string
 	}{
 		"unknown version":       {func(s *SuiteSpec) { s.Kubernetes = "v1.2.3" }, `unsupported Kubernetes version "v1.2.3"`},
-		"a graph not to be had": {func(s *SuiteSpec) { s.Kubernetes = "v1.33.13" }, "e2e cannot be built for v1.33.13"},
+		"a graph not to be had": {func(s *SuiteSpec) { s.Kubernetes = "v1.32.13" }, "e2e cannot be built for v1.32.13"},
 		"unknown source":        {func(s *SuiteSpec) { s.Source = "pigeon" }, "pigeon"},
 	} {
 		t.Run(name, func(t *testing.T) {

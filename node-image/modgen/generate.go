@@ -43,12 +43,10 @@ func jobsOf(c *nodeimage.Catalog) []job {
 	seen := map[string]bool{}
 	for _, k := range c.Kubernetes {
 		for _, g := range c.Graphs {
-			if g.Staging && len(k.Staging) > 0 {
-				replace := map[string]string{}
-				maps.Copy(replace, g.Replace)
-				maps.Copy(replace, k.Staging)
-				g.Replace = replace
-			}
+			replace := map[string]string{}
+			maps.Copy(replace, g.Replace)
+			maps.Copy(replace, c.Substitutes(g, k))
+			g.Replace = replace
 			j := job{graph: g, version: c.VersionOf(g.Name, k)}
 			key := g.Name + j.version
 			if seen[key] || slices.Contains(k.Without, g.Name) {

@@ -34,11 +34,14 @@ var constants = []constant{
 	{"busybox", testImages, testImage("BusyBox", "busybox"), "%s"},
 	{"agnhost-previous", testImages, testImage("AgnhostPrev", "agnhost"), "%q"},
 	{"nginx", testImages, testImage("Nginx", "nginx"), "%s"},
+	{"httpd", testImages, testImage("Httpd", "httpd"), "%s"},
+	{"httpd-new", testImages, testImage("HttpdNew", "httpd"), "%s"},
 	{"dns-testing", testImages, testImage("GlibcDnsTesting", "glibc-dns-testing"), `"glibc-dns-testing:%s"`},
 	{"dns-testing", testImages, testImage("JessieDnsutils", "jessie-dnsutils"), `"jessie-dnsutils:%s"`},
 	{"nautilus", testImages, testImage("Nautilus", "nautilus"), "%q"},
 	{"kitten", testImages, testImage("Kitten", "kitten"), "%q"},
 	{"nonewprivs", testImages, testImage("Nonewprivs", "nonewprivs"), "%q"},
+	{"sample-apiserver-image", testImages, testImage("APIServer", "sample-apiserver"), "%s"},
 }
 
 func testImage(id, name string) string {
