@@ -81,15 +81,21 @@ func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 	return held, g.Wait()
 }
 
-// loadConformance loads missing conformance images into a cluster's running nodes. Node images
-// built for conformance already include them.
+// loadConformance loads the conformance images that a cluster's running nodes lack, or have only as
+// copies. Node images built for conformance already include them.
 func loadConformance(ctx context.Context, env *cluster.Env, cluster string) error {
 	c, err := conformanceOf(ctx, env, cluster)
 	if err != nil {
 		return err
 	}
 	refs := xslices.Map(c.wanted, func(img nodeimage.ConformanceImage) string { return img.Ref })
-	lacking := MissingImages(refs, c.held)
+	lacking, err := copiedImages(ctx, env, c)
+	if err != nil {
+		return err
+	}
+	for node, missing := range MissingImages(refs, c.held) {
+		lacking[node] = append(lacking[node], missing...)
+	}
 	if len(lacking) == 0 {
 		return nil
 	}
@@ -122,15 +128,21 @@ func ConformanceImages(ctx context.Context, env *cluster.Env, cluster string) ([
 	return placed, err
 }
 
+// preloaded returns the records of the images in the nodes' node images.
+func (c conformance) preloaded() []nodespec.ImageRecord {
+	var records []nodespec.ImageRecord
+	for _, n := range c.nodes {
+		if manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels}); err == nil {
+			records = append(records, manifest.Images...)
+		}
+	}
+	return records
+}
+
 // recordsOf returns metadata, such as upstream digests, for the given images. It comes from the
 // node image's manifest for preloaded images, and from the image archive for the others.
 func recordsOf(ctx context.Context, env *cluster.Env, c conformance, placed []Placed) ([]nodespec.ImageRecord, error) {
-	var known []nodespec.ImageRecord
-	for _, n := range c.nodes {
-		if manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels}); err == nil {
-			known = append(known, manifest.Images...)
-		}
-	}
+	known := c.preloaded()
 	loaded := notPreloaded(placed, known)
 	if len(loaded) == 0 {
 		return known, nil
