@@ -16,7 +16,7 @@ suites:
   labels: Conformance
   nodes: 2
   complete: true # must cover the whole Kubernetes conformance list
-  estimate: 32m
+  estimate: 32m # on one cluster
 - name: node-conformance
   description: node conformance specs for the kubelet and the container runtime
   program: stock
@@ -91,6 +91,20 @@ suites:
     reason: it pulls an image from gcr.io/k8s-staging-cri-tools by a digest that cannot be reproduced
   - match: '\[k8s\.io\] AppArmor'
     reason: nodes run containers without AppArmor, because its profiles would be loaded into the host kernel
+
+# Kubernetes specs that start so many pods that they stall all clusters on the host, and make other
+# specs time out. They run one at a time, after all parallel specs. Some versions mark them Serial.
+heavy:
+- Garbage collector should keep the rc around until all its pods are deleted
+- Garbage collector should not delete dependents that have both valid owner and owner that's waiting
+- Garbage collector should orphan pods created by rc if delete options say so
+- EmptyDir wrapper volumes should not cause race condition when used for configmaps
+
+# Kubernetes specs that cannot pass with the stand-in for an image. They are reported as not run.
+needUpstream:
+- match: Aggregator Should be able to support the 1.17 Sample API Server
+  image: registry.k8s.io/e2e-test-images/sample-apiserver:1.17.5
+  reason: it needs upstream's sample-apiserver 1.17.5, and the spec does not grant the permissions that the newer stand-in needs
 
 # Template for one suite per Kubernetes SIG that has specs for any cluster. {sig} is
 # the SIG's label. Disruptive specs are excluded unless they are conformance specs.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2/types"
 
@@ -32,7 +33,8 @@ func (s Suite) Filter(flags report.Filter) (report.Filter, error) {
 	out.Focus, out.Skip = nil, nil
 	for _, name := range names {
 		for _, name := range slices.Compact([]string{name, Renamed(name)}) {
-			out.Focus = append(out.Focus, regexp.QuoteMeta(name)+"$")
+			anySpacing := strings.ReplaceAll(regexp.QuoteMeta(name), ` \[`, ` *\[`) // see Renamed
+			out.Focus = append(out.Focus, anySpacing+"$")
 		}
 	}
 	return out, nil

@@ -8,6 +8,8 @@ var lastLabels = []string{"Alpha", "Beta", "Conformance", "Disruptive", "Feature
 
 // Renamed converts a spec name from any Kubernetes version to the form used since v1.37.
 func Renamed(name string) string {
+	name = strings.ReplaceAll(name, "][", "] [") // before v1.29, the spaces around tags are irregular
+	name = strings.Join(strings.Fields(name), " ")
 	last := ""
 	for _, label := range lastLabels {
 		if text := " [" + label + "]"; strings.Contains(name, text) {

@@ -161,6 +161,22 @@ func TestRenamed(t *testing.T) {
 	}
 }
 
+// Before v1.29, names have two spaces or none before some tags.
+func TestListedSpecsMatchIrregularNames(t *testing.T) {
+	suite := Suite{Name: "few", Specs: []string{"[sig-a] runs [Conformance]", "[sig-a] projects [Projection] [Conformance]"}}
+	old := []string{"[sig-a] runs  [Conformance]", "[sig-a] projects [Projection][Conformance]"}
+	filter, err := suite.Filter(report.Filter{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := matching(old, filter); len(got) != len(old) {
+		t.Errorf("got specs %q, want %q", got, old)
+	}
+	if err := suite.Check(filter, old, nil); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestFirstFew(t *testing.T) {
 	if got := firstFew([]string{"1", "2", "3", "4", "5", "6", "7"}); got != "1; 2; 3; 4; 5; and 2 more" {
 		t.Error(got)

@@ -78,9 +78,19 @@ type LeftOut struct {
 	Reason string `yaml:"reason"`
 }
 
+// ImageNeed describes specs that are left out if an image is a stand-in.
+type ImageNeed struct {
+	LeftOut `yaml:",inline"`
+	Image   string `yaml:"image"`
+}
+
 // Table holds all suite definitions.
 type Table struct {
 	Suites []Suite `yaml:"suites"`
+	// Heavy holds regular expressions for the Kubernetes specs that overload a host by themselves.
+	Heavy []string `yaml:"heavy"`
+	// NeedUpstream lists the Kubernetes specs that cannot pass with the stand-in for an image.
+	NeedUpstream []ImageNeed `yaml:"needUpstream"`
 	// SIG is the template for per-SIG suites. "{sig}" is replaced with the SIG's label.
 	SIG Suite `yaml:"sig"`
 	// SIGs lists the SIG names without the "sig-" prefix.
@@ -124,6 +134,9 @@ func (s Suite) ForDrivers(names []string) Suite {
 
 // OfKluster reports whether the suite tests kluster itself, with specs from kluster's source tree.
 func (s Suite) OfKluster() bool { return s.Program == Package && s.Packages[0] != s.Name }
+
+// IsHeavy reports whether a Kubernetes spec overloads a host by itself.
+func (t *Table) IsHeavy(spec string) bool { return anyMatch(t.Heavy, spec) }
 
 // Names returns all suite names, with the SIG suites last.
 func (t *Table) Names() []string {

@@ -66,10 +66,15 @@ func (d *Display) Begin(b runner.Begin) {
 	if b.Cluster != "" {
 		on = " on " + b.Cluster
 	}
-	if b.Round > 0 {
-		d.line("rerunning %s%s, one at a time", status.Count(len(b.Specs), "failed spec"), on)
-	} else {
-		d.line("running %s%s, %d at a time", status.Count(len(b.Specs), "spec"), on, b.Procs)
+	others := len(b.Specs) - len(b.Long)
+	if len(b.Long) > 0 {
+		d.line("starting %s%s first", status.Count(len(b.Long), "long spec"), on)
+	}
+	switch {
+	case b.Round > 0:
+		d.line("rerunning %s%s, one at a time", status.Count(others, "failed spec"), on)
+	case others > 0:
+		d.line("running %s%s, %d at a time", status.Count(others, "spec"), on, b.Procs)
 	}
 }
 

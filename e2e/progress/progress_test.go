@@ -200,3 +200,22 @@ func TestTerminal(t *testing.T) {
 		t.Errorf("after the end there is left: %q", after)
 	}
 }
+
+func TestLongAndLaterSpecsCount(t *testing.T) {
+	seconds := map[string]float64{"long": 300, "a": 100, "b": 100, "c": 100, "d": 100, "serial e": 60}
+	got := play(t, seconds, func(d *progress.Display) {
+		d.Begin(runner.Begin{
+			Cluster: "one", Procs: 2, Specs: plan("long", "a", "b", "c", "d"), Long: []string{"long"}, Later: plan("serial e"),
+		})
+		end(d, "a", "skipped", 0, "why")
+		time.Sleep(31 * time.Second)
+	})
+	want := `starting 1 long spec on one first
+running 4 specs on one, 2 at a time
+- a: skipped: why
+· e2e 30s: 1 of 6 done, 1 skipped, 1 running, ~5m30s left; longest: long (30s)
+`
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("output (-want +got):\n%s", diff)
+	}
+}

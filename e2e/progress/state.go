@@ -27,7 +27,7 @@ type state struct {
 
 type spec struct {
 	name, cluster string
-	serial        bool
+	serial, long  bool
 	phase         phase
 	since         time.Time // when the spec started; valid only until it finishes
 	failed        bool      // some attempt failed
@@ -50,9 +50,12 @@ func newState(known map[string]float64) *state {
 // begin registers the specs that are about to run.
 func (s *state) begin(b runner.Begin) {
 	s.procs[b.Cluster] = b.Procs
-	for _, planned := range b.Specs {
+	for _, planned := range slices.Concat(b.Specs, b.Later) {
 		before := s.specs[planned.Name]
 		now := &spec{name: encode.TerminalLine(planned.Name), cluster: b.Cluster, serial: planned.Serial || b.Round > 0}
+		if slices.Contains(b.Long, planned.Name) {
+			now.long, now.phase, now.since = true, running, time.Now()
+		}
 		if before != nil {
 			now.failed = before.failed
 		}
@@ -148,6 +151,8 @@ func (s *state) left(now time.Time) time.Duration {
 		}
 		seconds *= scale
 		switch {
+		case sp.long:
+			w.Long = append(w.Long, max(0, seconds-now.Sub(sp.since).Seconds()))
 		case sp.phase != waiting:
 			w.Running = append(w.Running, max(0, seconds-now.Sub(sp.since).Seconds()))
 		case sp.serial:

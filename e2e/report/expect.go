@@ -22,6 +22,21 @@ func (r *Report) Expect(list string, known map[string]Expectation) {
 	}
 }
 
+// Unexpect undoes Expect.
+func (r *Report) Unexpect() {
+	r.Expectations = ""
+	for i := range r.Specs {
+		s := &r.Specs[i]
+		s.Expectation = nil
+		switch s.State {
+		case ExpectedFailure:
+			s.State = Failed
+		case UnexpectedPass:
+			s.State = Passed
+		}
+	}
+}
+
 // passedFirstTry reports whether the spec passed on its first attempt, even if it was expected to
 // fail.
 func (s State) passedFirstTry() bool { return s == Passed || s == UnexpectedPass }

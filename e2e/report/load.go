@@ -73,6 +73,9 @@ func notAReport(message string) error {
 
 // check returns an error if the report has invalid values, such as a negative duration.
 func (r *Report) check() error {
+	if s := r.Shard; s != nil && (s.Index < 1 || s.Index > s.Count) {
+		return fmt.Errorf("invalid shard %s", s)
+	}
 	for i, s := range r.Specs {
 		switch {
 		case s.Name == "":

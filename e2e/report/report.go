@@ -2,7 +2,10 @@
 // or plain text. It also compares reports.
 package report
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // API version and kind of a JSON report.
 const (
@@ -38,6 +41,8 @@ type Report struct {
 	Procs      int       `json:"procs"`
 	Seed       int64     `json:"seed"`
 	Filter     Filter    `json:"filter"`
+	// Shard is set if the run covers only one shard of the suite.
+	Shard *Shard `json:"shard,omitempty"`
 	// Resumed is the number of times the run was resumed after an interruption.
 	Resumed int `json:"resumed,omitempty"`
 	// Interrupted is the reason why the run ended early, or empty if it completed.
@@ -52,6 +57,17 @@ type Report struct {
 	// Expectations names the list of known failures applied to the run, if any.
 	Expectations string `json:"expectations,omitempty"`
 }
+
+// Shard identifies one of several runs that together cover a suite.
+type Shard struct {
+	Index int `json:"index"` // from 1 to Count
+	Count int `json:"count"`
+	// Plan is a digest of the Kubernetes version and of the specs of every shard.
+	Plan string `json:"plan,omitempty"`
+}
+
+// String returns the shard in the form "2/4".
+func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Index, s.Count) }
 
 // Filter selects the specs to run.
 type Filter struct {

@@ -60,6 +60,8 @@ func (r *Report) Summarize() Summary {
 	}
 	s.Executed = s.Passed + s.Failed + s.Flaky + s.ExpectedFailures + s.UnexpectedPasses
 	switch {
+	case r.Shard != nil && s.Planned == 0: // the other shards have all specs
+		s.Verdict = VerdictOK
 	case s.Failed > 0, s.UnexpectedPasses > 0:
 		s.Verdict = VerdictFailed
 	case s.Executed == 0, s.Missing > 0, s.Unproven > 0, r.Interrupted != "":

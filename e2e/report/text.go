@@ -65,6 +65,9 @@ var mark = map[State]string{Passed: "✓", Failed: "✗", Flaky: "~", Skipped: "
 // remarks returns the caveats to show with the counts, one per line.
 func (r *Report) remarks() []string {
 	var lines []string
+	if r.Shard != nil {
+		lines = append(lines, "shard "+r.Shard.String()+" of the suite; combine the shards with: kluster e2e merge")
+	}
 	if r.Interrupted != "" {
 		lines = append(lines, "interrupted: "+plain(r.Interrupted))
 	}

@@ -16,24 +16,24 @@ import (
 )
 
 // command returns the command for one invocation of the test binary.
-func (r *run) command(dir string, rnd round) (*exec.Cmd, error) {
+func (r *run) command(dir string, inv invocation) (*exec.Cmd, error) {
 	filter := r.Filter
-	if rnd.exact {
+	if inv.exact {
 		var err error
-		if filter, err = rnd.filterFor(rnd.Names()); err != nil {
+		if filter, err = inv.filterFor(inv.Names()); err != nil {
 			return nil, err
 		}
 	}
 	flags := append(filterFlags(filter), "--no-color", "--v",
 		"--seed="+strconv.FormatInt(r.Seed, 10), "--timeout="+time.Until(r.Deadline).Round(time.Millisecond).String())
 	var cmd *exec.Cmd
-	if rnd.procs > 1 {
+	if inv.procs > 1 {
 		path, err := r.ginkgoTarget(dir)
 		if err != nil {
 			return nil, err
 		}
 		// The Ginkgo CLI resolves the report name relative to the output directory.
-		flags = append(flags, "--procs="+strconv.Itoa(rnd.procs), "--output-dir="+dir, "--json-report=report.json", path, "--")
+		flags = append(flags, "--procs="+strconv.Itoa(inv.procs), "--output-dir="+dir, "--json-report=report.json", path, "--")
 		cmd = exec.Command(r.Ginkgo, append(append([]string{"run"}, flags...), r.Args...)...) //nolint:noctx // cancellation must interrupt the suite, not kill it
 	} else {
 		flags = append(flags, "--json-report="+filepath.Join(dir, "report.json"))

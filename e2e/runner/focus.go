@@ -44,5 +44,5 @@ func (p Plan) only(wanted map[string]bool) Plan {
 			groups[s.Group] = true
 		}
 	}
-	return Plan{Description: p.Description, Specs: xslices.Filter(p.Specs, func(s Spec) bool { return groups[s.Group] || wanted[s.Name] })}
+	return p.where(func(s Spec) bool { return groups[s.Group] || wanted[s.Name] })
 }

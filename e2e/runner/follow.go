@@ -24,10 +24,11 @@ const (
 	evidenceTimeout = 100 * time.Second
 )
 
-// results records the results of one round, and collects the evidence of its failed specs.
+// results records the results of one invocation, and collects the evidence of its failed specs.
 type results struct {
 	*run
-	recorded map[string]string // the state of each spec that has a result
+	invocation invocation
+	recorded   map[string]string // the state of each spec that has a result
 
 	slots    chan struct{} // limits concurrent collections
 	examined sync.WaitGroup
@@ -35,17 +36,17 @@ type results struct {
 	errs     []error
 }
 
-func (r *run) newResults() *results {
-	return &results{run: r, recorded: map[string]string{}, slots: make(chan struct{}, max(1, r.Procs))}
+func (r *run) newResults(inv invocation) *results {
+	return &results{run: r, invocation: inv, recorded: map[string]string{}, slots: make(chan struct{}, max(1, r.Procs))}
 }
 
 // follow records the results in the suite's log from the given offset, until stop is called.
-func (s *results) follow(ctx context.Context, rnd round, from int64) (stop func(), err error) {
-	log, err := os.Open(filepath.Join(s.Dir, LogFile))
+func (s *results) follow(ctx context.Context, from int64) (stop func(), err error) {
+	log, err := os.Open(filepath.Join(s.Dir, s.invocation.log))
 	if err != nil {
 		return nil, fmt.Errorf("opening the suite's log: %w", err)
 	}
-	parser := newLogParser(rnd.Specs, rnd.procs, func(e event.Event) {
+	parser := newLogParser(s.invocation.Specs, s.invocation.procs, func(e event.Event) {
 		e.Time = time.Now()
 		if e.Kind == event.End {
 			s.record(ctx, e)
@@ -69,6 +70,9 @@ func (r *run) catchUp(ctx context.Context) error {
 	if len(lost) == 0 || lost[0].Begin.LogFrom == nil {
 		return nil
 	}
+	if err := r.moveLongLog(); err != nil {
+		return err
+	}
 	log, err := os.Open(filepath.Join(r.Dir, LogFile))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -77,7 +81,7 @@ func (r *run) catchUp(ctx context.Context) error {
 		return fmt.Errorf("opening the suite's log: %w", err)
 	}
 	defer log.Close()
-	s := r.newResults()
+	s := r.newResults(invocation{})
 	killed, from := lost[len(lost)-1].Time, *lost[0].Begin.LogFrom
 	parser := newLogParser(r.journal.history().plan().Specs, lost[0].Begin.Procs, func(e event.Event) {
 		e.Time = killed
@@ -122,10 +126,19 @@ func (s *results) record(ctx context.Context, e event.Event) {
 // store writes an attempt to the journal.
 func (s *results) store(e event.Event) {
 	s.recorded[e.Spec] = e.State
+	e.Proc = s.procInRound(e.Proc)
 	end := entry{Event: e}
 	start := event.Event{Time: end.began(), Kind: event.Start, Proc: e.Proc, Spec: e.Spec, Labels: e.Labels}
 	s.fail(s.write(entry{Event: start}))
 	s.fail(s.write(end))
+}
+
+// procInRound converts one of Ginkgo's process numbers. 0 means unknown.
+func (s *results) procInRound(proc int) int {
+	if proc == 0 {
+		return 0
+	}
+	return proc + s.invocation.procOffset
 }
 
 // examine collects a failed spec's evidence and then removes what the spec left in the cluster.

@@ -35,6 +35,7 @@ func (s *results) fill(ctx context.Context, file string) error {
 		case s.recorded[spec.FullText()] != "":
 			exact := endOf(spec)
 			exact.Kind = kindCorrection
+			exact.Proc = s.procInRound(exact.Proc)
 			s.recorded[exact.Spec] = exact.State
 			s.fail(s.write(entry{Event: exact}))
 		default:
@@ -94,6 +95,9 @@ func endOf(s types.SpecReport) event.Event {
 	}
 	if s.State == types.SpecStatePassed {
 		return e
+	}
+	for line := range strings.Lines(s.CapturedGinkgoWriterOutput) { // Ginkgo 2.4 and older have no events
+		e.Namespaces = appendNamespace(e.Namespaces, line)
 	}
 	e.Message = message(s)
 	if at := s.FailureLocation(); at.FileName != "" {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -33,7 +34,7 @@ func (h history) report() *report.Report {
 		}
 		switch e.Kind {
 		case kindBegin:
-			if i > 0 && e.Begin.Round == 0 {
+			if i > 0 && e.Begin.Round == 0 && !e.Begin.Continues {
 				r.Resumed++
 			}
 			r.Clusters, r.Parts = addNew(r.Clusters, e.Begin.Clusters), addNew(r.Parts, e.Begin.Parts)
@@ -116,7 +117,7 @@ func (s *specs) add(e entry) {
 		a.Message, a.Location = e.Message, e.Location
 	}
 	if e.Kind == event.End {
-		a.State, a.Seconds, a.Output = e.State, e.Seconds, e.Output
+		a.State, a.Seconds, a.Output = e.attemptState(), e.Seconds, e.Output
 		delete(s.open, e.Spec)
 	}
 }
@@ -134,8 +135,20 @@ func (s *specs) amend(e entry) {
 	}
 	*a = report.Attempt{
 		Cluster: a.Cluster, Evidence: a.Evidence, Proc: e.Proc, Started: e.began(),
-		State: e.State, Seconds: e.Seconds, Message: e.Message, Location: e.Location, Output: e.Output,
+		State: e.attemptState(), Seconds: e.Seconds, Message: e.Message, Location: e.Location, Output: e.Output,
 	}
+}
+
+// suiteTimeout starts Ginkgo's message for a spec that was running when the time limit ended the run.
+const suiteTimeout = "A suite timeout occurred"
+
+// attemptState returns the state of the attempt that e ends. A spec that the run's time limit cut off
+// has not failed, although Ginkgo gives it the same state as one that exceeded its own limit.
+func (e entry) attemptState() string {
+	if e.State == "timedout" && strings.HasPrefix(e.Message, suiteTimeout) {
+		return "interrupted"
+	}
+	return e.State
 }
 
 // began derives the spec's start time from the event's time and duration.

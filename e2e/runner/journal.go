@@ -22,9 +22,9 @@ const JournalFile = "events.jsonl"
 
 // Journal entry kinds, in addition to those in package event.
 const (
-	kindBegin    event.Kind = "begin"    // the test binary starts
+	kindBegin    event.Kind = "begin"    // a round starts
 	kindIncident event.Kind = "incident" // a problem such as a node outage; see Message
-	kindOver     event.Kind = "over"     // the test binary exited; Message explains an early exit
+	kindOver     event.Kind = "over"     // a round ended; Message explains an early exit
 	// These two change the spec's last attempt.
 	kindCorrection event.Kind = "correction" // its result in Ginkgo's report
 	kindEvidence   event.Kind = "evidence"
@@ -40,13 +40,15 @@ type entry struct {
 	Begin *begin `json:"begin,omitempty"`
 }
 
-// begin is the data written to the journal before each invocation of the test binary.
+// begin is the data written to the journal before each round.
 type begin struct {
 	Suite  string        `json:"suite"`
 	Round  int           `json:"round"` // 0 for the main round, 1 and up for reruns of failed specs
 	Procs  int           `json:"procs"`
 	Seed   int64         `json:"seed"`
 	Filter report.Filter `json:"filter"`
+	// Continues is set if the round runs the Serial specs that the previous one left out.
+	Continues bool `json:"continues,omitempty"`
 	// Clusters lists the clusters under test. Parts lists the binaries and images used.
 	Clusters []report.Cluster `json:"clusters,omitempty"`
 	Parts    []report.Part    `json:"parts,omitempty"`

@@ -13,7 +13,8 @@ import (
 
 // logParser turns Ginkgo's verbose output into events, which have no Time. The output is a series
 // of blocks. A spec's block has its result, its name and its output; in a serial run, the name and
-// the output come first.
+// the output come first. Ginkgo 2.4 and older, which Kubernetes has up to v1.26, print each container
+// of a name on a line of its own.
 type logParser struct {
 	planned map[string]Spec // keyed by squeezed name
 	serial  bool
@@ -22,6 +23,7 @@ type logParser struct {
 	rest []byte // incomplete last line
 	// The current block:
 	spec       Spec
+	heading    []string // the lines that may hold the name
 	result     []string // submatches of resultLine
 	output     []byte
 	namespaces []string
@@ -39,11 +41,15 @@ const blockDelimiter = "------------------------------"
 
 var (
 	// resultLine matches "• [FAILED] [1.234 seconds]".
-	resultLine = regexp.MustCompile(`^(?:•|S) (?:\[([A-Z]+)\] )?\[([0-9.]+) seconds\]$`)
+	resultLine = regexp.MustCompile(`^(?:•!?|S) (?:\[SLOW TEST\] |\[([A-Z]+)\] )?\[([0-9.]+) seconds\]$`)
 	// failedNode matches the mark that Ginkgo inserts into the name of a spec that did not pass.
 	failedNode = regexp.MustCompile(`(?:TOP-LEVEL )?\[(?:It|(?:Just|Report)?(?:Before|After)(?:Each|All)|DeferCleanup[^\]]*)\] `)
+	// codeLocation matches the line that follows each part of a name.
+	codeLocation = regexp.MustCompile(`^ *\S+\.go:\d+$`)
 	// failureSection matches a failure's message and location.
 	failureSection = regexp.MustCompile(`(?ms)^  \[[A-Z]+\] (.*?)\n  In \[[^\]]+\] at: (\S+) @`)
+	// oldFailureSection is failureSection for Ginkgo 2.4 and older, where it follows the output.
+	oldFailureSection = regexp.MustCompile(`(?s)^.*(?:<< End [^\n]+|\.go:\d+)\n\n  (.*?)\n  In \[[^\]]+\] at: (\S+)\n`)
 	// dumpedNamespace matches the line that the Kubernetes e2e framework logs for each namespace
 	// of a failed spec.
 	dumpedNamespace = regexp.MustCompile(`Collecting events from namespace "([a-z0-9-]+)"`)
@@ -68,9 +74,8 @@ func (p *logParser) line(line string) {
 		return
 	}
 	if result := resultLine.FindStringSubmatch(line); result != nil {
-		p.result = result
-	}
-	if p.spec.Name == "" {
+		p.result, p.heading = result, nil
+	} else if p.spec.Name == "" {
 		p.findName(line)
 	}
 	p.namespaces = appendNamespace(p.namespaces, line)
@@ -80,26 +85,38 @@ func (p *logParser) line(line string) {
 	}
 }
 
-// findName recognizes a line of the form "container [It] leaf [label, ...]".
+// maxHeading is the number of lines at the start of a block that may hold the name.
+const maxHeading = 16
+
+// findName recognizes a name of the form "container [It] leaf [label, ...]", on one line or several.
 func (p *logParser) findName(line string) {
-	if strings.HasPrefix(line, "  ") && p.result == nil {
-		return // the output of a suite node, or the summary of failures
+	if len(p.heading) < maxHeading && !codeLocation.MatchString(line) {
+		p.heading = append(p.heading, line)
+		p.spec = p.lookUp(strings.Join(p.heading, " "))
 	}
-	name := squeezed(failedNode.ReplaceAllString(line, ""))
-	for name != "" && p.planned[name].Name == "" {
-		name = name[:max(0, strings.LastIndex(name, " ["))]
+	isOutput := strings.HasPrefix(line, "  ") && p.result == nil // of a suite node, or the summary of failures
+	if p.spec.Name == "" && !isOutput {
+		p.spec = p.lookUp(line)
 	}
-	p.spec = p.planned[name]
 	if p.spec.Name != "" && p.serial && p.result == nil {
 		p.tell(event.Event{Kind: event.Start, Proc: 1, Spec: p.spec.Name, Labels: p.spec.Labels})
 	}
+}
+
+// lookUp returns the planned spec that a text names, if any.
+func (p *logParser) lookUp(text string) Spec {
+	name := squeezed(failedNode.ReplaceAllString(text+" ", ""))
+	for name != "" && p.planned[name].Name == "" {
+		name = name[:max(0, strings.LastIndex(name, " ["))]
+	}
+	return p.planned[name]
 }
 
 func (p *logParser) endBlock() {
 	if p.spec.Name != "" && p.result != nil {
 		p.tell(p.end())
 	}
-	p.spec, p.result, p.output, p.namespaces = Spec{}, nil, nil, nil
+	p.spec, p.heading, p.result, p.output, p.namespaces = Spec{}, nil, nil, nil, nil
 }
 
 func (p *logParser) end() event.Event {
@@ -115,7 +132,11 @@ func (p *logParser) end() event.Event {
 	e.Message = "see " + LogFile
 	// The timeline has a short form of the failure, which is not the message.
 	from := max(0, strings.LastIndex(e.Output, "\n  << Timeline\n"), strings.LastIndex(e.Output, p.result[0]))
-	if m := failureSection.FindStringSubmatch(e.Output[from:]); m != nil {
+	m := failureSection.FindStringSubmatch(e.Output[from:])
+	if m == nil {
+		m = oldFailureSection.FindStringSubmatch(e.Output[from:])
+	}
+	if m != nil {
 		e.Message, e.Location = clipped(strings.ReplaceAll(m[1], "\n  ", "\n")), m[2]
 	}
 	return e

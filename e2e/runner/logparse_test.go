@@ -65,6 +65,47 @@ TOP-LEVEL [DeferCleanup (Each)] tiny fails [plain, bad]
 `
 )
 
+// The same for Ginkgo 2.1.4, which Kubernetes v1.25.0 has.
+const (
+	oldPassed = `------------------------------
+• [SLOW TEST] [1.500 seconds]
+tiny
+/suite_test.go:23
+  passes [Slow]
+  /suite_test.go:70
+------------------------------
+`
+	oldFailed = `• [FAILED] [0.001 seconds]
+tiny [BeforeEach]
+/suite_test.go:60
+  fails
+  /suite_test.go:71
+
+  Begin Captured GinkgoWriter Output >>
+    [BeforeEach] tiny
+      /suite_test.go:60
+
+    STEP: Collecting events from namespace "tiny-12". 12/30/26 09:00:00.000
+  << End Captured GinkgoWriter Output
+
+  one is
+  not two
+  In [BeforeEach] at: /suite_test.go:72
+------------------------------
+`
+	oldParallelLog = "SSS\n" + oldPassed + oldFailed
+	oldSerialLog   = `------------------------------
+tiny
+  passes [Slow]
+  /suite_test.go:70
+{"msg":"PASSED tiny passes [Slow]","completed":1}
+` + oldPassed + `tiny
+  fails
+  /suite_test.go:71
+------------------------------
+` + oldFailed
+)
+
 func TestLogParser(t *testing.T) {
 	specs := []Spec{{Name: "tiny passes [Slow]"}, {Name: "tiny fails"}}
 	passed := event.Event{Kind: event.End, Spec: specs[0].Name, State: "passed", Seconds: 1.5}
@@ -78,8 +119,10 @@ func TestLogParser(t *testing.T) {
 		procs int
 		want  []event.Event
 	}{
-		"serial":   {serialLog, 1, []event.Event{start(passed), passed, start(failed), failed}},
-		"parallel": {parallelLog, 2, []event.Event{passed, failed}},
+		"serial":       {serialLog, 1, []event.Event{start(passed), passed, start(failed), failed}},
+		"old serial":   {oldSerialLog, 1, []event.Event{start(passed), passed, start(failed), failed}},
+		"old parallel": {oldParallelLog, 2, []event.Event{passed, failed}},
+		"parallel":     {parallelLog, 2, []event.Event{passed, failed}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []event.Event

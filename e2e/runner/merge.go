@@ -28,6 +28,9 @@ func RunAll(ctx context.Context, dir string, parts []Options) (*report.Report, e
 	for i, o := range parts {
 		group.Go(func() {
 			r, err := Run(ctx, o)
+			if o.Finished != nil {
+				o.Finished()
+			}
 			rel, relErr := filepath.Rel(dir, o.Dir)
 			if err != nil {
 				err = fmt.Errorf("on %s: %w", o.Cluster, err)

@@ -10,44 +10,6 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 )
 
-func TestShards(t *testing.T) {
-	plan := runner.Plan{Description: "tiny", Specs: []runner.Spec{
-		{Name: "a"},
-		{Name: "b"},
-		{Name: "c"},
-		{Name: "unknown"},
-		{Name: "first", Group: "g"},
-		{Name: "second", Group: "g"},
-		{Name: "alone", Serial: true},
-		{Name: "alone too", Serial: true},
-	}}
-	seconds := map[string]float64{"a": 100, "b": 60, "c": 50, "first": 1, "second": 1, "alone": 10, "alone too": 20}
-	for name, test := range map[string]struct {
-		procs []int
-		want  [][]string
-	}{
-		"one":      {[]int{4}, [][]string{{"alone too", "alone", "a", "b", "c", "unknown", "first", "second"}}},
-		"two":      {[]int{2, 2}, [][]string{{"a", "c", "first", "second"}, {"alone too", "alone", "b", "unknown"}}},
-		"a strong": {[]int{10, 1}, [][]string{{"a", "b", "c", "unknown", "first", "second"}, {"alone too", "alone"}}},
-		"many": {[]int{1, 1, 1, 1, 1, 1, 1}, [][]string{
-			{"a"}, {"b"}, {"c"}, {"unknown"}, {"first", "second"}, {}, {"alone too", "alone"},
-		}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			var got [][]string
-			for _, shard := range plan.Shards(test.procs, seconds) {
-				if shard.Description != "tiny" {
-					t.Errorf("description: %q", shard.Description)
-				}
-				got = append(got, shard.Names())
-			}
-			if diff := cmp.Diff(test.want, got); diff != "" {
-				t.Errorf("shards (-want +got):\n%s", diff)
-			}
-		})
-	}
-}
-
 func TestMerge(t *testing.T) {
 	at := func(minute int) time.Time { return time.Date(2026, 1, 1, 0, minute, 0, 0, time.UTC) }
 	one := &report.Report{

@@ -30,7 +30,10 @@ type Options struct {
 	Plan  Plan
 	Exact bool
 	Procs int // maximum number of parallel processes, capped at the number of parallel specs
-	Seed  int64
+	// Long names the specs that start first, each in a process of its own that Procs does not count.
+	// The suite's setup must tolerate a second, concurrent invocation.
+	Long []string
+	Seed int64
 	// Deadline is the time by which all specs, including reruns, must finish. Zero means 24 hours
 	// from now.
 	Deadline time.Time
@@ -40,7 +43,7 @@ type Options struct {
 	RerunFailed int
 	// Timings has no effect.
 	//
-	// Deprecated: Ginkgo decides the order of the specs.
+	// Deprecated: use Long.
 	Timings map[string]float64
 	// Evidence collects diagnostics after a spec has failed, and returns their directory relative
 	// to Dir. It may be called concurrently.
@@ -55,6 +58,8 @@ type Options struct {
 	// canceled. Its first callback reports a problem. Its second callback aborts the run on this
 	// cluster, for example if the cluster is unreachable.
 	Beside func(ctx context.Context, tell func(report.Incident), lose func(error))
+	// Finished, if not nil, is called by RunAll when this part of the run no longer needs its cluster.
+	Finished func()
 	// Watch receives progress updates. It may be nil.
 	Watch Watch
 	// Lock, if not nil, is a file that the caller has locked. The lock stays held until the suite
@@ -66,7 +71,7 @@ type Options struct {
 
 // Watch receives live progress updates. Its methods may be called concurrently and must not block.
 type Watch interface {
-	// Begin is called before each invocation of the test binary.
+	// Begin is called before each round.
 	Begin(Begin)
 	// Event is called when a spec ends and, in a serial run, when it starts.
 	Event(cluster string, e event.Event)
@@ -74,12 +79,16 @@ type Watch interface {
 	Incident(cluster, text string)
 }
 
-// Begin describes an invocation of the test binary (a round) that is about to start.
+// Begin describes a round: a set of specs that is about to start.
 type Begin struct {
 	Cluster string
 	Round   int // 0 for the main round, 1 and up for reruns of failed specs
-	Procs   int
+	Procs   int // for the specs that are not in Long
 	Specs   []Spec
+	// Long names those of Specs that start at once, in processes of their own.
+	Long []string
+	// Later holds the Serial specs that follow in a round of their own.
+	Later []Spec
 }
 
 type nopWatch struct{}

@@ -65,6 +65,11 @@ func (p Plan) Names() []string {
 	return names
 }
 
+// where returns the part of the plan for which keep is true.
+func (p Plan) where(keep func(Spec) bool) Plan {
+	return Plan{Description: p.Description, Specs: xslices.Filter(p.Specs, keep)}
+}
+
 // usefulProcs caps procs at the number of parallel specs. It returns at least 1.
 func (p Plan) usefulProcs(procs int) int {
 	parallel := xslices.Filter(p.Specs, func(s Spec) bool { return !s.Serial })
@@ -83,7 +88,7 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 	if p.Tagged {
 		f.Labels = ""
 	}
-	flags := append(filterFlags(f), "--dry-run", "--no-color", "--succinct", "--json-report="+file)
+	flags := append(filterFlags(f), "--dry-run", "--no-color", "--json-report="+file)
 	args := append([]string{"--test.timeout=0"}, prefixed(flags)...)
 	cmd := host.InProcessGroup(exec.CommandContext(ctx, p.Path, append(args, p.Args...)...))
 	cmd.Dir, cmd.Env = cmp.Or(p.WorkDir, dir), append(os.Environ(), p.Env...)

@@ -18,11 +18,11 @@ var (
 
 // wait waits for the suite to exit, and stops it on cancellation, Options.Kill or timeout. It
 // returns the error from cmd.Wait and, if it stopped the suite, the reason for doing so.
-func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
+func (r *run) wait(ctx context.Context, cmd *exec.Cmd, guard *guard) (exit, ended error) {
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
 	kill := func(cause error) (error, error) {
-		r.guard.signal(syscall.SIGKILL)
+		guard.signal(syscall.SIGKILL)
 		return <-done, cause
 	}
 	// This timer is a fallback, because Ginkgo normally enforces the deadline itself.
@@ -38,7 +38,7 @@ func (r *run) wait(ctx context.Context, cmd *exec.Cmd) (exit, ended error) {
 	case <-ctx.Done():
 	}
 	cause := context.Cause(ctx)
-	r.guard.signal(syscall.SIGINT)
+	guard.signal(syscall.SIGINT)
 	grace := time.NewTimer(r.Grace)
 	defer grace.Stop()
 	select {

@@ -5,28 +5,65 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
+	"sync"
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// round is one invocation of the test binary.
+// longLogFile is the log of the long specs while they run. Ginkgo's processes must not share a
+// file, so it is moved to the end of LogFile afterwards.
+const longLogFile = "e2e-long.log"
+
+// round is a set of specs that run together. The journal records its begin and its end.
 type round struct {
 	Plan
 	exact  bool // select specs by name instead of by Options.Filter
-	procs  int
+	procs  int  // for the specs that are not long
 	number int
+	long   []string // each of these specs has a process of its own
+	// continues is set if another round with the same number precedes this one. later holds the specs
+	// of those that follow.
+	continues bool
+	later     []Spec
 }
 
-// round runs the test binary once. It returns an error if the round ended abnormally.
+// mainRounds returns the rounds that run each of the specs once.
+func (r *run) mainRounds(todo Plan, exact bool) []round {
+	long := todo.where(func(s Spec) bool { return s.isLong(r.Long) }).Names()
+	rounds := []round{{Plan: todo, exact: exact, procs: r.Procs}}
+	// Ginkgo runs Serial specs last, but it knows neither tags nor the long specs' processes.
+	if r.Tagged || len(long) > 0 {
+		parallel := todo.where(func(s Spec) bool { return !s.Serial })
+		serial := todo.where(func(s Spec) bool { return s.Serial })
+		rounds = []round{
+			{Plan: parallel, exact: true, procs: r.Procs, long: long, later: serial.Specs},
+			{Plan: serial, exact: true, procs: 1, continues: len(parallel.Specs) > 0},
+		}
+	}
+	return slices.DeleteFunc(rounds, func(rnd round) bool { return len(rnd.Specs) == 0 })
+}
+
+// invocations returns the invocations of the test binary that run the round. Ginkgo shuffles its
+// specs, so the only way to start the long ones first is to give them a second invocation.
+func (rnd round) invocations() []invocation {
+	long := rnd.where(func(s Spec) bool { return s.isLong(rnd.long) })
+	others := rnd.where(func(s Spec) bool { return !s.isLong(rnd.long) })
+	ordinary := invocation{Plan: others, exact: rnd.exact, procs: others.usefulProcs(rnd.procs), log: LogFile}
+	switch {
+	case len(long.Specs) == 0:
+		return []invocation{ordinary}
+	case len(others.Specs) == 0:
+		return []invocation{{Plan: long, exact: true, procs: len(long.Specs), log: LogFile}}
+	}
+	first := invocation{Plan: long, exact: true, procs: len(long.Specs), log: longLogFile, procOffset: ordinary.procs}
+	return []invocation{ordinary, first}
+}
+
+// round runs a round. It returns an error if the round ended abnormally.
 func (r *run) round(ctx context.Context, rnd round) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -34,29 +71,19 @@ func (r *run) round(ctx context.Context, rnd round) error {
 	if !time.Now().Before(r.Deadline) {
 		return errTimedOut
 	}
-	dir, err := os.MkdirTemp("", "kluster-e2e-")
-	if err != nil {
-		return fmt.Errorf("creating temporary directory: %w", err)
-	}
-	defer os.RemoveAll(dir)
-	cmd, err := r.command(dir, rnd)
-	if err != nil {
+	invocations := rnd.invocations()
+	if err := r.begin(rnd, invocations); err != nil {
 		return err
 	}
-	log, err := os.OpenFile(filepath.Join(r.Dir, LogFile), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return fmt.Errorf("opening the suite's log: %w", err)
+	errs := make([]error, len(invocations))
+	var group sync.WaitGroup
+	for i, inv := range invocations {
+		group.Go(func() { errs[i] = r.invoke(ctx, inv) })
 	}
-	defer log.Close()
-	cmd.Stdout, cmd.Stderr = log, log
-	size, err := log.Seek(0, io.SeekEnd)
-	if err != nil {
-		return fmt.Errorf("opening the suite's log: %w", err)
-	}
-	if err := r.begin(rnd, size); err != nil {
-		return err
-	}
-	err = r.execute(ctx, cmd, dir, rnd, size)
+	group.Wait()
+	sameText := func(a, b error) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
+	errs = slices.CompactFunc(errs, sameText) // an interrupt ends all invocations
+	err := errors.Join(errors.Join(errs...), r.moveLongLog())
 	over := entry{Event: event.Event{Kind: kindOver}}
 	if err != nil {
 		over.Message = err.Error()
@@ -64,16 +91,27 @@ func (r *run) round(ctx context.Context, rnd round) error {
 	return errors.Join(err, r.write(over))
 }
 
-// begin tells Options.Watch that the test binary is starting, and records that in the journal.
-func (r *run) begin(rnd round, logFrom int64) error {
+// begin tells Options.Watch that a round is starting, and records that in the journal.
+func (r *run) begin(rnd round, invocations []invocation) error {
+	log, logFrom, err := r.openLog(LogFile)
+	if err != nil {
+		return err
+	}
+	log.Close()
 	b := &begin{
-		Suite: r.Suite, Round: rnd.number, Procs: rnd.procs, Seed: r.Seed, Filter: r.Filter,
+		Suite: r.Suite, Round: rnd.number, Continues: rnd.continues, Seed: r.Seed, Filter: r.Filter,
 		Clusters: r.Clusters, Parts: r.Parts, LogFrom: &logFrom,
+	}
+	for _, inv := range invocations {
+		b.Procs += inv.procs
 	}
 	if len(r.journal.history()) == 0 {
 		b.Plan = &r.Plan
 	}
-	r.Watch.Begin(Begin{Cluster: r.Cluster, Round: rnd.number, Procs: rnd.procs, Specs: rnd.Specs})
+	r.Watch.Begin(Begin{
+		Cluster: r.Cluster, Round: rnd.number, Procs: b.Procs - len(rnd.long),
+		Specs: rnd.Specs, Long: rnd.long, Later: rnd.later,
+	})
 	if err := r.write(entry{Event: event.Event{Kind: kindBegin}, Begin: b}); err != nil {
 		return err
 	}
@@ -81,77 +119,37 @@ func (r *run) begin(rnd round, logFrom int64) error {
 	return nil
 }
 
-// execute runs the test binary and records its results, which it logs from the given offset.
-func (r *run) execute(ctx context.Context, cmd *exec.Cmd, dir string, rnd round, logFrom int64) error {
-	var err error
-	if r.guard, err = newGuard(r.Grace, r.Lock); err != nil {
-		return err
-	}
-	defer r.guard.end()
-	results := r.newResults()
-	unfollow, err := results.follow(ctx, rnd, logFrom)
+// openLog opens a log in the report directory for appending, and returns its size.
+func (r *run) openLog(name string) (*os.File, int64, error) {
+	log, err := os.OpenFile(filepath.Join(r.Dir, name), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
-		return err
+		return nil, 0, fmt.Errorf("opening the suite's log: %w", err)
 	}
-	defer unfollow()
-	if err := r.guard.start(cmd); err != nil {
-		return fmt.Errorf("starting the suite: %w", err)
+	size, err := log.Seek(0, io.SeekEnd)
+	if err != nil {
+		log.Close()
+		return nil, 0, fmt.Errorf("opening the suite's log: %w", err)
 	}
-	exit, ended := r.wait(ctx, cmd)
-	r.guard.signal(syscall.SIGKILL)
-	unfollow()
-	reportErr := results.fill(ctx, filepath.Join(dir, "report.json"))
-	switch {
-	case ended == nil:
-		ended = results.explain(exit, reportErr)
-	case results.allEnded(rnd.Plan):
-		ended = nil // all specs finished before the interrupt took effect
-	}
-	return errors.Join(ended, results.wait())
+	return log, size, nil
 }
 
-// allEnded reports whether all specs in p have finished.
-func (s *results) allEnded(p Plan) bool {
-	return !slices.ContainsFunc(p.Specs, func(spec Spec) bool {
-		return s.recorded[spec.Name] == "" || s.recorded[spec.Name] == "interrupted"
-	})
-}
-
-// explain returns an error that says why the test binary exited abnormally. Failed specs alone are
-// not an error.
-func (s *results) explain(exit, reportErr error) error {
-	failed := slices.ContainsFunc(slices.Collect(maps.Values(s.recorded)), Failed)
-	switch {
-	case errors.Is(reportErr, errNoReport):
-		return failure.With(fmt.Errorf("the test binary exited without writing a report (%s); see %s", exitText(exit), LogFile),
-			failure.Output(s.lastOutput()))
-	case reportErr != nil:
-		return reportErr
-	case exit != nil && !failed:
-		return fmt.Errorf("the test binary failed (%s) although no spec failed; see %s", exitText(exit), LogFile)
-	default:
+// moveLongLog moves the log of the long specs, if there is one, to the end of the suite's log.
+func (r *run) moveLongLog() error {
+	long, err := os.Open(filepath.Join(r.Dir, longLogFile))
+	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-}
-
-func exitText(exit error) string {
-	if exit == nil {
-		return "exit status 0"
-	}
-	return exit.Error()
-}
-
-// lastOutput returns the last 2 KiB of the suite's log.
-func (r *run) lastOutput() string {
-	const most = 2 << 10
-	file, err := os.Open(filepath.Join(r.Dir, LogFile))
 	if err != nil {
-		return ""
+		return fmt.Errorf("opening the log of the long specs: %w", err)
 	}
-	defer file.Close()
-	if info, err := file.Stat(); err == nil && info.Size() > most {
-		_, _ = file.Seek(-most, io.SeekEnd)
+	defer long.Close()
+	log, _, err := r.openLog(LogFile)
+	if err != nil {
+		return err
 	}
-	text, _ := io.ReadAll(file)
-	return strings.ToValidUTF8(string(text), "")
+	_, err = io.Copy(log, long)
+	if err := errors.Join(err, log.Close()); err != nil {
+		return fmt.Errorf("saving the log of the long specs: %w", err)
+	}
+	return os.Remove(long.Name())
 }

@@ -64,7 +64,6 @@ type run struct {
 	Options
 	journal      *journal
 	startMonitor func()
-	guard        *guard // watchdog of the current round
 }
 
 // all runs the pending specs, then reruns the failed ones.
@@ -76,15 +75,8 @@ func (r *run) all(ctx context.Context) error {
 	if len(r.journal.history()) > 0 {
 		todo, exact = r.inState(report.Missing), true // resume with the unfinished specs
 	}
-	parts := []Plan{todo}
-	if r.Tagged {
-		parts, exact = todo.splitSerial(), true // Ginkgo knows neither the labels nor which specs are serial
-	}
-	for _, part := range parts {
-		if len(part.Specs) == 0 {
-			continue
-		}
-		if err := r.round(ctx, round{Plan: part, exact: exact, procs: part.usefulProcs(r.Procs)}); err != nil {
+	for _, rnd := range r.mainRounds(todo, exact) {
+		if err := r.round(ctx, rnd); err != nil {
 			return err
 		}
 	}

@@ -222,9 +222,7 @@ func TestInterrupt(t *testing.T) {
 // resume continues an interrupted run and lets the hanging spec finish.
 func resume(t *testing.T, o runner.Options, ran int) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(dirOf(o.Program), "never"), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	release(t, o.Program)
 	rec := &recorder{}
 	o.Watch, o.Resume = rec, true
 	r, err := runner.Run(t.Context(), o)
@@ -440,8 +438,35 @@ func TestDeadline(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "Suite Timeout Elapsed") {
 		t.Errorf("error: %v", err)
 	}
-	if got := outcome(r)["hangs"]; got != "failed: timedout" {
-		t.Errorf("the spec that hangs: %s", got)
+	if got, want := outcome(r)["hangs"], "missing: interrupted"; got != want {
+		t.Errorf("the spec that was cut off: got %q, want %q", got, want)
+	}
+
+	release(t, o.Program)
+	o.Resume, o.Deadline = true, time.Time{}
+	if r, err = runner.Run(t.Context(), o); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := outcome(r)["hangs"], "passed: interrupted passed"; got != want {
+		t.Errorf("the spec that was cut off, resumed: got %q, want %q", got, want)
+	}
+}
+
+func TestASpecThatExceedsItsOwnLimitFails(t *testing.T) {
+	r, err := runner.Run(t.Context(), options(t, program(t), "overdue"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := outcome(r)["exceeds its own limit"], "failed: timedout"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// release lets the hanging spec finish.
+func release(t *testing.T, p runner.Program) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(dirOf(p), "never"), nil, 0o644); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -450,7 +475,7 @@ func TestDeadlineCoversReruns(t *testing.T) {
 	o := options(t, program(t), "hang")
 	o.Deadline, o.RerunFailed = time.Now().Add(time.Second), 3
 	r, err := runner.Run(t.Context(), o)
-	if got := outcome(r)["hangs"]; got != "failed: timedout" {
+	if got := outcome(r)["hangs"]; got != "missing: interrupted" {
 		t.Errorf("the spec that hangs: %s (%v)", got, err)
 	}
 	rec := &recorder{}
@@ -527,5 +552,8 @@ func TestTagsSelectSpecsThatHaveNoLabels(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, outcome(rep)); diff != "" {
 		t.Error(diff)
+	}
+	if rep.Resumed != 0 {
+		t.Errorf("the report says that the run was resumed %d times, want 0", rep.Resumed)
 	}
 }

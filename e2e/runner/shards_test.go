@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -26,11 +27,13 @@ func TestRunAll(t *testing.T) {
 	}
 	dir := t.TempDir()
 	var parts []runner.Options
-	procs := []int{2, 1, 1}
-	for i, shard := range plan.Shards(procs, map[string]float64{"tiny runs alone": 1000}) {
+	var finished atomic.Int32
+	procs := []int{2, 1, 0}
+	for i, shard := range plan.Split(procs, nil, map[string]float64{"tiny runs alone": 1000}) {
 		o := options(t, p, filter.Labels)
 		o.Cluster = fmt.Sprint("cluster-", i)
 		o.Dir, o.Plan, o.Exact, o.Procs = filepath.Join(dir, o.Cluster), shard, true, procs[i]
+		o.Finished = func() { finished.Add(1) }
 		parts = append(parts, o)
 	}
 	r, err := runner.RunAll(t.Context(), dir, parts)
@@ -39,6 +42,9 @@ func TestRunAll(t *testing.T) {
 	}
 	if diff := cmp.Diff(plain, outcome(r)); diff != "" {
 		t.Errorf("outcome (-want +got):\n%s", diff)
+	}
+	if got := finished.Load(); got != 3 {
+		t.Errorf("%d parts reported that they had finished, want 3", got)
 	}
 	used := map[string]bool{}
 	for _, s := range r.Specs {
@@ -60,7 +66,7 @@ func TestUnstartedShardIsMissing(t *testing.T) {
 	}
 	dir := t.TempDir()
 	var parts []runner.Options
-	for i, shard := range plan.Shards([]int{1, 1}, nil) {
+	for i, shard := range plan.Split([]int{1, 1}, nil, nil) {
 		o := options(t, p, filter.Labels)
 		o.Cluster = fmt.Sprint("cluster-", i)
 		o.Dir, o.Plan, o.Exact = filepath.Join(dir, o.Cluster), shard, true

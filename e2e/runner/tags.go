@@ -4,8 +4,6 @@ import (
 	"regexp"
 
 	"github.com/onsi/ginkgo/v2/types"
-
-	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 var tagForm = regexp.MustCompile(`\[([^\[\]]+)\]`)
@@ -27,11 +25,4 @@ func selectByTags(specs types.SpecReports, filter string) error {
 		}
 	}
 	return nil
-}
-
-// splitSerial returns the plan's parallel specs and its serial specs.
-func (p Plan) splitSerial() []Plan {
-	parallel := xslices.Filter(p.Specs, func(s Spec) bool { return !s.Serial })
-	serial := xslices.Filter(p.Specs, func(s Spec) bool { return s.Serial })
-	return []Plan{{Description: p.Description, Specs: parallel}, {Description: p.Description, Specs: serial}}
 }

@@ -33,10 +33,22 @@ type Table map[string][]float64
 // median.
 const keep = 9
 
-// For returns the timings for a Kubernetes version such as "v1.36.3". Local measurements stored in
-// dir override the built-in timings.
+// Builtin returns the timings that kluster ships for a Kubernetes version such as "v1.36.3". They
+// are the same on every host.
+func Builtin(kubernetes string) (Table, error) {
+	t, err := builtin(configs.Timings(), kubernetes)
+	if err != nil {
+		return nil, err
+	}
+	for name, times := range maps.Clone(t) {
+		t[plan.Renamed(name)] = times // also store it under the spec's name in newer Kubernetes versions
+	}
+	return t, nil
+}
+
+// For is like Builtin, but the measurements stored in dir take precedence.
 func For(dir, kubernetes string) (Table, error) {
-	base, err := builtin(configs.Timings(), kubernetes)
+	base, err := Builtin(kubernetes)
 	if err != nil {
 		return nil, err
 	}
@@ -44,9 +56,6 @@ func For(dir, kubernetes string) (Table, error) {
 	if err != nil {
 		return base, failure.With(fmt.Errorf("reading timings from %s: %w", dir, err),
 			failure.Hint("delete the file; the next run recreates it"))
-	}
-	for name, times := range maps.Clone(base) {
-		base[plan.Renamed(name)] = times // also store it under the spec's name in newer Kubernetes versions
 	}
 	maps.Copy(base, local)
 	return base, nil

@@ -81,6 +81,9 @@ var _ = ginkgo.Describe("tiny", func() {
 		note("hanging")
 		until(ctx, "never")
 	})
+	ginkgo.It("exceeds its own limit", ginkgo.Label("overdue"), ginkgo.SpecTimeout(time.Millisecond), func(ctx ginkgo.SpecContext) {
+		until(ctx, "never")
+	})
 	ginkgo.It("ignores everybody", ginkgo.Label("deaf"), ginkgo.GracePeriod(time.Hour), func(ginkgo.SpecContext) {
 		note("hanging")
 		select {}
