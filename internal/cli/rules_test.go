@@ -20,7 +20,7 @@ var (
 	// These run until the user or another program ends them.
 	endless = []string{"exec", "kubectl", "kind", "logs", "top", "pool maintain", "fault guard", "forward", "debug", "component debug"}
 	// These only read, or make a change that takes effect at once.
-	immediate = regexp.MustCompile(`^(get .*|(.* )?list|status|version|doctor|diff|crashes|prune|e2e compare|export kubeconfig|port remove|` +
+	immediate = regexp.MustCompile(`^(get .*|(.* )?list|status|version|doctor|diff|crashes|prune|e2e compare|e2e merge|export kubeconfig|port remove|` +
 		`snapshot (inspect|delete)|checkpoint delete|pool (release|delete)|registry (connect|disconnect|credentials|delete))$`)
 )
 

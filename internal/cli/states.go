@@ -57,7 +57,7 @@ var accepted = withChanges(map[string][]clusterstate.State{
 	"create":          anyState, // create itself rejects a name that is in use
 	"delete":          anyState, // delete checks the lock itself, because it may preempt some operations
 	"doctor":          anyState,
-	"e2e compare":     anyState, "e2e matrix": anyState,
+	"e2e compare":     anyState, "e2e matrix": anyState, "e2e merge": anyState,
 	"e2e run":     clusterstate.AllBut(clusterstate.Creating, clusterstate.Stopping, clusterstate.Stopped, clusterstate.Paused), // its preflight check diagnoses API server problems
 	"exec":        someNode,
 	"export logs": anyState, "export kubeconfig": filesOnly,

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 
 	"golang.org/x/mod/semver"
 
@@ -94,12 +95,19 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	if err != nil {
 		return err
 	}
-	r.binaries = []binary{{Program: runner.Program{
-		Path: built.Path(build.PartTests), Ginkgo: built.Path(partGinkgo),
+	program := runner.Program{
 		Args:   kubernetesArgs(r.drivers, built.Path(partKubectl)),
 		Env:    []string{"TMPDIR=" + tmp}, // every test process leaves files in TMPDIR
 		Tagged: semver.Compare(semver.MajorMinor(r.version), firstLabeled) < 0,
-	}}}
+	}
+	glibc := sync.OnceValues(func() (build.Glibc, error) { return build.MakeGlibc(ctx, opts) })
+	if program.Path, err = runnable(built.Path(build.PartTests), tmp, glibc); err != nil {
+		return err
+	}
+	if program.Ginkgo, err = runnable(built.Path(partGinkgo), tmp, glibc); err != nil {
+		return err
+	}
+	r.binaries = []binary{{Program: program}}
 	return nil
 }
 

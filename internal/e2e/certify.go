@@ -36,9 +36,10 @@ func checkCertification(opt Options, suite plan.Suite) error {
 		return usageError(errors.New("a certification run cannot have expected failures"), "remove --expectations")
 	case !suite.Complete:
 		return usageError(errors.New("certification requires the conformance suite"), "use --suite conformance")
-	case f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0 || opt.RerunFailed > 0 || opt.Resume || len(opt.Create) > 1:
+	case f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0 || opt.RerunFailed > 0 || opt.Resume || len(opt.Create) > 1,
+		opt.Shard != nil:
 		return usageError(errors.New("a certification run must cover the whole conformance suite in one attempt on one cluster"),
-			"remove --label-filter, --focus, --skip, --rerun-failed, --resume and --clusters")
+			"remove --label-filter, --focus, --skip, --rerun-failed, --resume, --shard and --clusters")
 	}
 	return nil
 }

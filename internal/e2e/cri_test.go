@@ -125,7 +125,7 @@ func TestPrepareCRINode(t *testing.T) {
 	for _, fail := range []string{"", "rmp"} {
 		nodes := &nodeCommands{in: map[string]int{}, fail: fail}
 		r := (&Runner{Clusters: nodes, Reporter: status.Discard, Binary: "/bin/kluster"}).newRun(Options{})
-		defer clean(r.earlyCreate, r.cleanups)
+		defer r.clean()
 		r.suite, r.version = criSuite(t), "v1.36.3"
 		r.binaries = []binary{{Program: runner.Program{Path: critest}}}
 		r.clusters = []*target{{name: "c", facts: report.Cluster{Nodes: []report.Node{{Name: "n", Runtime: "cri-o://1.36.1"}}}}}

@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 // defaultDriver is the add-on to test when no CSI driver is specified.
@@ -47,14 +48,21 @@ func (r *run) findDrivers() error {
 			return usageError(fmt.Errorf("--csi-driver %s: %w", one, err), "specify a CSI driver add-on or a driver definition file (see docs/e2e.md)")
 		}
 		r.drivers, names = append(r.drivers, d), append(names, d.name)
-		for _, cfg := range r.opt.Create {
-			if d.addon != "" && !slices.Contains(cfg.Addons, d.addon) {
-				cfg.Addons = append(slices.Clone(cfg.Addons), d.addon)
-			}
-		}
+	}
+	for _, cfg := range r.opt.Create {
+		addDrivers(cfg, r.drivers)
 	}
 	r.suite = r.suite.ForDrivers(names)
 	return nil
+}
+
+// addDrivers enables the add-ons that install the drivers.
+func addDrivers(cfg *clusterconfig.Cluster, drivers []driver) {
+	for _, d := range drivers {
+		if d.addon != "" && !slices.Contains(cfg.Addons, d.addon) {
+			cfg.Addons = append(slices.Clone(cfg.Addons), d.addon)
+		}
+	}
 }
 
 // findDriver resolves an add-on name or the path of a driver definition file.

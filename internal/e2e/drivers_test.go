@@ -28,7 +28,7 @@ func TestDriversOfASuite(t *testing.T) {
 	} {
 		made := &clusterconfig.Cluster{}
 		r := (&Runner{}).newRun(Options{Suite: "csi", CSIDrivers: test.named, Target: Target{Create: []*clusterconfig.Cluster{made}}})
-		defer clean(r.earlyCreate, r.cleanups)
+		defer r.clean()
 		if err := r.findSuite(t.Context(), nil); err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +66,7 @@ func TestBadDrivers(t *testing.T) {
 	} {
 		r := (&Runner{}).newRun(Options{Suite: test.suite, CSIDrivers: []string{test.driver}})
 		err := r.findSuite(t.Context(), nil)
-		clean(r.earlyCreate, r.cleanups)
+		r.clean()
 		if failure.Code(err) != failure.CodeUsage || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: err = %v", name, err)
 		}

@@ -21,6 +21,8 @@ type Options struct {
 	// Suite is a built-in suite name or the directory of a Go package.
 	Suite  string
 	Filter report.Filter
+	// Shard, if set, selects one shard of the specs. The run fills in its Plan.
+	Shard *report.Shard
 	// Tags are the build tags for a Go package.
 	Tags []string
 	// Args are the user's arguments for the test binary.
@@ -78,6 +80,9 @@ type Target struct {
 	Kubeconfig string // path to the kubeconfig of any cluster
 	// Create lists the clusters to create for the run and delete afterwards.
 	Create []*clusterconfig.Cluster
+	// Another, if set, lets the run decide how many clusters to create. It returns the configuration
+	// of the only cluster in Create under another name.
+	Another func(name string) (*clusterconfig.Cluster, error)
 	// From, if set, is the snapshot to create the clusters from.
 	From *snapshotfmt.Snapshot
 	// Components lists the user's own builds, such as a kubelet, to install in the new clusters.
@@ -108,6 +113,7 @@ type Planned struct {
 	// LeftOut lists the suite's specs that cannot run on kluster.
 	LeftOut  []report.Spec
 	Estimate time.Duration // 0 if unknown
+	Clusters int           // the number of clusters that the run would create
 
 	expected expect.Table // known failures that apply to Suite; used by matrix runs
 }

@@ -37,17 +37,23 @@ func (r *run) createEarly(ctx context.Context, _ status.Step) error {
 // filter that matches nothing. If so, cluster creation waits until the specs are listed.
 func mayFailPlanning(opt Options, suite plan.Suite, record *Record) bool {
 	f := opt.Filter
-	return suite.Program == plan.Package || record != nil || opt.Expectations != nil ||
+	return suite.Program == plan.Package || record != nil || opt.Expectations != nil || opt.Shard != nil ||
 		f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0 || len(opt.Args) > 0
 }
 
-// ensureClusters creates the run's temporary clusters. If createEarly is already creating them, it
-// waits for them instead.
+// ensureClusters creates the temporary clusters that createEarly did not, and waits for those that it did.
 func (r *run) ensureClusters(ctx context.Context, _ status.Step) error {
-	if r.earlyCreate != nil {
-		return r.earlyCreate.Wait()
+	if err := r.awaitEarlyCreate(); err != nil || len(r.opt.Create) == 0 {
+		return err
 	}
 	return r.createClusters(ctx)
+}
+
+func (r *run) awaitEarlyCreate() error {
+	if r.earlyCreate == nil {
+		return nil
+	}
+	return r.earlyCreate.Wait()
 }
 
 // buildStep tracks the progress of building the test binaries. It calls nearlyDone once, when the

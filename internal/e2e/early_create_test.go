@@ -48,7 +48,7 @@ func TestClusterIsCreatedDuringPlanning(t *testing.T) {
 			if err := x.ensureClusters(t.Context(), nil); err != nil || len(x.clusters) != 1 {
 				t.Errorf("clusters %v, err %v", x.clusters, err)
 			}
-			clean(x.earlyCreate, x.cleanups)
+			x.clean()
 			if !slices.Equal(clusters.created, []string{"c"}) || !slices.Equal(clusters.deleted, []string{"c"}) {
 				t.Errorf("created %v, deleted %v", clusters.created, clusters.deleted)
 			}
@@ -72,7 +72,7 @@ func TestEarlyCreateIsCanceled(t *testing.T) {
 	if err := x.createEarly(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
-	clean(x.earlyCreate, x.cleanups)
+	x.clean()
 	if err := x.earlyCreate.Wait(); !errors.Is(err, context.Canceled) {
 		t.Errorf("the create ended with %v", err)
 	}

@@ -52,6 +52,22 @@ func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 	return checkNoStandIns(r.opt, r.parts)
 }
 
+// dropSpecsOfStandIns leaves out the specs that cannot pass with the stand-ins among the test images.
+func (r *run) dropSpecsOfStandIns(context.Context, status.Step) error {
+	if r.record != nil {
+		return nil
+	}
+	for _, need := range plan.Load().NeedUpstream {
+		isStandIn := func(p report.Part) bool { return p.Name == need.Image && p.StandIn != "" }
+		if slices.ContainsFunc(r.parts, isStandIn) {
+			r.suite.LeftOut = append(r.suite.LeftOut, need.LeftOut)
+			r.filter.Skip = append(r.filter.Skip, need.Match)
+			r.dropExcluded(&r.binaries[0])
+		}
+	}
+	return nil
+}
+
 // placedPart returns the report entry for an image in a kluster cluster. It checks the digest,
 // because a mirror or KLUSTER_PINS can supply an image that differs from upstream's.
 func placedPart(image testimages.Placed) report.Part {

@@ -3,16 +3,30 @@ package e2e
 import (
 	"context"
 	"runtime"
+	"slices"
 
 	"github.com/kluster-project/kluster/e2e/plan"
+	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 const (
 	// procsPerCPU is the number of parallel specs per CPU. Specs spend most of their time waiting. On
 	// two CPUs, 8 processes took half as long as 4, and 12 were no faster than 8.
 	procsPerCPU = 4
+	// busyProcsPerCPU replaces procsPerCPU if the specs that wait longest have their own processes.
+	busyProcsPerCPU = 3
+	// longProcsPerCPU limits those processes, because their pods and probes need some CPU time too.
+	longProcsPerCPU = 12
 	// memoryPerProc allows for a test process, its spec's pods, and a share of the nodes' own memory.
 	memoryPerProc = 512 << 20
+	// memoryPerLongSpec allows for a test process and a pod.
+	memoryPerLongSpec = 256 << 20
+	// memoryPerWorker is what a worker of an additional cluster needs while Serial specs run on it.
+	memoryPerWorker = 384 << 20
 	// maxAutoProcs is the number that Kubernetes' own parallel runs default to.
 	maxAutoProcs = 25
 )
@@ -36,8 +50,18 @@ func capacityOf(ctx context.Context, runs *Runner, opt Options, suite plan.Suite
 	return capacity{cpus: host.CPUs, memory: host.Memory}
 }
 
-// procsOf returns the number of test processes per cluster. All clusters share the machine.
-func procsOf(opt Options, suite plan.Suite, machine capacity) int {
+// take reserves memory for up to n things of the given size, and returns how many fit.
+func (c *capacity) take(n int, size int64) int {
+	if c.memory == 0 {
+		return n
+	}
+	n = min(n, int(c.memory/size))
+	c.memory = max(1, c.memory-int64(n)*size) // 0 would mean unknown
+	return n
+}
+
+// fixedProcs returns the number of test processes per cluster, or 0 if it depends on the machine.
+func fixedProcs(opt Options, suite plan.Suite) int {
 	switch {
 	case suite.Program == plan.CRI: // container and image specs interfere with each other
 		return 1
@@ -46,10 +70,29 @@ func procsOf(opt Options, suite plan.Suite, machine capacity) int {
 	case suite.Program == plan.Package: // a package's specs may share state
 		return 1
 	}
-	total := procsPerCPU * machine.cpus
-	if machine.memory > 0 {
-		total = min(total, int(machine.memory/memoryPerProc))
+	return 0
+}
+
+// podCostOf estimates the CPU time that a pod costs in the run's clusters, relative to containerd and
+// one control plane. An overloaded host makes probes fail and API servers miss their health checks.
+func podCostOf(opt Options, clusters []*target) float64 {
+	controlPlanes := 0
+	if len(opt.Create) > 0 {
+		controlPlanes = controlPlanesOf(opt.Create[0])
+	} else if len(clusters) > 0 {
+		isControlPlane := func(n report.Node) bool { return n.Role == string(nodespec.RoleControlPlane) }
+		controlPlanes = len(xslices.Filter(clusters[0].facts.Nodes, isControlPlane))
 	}
-	perCluster := total / max(1, len(opt.Create))
-	return min(max(2, perCluster), maxAutoProcs)
+	cost := 1.0
+	if controlPlanes > 1 {
+		cost += 0.5
+	}
+	if slices.Contains(runtimesOf(opt, clusters), cri.CRIDockerd) {
+		cost += 0.5
+	}
+	return cost
+}
+
+func controlPlanesOf(cfg *clusterconfig.Cluster) int {
+	return len(xslices.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return n.Role != nodespec.RoleWorker }))
 }

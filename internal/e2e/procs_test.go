@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/e2e/plan"
+	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -35,7 +36,8 @@ func TestProcsFollowTheEngine(t *testing.T) {
 			runs := &Runner{Clusters: onEngine{host: provider.Host{CPUs: tc.cpus, Memory: tc.gibibytes << 30}}}
 			opt := Options{Procs: tc.flag, Target: Target{Create: make([]*clusterconfig.Cluster, tc.clusters)}}
 			machine := capacityOf(t.Context(), runs, opt, plan.Suite{})
-			if got := procsOf(opt, plan.Suite{}, machine); got != tc.want {
+			s := newSchedule(opt, plan.Suite{}, runner.Plan{}, nil, machine, 1)
+			if got := s.procsEach(tc.clusters); got != tc.want {
 				t.Errorf("got %d processes, want %d", got, tc.want)
 			}
 		})

@@ -24,7 +24,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/component"
 )
@@ -54,13 +53,15 @@ type Record struct {
 	Filter     report.Filter `json:"filter"`
 	Kubernetes string        `json:"kubernetes,omitempty"`
 	Seed       int64         `json:"seed"`
+	// Shard is set if the run covers only one shard of the suite.
+	Shard *report.Shard `json:"shard,omitempty"`
 	// Components holds the names and digests of the binaries given with --component.
 	Components string `json:"components,omitempty"`
 	// Clusters lists the clusters under test. It is empty if the suite creates its own.
 	Clusters []recordedCluster `json:"clusters,omitempty"`
 	// LeftOut lists the suite's specs that cannot run on kluster.
 	LeftOut []report.Spec `json:"leftOut,omitempty"`
-	// Parts lists the shards of the run.
+	// Parts says which specs run on which cluster.
 	Parts []recordedPart `json:"parts,omitempty"`
 }
 
@@ -78,14 +79,18 @@ type recordedCluster struct {
 	CA string `json:"ca,omitempty"`
 }
 
-// recordedPart is a shard: the specs of one test binary that run on one cluster.
+// recordedPart holds the specs of one test binary that run on one cluster.
 type recordedPart struct {
 	Program string      `json:"program,omitempty"` // the binary's report subdirectory, if any
 	Cluster string      `json:"cluster,omitempty"`
 	Dir     string      `json:"dir,omitempty"` // relative to the report directory
 	Plan    runner.Plan `json:"plan"`
-	// Exact selects the specs by name. It is set if the filter also matches specs outside this shard.
+	// Exact selects the specs by name. It is set if the filter also matches specs outside this part.
 	Exact bool `json:"exact,omitempty"`
+}
+
+func (p recordedPart) hasParallelSpecs() bool {
+	return slices.ContainsFunc(p.Plan.Specs, func(s runner.Spec) bool { return !s.Serial })
 }
 
 // LoadRecord reads the run record in dir.
@@ -144,11 +149,16 @@ func (x *Record) facts() []setting {
 	for _, c := range x.Clusters {
 		names, nodes, configurations = append(names, c.describe()), append(nodes, c.Nodes), append(configurations, short(c.Configuration))
 	}
+	shard := "none"
+	if x.Shard != nil {
+		shard = x.Shard.String()
+	}
 	return []setting{
 		{"suite", x.Suite},
 		{"--label-filter", quoteAll([]string{x.Filter.Labels})},
 		{"--focus", quoteAll(x.Filter.Focus)},
 		{"--skip", quoteAll(x.Filter.Skip)},
+		{"--shard", shard},
 		{"test arguments", quoteAll(x.Args)},
 		{"--seed", strconv.FormatInt(x.Seed, 10)},
 		{"cluster", strings.Join(names, ", ")},
@@ -184,7 +194,7 @@ func (c recordedCluster) describe() string {
 func recordOf(opt Options, kubernetes string, configurations map[*clusterconfig.Cluster]string, components component.Binaries) (*Record, error) {
 	x := &Record{
 		Begun: time.Now(), Flags: opt.Flags, Args: opt.Args, Suite: opt.Suite, Filter: opt.Filter,
-		Kubernetes: kubernetes, Seed: opt.Seed, Components: describeComponents(components),
+		Kubernetes: kubernetes, Seed: opt.Seed, Shard: opt.Shard, Components: describeComponents(components),
 	}
 	var err error
 	if strings.ContainsRune(x.Suite, filepath.Separator) || x.Suite == "." {
@@ -217,8 +227,8 @@ func clustersToCreate(opt Options, configurations map[*clusterconfig.Cluster]str
 }
 
 func nodesOf(cfg *clusterconfig.Cluster) string {
-	workers := len(xslices.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return n.Role == nodespec.RoleWorker }))
-	return status.Count(len(cfg.Nodes)-workers, "control plane") + " and " + status.Count(workers, "worker")
+	controlPlanes := controlPlanesOf(cfg)
+	return status.Count(controlPlanes, "control plane") + " and " + status.Count(len(cfg.Nodes)-controlPlanes, "worker")
 }
 
 func digest(data []byte) string {
@@ -280,9 +290,6 @@ func (r *run) finishIfComplete(context.Context, status.Step) error {
 // original split, even if its clusters were recreated.
 func (r *run) assignSpecs(context.Context, status.Step) error {
 	r.opt.Seed = cmp.Or(r.opt.Seed, time.Now().Unix())
-	if err := r.findTimings(); err != nil {
-		r.runner.Reporter.Note("cannot read spec timings from earlier runs: %v", err)
-	}
 	x, err := recordOf(r.opt, r.version, r.configurations, r.components)
 	if err != nil {
 		return err
@@ -292,28 +299,33 @@ func (r *run) assignSpecs(context.Context, status.Step) error {
 	}
 	if r.record != nil {
 		x.Begun, x.Flags, x.Parts, x.LeftOut = r.record.Begun, r.record.Flags, r.record.Parts, r.record.LeftOut
+		x.Shard = r.record.Shard
 	} else {
-		x.Parts, x.LeftOut = shardsOf(r.procs, r.binaries, r.timings, r.clusters), r.leftOut
+		x.Parts, x.LeftOut = r.split(), r.leftOut
 	}
 	r.record, r.recordSaved = x, true
 	return x.write(r.opt.Dir)
 }
 
-// shardsOf splits each test binary's specs across the clusters.
-func shardsOf(procs int, binaries []binary, timings map[string]float64, clusters []*target) []recordedPart {
+// split divides each test binary's specs among the clusters.
+func (r *run) split() []recordedPart {
 	var parts []recordedPart
-	for _, p := range binaries {
-		if len(clusters) < 2 {
-			part := recordedPart{Program: p.name, Dir: p.name, Plan: p.plan}
-			for _, t := range clusters {
+	for _, p := range r.binaries {
+		if len(r.clusters) < 2 {
+			part := recordedPart{Program: p.name, Dir: p.name, Plan: p.plan, Exact: r.opt.Shard != nil}
+			for _, t := range r.clusters {
 				part.Cluster = t.name
 			}
 			parts = append(parts, part)
 			continue
 		}
-		shards := p.plan.Shards(slices.Repeat([]int{procs}, len(clusters)), timings)
-		for i, t := range clusters {
-			parts = append(parts, recordedPart{Program: p.name, Cluster: t.name, Dir: filepath.Join(p.name, t.name), Plan: shards[i], Exact: true})
+		plans := r.schedule.split(p.plan, len(r.clusters))
+		for i, t := range r.clusters {
+			dir := filepath.Join(p.name, t.name)
+			if i == 0 && r.opt.Another != nil {
+				dir = p.name // the user did not ask for several clusters, and expects the files here
+			}
+			parts = append(parts, recordedPart{Program: p.name, Cluster: t.name, Dir: dir, Plan: plans[i], Exact: true})
 		}
 	}
 	return slices.DeleteFunc(parts, func(p recordedPart) bool { return len(p.Plan.Specs) == 0 })

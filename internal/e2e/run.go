@@ -26,7 +26,7 @@ type run struct {
 
 	suite       plan.Suite
 	filter      report.Filter
-	procs       int    // test processes per cluster
+	schedule    schedule
 	version     string // Kubernetes version of the test binaries
 	binaries    []binary
 	leftOut     []report.Spec // specs that cannot run on kluster
@@ -40,8 +40,7 @@ type run struct {
 	// configurations caches a digest of each cluster configuration in Options.Create.
 	configurations map[*clusterconfig.Cluster]string
 	list           []string // upstream's conformance spec list; nil for Go packages
-	timings        map[string]float64
-	display        Shown // nil if there is no progress display
+	display        Shown    // nil if there is no progress display
 	clusters       []*target
 	components     component.Binaries
 	warned         []string // preflight warnings already reported
@@ -64,9 +63,11 @@ var (
 	finding = []step{
 		{"", (*run).findSuite},
 		{"", (*run).validate},
+		{"", (*run).recallClusters},
 		{"", (*run).checkSameRun},
 		{"", (*run).finishIfComplete},
 		{"", (*run).findVersion},
+		{"", (*run).checkVersion},
 		{"", (*run).checkSameRun},
 	}
 	checking = []step{{"", (*run).preflightFirst}, {"", (*run).openComponents}}
@@ -75,11 +76,17 @@ var (
 		{"", (*run).createEarly},
 		{"Listing specs", (*run).listSpecs},
 		{"", (*run).expect},
+		{"", (*run).selectShard},
+		{"", (*run).makeSchedule},
+		{"", (*run).chooseClusters},
 	}
 	running = []step{
+		{"", (*run).finishIfEmpty},
 		{"", (*run).ensureClusters},
 		{"", (*run).recordReplaced},
 		{"Loading test images", (*run).loadImages},
+		{"", (*run).dropSpecsOfStandIns},
+		{"", (*run).finishIfEmpty},
 		{"Checking nodes and images", (*run).preflight},
 		{"", (*run).prepareCRINode},
 		{"", (*run).assignSpecs},
@@ -94,11 +101,14 @@ func (r *Runner) newRun(opt Options) *run {
 // Plan returns the specs that a run would execute, without starting anything on a cluster.
 func (r *Runner) Plan(ctx context.Context, opt Options) (Planned, error) {
 	x := r.newRun(opt)
-	defer clean(x.earlyCreate, x.cleanups)
+	defer x.clean()
 	if err := x.do(ctx, slices.Concat(finding, planning)); err != nil {
 		return Planned{}, err
 	}
-	return Planned{Suite: x.suite, Specs: plannedSpecs(x.binaries), All: allNames(x.binaries), LeftOut: x.leftOut, Estimate: x.estimate()}, nil
+	return Planned{
+		Suite: x.suite, Specs: plannedSpecs(x.binaries), All: allNames(x.binaries), LeftOut: x.leftOut,
+		Estimate: x.estimate(), Clusters: len(x.opt.Create),
+	}, nil
 }
 
 // Run runs a suite and writes the reports to Options.Dir. Once specs have started, it returns a
@@ -106,7 +116,7 @@ func (r *Runner) Plan(ctx context.Context, opt Options) (Planned, error) {
 func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 	x := r.newRun(opt)
 	x.starts = true
-	defer clean(x.earlyCreate, x.cleanups)
+	defer x.clean()
 	err := x.do(ctx, slices.Concat([]step{{"", (*run).openReportDir}}, finding, checking, planning, running))
 	err = resumable(x.opt, x.recordSaved, x.report, err)
 	if x.report == nil {
@@ -116,8 +126,9 @@ func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 		r.Reporter.Note("the report's image list may be incomplete: %v", notListed)
 	}
 	x.report.Parts = xslices.Distinct(append(x.report.Parts, x.parts...))
+	x.report.Shard = x.opt.Shard
 	if x.record != nil {
-		x.report.Specs = append(x.report.Specs, x.record.LeftOut...)
+		x.report.Specs, x.report.Shard = append(x.report.Specs, x.record.LeftOut...), x.record.Shard
 	}
 	x.opt.Expectations.Apply(x.report)
 	if err = errors.Join(err, writeReports(x.opt.Dir, x.report)); err != nil || opt.Certification == nil {
@@ -152,12 +163,12 @@ func (r *run) do(ctx context.Context, steps []step) error {
 	return nil
 }
 
-func clean(earlyCreate *earlyCreate, cleanups *cleanups) {
-	if earlyCreate != nil {
-		earlyCreate.cancel()
-		_ = earlyCreate.Wait() // ensureClusters reports the error if the clusters were needed
+func (r *run) clean() {
+	if r.earlyCreate != nil {
+		r.earlyCreate.cancel()
+		_ = r.earlyCreate.Wait() // ensureClusters reports the error if the clusters were needed
 	}
-	cleanups.run()
+	r.cleanups.run()
 }
 
 func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
@@ -182,7 +193,6 @@ func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
 // listSpecs lists the specs that each test binary would run and checks them against the suite
 // definition.
 func (r *run) listSpecs(ctx context.Context, _ status.Step) error {
-	r.procs = procsOf(r.opt, r.suite, capacityOf(ctx, r.runner, r.opt, r.suite))
 	asked, err := resolveFilter(ctx, r)
 	if err != nil {
 		return err
@@ -197,6 +207,9 @@ func (r *run) listSpecs(ctx context.Context, _ status.Step) error {
 			return err
 		}
 		r.dropExcluded(p)
+		for _, name := range heavySpecs(r.suite, p.plan) {
+			p.plan.Specs[slices.Index(p.plan.Names(), name)].Serial = true
+		}
 	}
 	r.filter = r.suite.Runnable(asked)
 	if r.record != nil {

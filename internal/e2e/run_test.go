@@ -92,3 +92,41 @@ func TestEmptyFilterResultCreatesNoCluster(t *testing.T) {
 		t.Errorf("created %v", clusters.created)
 	}
 }
+
+// The suite has two specs, so the third shard is empty.
+func TestShardsRunAndMerge(t *testing.T) {
+	t.Setenv("WANT_CLUSTER", "c")
+	r, clusters := newRunner(t)
+	var dirs []string
+	for index := 1; index <= 3; index++ {
+		opt := Options{Suite: specs, Dir: t.TempDir(), Target: toCreate("c"), Shard: &report.Shard{Index: index, Count: 3}}
+		got, err := r.Run(t.Context(), opt)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s := got.Summarize(); s.Planned > 1 || s.Verdict == report.VerdictIncomplete {
+			t.Errorf("shard %d: got %+v, want at most one spec, which ran", index, s)
+		}
+		dirs = append(dirs, opt.Dir)
+	}
+	if len(clusters.created) != 2 {
+		t.Errorf("created %v, want a cluster for each shard with specs", clusters.created)
+	}
+
+	resumed := Options{Suite: specs, Dir: dirs[0], Target: toCreate("c"), Resume: true, Shard: &report.Shard{Index: 2, Count: 3}}
+	if _, err := r.Run(t.Context(), resumed); err == nil || !strings.Contains(err.Error(), "with --shard 1/3, not 2/3") {
+		t.Errorf("resuming as another shard: got error %v", err)
+	}
+	resumed.Shard.Index = 1
+	if _, err := r.Run(t.Context(), resumed); err != nil {
+		t.Fatal(err)
+	}
+
+	merged, err := Merge(MergeOptions{Shards: dirs, Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if s := merged.Summarize(); s.Planned != 2 || s.Passed != 1 || s.Failed != 1 {
+		t.Errorf("got %+v, want one passed and one failed spec", s)
+	}
+}

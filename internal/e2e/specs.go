@@ -15,41 +15,52 @@ import (
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/e2e/timings"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // timingsDir returns the directory that stores the spec durations measured on this host.
 func timingsDir(runs *Runner) string { return filepath.Join(runs.CacheDir, "timings") }
 
-func (r *run) findTimings() error {
+// secondsOf returns the expected duration of each planned spec that the table knows.
+func secondsOf(p runner.Plan, table timings.Table) map[string]float64 {
+	known := table.Seconds()
+	seconds := map[string]float64{}
+	for _, spec := range p.Specs {
+		for _, name := range []string{plan.Renamed(spec.Name), spec.Name} {
+			if took, ok := known[name]; ok {
+				seconds[spec.Name] = took
+			}
+		}
+	}
+	return seconds
+}
+
+func (r *run) makeSchedule(ctx context.Context, _ status.Step) error {
 	table, err := timings.For(timingsDir(r.runner), r.version)
-	r.timings = table.Seconds()
-	return err
+	if err != nil {
+		r.runner.Reporter.Note("cannot read spec timings from earlier runs: %v", err)
+	}
+	whole := runner.Plan{Specs: plannedSpecs(r.binaries)}
+	machine := capacityOf(ctx, r.runner, r.opt, r.suite)
+	r.schedule = newSchedule(r.opt, r.suite, whole, secondsOf(whole, table), machine, podCostOf(r.opt, r.clusters))
+	return nil
 }
 
 // estimate returns the expected duration of the specs, or 0 if it is unknown.
 func (r *run) estimate() time.Duration {
-	if err := r.findTimings(); err != nil || len(r.timings) == 0 {
-		return r.suite.Estimate
+	switch {
+	case r.schedule.isTimed():
+		return r.schedule.duration(max(1, len(r.opt.Create)))
+	case r.opt.Shard != nil:
+		return 0
 	}
-	work := timings.Work{Procs: r.procs}
-	for _, s := range plannedSpecs(r.binaries) {
-		seconds, known := r.timings[s.Name]
-		switch {
-		case !known:
-			return r.suite.Estimate
-		case s.Serial:
-			work.Serial = append(work.Serial, seconds)
-		default:
-			work.Parallel = append(work.Parallel, seconds)
-		}
-	}
-	return work.Left()
+	return r.suite.Estimate
 }
 
 // runSpecs runs the planned specs across the clusters.
 func (r *run) runSpecs(ctx context.Context, _ status.Step) error {
 	if r.opt.Show != nil {
-		r.display = r.opt.Show(r.timings)
+		r.display = r.opt.Show(r.schedule.seconds)
 		defer r.display.Close()
 	}
 	if r.opt.Timeout > 0 {
@@ -97,7 +108,7 @@ func (r *run) runBinaries(ctx context.Context) error {
 func (r *run) optionsOf(p binary) runner.Options {
 	o := runner.Options{
 		Program: p.Program, Suite: r.suite.Name, Dir: filepath.Join(r.opt.Dir, p.name), Resume: r.opt.Resume,
-		Filter: r.filter, Plan: p.plan, Procs: r.procs, Seed: r.opt.Seed, Deadline: r.deadline,
+		Filter: r.filter, Plan: p.plan, Long: r.schedule.long, Seed: r.opt.Seed, Deadline: r.deadline,
 		RerunFailed: r.opt.RerunFailed, Parts: r.parts, Lock: r.lock, Kill: r.opt.Kill,
 	}
 	if r.opt.Certification != nil {
@@ -109,9 +120,10 @@ func (r *run) optionsOf(p binary) runner.Options {
 	return o
 }
 
-// runBinary runs a test binary's shards in parallel, each on its own cluster.
+// runBinary runs a test binary's parts in parallel, each on its own cluster.
 func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*report.Report, error) {
 	whole := r.optionsOf(p)
+	whole.Procs = r.schedule.procsEach(len(xslices.Filter(parts, recordedPart.hasParallelSpecs)))
 	var all []runner.Options
 	for _, part := range parts {
 		o := whole
@@ -120,6 +132,9 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 			if err := attach(ctx, r.runner, r.opt, r.suite, r.display, r.keeper, &o, r.clusters[i]); err != nil {
 				return nil, err
 			}
+			if isAdded := i > 0 && r.opt.Another != nil; isAdded && !r.opt.KeepFailed {
+				o.Finished = func() { r.clusters[i].remove(status.Discard) } // even an idle cluster needs CPU time
+			}
 		}
 		o.Args = slices.Concat(o.Args, r.opt.Args) // last, so that they override kluster's
 		all = append(all, o)
@@ -127,7 +142,7 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 	return runner.RunAll(ctx, whole.Dir, all)
 }
 
-// attach configures a shard to use its cluster, and sets up monitoring and the collection of
+// attach configures a part to use its cluster, and sets up monitoring and the collection of
 // diagnostics.
 func attach(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, display Shown, keeper *keeper, part *runner.Options, t *target) error {
 	part.Cluster, part.Clusters = t.name, []report.Cluster{t.facts}

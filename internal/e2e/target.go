@@ -11,8 +11,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -40,6 +42,8 @@ type target struct {
 	client     kubernetes.Interface
 	env        []string       // for the suite's processes
 	facts      report.Cluster // set by the preflight checks
+	// remove deletes a temporary cluster, unless it has been called before.
+	remove func(status.Reporter)
 	// exec runs a command in a node. It is nil for external clusters.
 	exec func(ctx context.Context, node string, argv []string, stdout io.Writer) error
 }
@@ -164,39 +168,58 @@ func invalidKubeconfig(path string, err error) error {
 	return usageError(fmt.Errorf("kubeconfig %s: %w", path, err), "specify a valid kubeconfig with a current context")
 }
 
-// createClusters creates the run's temporary clusters and schedules their deletion.
-func (r *run) createClusters(ctx context.Context) error {
-	if len(r.opt.Create) == 0 {
-		return nil
+// createsAtOnce returns how many clusters to create concurrently.
+func (r *run) createsAtOnce(ctx context.Context) int {
+	const cpusPerCreate = 2
+	if r.opt.From != nil {
+		return 1 // they would share the snapshot's reader
 	}
+	return max(1, capacityOf(ctx, r.runner, r.opt, r.suite).cpus/cpusPerCreate)
+}
+
+// createClusters creates those of Options.Create that r.clusters lacks, and schedules their deletion.
+func (r *run) createClusters(ctx context.Context) error {
 	dir, err := r.cleanups.tempDir()
 	if err != nil {
 		return err
 	}
 	// Leave the user's kubeconfig alone, since only this run uses these clusters.
 	kubeconfig := filepath.Join(dir, "config")
-	// Create the clusters one at a time, because each creation uses every CPU.
-	for i, cfg := range r.opt.Create {
+	var options []create.Options
+	for i := len(r.clusters); i < len(r.opt.Create); i++ {
 		if err := removeLeftover(ctx, r.runner, r.opt, r.record, r.cleanups, i, kubeconfig); err != nil {
 			return err
 		}
-		if cfg, err = r.withSuiteImages(ctx, cfg); err != nil {
-			return err
-		}
-		t, err := r.createCluster(ctx, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From})
+		cfg, err := r.withSuiteImages(ctx, r.opt.Create[i])
 		if err != nil {
 			return err
 		}
-		if err := reserveProxyCPU(ctx, t.client); err != nil {
-			return err
-		}
-		r.clusters = append(r.clusters, t)
+		options = append(options, create.Options{Config: cfg, Wait: createWait, Kubeconfig: kubeconfig, From: r.opt.From})
 	}
+
+	created := make([]*target, len(options))
+	group, each := errgroup.WithContext(ctx)
+	group.SetLimit(r.createsAtOnce(ctx))
+	for i, opt := range options {
+		group.Go(func() (err error) {
+			if created[i], err = r.createCluster(each, opt); err != nil {
+				return err
+			}
+			return reserveProxyCPU(each, created[i].client)
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	r.clusters = append(r.clusters, created...)
 	return nil
 }
 
 // createCluster creates one cluster with the run's components, and schedules its deletion.
 func (r *run) createCluster(ctx context.Context, opt create.Options) (*target, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
 	name := opt.Config.Name
 	r.cleanups.add(warnIfKilled(r.runner, r.opt, name))
 	// If Create fails, do not delete the cluster. Create cleans up after itself, and the name
@@ -204,13 +227,22 @@ func (r *run) createCluster(ctx context.Context, opt create.Options) (*target, e
 	if _, err := r.runner.Clusters.Create(ctx, opt); err != nil {
 		return nil, err
 	}
-	r.cleanups.add(func() { deleteCluster(context.WithoutCancel(ctx), r.runner, name, opt.Kubeconfig) })
+	var once sync.Once
+	remove := func(progress status.Reporter) {
+		once.Do(func() { deleteCluster(context.WithoutCancel(ctx), r.runner, progress, name, opt.Kubeconfig) })
+	}
+	r.cleanups.add(func() { remove(r.runner.Reporter) })
 	if len(r.components) > 0 {
 		if err := r.runner.Clusters.SetComponents(ctx, name, r.components); err != nil {
 			return nil, err
 		}
 	}
-	return klusterTarget(ctx, r.runner, r.cleanups, name)
+	t, err := klusterTarget(ctx, r.runner, r.cleanups, name)
+	if err != nil {
+		return nil, err
+	}
+	t.remove = remove
+	return t, nil
 }
 
 // removeLeftover deletes the cluster that a killed run left behind. It checks the cluster's
@@ -292,10 +324,10 @@ func (r *run) imageSpec(cfg *clusterconfig.Cluster, versions cri.Versions) nodei
 // removeTimeout is the timeout for deleting a cluster after the run.
 const removeTimeout = time.Minute
 
-func deleteCluster(ctx context.Context, runs *Runner, name, kubeconfig string) {
+func deleteCluster(ctx context.Context, runs *Runner, progress status.Reporter, name, kubeconfig string) {
 	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
 	defer cancel()
-	step := runs.Reporter.Step("Deleting cluster "+name, 0)
+	step := progress.Step("Deleting cluster "+name, 0)
 	_, err := runs.Clusters.Delete(ctx, name, kubeconfig)
 	step.End(err)
 	if err != nil {

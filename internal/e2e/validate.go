@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"golang.org/x/mod/semver"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/e2e/plan"
@@ -29,6 +30,19 @@ func (r *run) validate(context.Context, status.Step) error {
 		}
 	}
 	return nil
+}
+
+// firstSupported is the first Kubernetes version whose e2e.test uses Ginkgo 2.
+const firstSupported = "v1.25"
+
+// checkVersion rejects a version whose e2e.test kluster cannot run, before it is built.
+func (r *run) checkVersion(context.Context, status.Step) error {
+	if r.suite.Program != plan.Stock || semver.Compare(semver.MajorMinor(r.version), firstSupported) >= 0 {
+		return nil
+	}
+	err := fmt.Errorf("cannot run suite %s on Kubernetes %s: its e2e.test uses Ginkgo 1, "+
+		"which lacks the JSON reports that kluster plans and records runs with", r.suite.Name, r.version)
+	return usageError(err, "use Kubernetes "+firstSupported+" or later, or run your own suite: kluster e2e run DIR")
 }
 
 // schedulable returns the number of nodes that would accept a pod without tolerations.

@@ -13,5 +13,6 @@ type app struct{ *command.App }
 // New returns the "e2e" command.
 func New(all *command.App) *cobra.Command {
 	a := &app{all}
-	return command.NewGroupCmd("e2e", "Run e2e tests and compare their reports", newE2ERunCmd(a, runE2E), newE2EMatrixCmd(a, runE2EMatrix), newE2ECompareCmd(a))
+	return command.NewGroupCmd("e2e", "Run e2e tests and compare their reports",
+		newE2ERunCmd(a, runE2E), newE2EMatrixCmd(a, runE2EMatrix), newE2EMergeCmd(a), newE2ECompareCmd(a))
 }

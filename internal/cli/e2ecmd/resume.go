@@ -20,7 +20,7 @@ var (
 	runFlags = []string{
 		"focus", "skip", "label-filter", "procs", "seed", "timeout", "rerun-failed", "allow-flaky", "resume", "dry-run",
 		"report-dir", "output", "clusters", "certification-bundle", "product", "keep-namespace-on-failure", "expectations", "quiet", "verbose",
-		"keep-failed", "encrypt",
+		"keep-failed", "encrypt", "shard",
 	}
 	// invocationFlags lists the flags that affect only this invocation and are not saved for
 	// --resume.

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -20,16 +19,13 @@ import (
 	"github.com/kluster-project/kluster/e2e/progress"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
-	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/component"
 	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -63,10 +59,13 @@ report.html, report.json, junit.xml and a directory of diagnostics for each fail
 Suites: smoke, conformance, node-conformance, networkpolicy, sig-*, csi, cri, upgrade, kluster.
 
 Test binaries and images match the cluster's Kubernetes version and are cached; no registry is
-needed. Parallel specs run first, starting with the slowest. Serial specs run last.
+needed. Long specs start first, and Serial specs run last.
 
 The suite runs on the current cluster unless --cluster, --kubeconfig or --create is set. --create
-uses a temporary cluster, and --from restores that cluster from a snapshot.
+uses a temporary cluster, and --from restores that cluster from a snapshot. If it saves time,
+--create adds clusters that run the Serial specs meanwhile; --clusters sets their number.
+
+--shard splits a suite over CI jobs. Combine their reports with "kluster e2e merge".
 
 --focus and --skip take part of a spec's name, or a regular expression. Arguments after "--" go to
 the test binary.
@@ -146,7 +145,8 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 	f.StringVar(&opts.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` of an external cluster")
 	f.BoolVar(&opts.create, "create", false, "run on a temporary cluster")
 	f.StringVar(&opts.flags.Name, "name", "e2e", "with --create: cluster name")
-	f.IntVar(&opts.clusters, "clusters", 1, "with --create: number of clusters to shard across")
+	f.IntVar(&opts.clusters, "clusters", 0, "with --create: number of clusters (default: the fastest)")
+	f.Var(shardFlag{&opts.Shard}, "shard", "run only one shard of the specs, such as 2/4")
 	f.StringVar(&opts.flags.Runtime, "runtime", "", "with --create: container runtime, optionally @VERSION")
 	f.StringVar(&opts.flags.OCIRuntime, "oci-runtime", "", "with --create: OCI runtime, optionally @VERSION")
 	f.StringVar(&opts.Dir, "report-dir", "", "report `DIR` (default: kluster-e2e-SUITE-TIME)")
@@ -299,7 +299,7 @@ func (o *e2eRunOptions) check(cmd *cobra.Command) error {
 		return command.UsageError(cmd, "--keep-namespace-on-failure cannot be used with --create, which deletes the cluster; run kluster create first")
 	case len(o.Tags) > 0 && o.Suite != dirOf(o.Suite):
 		return command.UsageError(cmd, "--tags requires the directory of a Go package")
-	case o.clusters < 1:
+	case cmd.Flags().Changed("clusters") && o.clusters < 1:
 		return command.UsageError(cmd, "--clusters %d: must be at least 1", o.clusters)
 	case (o.bundle == "") != (o.product == ""):
 		return command.UsageError(cmd, "--certification-bundle and --product must be used together")
@@ -420,64 +420,6 @@ func (s *specDisplay) Close() {
 	s.Display.Close()
 }
 
-// resolveTarget finds the existing cluster to run on, or resolves the configuration of the clusters
-// to create.
-func resolveTarget(ctx context.Context, a *app, env *cluster.Env, opts *e2eRunOptions) error {
-	if opts.create {
-		return resolveClusters(a, opts)
-	}
-	if opts.Kubeconfig != "" || opts.createsClusters() {
-		return nil
-	}
-	var err error
-	if opts.Cluster, err = cluster.Only(ctx, env, opts.Cluster); err != nil {
-		return err
-	}
-	return a.CheckState(ctx, opts.Cluster)
-}
-
-// createsClusters reports whether the suite creates its own clusters. It ignores an unknown suite,
-// because a later check reports it with a suggestion.
-func (o *e2eRunOptions) createsClusters() bool {
-	suite, err := plan.Load().Find(o.Suite)
-	return err == nil && suite.MakesClusters
-}
-
-// resolveClusters resolves the configuration of each cluster that the run creates.
-func resolveClusters(a *app, opts *e2eRunOptions) error {
-	for i := range opts.clusters {
-		flags := opts.flags
-		if opts.clusters > 1 {
-			flags.Name = fmt.Sprintf("%s-%d", opts.flags.Name, i+1)
-		}
-		cfg, err := resolveCluster(a, opts.From, opts.file, flags)
-		if err != nil {
-			return err
-		}
-		opts.Create = append(opts.Create, cfg)
-	}
-	return nil
-}
-
-// resolveCluster resolves the configuration of one cluster. The default is one control plane and
-// two workers.
-func resolveCluster(a *app, from *snapshotfmt.Snapshot, file string, flags clusterconfig.Flags) (*clusterconfig.Cluster, error) {
-	if file == "" && from == nil {
-		flags.ControlPlanes = cmp.Or(flags.ControlPlanes, new(1))
-		flags.Workers = cmp.Or(flags.Workers, new(2))
-	}
-	table, err := addonspec.Load()
-	if err != nil {
-		return nil, err
-	}
-	for name, oci := range table.OCIRuntimes() { // needed because test pods do not set a RuntimeClass
-		if oci == flags.OCIRuntime {
-			flags.Addons = append(slices.Clone(flags.Addons), name)
-		}
-	}
-	return a.ConfigFrom(from, flags, file)
-}
-
 func absolute(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		return abs
@@ -501,6 +443,9 @@ func notePlan(a *app, planned e2e.Planned) {
 	about := ""
 	if planned.Estimate > 0 {
 		about = ", about " + status.Short(planned.Estimate)
+	}
+	if planned.Clusters > 1 {
+		about += " on " + status.Count(planned.Clusters, "cluster")
 	}
 	serial := len(xslices.Filter(planned.Specs, func(s runner.Spec) bool { return s.Serial }))
 	a.Reporter().Note("%s (%d Serial)%s", status.Count(len(planned.Specs), "spec"), serial, about)
