@@ -14,9 +14,6 @@ func (r *run) chooseClusters(context.Context, status.Step) error {
 	if r.opt.Another == nil || r.record != nil || !mayRearrange(r.opt, r.suite) {
 		return nil
 	}
-	if err := r.awaitEarlyCreate(); err != nil { // it uses the options
-		return err
-	}
 	first := r.opt.Create[0]
 	best := r.schedule.bestClusters(sizeOf(first))
 	if setting := exclusiveSetting(first); best > 1 && setting != "" {

@@ -36,6 +36,9 @@ func secondsOf(p runner.Plan, table timings.Table) map[string]float64 {
 }
 
 func (r *run) makeSchedule(ctx context.Context, _ status.Step) error {
+	if err := r.awaitEarlyCreate(); err != nil { // it changes the clusters and their configurations
+		return err
+	}
 	table, err := timings.For(timingsDir(r.runner), r.version)
 	if err != nil {
 		r.runner.Reporter.Note("cannot read spec timings from earlier runs: %v", err)
