@@ -60,6 +60,14 @@ func (c *capacity) take(n int, size int64) int {
 	return n
 }
 
+// takeHalf is like take, but leaves at least half of the memory.
+func (c *capacity) takeHalf(n int, size int64) int {
+	if c.memory > 0 {
+		n = min(n, int(c.memory/2/size))
+	}
+	return c.take(n, size)
+}
+
 // fixedProcs returns the number of test processes per cluster, or 0 if it depends on the machine.
 func fixedProcs(opt Options, suite plan.Suite) int {
 	switch {

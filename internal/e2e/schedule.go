@@ -43,16 +43,17 @@ func newSchedule(
 ) schedule {
 	s := schedule{plan: p, seconds: seconds, fixed: fixedProcs(opt, suite), heavy: heavySpecs(suite, p), left: machine}
 	cpus := float64(machine.cpus) / podCost
-	procs := procsPerCPU * machine.cpus
 	var long []string
 	if mayRearrange(opt, suite) {
 		long = longSpecs(p, seconds, min(int(longProcsPerCPU*cpus), maxAutoProcs))
 	}
-	if len(long) > 0 {
-		procs = int(busyProcsPerCPU * cpus)
+	if len(long) == 0 {
+		s.total = s.left.take(procsPerCPU*machine.cpus, memoryPerProc)
+		return s
 	}
-	s.total = s.left.take(procs, memoryPerProc)
-	s.long = long[:s.left.take(len(long), memoryPerLongSpec)]
+	// A VM often has many CPUs and little memory. Leave some for the long specs and for more clusters.
+	s.total = s.left.takeHalf(int(busyProcsPerCPU*cpus), memoryPerProc)
+	s.long = long[:s.left.takeHalf(len(long), memoryPerLongSpec)]
 	return s
 }
 

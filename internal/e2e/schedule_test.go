@@ -55,7 +55,8 @@ func TestSchedule(t *testing.T) {
 		{name: "without Serial specs, one cluster", machine: twoCPUs, wantProcs: []int{6}, wantLong: 20},
 		{name: "one Serial spec is not worth a cluster", machine: twoCPUs, serial: 1, wantProcs: []int{6}, wantLong: 20},
 		{name: "a large host", machine: capacity{cpus: 32, memory: 64 << 30}, serial: 30, wantProcs: []int{25, 0, 0, 0}, wantLong: 20},
-		{name: "little memory", machine: capacity{cpus: 2, memory: 4 << 30}, serial: 30, wantProcs: []int{6}, wantLong: 4},
+		{name: "little memory", machine: capacity{cpus: 2, memory: 4 << 30}, serial: 30, wantProcs: []int{4}, wantLong: 4},
+		{name: "a desktop VM", machine: capacity{cpus: 10, memory: 8 << 30}, serial: 30, wantProcs: []int{8, 0}, wantLong: 8},
 		{name: "given clusters share the parallel specs", machine: twoCPUs, clusters: 2, wantProcs: []int{3, 3}, wantLong: 20},
 		{name: "--procs is exact", opt: Options{Procs: 5}, machine: twoCPUs, serial: 30, clusters: 2, wantProcs: []int{5, 5}},
 	} {
