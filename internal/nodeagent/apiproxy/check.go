@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"os"
 	"slices"
 	"syscall"
@@ -84,9 +85,13 @@ type checker struct {
 	timing Timing
 }
 
+// readyzPath leaves out one of the API server's two equal etcd checks. They run in turn, and each
+// takes two seconds to fail without a quorum.
+const readyzPath = "/readyz?exclude=etcd-readiness"
+
 func newChecker(addr string, config Config) *checker {
 	return &checker{
-		url: "https://" + addr + "/readyz", caFile: config.CAFile,
+		url: "https://" + addr + readyzPath, caFile: config.CAFile,
 		client: &http.Client{}, timing: config.Timing,
 	}
 }
@@ -97,7 +102,7 @@ func (c *checker) check(ctx context.Context) error {
 	if err := c.reloadCA(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.timing.Timeout)
+	ctx, cancel := c.withLimit(ctx)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url, nil)
 	if err != nil {
@@ -116,6 +121,25 @@ func (c *checker) check(ctx context.Context) error {
 		return fmt.Errorf("server returned %s", response.Status)
 	}
 	return nil
+}
+
+// withLimit limits the time of a check. The check after a timeout opens a new connection, which
+// tells a busy server from a frozen one: only the busy one completes the handshake. It then gets
+// time to answer, because marking it dead would disconnect clients that it still serves.
+func (c *checker) withLimit(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	limit := time.AfterFunc(c.timing.Timeout, cancel)
+	trace := &httptrace.ClientTrace{
+		TLSHandshakeDone: func(_ tls.ConnectionState, err error) {
+			if err == nil && limit.Stop() {
+				limit.Reset(c.timing.Patience)
+			}
+		},
+	}
+	return httptrace.WithClientTrace(ctx, trace), func() {
+		limit.Stop()
+		cancel()
+	}
 }
 
 // reloadCA reloads the CA certificate, which may be created late or rotated.

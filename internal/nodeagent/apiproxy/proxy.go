@@ -52,6 +52,8 @@ type Timing struct {
 	Interval, Retry time.Duration
 	// Timeout limits each check and each dial.
 	Timeout time.Duration
+	// Patience replaces Timeout once a server has completed a TLS handshake during a check.
+	Patience time.Duration
 	// Fails is the number of consecutive failures after which a server is considered dead.
 	Fails int
 	// Hold is the longest that a client waits for the first ready server.
@@ -61,10 +63,11 @@ type Timing struct {
 }
 
 // DefaultTiming detects a dead server within about three seconds. The wait for the first ready
-// server is shorter than client-go's ten-second TLS handshake timeout.
+// server is shorter than client-go's ten-second TLS handshake timeout. Patience is the timeout of
+// kubeadm's readiness probe.
 var DefaultTiming = Timing{
 	Interval: time.Second, Retry: 150 * time.Millisecond, Timeout: 1500 * time.Millisecond, Fails: 2,
-	Hold: 8 * time.Second, Recovery: 5 * time.Second,
+	Patience: 15 * time.Second, Hold: 8 * time.Second, Recovery: 5 * time.Second,
 }
 
 // Listen binds the proxy's addresses. It skips addresses whose IP family is unavailable on the

@@ -18,17 +18,25 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
 // timing has short intervals, but still gives a busy host enough time to respond.
-var timing = Timing{Interval: 20 * time.Millisecond, Retry: 10 * time.Millisecond, Timeout: 400 * time.Millisecond, Fails: 2, Hold: 100 * time.Millisecond}
+var timing = Timing{
+	Interval: 20 * time.Millisecond, Retry: 10 * time.Millisecond, Timeout: 400 * time.Millisecond,
+	Patience: 400 * time.Millisecond, Fails: 2, Hold: 100 * time.Millisecond,
+}
 
-// apiServer is an API server that can be made unready, frozen or dead.
+// apiServer is an API server that can be made unready, slow, frozen or dead.
 type apiServer struct {
 	*httptest.Server
 	addr    string
 	unready atomic.Bool
 	gate    gate
+	// While slow is set, checks outlast timing.Timeout, and each is sent to slowChecks when it ends.
+	slow       atomic.Bool
+	slowChecks chan struct{}
 }
 
 // gate simulates a frozen process. While the gate is shut, reads from connections block, but the
@@ -83,9 +91,13 @@ func (c gatedConn) Read(b []byte) (int, error) {
 // name, and /hang, which sends the response header and then blocks.
 func startServer(t *testing.T, name string) *apiServer {
 	t.Helper()
-	s := &apiServer{}
+	s := &apiServer{slowChecks: make(chan struct{}, 1000)}
 	mux := http.NewServeMux()
-	mux.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("/readyz", func(w http.ResponseWriter, r *http.Request) {
+		if s.slow.Load() {
+			wait.For(r.Context(), timing.Timeout*3/2)
+			s.slowChecks <- struct{}{}
+		}
 		if s.unready.Load() {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
