@@ -26,7 +26,7 @@ func keepAddresses(ctx context.Context, m *Machine) error {
 		if slices.Contains(have, want) {
 			continue
 		}
-		route, err := hostnet.DefaultRoute(m.Root)
+		route, err := m.Kernel.DefaultRoute()
 		if err != nil {
 			return fmt.Errorf("finding the interface for %s: %w", want, err)
 		}

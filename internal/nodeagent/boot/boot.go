@@ -8,11 +8,13 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
 // Step is one setup task that runs when a node boots.
@@ -47,6 +49,9 @@ type Kernel interface {
 	FilesystemType(path string) (int64, error)
 	// MaxOpenFiles returns the hard limit on open files.
 	MaxOpenFiles() (uint64, error)
+	// DefaultRoute and LinkSubnets are the functions of package hostnet.
+	DefaultRoute() (hostnet.Route, error)
+	LinkSubnets() (map[string][]netip.Prefix, error)
 	// Output runs a command with the given stdin and returns its stdout. The error includes its
 	// stderr.
 	Output(ctx context.Context, stdin, name string, args ...string) (string, error)

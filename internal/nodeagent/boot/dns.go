@@ -51,7 +51,7 @@ func exposeDNS(ctx context.Context, m *Machine) error {
 // dnsAddress returns the nameserver address for resolv.conf: the gateway, or else the node's own
 // address. iptables rules redirect queries from there to the container engine's DNS server.
 func dnsAddress(m *Machine) (netip.Addr, error) {
-	route, err := hostnet.DefaultRoute(m.Root)
+	route, err := m.Kernel.DefaultRoute()
 	if err == nil && route.Gateway.Is4() && !route.Gateway.IsUnspecified() {
 		return route.Gateway, nil
 	}

@@ -45,7 +45,7 @@ func dockerNetwork(m *Machine) (cri.Bridge, error) {
 	if err != nil {
 		return cri.Bridge{}, err
 	}
-	route, err := hostnet.DefaultRoute(m.Root)
+	route, err := m.Kernel.DefaultRoute()
 	if err != nil && !errors.Is(err, hostnet.ErrNoDefaultRoute) {
 		return cri.Bridge{}, err
 	}
@@ -61,7 +61,7 @@ func dockerNetwork(m *Machine) (cri.Bridge, error) {
 
 // usedSubnets leaves out Docker Engine's own bridges, so that the result is the same while it runs.
 func usedSubnets(m *Machine) ([]netip.Prefix, error) {
-	links, err := hostnet.LinkSubnets(m.Root)
+	links, err := m.Kernel.LinkSubnets()
 	if err != nil {
 		return nil, err
 	}

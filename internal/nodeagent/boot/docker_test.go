@@ -16,29 +16,32 @@ import (
 
 func TestDockerNetworkAvoidsUsedSubnets(t *testing.T) {
 	subnets := func(texts ...string) []netip.Prefix { return xslices.Map(texts, netip.MustParsePrefix) }
-	const (
-		defaultRoute = "eth0 00000000 01001EAC 0003 0 0 0 00000000\n"
-		firstPool    = " 00F010AC 00000000 0001 0 0 0 00FFFFFF\n" // 172.16.240.0/24
-	)
 
 	tests := []struct {
-		name, routes string
-		node         nodespec.Node
-		want         string
+		name string
+		// link is the interface that has a route into the first pool.
+		link string
+		node nodespec.Node
+		want string
 	}{
 		{name: "the default subnets", node: nodespec.Node{PodSubnets: subnets("10.244.0.0/16")}, want: "172.16.240.0/20"},
 		{name: "pods", node: nodespec.Node{PodSubnets: subnets("172.16.0.0/16")}, want: "10.231.240.0/20"},
 		{name: "the host", node: nodespec.Node{HostAddr: netip.MustParseAddr("172.16.241.1")}, want: "10.231.240.0/20"},
-		{name: "nodes", routes: "eth0" + firstPool, want: "10.231.240.0/20"},
-		{name: "nodes and Services", routes: "eth0" + firstPool, node: nodespec.Node{ServiceSubnets: subnets("10.224.0.0/12")}, want: "100.127.240.0/20"},
-		{name: "Docker's own bridge", routes: "docker0" + firstPool, want: "172.16.240.0/20"},
+		{name: "nodes", link: "eth0", want: "10.231.240.0/20"},
+		{
+			name: "nodes and Services", link: "eth0", node: nodespec.Node{ServiceSubnets: subnets("10.224.0.0/12")},
+			want: "100.127.240.0/20",
+		},
+		{name: "Docker's own bridge", link: "docker0", want: "172.16.240.0/20"},
 		{name: "all", node: nodespec.Node{PodSubnets: subnets("0.0.0.0/0")}, want: "invalid Prefix"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			m, _ := newMachine(t, map[string]string{
-				dockerProxy: "", "/proc/net/route": defaultRoute + tt.routes, "/sys/class/net/eth0/mtu": "1450\n",
-			})
+			m, kernel := newRoutedMachine(t)
+			put(t, m.Root, dockerProxy, "")
+			if tt.link != "" {
+				kernel.subnets = map[string][]netip.Prefix{tt.link: subnets("172.16.240.0/24")}
+			}
 			m.Node = tt.node
 
 			got, err := dockerNetwork(m)

@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net/netip"
 	"os/exec"
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
 // Linux is the Kernel of a real node.
@@ -44,6 +47,12 @@ func (Linux) MaxOpenFiles() (uint64, error) {
 	err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit)
 	return limit.Max, err
 }
+
+// DefaultRoute returns the node's default route.
+func (Linux) DefaultRoute() (hostnet.Route, error) { return hostnet.DefaultRoute() }
+
+// LinkSubnets returns the IPv4 subnets that each interface reaches without a gateway.
+func (Linux) LinkSubnets() (map[string][]netip.Prefix, error) { return hostnet.LinkSubnets() }
 
 // Output runs a command and returns its stdout.
 func (Linux) Output(ctx context.Context, stdin, name string, args ...string) (string, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
 // fake is a Kernel that records its calls as mount(8) command lines. It also updates the mount
@@ -24,6 +26,9 @@ type fake struct {
 	calls  []string
 	files  uint64
 	fsType int64
+	// route is the default route, if it has an interface.
+	route   hostnet.Route
+	subnets map[string][]netip.Prefix
 	// outputs maps command lines to their output. Other commands print nothing.
 	outputs map[string]string
 	// Calls that contain this text fail.
@@ -90,6 +95,15 @@ func (f *fake) FilesystemType(string) (int64, error) { return f.fsType, nil }
 
 func (f *fake) MaxOpenFiles() (uint64, error) { return f.files, nil }
 
+func (f *fake) DefaultRoute() (hostnet.Route, error) {
+	if f.route.Interface == "" {
+		return hostnet.Route{}, hostnet.ErrNoDefaultRoute
+	}
+	return f.route, nil
+}
+
+func (f *fake) LinkSubnets() (map[string][]netip.Prefix, error) { return f.subnets, nil }
+
 func (f *fake) Output(_ context.Context, stdin, name string, args ...string) (string, error) {
 	line := strings.Join(append([]string{name}, args...), " ")
 	call := line
@@ -112,8 +126,6 @@ func newMachine(t *testing.T, files map[string]string) (*Machine, *fake) {
 		"/proc/self/cgroup":     "9:name=systemd:/\n3:cpuset:/\n1:cpu,cpuacct:/\n0::/\n",
 		"/proc/self/mountinfo":  "",
 		"/etc/resolv.conf":      "nameserver 127.0.0.11\noptions ndots:0\n",
-		"/proc/net/route":       "Iface\tDestination\tGateway\nx\n",
-		"/proc/net/ipv6_route":  "",
 		"/etc/alternatives/dir": "",
 	}
 	for path, text := range files {

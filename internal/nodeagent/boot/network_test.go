@@ -12,17 +12,22 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
-// routed holds the files of a node that has the gateway 172.30.0.1 and the container engine's DNS
-// server.
-var routed = map[string]string{
-	"/proc/net/route":         "head\neth0\t00000000\t01001EAC\t0003\t0\t0\t0\t00000000\n",
-	"/sys/class/net/eth0/mtu": "1450\n",
-	"/proc/net/udp":           "head\n 1: 0B00007F:A4EC 00000000:0000 07\n",
-	"/proc/net/tcp":           "head\n 1: 0B00007F:986F 00000000:0000 0A\n",
+// engineDNSSockets holds the files of a node that has the container engine's DNS server.
+var engineDNSSockets = map[string]string{
+	"/proc/net/udp": "head\n 1: 0B00007F:A4EC 00000000:0000 07\n",
+	"/proc/net/tcp": "head\n 1: 0B00007F:986F 00000000:0000 0A\n",
+}
+
+// newRoutedMachine returns a node that has the gateway 172.30.0.1 and the container engine's DNS server.
+func newRoutedMachine(t *testing.T) (*Machine, *fake) {
+	t.Helper()
+	m, kernel := newMachine(t, engineDNSSockets)
+	kernel.route = hostnet.Route{Interface: "eth0", Gateway: netip.MustParseAddr("172.30.0.1"), MTU: 1450}
+	return m, kernel
 }
 
 func TestDNS(t *testing.T) {
-	m, kernel := newMachine(t, routed)
+	m, kernel := newRoutedMachine(t)
 	mustStep(t, m, "dns")
 	wantCalls(t, kernel, "iptables-save -t nat", `iptables-restore --noflush <<< *nat
 :KLUSTER_DNS - [0:0]
@@ -47,12 +52,11 @@ func TestDNSOfOtherEngines(t *testing.T) {
 }
 
 func TestDNSWithoutGateway(t *testing.T) {
-	files := with(routed, "/proc/net/route", "head\n")
-	m, _ := newMachine(t, files)
+	m, _ := newMachine(t, engineDNSSockets)
 	if err := step(t, m, "dns"); err == nil {
 		t.Error("nowhere to put the server, and no error")
 	}
-	m, kernel := newMachine(t, files)
+	m, kernel := newMachine(t, engineDNSSockets)
 	m.Node.Addrs = []netip.Addr{netip.MustParseAddr("fd00::2"), netip.MustParseAddr("172.30.0.2")}
 	mustStep(t, m, "dns")
 	if !strings.Contains(strings.Join(kernel.calls, " "), "-d 172.30.0.2/32") {
@@ -151,12 +155,11 @@ func TestKernelParameters(t *testing.T) {
 }
 
 func TestAddresses(t *testing.T) {
-	m, kernel := newMachine(t, routed)
+	m, kernel := newRoutedMachine(t)
 	m.Node.Addrs = []netip.Addr{netip.MustParseAddr("127.0.0.1")} // an address that every machine has
 	mustStep(t, m, "addresses")
 	wantCalls(t, kernel)
-	put(t, m.Root, "/proc/net/route", "head\nlo\t00000000\t01001EAC\t0003\t0\t0\t0\t00000000\n")
-	put(t, m.Root, "/sys/class/net/lo/mtu", "65536\n")
+	kernel.route.Interface = "lo"
 	m.Node.Addrs = []netip.Addr{netip.MustParseAddr("192.0.2.77")}
 	mustStep(t, m, "addresses")
 	wantCalls(t, kernel, "ip address replace 192.0.2.77/8 dev lo", "ip route replace 192.0.0.0/8 dev lo src 192.0.2.77")
@@ -202,7 +205,7 @@ func TestProxy(t *testing.T) {
 }
 
 func TestPodNetworkConfiguration(t *testing.T) {
-	m, _ := newMachine(t, routed)
+	m, _ := newRoutedMachine(t)
 	mustStep(t, m, "pod-network-configuration")
 	var got any
 	if err := json.Unmarshal([]byte(m.text(t, "/etc/cni/net.d/10-kluster.conflist")), &got); err != nil {

@@ -29,7 +29,7 @@ func configurePodNetwork(_ context.Context, m *Machine) error {
 		return m.remove(file)
 	}
 	mtu := engineMTU
-	route, err := hostnet.DefaultRoute(m.Root)
+	route, err := m.Kernel.DefaultRoute()
 	switch {
 	case err == nil:
 		mtu = route.MTU

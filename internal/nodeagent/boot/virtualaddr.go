@@ -6,7 +6,6 @@ import (
 	"net/netip"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 )
 
 // keepalivedFile is keepalived's config file. It only exists on control planes that share a virtual
@@ -53,7 +52,7 @@ func (m *Machine) sharesAddress() bool { return m.isControlPlane() && m.Node.Vir
 
 // shareAddress configures keepalived to manage the virtual IP of the API servers.
 func shareAddress(_ context.Context, m *Machine) error {
-	route, err := hostnet.DefaultRoute(m.Root)
+	route, err := m.Kernel.DefaultRoute()
 	if err != nil {
 		return fmt.Errorf("finding the interface for %s: %w", m.Node.VirtualAddr, err)
 	}

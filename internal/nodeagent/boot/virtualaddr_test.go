@@ -9,7 +9,7 @@ import (
 )
 
 func TestVirtualAddress(t *testing.T) {
-	m, _ := newMachine(t, routed)
+	m, _ := newRoutedMachine(t)
 	m.Node.Addrs, m.Node.VirtualAddr = []netip.Addr{netip.MustParseAddr("172.30.0.2")}, netip.MustParseAddr("172.30.0.191")
 	if m.sharesAddress() {
 		t.Error("a worker shares the address")

@@ -17,7 +17,7 @@ func resolveHostName(ctx context.Context, node nodespec.Node) error {
 	if exists(nodespec.PodFile) == nil {
 		return nil
 	}
-	route, err := hostnet.DefaultRoute("")
+	route, err := hostnet.DefaultRoute()
 	if err != nil {
 		return err
 	}

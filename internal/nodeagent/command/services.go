@@ -184,7 +184,7 @@ func runNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node) error
 // runPodNetwork runs the default pod network and enforces network policies on this node. It returns
 // nil if ctx is canceled while it is still waiting to connect to the cluster.
 func runPodNetwork(ctx context.Context, log *slog.Logger, node nodespec.Node, gate *netpol.Gate) error {
-	route, err := hostnet.DefaultRoute("")
+	route, err := hostnet.DefaultRoute()
 	if err != nil && !errors.Is(err, hostnet.ErrNoDefaultRoute) {
 		return err
 	}

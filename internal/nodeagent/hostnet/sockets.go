@@ -1,9 +1,12 @@
 package hostnet
 
 import (
+	"encoding/binary"
 	"errors"
+	"fmt"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 )
@@ -48,4 +51,28 @@ func portOn(root, path string, addr netip.Addr, state string) (uint16, error) {
 		return uint16(n), err
 	}
 	return 0, nil
+}
+
+// table reads a file of whitespace-separated columns.
+func table(root, path string) ([][]string, error) {
+	data, err := os.ReadFile(filepath.Join("/", root, path))
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", path, err)
+	}
+	var rows [][]string
+	for line := range strings.Lines(string(data)) {
+		rows = append(rows, strings.Fields(line))
+	}
+	return rows, nil
+}
+
+// hexAddr parses an IPv4 address in the kernel's format: hexadecimal, in host byte order.
+func hexAddr(s string) (netip.Addr, error) {
+	n, err := strconv.ParseUint(s, 16, 32)
+	if err != nil {
+		return netip.Addr{}, fmt.Errorf("reading address %q: %w", s, err)
+	}
+	var raw [4]byte
+	binary.NativeEndian.PutUint32(raw[:], uint32(n))
+	return netip.AddrFrom4(raw), nil
 }

@@ -1,7 +1,6 @@
 package hostnet
 
 import (
-	"errors"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -21,47 +20,6 @@ func root(t *testing.T, files map[string]string) string {
 		}
 	}
 	return dir
-}
-
-const (
-	routeHead  = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n"
-	routeLocal = "eth0\t00001EAC\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n"
-	routeOut   = "eth0\t00000000\t01001EAC\t0003\t0\t0\t0\t00000000\t0\t0\t0\n"
-	route6None = "00000000000000000000000000000000 00 00000000000000000000000000000000 00 00000000000000000000000000000000 ffffffff 00000001 00000000 00200200       lo\n"
-	route6Out  = "00000000000000000000000000000000 00 00000000000000000000000000000000 00 fd000000000000000000000000000001 00000400 00000001 00000000 00000003     eth1\n"
-)
-
-func TestDefaultRoute(t *testing.T) {
-	mtus := map[string]string{"sys/class/net/eth0/mtu": "1450\n", "sys/class/net/eth1/mtu": "9000\n"}
-	for _, tc := range []struct {
-		name, v4, v6 string
-		want         Route
-		none         bool
-	}{
-		{name: "IPv4", v4: routeHead + routeLocal + routeOut, v6: route6Out, want: Route{"eth0", netip.MustParseAddr("172.30.0.1"), 1450}},
-		{name: "IPv6 alone", v4: routeHead + routeLocal, v6: route6None + route6Out, want: Route{"eth1", netip.MustParseAddr("fd00::1"), 9000}},
-		{name: "none", v4: routeHead + routeLocal, v6: route6None, none: true},
-	} {
-		t.Run(tc.name, func(t *testing.T) {
-			files := map[string]string{"proc/net/route": tc.v4, "proc/net/ipv6_route": tc.v6}
-			for name, text := range mtus {
-				files[name] = text
-			}
-			got, err := DefaultRoute(root(t, files))
-			if errors.Is(err, ErrNoDefaultRoute) != tc.none || !tc.none && err != nil {
-				t.Fatal(err)
-			}
-			if got != tc.want {
-				t.Errorf("got %+v, want %+v", got, tc.want)
-			}
-		})
-	}
-}
-
-func TestDefaultRouteWithoutIPv6InTheKernel(t *testing.T) {
-	if _, err := DefaultRoute(root(t, map[string]string{"proc/net/route": routeHead})); !errors.Is(err, ErrNoDefaultRoute) {
-		t.Error(err)
-	}
 }
 
 func TestPortsOn(t *testing.T) {

@@ -43,7 +43,7 @@ func (m *machine) joinOverlay() error {
 	if len(m.Addrs) == 0 {
 		return nil
 	}
-	route, err := hostnet.DefaultRoute("")
+	route, err := hostnet.DefaultRoute()
 	if err != nil {
 		return err
 	}
