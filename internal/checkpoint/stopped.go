@@ -1,10 +1,10 @@
 package checkpoint
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"path"
 	"slices"
 	"time"
@@ -57,17 +57,21 @@ func (r *reset) checkStopped(ctx context.Context, loadSource loader) (err error)
 
 // loadInfo is like load, for a node that does not run. The result has no objects or volumes.
 func (t *target) loadInfo(ctx context.Context, name string) (*source, error) {
-	files, err := innode.ReadTree(ctx, t.Provider, t.nodes[0].ID, nodespec.CheckpointDir)
-	if err != nil {
-		return nil, errUnreadable
-	}
 	var all []Info
-	for _, f := range xslices.Filter(files, func(f nodespec.File) bool { return path.Ext(f.Path) == ".checkpoint" }) {
+	// The files hold etcd's database and the volumes, so only their headers are decoded.
+	err := innode.Walk(ctx, t.Provider, t.nodes[0].ID, nodespec.CheckpointDir, func(f nodespec.File, r io.Reader) error {
+		if path.Ext(f.Path) != ".checkpoint" {
+			return nil
+		}
 		var info Info
-		if json.NewDecoder(bytes.NewReader(f.Data)).Decode(&info) != nil {
-			return nil, errUnreadable
+		if err := json.NewDecoder(r).Decode(&info); err != nil {
+			return err
 		}
 		all = append(all, info)
+		return nil
+	})
+	if err != nil {
+		return nil, errUnreadable
 	}
 	slices.SortFunc(all, func(a, b Info) int { return b.Created.Compare(a.Created) })
 	info, found := xslices.Find(all, func(i Info) bool { return name == "" || i.Name == name })

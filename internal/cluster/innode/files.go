@@ -30,34 +30,54 @@ func ReadFile(ctx context.Context, p provider.Provider, id, path string) ([]byte
 const maxFileSize = 8 << 20
 
 // ReadTree reads a file, or all files under a directory, from a node. It preserves modes and
-// symlinks.
+// symlinks, and fails if a file is larger than maxFileSize.
 func ReadTree(ctx context.Context, p provider.Provider, id, at string) ([]nodespec.File, error) {
-	stream, err := p.CopyFrom(ctx, id, at)
+	var files []nodespec.File
+	err := Walk(ctx, p, id, at, func(f nodespec.File, content io.Reader) error {
+		if f.Link == "" {
+			data, err := io.ReadAll(io.LimitReader(content, maxFileSize+1))
+			if err != nil {
+				return fmt.Errorf("reading %s: %w", f.Path, err)
+			}
+			if len(data) > maxFileSize {
+				return fmt.Errorf("%s is larger than %d MiB", f.Path, maxFileSize>>20)
+			}
+			f.Data = data
+		}
+		files = append(files, f)
+		return nil
+	})
 	if err != nil {
 		return nil, err
 	}
+	return files, nil
+}
+
+// Walk calls visit for a file, or for all files and symlinks under a directory, in a node. The
+// files have no Data: visit reads as much of their content as it needs.
+func Walk(
+	ctx context.Context, p provider.Provider, id, at string, visit func(f nodespec.File, content io.Reader) error,
+) error {
+	stream, err := p.CopyFrom(ctx, id, at)
+	if err != nil {
+		return err
+	}
 	defer stream.Close()
-	var files []nodespec.File
 	for r := tar.NewReader(stream); ; {
 		h, err := r.Next()
 		if errors.Is(err, io.EOF) {
-			return files, nil
+			return nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("reading %s: %w", at, err)
+			return fmt.Errorf("reading %s: %w", at, err)
 		}
-		f := nodespec.File{Path: path.Join(path.Dir(at), h.Name), Mode: uint32(h.Mode & 0o7777)}
-		switch h.Typeflag {
-		case tar.TypeSymlink:
-			f.Link = h.Linkname
-		case tar.TypeReg:
-			if f.Data, err = io.ReadAll(io.LimitReader(r, maxFileSize)); err != nil {
-				return nil, fmt.Errorf("reading %s: %w", f.Path, err)
-			}
-		default:
+		if h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeSymlink {
 			continue
 		}
-		files = append(files, f)
+		f := nodespec.File{Path: path.Join(path.Dir(at), h.Name), Mode: uint32(h.Mode & 0o7777), Link: h.Linkname}
+		if err := visit(f, r); err != nil {
+			return err
+		}
 	}
 }
 

@@ -1,0 +1,58 @@
+package innode
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// oneFile is a provider whose nodes have one file of the given size.
+type oneFile struct {
+	provider.Provider
+	size int
+}
+
+func (p oneFile) CopyFrom(context.Context, string, string) (io.ReadCloser, error) {
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	if err := w.WriteHeader(&tar.Header{Name: "file", Size: int64(p.size)}); err != nil {
+		return nil, err
+	}
+	if _, err := w.Write(make([]byte, p.size)); err != nil {
+		return nil, err
+	}
+	return io.NopCloser(&archive), w.Close()
+}
+
+func TestReadFileOfTheLargestSize(t *testing.T) {
+	data, err := ReadFile(t.Context(), oneFile{size: maxFileSize}, "node", "/etc/file")
+	if err != nil || len(data) != maxFileSize {
+		t.Errorf("got %d bytes, %v, want %d bytes", len(data), err, maxFileSize)
+	}
+}
+
+func TestReadFileOverTheLimit(t *testing.T) {
+	data, err := ReadFile(t.Context(), oneFile{size: maxFileSize + 1}, "node", "/etc/file")
+	const want = "/etc/file is larger than 8 MiB"
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %d bytes, %v, want the error %q", len(data), err, want)
+	}
+}
+
+func TestWalkHasNoLimit(t *testing.T) {
+	var got int64
+	count := func(_ nodespec.File, content io.Reader) (err error) {
+		got, err = io.Copy(io.Discard, content)
+		return err
+	}
+	err := Walk(t.Context(), oneFile{size: maxFileSize + 1}, "node", "/etc/file", count)
+	if err != nil || got != maxFileSize+1 {
+		t.Errorf("got %d bytes, %v, want %d bytes", got, err, maxFileSize+1)
+	}
+}
