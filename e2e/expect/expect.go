@@ -6,30 +6,26 @@
 package expect
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"net/url"
 	"regexp"
 	"strings"
 
-	yaml "go.yaml.in/yaml/v4"
-
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
 // List holds the known failures of one container runtime on one Kubernetes minor version.
 type List struct {
 	// Suite is SuiteCRI for cri-tools specs, or empty for all Kubernetes e2e suites.
-	Suite      string    `yaml:"suite"`
-	Runtime    string    `yaml:"runtime"`    // "cri-dockerd"
-	Kubernetes string    `yaml:"kubernetes"` // "v1.36"
-	Failures   []Failure `yaml:"failures"`
+	Suite      string
+	Runtime    string // "cri-dockerd"
+	Kubernetes string // "v1.36"
+	Failures   []Failure
 	// Flaky names the failures that may also pass.
-	Flaky []string `yaml:"flaky"`
+	Flaky []string
 	// Source names the list's file, for display.
-	Source string `yaml:"-"`
+	Source string
 	// chosen is true if the user supplied the list. Such a list must apply to the run's suite, runtime
 	// and version.
 	chosen bool
@@ -37,9 +33,9 @@ type List struct {
 
 // Failure is a spec that is known to fail.
 type Failure struct {
-	Spec   string `yaml:"spec"`   // full spec name
-	Reason string `yaml:"reason"` // one-sentence explanation
-	Issue  string `yaml:"issue"`  // URL of the upstream issue
+	Spec   string `json:"spec"`   // full spec name
+	Reason string `json:"reason"` // one-sentence explanation
+	Issue  string `json:"issue"`  // URL of the upstream issue
 }
 
 // SuiteCRI is the cri-tools suite, which uses a different test binary from the Kubernetes suites.
@@ -47,77 +43,62 @@ const SuiteCRI = "cri"
 
 var minorVersion = regexp.MustCompile(`^v[0-9]+\.[0-9]+$`)
 
+// document is the content of an expectations file.
+type document struct {
+	Suite      string    `json:"suite"`
+	Runtime    string    `json:"runtime"`
+	Kubernetes string    `json:"kubernetes"`
+	Failures   []Failure `json:"failures"`
+	Flaky      []string  `json:"flaky"`
+}
+
 // Parse decodes and validates a list, and reports all validation errors together. source names the
 // file in errors.
 func Parse(source string, data []byte) (*List, error) {
-	l := &List{Source: source}
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	dec.KnownFields(true)
-	err := dec.Decode(l)
-	switch {
-	case errors.Is(err, io.EOF):
-		return nil, fmt.Errorf("expectations file %s is empty", source)
-	case err != nil:
-		return nil, fmt.Errorf("expectations file %s: %w", source, withoutGoTypes(err))
+	d, err := clusterconfig.Decode(source, data,
+		"start with the fields runtime, kubernetes and failures", "use one file for each list", (*document).check)
+	if err != nil {
+		return nil, err
 	}
-	if err := dec.Decode(&yaml.Node{}); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("expectations file %s must contain only one YAML document", source)
-	}
-	if err := l.validate(); err != nil {
-		return nil, fmt.Errorf("expectations file %s: %w", source, err)
-	}
-	return l, nil
+	return &List{
+		Source: source, Suite: d.Suite, Runtime: d.Runtime, Kubernetes: d.Kubernetes, Failures: d.Failures, Flaky: d.Flaky,
+	}, nil
 }
 
-// goType matches the Go type name at the end of a YAML decoder error.
-var goType = regexp.MustCompile(` in type expect\.\w+`)
+func (d *document) check(invalid clusterconfig.ReportFunc) {
+	if d.Runtime == "" {
+		invalid("runtime", "set it to the container runtime that the specs fail on", "is required")
+	} else if _, err := cri.Get(d.Runtime); err != nil {
+		invalid("runtime", "", "%v", err)
+	}
+	if d.Suite != "" && d.Suite != SuiteCRI {
+		invalid("suite", "omit it for the Kubernetes e2e specs", "must be %s, not %q", SuiteCRI, d.Suite)
+	}
+	if !minorVersion.MatchString(d.Kubernetes) {
+		invalid("kubernetes", "", "must be a minor version such as v1.36, not %q", d.Kubernetes)
+	}
 
-// withoutGoTypes removes Go type names from a YAML decoder error.
-func withoutGoTypes(err error) error {
-	invalid, ok := errors.AsType[*yaml.LoadErrors](err)
-	if !ok {
-		return err
-	}
-	return errors.New(goType.ReplaceAllString(strings.TrimPrefix(invalid.Error(), "yaml: construct errors: "), ""))
-}
-
-func (l *List) validate() error {
-	var errs []error
-	invalid := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	if l.Runtime == "" {
-		invalid("runtime is required: set it to the container runtime that the specs fail on")
-	} else if _, err := cri.Get(l.Runtime); err != nil {
-		errs = append(errs, err)
-	}
-	if l.Suite != "" && l.Suite != SuiteCRI {
-		invalid("invalid suite %q: must be %s, or omitted for the Kubernetes e2e specs", l.Suite, SuiteCRI)
-	}
-	if !minorVersion.MatchString(l.Kubernetes) {
-		invalid("invalid kubernetes version %q: must be a minor version such as v1.36", l.Kubernetes)
-	}
 	seen := map[string]bool{}
-	for i, f := range l.Failures {
-		name := fmt.Sprintf("%q", f.Spec)
+	for i, f := range d.Failures {
+		field := fmt.Sprintf("failures[%d]", i)
 		if strings.TrimSpace(f.Spec) == "" {
-			name = fmt.Sprintf("failures[%d]", i)
-			invalid("%s has no spec", name)
+			invalid(field+".spec", "", "is required")
 		} else if seen[f.Spec] {
-			invalid("%s is listed twice", name)
+			invalid(field+".spec", "", "%q is listed twice", f.Spec)
 		}
 		seen[f.Spec] = true
 		if strings.TrimSpace(f.Reason) == "" {
-			invalid("%s has no reason", name)
+			invalid(field+".reason", "", "is required")
 		}
 		if u, err := url.Parse(f.Issue); err != nil || u.Scheme != "https" || u.Host == "" {
-			invalid("%s: invalid issue %q: must be an https:// URL", name, f.Issue)
+			invalid(field+".issue", "", "must be an https:// URL, not %q", f.Issue)
 		}
 	}
-	for _, spec := range l.Flaky {
+	for i, spec := range d.Flaky {
 		if !seen[spec] {
-			invalid("flaky spec %q is not among the failures", spec)
+			invalid(fmt.Sprintf("flaky[%d]", i), "", "%q is not among the failures", spec)
 		}
 	}
-	return errors.Join(errs...)
 }
 
 // target describes the suite, runtime and version that the list applies to.

@@ -34,23 +34,31 @@ func TestParse(t *testing.T) {
 
 func TestParseRefuses(t *testing.T) {
 	entry := good[strings.Index(good, "- spec"):]
-	for want, text := range map[string]string{
-		"x.yaml is empty":                          "# nothing\n",
-		"line 5: field why not found":              strings.Replace(good, "reason", "why", 1),
-		"is listed twice":                          good + entry,
-		"has no reason":                            strings.Replace(good, "cri-dockerd has no image mounts", "", 1),
-		"failures[0] has no spec":                  strings.Replace(good, `"[sig-node] images are volumes"`, `""`, 1),
-		`invalid issue "526": must be an https://`: strings.Replace(good, "https://github.com/Mirantis/cri-dockerd/issues/526", `"526"`, 1),
-		"unknown container runtime":                strings.Replace(good, "runtime: cri-dockerd", "runtime: rkt", 1),
-		"runtime is required":                      strings.Replace(good, "runtime: cri-dockerd\n", "", 1),
-		`invalid suite "smoke": must be cri`:       "suite: smoke\n" + good,
-		`"v1.36.3": must be a minor version`:       strings.Replace(good, "v1.36", "v1.36.3", 1),
-		"only one YAML document":                   good + "---\n" + good,
-		`mapping key "runtime" already def`:        good + "runtime: cri-o\n",
+	with := func(old, replacement string) string { return strings.Replace(good, old, replacement, 1) }
+	for _, tc := range []struct{ name, text, want string }{
+		{"empty", "# nothing\n", "x.yaml: the file is empty"},
+		{"a typo", with("reason", "reasn"), `x.yaml:5:3: failures[0].reasn: unknown field (did you mean "reason"?)`},
+		{"a field of clusters", good + "nodes: 3\n", "nodes: unknown field (known: failures, flaky,"},
+		{"a spec twice", good + entry, "is listed twice"},
+		{"no reason", with("cri-dockerd has no image mounts", ""), "failures[0].reason: is required"},
+		{"no spec", with(`"[sig-node] images are volumes"`, `""`), "failures[0].spec: is required"},
+		{"an issue's number", with("https://github.com/Mirantis/cri-dockerd/issues/", ""), `https:// URL, not "526"`},
+		{"an unknown runtime", with("runtime: cri-dockerd", "runtime: rkt"), "unknown container runtime"},
+		{"no runtime", with("runtime: cri-dockerd\n", ""), "runtime: is required"},
+		{"another suite", "suite: smoke\n" + good, `suite: must be cri, not "smoke"`},
+		{"a patch version", with("v1.36", "v1.36.3"), `must be a minor version such as v1.36, not "v1.36.3"`},
+		{"two documents", good + "---\n" + good, "contains 2 YAML documents"},
+		{"a key twice", good + "runtime: cri-o\n", "runtime: duplicate key, first defined on line 1"},
+		{"a flaky spec that is not listed", good + "flaky: [other]\n", `flaky[0]: "other" is not among the failures`},
+		{"tabs", with("  reason", "\treason"), "indent with spaces, not tabs"},
+		{"a code fence", "```yaml\n" + good + "```\n", "remove the Markdown code fences"},
 	} {
-		if _, err := Parse("x.yaml", []byte(text)); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "x.yaml") {
-			t.Errorf("%v, want %s", err, want)
-		}
+		t.Run(tc.name, func(t *testing.T) {
+			_, err := Parse("x.yaml", []byte(tc.text))
+			if err == nil || !strings.Contains(err.Error(), tc.want) || !strings.Contains(err.Error(), "x.yaml") {
+				t.Errorf("got %v, want an error that names x.yaml and contains %q", err, tc.want)
+			}
+		})
 	}
 }
 

@@ -78,7 +78,7 @@ func decodeStruct(n *yaml.Node, v reflect.Value, path string, p *problems) {
 		p.at[field] = at
 		i, ok := fields[key]
 		if !ok {
-			p.add(field, unknownFieldHint(field, key, fields), "unknown field")
+			p.add(field, unknownFieldHint(v.Type(), key, fields), "unknown field")
 			return
 		}
 		decodeValue(value, v.Field(i), field, p)
@@ -193,8 +193,9 @@ func item[K int | string](path string, key K) string { return fmt.Sprintf("%s[%v
 
 func quote(s string) string { return strconv.Quote(shorten(s)) }
 
-func unknownFieldHint(field, key string, known map[string]int) string {
-	if _, own := fieldsOf(reflect.TypeFor[v1alpha1.Cluster]())[field]; own {
+func unknownFieldHint(in reflect.Type, key string, known map[string]int) string {
+	_, inKluster := fieldsOf(reflect.TypeFor[v1alpha1.Cluster]())[key]
+	if inKluster && in == reflect.TypeFor[kindCluster]() {
 		return "only kluster's format has it; convert the file first: kluster create --config FILE --dry-run -o yaml"
 	}
 	return nearestOrAll(key, slices.Sorted(maps.Keys(known)))
