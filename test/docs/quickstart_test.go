@@ -3,10 +3,10 @@ package docs_test
 import (
 	"bytes"
 	"context"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -40,22 +40,13 @@ func (s shell) must(ctx context.Context, command string) string {
 	return stdout.String()
 }
 
-func freePort(ctx context.Context) string {
-	GinkgoHelper()
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
-	Expect(err).NotTo(HaveOccurred())
-	_, port, err := net.SplitHostPort(listener.Addr().String())
-	Expect(err).NotTo(HaveOccurred())
-	Expect(listener.Close()).To(Succeed())
-	return port
-}
-
 var _ = Describe("docs/quick-start.md", func() {
 	It("serves the reader's image through a Service, and cleans up", func(ctx SpecContext) {
 		// The container engine is shared, so the cluster, the image and the port must be unique.
 		name := harness.Name("quickstart")
 		image := name + ":v1"
-		text := strings.NewReplacer("demo", name, "hello:v1", image, "8080", freePort(ctx)).Replace(page("quick-start.md"))
+		port := strconv.Itoa(harness.FreePort())
+		text := strings.NewReplacer("demo", name, "hello:v1", image, "8080", port).Replace(page("quick-start.md"))
 
 		sh := shell{kluster: harness.New(), dir: GinkgoT().TempDir()}
 		DeferCleanup(func(ctx SpecContext) {

@@ -3,7 +3,6 @@ package podman_test
 
 import (
 	"context"
-	"net"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -52,14 +51,6 @@ func buildServer(ctx context.Context) string {
 	return archive
 }
 
-func freePort(ctx context.Context) string {
-	GinkgoHelper()
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
-	Expect(err).NotTo(HaveOccurred())
-	defer l.Close()
-	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
-}
-
 func kubectl(ctx context.Context, c *harness.Cluster, args ...string) string {
 	GinkgoHelper()
 	return c.Must(ctx, append([]string{"kubectl", "--cluster", c.Name, "--"}, args...)...).Stdout
@@ -75,7 +66,7 @@ var _ = Describe("three control planes", Ordered, ContinueOnFailure, func() {
 	BeforeAll(func(ctx SpecContext) {
 		k, name := harness.New(), harness.Name("podman")
 		DeferCleanup(k.Delete, name)
-		port, registry = freePort(ctx), freePort(ctx)
+		port, registry = strconv.Itoa(harness.FreePort()), strconv.Itoa(harness.FreePort())
 		c = k.Create(ctx, name, "--nodes", "3", "--set", "registries.local.hostPort="+registry)
 		buildServer(ctx)
 	}, mayBuild)

@@ -1,9 +1,7 @@
 package pool_test
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"time"
@@ -47,13 +45,6 @@ var _ = Describe("A named pool", Ordered, func() {
 	}, SpecTimeout(5*time.Minute))
 })
 
-func freePort(ctx context.Context) int {
-	GinkgoHelper()
-	listener := must(new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0"))
-	defer listener.Close()
-	return listener.Addr().(*net.TCPAddr).Port
-}
-
 var _ = It("A pool replaces an outdated cluster that holds its port and is being reset", func(ctx SpecContext) {
 	k, manifest := harness.New(), filepath.Join(GinkgoT().TempDir(), "app.yaml")
 	k.Env = append(k.Env, "KLUSTER_CACHE="+GinkgoT().TempDir()) // for a background process of its own
@@ -61,7 +52,8 @@ var _ = It("A pool replaces an outdated cluster that holds its port and is being
 		Expect(os.WriteFile(manifest, []byte("{apiVersion: v1, kind: ConfigMap, metadata: {name: "+name+"}}"), 0o600)).To(Succeed())
 	}
 	write("before")
-	p := newCommandPool(k, fmt.Sprintf("networking: {apiServerPort: %d}\nprepare: {manifests: [%q]}", freePort(ctx), manifest))
+	config := fmt.Sprintf("networking: {apiServerPort: %d}\nprepare: {manifests: [%q]}", harness.FreePort(), manifest)
+	p := newCommandPool(k, config)
 	held := filepath.Join(GinkgoT().TempDir(), "held")
 	p.k = k.HeldAt("stop", held)
 	old, _ := p.lease(ctx)
