@@ -16,6 +16,8 @@ VERSION := $(shell git describe --tags --match 'v*' --always --dirty 2>/dev/null
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
 CLI := github.com/kluster-project/kluster/internal/cli
 KLUSTER := bin/kluster
+# The Go modules that have source files.
+MODULES := . klustertest/v2 e2e/framework hack/release
 
 # For "make suite": one or more suites, and flags for their test binaries. NAME ignores the
 # environment, because WSL sets it to the host name.
@@ -72,6 +74,10 @@ cluster: build $(QUICKGO) ## create a three-node cluster (needs Go, git, and eit
 	KLUSTER=$(KLUSTER) $(QUICKGO) hack/cluster.sh $(NODES)
 	$(KLUSTER) kubectl --cluster kluster --save bin/kubectl
 	@echo "next: $(KLUSTER) kubectl --cluster kluster -- get nodes"
+
+.PHONY: unit
+unit: $(QUICKGO) bin/testrun bin/gotestsum ## run the unit tests (needs neither Docker nor root)
+	$(QUICKGO) bin/testrun unit
 
 .PHONY: test
 test: $(TEST_TOOLS) ## run the linters, the unit tests and the main specs on real clusters
@@ -131,7 +137,10 @@ lint: lint-source ## run the linters, check backward compatibility, and cross-co
 
 .PHONY: lint-source
 lint-source: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO)
-	for module in . klustertest/v2 e2e/framework hack/release; do \
+	for module in $(MODULES) hack/tools hack/tools/ci; do \
+		go mod tidy -C $$module -diff || { echo "hint: run: go mod tidy -C $$module" >&2; exit 1; }; \
+	done
+	for module in $(MODULES); do \
 		(cd $$module && $(CURDIR)/$(QUICKGO) $(CURDIR)/bin/golangci-lint run ./...) || exit; \
 	done
 	bin/actionlint -shellcheck bin/shellcheck

@@ -13,6 +13,7 @@ import (
 
 const usage = `usage: testrun [FLAGS] COMMAND [TEST FLAGS]
 
+  unit       run the unit tests, without the race detector
   gate       run the linters, the unit tests and the specs labeled "gate"
   all        run every suite
   affected   run the linters, the unit tests and the suites that the changes since -base affect
@@ -72,6 +73,8 @@ func execute(ctx context.Context, command string, testFlags []string) error {
 
 func planOf(ctx context.Context, command string) (plan, error) {
 	switch command {
+	case "unit":
+		return unitPlan()
 	case "gate":
 		return gatePlan()
 	case "all":

@@ -24,6 +24,11 @@ type plan struct {
 	testFlags []string
 }
 
+func unitPlan() (plan, error) {
+	selected, err := named(unit)
+	return plan{suites: selected, compileOnce: true}, err
+}
+
 func gatePlan() (plan, error) {
 	always, err := named(lint, unit)
 	if err != nil {

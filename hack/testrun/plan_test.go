@@ -89,6 +89,16 @@ func TestLabelsSelectSuites(t *testing.T) {
 	}
 }
 
+func TestUnitPlanNeedsNoDocker(t *testing.T) {
+	p, err := unitPlan()
+	if got, want := namesOf(p.suites), []string{unit}; err != nil || !slices.Equal(got, want) {
+		t.Fatalf("got suites %q, %v, want %q", got, err, want)
+	}
+	if got := p.setupSteps(paths{}); len(got) != 1 || got[0].name != "test tools" {
+		t.Errorf("got setup steps %+v, want only the test tools", got)
+	}
+}
+
 func TestAffectedPlan(t *testing.T) {
 	p, err := affectedPlan([]string{"klustertest/klustertest.go", "action/action.sh"})
 	if got := namesOf(p.suites); err != nil || !slices.Equal(got, []string{lint, unit, "pool"}) {
