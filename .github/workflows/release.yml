@@ -8,7 +8,11 @@ permissions:
   contents: read
 
 jobs:
+  tests:
+    uses: ./.github/workflows/test.yml
+
   binaries:
+    needs: tests
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     outputs:

@@ -7,6 +7,7 @@ on:
   schedule:
     - cron: "17 4 * * 1" # the long specs; also, upstream's servers and the vulnerability database change without a commit
   workflow_dispatch:
+  workflow_call: # from the release workflow
 
 permissions:
   contents: read
@@ -16,8 +17,20 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  # Reports the most common mistakes before any job creates a cluster. It runs as an ordinary user.
+  quick:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with: {persist-credentials: false}
+      - uses: actions/setup-go@4a3601121dd01d1626a1e23e37211e3254c1c06c # v6.4.0
+        with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
+      - run: make --keep-going unit lint
+
   # Compiles Kubernetes once for all the jobs below, and only when its inputs have changed.
   binaries:
+    needs: quick
     strategy:
       fail-fast: false
       matrix:
@@ -61,6 +74,7 @@ jobs:
 
   # The README's two commands, as an ordinary user without caches.
   readme:
+    needs: quick
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -120,6 +134,7 @@ jobs:
           ARGS: ${{ matrix.suite == 'crashes' && '-every 5' || '' }}
 
   upstream:
+    needs: quick
     strategy:
       fail-fast: false
       matrix:

@@ -21,7 +21,7 @@ runs:
       id: cache
       with:
         path: /tmp/kluster-cache.tar
-        key: kluster-${{ runner.arch }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('configs/**', 'node-image/**', 'e2e/suite/**') }}
+        key: kluster-${{ runner.arch }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('configs/**', 'node-image/**', 'e2e/plan/**') }}
         restore-keys: kluster-${{ runner.arch }}-${{ steps.go.outputs.go-version }}-
     # The cache is an archive because its files belong to root, and the cache action does not run as root.
     - name: Unpack the cache
