@@ -56,15 +56,16 @@ func (w way) swap(cluster string, nodes ...string) []string {
 	return append(args, "--oci-runtime", w.oci)
 }
 
-var _ = It("A control plane swaps its OCI runtime, and loses no write", harness.Gate, func(ctx SpecContext) {
+var _ = It("A control plane swaps both of its runtimes, and loses no write", harness.Gate, func(ctx SpecContext) {
 	m := &made{Cluster: harness.Lease(ctx, 3)}
 	m.Discard()
 	node := m.Name + "-control-plane-3"
 	before := m.lasting(ctx)
 	w := harness.StartCounter(ctx, m.Cluster)
 
-	m.Must(ctx, way{"containerd", "crun"}.swap(m.Name, "--node", node, "--exit-code")...)
+	m.Must(ctx, way{"cri-dockerd", "crun"}.swap(m.Name, "--node", node, "--exit-code")...)
 
+	m.reports(ctx, []string{"containerd", "containerd", "cri-dockerd"})
 	Expect(m.has(ctx)).To(HaveExactElements(HaveField("OCIRuntime", "runc"), HaveField("OCIRuntime", "runc"), HaveField("OCIRuntime", "crun")))
 	Eventually(ctx, m.runBy).WithArguments(node).WithTimeout(reach).Should(And(Not(BeEmpty()), HaveEach([]string{"crun"})))
 	Expect(m.NotReady(ctx)).To(BeEmpty())
