@@ -20,8 +20,9 @@ const crashesLong = `List the containers that crashed, were killed for lack of m
 since the last lease, reset or checkpoint. That includes the containers of deleted pods. If there
 are any, exit with status 3.
 
-An exit does not count if its pod was being deleted, or if it happened during a fault or another
-kluster command, such as a restart, or in the 30 seconds after that. A panic always counts.`
+An exit does not count if its pod was being deleted, or if it happened during another kluster
+command, such as a restart, or in the 30 seconds after it. A fault excuses only the exits that it
+can cause, such as those on its node. A panic always counts.`
 
 const crashesExample = `  # Fail if anything crashed, even if the tests passed
   go test -count=1 ./... && kluster crashes

@@ -16,8 +16,8 @@ import (
 const doctorLong = `Check whether the host can run clusters, and explain how to fix any problems. With --provider
 kubernetes, check the host cluster instead.
 
-The report also shows the download settings and any certificates that expire within 30 days. Nothing
-is changed or downloaded.
+The report also shows the download settings and any certificates that expire within 30 days. A check
+that cannot be made has the level "skipped". Nothing is changed or downloaded.
 
 Exits with status 4 if clusters cannot be created.`
 

@@ -133,7 +133,7 @@ func printRisks(a *app, opts *runtimeSwapOptions, planned []runtimeswap.Swapped,
 	}
 	hasRisks := slices.ContainsFunc(planned, func(s runtimeswap.Swapped) bool { return len(s.Risks) > 0 })
 	if !hasRisks && refusal == nil {
-		a.Reporter().Note("no workload is known to break; only a swap shows the effect of the runtime's defaults")
+		a.Reporter().Note("no workload is known to break, but a dry run cannot tell which ones need the old defaults")
 	}
 
 	err := errors.Join(refusal, a.Print(opts.output.Value, planned, runtimeswap.Warnings(planned)...))

@@ -99,7 +99,10 @@ func (e *engine) nodeImages(ctx context.Context, cfg *clusterconfig.Cluster) ([]
 		if err != nil {
 			return nil, err
 		}
-		inputs = append(inputs, input{name: "the node image " + ref, digest: hash(img.DiffIDs, img.Labels, img.Command), located: []string{img.ID}})
+		// A pool records only digests, so it cannot tell another image from a rebuilt one.
+		name := fmt.Sprintf("the runtime, version or content of the node image (now %s)", ref)
+		digest := hash(img.DiffIDs, img.Labels, img.Command)
+		inputs = append(inputs, input{name: name, digest: digest, located: []string{img.ID}})
 	}
 	return inputs, nil
 }

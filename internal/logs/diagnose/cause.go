@@ -106,10 +106,12 @@ func (c Cause) Said() string {
 	if c.Node != "" && !slices.Contains(strings.Fields(text), c.Node) {
 		text = c.Node + ": " + text
 	}
-	if c.Times > 1 {
+	switch {
+	case c.Times > 1 && c.Similar > 0:
+		text += fmt.Sprintf(" (%d times for this object, and also for %d more)", c.Times, c.Similar)
+	case c.Times > 1:
 		text += fmt.Sprintf(" (%d times)", c.Times)
-	}
-	if c.Similar > 0 {
+	case c.Similar > 0:
 		text += fmt.Sprintf(" (and %d similar)", c.Similar)
 	}
 	return text

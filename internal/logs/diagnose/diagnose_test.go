@@ -455,3 +455,22 @@ func TestEveryKindIsOrdered(t *testing.T) {
 		}
 	}
 }
+
+func TestCountsOfACause(t *testing.T) {
+	for _, tc := range []struct {
+		name           string
+		times, similar int
+		want           string
+	}{
+		{name: "once", times: 1, want: "failed"},
+		{name: "repeated", times: 7, want: "failed (7 times)"},
+		{name: "several objects", times: 1, similar: 6, want: "failed (and 6 similar)"},
+		{name: "both", times: 7, similar: 6, want: "failed (7 times for this object, and also for 6 more)"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			if got := (Cause{Text: "failed", Times: tc.times, Similar: tc.similar}).Said(); got != tc.want {
+				t.Errorf("got %q, want %q", got, tc.want)
+			}
+		})
+	}
+}
