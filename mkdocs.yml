@@ -40,10 +40,12 @@ nav:
   - Switch from kind: kind.md
   - Podman: podman.md
   - Examples: examples.md
+  - Troubleshooting: troubleshooting.md
   - Upgrade kluster: upgrading.md
 - Guides:
   - Local development: local-development.md
   - CI: ci.md
+  - Private registries: private-registries.md
   - Rehearse a runtime migration: migration.md
   - Compare container runtimes: compare-runtimes.md
   - Run your own components: components.md

@@ -41,12 +41,14 @@ var directories = map[string]string{
 	"configs/timings":      "smoke",
 	"configs/v1alpha1/...": "configs lifecycle",
 
-	"docs/...":            "",
-	"docs/components.md":  "components",
-	"docs/examples.md":    "docs",
-	"docs/go-api.md":      "goapi",
-	"docs/operators.md":   "ecosystem",
-	"docs/quick-start.md": "docs",
+	"docs/...":                   "",
+	"docs/addons.md":             "docs",
+	"docs/private-registries.md": "docs",
+	"docs/components.md":         "components",
+	"docs/examples.md":           "docs",
+	"docs/go-api.md":             "goapi",
+	"docs/operators.md":          "ecosystem",
+	"docs/quick-start.md":        "docs",
 
 	"e2e/certify/...":   "e2e-runner",
 	"e2e/event":         "e2e-runner smoke",
@@ -63,6 +65,7 @@ var directories = map[string]string{
 	"e2e/watch/...":     "e2e-runner e2erun",
 
 	"test/internal/...":          core,
+	"test/internal/servers":      "docs pulls",
 	"test/internal/sequence":     "sequences",
 	"test/internal/ordinary/...": "pool reset runtimes sequences",
 

@@ -34,10 +34,7 @@ func newTrial(ctx SpecContext) (shell, string) {
 // guideSection returns a section of the migration guide, for a cluster of newShell.
 func guideSection(heading, name string) string {
 	GinkgoHelper()
-	_, text, found := strings.Cut(page("migration.md"), "\n## "+heading+"\n")
-	Expect(found).To(BeTrue(), "no section %q", heading)
-	text, _, _ = strings.Cut(text, "\n## ")
-	return strings.NewReplacer("trial", name, "hello:v1", name+":v1").Replace(text)
+	return strings.NewReplacer("trial", name, "hello:v1", name+":v1").Replace(section("migration.md", heading))
 }
 
 // guideSteps returns the commands of the migration to CRI-O.

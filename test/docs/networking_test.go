@@ -14,9 +14,8 @@ import (
 var _ = Describe("docs/networking.md", func() {
 	It("connects two clusters, and deletes one without disturbing the other", func(ctx SpecContext) {
 		east, west, network := harness.Name("east"), harness.Name("west"), harness.Name("mesh")
-		_, section, _ := strings.Cut(page("networking.md"), "## Connect several clusters")
-		section, _, _ = strings.Cut(section, "\n## ")
-		section = strings.NewReplacer("east", east, "west", west, "mesh", network).Replace(section)
+		names := strings.NewReplacer("east", east, "west", west, "mesh", network)
+		text := names.Replace(section("networking.md", "Connect several clusters"))
 
 		sh := shell{kluster: harness.New(), dir: GinkgoT().TempDir()}
 		DeferCleanup(func(ctx SpecContext) {
@@ -24,7 +23,7 @@ var _ = Describe("docs/networking.md", func() {
 			sh.kluster.Delete(ctx, west)
 			sh.must(ctx, "docker network rm "+network)
 		})
-		for _, step := range steps(section) {
+		for _, step := range steps(text) {
 			Expect(sh.must(ctx, step.command)).To(HaveSuffix(step.output))
 		}
 

@@ -17,6 +17,15 @@ func page(name string) string {
 	return string(data)
 }
 
+// section returns the text under a second-level heading of a page.
+func section(name, heading string) string {
+	GinkgoHelper()
+	_, text, found := strings.Cut(page(name), "\n## "+heading+"\n")
+	Expect(found).To(BeTrue(), "%s has no section %q", name, heading)
+	text, _, _ = strings.Cut(text, "\n## ")
+	return text
+}
+
 // blocks returns the contents of the code blocks in a language.
 func blocks(text, language string) []string {
 	var found []string

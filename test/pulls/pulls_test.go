@@ -2,11 +2,8 @@ package pulls_test
 
 import (
 	"context"
-	"crypto/x509"
-	"encoding/base64"
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,25 +17,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/test/internal/harness"
+	"github.com/kluster-project/kluster/test/internal/servers"
 )
-
-func basic(name, word string) string {
-	return base64.StdEncoding.EncodeToString([]byte(name + ":" + word))
-}
-
-// trusting returns a transport that trusts the given CA, or the host's CAs if it is nil.
-func trusting(authority []byte) http.RoundTripper {
-	GinkgoHelper()
-	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.Proxy = nil
-	if authority != nil {
-		roots := x509.NewCertPool()
-		Expect(roots.AppendCertsFromPEM(authority)).To(BeTrue())
-		t.TLSClientConfig.RootCAs = roots
-	}
-	DeferCleanup(t.CloseIdleConnections)
-	return t
-}
 
 // world holds the cluster and the test servers that its nodes pull images from.
 type world struct {
@@ -49,8 +29,8 @@ type world struct {
 	// These are the test registries. "mirror" has the images of a nonexistent upstream. "private"
 	// uses TLS with the private CA. "inFile" and "inHelper" require credentials that the user has.
 	// "other" requires credentials that the nodes must not use.
-	mirror, private, inFile, inHelper, other *server
-	proxy                                    *server
+	mirror, private, inFile, inHelper, other *servers.Server
+	proxy                                    *servers.Server
 	count                                    int
 }
 
@@ -71,18 +51,20 @@ proxy: {http: "http://%[5]s", https: "http://%[5]s", no: ["%[1]s"]}
 
 func newWorld(ctx SpecContext) *world {
 	GinkgoHelper()
-	authority, cert := privateAuthority()
+	authority, cert := servers.PrivateCA()
 	w := &world{
-		authority: authority.Certificate(), proxy: newProxy(), mirror: newRegistry(nil, false), private: newRegistry(cert, false),
-		inFile: newRegistry(cert, true), inHelper: newRegistry(cert, true), other: newRegistry(cert, true),
+		authority: authority.Certificate(), proxy: newProxy(),
+		mirror: servers.NewRegistry(nil, false), private: servers.NewRegistry(cert, false),
+		inFile: servers.NewRegistry(cert, true), inHelper: servers.NewRegistry(cert, true),
+		other: servers.NewRegistry(cert, true),
 	}
 	k, cluster := harness.New(), harness.Name("pulls")
 	dir := filepath.Dir(k.Kubeconfig)
-	w.base = program(ctx, dir)
-	dockerConfig(k, w.inFile.at, w.inHelper.at)
+	w.base = servers.Image(ctx, dir)
+	dockerConfig(k, w.inFile.Addr, w.inHelper.Addr)
 	ca, file := filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cluster.yaml")
 	Expect(os.WriteFile(ca, w.authority, 0o600)).To(Succeed())
-	Expect(os.WriteFile(file, fmt.Appendf(nil, clusterFile, w.mirror.at, w.inFile.at, w.inHelper.at, ca, w.proxy.at), 0o600)).To(Succeed())
+	Expect(os.WriteFile(file, fmt.Appendf(nil, clusterFile, w.mirror.Addr, w.inFile.Addr, w.inHelper.Addr, ca, w.proxy.Addr), 0o600)).To(Succeed())
 	DeferCleanup(k.Delete, cluster)
 	w.Cluster = k.Create(ctx, cluster, "--config", file)
 	w.ns = w.Namespace(ctx)
@@ -91,11 +73,11 @@ func newWorld(ctx SpecContext) *world {
 
 // image pushes a new image to s and returns its reference in the upstream registry, for pods to
 // use. prefix is the path under which s stores the image if s is a mirror.
-func (w *world) image(ctx context.Context, s *server, upstream, prefix string) string {
+func (w *world) image(ctx context.Context, s *servers.Server, upstream, prefix string) string {
 	GinkgoHelper()
 	w.count++
 	repo := fmt.Sprintf("team/app%d:1", w.count)
-	s.push(ctx, w.base, prefix+repo, w.authority)
+	s.Push(ctx, w.base, prefix+repo, w.authority)
 	return upstream + "/" + repo
 }
 
@@ -114,8 +96,8 @@ func (w *world) runs(ctx context.Context, image string) {
 func (w *world) all(ctx context.Context) {
 	GinkgoHelper()
 	w.runs(ctx, w.image(ctx, w.mirror, "nowhere.example", ""))
-	w.runs(ctx, w.image(ctx, w.private, w.private.at, ""))
-	w.runs(ctx, w.image(ctx, w.inFile, w.inFile.at, ""))
+	w.runs(ctx, w.image(ctx, w.private, w.private.Addr, ""))
+	w.runs(ctx, w.image(ctx, w.inFile, w.inFile.Addr, ""))
 }
 
 // noCredentials matches the errors of container runtimes when a registry requires authentication.
@@ -142,7 +124,7 @@ func (w *world) refused(ctx context.Context, node, image string) string {
 }
 
 // wordForms returns the password in plain text and in its basic auth encoding.
-func wordForms() []string { return []string{password, basic(user, password)} }
+func wordForms() []string { return []string{servers.Password, servers.BasicAuth()} }
 
 var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, harness.Long, func() {
 	w := &world{}
@@ -157,16 +139,16 @@ var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, harness.
 	})
 
 	It("trusts a private CA", func(ctx SpecContext) {
-		w.runs(ctx, w.image(ctx, w.private, w.private.at, ""))
+		w.runs(ctx, w.image(ctx, w.private, w.private.Addr, ""))
 	})
 
 	It("uses credentials from the user's Docker config and from a credential helper", func(ctx SpecContext) {
-		w.runs(ctx, w.image(ctx, w.inFile, w.inFile.at, ""))
-		w.runs(ctx, w.image(ctx, w.inHelper, w.inHelper.at, ""))
+		w.runs(ctx, w.image(ctx, w.inFile, w.inFile.Addr, ""))
+		w.runs(ctx, w.image(ctx, w.inHelper, w.inHelper.Addr, ""))
 	})
 
 	It("does not use credentials for other registries", func(ctx SpecContext) {
-		image := w.image(ctx, w.other, w.other.at, "")
+		image := w.image(ctx, w.other, w.other.Addr, "")
 		for _, n := range w.Nodes(ctx) {
 			By(n.Name + " with " + n.Status.NodeInfo.ContainerRuntimeVersion)
 			Expect(w.refused(ctx, n.Name, image)).To(MatchRegexp(noCredentials))
@@ -175,16 +157,16 @@ var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, harness.
 
 	It("uses the proxy, except for cluster addresses and excluded hosts", func(ctx SpecContext) {
 		var asked []string
-		for _, line := range w.proxy.all() {
+		for _, line := range w.proxy.Requests() {
 			what, _, _ := strings.Cut(line, from)
 			asked = append(asked, what)
 		}
 		for _, n := range w.Nodes(ctx) {
 			ip := harness.InternalIP(n)
-			Expect(w.proxy.all()).To(ContainElement("CONNECT "+w.private.at+from+ip), n.Status.NodeInfo.ContainerRuntimeVersion)
+			Expect(w.proxy.Requests()).To(ContainElement("CONNECT "+w.private.Addr+from+ip), n.Status.NodeInfo.ContainerRuntimeVersion)
 			Expect(asked).NotTo(ContainElement(Or(ContainSubstring(ip), ContainSubstring(n.Name))))
 		}
-		Expect(asked).NotTo(ContainElement(Or(ContainSubstring(w.mirror.at), ContainSubstring("10.96."), ContainSubstring("10.244."), ContainSubstring(w.Name))))
+		Expect(asked).NotTo(ContainElement(Or(ContainSubstring(w.mirror.Addr), ContainSubstring("10.96."), ContainSubstring("10.244."), ContainSubstring(w.Name))))
 	})
 
 	It("does not leak the password to the root filesystem, journal, exported logs or docker inspect", func(ctx SpecContext) {
@@ -240,22 +222,22 @@ const kubeletsMemory = 5*time.Minute + 3*time.Minute
 
 var _ = Describe("An existing cluster", harness.Long, func() {
 	It("pulls with the user's credentials soon after they are added", func(ctx SpecContext) {
-		authority, cert := privateAuthority()
-		r := newRegistry(cert, true)
+		authority, cert := servers.PrivateCA()
+		r := servers.NewRegistry(cert, true)
 		k, cluster := harness.New(), harness.Name("pulls")
 		dir := filepath.Dir(k.Kubeconfig)
-		dockerConfig(k, "known.example", r.at)
+		dockerConfig(k, "known.example", r.Addr)
 		ca := filepath.Join(dir, "ca.pem")
 		Expect(os.WriteFile(ca, authority.Certificate(), 0o600)).To(Succeed())
 		file := "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\ncertificateAuthorities: [" + ca + "]\n"
 		DeferCleanup(k.Delete, cluster)
 		Expect(os.WriteFile(filepath.Join(dir, "cluster.yaml"), []byte(file), 0o600)).To(Succeed())
-		w := &world{Cluster: k.Create(ctx, cluster, "--config", filepath.Join(dir, "cluster.yaml")), base: program(ctx, dir), authority: authority.Certificate()}
+		w := &world{Cluster: k.Create(ctx, cluster, "--config", filepath.Join(dir, "cluster.yaml")), base: servers.Image(ctx, dir), authority: authority.Certificate()}
 		w.ns = w.Namespace(ctx)
-		image := w.image(ctx, r, r.at, "")
+		image := w.image(ctx, r, r.Addr, "")
 		Expect(w.refused(ctx, w.Nodes(ctx)[0].Name, image)).To(MatchRegexp(noCredentials))
-		Expect(w.Must(ctx, "registry", "credentials", r.at, "--cluster", cluster).Lines()).To(Equal([]string{r.at}))
-		Expect(w.Must(ctx, "registry", "credentials", "--cluster", cluster).Lines()).To(Equal([]string{r.at}), "existing credentials should be refreshed")
+		Expect(w.Must(ctx, "registry", "credentials", r.Addr, "--cluster", cluster).Lines()).To(Equal([]string{r.Addr}))
+		Expect(w.Must(ctx, "registry", "credentials", "--cluster", cluster).Lines()).To(Equal([]string{r.Addr}), "existing credentials should be refreshed")
 		given := time.Now()
 		c := corev1.Container{Name: "c", Image: image, ImagePullPolicy: corev1.PullAlways}
 		pod, err := w.Client.CoreV1().Pods(w.ns).Create(ctx, harness.Pod("soon", "", c), metav1.CreateOptions{})
