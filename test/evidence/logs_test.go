@@ -82,6 +82,9 @@ var _ = Describe("Container logs with each runtime", Ordered, ContinueOnFailure,
 
 		e := exportLogs(ctx, c)
 		Expect(e.Missing).To(BeEmpty())
+		for _, runtime := range []string{"containerd", "docker", "cri-o"} {
+			Expect(e.Causes).To(ContainElement(HaveField("Runtime", runtime)))
+		}
 		var crashes []struct {
 			Node     string
 			ExitCode int

@@ -37,8 +37,8 @@ type export struct {
 }
 
 type cause struct {
-	Kind, Text, Line, File string
-	LineNumber             int
+	Kind, Text, Line, File, Runtime string
+	LineNumber                      int
 }
 
 func (c cause) String() string { return c.Kind + ": " + c.Text + " " + c.Line }

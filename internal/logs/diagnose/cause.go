@@ -71,6 +71,8 @@ type Cause struct {
 	Object string `json:"object,omitempty"`
 	// Text describes the problem in one sentence without a final period.
 	Text string `json:"text"`
+	// Runtime is the container runtime, as Kubernetes names it, if the problem is a pod's state or an exit.
+	Runtime string `json:"runtime,omitempty"`
 	// Image is set if the problem is a container whose image cannot be pulled.
 	Image string `json:"image,omitempty"`
 	// ExitCode is set if the problem is a container that exited.
@@ -213,5 +215,5 @@ func (c Cause) groupKey() string {
 	if !isNamespaced {
 		namespace = ""
 	}
-	return strings.Join([]string{string(c.Kind), c.Image, shape(c.Text, namespace)}, "\n")
+	return strings.Join([]string{string(c.Kind), c.Runtime, c.Image, shape(c.Text, namespace)}, "\n")
 }

@@ -27,7 +27,8 @@ type Crash struct {
 	// Line is the log line that best explains it.
 	Line string `json:"line,omitempty"`
 
-	place Place
+	place   Place
+	runtime string
 	// logged describes the panic or data race, or is "".
 	logged string
 	// excuse is the disruption that explains the crash, or "".
@@ -83,7 +84,7 @@ func (v *view) crashes() []Crash {
 		c := v.crashOf(e)
 		i := slices.IndexFunc(crashes, func(logged Crash) bool { return logged.place == c.place && logged.ExitCode == nil })
 		if i >= 0 && e.Reason != ReasonOOM { // the panic ended the container
-			crashes[i].ExitCode = c.ExitCode
+			crashes[i].ExitCode, crashes[i].runtime = c.ExitCode, c.runtime
 			continue
 		}
 		crashes = append(crashes, c)
@@ -128,7 +129,7 @@ func (l logLine) describe() string {
 func (v *view) crashOf(e exit) Crash {
 	c := Crash{
 		Time: e.Finished, Kind: KindExit, Node: e.Node, Namespace: e.Namespace, Pod: e.Pod, Container: e.Container,
-		ExitCode: &e.Code, excuse: e.excuse,
+		ExitCode: &e.Code, excuse: e.excuse, runtime: runtimeIn(e.ID),
 	}
 	c.Text = fmt.Sprintf("container %s exited with code %d", c.key(), e.Code)
 	probe := v.failedProbe(e.PodUID)
@@ -163,7 +164,7 @@ func (v *view) withCrashes(states []Cause) []Cause {
 		case i < 0 || crash.ExitCode == nil:
 			crashes = append(crashes, Cause{
 				Kind: crash.Kind, Node: crash.Node, Object: crash.key(), Text: crash.Text, ExitCode: crash.ExitCode, Times: 1,
-				Line: crash.Line, Place: crash.place,
+				Line: crash.Line, Place: crash.place, Runtime: crash.runtime,
 			})
 		case crash.Line != "":
 			lastExits[i] = crash

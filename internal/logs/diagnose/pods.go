@@ -50,6 +50,7 @@ func (v *view) podCauses() []Cause {
 		gone, isGone := xslices.Find(v.deleted[pod.Name], func(o Object) bool { return o.UID == pod.UID && !o.Gone.IsZero() })
 		for _, c := range v.problemsOf(pod) {
 			c.Node, c.Place = pod.Spec.NodeName, placeOf(cmp.Or(gone.File, v.PodsFile), pod.Namespace, pod.Name)
+			c.Runtime = v.runtimeOf(pod)
 			if isGone {
 				c.Text = "before its deletion, " + c.Text
 			}

@@ -174,6 +174,9 @@ func (s *Summary) CausesText() string {
 	b.WriteString("likely causes:\n")
 	for i, c := range s.Causes {
 		fmt.Fprintf(&b, "%3d. %s\n", i+1, c.Said())
+		if c.Runtime != "" {
+			fmt.Fprintf(&b, "     runtime: %s\n", c.Runtime)
+		}
 		if c.Line != "" {
 			fmt.Fprintf(&b, "     log line: %s\n", c.Line)
 		}
