@@ -5,26 +5,37 @@
 package nodeimage
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 
 	"go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/configs"
 )
 
-// LoadCatalog decodes the embedded components.yaml. The catalog is validated by a test, not at run
-// time.
-func LoadCatalog() (*Catalog, error) { return parseCatalog(configs.Components) }
-
-func parseCatalog(data []byte) (*Catalog, error) {
-	c := &Catalog{}
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	dec.KnownFields(true)
-	if err := dec.Decode(c); err != nil {
+// LoadCatalog decodes the embedded components.yaml into a new Catalog. The catalog is validated by a
+// test, not at run time.
+func LoadCatalog() (*Catalog, error) {
+	document, err := catalogDocument()
+	if err != nil {
 		return nil, fmt.Errorf("parsing the component catalog: %w", err)
+	}
+	return decodeCatalog(document)
+}
+
+// catalogDocument parses the YAML once, because a command loads the catalog several times.
+var catalogDocument = sync.OnceValues(func() (*yaml.Node, error) {
+	document := &yaml.Node{}
+	err := yaml.Unmarshal(configs.Components, document)
+	return document, err
+})
+
+func decodeCatalog(document *yaml.Node) (*Catalog, error) {
+	c := &Catalog{}
+	if err := document.Load(c, yaml.WithV3Defaults(), yaml.WithKnownFields()); err != nil {
+		return nil, fmt.Errorf("decoding the component catalog: %w", err)
 	}
 	return c, nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"go.yaml.in/yaml/v4"
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/configs"
@@ -26,7 +27,11 @@ func (p *problems) add(format string, args ...any) {
 
 // problemsIn parses a catalog from YAML and returns its validation errors.
 func problemsIn(table string) error {
-	c, err := parseCatalog([]byte(table))
+	var document yaml.Node
+	if err := yaml.Unmarshal([]byte(table), &document); err != nil {
+		return err
+	}
+	c, err := decodeCatalog(&document)
 	if err != nil {
 		return err
 	}
@@ -342,4 +347,20 @@ func count(texts ...string) int {
 		}
 	}
 	return n
+}
+
+func TestCatalogsShareNoData(t *testing.T) {
+	first, err := LoadCatalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := first.Components[0].Name
+	first.Components[0].Name = "changed"
+	second, err := LoadCatalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := second.Components[0].Name; got != want {
+		t.Errorf("got %q as the first component, want %q", got, want)
+	}
 }
