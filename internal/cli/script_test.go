@@ -70,11 +70,12 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/setup"
+	"github.com/kluster-project/kluster/internal/testing/simclient"
 	"github.com/kluster-project/kluster/internal/testing/testport"
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"kluster": simClient, "sim": simClient, "sim-server": simServer})
+	testscript.Main(m, map[string]func(){"kluster": simclient.Main, "sim": simclient.Main, "sim-server": simServer})
 }
 
 func TestScripts(t *testing.T) {

@@ -4,8 +4,7 @@ package cli
 
 // The simulation is kept in memory but must outlive each command. Each script therefore has a
 // server process, which holds the simulation and runs the commands. The kluster and sim executables
-// are only clients. They forward their arguments, environment, working directory, open files and
-// signals to the server.
+// are only clients (package simclient).
 
 import (
 	"context"
@@ -27,23 +26,14 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/testing/simclient"
 )
-
-const simSocketVariable = "SIM_SOCKET"
-
-var interruptSignals = []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
-
-// invocation describes a client process.
-type invocation struct {
-	Args, Env []string
-	Dir       string
-}
 
 func isGuard(args []string) bool {
 	return len(args) > 2 && slices.Equal(args[1:3], fault.GuardArgs)
 }
 
-// check exits the client or server process if err is not nil.
+// check exits the server process if err is not nil.
 func check(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "simulation:", err)
@@ -59,7 +49,7 @@ func startSimServer(env *testscript.Env) error {
 	}
 	env.Defer(func() { _ = os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "socket")
-	env.Setenv(simSocketVariable, socket)
+	env.Setenv(simclient.SocketVariable, socket)
 	server := exec.CommandContext(context.Background(), "sim-server", socket)
 	server.Env, server.Stderr = env.Vars, os.Stderr
 	stdin, err := server.StdinPipe()
@@ -82,38 +72,9 @@ func startSimServer(env *testscript.Env) error {
 	return err
 }
 
-// simClient asks the server to run this process's command line.
-func simClient() {
-	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, interruptSignals...)
-	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: os.Getenv(simSocketVariable)})
-	check(err)
-	fds := []int{0, 1, 2}
-	if isGuard(os.Args) {
-		fds = append(fds, fault.GuardAnswers)
-	}
-	_, _, err = conn.WriteMsgUnix([]byte{0}, syscall.UnixRights(fds...), nil)
-	check(err)
-	if isGuard(os.Args) {
-		check(syscall.Close(fault.GuardAnswers))
-	}
-	dir, err := os.Getwd()
-	check(err)
-	requests := json.NewEncoder(conn)
-	check(requests.Encode(invocation{Args: os.Args, Env: os.Environ(), Dir: dir}))
-	go func() {
-		for s := range signals {
-			_ = requests.Encode(s) // fails only if the command has already finished
-		}
-	}()
-	var code int
-	check(json.NewDecoder(conn).Decode(&code))
-	os.Exit(code)
-}
-
 // simServer serves clients until its standard input is closed.
 func simServer() {
-	signal.Notify(make(chan os.Signal, 1), interruptSignals...) // survive signals between commands
+	signal.Notify(make(chan os.Signal, 1), simclient.Signals...) // survive signals between commands
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: os.Args[1]})
 	check(err)
 	self, err := exec.LookPath("kluster")
@@ -137,7 +98,7 @@ func (s *simulation) serve(conn *net.UnixConn) {
 	defer conn.Close()
 	files := receiveFiles(conn)
 	requests := json.NewDecoder(conn)
-	var inv invocation
+	var inv simclient.Invocation
 	check(requests.Decode(&inv))
 	exit := func(code int) {
 		for _, f := range files {
@@ -148,12 +109,12 @@ func (s *simulation) serve(conn *net.UnixConn) {
 	streams := command.Streams{In: files[0], Out: files[1], Err: files[2]}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	if filepath.Base(inv.Args[0]) == "sim" || isGuard(inv.Args) {
+	if inv.Args[0] == "sim" || isGuard(inv.Args) {
 		go func() { _ = requests.Decode(new(syscall.Signal)); cancel() }()
 		exit(s.runAside(ctx, inv, streams, files[len(files)-1]))
 		return
 	}
-	inv.adopt()
+	adopt(inv)
 	os.Stdout = files[1] // cobra writes completion scripts there
 	ctx, stop := command.Interruptible(ctx, streams.Err, exit)
 	s.rules.setCommand(ctx)
@@ -172,7 +133,7 @@ func (s *simulation) serve(conn *net.UnixConn) {
 // runAside runs a sim command or a fault guard. These run concurrently with a kluster command, so
 // they must not change process-wide state. fault.Guard is called directly because the guard command
 // would reply on the server's file descriptor 3 instead of the client's.
-func (s *simulation) runAside(ctx context.Context, inv invocation, streams command.Streams, answers *os.File) int {
+func (s *simulation) runAside(ctx context.Context, inv simclient.Invocation, streams command.Streams, answers *os.File) int {
 	var err error
 	if isGuard(inv.Args) {
 		err = fault.Guard(ctx, s.env(status.Discard), streams.In, answers)
@@ -187,7 +148,7 @@ func (s *simulation) runAside(ctx context.Context, inv invocation, streams comma
 }
 
 // adopt gives the server the client's environment and working directory.
-func (inv invocation) adopt() {
+func adopt(inv simclient.Invocation) {
 	for _, pair := range os.Environ() {
 		if name, _, _ := strings.Cut(pair, "="); !slices.Contains(inv.Env, pair) {
 			check(os.Unsetenv(name))
