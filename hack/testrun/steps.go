@@ -109,8 +109,8 @@ func (p plan) unitStep(name string, at paths, race bool, packages []string) step
 		s.command = append(s.command, "-race")
 		s.env = append(s.env, raceEnv...)
 	}
-	// Some tests mostly wait, so one package per CPU would leave CPUs idle.
-	parallel := fmt.Sprintf("-p=%d", runtime.GOMAXPROCS(0)+1)
+	// Some tests wait for real servers or the kernel, so one package per CPU would leave CPUs idle.
+	parallel := fmt.Sprintf("-p=%d", runtime.GOMAXPROCS(0)+2)
 	s.command = slices.Concat(s.command, []string{"-timeout=15m", parallel}, packages, p.testFlags)
 	return s
 }

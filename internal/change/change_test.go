@@ -154,7 +154,8 @@ func leaveHalfSwapped(t *testing.T, c *clustertest.Cluster) {
 
 func TestEveryDrainWarnsOfEmptyDirData(t *testing.T) {
 	for _, kind := range []changespec.Kind{changespec.Swap, changespec.Upgrade, changespec.Remove} {
-		t.Run(kind.Name, func(t *testing.T) {
+		clustertest.InBubble(t, kind.Name, func(t *testing.T) {
+			t.Helper()
 			pod := clustertest.Pod("db", "c-2", "ReplicaSet")
 			for _, name := range []string{"data", "scratch"} {
 				source := corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}

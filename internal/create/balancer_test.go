@@ -3,6 +3,7 @@ package create
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -26,71 +27,75 @@ func labWith(t *testing.T, balancer string) (*clustertest.Lab, Options) {
 }
 
 func TestCreateWithNginx(t *testing.T) {
-	l, opt := labWith(t, "nginx")
-	env := l.Env(t, l)
-	if _, err := Run(t.Context(), env, opt); err != nil {
-		t.Fatal(err)
-	}
-	l.CheckComplete(t, "a")
-	nodes, err := l.Nodes(t.Context(), provider.Selector{nodespec.LabelRole: string(nodespec.RoleLoadBalancer)})
-	if err != nil || len(nodes) != 1 {
-		t.Fatal(nodes, err)
-	}
-	kind := apiservers.BalancerKind(nodes[0])
-	config, err := innode.ReadFile(t.Context(), env.Provider, nodes[0].ID, kind.File)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err := kind.Backends(config); err != nil || len(got) != 1 || got[0].Name != "a-control-plane-1" {
-		t.Errorf("%v, %v", got, err)
-	}
-	if node, err := cluster.NodeConf(t.Context(), env.Provider, nodes[0]); err != nil || node.APIBalancer != "nginx" {
-		t.Errorf("it is told to run %q, %v", node.APIBalancer, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		l, opt := labWith(t, "nginx")
+		env := l.Env(t, l)
+		if _, err := Run(t.Context(), env, opt); err != nil {
+			t.Fatal(err)
+		}
+		l.CheckComplete(t, "a")
+		nodes, err := l.Nodes(t.Context(), provider.Selector{nodespec.LabelRole: string(nodespec.RoleLoadBalancer)})
+		if err != nil || len(nodes) != 1 {
+			t.Fatal(nodes, err)
+		}
+		kind := apiservers.BalancerKind(nodes[0])
+		config, err := innode.ReadFile(t.Context(), env.Provider, nodes[0].ID, kind.File)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := kind.Backends(config); err != nil || len(got) != 1 || got[0].Name != "a-control-plane-1" {
+			t.Errorf("%v, %v", got, err)
+		}
+		if node, err := cluster.NodeConf(t.Context(), env.Provider, nodes[0]); err != nil || node.APIBalancer != "nginx" {
+			t.Errorf("it is told to run %q, %v", node.APIBalancer, err)
+		}
+	})
 }
 
 // TestCreateWithKeepalived checks that traffic from the host is forwarded to the control planes'
 // virtual IP, and that the API is served under that address.
 func TestCreateWithKeepalived(t *testing.T) {
-	l, opt := labWith(t, "keepalived")
-	env := l.Env(t, l)
-	if _, err := Run(t.Context(), env, opt); err != nil {
-		t.Fatal(err)
-	}
-	machines, err := cluster.Machines(t.Context(), env.Provider, "a")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server, err := cluster.InternalServer(machines)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range machines {
-		node, err := cluster.NodeConf(t.Context(), env.Provider, n)
+	synctest.Test(t, func(t *testing.T) {
+		l, opt := labWith(t, "keepalived")
+		env := l.Env(t, l)
+		if _, err := Run(t.Context(), env, opt); err != nil {
+			t.Fatal(err)
+		}
+		machines, err := cluster.Machines(t.Context(), env.Provider, "a")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if cluster.IsLoadBalancer(n) {
-			kind := apiservers.BalancerKind(n)
-			config, err := innode.ReadFile(t.Context(), env.Provider, n.ID, kind.File)
+		server, err := cluster.InternalServer(machines)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range machines {
+			node, err := cluster.NodeConf(t.Context(), env.Provider, n)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, err := kind.Backends(config); err != nil || len(got) != 1 || "https://"+got[0].Addr.String() != server {
-				t.Errorf("it forwards to %v, %v, and the API is at %s", got, err, server)
+			if cluster.IsLoadBalancer(n) {
+				kind := apiservers.BalancerKind(n)
+				config, err := innode.ReadFile(t.Context(), env.Provider, n.ID, kind.File)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got, err := kind.Backends(config); err != nil || len(got) != 1 || "https://"+got[0].Addr.String() != server {
+					t.Errorf("it forwards to %v, %v, and the API is at %s", got, err, server)
+				}
+			}
+			if !cluster.IsControlPlane(n) {
+				continue
+			}
+			kubeadm, err := innode.ReadFile(t.Context(), env.Provider, n.ID, nodespec.KubeadmFile)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if addr := node.VirtualAddr.String(); server != "https://"+addr+":6443" || !strings.Contains(string(kubeadm), "- "+addr+"\n") {
+				t.Errorf("%s shares %s, and the API is at %s with the configuration\n%s", n.Name, addr, server, kubeadm)
 			}
 		}
-		if !cluster.IsControlPlane(n) {
-			continue
-		}
-		kubeadm, err := innode.ReadFile(t.Context(), env.Provider, n.ID, nodespec.KubeadmFile)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if addr := node.VirtualAddr.String(); server != "https://"+addr+":6443" || !strings.Contains(string(kubeadm), "- "+addr+"\n") {
-			t.Errorf("%s shares %s, and the API is at %s with the configuration\n%s", n.Name, addr, server, kubeadm)
-		}
-	}
+	})
 }
 
 // TestImageWithoutTheLoadBalancer checks that Run fails without creating anything if the node image

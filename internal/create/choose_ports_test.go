@@ -58,7 +58,8 @@ func retained(ctx context.Context, t *testing.T, p *providertest.Provider, opt O
 
 func TestChosenPortsAreChosenAgain(t *testing.T) {
 	for _, name := range []string{"c-lb", "c-control-plane-1"} {
-		t.Run(name, func(t *testing.T) {
+		clustertest.InBubble(t, name, func(t *testing.T) {
+			t.Helper()
 			p := clustertest.Engine(t)
 			starts := takenAtStart(p, name, hostcheck.PortTries-1)
 			opt := wanted(t, "c", 3)

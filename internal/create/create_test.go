@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -104,23 +105,25 @@ func TestLoadBalancerStartsAfterTheNodes(t *testing.T) {
 }
 
 func TestKubeletAsksForNoOOMScoreThatItCannotHave(t *testing.T) {
-	for name, host := range map[string]struct {
-		missing            []string
-		rootless, restrict bool
-	}{
-		"all capabilities": {},
-		"another missing":  {missing: []string{"CAP_BPF"}},
-		"no SYS_RESOURCE":  {missing: []string{"CAP_SYS_RESOURCE"}, restrict: true},
-		"rootless":         {rootless: true, restrict: true},
-	} {
-		p, opt := clustertest.Engine(t), wanted(t, "c", 1)
-		p.HostInfo.MissingCaps, p.HostInfo.Rootless, opt.Retain = host.missing, host.rootless, true
-		_, _ = Run(t.Context(), clustertest.Env(t, p), opt) // fails at the kubeadm step
-		text, err := p.ReadFile("c-control-plane-1", "/var/lib/kubelet/config.yaml")
-		if err != nil || strings.Contains(string(text), "oomScoreAdj: 0") != host.restrict {
-			t.Errorf("%s: %v\n%s", name, err, text)
+	synctest.Test(t, func(t *testing.T) {
+		for name, host := range map[string]struct {
+			missing            []string
+			rootless, restrict bool
+		}{
+			"all capabilities": {},
+			"another missing":  {missing: []string{"CAP_BPF"}},
+			"no SYS_RESOURCE":  {missing: []string{"CAP_SYS_RESOURCE"}, restrict: true},
+			"rootless":         {rootless: true, restrict: true},
+		} {
+			p, opt := clustertest.Engine(t), wanted(t, "c", 1)
+			p.HostInfo.MissingCaps, p.HostInfo.Rootless, opt.Retain = host.missing, host.rootless, true
+			_, _ = Run(t.Context(), clustertest.Env(t, p), opt) // fails at the kubeadm step
+			text, err := p.ReadFile("c-control-plane-1", "/var/lib/kubelet/config.yaml")
+			if err != nil || strings.Contains(string(text), "oomScoreAdj: 0") != host.restrict {
+				t.Errorf("%s: %v\n%s", name, err, text)
+			}
 		}
-	}
+	})
 }
 
 func TestCreateNamesTheStepThatFailed(t *testing.T) {
@@ -313,23 +316,25 @@ func TestImageOfAnotherVersion(t *testing.T) {
 }
 
 func TestCreateThatIsNotReadyInTime(t *testing.T) {
-	p := clustertest.EngineWith(t, "never/booted")
-	opt := wanted(t, "c", 1)
-	opt.Wait = 2 * time.Second // long enough to reach the boot step on a busy host
-	_, err := Run(t.Context(), clustertest.Env(t, p), opt)
-	var late *steps.TimeoutError
-	if !errors.As(err, &late) || !strings.Contains(err.Error(), "booting node c-control-plane-1") {
-		t.Errorf("err = %v", err)
-	}
-	var logs interface{ LogPath() string }
-	if !errors.As(err, &logs) || logs.LogPath() == "" {
-		t.Errorf("the error names no directory of logs: %v", err)
-	} else if _, err := os.Stat(filepath.Join(logs.LogPath(), "nodes", "c-control-plane-1", "engine.json")); err != nil {
-		t.Error(err)
-	}
-	if left := clustertest.Leftovers(t, p, "c"); len(left) > 0 {
-		t.Errorf("left: %v", left)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		p := clustertest.EngineWith(t, "never/booted")
+		opt := wanted(t, "c", 1)
+		opt.Wait = 2 * time.Second // long enough to reach the boot step on a busy host
+		_, err := Run(t.Context(), clustertest.Env(t, p), opt)
+		var late *steps.TimeoutError
+		if !errors.As(err, &late) || !strings.Contains(err.Error(), "booting node c-control-plane-1") {
+			t.Errorf("err = %v", err)
+		}
+		var logs interface{ LogPath() string }
+		if !errors.As(err, &logs) || logs.LogPath() == "" {
+			t.Errorf("the error names no directory of logs: %v", err)
+		} else if _, err := os.Stat(filepath.Join(logs.LogPath(), "nodes", "c-control-plane-1", "engine.json")); err != nil {
+			t.Error(err)
+		}
+		if left := clustertest.Leftovers(t, p, "c"); len(left) > 0 {
+			t.Errorf("left: %v", left)
+		}
+	})
 }
 
 func TestRollbackContinuesWithUnreadableKubeconfig(t *testing.T) {

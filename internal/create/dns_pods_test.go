@@ -38,7 +38,7 @@ func TestDNSRunsWhenAllItsPodsDo(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dnsRuns := make(chan struct{})
-				probe := dnsProbe{api: &provision.API{Client: fake.NewClientset(tc.pods...)}, dnsRuns: func() { close(dnsRuns) }}
+				probe := dnsProbe{api: &provision.API{Client: fake.NewSimpleClientset(tc.pods...)}, dnsRuns: func() { close(dnsRuns) }}
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan struct{})
 				go func() { probe.awaitDNSPods(ctx); close(done) }()

@@ -204,7 +204,8 @@ func fieldsOf(of reflect.Type, path string) (all []string) {
 func TestEveryFieldHasAnEffect(t *testing.T) {
 	usual, all := sentFor(t, ""), effects(t)
 	for _, field := range fieldsOf(reflect.TypeFor[v1alpha1.Cluster](), "") {
-		t.Run(field, func(t *testing.T) {
+		clustertest.InBubble(t, field, func(t *testing.T) {
+			t.Helper()
 			effect, ok := all[field]
 			if !ok {
 				if _, err := os.Stat(filepath.Join("../..", shownElsewhere[field])); err != nil || shownElsewhere[field] == "" {

@@ -50,17 +50,19 @@ func TestFailedPrepareKeepsTheCluster(t *testing.T) {
 // The Go API and pools do not write the user's kubeconfig. With an empty one, Helm would fall back to
 // another cluster.
 func TestHelmGetsAKubeconfigThatIsNotMerged(t *testing.T) {
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "helm"), []byte("#!/bin/sh\ngrep -q 'current-context: kluster-c' \"$KUBECONFIG\""), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	l := clustertest.NewLab(t)
-	opt := labCreate(t, l, "c")
-	opt.Config.Prepare.Charts, opt.NoKubeconfig, opt.Wait = []v1alpha1.Chart{{Name: "web", Chart: dir}}, true, time.Hour
-	if _, err := Run(t.Context(), l.Env(t, l), opt); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, "helm"), []byte("#!/bin/sh\ngrep -q 'current-context: kluster-c' \"$KUBECONFIG\""), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+		l := clustertest.NewLab(t)
+		opt := labCreate(t, l, "c")
+		opt.Config.Prepare.Charts, opt.NoKubeconfig, opt.Wait = []v1alpha1.Chart{{Name: "web", Chart: dir}}, true, time.Hour
+		if _, err := Run(t.Context(), l.Env(t, l), opt); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestInterruptAfterPrepareKeepsTheCluster(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -12,19 +13,21 @@ import (
 
 // The crash tests interrupt a create at each of Steps.
 func TestStepsListsWhatEveryCreateRuns(t *testing.T) {
-	l := clustertest.NewLab(t)
-	var mu sync.Mutex
-	var ran []string
-	ctx := steps.OnStep(t.Context(), func(_ context.Context, step string) {
-		mu.Lock()
-		defer mu.Unlock()
-		ran = append(ran, step)
+	synctest.Test(t, func(t *testing.T) {
+		l := clustertest.NewLab(t)
+		var mu sync.Mutex
+		var ran []string
+		ctx := steps.OnStep(t.Context(), func(_ context.Context, step string) {
+			mu.Lock()
+			defer mu.Unlock()
+			ran = append(ran, step)
+		})
+		if _, err := Run(ctx, l.Env(t, l), labCreate(t, l, "c")); err != nil {
+			t.Fatal(err)
+		}
+		slices.Sort(ran)
+		if want := slices.Sorted(slices.Values(Steps())); !slices.Equal(ran, want) {
+			t.Errorf("ran %q, want %q", ran, want)
+		}
 	})
-	if _, err := Run(ctx, l.Env(t, l), labCreate(t, l, "c")); err != nil {
-		t.Fatal(err)
-	}
-	slices.Sort(ran)
-	if want := slices.Sorted(slices.Values(Steps())); !slices.Equal(ran, want) {
-		t.Errorf("ran %q, want %q", ran, want)
-	}
 }

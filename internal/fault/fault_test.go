@@ -645,7 +645,8 @@ func TestClearWithUnresponsiveNode(t *testing.T) {
 		"it does not answer": {1, "c-control-plane-2: broken"},
 		"it is too old":      {agentUnknown, ""},
 	} {
-		t.Run(name, func(t *testing.T) {
+		clustertest.InBubble(t, name, func(t *testing.T) {
+			t.Helper()
 			h := newTestCluster(t)
 			for _, spec := range []faultspec.Spec{{Kind: faultspec.CPU, Nodes: []string{"control-plane-1"}}, {Kind: faultspec.Pause, Nodes: []string{"worker-1"}}} {
 				if _, err := inject(t.Context(), h.env, h.startGuard, "c", spec); err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -30,70 +31,72 @@ import (
 )
 
 func TestWorkersAreAdded(t *testing.T) {
-	g := grow(t, 1)
-	for path, text := range map[string]string{
-		nodespec.MirrorsDir + "/20-user.json": "[]", nodespec.AuthoritiesDir + "/kluster-1.crt": "authority",
-		cluster.PullSecrets: `{"auths":{}}`, "/etc/systemd/system/sockets.target.wants/other.socket": "no",
-	} {
-		if err := g.Fake.WriteFile("c-control-plane-1", path, []byte(text)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	added, err := g.add(t.Context(), AddOptions{Count: 2})
-	if err != nil {
-		t.Fatal(err)
-	}
-	first := g.controlPlanes(t)[0]
-	for i, n := range added.Nodes {
-		want := fmt.Sprintf("c-worker-%d", i+1)
-		addr := first.Addrs[0].Next()
-		for range i {
-			addr = addr.Next()
-		}
-		if n.Name != want || !slices.Equal(n.Addresses, []string{addr.String()}) || n.State != "running" || n.Role != "worker" {
-			t.Errorf("%+v, want %s at %s", n, want, addr)
-		}
+	synctest.Test(t, func(t *testing.T) {
+		g := grow(t, 1)
 		for path, text := range map[string]string{
 			nodespec.MirrorsDir + "/20-user.json": "[]", nodespec.AuthoritiesDir + "/kluster-1.crt": "authority",
-			cluster.PullSecrets: `{"auths":{}}`, pki.Dir + "/ca.key": "", nodespec.BootstrapFile: "",
-			"/etc/systemd/system/sockets.target.wants/other.socket": "",
+			cluster.PullSecrets: `{"auths":{}}`, "/etc/systemd/system/sockets.target.wants/other.socket": "no",
 		} {
-			if got := g.file(want, path); got != text {
-				t.Errorf("%s of %s is %q", path, want, got)
+			if err := g.Fake.WriteFile("c-control-plane-1", path, []byte(text)); err != nil {
+				t.Fatal(err)
 			}
 		}
-		for _, path := range []string{pki.Dir + "/ca.crt", nodespec.KubeletConf, "/var/lib/kubelet/config.yaml", "/var/lib/kubelet/pki/kubelet.crt"} {
-			if g.file(want, path) == "" {
-				t.Errorf("%s has no %s", want, path)
+		added, err := g.add(t.Context(), AddOptions{Count: 2})
+		if err != nil {
+			t.Fatal(err)
+		}
+		first := g.controlPlanes(t)[0]
+		for i, n := range added.Nodes {
+			want := fmt.Sprintf("c-worker-%d", i+1)
+			addr := first.Addrs[0].Next()
+			for range i {
+				addr = addr.Next()
+			}
+			if n.Name != want || !slices.Equal(n.Addresses, []string{addr.String()}) || n.State != "running" || n.Role != "worker" {
+				t.Errorf("%+v, want %s at %s", n, want, addr)
+			}
+			for path, text := range map[string]string{
+				nodespec.MirrorsDir + "/20-user.json": "[]", nodespec.AuthoritiesDir + "/kluster-1.crt": "authority",
+				cluster.PullSecrets: `{"auths":{}}`, pki.Dir + "/ca.key": "", nodespec.BootstrapFile: "",
+				"/etc/systemd/system/sockets.target.wants/other.socket": "",
+			} {
+				if got := g.file(want, path); got != text {
+					t.Errorf("%s of %s is %q", path, want, got)
+				}
+			}
+			for _, path := range []string{pki.Dir + "/ca.crt", nodespec.KubeletConf, "/var/lib/kubelet/config.yaml", "/var/lib/kubelet/pki/kubelet.crt"} {
+				if g.file(want, path) == "" {
+					t.Errorf("%s has no %s", want, path)
+				}
+			}
+			machine := g.machineOf(t, want)
+			if machine.Labels[nodespec.LabelCreation] != first.Labels[nodespec.LabelCreation] {
+				t.Error("what removes the cluster does not remove it")
+			}
+			nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, machine)
+			if err != nil || nodeConf.Name != want || nodeConf.Role != nodespec.RoleWorker || len(nodeConf.APIServers) != 1 {
+				t.Errorf("%+v, %v", nodeConf, err)
 			}
 		}
-		machine := g.machineOf(t, want)
-		if machine.Labels[nodespec.LabelCreation] != first.Labels[nodespec.LabelCreation] {
-			t.Error("what removes the cluster does not remove it")
+		if infos, err := cluster.LiveNodes(t.Context(), g.env.Provider, "c"); err != nil || len(infos) != 4 || len(g.members) != 1 {
+			t.Errorf("%d machines, %v, members %v", len(infos), err, g.members)
 		}
-		nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, machine)
-		if err != nil || nodeConf.Name != want || nodeConf.Role != nodespec.RoleWorker || len(nodeConf.APIServers) != 1 {
-			t.Errorf("%+v, %v", nodeConf, err)
+		if len(g.machinesNow(t)) != 4 {
+			t.Error("the lock is left")
 		}
-	}
-	if infos, err := cluster.LiveNodes(t.Context(), g.env.Provider, "c"); err != nil || len(infos) != 4 || len(g.members) != 1 {
-		t.Errorf("%d machines, %v, members %v", len(infos), err, g.members)
-	}
-	if len(g.machinesNow(t)) != 4 {
-		t.Error("the lock is left")
-	}
 
-	// Nodes that are added later reuse the names and addresses that have become free.
-	if _, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{"c-worker-1"}}); err != nil {
-		t.Fatal(err)
-	}
-	added, err = g.add(t.Context(), AddOptions{Count: 2})
-	if err != nil || added.Nodes[0].Name != "c-worker-1" || added.Nodes[1].Name != "c-worker-3" {
-		t.Errorf("%+v, %v", added, err)
-	}
-	if got := added.Nodes[0].Addresses[0]; got != first.Addrs[0].Next().String() {
-		t.Errorf("address %s", got)
-	}
+		// Nodes that are added later reuse the names and addresses that have become free.
+		if _, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{"c-worker-1"}}); err != nil {
+			t.Fatal(err)
+		}
+		added, err = g.add(t.Context(), AddOptions{Count: 2})
+		if err != nil || added.Nodes[0].Name != "c-worker-1" || added.Nodes[1].Name != "c-worker-3" {
+			t.Errorf("%+v, %v", added, err)
+		}
+		if got := added.Nodes[0].Addresses[0]; got != first.Addrs[0].Next().String() {
+			t.Errorf("address %s", got)
+		}
+	})
 }
 
 // The container engine has an image with the requested runtime, but no node uses that image.
@@ -150,76 +153,80 @@ func (g *growing) machineOf(t *testing.T, name string) provider.Node {
 }
 
 func TestControlPlanesAreAdded(t *testing.T) {
-	g := grow(t, 1)
-	if err := g.Fake.WriteFile("c-control-plane-1", nodespec.ReadyFile, []byte("id")); err != nil {
-		t.Fatal(err)
-	}
-	key := g.file("c-control-plane-1", pki.Dir+"/ca.key")
-	added, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Count: 2})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(added.Notes) > 0 || len(g.members) != 3 {
-		t.Errorf("notes %q, members %v", added.Notes, g.members)
-	}
-	var servers []string
-	for _, n := range g.controlPlanes(t) {
-		servers = append(servers, netip.AddrPortFrom(n.Addrs[0], 6443).String())
-	}
-	for _, n := range g.controlPlanes(t) {
-		nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, n)
-		if diff := cmp.Diff(servers, nodeConf.APIServers); err != nil || diff != "" {
-			t.Errorf("%s: %v %s", n.Name, err, diff)
+	synctest.Test(t, func(t *testing.T) {
+		g := grow(t, 1)
+		if err := g.Fake.WriteFile("c-control-plane-1", nodespec.ReadyFile, []byte("id")); err != nil {
+			t.Fatal(err)
 		}
-		if g.file(n.Name, pki.Dir+"/ca.key") != key || g.file(n.Name, nodespec.ReadyFile) == "" {
-			t.Errorf("%s is not a control plane of the cluster", n.Name)
+		key := g.file("c-control-plane-1", pki.Dir+"/ca.key")
+		added, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Count: 2})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	config := g.file("c-lb", nodespec.LoadBalancerConfig)
-	for _, s := range servers {
-		if !strings.Contains(config, s) {
-			t.Errorf("the load balancer does not know %s", s)
+		if len(added.Notes) > 0 || len(g.members) != 3 {
+			t.Errorf("notes %q, members %v", added.Notes, g.members)
 		}
-	}
-	commands := strings.Join(g.seen(), "\n")
-	for _, want := range []string{
-		"c-control-plane-2: kluster-node await bootstrap", "c-control-plane-1: /usr/local/bin/kluster-node api-servers " + strings.Join(servers, " "),
-		"c-lb: /usr/local/bin/kluster-node balancer",
-	} {
-		if !strings.Contains(commands, want) {
-			t.Errorf("no %q in\n%s", want, commands)
+		var servers []string
+		for _, n := range g.controlPlanes(t) {
+			servers = append(servers, netip.AddrPortFrom(n.Addrs[0], 6443).String())
 		}
-	}
-	if elected := strings.Index(commands, "plane-1: sh -ec flag=--leader-elect"); elected < 0 || elected > strings.Index(commands, "plane-2:") {
-		t.Errorf("no election before others join:\n%s", commands)
-	}
-	if strings.Index(commands, "plane-2: kluster-node await") > strings.Index(commands, "plane-3: kluster-node await") {
-		t.Error("they do not join in turn")
-	}
-	added, err = g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane})
-	if err != nil || len(added.Notes) != 1 {
-		t.Errorf("%+v, %v", added, err)
-	}
+		for _, n := range g.controlPlanes(t) {
+			nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, n)
+			if diff := cmp.Diff(servers, nodeConf.APIServers); err != nil || diff != "" {
+				t.Errorf("%s: %v %s", n.Name, err, diff)
+			}
+			if g.file(n.Name, pki.Dir+"/ca.key") != key || g.file(n.Name, nodespec.ReadyFile) == "" {
+				t.Errorf("%s is not a control plane of the cluster", n.Name)
+			}
+		}
+		config := g.file("c-lb", nodespec.LoadBalancerConfig)
+		for _, s := range servers {
+			if !strings.Contains(config, s) {
+				t.Errorf("the load balancer does not know %s", s)
+			}
+		}
+		commands := strings.Join(g.seen(), "\n")
+		for _, want := range []string{
+			"c-control-plane-2: kluster-node await bootstrap", "c-control-plane-1: /usr/local/bin/kluster-node api-servers " + strings.Join(servers, " "),
+			"c-lb: /usr/local/bin/kluster-node balancer",
+		} {
+			if !strings.Contains(commands, want) {
+				t.Errorf("no %q in\n%s", want, commands)
+			}
+		}
+		if elected := strings.Index(commands, "plane-1: sh -ec flag=--leader-elect"); elected < 0 || elected > strings.Index(commands, "plane-2:") {
+			t.Errorf("no election before others join:\n%s", commands)
+		}
+		if strings.Index(commands, "plane-2: kluster-node await") > strings.Index(commands, "plane-3: kluster-node await") {
+			t.Error("they do not join in turn")
+		}
+		added, err = g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane})
+		if err != nil || len(added.Notes) != 1 {
+			t.Errorf("%+v, %v", added, err)
+		}
+	})
 }
 
 // Keys and credentials must reach a node only as files, never in labels or command lines.
 func TestKeysAreNotExposed(t *testing.T) {
-	g := grow(t, 1)
-	if _, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Count: 2}); err != nil {
-		t.Fatal(err)
-	}
-	for _, n := range g.machinesNow(t) {
-		for k, v := range n.Labels {
-			if strings.Contains(v, "PRIVATE") || strings.Contains(v, "client-key") {
-				t.Errorf("label %s of %s", k, n.Name)
+	synctest.Test(t, func(t *testing.T) {
+		g := grow(t, 1)
+		if _, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Count: 2}); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range g.machinesNow(t) {
+			for k, v := range n.Labels {
+				if strings.Contains(v, "PRIVATE") || strings.Contains(v, "client-key") {
+					t.Errorf("label %s of %s", k, n.Name)
+				}
 			}
 		}
-	}
-	for _, c := range g.seen() {
-		if strings.Contains(c, "PRIVATE") || strings.Contains(c, "oken") {
-			t.Error(c)
+		for _, c := range g.seen() {
+			if strings.Contains(c, "PRIVATE") || strings.Contains(c, "oken") {
+				t.Error(c)
+			}
 		}
-	}
+	})
 }
 
 func TestAddThatFailsLeavesNothing(t *testing.T) {

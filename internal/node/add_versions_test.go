@@ -27,7 +27,8 @@ func TestVersionOfAnAddedNode(t *testing.T) {
 		{name: "a name means the default", runtime: "containerd", isSwapped: true},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
 			t.Setenv("PATH", t.TempDir()) // a missing image must not be compiled
 			g := grow(t, 1)
 			g.Fake.HostInfo.Arch = runtime.GOARCH

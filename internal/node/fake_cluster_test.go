@@ -76,7 +76,7 @@ func growBehind(t *testing.T, balancer string, nodes int, objects ...runtime.Obj
 	}
 	g := &growing{Lab: l, silent: map[string]bool{}, left: map[string]bool{}, bare: map[string]bool{}, unknown: map[string]bool{}}
 	cluster, kubelet := g.documents(t)
-	g.client = fake.NewClientset(append(objects,
+	g.client = fake.NewSimpleClientset(append(objects,
 		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kubeadm-config"}, Data: map[string]string{"ClusterConfiguration": cluster}},
 		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kubelet-config"}, Data: map[string]string{"kubelet": kubelet}},
 	)...)

@@ -14,7 +14,8 @@ import (
 
 func TestStopAgainstNodeAdd(t *testing.T) {
 	for _, step := range steps.Names(new(addition).plan()) {
-		t.Run("a stop at "+step, func(t *testing.T) {
+		clustertest.InBubble(t, "a stop at "+step, func(t *testing.T) {
+			t.Helper()
 			g := grow(t, 1)
 			g.loadImage() // so that Add runs every step
 			tried := false
@@ -37,7 +38,8 @@ func TestStopAgainstNodeAdd(t *testing.T) {
 			}
 		})
 	}
-	t.Run("an add at a stop", func(t *testing.T) {
+	clustertest.InBubble(t, "an add at a stop", func(t *testing.T) {
+		t.Helper()
 		g := grow(t, 1)
 		tried := 0
 		_, err := lifecycle.Run(steps.OnStep(t.Context(), func(ctx context.Context, _ string) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -82,49 +83,53 @@ func TestControlPlaneIsRemoved(t *testing.T) {
 
 // No commands run on a stopped node, and its pods are deleted immediately.
 func TestNodeThatDoesNotRunIsRemoved(t *testing.T) {
-	for _, name := range []string{"c-control-plane-2", "c-worker-1"} {
-		g := grow(t, 4, clustertest.Pod("web", name, "ReplicaSet"), clustertest.Pod("alone", name, "ReplicaSet"))
-		g.stop(t, name)
-		removed, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{name}})
-		if err != nil || removed[0].Drained {
-			t.Fatalf("%+v, %v", removed, err)
+	synctest.Test(t, func(t *testing.T) {
+		for _, name := range []string{"c-control-plane-2", "c-worker-1"} {
+			g := grow(t, 4, clustertest.Pod("web", name, "ReplicaSet"), clustertest.Pod("alone", name, "ReplicaSet"))
+			g.stop(t, name)
+			removed, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{name}})
+			if err != nil || removed[0].Drained {
+				t.Fatalf("%+v, %v", removed, err)
+			}
+			if state := g.state(t); strings.Contains(state, name) {
+				t.Error(state)
+			}
+			if slices.ContainsFunc(g.seen(), func(c string) bool { return strings.HasPrefix(c, name) }) {
+				t.Errorf("%q", g.seen())
+			}
+			if pods, err := g.client.CoreV1().Pods("").List(t.Context(), metav1.ListOptions{}); err != nil || len(pods.Items) > 0 {
+				t.Errorf("%v, %v", pods.Items, err)
+			}
 		}
-		if state := g.state(t); strings.Contains(state, name) {
-			t.Error(state)
-		}
-		if slices.ContainsFunc(g.seen(), func(c string) bool { return strings.HasPrefix(c, name) }) {
-			t.Errorf("%q", g.seen())
-		}
-		if pods, err := g.client.CoreV1().Pods("").List(t.Context(), metav1.ListOptions{}); err != nil || len(pods.Items) > 0 {
-			t.Errorf("%v, %v", pods.Items, err)
-		}
-	}
+	})
 }
 
 // Running the removal again removes whatever the killed removal left behind.
 func TestRemovalThatWasKilled(t *testing.T) {
-	for _, member := range []bool{true, false} {
+	synctest.Test(t, func(t *testing.T) {
+		for _, member := range []bool{true, false} {
+			g := grow(t, 3)
+			if err := g.Remove(t.Context(), provider.Selector{nodespec.LabelCluster: "c", nodespec.LabelNode: "c-control-plane-3"}); err != nil {
+				t.Fatal(err)
+			}
+			if !member {
+				g.members = g.members[:2]
+				g.client.PrependReactor("get", "nodes", oneNode("c-control-plane-3"))
+			}
+			if _, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{"c-control-plane-3"}}); err != nil {
+				t.Fatal(err)
+			}
+			if len(g.members) != 2 {
+				t.Errorf("members %v", g.members)
+			}
+		}
 		g := grow(t, 3)
-		if err := g.Remove(t.Context(), provider.Selector{nodespec.LabelCluster: "c", nodespec.LabelNode: "c-control-plane-3"}); err != nil {
-			t.Fatal(err)
+		_, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{"c-worker-7"}})
+		var unknown *cluster.NotFoundError
+		if !errors.As(err, &unknown) {
+			t.Errorf("err = %v", err)
 		}
-		if !member {
-			g.members = g.members[:2]
-			g.client.PrependReactor("get", "nodes", oneNode("c-control-plane-3"))
-		}
-		if _, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{"c-control-plane-3"}}); err != nil {
-			t.Fatal(err)
-		}
-		if len(g.members) != 2 {
-			t.Errorf("members %v", g.members)
-		}
-	}
-	g := grow(t, 3)
-	_, err := g.remove(t.Context(), RemoveOptions{Nodes: []string{"c-worker-7"}})
-	var unknown *cluster.NotFoundError
-	if !errors.As(err, &unknown) {
-		t.Errorf("err = %v", err)
-	}
+	})
 }
 
 func TestRemovalsThatAreRefused(t *testing.T) {
@@ -235,19 +240,21 @@ func TestRemovalRollsBack(t *testing.T) {
 
 // A removal cannot be rolled back once the etcd member has been removed.
 func TestRemovalContinuesAfterEtcdMemberIsRemoved(t *testing.T) {
-	names := removalSteps()
-	for _, step := range names[slices.Index(names, "etcd")+1:] {
-		g := grow(t, 3)
-		ctx, cancel := context.WithCancelCause(t.Context())
-		_, err := g.remove(steps.OnStep(ctx, func(_ context.Context, name string) {
-			if name == step {
-				cancel(failure.ErrInterrupted)
+	synctest.Test(t, func(t *testing.T) {
+		names := removalSteps()
+		for _, step := range names[slices.Index(names, "etcd")+1:] {
+			g := grow(t, 3)
+			ctx, cancel := context.WithCancelCause(t.Context())
+			_, err := g.remove(steps.OnStep(ctx, func(_ context.Context, name string) {
+				if name == step {
+					cancel(failure.ErrInterrupted)
+				}
+			}), RemoveOptions{Nodes: []string{"c-control-plane-2"}})
+			if state := g.state(t); err != nil || strings.Contains(state, "plane-2") {
+				t.Errorf("interrupted at %s: %v\n%s", step, err, state)
 			}
-		}), RemoveOptions{Nodes: []string{"c-control-plane-2"}})
-		if state := g.state(t); err != nil || strings.Contains(state, "plane-2") {
-			t.Errorf("interrupted at %s: %v\n%s", step, err, state)
 		}
-	}
+	})
 }
 
 // In a cluster with kind's node names, the first control plane publishes the API port.

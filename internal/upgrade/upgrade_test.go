@@ -73,7 +73,7 @@ func (nothing) Images() []*imagestream.Image { return nil }
 
 func newAging(t *testing.T) *aging {
 	t.Helper()
-	a := &aging{Provider: clustertest.Engine(t), client: fake.NewClientset(), binaries: map[string]string{}}
+	a := &aging{Provider: clustertest.Engine(t), client: fake.NewSimpleClientset(), binaries: map[string]string{}}
 	a.HostInfo.Arch, a.Handle = goruntime.GOARCH, a.handle
 	a.env = clustertest.Env(t, a.Provider)
 	a.env.Clients = func([]byte) (kubernetes.Interface, dynamic.Interface, error) {

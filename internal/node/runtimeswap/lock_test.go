@@ -49,7 +49,8 @@ func refused(t *testing.T, err error) {
 
 func TestOneSwapOfAClusterAtATime(t *testing.T) {
 	for _, step := range []string{"check", "runtime start", "uncordon"} {
-		t.Run(step, func(t *testing.T) {
+		clustertest.InBubble(t, step, func(t *testing.T) {
+			t.Helper()
 			s := newSwapping(t, clustertest.ThreeControlPlanes, clustertest.Pod("web", "c-1", "ReplicaSet"))
 			if _, err := s.CreateNode(t.Context(), provider.NodeSpec{
 				Name: "d-lb", Image: clustertest.Image, Labels: map[string]string{nodespec.LabelCluster: "d"},

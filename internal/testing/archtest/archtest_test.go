@@ -1,18 +1,19 @@
 package archtest
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
-	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -26,26 +27,40 @@ type listed struct {
 	Doc        string
 	GoFiles    []string
 	Imports    []string
+	Deps       []string
 }
 
 // packages returns this module's packages by relative path.
 func packages(t *testing.T) map[string]listed {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-e", "-json=ImportPath,Name,Dir,Doc,GoFiles,Imports", module+"/...")
-	out, err := cmd.Output()
+	out, err := goList()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
 	found := map[string]listed{}
-	for d := json.NewDecoder(strings.NewReader(string(out))); ; {
+	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
 		var p listed
-		if err := d.Decode(&p); errors.Is(err, io.EOF) {
-			return found
-		} else if err != nil {
+		if err := d.Decode(&p); err != nil {
 			t.Fatal(err)
 		}
 		found[strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, module), "/")] = p
 	}
+	return found
+}
+
+var goList = sync.OnceValues(func() ([]byte, error) {
+	const fields = "-json=ImportPath,Name,Dir,Doc,GoFiles,Imports,Deps"
+	return exec.CommandContext(context.Background(), "go", "list", "-e", fields, module+"/...").Output()
+})
+
+// dependencies returns all packages that a package imports, directly or not.
+func dependencies(t *testing.T, dir string) []string {
+	t.Helper()
+	p, ok := packages(t)[dir]
+	if !ok {
+		t.Fatalf("there is no package %s", dir)
+	}
+	return p.Deps
 }
 
 // within reports whether a package is dir or one of its subdirectories.
@@ -185,22 +200,15 @@ func TestBans(t *testing.T) {
 // registers every API group at startup. Creating a cluster starts kluster-node ten times in each
 // node.
 func TestNodeProgramStartsQuickly(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", module+"/internal/nodeagent/command").Output()
-	if err != nil {
-		t.Fatalf("go list: %v", err)
-	}
-	if scheme := "k8s.io/client-go/kubernetes/scheme"; slices.Contains(strings.Fields(string(out)), scheme) {
+	const scheme = "k8s.io/client-go/kubernetes/scheme"
+	if slices.Contains(dependencies(t, "internal/nodeagent/command"), scheme) {
 		t.Errorf("kluster-node imports %s: add the group to those of internal/nodeagent/kube", scheme)
 	}
 }
 
 // The IPAM plugin runs three times or more for each pod, and every import slows its start.
 func TestIPAMPluginStartsQuickly(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", module+"/internal/nodeagent/ipam").Output()
-	if err != nil {
-		t.Fatalf("go list: %v", err)
-	}
-	for dependency := range strings.FieldsSeq(string(out)) {
+	for _, dependency := range dependencies(t, "internal/nodeagent/ipam") {
 		if strings.HasPrefix(dependency, "k8s.io/") || dependency == "net/http" {
 			t.Errorf("the IPAM plugin imports %s, want no Kubernetes or HTTP packages", dependency)
 		}

@@ -73,7 +73,7 @@ var allRuntimes = nodespec.Manifest{
 func NewCluster(t *testing.T, nodes map[string]nodespec.Role, objects ...runtime.Object) *Cluster {
 	t.Helper()
 	engine := Engine(t)
-	s := &Cluster{Provider: engine, Fake: engine, Client: fake.NewClientset(objects...), Uses: map[string]string{}, Budgets: map[string]bool{}}
+	s := &Cluster{Provider: engine, Fake: engine, Client: fake.NewSimpleClientset(objects...), Uses: map[string]string{}, Budgets: map[string]bool{}}
 	s.Env = Env(t, s.Fake)
 	s.AddNode(t, "c-lb", nodespec.RoleLoadBalancer, allRuntimes)
 	for name, role := range nodes {

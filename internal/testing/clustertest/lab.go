@@ -109,7 +109,7 @@ func (l *Lab) API(kubeContext string) kubernetes.Interface {
 			})
 		}
 	}
-	client := fake.NewClientset(nodes...)
+	client := fake.NewSimpleClientset(nodes...)
 	client.PrependReactor("create", "pods", func(a ktesting.Action) (bool, runtime.Object, error) {
 		a.(ktesting.CreateAction).GetObject().(*corev1.Pod).Status.Phase = corev1.PodSucceeded
 		return false, nil, nil

@@ -183,7 +183,7 @@ func TestStartOfAClusterThatIsDeleted(t *testing.T) {
 			if err := deleteC(t, l, l); err != nil {
 				t.Error(err)
 			}
-			return fake.NewClientset(), nil, nil // its nodes never register
+			return fake.NewSimpleClientset(), nil, nil // its nodes never register
 		}
 		_, err := lifecycle.Run(t.Context(), env, lifecycle.Options{Verb: lifecycle.Start, Cluster: "c", Timeout: time.Hour})
 		if err == nil || !strings.Contains(err.Error(), `cluster "c" was deleted during the wait`) {
@@ -291,7 +291,8 @@ func TestManyClustersShareOneKubeconfig(t *testing.T) {
 func TestDeleteDuringLifecycleCommand(t *testing.T) {
 	for _, verb := range []string{"stop", "start", "restart", "reboot", "pause", "resume"} {
 		w := changespec.Named(verb)
-		t.Run(verb, func(t *testing.T) {
+		clustertest.InBubble(t, verb, func(t *testing.T) {
+			t.Helper()
 			l := clustertest.NewLab(t)
 			aCluster(t, l)
 			env := l.Env(t, l)

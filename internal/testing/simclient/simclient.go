@@ -80,7 +80,7 @@ func connect() (*os.File, error) {
 	files := []int{0, 1, 2}
 	if inherited(extraFile) {
 		files = append(files, extraFile)
-		defer syscall.Close(extraFile) //nolint:errcheck // its reader must see the end when the server closes it
+		defer syscall.Close(extraFile) // its reader must see the end when the server closes it
 	}
 	socket, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {

@@ -7,7 +7,7 @@ case $GOTOOLCHAIN in go1*) # downloads the toolchain unless it is in the module 
   goroot=$FAKE_DIR/modules/$GOTOOLCHAIN
   if [ ! -d "$goroot" ] && [ "$GOPROXY" = off ]; then echo "go: toolchain not available" >&2; exit 1; fi ;;
 esac
-mkdir -p "$goroot"
+[ -d "$goroot" ] || mkdir -p "$goroot"
 if [ "$1" != env ] && [ -e "$FAKE_DIR/go.fails" ]; then cat "$FAKE_DIR/go.fails" >&2; exit 1; fi
 case $1 in
 env)
@@ -39,7 +39,7 @@ build)
     -overlay=*) cp -R "$(dirname "${p#-overlay=}")/source" "$FAKE_DIR/overlaid" ;;
     -*) ;;
     */v[0-9]) echo "$p" > "$out$(basename "$(dirname "$p")")" ;;
-    *) echo "$p" > "$out$(basename "$p")" ;;
+    *) echo "$p" > "$out${p##*/}" ;;
     esac
   done ;;
 esac

@@ -4,7 +4,9 @@ echo "$*" >> "$FAKE_DIR/mmdebstrap.log"
 for arg; do case $arg in --keyring=*) cp -p "${arg#*=}" "$FAKE_DIR/used.gpg" ;; esac; done
 for out; do case $out in *.tar) break ;; esac; done
 root=$(mktemp -d)
-mkdir -p "$root/etc/apt" "$root/usr/bin" "$root/usr/sbin" "$root/var/lib/dpkg" "$root/dev" "$root/usr/share/doc/busybox-static"
+lib=usr/lib/x86_64-linux-gnu
+(cd "$root" && exec mkdir -p bin dev etc/apt lib/x86_64-linux-gnu $lib usr/bin usr/lib/apache2/modules usr/sbin var/lib/dpkg \
+  usr/share/doc/busybox-static usr/share/doc/conmon usr/share/doc/crun)
 echo secret > "$root/etc/apt/sources.list"
 echo root:x:0:0::/root:/bin/sh > "$root/etc/passwd"
 echo root:x:0: > "$root/etc/group"
@@ -12,20 +14,16 @@ echo 0123456789abcdef > "$root/etc/machine-id"
 echo busybox > "$root/usr/bin/busybox"
 echo nginx > "$root/usr/sbin/nginx"
 echo bash > "$root/usr/bin/bash-static"
-mkdir -p "$root/bin" "$root/usr/lib/apache2/modules"
 echo "busybox of Debian's" > "$root/bin/busybox"
 echo httpd > "$root/usr/sbin/apache2"
 for name in authz_core dir mpm_event; do
   echo $name > "$root/usr/lib/apache2/modules/mod_$name.so"
 done
-lib=usr/lib/x86_64-linux-gnu
-mkdir -p "$root/$lib" "$root/lib/x86_64-linux-gnu"
 for name in $lib/libapr-1.so.0 $lib/libaprutil-1.so.0 lib/x86_64-linux-gnu/libexpat.so.1; do
   echo "$name" > "$root/$name"
 done
 for name in crun conmon; do
   echo $name > "$root/usr/bin/$name"
-  mkdir -p "$root/usr/share/doc/$name"
 done
 for name in usr/sbin/nft usr/bin/ld.so $lib/libc.so.6 $lib/libedit.so.2 $lib/libjansson.so.4 $lib/libnftables.so.1 $lib/libnftnl.so.11; do
   echo "$name" > "$root/$name"
