@@ -1,6 +1,7 @@
 package crossops
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -202,21 +203,35 @@ func reading(t *testing.T, l *clustertest.Lab) (stop func() int) {
 	go func() {
 		n := 0
 		defer func() { reads <- n }()
-		for {
-			c, err := clientcmd.LoadFromFile(l.Config)
-			if err != nil || c.Contexts[clustertest.ForeignContainer] == nil {
-				t.Errorf("read %d: %v, or somebody's entry is lost", n, err)
+		var checked []byte
+		for ticks := time.Tick(time.Millisecond); ; n++ {
+			text, err := os.ReadFile(l.Config)
+			if err == nil && (n == 0 || !bytes.Equal(text, checked)) { // parsing takes far longer than reading
+				checked, err = text, checkForeignEntry(text)
+			}
+			if err != nil {
+				t.Errorf("read %d: %v", n, err)
 				return
 			}
-			n++
 			select {
 			case <-done:
 				return
-			default:
+			case <-ticks:
 			}
 		}
 	}()
 	return func() int { close(done); return <-reads }
+}
+
+func checkForeignEntry(kubeconfig []byte) error {
+	c, err := clientcmd.Load(kubeconfig)
+	if err != nil {
+		return err
+	}
+	if c.Contexts[clustertest.ForeignContainer] == nil {
+		return errors.New("somebody's entry is lost")
+	}
+	return nil
 }
 
 // together calls f concurrently for each i from 0 to n-1.

@@ -12,13 +12,13 @@ if [ "$1" != env ] && [ -e "$FAKE_DIR/go.fails" ]; then cat "$FAKE_DIR/go.fails"
 case $1 in
 env)
   case $2 in
-  GOVERSION) cat "$FAKE_DIR/go.version" ;;
+  GOVERSION) read -r version < "$FAKE_DIR/go.version"; echo "$version" ;;
   GOTOOLCHAIN) echo "${GOTOOLCHAIN:-auto}" ;;
   -json) echo "{\"GOROOT\": \"$goroot\", \"GOMODCACHE\": \"$FAKE_DIR/modules\", \"GOCACHE\": \"$FAKE_DIR/gocache\"}" ;;
   esac ;;
 list)
   case $* in
-  *.Stale*) cat "$FAKE_DIR/go.stale" 2>/dev/null || true ;;
+  *.Stale*) [ ! -e "$FAKE_DIR/go.stale" ] || cat "$FAKE_DIR/go.stale" ;;
   *-deps*kube-apiserver/app) printf '%s\n' "k8s.io/marked $FAKE_DIR/marked" "k8s.io/plain $FAKE_DIR/plain" ;;
   *) echo "$FAKE_DIR/module" ;;
   esac ;;
