@@ -73,7 +73,10 @@ func belongings(ctx context.Context, e *harness.Engine) []string {
 		names = append(names, h.Names...)
 	}
 	for _, v := range volumes.Volumes {
-		names = append(names, v.Name)
+		// The pool replaces the record of an earlier suite's cluster when it pauses that cluster.
+		if !strings.HasPrefix(v.Name, "kluster-record-pool-") {
+			names = append(names, v.Name)
+		}
 	}
 	return names
 }
