@@ -23,10 +23,14 @@ const (
 	mapped     = "\t// Disable huge pages if the GODEBUG for it is set.\n"
 	askForHuge = "\tsysHugePageOS(v, n)\n"
 
-	// toolexec is a -toolexec script that runs the rebuilt compiler in place of one GOROOT's. It
-	// turns off the compiler's garbage collector until memory use reaches 512 MiB, which is rare.
+	// toolexec is a -toolexec script that runs the rebuilt tools in place of one GOROOT's. It turns off
+	// the compiler's garbage collector until memory use reaches 512 MiB, which is rare. The linker often
+	// needs more, so it only collects less often.
 	toolexec = `#!/bin/sh
-case $1 in %q/pkg/tool/*/compile) shift; GOGC=off GOMEMLIMIT=512MiB exec "${0%%/*}/compile" "$@" ;; esac
+case $1 in
+%[1]q/pkg/tool/*/compile) shift; GOGC=off GOMEMLIMIT=512MiB exec "${0%%/*}/compile" "$@" ;;
+%[1]q/pkg/tool/*/link) shift; GOGC=400 exec "${0%%/*}/link" "$@" ;;
+esac
 exec "$@"
 `
 )
@@ -52,7 +56,7 @@ func outputName(toolchain string) string {
 // toolexecFlag returns the go command flag that selects the compiler in dir.
 func toolexecFlag(dir string) string { return "-toolexec=" + filepath.Join(dir, "toolexec") }
 
-// makeCompiler builds the compiler into dir. root is the toolchain's GOROOT, and run invokes the go
+// makeCompiler builds the compiler and the linker into dir. root is the toolchain's GOROOT, and run invokes the go
 // command.
 func makeCompiler(root, dir string, run func(args ...string) error) error {
 	original := filepath.Join(root, runtimeFile)
@@ -73,5 +77,6 @@ func makeCompiler(root, dir string, run func(args ...string) error) error {
 			return err
 		}
 	}
-	return run("build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-overlay="+overlay, "-o", filepath.Join(dir, "compile"), "cmd/compile")
+	return run("build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-overlay="+overlay,
+		"-o", dir, "cmd/compile", "cmd/link")
 }

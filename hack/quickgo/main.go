@@ -3,8 +3,8 @@
 //
 // A cold build starts the compiler about 3000 times, and each process touches 250 MB of new memory.
 // On virtual machines, faulting in 4 KiB pages takes much of the time. If transparent huge pages are
-// set to "madvise", the Go runtime does not request them, so quickgo rebuilds the compiler with a
-// runtime that does. The compiler's output is identical.
+// set to "madvise", the Go runtime does not request them, so quickgo rebuilds the compiler and
+// the linker with a runtime that does. Their output is identical.
 package main
 
 import (
