@@ -126,12 +126,15 @@ func testFaults(t *testing.T, c *Cluster) {
 	must(t, err)
 }
 
-// endingTest leaks an object, and then ends in the way that $ENDING names.
+// endingTest leaks two objects, and then ends in the way that $ENDING names. The API server logs the
+// Service's address, so the evidence has a container log although it starts at the lease.
 const endingTest = `package project
 import ("context"; "fmt"; "os"; "runtime/debug"; "testing"; "time"; "github.com/kluster-project/kluster/klustertest/v2")
 func TestLeaks(t *testing.T) {
 	c := klustertest.Lease(t, klustertest.Options{ConfigFile: os.Getenv("CONFIG"), Size: 1})
 	if _, err := c.Binary.Run(context.Background(), "kubectl", "--cluster", c.Name, "create", "configmap", "leak"); err != nil { t.Fatal(err) }
+	service := []string{"kubectl", "--cluster", c.Name, "--", "create", "service", "clusterip", "leak", "--tcp=80"}
+	if _, err := c.Binary.Run(context.Background(), service...); err != nil { t.Fatal(err) }
 	fmt.Println("leaked in", c.Name, c.EvidenceDir)
 	switch os.Getenv("ENDING") {
 	case "fatal": t.Fatal("no")
@@ -178,7 +181,11 @@ func testEvidence(t *testing.T, opt Options, ending string) {
 		must(t, err)
 		return slices.Contains(all, want)
 	})
-	for file, want := range map[string]string{"diff.txt": "added ConfigMap default/leak", "logs/api/configmaps.yaml": "name: leak", "logs/index.html": "coredns/0"} {
+	for file, want := range map[string]string{
+		"diff.txt":                 "added ConfigMap default/leak",
+		"logs/api/configmaps.yaml": "name: leak",
+		"logs/index.html":          "/kube-apiserver/",
+	} {
 		if text, err := os.ReadFile(filepath.Join(evidence, file)); !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q: %v", file, want, err)
 		}
