@@ -25,9 +25,7 @@ func catalog() *nodeimage.Catalog {
 func substitutes(g nodeimage.Graph, k nodeimage.KubernetesVersion) map[string]string {
 	all := map[string]string{}
 	maps.Copy(all, g.Replace)
-	if g.Staging {
-		maps.Copy(all, k.Staging)
-	}
+	maps.Copy(all, catalog().Substitutes(g, k))
 	return all
 }
 
