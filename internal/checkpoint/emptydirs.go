@@ -4,6 +4,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -167,6 +168,18 @@ func (g goal) seedOf(pod *corev1.Pod, n nodeState) (seed agentapi.Seed, exists b
 		seed.Addresses = append(seed.Addresses, address.IP)
 	}
 	// Its init containers may publish what they generate, such as the CA of a webhook.
-	seed.KeepsInit = len(g.saved.grantsOf(pod, writeVerbs)) > 0
+	if len(g.saved.grantsOf(pod, writeVerbs)) > 0 {
+		seed.InitEnded = endOf(pod, seed.After)
+	}
 	return seed, true
+}
+
+// endOf returns when an init container has ended, or zero.
+func endOf(pod *corev1.Pod, initContainer string) time.Time {
+	for _, c := range pod.Status.InitContainerStatuses {
+		if c.Name == initContainer && c.State.Terminated != nil {
+			return c.State.Terminated.FinishedAt.Time
+		}
+	}
+	return time.Time{}
 }

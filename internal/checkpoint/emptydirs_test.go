@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -59,6 +60,56 @@ func TestDataComesBackAfterTheInitContainersThatSeeIt(t *testing.T) {
 			seed, _ := w.goal.seedOf(podFrom(t, "containers: [{name: main}], initContainers: ["+c.initContainers+"]", "{}"), *n)
 			if got := fmt.Sprintf("after %q, holds %v", seed.After, seed.Held); got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+func TestOnlyAPodThatMayPublishKeepsWhatItsInitContainerGenerates(t *testing.T) {
+	const spec = "serviceAccountName: hook, containers: [{name: main}], initContainers: [{name: a, " + mountsScratch + "}]"
+	const status = "{initContainerStatuses: [{name: a, state: {terminated: {finishedAt: '2027-01-01T00:00:00Z'}}}]}"
+	for _, tt := range []struct {
+		name, rule string
+		want       time.Time
+	}{
+		{name: "it can write", rule: everything, want: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)},
+		{name: "it can only read", rule: "{apiGroups: ['*'], resources: ['*'], verbs: [get]}"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := newWorld(t, operator("hook", tt.rule), nil)
+			w.goal.emptyDirs = map[string]EmptyDir{scratchDir: {Dir: scratchDir}}
+
+			seed, _ := w.goal.seedOf(podFrom(t, spec, status), nodeState{})
+
+			if !seed.InitEnded.Equal(tt.want) {
+				t.Errorf("got InitEnded %v, want %v", seed.InitEnded, tt.want)
+			}
+		})
+	}
+}
+
+func TestAPoolReplacesAClusterOnlyIfANewVolumeHasLostData(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		outcome agentapi.Outcome
+		lost    []string
+		want    VolumeAction
+	}{
+		{name: "restored", outcome: agentapi.Restored, want: VolumeRestored},
+		{name: "written again", outcome: agentapi.LeftNew, want: VolumeLeftNew},
+		{name: "not written again", outcome: agentapi.LeftNew, lost: []string{scratchDir}, want: VolumeLost},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w, n := application(t)
+			w.seen.nodes["a"] = *n
+			filled := agentapi.Filled{Outcomes: map[string]agentapi.Outcome{scratchDir: tt.outcome}}
+			r := &reset{goal: w.goal, seen: w.seen, plan: plan{restarts: keysOf("db")}}
+			r.seeding = seeding{"db": {filled: filled, lost: tt.lost}}
+
+			results := r.emptyDirResults()
+
+			if err := checkRestored(results); results[0].Action != tt.want || (err != nil) != (tt.want == VolumeLost) {
+				t.Errorf("got %q and the error %v, want %q and an error only if data was lost", results[0].Action, err, tt.want)
 			}
 		})
 	}

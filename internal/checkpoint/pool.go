@@ -110,8 +110,9 @@ func (s *source) checkOtherBuild(saved *baseline, images []string, anyData bool)
 // checkRestored returns an error if an emptyDir volume is left without its saved data. A lease has
 // accepted another build before it gets here.
 func checkRestored(volumes []VolumeResult) error {
+	harmless := []VolumeAction{VolumeRestored, VolumeEmptied, VolumeLeftNew}
 	for _, v := range volumes {
-		if v.Pod != "" && v.Action != VolumeRestored && v.Action != VolumeEmptied {
+		if v.Pod != "" && !slices.Contains(harmless, v.Action) {
 			return fmt.Errorf("emptyDir %q of pod %s cannot get its data back", path.Base(v.Path), v.Pod)
 		}
 	}

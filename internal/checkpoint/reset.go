@@ -93,14 +93,16 @@ type VolumeAction string
 
 // A volume is kept if the saved state neither has it nor proves that it is new. It is restored empty
 // if it is missing and its data was not saved. An emptyDir volume is emptied if its pod runs another
-// build, and restored in part if files of an init container stay.
+// build. It is left new if its pod needs what the init containers have just written, and lost if it then
+// lacks saved files.
 const (
-	VolumeDeleted        VolumeAction = "deleted"
-	VolumeRestored       VolumeAction = "restored"
-	VolumeRestoredEmpty  VolumeAction = "restored-empty"
-	VolumeKept           VolumeAction = "kept"
-	VolumeEmptied        VolumeAction = "emptied"
-	VolumeRestoredInPart VolumeAction = "restored-in-part"
+	VolumeDeleted       VolumeAction = "deleted"
+	VolumeRestored      VolumeAction = "restored"
+	VolumeRestoredEmpty VolumeAction = "restored-empty"
+	VolumeKept          VolumeAction = "kept"
+	VolumeEmptied       VolumeAction = "emptied"
+	VolumeLeftNew       VolumeAction = "left-new"
+	VolumeLost          VolumeAction = "lost"
 )
 
 // reset holds the state of one reset.

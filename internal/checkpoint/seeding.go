@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
@@ -29,8 +30,9 @@ type seedState struct {
 	agentapi.Seed
 	node              string
 	isFilled, isWoken bool
-	// incomplete lists the directories that did not get all of their data.
-	incomplete []string
+	filled            agentapi.Filled
+	// lost lists the directories that were left new, and lack saved files.
+	lost []string
 }
 
 // begin returns the seeds of those pods that run on a node, and forgets their earlier starts.
@@ -83,7 +85,8 @@ func (r *reset) fillSeeds(ctx context.Context) error {
 	for _, reply := range replies {
 		for _, filled := range reply.Filled {
 			seed := r.seeding[filled.Pod]
-			seed.isFilled, seed.incomplete = true, filled.Incomplete
+			seed.isFilled = true
+			seed.filled = filled
 		}
 	}
 	return err
@@ -150,13 +153,48 @@ func heldEvents(live state) []edit {
 	return edits
 }
 
+// leftNew returns the volumes on a node that did not get their saved data.
+func (s seeding) leftNew(node string) []agentapi.NewVolume {
+	var volumes []agentapi.NewVolume
+	for _, seed := range s {
+		for dir, outcome := range seed.filled.Outcomes {
+			if seed.node == node && outcome == agentapi.LeftNew {
+				volumes = append(volumes, agentapi.NewVolume{
+					Dir: dir, Archive: seed.Archives[dir], OldAddresses: seed.Addresses, NewAddresses: seed.filled.Addresses,
+				})
+			}
+		}
+	}
+	return volumes
+}
+
+// findLostData notes which of the volumes that were left new lack saved files, now that their pods run.
+func (r *reset) findLostData(ctx context.Context) error {
+	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+		if volumes := r.seeding.leftNew(n.Name); len(volumes) > 0 {
+			return &agentapi.Request{FindLostData: volumes}
+		}
+		return nil
+	})
+
+	lost := xslices.FlatMap(replies, func(reply agentapi.Reply) []string { return reply.LostData })
+	for _, seed := range r.seeding {
+		seed.lost = xslices.Filter(lost, func(dir string) bool { return seed.Archives[dir] != "" })
+	}
+	return err
+}
+
 // emptyDirResults returns what the reset has done with the emptyDir volumes.
 func (r *reset) emptyDirResults() []VolumeResult {
 	results := r.goal.emptyDirActions(r.seen, r.plan)
 	for _, seed := range r.seeding {
 		for i, result := range results {
-			if slices.Contains(seed.incomplete, result.Path) {
-				results[i].Action = VolumeRestoredInPart
+			outcome, isSeeded := seed.filled.Outcomes[result.Path]
+			switch {
+			case slices.Contains(seed.lost, result.Path):
+				results[i].Action = VolumeLost
+			case isSeeded && outcome != agentapi.Restored:
+				results[i].Action = VolumeLeftNew
 			}
 		}
 	}

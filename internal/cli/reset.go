@@ -118,11 +118,12 @@ var volumeMessages = map[checkpoint.VolumeAction]string{
 
 // emptyDirMessages holds formats that take an emptyDir volume's name and pod.
 var emptyDirMessages = map[checkpoint.VolumeAction]string{
-	checkpoint.VolumeRestored:       "restored emptyDir %q of pod %s",
-	checkpoint.VolumeRestoredEmpty:  "warning: emptyDir %q of pod %s has lost its data, which was not saved",
-	checkpoint.VolumeEmptied:        "warning: emptyDir %q of pod %s starts empty, because the pod runs another build",
-	checkpoint.VolumeRestoredInPart: "warning: emptyDir %q of pod %s did not get all of its saved files",
-	checkpoint.VolumeKept:           "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
+	checkpoint.VolumeRestored:      "restored emptyDir %q of pod %s",
+	checkpoint.VolumeRestoredEmpty: "warning: emptyDir %q of pod %s has lost its data, which was not saved",
+	checkpoint.VolumeEmptied:       "warning: emptyDir %q of pod %s starts empty, because the pod runs another build",
+	checkpoint.VolumeLeftNew:       "left emptyDir %q of pod %s new, because the pod has written its files again",
+	checkpoint.VolumeLost:          "warning: emptyDir %q of pod %s was left new for its init containers, and has lost its saved data",
+	checkpoint.VolumeKept:          "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
 }
 
 func printReset(a *app, r *checkpoint.Result, format string) error {

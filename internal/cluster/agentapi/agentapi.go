@@ -8,7 +8,7 @@ import (
 
 // Version changes whenever kluster needs a newer agent. kluster copies its own agent into a node that
 // has another version.
-const Version = "4"
+const Version = "5"
 
 // ExitUnsupported is the exit status of an agent that has another version, or none.
 const ExitUnsupported = 2
@@ -47,6 +47,8 @@ type Request struct {
 	RestorePulls       *RestorePulls `json:",omitzero"`
 	Record             *Record       `json:",omitzero"`
 	CompareFiles       *CompareFiles `json:",omitzero"`
+	// FindLostData compares volumes with their saved copies, once their pods have started.
+	FindLostData []NewVolume `json:",omitzero"`
 
 	Inspect *Inspect `json:",omitzero"`
 	Measure *Measure `json:",omitzero"`
@@ -69,6 +71,8 @@ type Reply struct {
 	Config  Config            `json:",omitzero"`
 	Images  map[string]string `json:",omitzero"`
 	Volumes []Volume          `json:",omitzero"`
+	// LostData lists the directories of Request.FindLostData that lack saved files.
+	LostData []string `json:",omitzero"`
 	// Measured answers Request.Measure.
 	Measured Measured    `json:",omitzero"`
 	Edits    Edits       `json:",omitzero"`

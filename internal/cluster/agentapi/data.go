@@ -1,6 +1,10 @@
 package agentapi
 
-import "k8s.io/apimachinery/pkg/types"
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+)
 
 // Seed describes the saved emptyDir volumes of a pod that starts again. The pod gets their data after
 // the kubelet and its init containers have set up the volumes, as if its other containers had restarted.
@@ -13,10 +17,10 @@ type Seed struct {
 	// containers that start later.
 	After string
 	Held  []string
-	// Addresses are the pod's IPs at the checkpoint. If an init container writes a new one into a file,
-	// that file stays. With KeepsInit, all small files of the init containers stay.
+	// Addresses are the pod's IPs at the checkpoint. A volume to which an init container writes a new one stays new.
 	Addresses []string
-	KeepsInit bool
+	// InitEnded, if set, is when After had ended at the checkpoint. A volume that did not change later stays new.
+	InitEnded time.Time `json:",omitzero"`
 }
 
 // HeldMessage is part of the Event with which the kubelet reports a held container.
@@ -25,8 +29,26 @@ const HeldMessage = "create container log directory"
 // Filled is the outcome of a Seed.
 type Filled struct {
 	Pod types.UID
-	// Incomplete lists the directories that did not get all of their saved data.
-	Incomplete []string
+	// Outcomes is keyed by directory.
+	Outcomes map[string]Outcome
+	// Addresses are the pod's new IPs, if it has init containers.
+	Addresses []string
+}
+
+// Outcome is what has become of a saved emptyDir volume.
+type Outcome string
+
+// A volume is regenerated if only init containers had written it, so that it has no data to lose.
+const (
+	Restored    Outcome = "restored"
+	Regenerated Outcome = "regenerated"
+	LeftNew     Outcome = "left new"
+)
+
+// NewVolume is an emptyDir volume that was left new.
+type NewVolume struct {
+	Dir, Archive               string
+	OldAddresses, NewAddresses []string
 }
 
 // CompareFiles compares the files that containers have outside volumes. It ignores logs, caches and PID

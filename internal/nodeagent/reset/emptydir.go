@@ -9,90 +9,145 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
-	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 )
 
-// maxInitFile is the size of the largest file of an init container that can stay. Configuration files
-// and certificates are smaller.
-const maxInitFile = 1 << 20
+// An emptyDir volume gets all of its saved data, or none. A mix would be a state that never existed.
 
-// initOutput decides which files of an init container stay, because their saved version would not work.
-type initOutput struct {
-	oldAddresses, newAddresses []string
-	keepsAll                   bool
-}
+// maxConfigFile is the size of the largest file that is searched for a pod's address.
+const maxConfigFile = 1 << 20
 
-// keeps also returns what the init container would have written for the pod's old addresses.
-func (o initOutput) keeps(content []byte) (before []byte, stays bool) {
-	before = content
-	for i := range min(len(o.oldAddresses), len(o.newAddresses)) {
-		if o.newAddresses[i] != "" {
-			before = bytes.ReplaceAll(before, []byte(o.newAddresses[i]), []byte(o.oldAddresses[i]))
-		}
-	}
-	return before, o.keepsAll || !bytes.Equal(before, content)
-}
-
-// restoreEmptyDir replaces a volume's content with an archive. isComplete is false if a file that stays
-// differs from its saved version in more than the pod's addresses.
-func (n *Node) restoreEmptyDir(ctx context.Context, dir, archive string, output initOutput) (isComplete bool, err error) {
-	kept, err := n.clearEmptyDir(dir, output)
+// restoreEmptyDir replaces a volume's content with an archive, unless the pod needs what its init
+// containers have just written.
+func (n *Node) restoreEmptyDir(ctx context.Context, dir string, seed agentapi.Seed, addresses []string) (agentapi.Outcome, error) {
+	archive := n.path(seed.Archives[dir])
+	isGenerated, err := isUnchangedSince(archive, seed.InitEnded)
 	if err != nil {
-		return false, err
+		return "", err
 	}
-	args := []string{
+	if isGenerated {
+		return agentapi.Regenerated, nil
+	}
+
+	added := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return slices.Contains(seed.Addresses, a) })
+	hasAddress, err := containsAddress(n.path(dir), added)
+	if err != nil {
+		return "", err
+	}
+	if hasAddress {
+		return agentapi.LeftNew, nil
+	}
+
+	if err := clearDir(n.path(dir)); err != nil {
+		return "", err
+	}
+	_, err = n.Run(ctx,
 		"tar", "--extract", "--numeric-owner", "--same-owner", "--preserve-permissions", "--delay-directory-restore",
 		"--xattrs", "--xattrs-include=*", "--xattrs-exclude=security.selinux", "--warning=no-timestamp",
-		"-C", n.path("/"), "-f", n.path(archive), "--anchored", "--no-wildcards",
-	}
-	for name := range kept {
-		args = append(args, "--exclude="+name)
-	}
-	if _, err := n.Run(ctx, args...); err != nil {
-		return false, err
-	}
-	return matchesArchive(kept, n.path(archive))
+		"-C", n.path("/"), "-f", archive)
+	return agentapi.Restored, err
 }
 
-// clearEmptyDir returns the files that stay, by their names in an archive. Sockets stay too, because a
-// sidecar may be listening.
-func (n *Node) clearEmptyDir(dir string, output initOutput) (map[string][]byte, error) {
-	kept := map[string][]byte{}
+// isUnchangedSince is false for the zero time.
+func isUnchangedSince(archive string, since time.Time) (bool, error) {
+	if since.IsZero() {
+		return false, nil
+	}
+	return allEntries(archive, func(entry *tar.Header, _ io.Reader) bool { return entry.ModTime.Unix() <= since.Unix() })
+}
+
+// addressPattern does not find 10.0.0.1 in 10.0.0.12.
+func addressPattern(address string) *regexp.Regexp {
+	return regexp.MustCompile(`\b` + regexp.QuoteMeta(address) + `\b`)
+}
+
+func containsAddress(dir string, addresses []string) (bool, error) {
+	found := false
+	err := filepath.WalkDir(dir, func(file string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		content, _ := readSmall(file)
+		found = slices.ContainsFunc(addresses, func(a string) bool { return a != "" && addressPattern(a).Match(content) })
+		if found {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return found, err
+}
+
+// readSmall returns false if a file is missing, not a regular file or too large.
+func readSmall(file string) ([]byte, bool) {
+	info, err := os.Lstat(file)
+	if err != nil || !info.Mode().IsRegular() || info.Size() > maxConfigFile {
+		return nil, false
+	}
+	content, err := os.ReadFile(file)
+	return content, err == nil
+}
+
+// clearDir leaves sockets, because a sidecar may be listening.
+func clearDir(dir string) error {
 	var subdirs []string
-	err := filepath.WalkDir(n.path(dir), func(file string, entry fs.DirEntry, err error) error {
-		if err != nil || file == n.path(dir) || entry.Type() == fs.ModeSocket {
+	err := filepath.WalkDir(dir, func(file string, entry fs.DirEntry, err error) error {
+		if err != nil || file == dir || entry.Type() == fs.ModeSocket {
 			return err
 		}
 		if entry.IsDir() {
 			subdirs = append(subdirs, file)
 			return nil
 		}
-		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() && info.Size() <= maxInitFile {
-			content, err := os.ReadFile(file)
-			if before, stays := output.keeps(content); err == nil && stays {
-				kept[strings.TrimPrefix(file, n.path("/"))] = before
-				return nil
-			}
-		}
 		return os.Remove(file)
 	})
 	for _, subdir := range slices.Backward(subdirs) {
-		os.Remove(subdir) // this fails if a file stays
+		os.Remove(subdir) // this fails if it has a socket
 	}
-	return kept, err
+	return err
 }
 
-// matchesArchive reports whether those of the files that an archive has are equal to their copies.
-func matchesArchive(contents map[string][]byte, archive string) (bool, error) {
-	if len(contents) == 0 {
-		return true, nil
+// findLostData returns the directories whose pods have not written all of their saved files again.
+func (n *Node) findLostData(volumes []agentapi.NewVolume) ([]string, error) {
+	var lost []string
+	for _, v := range volumes {
+		isBack, err := allEntries(n.path(v.Archive), func(entry *tar.Header, saved io.Reader) bool {
+			return entry.Typeflag != tar.TypeReg || n.isWrittenAgain(v, entry.Name, saved)
+		})
+		if err != nil {
+			return nil, err
+		}
+		if !isBack {
+			lost = append(lost, v.Dir)
+		}
 	}
+	return lost, nil
+}
+
+// isWrittenAgain reports whether a file equals its saved copy, except for the pod's addresses.
+func (n *Node) isWrittenAgain(v agentapi.NewVolume, name string, saved io.Reader) bool {
+	current, isSmall := readSmall(n.path("/", name))
+	want, err := io.ReadAll(io.LimitReader(saved, maxConfigFile+1))
+	if !isSmall || err != nil {
+		return false
+	}
+	for i := range min(len(v.OldAddresses), len(v.NewAddresses)) {
+		want = addressPattern(v.OldAddresses[i]).ReplaceAllLiteral(want, []byte(v.NewAddresses[i]))
+	}
+	return bytes.Equal(current, want)
+}
+
+// allEntries reports whether every entry of a tar archive matches.
+func allEntries(archive string, match func(*tar.Header, io.Reader) bool) (bool, error) {
 	file, err := os.Open(archive)
 	if err != nil {
 		return false, err
 	}
 	defer file.Close()
+
 	entries := tar.NewReader(file)
 	for {
 		header, err := entries.Next()
@@ -102,13 +157,8 @@ func matchesArchive(contents map[string][]byte, archive string) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		want, isKept := contents[header.Name]
-		if !isKept {
-			continue
-		}
-		saved, err := io.ReadAll(io.LimitReader(entries, int64(len(want))+1))
-		if err != nil || !bytes.Equal(saved, want) {
-			return false, err
+		if !match(header, entries) {
+			return false, nil
 		}
 	}
 }

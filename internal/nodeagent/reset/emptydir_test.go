@@ -6,60 +6,105 @@ import (
 	"os"
 	"path"
 	"testing"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 )
 
-func TestRestoreEmptyDir(t *testing.T) {
-	type tree map[string]string
-	dir := agentapi.EmptyDir(podA, "data")
-	for name, c := range map[string]struct {
-		saved, ofInit, want tree
-		keepsAll, isPartial bool
+type volumeFiles map[string]string
+
+var dataDir = agentapi.EmptyDir(podA, "data")
+
+// nodeWithVolume returns a node with files in dataDir, and with other files in the archive "/archive".
+func nodeWithVolume(t *testing.T, current, saved volumeFiles) *fakeNode {
+	t.Helper()
+	source, n := newFakeNode(t), newFakeNode(t)
+	for file, text := range saved {
+		source.write(path.Join(dataDir, "sub", file), text)
+	}
+	for file, text := range current {
+		n.write(path.Join(dataDir, "sub", file), text)
+	}
+	_, err := run(t.Context(), "tar", "-C", source.Root, "-cf", n.path("/archive"), dataDir[1:])
+	n.must(err)
+	return n
+}
+
+func TestAVolumeGetsAllOfItsDataOrNone(t *testing.T) {
+	for _, tt := range []struct {
+		name          string
+		saved, ofInit volumeFiles
+		initEnded     time.Time
+		want          agentapi.Outcome
 	}{
-		"the saved data replaces the init container's": {
-			saved:  tree{"rows": "seed", "cache": "1"},
-			ofInit: tree{"rows": "empty", "deleted": "1"},
-			want:   tree{"rows": "seed", "cache": "1"},
+		{
+			name:  "the saved data replaces the init container's",
+			saved: volumeFiles{"rows": "seed", "index": "1"}, ofInit: volumeFiles{"rows": "empty", "deleted": "1"},
+			want: agentapi.Restored,
 		},
-		"a file with the new address stays": {
-			saved:  tree{"rows": "seed", "conf": "bind 10.0.0.1"},
-			ofInit: tree{"conf": "bind 10.0.0.2"},
-			want:   tree{"rows": "seed", "conf": "bind 10.0.0.2"},
+		{
+			name:  "also in a pod that can write to the API",
+			saved: volumeFiles{"rows": "seed", "index": "1"}, ofInit: volumeFiles{"rows": "empty"},
+			initEnded: time.Now().Add(-time.Hour), want: agentapi.Restored,
 		},
-		"the application had edited it": {
-			saved:     tree{"conf": "bind 10.0.0.1, leader a"},
-			ofInit:    tree{"conf": "bind 10.0.0.2"},
-			want:      tree{"conf": "bind 10.0.0.2"},
-			isPartial: true,
+		{
+			name:  "a certificate that only the init container wrote, and may have published",
+			saved: volumeFiles{"tls.crt": "old"}, ofInit: volumeFiles{"tls.crt": "new"},
+			initEnded: time.Now().Add(time.Hour), want: agentapi.Regenerated,
 		},
-		"a certificate that may be published stays": {
-			saved:    tree{"rows": "seed", "tls.crt": "old"},
-			ofInit:   tree{"tls.crt": "new"},
-			want:     tree{"rows": "seed", "tls.crt": "new"},
-			keepsAll: true, isPartial: true,
+		{
+			name:  "a file with the new address",
+			saved: volumeFiles{"rows": "seed", "conf": "bind 10.0.0.1"}, ofInit: volumeFiles{"conf": "bind 10.0.0.2"},
+			want: agentapi.LeftNew,
+		},
+		{
+			name:  "a file with a longer address",
+			saved: volumeFiles{"rows": "seed"}, ofInit: volumeFiles{"conf": "peer 10.0.0.21"},
+			want: agentapi.Restored,
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			saved, n := newFakeNode(t), newFakeNode(t)
-			for file, text := range c.saved {
-				saved.write(path.Join(dir, "sub", file), text)
+		t.Run(tt.name, func(t *testing.T) {
+			n := nodeWithVolume(t, tt.ofInit, tt.saved)
+			seed := agentapi.Seed{
+				Archives: map[string]string{dataDir: "/archive"}, Addresses: []string{"10.0.0.1"}, InitEnded: tt.initEnded,
 			}
-			for file, text := range c.ofInit {
-				n.write(path.Join(dir, "sub", file), text)
-			}
-			_, err := run(t.Context(), "tar", "-C", saved.Root, "-cf", n.path("/archive"), dir[1:])
+
+			outcome, err := n.restoreEmptyDir(t.Context(), dataDir, seed, []string{"10.0.0.2"})
 			n.must(err)
 
-			output := initOutput{oldAddresses: []string{"10.0.0.1"}, newAddresses: []string{"10.0.0.2"}, keepsAll: c.keepsAll}
-			isComplete, err := n.restoreEmptyDir(t.Context(), dir, "/archive", output)
-			n.must(err)
-			got := tree{}
-			for _, file := range n.names(dir + "/sub") {
-				got[file] = n.text(dir, "sub", file)
+			got, want := volumeFiles{}, tt.ofInit
+			for _, file := range n.names(dataDir + "/sub") {
+				got[file] = n.text(dataDir, "sub", file)
 			}
-			expect(t, "files", got, c.want)
-			expect(t, "complete", isComplete, !c.isPartial)
+			if tt.want == agentapi.Restored {
+				want = tt.saved
+			}
+			expect(t, "outcome", outcome, tt.want)
+			expect(t, "files", got, want)
+		})
+	}
+}
+
+func TestFindLostData(t *testing.T) {
+	saved := volumeFiles{"conf": "bind 10.0.0.1", "member": "joined"}
+	for _, tt := range []struct {
+		name    string
+		current volumeFiles
+		want    []string
+	}{
+		{name: "only the address differs", current: volumeFiles{"conf": "bind 10.0.0.2", "member": "joined"}},
+		{name: "a file is missing", current: volumeFiles{"conf": "bind 10.0.0.2"}, want: []string{dataDir}},
+		{name: "a file differs", current: volumeFiles{"conf": "bind 10.0.0.2", "member": "new"}, want: []string{dataDir}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			n := nodeWithVolume(t, tt.current, saved)
+			volume := agentapi.NewVolume{
+				Dir: dataDir, Archive: "/archive", OldAddresses: []string{"10.0.0.1"}, NewAddresses: []string{"10.0.0.2"},
+			}
+
+			reply := n.do(agentapi.Request{FindLostData: []agentapi.NewVolume{volume}})
+
+			expect(t, "lost", reply.LostData, tt.want)
 		})
 	}
 }

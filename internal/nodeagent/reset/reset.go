@@ -90,6 +90,10 @@ func (n *Node) Handle(ctx context.Context, r agentapi.Request) agentapi.Reply {
 			reply.Files, err = ownFiles{n}.compare(ctx, *r.CompareFiles)
 			return err
 		}},
+		{r.FindLostData != nil, func() (err error) {
+			reply.LostData, err = n.findLostData(r.FindLostData)
+			return err
+		}},
 		{true, func() error { return n.read(ctx, r, &reply) }},
 		{r.ClearHistory, n.clearHistory},
 	}

@@ -90,20 +90,18 @@ func (s seeder) fillOne(ctx context.Context, c criClient, seed agentapi.Seed) (*
 	if err != nil || !progress.isInitialized {
 		return nil, err
 	}
-	result := &agentapi.Filled{Pod: seed.Pod}
+
+	result := &agentapi.Filled{Pod: seed.Pod, Outcomes: map[string]agentapi.Outcome{}, Addresses: progress.addresses}
 	isHeld := !progress.hasStarted && !slices.ContainsFunc(s.barriers(seed), isDir)
-	output := initOutput{oldAddresses: seed.Addresses, newAddresses: progress.addresses, keepsAll: seed.KeepsInit}
-	for dir, archive := range seed.Archives {
-		isComplete := false
+	for dir := range seed.Archives {
+		outcome := agentapi.LeftNew
 		if isHeld { // never replace the files of a running container
-			isComplete, err = s.restoreEmptyDir(ctx, dir, archive, output)
+			outcome, err = s.restoreEmptyDir(ctx, dir, seed, progress.addresses)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("restoring emptyDir %q of pod %s: %w", path.Base(dir), seed.Name, err)
 		}
-		if !isComplete {
-			result.Incomplete = append(result.Incomplete, dir)
-		}
+		result.Outcomes[dir] = outcome
 	}
 	return result, s.unhold(seed)
 }
