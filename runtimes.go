@@ -25,6 +25,8 @@ type SwapOptions struct {
 	Check string
 	// Timeout limits the swap of each node, and the wait for the workloads. It defaults to five minutes.
 	Timeout time.Duration
+	// Watch is how long every pod must keep working after the swap. It is at least ten seconds.
+	Watch time.Duration
 }
 
 // SwapRuntime replaces the container runtime of nodes, one at a time, and waits for the workloads. A
@@ -33,7 +35,7 @@ type SwapOptions struct {
 func (c *Cluster) SwapRuntime(ctx context.Context, opt SwapOptions) (Verdict, error) {
 	done, judged, err := runtimeswap.Run(ctx, c.engine.env, runtimeswap.Options{
 		Cluster: c.name, Nodes: opt.Nodes, Runtime: opt.Runtime, OCIRuntime: opt.OCIRuntime,
-		Force: opt.Force, Check: opt.Check, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
+		Force: opt.Force, Check: opt.Check, Watch: opt.Watch, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
 	})
 	verdict, err := c.conclude(judged, err)
 

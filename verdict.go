@@ -10,9 +10,10 @@ import (
 type Verdict struct {
 	// Broken lists the workloads that worked before the change, and no longer do.
 	Broken []BrokenWorkload
-	// NotTested lists the workloads about which the change has shown nothing.
+	// NotTested lists the workloads about which the change has shown nothing. It includes those that
+	// have nothing to run, like a finished Job.
 	NotTested []WorkloadNote
-	// NothingTested is true if you have workloads, and a swap has tested none of them.
+	// NothingTested is true if a swap has tested none of your workloads, although one has pods to run.
 	NothingTested bool
 	// Warnings describes workloads that are not broken, but behave differently.
 	Warnings []WorkloadNote

@@ -1,6 +1,6 @@
 // Package change is the one way in which commands change a running cluster. Run checks the cluster's state,
-// locks it, repairs killed commands and gives the verdict on the workloads. Roll takes nodes out of service
-// one at a time. The table in changespec says what each command disturbs.
+// locks it, recovers from unfinished commands and gives the verdict on the workloads. Roll takes nodes out of
+// service one at a time, and keeps a record of that. The table in changespec says what each command disturbs.
 package change
 
 import (
@@ -19,8 +19,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/etcdmembers"
-	"github.com/kluster-project/kluster/internal/logs/nodehistory"
-	"github.com/kluster-project/kluster/internal/usercheck"
 	"github.com/kluster-project/kluster/internal/workload"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -33,10 +31,14 @@ type Options struct {
 	Force bool
 	// Timeout limits each node's turn, and the wait for the workloads.
 	Timeout time.Duration
+	// Watch is how long pods must keep working after a swap or an upgrade, if not the default.
+	Watch time.Duration
 	// Check is the user's own test, which runs before and after the change.
 	Check string
-	// Removing names the nodes that are not worth repairing.
+	// Removing names the nodes that are not worth recovering.
 	Removing []string
+	// Prepare, if set, does slow work such as an image build. It runs before the cluster is locked.
+	Prepare func(context.Context, *Cluster) error
 }
 
 // Cluster is a cluster that a command is changing.
@@ -51,12 +53,19 @@ type Cluster struct {
 	Workloads *workload.Check
 	// Disturbed is true once the command may have stopped pods, which the nodes' history must not blame.
 	Disturbed bool
+	// Recovered lists the nodes that an earlier command has changed without reaching its verdict.
+	Recovered []*NodeChange
 
-	began time.Time
-	etcd  etcdmembers.List // nil if a node has changed since it was read
+	hasBegun bool
+	record   record
+	// ownsRecord is true if the command's end deletes the record.
+	ownsRecord bool
+	stored     storedBaseline
+	began      time.Time
+	etcd       etcdmembers.List // nil if a node has changed since it was read
 }
 
-// Open checks a cluster's state without locking it, for a dry run or for slow preparations.
+// Open checks a cluster's state without locking it, as for a dry run.
 func Open(ctx context.Context, env *cluster.Env, opt Options) (*Cluster, error) {
 	c := &Cluster{Env: env, Options: opt, began: time.Now()}
 	if err := c.Reread(ctx); err != nil {
@@ -65,11 +74,14 @@ func Open(ctx context.Context, env *cluster.Env, opt Options) (*Cluster, error) 
 	return c, clusterstate.Check(ctx, env.Provider, opt.Cluster, clusterstate.For(opt.Kind))
 }
 
-// Run calls do with the locked cluster. The context of do is canceled if the lock is lost. A broken
-// workload is in the verdict, and is not an error.
+// Run calls do with the locked cluster. The context of do is canceled if the lock is lost. If the command
+// disturbs nodes, do must call Begin or Skip. A broken workload is in the verdict, and is not an error.
 func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Context, *Cluster) error) (*workload.Verdict, error) {
 	c, err := Open(ctx, env, opt)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.prepare(ctx); err != nil {
 		return nil, err
 	}
 
@@ -82,16 +94,32 @@ func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Con
 		return nil, err
 	}
 
-	if err := c.Reread(ctx); err != nil { // another command may have just ended
+	if opt.Kind.Recovers == changespec.First {
+		err = c.Recover(ctx)
+	} else {
+		err = c.Reread(ctx) // another command may have just ended
+	}
+	if err != nil {
 		return nil, err
 	}
-	if opt.Kind.Repairs {
-		staying := xslices.Filter(c.Machines, func(n provider.Node) bool { return !slices.Contains(opt.Removing, n.Name) })
-		if err := c.Repair(ctx, staying); err != nil {
-			return nil, err
-		}
+
+	err = do(ctx, c)
+	if err == nil && opt.Kind.Nodes != changespec.Keeps && !c.hasBegun {
+		err = errNotBegun
 	}
-	return c.end(ctx, do(ctx, c))
+	return c.end(ctx, err)
+}
+
+var errNotBegun = errors.New("internal error: the command has not checked etcd's quorum or measured the workloads")
+
+func (c *Cluster) prepare(ctx context.Context) error {
+	if c.Prepare == nil {
+		return nil
+	}
+	if err := c.lockAndRecover(ctx); err != nil { // Prepare may need working nodes
+		return err
+	}
+	return c.Prepare(ctx, c)
 }
 
 // Reread updates Machines.
@@ -106,6 +134,10 @@ func (c *Cluster) Nodes() []provider.Node {
 	return slices.DeleteFunc(slices.Clone(c.Machines), cluster.IsLoadBalancer)
 }
 
+func (c *Cluster) isAllRunning() bool {
+	return len(xslices.Filter(c.Machines, cluster.IsRunning)) == len(c.Machines)
+}
+
 // Connect creates the API clients, unless they exist. It sends no request.
 func (c *Cluster) Connect(ctx context.Context) (err error) {
 	if c.Client == nil {
@@ -117,62 +149,4 @@ func (c *Cluster) Connect(ctx context.Context) (err error) {
 // Limit applies Timeout, because API requests are otherwise retried forever.
 func (c *Cluster) Limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, c.Timeout, cluster.ChangeTimeoutError(c.Timeout))
-}
-
-// Begin runs the user's check and measures the workloads. Call it before the first change.
-func (c *Cluster) Begin(ctx context.Context) error {
-	if c.Check != "" {
-		if err := usercheck.Before(ctx, c.Env, c.Cluster, c.Check); err != nil {
-			return err
-		}
-	}
-
-	c.Workloads = workload.Begin(ctx, c.Env, c.workloadOptions(ctx))
-	c.began = time.Now()
-	return context.Cause(ctx)
-}
-
-// BeginAfter makes up for Begin, if that found the API down or was not called. since has the times at
-// which nodes came back.
-func (c *Cluster) BeginAfter(ctx context.Context, since map[string]time.Time) {
-	if c.Workloads == nil || len(c.Workloads.Before().Workloads()) == 0 {
-		c.Workloads = workload.BeginAfter(ctx, c.Env, c.workloadOptions(ctx), since)
-	}
-}
-
-func (c *Cluster) workloadOptions(ctx context.Context) workload.Options {
-	err := c.Connect(ctx)
-	return workload.Options{Cluster: c.Cluster, Client: c.Client, ClientErr: err, Trial: c.Kind.Trial}
-}
-
-// end takes the command's result, and waits for the workloads.
-func (c *Cluster) end(ctx context.Context, result error) (*workload.Verdict, error) {
-	if c.Kind.Drains { // what crashes from now on does so on nodes that are ready
-		c.noteDisturbance(ctx)
-	} else {
-		defer c.noteDisturbance(ctx)
-	}
-	if c.Workloads == nil {
-		return nil, result
-	}
-
-	verdict, err := c.Workloads.End(ctx, result, c.Timeout)
-	if err == nil && c.Check != "" {
-		verdict.Check, err = usercheck.After(ctx, c.Env, c.Cluster, c.Check, c.began)
-	}
-	if c.Kind.Drains || err != nil {
-		return verdict, err
-	}
-
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return nil, context.Cause(ctx)
-	}
-	verdict.Report(c.Reporter)
-	return verdict, nil
-}
-
-func (c *Cluster) noteDisturbance(ctx context.Context) {
-	if c.Disturbed {
-		nodehistory.NoteCommand(ctx, c.Provider, c.Cluster, c.Kind.Command, c.began)
-	}
 }

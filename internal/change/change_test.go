@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -25,8 +24,9 @@ import (
 	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/logs"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/internal/workload"
@@ -79,11 +79,14 @@ func service(t *testing.T, c *clustertest.Cluster) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mark, _ := c.Fake.ReadFile("c-2", clusterlock.ChangingFile) // a missing file is no mark
-	return fmt.Sprintf("cordoned %v, mark %q, backends %v", n.Spec.Unschedulable, mark, c.Backends(t))
+	hasRecord, err := change.HasRecord(t.Context(), c.Env, "c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("cordoned %v, recorded %v, backends %v", n.Spec.Unschedulable, hasRecord, c.Backends(t))
 }
 
-const inService = `cordoned false, mark "", backends [c-1 c-2 c-3]`
+const inService = `cordoned false, recorded false, backends [c-1 c-2 c-3]`
 
 func TestANodeIsOutOfServiceOnlyDuringItsTurn(t *testing.T) {
 	for _, test := range []struct {
@@ -104,51 +107,13 @@ func TestANodeIsOutOfServiceOnlyDuringItsTurn(t *testing.T) {
 			if !errors.Is(err, test.result) {
 				t.Errorf("got the error %v, want %v", err, test.result)
 			}
-			if want := `cordoned true, mark "swap", backends [c-1 c-3]`; during != want {
+			if want := `cordoned true, recorded true, backends [c-1 c-3]`; during != want {
 				t.Errorf("during the turn, got %s, want %s", during, want)
 			}
 			if got := service(t, c); got != inService {
 				t.Errorf("afterwards, got %s, want %s", got, inService)
 			}
 		})
-	}
-}
-
-func TestCommandsRepairAKilledSwap(t *testing.T) {
-	for _, kind := range []changespec.Kind{
-		changespec.Swap, changespec.Upgrade, changespec.Add, changespec.Remove,
-		changespec.Certs, changespec.Component, changespec.Addon,
-	} {
-		t.Run(kind.Name, func(t *testing.T) {
-			c, _ := newCluster(t, clustertest.ThreeControlPlanes)
-			leaveHalfSwapped(t, c)
-
-			var got string
-			_, err := change.Run(t.Context(), c.Env, optionsOf(kind), func(context.Context, *change.Cluster) error {
-				got = service(t, c)
-				return nil
-			})
-			if err != nil || got != inService || !slices.Contains(c.Seen(), "c-2: kluster-node runtime restore") {
-				t.Errorf("got %s after %q and the error %v, want %s after a restore", got, c.Seen(), err, inService)
-			}
-		})
-	}
-}
-
-// leaveHalfSwapped leaves c-2 as a swap does that is killed during its turn.
-func leaveHalfSwapped(t *testing.T, c *clustertest.Cluster) {
-	t.Helper()
-	_, err := change.Run(t.Context(), c.Env, optionsOf(changespec.Swap), func(ctx context.Context, locked *change.Cluster) error {
-		if err := locked.Connect(ctx); err != nil {
-			return err
-		}
-		fail := func(string, context.Context, status.Step) error { return io.EOF }
-		withoutRollback := change.Turn[string]{Node: locked.Node(locked.Nodes()[1]), Steps: []steps.Step[string]{{Name: "work", Run: fail}}}
-		_, err := change.Roll(ctx, locked, []change.Turn[string]{withoutRollback})
-		return err
-	})
-	if !errors.Is(err, io.EOF) || service(t, c) == inService {
-		t.Fatalf("got %s and the error %v, want a node that is out of service", service(t, c), err)
 	}
 }
 
@@ -281,4 +246,72 @@ func TestRollStopsBeforeANodeThatEtcdHasComeToNeed(t *testing.T) {
 	if got := service(t, c); failure.Code(err) != failure.CodeHost || !strings.HasPrefix(got, "cordoned false") {
 		t.Errorf("got %s and the error %v, want a refusal and a node in service", got, err)
 	}
+}
+
+func TestACommandCannotForgetBegin(t *testing.T) {
+	for _, kind := range changespec.All {
+		t.Run(kind.Name, func(t *testing.T) {
+			c, _ := newCluster(t, clustertest.ThreeControlPlanes)
+
+			_, err := change.Run(t.Context(), c.Env, optionsOf(kind), func(context.Context, *change.Cluster) error { return nil })
+
+			if want := kind.Nodes != changespec.Keeps; (err != nil) != want {
+				t.Errorf("got the error %v, want one: %t", err, want)
+			}
+		})
+	}
+}
+
+func TestBeginChecksTheQuorum(t *testing.T) {
+	c, _ := newCluster(t, clustertest.ThreeControlPlanes)
+	c.LostMembers = []string{"c-1"}
+
+	_, err := change.Run(t.Context(), c.Env, optionsOf(changespec.Certs), func(ctx context.Context, locked *change.Cluster) error {
+		return locked.Begin(ctx, "c-2")
+	})
+
+	if failure.Code(err) != failure.CodeHost {
+		t.Errorf("got the error %v, want a refusal", err)
+	}
+}
+
+func TestPrepareRunsWithoutTheLock(t *testing.T) {
+	c, _ := newCluster(t, clustertest.ThreeControlPlanes)
+	var locked []bool
+	noteLock := func(ctx context.Context, _ *change.Cluster) error {
+		locked = append(locked, c.Locked(ctx, t))
+		return nil
+	}
+	opt := optionsOf(changespec.Addon)
+	opt.Prepare = noteLock
+
+	_, err := change.Run(t.Context(), c.Env, opt, noteLock)
+
+	if want := []bool{false, true}; err != nil || !slices.Equal(locked, want) {
+		t.Errorf("got locked %v and the error %v, want %v", locked, err, want)
+	}
+}
+
+func TestADrainStopsAtTheBudgetOfABrokenWorkload(t *testing.T) {
+	clustertest.InBubble(t, "swap", func(t *testing.T) {
+		t.Helper()
+		kept, lost := clustertest.Pod("kept", "c-2", "Operator"), clustertest.Pod("lost", "c-1", "Operator")
+		lost.OwnerReferences = kept.OwnerReferences
+		kept.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+		lost.Status.Conditions = kept.Status.Conditions
+		c, _ := newCluster(t, clustertest.ThreeControlPlanes, kept, lost, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "x"}})
+		c.Budgets["kept"] = true
+		breakPod := func(_ context.Context, step string) {
+			lost.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Reason: corev1.PodReasonUnschedulable}}
+			if err := c.Client.Tracker().Update(apicall.Pods, lost, "x"); err != nil {
+				t.Errorf("before step %s: %v", step, err)
+			}
+		}
+
+		verdict, err := roll(steps.OnStep(t.Context(), breakPod), c, optionsOf(changespec.Swap), nothing)
+
+		if !errors.Is(err, drain.ErrReplicasDown) || len(verdict.Broken) != 1 {
+			t.Errorf("got the error %v and the verdict %+v, want %v and a broken workload", err, verdict, drain.ErrReplicasDown)
+		}
+	})
 }

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,6 @@ import (
 	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -25,6 +25,8 @@ import (
 type Turn[T any] struct {
 	Node  *drain.Node
 	Title string
+	// Change, if set, is the turn's entry in the record. Roll sets its name, command and state.
+	Change *NodeChange
 	// Skip, if set, is a note that the node needs no change.
 	Skip string
 	// Check runs the command's own preflight checks, and Warn runs once all have passed. Both may be nil.
@@ -69,10 +71,14 @@ func (c *Cluster) refuseDrain(ctx context.Context, n *drain.Node) error {
 }
 
 // Roll changes one node after the other, and stops at the first failure. It returns how long each finished
-// turn took, even on error. The caller must have called Begin, and checked the quorum.
+// turn took, even on error.
 func Roll[T any](ctx context.Context, c *Cluster, turns []Turn[T]) ([]time.Duration, error) {
-	for _, t := range turns {
+	if c.Workloads == nil {
+		return nil, errNotBegun
+	}
+	for i, t := range turns {
 		if t.Skip == "" {
+			turns[i].Change = c.addToRecord(t.Node, t.Change)
 			t.Node.WarnOfEmptyDirs(ctx)
 		}
 	}
@@ -84,11 +90,19 @@ func Roll[T any](ctx context.Context, c *Cluster, turns []Turn[T]) ([]time.Durat
 			return took, fmt.Errorf("node %s: %w", t.Node.Machine.Name, err)
 		}
 		took = append(took, time.Since(began))
-		if c.Workloads != nil {
-			c.Workloads.Changed(t.Node.Machine.Name)
-		}
+		c.Workloads.Changed(t.Node.Machine.Name)
 	}
 	return took, nil
+}
+
+// addToRecord lists a node's turn. The record is written when the first turn begins.
+func (c *Cluster) addToRecord(n *drain.Node, change *NodeChange) *NodeChange {
+	change = cmp.Or(change, &NodeChange{})
+	change.Name = n.Machine.Name
+	change.Command = c.Kind.Name
+	change.State = Pending
+	c.record.Nodes = append(c.record.Nodes, change)
+	return change
 }
 
 func (t Turn[T]) take(ctx context.Context, c *Cluster) (err error) {
@@ -96,7 +110,7 @@ func (t Turn[T]) take(ctx context.Context, c *Cluster) (err error) {
 	defer cancel()
 	if t.Skip != "" {
 		c.Reporter.Note("%s", t.Skip)
-		return release(ctx, t.Node)
+		return t.Node.Uncordon(ctx) // an earlier release may have left its cordon
 	}
 
 	whole := c.Reporter.Step(t.Title, 0)
@@ -118,36 +132,40 @@ func (t Turn[T]) plan(c *Cluster) []steps.Step[T] {
 		}
 		return step
 	}
-	leave := func(ctx context.Context) error { return c.leave(ctx, n) }
+	cordon := func(ctx context.Context) error { return c.cordon(ctx, n, t.Change) }
+	leave := func(ctx context.Context) error { return c.leave(ctx, n, t.Change) }
 	rejoin := func(ctx context.Context) error { return c.balance(ctx, n, true) }
-	putBack := func(ctx context.Context) error { return release(ctx, n) }
+	putBack := func(ctx context.Context) error { return c.release(ctx, n, t.Change, Done) }
 	undoCordon := func(ctx context.Context) error {
-		if n.HalfChanged { // the next command recognizes the node by its cordon
+		if n.HalfChanged { // the next command recovers the node
 			return nil
 		}
-		return release(ctx, n)
+		return c.release(ctx, n, t.Change, Undone)
 	}
 
 	before := []steps.Step[T]{
 		{Name: "check", Title: "Running preflight checks", Run: func(_ T, ctx context.Context, step status.Step) error {
 			return t.check(ctx, c, step)
 		}},
-		quiet("cordon", n.Cordon, undoCordon),
+		quiet("cordon", cordon, undoCordon),
 		{Name: "drain", Title: "Draining the node", Run: func(_ T, ctx context.Context, step status.Step) error {
 			c.Disturbed = true
 			return n.Drain(ctx, step)
 		}},
 	}
-	if c.Kind.Nodes == changespec.Removes {
-		return t.withRollback(slices.Concat(before, t.Steps))
-	}
 
-	// The command has checked the quorum before its first turn. This check is for a member that was lost since.
+	// Begin has checked the quorum before the first turn. This check is for a member that was lost since.
 	quorum := quiet("quorum", func(ctx context.Context) error { return c.CheckQuorum(ctx, n.Machine.Name) }, nil)
 	quorum.After = []string{"cordon"}
 	quorum.When = func(T) bool { return !n.HalfChanged }
 	leaving := quiet("leave the load balancer", leave, rejoin)
 	leaving.After = []string{"drain", "quorum"}
+	if c.Kind.Nodes == changespec.Removes { // the command's own steps update the load balancer
+		leaving = quiet("leave", func(ctx context.Context) error { return c.setState(ctx, t.Change, Changing) }, nil)
+		leaving.After = []string{"drain", "quorum"}
+		return t.withRollback(slices.Concat(before, []steps.Step[T]{quorum, leaving}, t.Steps))
+	}
+
 	before = append(before, quorum, leaving)
 	after := slices.Concat([]steps.Step[T]{quiet("back to the load balancer", rejoin, nil)}, t.Commit)
 	after = append(after, quiet("uncordon", putBack, nil))
@@ -198,9 +216,16 @@ func (t Turn[T]) check(ctx context.Context, c *Cluster, step status.Step) error 
 	return t.Node.AwaitBudgets(ctx, step)
 }
 
-// leave marks a node for the command after a crash, and takes it out of the load balancer.
-func (c *Cluster) leave(ctx context.Context, n *drain.Node) error {
-	if err := clusterlock.MarkChanging(ctx, c.Provider, n.Machine, c.Kind.Name); err != nil {
+func (c *Cluster) cordon(ctx context.Context, n *drain.Node, change *NodeChange) error {
+	if err := c.setState(ctx, change, Draining); err != nil {
+		return err
+	}
+	return n.Cordon(ctx)
+}
+
+// leave takes a node out of the load balancer.
+func (c *Cluster) leave(ctx context.Context, n *drain.Node, change *NodeChange) error {
+	if err := c.setState(ctx, change, Changing); err != nil {
 		return err
 	}
 	return c.balance(ctx, n, false)
@@ -219,10 +244,11 @@ func (c *Cluster) balance(ctx context.Context, n *drain.Node, withNode bool) err
 	return apiservers.Set(ctx, c.Provider, nil, apiservers.Balancers(c.Machines), apiservers.Backends(members))
 }
 
-// release removes a node's mark and kluster's cordon, also those of a killed run.
-func release(ctx context.Context, n *drain.Node) error {
-	if err := n.Uncordon(ctx); err != nil || !cluster.IsRunning(n.Machine) {
+// release ends a node's turn. The pods that have waited for the node get their full time from now on.
+func (c *Cluster) release(ctx context.Context, n *drain.Node, change *NodeChange, outcome NodeState) error {
+	if err := n.Uncordon(ctx); err != nil {
 		return err
 	}
-	return clusterlock.MarkChanging(ctx, n.Provider, n.Machine, "")
+	c.Workloads.NoteProgress()
+	return c.setState(ctx, change, outcome)
 }

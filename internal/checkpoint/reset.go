@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
@@ -174,6 +175,9 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 	if err := r.startMachines(ctx, loadSource); err != nil {
 		return nil, err
 	}
+	if err := r.recoverChange(ctx); err != nil {
+		return nil, err
+	}
 	if err := r.inspect(ctx, loadSource); err != nil {
 		return nil, err
 	}
@@ -235,6 +239,30 @@ func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, 
 		r.plan.raise(hardPath, "requested")
 	}
 	return r, nil
+}
+
+// recoverChange finishes or undoes an unfinished swap or upgrade. A pool replaces such a cluster.
+func (r *reset) recoverChange(ctx context.Context) error {
+	t := r.target
+	hasRecord, err := change.HasRecord(ctx, t.Env, t.name)
+	if err != nil {
+		return err
+	}
+	if !hasRecord {
+		return nil
+	}
+	if r.opt.pooled {
+		return errors.New("a command that changed the cluster did not finish")
+	}
+
+	if _, err := fault.Clear(ctx, t.Env, t.name); err != nil {
+		return err
+	}
+	if err := change.Recover(ctx, t.Env, changespec.Reset, t.name); err != nil {
+		return err
+	}
+	r.target, err = find(ctx, t.Env, t.name)
+	return err
 }
 
 // inspect loads the checkpoint or snapshot and looks at the cluster. It does so in parallel, because

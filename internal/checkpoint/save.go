@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
@@ -44,6 +45,9 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 		return nil, err
 	}
 	name := cmp.Or(opt.Name, Default)
+	if err := change.Recover(ctx, env, changespec.Checkpoint, opt.Cluster); err != nil {
+		return nil, err
+	}
 	t, err := open(ctx, env, opt.Cluster)
 	if err != nil {
 		return nil, err

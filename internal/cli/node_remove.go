@@ -16,8 +16,8 @@ import (
 
 type nodeRemoveOptions struct {
 	node.RemoveOptions
-	exitCode bool
-	output   command.Choice
+	verdict verdictFlags
+	output  command.Choice
 }
 
 const nodeRemoveLong = `Remove nodes from a running cluster, one at a time.
@@ -56,7 +56,7 @@ func newNodeRemoveCmd(a *app) *cobra.Command {
 	a.AddCluster(cmd, &opts.Cluster)
 	f := cmd.Flags()
 	f.BoolVar(&opts.Force, "force", false, "proceed even if etcd quorum, volumes or unmanaged pods are lost")
-	addVerdictExitCode(cmd, &opts.exitCode)
+	opts.verdict.addTo(cmd)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
 	command.AddOutput(cmd, &opts.output, command.FormatName)
 	return cmd
@@ -92,5 +92,5 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 		names = append(names, n.Node)
 	}
 	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(removed), names...))
-	return endWithVerdict(a, err, verdict, opts.exitCode)
+	return endWithVerdict(a, err, verdict, opts.verdict)
 }

@@ -18,8 +18,9 @@ import (
 
 type runtimeSwapOptions struct {
 	runtimeswap.Options
-	all, exitCode bool
-	output        command.Choice
+	all     bool
+	verdict verdictFlags
+	output  command.Choice
 }
 
 const runtimeSwapLong = `Change the container runtime of nodes in a running cluster, one node at a time.
@@ -44,7 +45,7 @@ Nothing is changed if:
   - another swap is in progress
 
 If a swap fails, times out or is interrupted, the current node is rolled back. Nodes that were
-already swapped keep the new runtime.` + verdictHelp + checkHelp
+already swapped keep the new runtime. If kluster is killed, run the same command again.` + verdictHelp + checkHelp
 
 const runtimeSwapExample = `  # Switch all nodes to CRI-O
   kluster runtime swap --to cri-o --all
@@ -92,8 +93,9 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 	f.BoolVar(&opts.Force, "force", false, forceUsage)
 	f.BoolVar(&opts.DryRun, "dry-run", false, "list what is known to break, and change nothing")
 	addCheck(cmd, &opts.Check)
-	addVerdictExitCode(cmd, &opts.exitCode)
+	opts.verdict.addTo(cmd)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
+	addWatch(cmd, &opts.Watch)
 	command.AddOutput(cmd, &opts.output, command.FormatName)
 	command.Complete(cmd, "to", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return a.Complete.WithVersions(cri.Names())
@@ -123,7 +125,7 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 		a.Reporter().Note("swapped the runtime of %s in %s", plural(len(names), "node"), status.Short(time.Since(began)))
 	}
 	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(done), names...))
-	return endWithVerdict(a, err, verdict, opts.exitCode)
+	return endWithVerdict(a, err, verdict, opts.verdict)
 }
 
 // printRisks prints the results of a dry run, even if refusal says that the swap could not start.
@@ -137,7 +139,7 @@ func printRisks(a *app, opts *runtimeSwapOptions, planned []runtimeswap.Swapped,
 	}
 
 	err := errors.Join(refusal, a.Print(opts.output.Value, planned, runtimeswap.Warnings(planned)...))
-	if err == nil && hasRisks && opts.exitCode {
+	if err == nil && hasRisks && opts.verdict.setsExitCode() {
 		return command.ExitStatus(failure.CodeTests)
 	}
 	return err

@@ -29,7 +29,7 @@ rolled back. In all other cases, run the same command again to resume.` + verdic
 
 func newUpgradeCmd(a *app) *cobra.Command {
 	var opts upgrade.Options
-	var exitCode bool
+	var flags verdictFlags
 	var output command.Choice
 	cmd := &cobra.Command{
 		Use:     "upgrade --to VERSION",
@@ -40,7 +40,7 @@ func newUpgradeCmd(a *app) *cobra.Command {
 			if opts.To == "" {
 				return command.UsageError(cmd, "--to is required: specify the Kubernetes version to upgrade to")
 			}
-			return runUpgrade(cmd.Context(), a, opts, output.Value, exitCode)
+			return runUpgrade(cmd.Context(), a, opts, output.Value, flags)
 		},
 	}
 	a.AddClusterArg(cmd, &opts.Cluster)
@@ -48,14 +48,15 @@ func newUpgradeCmd(a *app) *cobra.Command {
 	f.StringVar(&opts.To, "to", "", "Kubernetes version, such as v1.37.3, v1.37 or stable")
 	f.BoolVar(&opts.Force, "force", false, forceUsage)
 	addCheck(cmd, &opts.Check)
-	addVerdictExitCode(cmd, &exitCode)
+	flags.addTo(cmd)
 	addTimeout(cmd, &opts.Timeout, "time limit per node, including the drain")
+	addWatch(cmd, &opts.Watch)
 	command.AddOutput(cmd, &output, command.FormatName)
 	command.Complete(cmd, "to", a.Complete.KubernetesVersions)
 	return cmd
 }
 
-func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string, exitCode bool) error {
+func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string, flags verdictFlags) error {
 	env, err := a.Existing(ctx, &opts.Cluster)
 	if err != nil {
 		return err
@@ -75,5 +76,5 @@ func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string
 		a.Reporter().Note("upgraded %s in %s", plural(len(names), "node"), status.Short(time.Since(began)))
 	}
 	err = errors.Join(err, a.Print(format, command.ListOf(done), names...))
-	return endWithVerdict(a, err, verdict, exitCode)
+	return endWithVerdict(a, err, verdict, flags)
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +20,7 @@ const verdictHelp = `
 
 At the end, kluster waits for DNS and the workloads, and gives a verdict: each one is working,
 broken or not tested. With --exit-code, the status is 3 if one is broken, or if a swap or an upgrade
-has tested none of your workloads.`
+has tested none of your workloads. --strict also fails on a warning or an untested workload.`
 
 // checkHelp follows verdictHelp in the commands that have --check.
 const checkHelp = `
@@ -31,8 +32,27 @@ directory, and exits with status 3.`
 
 const forceUsage = "proceed even if etcd quorum or pods without a controller are lost"
 
-func addVerdictExitCode(cmd *cobra.Command, enabled *bool) {
-	cmd.Flags().BoolVar(enabled, "exit-code", false, "exit with status 3 if the verdict on the workloads fails")
+// verdictFlags selects the verdicts that give exit status 3.
+type verdictFlags struct{ exitCode, strict bool }
+
+func (v *verdictFlags) addTo(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&v.exitCode, "exit-code", false, "exit with status 3 if the verdict on the workloads fails")
+	cmd.Flags().BoolVar(&v.strict, "strict", false, "like --exit-code, but also fail on a warning or an untested workload")
+}
+
+func (v verdictFlags) setsExitCode() bool { return v.exitCode || v.strict }
+
+// addWatch adds --watch to a command whose cmd.PreRunE is already set.
+func addWatch(cmd *cobra.Command, watch *time.Duration) {
+	cmd.Flags().DurationVar(watch, "watch", workload.DefaultWatch, "how long every pod must keep working after the change")
+
+	validate := cmd.PreRunE
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if *watch < workload.DefaultWatch {
+			return command.UsageError(cmd, "invalid --watch %v: must be at least %v", *watch, workload.DefaultWatch)
+		}
+		return validate(cmd, args)
+	}
 }
 
 // addCheck adds --check to a command whose cmd.Args is already set.
@@ -61,12 +81,15 @@ func isCommandLine(args []string) bool {
 
 // endWithVerdict prints the verdict, which is nil if no node was changed, and returns the error with
 // which the command exits. The command has printed its result, which closes the progress display.
-func endWithVerdict(a *app, err error, verdict *workload.Verdict, exitCode bool) error {
+func endWithVerdict(a *app, err error, verdict *workload.Verdict, flags verdictFlags) error {
+	if verdict != nil {
+		verdict.Strict = flags.strict
+	}
 	display := status.New(a.Screen())
 	verdict.Report(display)
 	display.Close()
 
-	return exitForVerdict(err, verdict, exitCode)
+	return exitForVerdict(err, verdict, flags.setsExitCode())
 }
 
 func exitForVerdict(err error, verdict *workload.Verdict, exitCode bool) error {

@@ -38,3 +38,23 @@ func TestExitStatusOfAVerdict(t *testing.T) {
 		})
 	}
 }
+
+func TestStrictImpliesExitCode(t *testing.T) {
+	for _, test := range []struct {
+		name  string
+		flags verdictFlags
+		want  int
+	}{
+		{name: "--exit-code", flags: verdictFlags{exitCode: true}},
+		{name: "--strict", flags: verdictFlags{strict: true}, want: 3},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			a := newApp(command.Streams{Err: io.Discard}, command.Deps{})
+			verdict := &workload.Verdict{Ready: true, Warnings: []workload.Warning{{Text: "it logs errors"}}}
+
+			if got := conclude(t.Context(), a, endWithVerdict(a, nil, verdict, test.flags)); got != test.want {
+				t.Errorf("got status %d for a warning, want %d", got, test.want)
+			}
+		})
+	}
+}

@@ -178,12 +178,7 @@ func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) e
 }
 
 func runJobs(ctx context.Context, c *change.Cluster, jobs []*job) (done []Replaced, err error) {
-	if len(jobs) > 0 {
-		if err := c.Begin(ctx); err != nil {
-			return nil, err
-		}
-		c.Disturbed = true
-	}
+	c.Disturbed = len(jobs) > 0
 	// Sync even if no node needs changes: a restored snapshot or a killed kluster process may have
 	// left stale RuntimeClasses or a patched kube-proxy DaemonSet.
 	if len(jobs) == 0 || slices.ContainsFunc(jobs, (*job).changesAPI) {
@@ -217,6 +212,10 @@ func planJobs(ctx context.Context, c *change.Cluster, opt Options, plan func([]*
 			return nil, fmt.Errorf("node %s: %w", j.Name, err)
 		}
 	}
+	if len(jobs) == 0 {
+		c.Skip()
+		return nil, nil
+	}
 	restartEtcd := xslices.Filter(jobs, func(j *job) bool { return j.has("etcd") })
-	return jobs, c.CheckQuorum(ctx, xslices.Map(restartEtcd, func(j *job) string { return j.Name })...)
+	return jobs, c.Begin(ctx, xslices.Map(restartEtcd, func(j *job) string { return j.Name })...)
 }

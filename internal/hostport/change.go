@@ -14,6 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
@@ -39,6 +40,9 @@ const (
 func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconfig.ServicePort) (added []Info, err error) {
 	if env.HostCluster() != nil {
 		return nil, cluster.PreconditionError(errors.New("host ports are not supported when nodes run as pods"), "use kubectl port-forward to reach Services")
+	}
+	if err := change.Recover(ctx, env, changespec.Port, name); err != nil {
+		return nil, err
 	}
 	machines, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {

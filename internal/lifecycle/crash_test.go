@@ -65,15 +65,15 @@ func TestCrashesOfSwap(t *testing.T) {
 	})
 }
 
-func TestNodeThatTheUserRepairedAfterAKilledSwapKeepsItsPods(t *testing.T) {
+func TestStartUndoesTheKilledSwapOfAnEarlierReleaseEvenWithoutACordon(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
 	if err := l.Fake.WriteFile("c-2", clusterlock.ChangingFile, []byte("swap")); err != nil {
 		t.Fatal(err)
 	}
 	err := life(l.Env, Start)(t.Context())
 	mark, _ := l.Fake.ReadFile("c-2", clusterlock.ChangingFile)
-	if err != nil || len(mark) > 0 || slices.Contains(l.Seen(), "c-2: kluster-node runtime restore") {
-		t.Errorf("mark %q, commands %q: %v", mark, l.Seen(), err)
+	if err != nil || len(mark) > 0 || !slices.Contains(l.Seen(), "c-2: kluster-node runtime restore") {
+		t.Errorf("got the mark %q, the commands %q and the error %v, want a restore and no mark", mark, l.Seen(), err)
 	}
 }
 

@@ -94,9 +94,8 @@ type machine struct {
 	frozenAt time.Time
 	// leaving is true if a killed "kluster node add" or "kluster node remove" left this node
 	// incomplete. It may never become Ready, so the user is asked to remove it.
-	leaving     bool
-	halfSwapped bool // by a killed runtime swap
-	downs       int  // number of readiness polls that found the machine stopped
+	leaving bool
+	downs   int // number of readiness polls that found the machine stopped
 }
 
 const timeoutHint = "check the nodes with kluster get nodes and kluster logs NODE, or increase --timeout"
@@ -117,7 +116,10 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 	}
 
 	var l *operation
-	how := change.Options{Kind: changespec.Named(string(opt.Verb)), Cluster: opt.Cluster, Force: opt.Force, Timeout: workloadsTimeout}
+	how := change.Options{
+		Kind: changespec.Named(string(opt.Verb)), Cluster: opt.Cluster, Force: opt.Force,
+		Timeout: cmp.Or(opt.Timeout, workloadsTimeout),
+	}
 	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) (err error) {
 		if l, err = newOperation(ctx, c, opt); err != nil {
 			return err
@@ -197,14 +199,18 @@ func (l *operation) check(ctx context.Context) error {
 			return err
 		}
 	}
-	leaving := namesOf(xslices.Filter(l.chosen, func(n *machine) bool { return cluster.IsControlPlane(n.Node) && isUp(n) }))
-	if len(l.opt.Nodes) == 0 || len(leaving) == 0 {
+	if l.cluster.Kind.Nodes == changespec.Keeps {
 		return nil
 	}
-	if err := l.cluster.CheckQuorum(ctx, leaving...); err != nil {
+
+	var leaving []string
+	if len(l.opt.Nodes) > 0 { // the whole cluster may lose its quorum
+		leaving = namesOf(xslices.Filter(l.chosen, func(n *machine) bool { return cluster.IsControlPlane(n.Node) && isUp(n) }))
+	}
+	if err := l.cluster.Begin(ctx, leaving...); err != nil {
 		return fmt.Errorf("%w; nothing was changed", err)
 	}
-	if l.isRolling() && len(xslices.Filter(l.machines, isControlPlaneMachine)) < 3 {
+	if len(leaving) > 0 && l.isRolling() && len(xslices.Filter(l.machines, isControlPlaneMachine)) < 3 {
 		l.env.Reporter.Note("the API will be unavailable until %s is back", strings.Join(leaving, ", "))
 	}
 	return nil
@@ -243,7 +249,7 @@ func (l *operation) run(ctx context.Context) error {
 	}
 	for i, batch := range batches {
 		if i > 0 && l.cluster.Workloads != nil { // keep replicas available; the verdict comes after the last node
-			_, _ = l.cluster.Workloads.End(ctx, nil, workloadsTimeout)
+			l.cluster.Workloads.Await(ctx, l.cluster.Timeout)
 		}
 		l.batch = batch
 		if err := steps.Run(ctx, l, l.env.Reporter, steps.Back{}, verbPlans(l.target())[l.opt.Verb]); err != nil {

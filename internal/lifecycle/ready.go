@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -29,8 +30,9 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
-	if err := l.findUnfinished(ctx); err != nil {
-		return err
+	l.findLeaving(ctx)
+	if err := l.cluster.Recover(ctx); err != nil {
+		return cmp.Or(l.checkMachines(ctx), err)
 	}
 	var why []string
 	err := apicall.Until(ctx, func(ctx context.Context) bool {
@@ -48,29 +50,21 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		}
 		n.result.Seconds = time.Since(n.began).Seconds()
 	}
-	return l.cluster.Repair(ctx, nodesOf(xslices.Filter(l.batch, func(n *machine) bool { return n.halfSwapped })))
+	return nil
 }
 
 func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
 
-// findUnfinished handles nodes that a killed kluster command left unable to become Ready. It marks
-// half-added and half-removed nodes to be skipped, and recovers from interrupted runtime swaps.
-func (l *operation) findUnfinished(ctx context.Context) error {
+// findLeaving marks the half-added and half-removed nodes, which may never become Ready.
+func (l *operation) findLeaving(ctx context.Context) {
 	_ = l.each(isNode, func(n *machine) error {
 		work, _ := clusterlock.Unfinished(ctx, l.env.Provider, n.Node) // on error, wait for the node as usual
-		n.halfSwapped = work == changespec.Swap.Name
 		n.leaving = work == changespec.Add.Name || work == changespec.Remove.Name
 		if n.leaving {
 			l.env.Reporter.Note("not waiting for %s because an earlier %q did not finish; remove the node with: kluster node remove %[1]s", n.Name, "node "+work)
 		}
 		return nil
 	})
-	// Nodes that have just booted run their recorded runtime, and are repaired once they are Ready.
-	notBooted := xslices.Filter(l.machines, func(n *machine) bool { return n.since.IsZero() || n.resumed })
-	if l.opt.Verb != Start && l.opt.Verb != Resume {
-		return nil
-	}
-	return l.cluster.Repair(ctx, nodesOf(notBooted))
 }
 
 // connect creates the API client, which requires a running load balancer.

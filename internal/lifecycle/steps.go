@@ -42,7 +42,6 @@ func verbPlans(target string) map[Verb][]steps.Step[*operation] {
 		// out.
 		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
 		readiness = steps.Step[*operation]{Name: "readiness", Title: "Waiting for nodes", Run: (*operation).waitReady}
-		baseline  = steps.Step[*operation]{Name: "baseline", When: canMeasure, Run: steps.Quiet((*operation).measureWorkloads)}
 		workloads = steps.Step[*operation]{Name: "workloads", When: startsPods, Run: steps.Quiet((*operation).expectWorkloads)}
 		recovery  = steps.Step[*operation]{Name: "recovery", Title: "Waiting for leaders", When: resumedCluster, Run: (*operation).waitRecovered}
 		freeze    = steps.Step[*operation]{Name: "freeze pods", When: pausesCluster, Run: steps.Quiet((*operation).preparePause)}
@@ -52,8 +51,8 @@ func verbPlans(target string) map[Verb][]steps.Step[*operation] {
 	return map[Verb][]steps.Step[*operation]{
 		Stop:    {resume, down},
 		Start:   {resume, settle, start, expiry, readiness, workloads, recovery},
-		Restart: {baseline, resume, stop, start, expiry, readiness, workloads},
-		Reboot:  {baseline, resume, reboot, readiness, workloads},
+		Restart: {resume, stop, start, expiry, readiness, workloads},
+		Reboot:  {resume, reboot, readiness, workloads},
 		Pause:   {freeze, pause},
 		Resume:  {resume, expiry, readiness, workloads, recovery},
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 )
 
-// workloadsTimeout is a last resort. The verdict itself gives up on a pod a minute after the last progress.
+// workloadsTimeout limits the wait for the workloads if the operation has no limit.
 const workloadsTimeout = 5 * time.Minute
 
 // recentBoot is how long after a boot a node's pods may still be starting.
@@ -40,13 +40,9 @@ func startsPods(l *operation) bool {
 	return resumedCluster(l) || l.opt.Verb != Resume && some(mayHaveBooted)(l)
 }
 
-func canMeasure(l *operation) bool { return l.cluster.Workloads == nil && allUp(l.machines) }
-
 func allUp(machines []*machine) bool {
 	return !slices.ContainsFunc(machines, func(n *machine) bool { return !isUp(n) })
 }
-
-func (l *operation) measureWorkloads(ctx context.Context) error { return l.cluster.Begin(ctx) }
 
 // expectWorkloads makes the verdict wait for the pods of the nodes that have booted or resumed.
 func (l *operation) expectWorkloads(ctx context.Context) error {

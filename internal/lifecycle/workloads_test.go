@@ -15,7 +15,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -65,7 +67,7 @@ func TestStartWaitsForPods(t *testing.T) {
 		warning       string
 	}{
 		"pod and endpoint recover": {pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
-		"pod does not recover":     {pod: never, endpoint: never, waits: time.Minute, warning: "ReplicaSet x/web (0 of 1 ready)"},
+		"pod does not recover":     {opt: Options{Timeout: 5 * time.Minute}, pod: never, endpoint: never, waits: 5 * time.Minute, warning: "ReplicaSet x/web (0 of 1 ready)"},
 		"endpoint stays stale":     {pod: 10 * time.Second, endpoint: never, waits: 70 * time.Second, warning: "not yet an endpoint of Service x/web"},
 		"short timeout":            {opt: Options{Timeout: 30 * time.Second}, pod: never, endpoint: never, waits: 30 * time.Second, warning: "x/web"},
 		"pod never ran":            {neverRan: true, pod: never, endpoint: never},
@@ -111,6 +113,46 @@ func TestStartWaitsForPods(t *testing.T) {
 			_, warning, warned := strings.Cut(out.String(), "warning: ")
 			if warned != (test.warning != "") || !strings.Contains(warning, test.warning) || !strings.HasPrefix(out.String(), "✓ Stopping c") && len(opt.Nodes) == 0 && opt.Verb == Restart {
 				t.Errorf("want warning %q, got:\n%s", test.warning, out.String())
+			}
+		})
+	}
+}
+
+// After a start, the statuses of pods no longer show which of them worked.
+func TestStartUsesTheBaselineOfStop(t *testing.T) {
+	for _, tt := range []struct {
+		name            string
+		before, atStart corev1.ConditionStatus
+		wantWarning     bool
+	}{
+		{name: "a pod that worked", before: corev1.ConditionTrue, atStart: corev1.ConditionFalse, wantWarning: true},
+		{name: "a pod that was never ready", before: corev1.ConditionFalse, atStart: corev1.ConditionTrue},
+	} {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			l := newLiving(t, map[string]nodespec.Role{"c-1": nodespec.RoleControlPlane})
+			pod := runningPod(time.Now().Add(-time.Hour), "10.0.0.1")
+			pod.Status.Conditions[0].Status = tt.before
+			l.addWorkload(t, pod, endpointsAt("10.0.0.1"))
+			works := clustertest.Pod("other", "c-9", "")
+			works.UID, works.Status.Conditions = "other", runningPod(time.Now(), "").Status.Conditions
+			if err := errors.Join(l.Client.Tracker().Add(works), life(l.Env, Stop)(t.Context())); err != nil {
+				t.Fatal(err)
+			}
+
+			pod.Status.Conditions[0].Status = corev1.ConditionFalse
+			pod.Status.Conditions[1].Status = tt.atStart
+			var out strings.Builder
+			display := status.New(status.Options{Out: &out})
+			l.Env.Reporter = display
+			err := errors.Join(l.Client.Tracker().Update(apicall.Pods, pod, "x"), life(l.Env, Start)(t.Context()))
+			display.Close()
+
+			if got := strings.Contains(out.String(), "ReplicaSet x/web (0 of 1"); err != nil || got != tt.wantWarning {
+				t.Errorf("got the error %v and the output\n%s\nwant a warning: %t", err, &out, tt.wantWarning)
+			}
+			if hasRecord, err := change.HasRecord(t.Context(), l.Env, "c"); err != nil || hasRecord {
+				t.Errorf("after the verdict, got a record: %t, and the error %v; want neither", hasRecord, err)
 			}
 		})
 	}

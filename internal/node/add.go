@@ -99,17 +99,8 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	if err := opt.validate(); err != nil {
 		return nil, err
 	}
-	how := change.Options{Kind: changespec.Add, Cluster: opt.Cluster}
-	unlocked, err := change.Open(ctx, env, how)
-	if err != nil {
-		return nil, err
-	}
-	// Get the image before taking the lock, so that an image build does not block other commands.
-	image, err := ensureImage(ctx, env, opt, unlocked.Machines)
-	if err != nil {
-		return nil, err
-	}
-	a := &addition{batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, image: image, change: rand.Text()}
+	a := &addition{batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, change: rand.Text()}
+	how := change.Options{Kind: changespec.Add, Cluster: opt.Cluster, Prepare: a.prepare}
 	if _, err := change.Run(ctx, env, how, a.run); err != nil {
 		return nil, err
 	}
@@ -121,6 +112,11 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	}
 	added.Seconds = time.Since(began).Seconds()
 	return added, nil
+}
+
+func (a *addition) prepare(ctx context.Context, c *change.Cluster) (err error) {
+	a.image, err = ensureImage(ctx, c.Env, a.add, c.Machines)
+	return err
 }
 
 func (a *addition) run(ctx context.Context, c *change.Cluster) (err error) {

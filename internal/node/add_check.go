@@ -290,7 +290,7 @@ func (a *addition) endOfNodes(p netip.Prefix) netip.Addr {
 // checkEtcd checks that all etcd members are healthy before more are added.
 func (a *addition) checkEtcd(ctx context.Context) error {
 	if !a.controlPlanesAdded() || a.cluster.facts.ExternalEtcd {
-		return nil
+		return a.locked.Begin(ctx)
 	}
-	return a.locked.CheckQuorum(ctx, a.batch.Cfg.Nodes[0].Name)
+	return a.locked.Begin(ctx, a.batch.Cfg.Nodes[0].Name)
 }

@@ -101,7 +101,7 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 
 // removeEach removes the nodes that are not in done yet, and appends their results to it.
 func removeEach(ctx context.Context, c *change.Cluster, done []Removed) ([]Removed, error) {
-	if err := c.Begin(ctx); err != nil {
+	if err := c.Begin(ctx); err != nil { // each turn checks the quorum, because the one before has changed it
 		return done, err
 	}
 	var removals []*removal

@@ -70,7 +70,10 @@ func (r *removal) startServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return nil
 	}
-	return r.drainer.Do(ctx, "systemctl", "start", "kubelet")
+	if err := r.drainer.Do(ctx, "systemctl", "start", "kubelet"); err != nil {
+		return err
+	}
+	return clusterlock.MarkChanging(ctx, r.Provider, r.node.Node, "")
 }
 
 // leaveEtcd removes the node's etcd member. Once started, it ignores cancellation, because the

@@ -15,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
@@ -78,7 +77,7 @@ func inspect(ctx context.Context, c *change.Cluster, opt Options) (nodes []*node
 	}
 	workers := slices.DeleteFunc(c.Nodes(), cluster.IsControlPlane)
 	for i, machine := range slices.Concat(xslices.Filter(machines, cluster.IsControlPlane), workers) {
-		n := &node{opt: opt, balancers: apiservers.Balancers(machines), first: i == 0, drain: c.Node(machine)}
+		n := &node{opt: opt, first: i == 0, drain: c.Node(machine)}
 		if n.holds, err = nodeparts.Manifest(ctx, c.Env, machine); err != nil {
 			return nil, err
 		}
@@ -139,8 +138,8 @@ func minor(version string) (n int) {
 	return n
 }
 
-// checkDrainable returns an error if a node cannot be drained. It stops checking at the first
-// half-upgraded node, because that node may be down and make the rest appear undrainable.
+// checkDrainable returns an error if a node cannot be drained. It stops checking at a node that an
+// earlier release has left half upgraded, because that node may be down and make the rest appear undrainable.
 func checkDrainable(ctx context.Context, c *change.Cluster, nodes []*node) (err error) {
 	for _, n := range nodes {
 		if n.drain.HalfChanged, err = n.drain.Left(ctx); err != nil {

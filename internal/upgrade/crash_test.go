@@ -3,9 +3,12 @@ package upgrade
 import (
 	"context"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/change"
+	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
@@ -36,4 +39,22 @@ func TestCrashesOfUpgrade(t *testing.T) {
 			},
 		}
 	})
+}
+
+func TestAnotherCommandFinishesTheNodeOfAKilledUpgrade(t *testing.T) {
+	a := newAging(t)
+	run := func(ctx context.Context) error {
+		_, _, err := Run(ctx, a.env, Options{Cluster: "c", To: to, Timeout: time.Minute, images: kept{}})
+		return err
+	}
+	clustertest.World{Engine: a.Provider, Env: a.env, Run: run}.Kill(t, "kubeadm", 2)
+
+	if err := change.Recover(t.Context(), a.env, changespec.Reset, "c"); err != nil {
+		t.Fatal(err)
+	}
+
+	const want = "c-2 v1.37.3 v1.37.3 false map[]\nc-3 v1.36.8 v1.36.8 false"
+	if got := a.state(t); !strings.Contains(got, want) || a.serving[len(a.serving)-1] != "c-1 c-2 c-3" {
+		t.Errorf("got %s with the backends %q, want %q and all backends", got, a.serving, want)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/upgrade/nodeupgrade"
 	"github.com/kluster-project/kluster/internal/workload"
 )
 
@@ -23,6 +24,8 @@ type Options struct {
 	Force bool
 	// Check is the user's test, a shell command that runs before and after the upgrade.
 	Check string
+	// Watch is how long pods must keep working afterwards, if not the default.
+	Watch time.Duration
 	// Timeout is the time limit for upgrading each node.
 	Timeout time.Duration
 
@@ -44,16 +47,12 @@ type Upgraded struct {
 // cluster fails, it is rolled back. After any other failure, or if the process is killed, calling
 // Run again resumes the upgrade. Run returns the results of the finished nodes even on error.
 func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, *workload.Verdict, error) {
-	how := change.Options{Kind: changespec.Upgrade, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout, Check: opt.Check}
 	r := &run{opt: opt}
-	verdict, err := change.Run(ctx, env, how, r.upgradeAll)
-	if errors.Is(err, errNeedsParts) { // the lock is released, so that a build does not block other commands
-		if r.parts, err = collectParts(ctx, env, r.opt, r.nodes[0]); err != nil {
-			return nil, nil, fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", r.opt.To, err)
-		}
-		defer r.parts.close()
-		verdict, err = change.Run(ctx, env, how, r.upgradeAll)
-	}
+	defer r.close()
+	verdict, err := change.Run(ctx, env, change.Options{
+		Kind: changespec.Upgrade, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout,
+		Watch: opt.Watch, Check: opt.Check, Prepare: r.prepare,
+	}, r.upgradeAll)
 
 	for i := range r.done {
 		r.done[i].Verdict = verdict
@@ -64,38 +63,77 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, *workl
 // run is the state of one command.
 type run struct {
 	opt   Options
-	nodes []*node
 	parts *parts
 	done  []Upgraded
 }
 
-var errNeedsParts = errors.New("nodes lack the new binaries")
+func (r *run) close() {
+	if r.parts != nil {
+		r.parts.close()
+	}
+}
 
-func (r *run) upgradeAll(ctx context.Context, c *change.Cluster) (err error) {
-	if r.nodes, err = planNodes(ctx, c, &r.opt); err != nil {
+// prepare finds or builds the new version, unless the upgrade would be refused.
+func (r *run) prepare(ctx context.Context, c *change.Cluster) error {
+	nodes, err := planNodes(ctx, c, &r.opt)
+	if err != nil {
 		return err
 	}
-	isDue := slices.ContainsFunc(r.nodes, (*node).due)
-	if isDue && r.parts == nil {
-		return errNeedsParts
+	if !slices.ContainsFunc(nodes, (*node).due) {
+		return nil
 	}
 
-	if err := c.Begin(ctx); err != nil {
+	collected, err := collectParts(ctx, c.Env, r.opt, nodes[0])
+	if err != nil {
+		return fmt.Errorf("getting Kubernetes %s: %w; nothing was changed", r.opt.To, err)
+	}
+	r.parts = collected
+	return nil
+}
+
+func (r *run) upgradeAll(ctx context.Context, c *change.Cluster) error {
+	nodes, err := planNodes(ctx, c, &r.opt)
+	if err != nil {
 		return err
 	}
-	if isDue {
-		if err := r.parts.distribute(ctx, r.nodes); err != nil {
+	due := xslices.Filter(nodes, (*node).due)
+	if len(due) > 0 && r.parts == nil {
+		return errors.New("another command has changed the cluster; run the upgrade again")
+	}
+
+	if err := c.Begin(ctx, namesToStop(due)...); err != nil {
+		return err
+	}
+	if len(due) > 0 {
+		if err := r.parts.distribute(ctx, nodes); err != nil {
 			return fmt.Errorf("%w; running workloads were not affected", err)
 		}
 	}
 
-	turns := xslices.Map(r.nodes, (*node).turn)
+	turns := xslices.Map(nodes, func(n *node) change.Turn[*nodeupgrade.Node] { return n.turn(c.Machines) })
 	took, err := change.Roll(ctx, c, turns)
 	for i, duration := range took {
-		n := r.nodes[i]
-		r.done = append(r.done, Upgraded{
-			Node: n.drain.Machine.Name, From: n.from, To: r.opt.To, Upgraded: turns[i].Skip == "", Seconds: duration.Seconds(),
-		})
+		r.done = append(r.done, nodes[i].result(c.Recovered, duration))
 	}
 	return err
+}
+
+// namesToStop returns none if a node is out of service already, because the quorum may depend on its upgrade.
+func namesToStop(due []*node) []string {
+	if slices.ContainsFunc(due, func(n *node) bool { return n.drain.HalfChanged }) {
+		return nil
+	}
+	return xslices.Map(due, func(n *node) string { return n.drain.Machine.Name })
+}
+
+// result counts a node as upgraded if the command that this one continues has done that.
+func (n *node) result(recovered []*change.NodeChange, took time.Duration) Upgraded {
+	result := Upgraded{Node: n.drain.Machine.Name, From: n.from, To: n.opt.To, Upgraded: n.due(), Seconds: took.Seconds()}
+	for _, earlier := range recovered {
+		if earlier.Name == result.Node && earlier.To.Kubernetes == result.To {
+			result.From = earlier.From.Kubernetes
+			result.Upgraded = true
+		}
+	}
+	return result
 }

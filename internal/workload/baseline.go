@@ -25,6 +25,8 @@ type expectation struct {
 	IsStatic bool          `json:"static,omitzero"`
 	// Crashes is true if it already crashed now and then.
 	Crashes bool `json:"crashes,omitzero"`
+	// Restarts holds the restart counts of its containers, by restartsKey.
+	Restarts map[string]int32 `json:"restarts,omitempty"`
 	// Behavior is nil if it was not measured.
 	Behavior *behavior `json:"behavior,omitzero"`
 	// Complaints holds hashes of the errors and warnings in its logs, by container. A container whose log
@@ -34,8 +36,7 @@ type expectation struct {
 	WasBroken bool `json:"broken,omitzero"`
 
 	// pods holds the pods that worked, unless the expectation is from an earlier command.
-	pods        []*corev1.Pod
-	isInherited bool
+	pods []*corev1.Pod
 }
 
 // expectations returns one for each workload of which a pod worked, and for each Job and CronJob that may run.
@@ -43,18 +44,30 @@ func expectations(before *State, since time.Time, worked func(*corev1.Pod) bool)
 	all := map[Ref]*expectation{}
 	for _, ref := range before.all() {
 		e := &expectation{Since: since.Truncate(time.Second), pods: xslices.Filter(before.Pods(ref), worked)}
-		e.Ready = len(e.pods)
-		for _, pod := range e.pods {
-			e.Startup = max(e.Startup, startupOf(pod))
-			e.IsStatic = isStatic(pod)
-			e.Crashes = e.Crashes || slices.ContainsFunc(containersOf(pod), crashesNowAndThen)
-		}
+		e.learnFromPods()
 		if ref.isBatch() && before.mayRun(ref) || !ref.isBatch() && e.Ready > 0 {
 			all[ref] = e
 		}
 	}
 	return all
 }
+
+func (e *expectation) learnFromPods() {
+	e.Ready = len(e.pods)
+	e.Restarts = map[string]int32{}
+	for _, pod := range e.pods {
+		e.Startup = max(e.Startup, startupOf(pod))
+		e.IsStatic = isStatic(pod)
+		for _, c := range containersOf(pod) {
+			e.Crashes = e.Crashes || crashesNowAndThen(c)
+			if c.RestartCount > 0 {
+				e.Restarts[restartsKey(pod, c)] = c.RestartCount
+			}
+		}
+	}
+}
+
+func restartsKey(pod *corev1.Pod, c container) string { return string(pod.UID) + "/" + c.Name }
 
 // startupOf is limited, because a pod that lost its readiness for a while has become Ready long after its start.
 func startupOf(pod *corev1.Pod) time.Duration {
@@ -78,10 +91,7 @@ func (c crash) mayBeShutdown() bool {
 
 // works reports whether a pod is Ready, and not just between two crashes.
 func (s *State) works(pod *corev1.Pod, isTrial bool) bool {
-	if !condition.PodReady(pod) || s.IsSystem(s.refOf(pod)) {
-		return condition.PodReady(pod)
-	}
-	return !slices.ContainsFunc(containersOf(pod), func(c container) bool {
+	return condition.PodReady(pod) && !slices.ContainsFunc(containersOf(pod), func(c container) bool {
 		return c.isRunning() && c.uptime(s.at) < c.uptimeBefore(isTrial)
 	})
 }
@@ -89,12 +99,13 @@ func (s *State) works(pod *corev1.Pod, isTrial bool) bool {
 // uptimeBefore returns how long a container must have run before a change to count. One that crashed soon
 // after its last start must have outlived that run. Only a trial, which blames the new software, is strict.
 func (c container) uptimeBefore(isTrial bool) time.Duration {
-	isStrict := isTrial && c.isUnprobed()
 	last, crashed := c.lastCrash()
 	switch {
-	case crashed && last.length() < trialUptime, crashed && isStrict && last.length() < shortRun && !last.mayBeShutdown():
+	case crashed && last.length() < DefaultWatch:
 		return last.length() + margin
-	case isStrict:
+	case isTrial && crashed && last.length() < shortRun && !last.mayBeShutdown():
+		return last.length() + margin
+	case isTrial && c.isUnprobed():
 		return margin
 	}
 	return 0
@@ -114,6 +125,9 @@ func (s *State) hasNewContainers() bool {
 // workedUntil reports whether a pod worked until its node went down, from its status after the node came back.
 // Meanwhile, the node controller changes only the condition Ready, and nothing changes ContainersReady.
 func workedUntil(pod *corev1.Pod, back time.Time) bool {
+	if !pod.CreationTimestamp.Time.Before(back) {
+		return false
+	}
 	for _, gate := range pod.Spec.ReadinessGates {
 		if conditionOf(pod, gate.ConditionType).Status != corev1.ConditionTrue {
 			return false
@@ -131,6 +145,6 @@ func workedUntil(pod *corev1.Pod, back time.Time) bool {
 func (c container) wasLoopingAt(boot time.Time) bool {
 	last, crashed := c.lastCrash()
 	ranAgain := c.isRunning() && c.State.Running.StartedAt.Time.Before(boot)
-	isShort := last.length() < trialUptime && !last.mayBeShutdown()
+	isShort := last.length() < DefaultWatch && !last.mayBeShutdown()
 	return crashed && last.ended.Before(boot) && !ranAgain && isShort && c.RestartCount > finalRestarts
 }

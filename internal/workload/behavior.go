@@ -69,11 +69,9 @@ func declaredPorts(pod *corev1.Pod, services []corev1.Service) []int {
 // comparison is how a pod's behavior differs from the expected one.
 type comparison struct {
 	// run identifies the containers that were measured.
-	run     string
-	listens bool
-	// fault is why the pod does not work, and since is when it first started with one.
+	run string
+	// fault is why the pod does not work.
 	fault string
-	since time.Time
 	// recovered is when it first lost a fault, or zero.
 	recovered time.Time
 	// warning is a difference that may be harmless.
@@ -108,16 +106,14 @@ func (b *behavior) compare(now behavior) (fault, warning string) {
 	return "", warning
 }
 
-// unmeasured returns the Ready pods that have yet to show the expected behavior, or that may prove
-// themselves by listening.
+// unmeasured returns the Ready pods that have yet to show the expected behavior.
 func (j *judge) unmeasured(now *State) []*corev1.Pod {
 	var pods []*corev1.Pod
 	for ref, e := range j.expected {
-		if ref.isBatch() || now.IsSystem(ref) {
-			continue
-		}
 		for _, pod := range xslices.Filter(now.Pods(ref), j.isReady) {
-			if j.isUncompared(pod, e) || j.trustsListening(pod) && !j.isListening(pod) && j.isYoung(pod, e, now.at) {
+			found := j.compared[pod.UID]
+			isConfirmed := found.run == runOf(pod) && found.fault == "" && found.warning == ""
+			if !isConfirmed && !e.Behavior.isEmpty() {
 				pods = append(pods, pod)
 			}
 		}
@@ -125,39 +121,16 @@ func (j *judge) unmeasured(now *State) []*corev1.Pod {
 	return pods
 }
 
-func (j *judge) isUncompared(pod *corev1.Pod, e *expectation) bool {
-	found := j.compared[pod.UID]
-	isNew := !lastStart(pod).Before(e.Since) || e.isInherited
-	return isNew && !e.Behavior.isEmpty() && (found.run != runOf(pod) || found.fault != "" || found.warning != "")
-}
-
-// trustsListening reports whether an open port counts like a readiness probe, which keeps a start short.
-// The port of one container says nothing about another.
-func (j *judge) trustsListening(pod *corev1.Pod) bool {
-	running := xslices.Filter(containersOf(pod), container.isRunning)
-	return !j.isTrial && len(running) == 1 && running[0].isUnprobed()
-}
-
-func (j *judge) isListening(pod *corev1.Pod) bool {
-	found := j.compared[pod.UID]
-	return found.listens && found.run == runOf(pod)
-}
-
 // record compares a measurement with the expected behavior. A pod that has begun to listen is progress.
 func (j *judge) record(pod *corev1.Pod, m measurement, now *State) {
 	previous := j.compared[pod.UID]
-	found := comparison{run: runOf(pod), listens: len(m.Listeners) > 0, since: previous.since, recovered: previous.recovered}
-	switch expected := j.expected[now.refOf(pod)].Behavior; {
-	case expected.isEmpty():
-	case m.err != nil:
+	found := comparison{run: runOf(pod), recovered: previous.recovered}
+	if m.err != nil {
 		found.warning = "was not measured: " + m.err.Error()
-	default:
-		found.fault, found.warning = expected.compare(m.behavior)
+	} else {
+		found.fault, found.warning = j.expected[now.refOf(pod)].Behavior.compare(m.behavior)
 	}
 
-	if found.fault != "" && found.since.IsZero() {
-		found.since = lastStart(pod)
-	}
 	if found.fault == "" && previous.fault != "" && found.recovered.IsZero() { // once, because it may come and go
 		found.recovered = now.at
 		j.advance(now.at)

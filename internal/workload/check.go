@@ -17,7 +17,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -36,6 +35,10 @@ type Options struct {
 	ClientErr error
 	// Trial is true for swaps and upgrades, which put workloads on new software.
 	Trial bool
+	// Watch is how long pods must keep working after a trial. It is at least DefaultWatch.
+	Watch time.Duration
+	// Inherited is what an earlier command has left to confirm.
+	Inherited Baseline
 }
 
 // Check follows the workloads of a cluster through one command. It is not safe for concurrent use.
@@ -48,14 +51,13 @@ type Check struct {
 	// latest is the last State, and fullRead the last time at which more than its pods was read.
 	latest   *State
 	fullRead time.Time
-	// hasStored is true if an earlier command has left expectations.
-	hasStored bool
 	// err is why the workloads could not be read at the start.
 	err error
 }
 
 func newCheck(ctx context.Context, env *cluster.Env, opt Options, timeout time.Duration) *Check {
-	c := &Check{env: env, opt: opt, judge: newJudge(opt.Trial), err: opt.ClientErr}
+	opt.Watch = max(opt.Watch, DefaultWatch)
+	c := &Check{env: env, opt: opt, judge: newJudge(opt), err: opt.ClientErr}
 	c.clockAhead = provider.ClockAhead(ctx, env.Provider)
 	if c.err == nil {
 		c.readBefore(ctx, timeout)
@@ -96,6 +98,7 @@ func Begin(ctx context.Context, env *cluster.Env, opt Options) *Check {
 	before := c.Before()
 	c.judge.expected = expectations(before, before.at, func(pod *corev1.Pod) bool { return before.works(pod, opt.Trial) })
 	c.measureBefore(ctx)
+	c.judge.inherit(opt.Inherited)
 	return c
 }
 
@@ -103,23 +106,23 @@ func (c *Check) measureBefore(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
 
-	var inherited []storedWorkload
 	var reads sync.WaitGroup
 	reads.Go(func() { c.measureBaseline(ctx) })
 	if c.opt.Trial {
 		reads.Go(func() { c.readBaselineLogs(ctx) })
-		reads.Go(func() { inherited = c.readStored(ctx) })
 	}
 	reads.Wait()
-
-	c.hasStored = len(inherited) > 0
-	c.judge.inherit(inherited)
 }
 
-// BeginAfter is like Begin for a command that could not measure first, because the API was down. since
-// holds the host time at which each node booted or resumed. It does not imply that containers restart.
+// BeginAfter is like Begin for a command that could not measure first. Without Options.Inherited, it expects
+// the pods that are older than since, which holds the host time at which each node booted or resumed.
 func BeginAfter(ctx context.Context, env *cluster.Env, opt Options, since map[string]time.Time) *Check {
 	c := newCheck(ctx, env, opt, apiTimeout)
+	if len(opt.Inherited.Workloads) > 0 {
+		c.judge.inherit(opt.Inherited)
+		return c
+	}
+
 	before := c.Before()
 	began := before.at
 	if len(since) > 0 {
@@ -127,12 +130,10 @@ func BeginAfter(ctx context.Context, env *cluster.Env, opt Options, since map[st
 	}
 
 	c.judge.expected = expectations(before, began, func(pod *corev1.Pod) bool {
-		back, wasDown := since[pod.Spec.NodeName]
-		if wasDown {
+		if back, wasDown := since[pod.Spec.NodeName]; wasDown {
 			return workedUntil(pod, back.Add(c.clockAhead).Truncate(time.Second))
 		}
-		isReplacement := len(since) > 0 && !pod.CreationTimestamp.Time.Before(began.Truncate(time.Second))
-		return isReplacement || before.works(pod, false)
+		return pod.CreationTimestamp.Time.Before(began) && before.works(pod, false)
 	})
 	return c
 }
@@ -143,10 +144,10 @@ func (c *Check) Before() *State { return c.judge.before }
 // Changed records that the command has changed a node, or that the node already has the requested software.
 func (c *Check) Changed(node string) { c.judge.changed.Insert(node) }
 
-// Restarting records that a node has no containers now, so that the statuses of its pods are outdated.
-func (c *Check) Restarting(_ context.Context, node string) { c.RestartedAt(node, time.Now()) }
+// NoteProgress gives failing pods their full time again, because they may have waited for a node.
+func (c *Check) NoteProgress() { c.judge.advance(c.now()) }
 
-// RestartedAt is like Restarting for an earlier time on the host's clock.
+// RestartedAt records when a node had no containers, on the host's clock. Older statuses of its pods are outdated.
 func (c *Check) RestartedAt(node string, at time.Time) {
 	at = at.Add(c.clockAhead)
 	c.judge.restarted[node] = at.Truncate(time.Second) // as in a pod's status
@@ -158,7 +159,6 @@ func (c *Check) IsBroken(ctx context.Context, pods []corev1.Pod) bool {
 	if c.err != nil {
 		return false
 	}
-	c.judge.advance(c.Before().at)
 	l, err := c.look(ctx)
 	if err != nil || !c.judge.isFinal(l) {
 		return false
@@ -168,24 +168,19 @@ func (c *Check) IsBroken(ctx context.Context, pods []corev1.Pod) bool {
 	})
 }
 
-// End takes the result of the change, and waits until each workload is back or has failed, at most for
-// timeout. It returns that result, even if it is interrupted. There is no verdict if the change failed for
-// another reason than a broken workload.
-func (c *Check) End(ctx context.Context, result error, timeout time.Duration) (*Verdict, error) {
-	if result != nil && !errors.Is(result, drain.ErrReplicasDown) {
-		c.remember(ctx, nil)
-		return nil, result
+// Await waits until each workload is back or has failed, at most for timeout.
+func (c *Check) Await(ctx context.Context, timeout time.Duration) *Verdict {
+	if c.opt.Trial {
+		timeout += c.opt.Watch
 	}
-
 	step := c.env.Reporter.Step("Waiting for workloads", 0)
 	verdict := c.conclude(ctx, timeout, step)
-	c.remember(ctx, verdict)
 	if verdict.Ready {
 		step.End(nil)
 	} else {
 		step.End(errors.New(verdict.summary()))
 	}
-	return verdict, result
+	return verdict
 }
 
 func (c *Check) conclude(ctx context.Context, timeout time.Duration, step status.Step) *Verdict {
@@ -212,29 +207,4 @@ func (c *Check) conclude(ctx context.Context, timeout time.Duration, step status
 func hasTimedOut(ctx context.Context) bool {
 	_, timedOut := errors.AsType[*steps.TimeoutError](context.Cause(ctx))
 	return timedOut
-}
-
-// remember stores what a swap or upgrade has not confirmed. verdict is nil if the command has failed.
-func (c *Check) remember(ctx context.Context, verdict *Verdict) {
-	if !c.opt.Trial || c.err != nil {
-		return
-	}
-	if verdict == nil || verdict.All == nil {
-		if len(c.judge.changed)+len(c.judge.restarted) > 0 {
-			c.store(ctx, func(Ref) bool { return true })
-		}
-		return
-	}
-
-	open := map[Ref]bool{}
-	for _, r := range verdict.All {
-		if e := c.judge.expected[r.Ref]; e != nil {
-			e.WasBroken = r.Status == StatusBroken || r.WasBroken && !r.isBack()
-			open[r.Ref] = e.WasBroken || r.Status == StatusNotTested && !r.System
-		}
-	}
-	for _, w := range verdict.Warnings {
-		open[w.Ref] = true
-	}
-	c.store(ctx, func(ref Ref) bool { return open[ref] })
 }

@@ -60,23 +60,91 @@ func TestReadiness(t *testing.T) {
 	runSwaps(t, []swapCase{
 		{
 			name: "a new pod without a probe must stay ready", after: restartWeb,
-			want: "web=working", wantText: []string{"1 of 1 workloads are ready again"}, wantWait: trialUptime,
+			want: "web=working", wantText: []string{"1 of 1 workloads are ready again"}, wantWait: DefaultWatch,
 		},
 		{
-			name:  "a readiness probe is trusted at once",
+			name:  "so must one with a readiness probe",
 			after: func(f *fixture) { f.setPod("web", runningFor(0), withReadinessProbe) },
-			want:  "web=working",
+			want:  "web=working", wantWait: DefaultWatch,
+		},
+		{
+			name: "a longer watch", before: func(f *fixture) { f.watch = 10 * time.Minute }, after: restartWeb,
+			want: "web=working", wantWait: 10 * time.Minute,
+		},
+		{
+			name: "a probe that fails now and then",
+			after: func(f *fixture) {
+				f.setPod("web", runningFor(0), withReadinessProbe)
+				f.after(8*time.Second, func() {
+					running := runningFor(8*time.Second + time.Millisecond) // the same start
+					f.setPod("web", running, withReadinessProbe, readyAfter(8*time.Second))
+				})
+			},
+			want: "web=working", wantWait: DefaultWatch,
+		},
+		{
+			name: "a probe gets time in proportion to what it needed before",
+			before: func(f *fixture) {
+				f.setPod("web", runningFor(time.Hour), withReadinessProbe, readyAfter(40*time.Second))
+			},
+			after: func(f *fixture) { f.setPod("web", failingProbe(), withReadinessProbe) },
+			want:  "web=broken", wantWait: startPatience + 80*time.Second,
+		},
+		{
+			name:   "that time counts from the container's own start",
+			before: func(f *fixture) { f.setPod("web", runningFor(time.Hour), withReadinessProbe) },
+			after: func(f *fixture) {
+				f.setPod("web", waiting("PodInitializing"))
+				f.after(90*time.Second, func() { f.setPod("web", failingProbe(), withReadinessProbe) })
+			},
+			want: "web=broken", wantWait: 90*time.Second + startPatience,
+		},
+		{
+			name: "a warning about a container that runs",
+			after: func(f *fixture) {
+				f.setPod("web", failingProbe(), withReadinessProbe)
+				f.warn("web", "FailedToRetrieveImagePullSecret")
+				f.startAfter(50*time.Second, "web")
+			},
+			want: "web=working", wantWait: 50*time.Second + DefaultWatch,
+		},
+		{
+			name: "one early warning",
+			after: func(f *fixture) {
+				f.setPod("web", waiting("ContainerCreating"))
+				f.addEvent(kindPod, "web", corev1.EventTypeWarning, "FailedMount")
+				f.startAfter(2*time.Minute, "web")
+			},
+			want: "web=working", wantWait: 2*time.Minute + DefaultWatch,
+		},
+		{
+			name: "an image that cannot be pulled", after: func(f *fixture) { f.setPod("web", waiting("ImagePullBackOff")) },
+			want: "web=broken", wantWait: errorPatience,
+		},
+		{
+			name: "a pod that has waited for a slow node",
+			after: func(f *fixture) {
+				f.setPod("web", corev1.ContainerStatus{}, unschedulable)
+				f.pass(90 * time.Second)
+				f.startAfter(45*time.Second, "web")
+			},
+			want: "web=working", wantWait: 45*time.Second + DefaultWatch,
+		},
+		{
+			name:  "a pod that is ready only just before the timeout",
+			after: func(f *fixture) { f.startAfter(timeout+5*time.Second, "web") },
+			want:  "web=not tested", wantText: []string{"only just become ready"}, wantWait: timeout + DefaultWatch,
 		},
 		{
 			name:  "a status from before the restart does not count",
 			after: func(f *fixture) { f.startAfter(30*time.Second, "web") },
-			want:  "web=working", wantWait: 30*time.Second + trialUptime,
+			want:  "web=working", wantWait: 30*time.Second + DefaultWatch,
 		},
 		{
 			name: "a volume that cannot be mounted",
 			after: func(f *fixture) {
 				f.setPod("web", corev1.ContainerStatus{})
-				f.addEvent(kindPod, "web", corev1.EventTypeWarning, "FailedMount")
+				f.warn("web", "FailedMount")
 			},
 			want: "web=broken", wantText: []string{"FailedMount"}, wantWait: errorPatience,
 		},
@@ -87,7 +155,7 @@ func TestReadiness(t *testing.T) {
 				f.addEvent(kindPod, "web", corev1.EventTypeNormal, "Pulling")
 				f.startAfter(2*time.Minute, "web")
 			},
-			want: "web=working", wantWait: 2*time.Minute + trialUptime,
+			want: "web=working", wantWait: 2*time.Minute + DefaultWatch,
 		},
 		{
 			name: "an init container that loops",
@@ -97,7 +165,7 @@ func TestReadiness(t *testing.T) {
 				})
 				f.log("wait", "ping: Operation not permitted")
 			},
-			want: "web=broken", wantText: []string{"init container wait", "log: ping: Operation"}, wantWait: silentPatience,
+			want: "web=broken", wantText: []string{"init container wait", "log: ping: Operation"}, wantWait: timeout + DefaultWatch,
 		},
 		{
 			name: "a controller that cannot create pods",
@@ -105,7 +173,7 @@ func TestReadiness(t *testing.T) {
 				f.deletePod("web")
 				f.addEvent(kindReplicaSet, "web", corev1.EventTypeWarning, "FailedCreate")
 			},
-			want: "web=broken", wantText: []string{"FailedCreate"}, wantWait: silentPatience,
+			want: "web=broken", wantText: []string{"FailedCreate"}, wantWait: errorPatience,
 		},
 		{
 			name: "a workload that the user deleted",
@@ -135,7 +203,7 @@ func TestUntestedWorkloads(t *testing.T) {
 		{
 			name:  "a pod that the drain moved to an unchanged node",
 			after: func(f *fixture) { f.setPod("web", runningFor(0), on("c-2"), withReadinessProbe) },
-			want:  "web=not tested",
+			want:  "web=not tested", wantWait: DefaultWatch,
 			wantText: []string{
 				"warning: 0 of 1 workloads are ready again; 1 not tested",
 				"(no pod runs on a changed node): Deployment x/web",
@@ -149,16 +217,66 @@ func TestUntestedWorkloads(t *testing.T) {
 			before: func(f *fixture) {
 				f.deploy("idle", 0)
 				f.deploy("standby", 1)
-				f.setPod("standby", runningFor(time.Hour), unreadyFor(time.Hour))
+				f.setPod("standby", corev1.ContainerStatus{}, unschedulable)
 				f.setRun(batchv1.JobComplete)
 			},
 			after: func(f *fixture) { f.setPod("web", runningFor(0), withReadinessProbe) },
-			want:  "cron=not tested, idle=not tested, standby=not tested, web=working",
+			want:  "cron=not tested, idle=not tested, standby=not tested, web=working", wantWait: DefaultWatch,
 			wantText: []string{
-				"1 of 4 workloads are ready again; 3 not tested", "scaled to zero): Deployment x/idle",
-				"not ready before the change): Deployment x/standby", "not run on a changed node): CronJob x/cron",
+				"1 of 2 workloads are ready again; 1 not tested",
+				"not tested (it was not ready before the change: 0/3 nodes are available: 3 Insufficient cpu): Deployment x/standby",
+				"nothing to test (it is scaled to zero): Deployment x/idle",
+				"nothing to test (it has not run on a changed node): CronJob x/cron",
 			},
 		},
+	})
+}
+
+func TestIdleWorkloadsDoNotFailTheVerdict(t *testing.T) {
+	for _, tt := range []struct {
+		name string
+		add  func(*fixture)
+	}{
+		{name: "a CronJob between its runs", add: func(f *fixture) { f.finishRun(0) }},
+		{name: "no replicas", add: func(f *fixture) { f.deploy("idle", 0) }},
+		{name: "a finished Job", add: func(f *fixture) {
+			job := &batchv1.Job{ObjectMeta: named("smoke")}
+			job.Status.Conditions = []batchv1.JobCondition{{Type: batchv1.JobComplete, Status: corev1.ConditionTrue}}
+			f.must(f.Client.Tracker().Add(job))
+		}},
+	} {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			f := newFixture(t)
+			f.deletePod("web")
+			f.must(f.Client.Tracker().Delete(deployments, "x", "web"))
+			tt.add(f)
+
+			got, _ := f.swap(func() {})
+
+			got.Strict = true
+			if text := textOf(got); got.Fails() || !strings.Contains(text, "nothing to test") {
+				t.Errorf("got Fails() = %t and %q, want false and a line that names the workload", got.Fails(), text)
+			}
+		})
+	}
+}
+
+func TestTheProgressLineNamesWhatIsStarting(t *testing.T) {
+	clustertest.InBubble(t, "swap", func(t *testing.T) {
+		t.Helper()
+		f := newFixture(t)
+		withDatabase(f)
+		check := Begin(t.Context(), f.Env, f.options(true))
+		f.setPod("db", runningFor(0))
+		f.setPod("web", waiting("PodInitializing"))
+		printed := newNotes()
+
+		check.conclude(t.Context(), time.Second, printed)
+
+		if want := "2 left; Deployment x/web is still starting"; printed.detail != want {
+			t.Errorf("got the progress %q, want %q", printed.detail, want)
+		}
 	})
 }
 
@@ -186,6 +304,26 @@ func TestCrashes(t *testing.T) {
 			want: "web=broken", wantText: []string{"CrashLoopBackOff"}, wantWait: 8 * time.Second,
 		},
 		{
+			name: "a pod that passes its probe late, and then crashes",
+			after: func(f *fixture) {
+				f.setPod("web", failingProbe(), withReadinessProbe)
+				f.after(30*time.Second, func() {
+					f.setPod("web", runningFor(30*time.Second), withReadinessProbe, readyAfter(30*time.Second))
+				})
+				f.after(38*time.Second, func() { f.setPod("web", crashed(time.Second), withReadinessProbe) })
+			},
+			want: "web=broken", wantWait: 38 * time.Second,
+		},
+		{
+			name: "a pod with a probe that is between two crashes",
+			after: func(f *fixture) {
+				f.pass(25 * time.Second)
+				f.setPod("web", restartedAfter(20*time.Second), withReadinessProbe)
+				f.after(20*time.Second, func() { f.setPod("web", crashed(time.Second), withReadinessProbe) })
+			},
+			want: "web=broken", wantWait: 20 * time.Second,
+		},
+		{
 			name: "a crash whose container the kubelet has just removed",
 			after: func(f *fixture) {
 				restartWeb(f)
@@ -205,7 +343,7 @@ func TestCrashes(t *testing.T) {
 				f.setPod("web", crashed(0))
 				f.startAfter(80*time.Second, "web")
 			},
-			want: "web=working", wantWait: 80*time.Second + trialUptime,
+			want: "web=working", wantWait: 80*time.Second + DefaultWatch,
 		},
 		{
 			name: "a client crashes until its database listens", before: withDatabase,
@@ -214,7 +352,7 @@ func TestCrashes(t *testing.T) {
 				f.crashLoop()
 				f.startAfter(40*time.Second, "web", withReadinessProbe)
 			},
-			want: "db=working, web=working", wantWait: 40 * time.Second,
+			want: "db=working, web=working", wantWait: 40*time.Second + DefaultWatch,
 		},
 		{
 			name: "a long run that ends during the wait", before: withDatabase,
@@ -223,9 +361,9 @@ func TestCrashes(t *testing.T) {
 				f.pass(55 * time.Second)
 				f.setPod("db", runningFor(0))
 				f.after(8*time.Second, func() { f.setPod("web", restartedAfter(63*time.Second)) })
-				f.after(71*time.Second, func() { f.setPod("web", restartedAfter(63*time.Second)) })
+				f.after(71*time.Second, func() { f.setPod("web", crashed(63*time.Second)) })
 			},
-			want: "db=working, web=broken", wantText: []string{"exited with code 1 after 1m3s"}, wantWait: 71 * time.Second,
+			want: "db=working, web=broken", wantText: []string{"CrashLoopBackOff"}, wantWait: 71 * time.Second,
 		},
 		{
 			name: "a long run that ended while the database moved",
@@ -233,7 +371,20 @@ func TestCrashes(t *testing.T) {
 				f.pass(90 * time.Second)
 				f.setPod("web", restartedAfter(80*time.Second))
 			},
-			want: "web=working", wantWait: trialUptime,
+			want: "web=working", wantWait: 80*time.Second + DefaultWatch,
+		},
+		{
+			name: "a pod that crashed now and then before",
+			before: func(f *fixture) {
+				c := restartedAfter(80 * time.Second)
+				c.RestartCount, c.State = 7, runningFor(time.Minute).State
+				f.setPod("web", c)
+			},
+			after: func(f *fixture) {
+				f.pass(90 * time.Second)
+				f.setPod("web", restartedAfter(80*time.Second))
+			},
+			want: "web=working", wantWait: DefaultWatch,
 		},
 		{
 			name: "a crash loop that looked ready before is not blamed",
@@ -259,10 +410,18 @@ func TestPortsAndProbes(t *testing.T) {
 		}
 	}
 	runSwaps(t, []swapCase{
-		{name: "the same port", before: listening(80), after: restarted(80), want: "web=working", wantWait: trialUptime},
+		{name: "the same port", before: listening(80), after: restarted(80), want: "web=working", wantWait: DefaultWatch},
+		{
+			name: "a port that opens after two minutes", before: listening(80),
+			after: func(f *fixture) {
+				restarted()(f)
+				f.after(2*time.Minute, func() { f.listen("web", 80) })
+			},
+			want: "web=working", wantWait: 2*time.Minute + DefaultWatch,
+		},
 		{
 			name: "no port", before: listening(80), after: restarted(),
-			want: "web=broken", wantText: []string{"no longer listens on port 80"}, wantWait: silentPatience,
+			want: "web=broken", wantText: []string{"no longer listens on port 80"}, wantWait: 3 * startPatience,
 		},
 		{
 			name: "a port on the loopback interface", before: listening(80),
@@ -270,7 +429,7 @@ func TestPortsAndProbes(t *testing.T) {
 				restartWeb(f)
 				f.setListeners("web", agentapi.Listener{Port: 80, Loopback: true})
 			},
-			want: "web=broken", wantText: []string{"port 80 only on the loopback interface"}, wantWait: silentPatience,
+			want: "web=broken", wantText: []string{"port 80 only on the loopback interface"}, wantWait: 3 * startPatience,
 		},
 		{
 			name: "a declared port beside another",
@@ -279,13 +438,13 @@ func TestPortsAndProbes(t *testing.T) {
 				f.listen("web", 80, 9090)
 			},
 			after: restarted(9090),
-			want:  "web=broken", wantText: []string{"port 80"}, wantWait: silentPatience,
+			want:  "web=broken", wantText: []string{"port 80"}, wantWait: 3 * startPatience,
 		},
 		{
 			name: "a further port that may be opened on demand", before: listening(80, 9090), after: restarted(80),
-			want: "web=working", wantText: []string{"port 9090"}, wantWarnings: 1, wantWait: trialUptime,
+			want: "web=working", wantText: []string{"port 9090"}, wantWarnings: 1, wantWait: DefaultWatch,
 		},
-		{name: "an ephemeral port", before: listening(40000), after: restarted(), want: "web=working", wantWait: trialUptime},
+		{name: "an ephemeral port", before: listening(40000), after: restarted(), want: "web=working", wantWait: DefaultWatch},
 		{
 			name:   "a liveness probe that begins to fail",
 			before: func(f *fixture) { f.setPod("web", runningFor(time.Hour), withLivenessProbe) },
@@ -293,7 +452,7 @@ func TestPortsAndProbes(t *testing.T) {
 				f.setPod("web", runningFor(0), withLivenessProbe)
 				f.measured.Failing = []string{"web"}
 			},
-			want: "web=broken", wantText: []string{"fails the liveness probe of container web"}, wantWait: silentPatience,
+			want: "web=broken", wantText: []string{"fails the liveness probe of container web"}, wantWait: 3 * startPatience,
 		},
 	})
 }
@@ -309,19 +468,19 @@ func TestRuns(t *testing.T) {
 	runSwaps(t, []swapCase{
 		{
 			name: "a run that completes", before: succeeded, after: endingAfter(5*time.Second, 0),
-			want: "cron=working, web=working", wantWait: trialUptime,
+			want: "cron=working, web=working", wantWait: DefaultWatch,
 		},
 		{
 			name: "a run that fails", before: succeeded, after: endingAfter(5*time.Second, 1),
-			want: "cron=broken, web=working", wantText: []string{"CronJob x/cron: ", "exited with code 1"}, wantWait: trialUptime,
+			want: "cron=broken, web=working", wantText: []string{"CronJob x/cron: ", "exited with code 1"}, wantWait: DefaultWatch,
 		},
 		{
 			name: "a run that fails while the others start", before: succeeded, after: endingAfter(time.Second, 1),
-			want: "cron=not tested, web=working", wantText: []string{"a run failed on c-1"}, wantWarnings: 1, wantWait: trialUptime,
+			want: "cron=not tested, web=working", wantText: []string{"a run failed on c-1"}, wantWarnings: 1, wantWait: DefaultWatch,
 		},
 		{
 			name: "runs that failed before", before: func(f *fixture) { f.finishRun(1) }, after: endingAfter(5*time.Second, 1),
-			want: "cron=not tested, web=working", wantText: []string{"failing before"}, wantWait: trialUptime,
+			want: "cron=not tested, web=working", wantText: []string{"failing before"}, wantWait: DefaultWatch,
 		},
 		{
 			name: "a run that cannot start", before: succeeded,
@@ -329,7 +488,7 @@ func TestRuns(t *testing.T) {
 				restartWeb(f)
 				f.setRun("")
 				f.setPod("cron", corev1.ContainerStatus{}, ofJob(corev1.PodPending))
-				f.addEvent(kindPod, "cron", corev1.EventTypeWarning, "FailedMount")
+				f.warn("cron", "FailedMount")
 			},
 			want: "cron=broken, web=working", wantText: []string{"FailedMount"}, wantWait: errorPatience,
 		},
@@ -345,7 +504,7 @@ func TestRepeatedErrors(t *testing.T) {
 	runSwaps(t, []swapCase{
 		{
 			name: "a new one", after: complain,
-			want: "web=working", wantText: []string{"log: " + complaint}, wantWarnings: 1, wantWait: trialUptime,
+			want: "web=working", wantText: []string{"log: " + complaint}, wantWarnings: 1, wantWait: DefaultWatch,
 		},
 		{
 			name: "a new one behind a readiness probe",
@@ -354,11 +513,11 @@ func TestRepeatedErrors(t *testing.T) {
 				f.log("web", complaint)
 				f.logEverySecond("web", complaint, 60)
 			},
-			want: "web=working", wantWarnings: 1, wantWait: reconnection + slowInterval,
+			want: "web=working", wantWarnings: 1, wantWait: DefaultWatch,
 		},
 		{
 			name: "one that was logged before", before: func(f *fixture) { f.log("web", complaint) }, after: complain,
-			want: "web=working", wantWait: trialUptime,
+			want: "web=working", wantWait: DefaultWatch,
 		},
 		{
 			name: "one that ends when the database is back", before: withDatabase,
@@ -367,7 +526,7 @@ func TestRepeatedErrors(t *testing.T) {
 				startDatabaseSlowly(f)
 				f.logEverySecond("web", "ERROR connection refused", 27)
 			},
-			want: "db=working, web=working", wantWait: 30 * time.Second,
+			want: "db=working, web=working", wantWait: 25*time.Second + DefaultWatch,
 		},
 	})
 }
@@ -399,7 +558,7 @@ func TestOtherCommands(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)
 		check := Begin(t.Context(), f.Env, f.options(false))
-		check.Restarting(t.Context(), "c-1")
+		check.RestartedAt("c-1", time.Now())
 		f.pass(time.Second)
 		lost := &corev1.ContainerStateTerminated{ContainerID: "web", ExitCode: 255, StartedAt: ago(time.Hour), FinishedAt: ago(0)}
 		f.setPod("web", corev1.ContainerStatus{State: corev1.ContainerState{Terminated: lost}})
@@ -416,9 +575,8 @@ func TestOtherCommands(t *testing.T) {
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, &steps.TimeoutError{})
 		defer cancel()
 
-		got, err := check.End(ctx, nil, time.Hour)
+		got := check.Await(ctx, time.Hour)
 
-		f.must(err)
 		f.expect(got, "web=broken")
 	})
 }
@@ -433,12 +591,16 @@ func TestStart(t *testing.T) {
 	}{
 		{
 			name: "an outdated status", then: func(f *fixture) { f.startAfter(2*time.Second, "web") },
-			want: "web=working", wantWait: 2*time.Second + restartUptime,
+			want: "web=working", wantWait: 2*time.Second + restartWatch,
 		},
 		{
-			name: "a container without a probe that listens", found: restartWeb,
-			then: func(f *fixture) { f.after(time.Second, func() { f.listen("web", 80) }) },
-			want: "web=working", wantWait: time.Second,
+			name: "a pod that is younger than the boot",
+			found: func(f *fixture) {
+				f.pass(30 * time.Second)
+				f.setPod("web", failingProbe(), func(pod *corev1.Pod) { pod.CreationTimestamp = ago(0) })
+			},
+			then: func(*fixture) {},
+			want: "web=not tested",
 		},
 		{
 			name:  "a pod that lost its readiness in the boot",
@@ -454,12 +616,12 @@ func TestStart(t *testing.T) {
 		},
 		{
 			name: "a container without a probe that crashes", found: restartWeb,
-			then: func(f *fixture) { f.after(4*time.Second, func() { f.setPod("web", crashed(time.Second)) }) },
-			want: "web=broken", wantWait: 4 * time.Second,
+			then: func(f *fixture) { f.crashesAt(4*time.Second, 70*time.Second) },
+			want: "web=broken", wantWait: 70 * time.Second,
 		},
 		{
 			name: "a pod that is deleted and not replaced", then: func(f *fixture) { f.deletePod("web") },
-			want: "web=broken", wantWait: silentPatience,
+			want: "web=broken", wantWait: timeout,
 		},
 		{
 			name: "a client of a database that is Ready before it listens", found: withDatabase,
@@ -491,9 +653,6 @@ func TestStart(t *testing.T) {
 }
 
 func TestRestore(t *testing.T) {
-	unschedulable := func(pod *corev1.Pod) {
-		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Reason: corev1.PodReasonUnschedulable}}
-	}
 	for _, tt := range []struct {
 		name              string
 		happen            func(*fixture)
@@ -510,7 +669,7 @@ func TestRestore(t *testing.T) {
 		},
 		{
 			name:     "a pod that cannot be scheduled",
-			happen:   func(f *fixture) { f.setPod("web", corev1.ContainerStatus{}, on(""), unschedulable) },
+			happen:   func(f *fixture) { f.setPod("web", corev1.ContainerStatus{}, unschedulable) },
 			wantNote: "Unschedulable",
 		},
 		{name: "a deleted pod", happen: func(f *fixture) { f.deletePod("web") }, wantNote: "has not replaced"},

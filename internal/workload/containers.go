@@ -40,6 +40,17 @@ func (c container) isRunning() bool { return c.State.Running != nil }
 // isUnprobed reports whether a container is Ready merely because it runs.
 func (c container) isUnprobed() bool { return c.isRunning() && c.spec.ReadinessProbe == nil }
 
+func (c container) failsProbe() bool {
+	hasProbe := c.spec.ReadinessProbe != nil || c.spec.StartupProbe != nil
+	return c.isRunning() && hasProbe && !c.Ready
+}
+
+// cannotStart reports whether a container waits because of an error, such as ImagePullBackOff.
+func (c container) cannotStart() bool {
+	harmless := []string{"", "ContainerCreating", "PodInitializing", "CrashLoopBackOff", history.ReasonUnknown}
+	return c.State.Waiting != nil && !slices.Contains(harmless, c.State.Waiting.Reason)
+}
+
 // crash is the unexpected end of one run of a container.
 type crash struct {
 	container    string
@@ -62,7 +73,7 @@ func (c container) lastCrash() (crash, bool) {
 	if last.began.Unix() <= 0 { // the process could not be started
 		last.began = last.ended
 	}
-	return last, last.code != 0 || c.mustRun && last.length() < trialUptime
+	return last, last.code != 0 || c.mustRun && last.length() < DefaultWatch
 }
 
 // uptime returns for how long a running container has run.
@@ -82,6 +93,10 @@ func lastStart(pod *corev1.Pod) time.Time {
 func conditionOf(pod *corev1.Pod, kind corev1.PodConditionType) corev1.PodCondition {
 	found, _ := xslices.Find(pod.Status.Conditions, func(c corev1.PodCondition) bool { return c.Type == kind })
 	return found
+}
+
+func isUnschedulable(pod *corev1.Pod) bool {
+	return conditionOf(pod, corev1.PodScheduled).Reason == corev1.PodReasonUnschedulable
 }
 
 func readySince(pod *corev1.Pod) time.Time {

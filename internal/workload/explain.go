@@ -107,8 +107,8 @@ func lastWords(all []*diagnose.Log, container string) string {
 
 func (s *State) eventsOf(b Broken) []corev1.Event {
 	return xslices.Filter(s.events, func(e corev1.Event) bool {
-		about := e.InvolvedObject
-		return b.Pod != nil && about.UID == b.Pod.UID || s.topOf(Ref{about.Kind, about.Namespace, about.Name}) == b.Ref
+		isAboutPod := b.Pod != nil && e.InvolvedObject.UID == b.Pod.UID
+		return isAboutPod || s.workloadOf(e.InvolvedObject) == b.Ref
 	})
 }
 

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	ktesting "k8s.io/client-go/testing"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
@@ -23,6 +25,8 @@ import (
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
+
+const timeout = 5 * time.Minute
 
 var deployments = appsv1.SchemeGroupVersion.WithResource("deployments")
 
@@ -35,6 +39,9 @@ type fixture struct {
 	mu       sync.Mutex
 	measured agentapi.Measured
 	logs     map[string]string
+	// left is what the last swap has left to confirm, as JSON.
+	left  []byte
+	watch time.Duration
 	// measurements counts the requests to agents.
 	measurements int
 	// removedLogs is the number of requests for logs that find no container.
@@ -183,6 +190,32 @@ func declaring(port int32) podEdit {
 	return func(pod *corev1.Pod) { pod.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: port}} }
 }
 
+func unschedulable(pod *corev1.Pod) {
+	pod.Spec.NodeName, pod.Status.Phase = "", corev1.PodPending
+	pod.Status.Conditions = []corev1.PodCondition{{
+		Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable,
+		Message: "0/3 nodes are available: 3 Insufficient cpu. preemption: not helpful.",
+	}}
+}
+
+func waiting(reason string) corev1.ContainerStatus {
+	return corev1.ContainerStatus{State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}}
+}
+
+// failingProbe returns a container that has just started, and is not ready.
+func failingProbe() corev1.ContainerStatus {
+	c := runningFor(0)
+	c.Ready = false
+	return c
+}
+
+// readyAfter lets a container have needed some time to become ready.
+func readyAfter(d time.Duration) podEdit {
+	return func(pod *corev1.Pod) {
+		pod.Status.Conditions = readiness(corev1.ConditionTrue, metav1.NewTime(lastStart(pod).Add(d)))
+	}
+}
+
 func unreadyFor(d time.Duration) podEdit {
 	return func(pod *corev1.Pod) { pod.Status.Conditions = readiness(corev1.ConditionFalse, ago(d)) }
 }
@@ -233,7 +266,13 @@ func (f *fixture) startAfter(d time.Duration, name string, edits ...podEdit) {
 // crashLoop lets the pod "web" crash now, and again after a few seconds.
 func (f *fixture) crashLoop() {
 	f.setPod("web", crashed(0))
-	f.after(4*time.Second, func() { f.setPod("web", crashed(time.Second)) })
+	f.crashesAt(4 * time.Second)
+}
+
+func (f *fixture) crashesAt(times ...time.Duration) {
+	for _, d := range times {
+		f.after(d, func() { f.setPod("web", crashed(time.Second)) })
+	}
 }
 
 func (f *fixture) setListeners(pod string, all ...agentapi.Listener) {
@@ -262,33 +301,43 @@ func (f *fixture) logEverySecond(container, message string, times int) {
 func (f *fixture) addEvent(kind, name, eventType, reason string) {
 	about := corev1.ObjectReference{Kind: kind, Namespace: "x", Name: name}
 	event := &corev1.Event{InvolvedObject: about, Type: eventType, Reason: reason, LastTimestamp: ago(0)}
+	event.Name = fmt.Sprint(reason, time.Now().UnixNano())
 	if kind == kindPod {
 		event.InvolvedObject.UID, event.Source.Component = types.UID(name), "kubelet"
 	}
 	f.must(f.Client.Tracker().Add(event))
 }
 
+// warn reports a lasting error about a pod.
+func (f *fixture) warn(pod, reason string) {
+	f.addEvent(kindPod, pod, corev1.EventTypeWarning, reason)
+	f.after(15*time.Second, func() { f.addEvent(kindPod, pod, corev1.EventTypeWarning, reason) })
+}
+
 func (f *fixture) options(isTrial bool) Options {
-	return Options{Cluster: "c", Client: f.Client, Trial: isTrial}
+	opt := Options{Cluster: "c", Client: f.Client, Trial: isTrial, Watch: f.watch}
+	if f.left != nil {
+		f.must(json.Unmarshal(f.left, &opt.Inherited))
+	}
+	return opt
 }
 
 // swap swaps c-1 while happen runs. It returns the verdict, and the whole seconds of its wait.
 func (f *fixture) swap(happen func()) (*Verdict, time.Duration) {
 	f.t.Helper()
 	check := Begin(f.t.Context(), f.Env, f.options(true))
-	check.Restarting(f.t.Context(), "c-1")
+	check.RestartedAt("c-1", time.Now())
 	check.Changed("c-1")
 	happen()
+	check.NoteProgress()
 	return f.end(check)
 }
 
 func (f *fixture) end(check *Check) (*Verdict, time.Duration) {
 	f.t.Helper()
 	began := time.Now()
-	verdict, err := check.End(f.t.Context(), nil, 5*time.Minute)
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	verdict := check.Await(f.t.Context(), timeout)
+	f.left = encode.JSON(check.Unconfirmed(verdict))
 	return verdict, time.Since(began).Truncate(time.Second)
 }
 
@@ -302,12 +351,15 @@ type step = status.Step
 // notes records what is printed.
 type notes struct {
 	step
-	text strings.Builder
+	text   strings.Builder
+	detail string
 }
 
 func newNotes() *notes { return &notes{step: status.Discard} }
 
 func (n *notes) Note(format string, args ...any) { fmt.Fprintf(&n.text, format+"\n", args...) }
+
+func (n *notes) Detail(text string) { n.detail = text }
 
 func textOf(v *Verdict) string {
 	printed := newNotes()

@@ -46,7 +46,7 @@ func (s *State) isFailing(ref Ref) bool {
 	}
 
 	newest := slices.MaxFunc(s.pods[ref], compareAge)
-	isStuck := newest.Status.Phase == corev1.PodPending && s.at.Sub(newest.CreationTimestamp.Time) > silentPatience
+	isStuck := newest.Status.Phase == corev1.PodPending && s.at.Sub(newest.CreationTimestamp.Time) > startPatience
 	return isStuck || slices.ContainsFunc(containersOf(newest), func(c container) bool {
 		last, crashed := c.lastCrash()
 		return crashed && !last.mayBeShutdown()
@@ -153,7 +153,7 @@ func (j *judge) judgeFailure(r *runs, a attempts, now *State) {
 	r.reason = "its last run failed, but may have lacked another workload"
 	r.warning = fmt.Sprintf("a run failed on %s: container %s exited with code %d",
 		a.failed.Spec.NodeName, a.last.container, a.last.code)
-	r.isOpen = retries && now.at.Sub(j.progress) < silentPatience
+	r.isOpen = retries && now.at.Sub(j.progress) < startPatience
 }
 
 // unseenFailure describes a Job that has failed since the change without leaving a pod, or returns "".

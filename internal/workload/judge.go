@@ -13,51 +13,46 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
-// This file decides from a State which workloads are back, and which will not come back. It has no side
-// effects. docs/verdict.md states the same rules.
+// This file decides from a State which workloads are back. It has no side effects. docs/verdict.md states
+// the same rules.
+
+// DefaultWatch is how long a pod must keep working after a swap or an upgrade.
+const DefaultWatch = 10 * time.Second
 
 const (
-	// A container without a readiness probe is Ready until it crashes, so it must also have run for some
-	// time: trialUptime on new software, and restartUptime on the same.
-	trialUptime   = 10 * time.Second
-	restartUptime = 5 * time.Second
+	// restartWatch applies after other commands, to a container that is Ready merely because it runs.
+	restartWatch = 5 * time.Second
 	// A container whose last run was shorter than shortRun may be in a crash loop.
 	shortRun = time.Minute
 	// A container that has crashed must outlive that run, or longestRun, by at least margin.
 	longestRun = 2 * time.Minute
 	margin     = 3 * time.Second
-	// finalRestarts is the number of restarts after which a crash can be final.
-	finalRestarts = 2
-	// propagation is how long a ready pod may take to receive traffic.
-	propagation = 2 * time.Second
-	// After the last progress, a pod gets errorPatience if Kubernetes reports an error for it, and
-	// silentPatience if it just is not ready.
-	errorPatience  = 20 * time.Second
-	silentPatience = time.Minute
 )
 
 // judge compares later states with the one before a change. Its times are on the nodes' clock.
 type judge struct {
 	isTrial  bool
+	watch    time.Duration
 	before   *State
 	expected map[Ref]*expectation
 	changed  sets.Set[string]
 	// restarted holds the time at which each node had no containers. Older pod statuses are outdated.
 	restarted map[string]time.Time
-	// waitBegan is when the change ended, or zero.
-	waitBegan time.Time
 	// progress is the last time at which something happened that a failing pod may have waited for.
 	progress time.Time
 	// recovered holds the pods whose readiness has already counted as progress.
 	recovered sets.Set[types.UID]
+	// firstReady holds when each pod became Ready after its last start. Its probe may fail now and then afterwards.
+	firstReady map[types.UID]time.Time
 	// compared holds the last comparison of each pod's behavior with the expected one.
 	compared map[types.UID]comparison
 }
 
-func newJudge(isTrial bool) *judge {
+func newJudge(opt Options) *judge {
 	return &judge{
-		isTrial: isTrial, before: &State{}, changed: sets.New[string](), restarted: map[string]time.Time{},
-		recovered: sets.New[types.UID](), compared: map[types.UID]comparison{},
+		isTrial: opt.Trial, watch: opt.Watch, before: &State{}, changed: sets.New[string](),
+		expected: map[Ref]*expectation{}, restarted: map[string]time.Time{}, recovered: sets.New[types.UID](),
+		firstReady: map[types.UID]time.Time{}, compared: map[types.UID]comparison{},
 	}
 }
 
@@ -77,7 +72,8 @@ func (j *judge) since(pod *corev1.Pod, e *expectation) time.Time {
 // crashOf returns the last crash of a container, if that run began after the change did.
 func (j *judge) crashOf(pod *corev1.Pod, c container, e *expectation) (crash, bool) {
 	last, crashed := c.lastCrash()
-	return last, crashed && !last.began.Before(j.since(pod, e))
+	isHabit := e.Crashes && last.length() >= shortRun
+	return last, crashed && !isHabit && !last.began.Before(j.since(pod, e))
 }
 
 // isCurrent reports whether a pod's status is newer than the restart of its node.
@@ -124,12 +120,12 @@ func (j *judge) look(now *State) look {
 
 func (j *judge) standingOf(ref Ref, now *State) standing {
 	s := standing{Ref: ref, wanted: j.wanted(ref, now)}
-	isSystem := now.IsSystem(ref)
+	isWatched := j.isTrial || !now.IsSystem(ref)
 	for _, pod := range now.Pods(ref) {
 		switch {
 		case !j.isReady(pod) || j.compared[pod.UID].fault != "":
 			s.down = append(s.down, pod)
-		case !isSystem && j.isYoung(pod, j.expected[ref], now.at):
+		case isWatched && j.isYoung(pod, j.expected[ref], now.at):
 			s.young = append(s.young, pod)
 		default:
 			s.back = append(s.back, pod)
@@ -157,121 +153,36 @@ func (j *judge) wanted(ref Ref, now *State) int {
 	return max(0, before.Ready-len(succeeded))
 }
 
+// isYoung reports whether a pod has yet to show that it keeps working.
 func (j *judge) isYoung(pod *corev1.Pod, e *expectation, now time.Time) bool {
-	return slices.ContainsFunc(containersOf(pod), func(c container) bool {
-		return c.isRunning() && c.uptime(now) < j.uptimeNeeded(pod, c, e)
-	})
-}
-
-// uptimeNeeded returns how long a running container must have run for its readiness to be trusted.
-func (j *judge) uptimeNeeded(pod *corev1.Pod, c container, e *expectation) time.Duration {
-	var needed time.Duration
-	switch {
-	case !c.isUnprobed() || c.State.Running.StartedAt.Time.Before(e.Since):
-	case j.isTrial:
-		needed = trialUptime
-	case !j.trustsListening(pod) || !j.isListening(pod):
-		needed = restartUptime
-	}
-
-	last, crashed := j.crashOf(pod, c, e)
-	if !crashed {
-		return needed
-	}
-	// During the change, a client crashes because its database moves.
-	mayLoop := c.isUnprobed() && last.length() < shortRun
-	if mayLoop || e.WasBroken || j.isInWait(last) && !e.Crashes {
-		return min(last.length(), longestRun) + max(needed, margin)
-	}
-	return needed
-}
-
-func (j *judge) isInWait(last crash) bool {
-	return !j.waitBegan.IsZero() && !last.ended.Before(j.waitBegan)
-}
-
-// isFinal reports whether waiting longer would change nothing. While one workload may come back, the others
-// may be waiting for it.
-func (j *judge) isFinal(l look) bool {
-	for _, s := range xslices.Filter(l.standings, standing.isShort) {
-		pods := slices.Concat(s.young, s.down)
-		mayGetPods := len(pods) == 0 && s.Kind != kindPod
-		if mayGetPods && l.at.Sub(j.progress) < silentPatience {
-			return false
-		}
-		if slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return !j.hasFailed(pod, s.Ref, l.State) }) {
-			return false
-		}
-	}
-	return !slices.ContainsFunc(l.runs, func(r runs) bool { return r.isOpen })
-}
-
-func (j *judge) hasFailed(pod *corev1.Pod, ref Ref, now *State) bool {
-	e := j.expected[ref]
-	for _, c := range containersOf(pod) {
-		last, crashed := j.crashOf(pod, c, e)
-		switch {
-		case crashed && (j.isLateCrash(last, e) || pod.Spec.RestartPolicy == corev1.RestartPolicyNever):
+	worked := now.Sub(j.workingSince(pod))
+	for _, c := range xslices.Filter(containersOf(pod), container.isRunning) {
+		watch := j.watchOf(c, e)
+		if watch > 0 && worked < watch {
 			return true
-		case crashed && !c.isRunning():
-			// A client crashes while its database is down, so only an attempt after the last progress counts.
-			isOwnFault := last.began.After(j.progress.Add(propagation)) && !j.othersMayBeStarting(ref, now)
-			return isOwnFault && c.RestartCount-restartsBefore(pod, c, e) >= finalRestarts
 		}
-	}
-
-	if found := j.compared[pod.UID]; found.fault != "" && j.isReady(pod) {
-		return now.at.Sub(later(j.progress, found.since)) > silentPatience+2*e.Startup+livenessDelay(pod)
-	}
-	waited := now.at.Sub(later(j.progress, pod.CreationTimestamp.Time))
-	last := now.lastEvent(pod)
-	switch {
-	case j.isReady(pod), last.Reason == "Pulling":
-		return false
-	case last.Type == corev1.EventTypeWarning && last.Reason != "Unhealthy":
-		return waited > errorPatience
-	}
-	return waited > silentPatience+2*e.Startup
-}
-
-// livenessDelay returns the time that a pod's spec asks for until it must pass its liveness probes.
-func livenessDelay(pod *corev1.Pod) time.Duration {
-	var seconds int32
-	for _, c := range pod.Spec.Containers {
-		if c.LivenessProbe != nil {
-			seconds = max(seconds, c.LivenessProbe.InitialDelaySeconds)
-		}
-	}
-	return time.Duration(seconds) * time.Second
-}
-
-// isLateCrash reports whether a long run has ended in the wait, well after the others had settled. Another
-// attempt would take just as long.
-func (j *judge) isLateCrash(last crash, e *expectation) bool {
-	isLong := last.length() >= shortRun && !e.Crashes
-	return isLong && (j.isInWait(last) || e.WasBroken) && last.ended.After(j.progress.Add(trialUptime))
-}
-
-// othersMayBeStarting reports whether another workload may be Ready without listening yet, unnoticed.
-func (j *judge) othersMayBeStarting(ref Ref, now *State) bool {
-	isStarting := func(c container) bool { return c.isUnprobed() && c.uptime(now.at) < silentPatience }
-	for other, e := range j.expected {
-		if other == ref || e.Behavior != nil || other.isBatch() || now.IsSystem(other) {
-			continue
-		}
-		if slices.ContainsFunc(xslices.FlatMap(now.Pods(other), containersOf), isStarting) {
+		last, crashed := j.crashOf(pod, c, e)
+		if crashed && c.uptime(now) < min(last.length(), longestRun)+max(watch, margin) {
 			return true
 		}
 	}
 	return false
 }
 
-// restartsBefore returns how often a container had restarted before the change.
-func restartsBefore(pod *corev1.Pod, c container, e *expectation) int32 {
-	old, existed := xslices.Find(e.pods, func(old *corev1.Pod) bool { return old.UID == pod.UID })
-	if !existed {
-		return 0
+func (j *judge) watchOf(c container, e *expectation) time.Duration {
+	switch {
+	case j.isTrial:
+		return j.watch
+	case c.isUnprobed() && !c.State.Running.StartedAt.Time.Before(e.Since):
+		return restartWatch
 	}
-	was, _ := xslices.Find(containersOf(old), func(was container) bool { return was.Name == c.Name })
-	return min(was.RestartCount, c.RestartCount)
+	return 0
+}
+
+// workingSince returns when a pod first ran its current containers, was Ready and had its ports.
+func (j *judge) workingSince(pod *corev1.Pod) time.Time {
+	if j.firstReady[pod.UID].Before(lastStart(pod)) && condition.PodReady(pod) {
+		j.firstReady[pod.UID] = readySince(pod)
+	}
+	return later(lastStart(pod), later(j.firstReady[pod.UID], j.compared[pod.UID].recovered))
 }

@@ -43,6 +43,10 @@ func (c *Check) measureBaseline(ctx context.Context) {
 			}
 		}
 		e.Behavior = commonBehavior(all, declaredPorts(e.pods[0], services))
+		// Without a probe, all that is known is that the pod has opened its ports by now.
+		if slices.ContainsFunc(containersOf(e.pods[0]), container.isUnprobed) {
+			e.Startup = max(e.Startup, min(c.Before().at.Sub(lastStart(e.pods[0])), startPatience))
+		}
 	}
 }
 

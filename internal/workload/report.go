@@ -14,9 +14,9 @@ const (
 	mostNames   = 8
 )
 
-// users returns the results of the user's workloads.
+// users returns the results of the user's workloads, except the idle ones.
 func (v *Verdict) users() []Result {
-	return xslices.Filter(v.All, func(r Result) bool { return !r.System })
+	return xslices.Filter(v.All, func(r Result) bool { return !r.System && !r.Idle })
 }
 
 func withStatus(all []Result, wanted Status) []Result {
@@ -29,7 +29,7 @@ func (v *Verdict) summary() string {
 		return "cannot check the workloads: " + v.Error
 	}
 	users := v.users()
-	if !v.Trial { // the command is not meant to test them
+	if !v.Trial && !v.Strict { // the command is not meant to test them
 		users = xslices.Filter(users, func(r Result) bool { return r.Status != StatusNotTested })
 	}
 	broken := len(withStatus(users, StatusBroken))
@@ -65,13 +65,10 @@ func (v *Verdict) Report(to status.Reporter) {
 	default:
 		to.Note("warning: %s", v.summary())
 	}
-	if v.Ready && !v.Trial {
-		return
-	}
 
 	v.reportBroken(to)
 	v.reportWarnings(to)
-	if v.Trial {
+	if v.Trial || v.Strict {
 		v.reportOthers(to)
 	}
 	v.Check.report(to)
@@ -117,16 +114,12 @@ func reportLine(to status.Reporter, line string) {
 
 // reportOthers names the workloads that work again, and those that were not tested.
 func (v *Verdict) reportOthers(to status.Reporter) {
-	refOf := func(r Result) Ref { return r.Ref }
 	if again := xslices.Filter(v.All, func(r Result) bool { return r.WasBroken && r.isBack() }); len(again) > 0 {
 		to.Note("  working again: %s", names(xslices.Map(again, refOf)))
 	}
 
-	untested := withStatus(v.users(), StatusNotTested)
-	for _, reason := range xslices.Distinct(xslices.Map(untested, func(r Result) string { return r.Reason })) {
-		same := xslices.Filter(untested, func(r Result) bool { return r.Reason == reason })
-		to.Note("  not tested (%s): %s", reason, names(xslices.Map(same, refOf)))
-	}
+	reportByReason(to, "not tested", withStatus(v.users(), StatusNotTested))
+	reportByReason(to, "nothing to test", xslices.Filter(v.All, func(r Result) bool { return r.Idle && !r.System }))
 
 	if len(v.Move) > 0 {
 		to.Note("to test workloads on the changed nodes, move their pods there, and then repeat this command:")
@@ -135,6 +128,15 @@ func (v *Verdict) reportOthers(to status.Reporter) {
 		to.Note("  %s", command)
 	}
 }
+
+func reportByReason(to status.Reporter, label string, results []Result) {
+	for _, reason := range xslices.Distinct(xslices.Map(results, func(r Result) string { return r.Reason })) {
+		same := xslices.Filter(results, func(r Result) bool { return r.Reason == reason })
+		to.Note("  %s (%s): %s", label, reason, names(xslices.Map(same, refOf)))
+	}
+}
+
+func refOf(r Result) Ref { return r.Ref }
 
 func names(refs []Ref) string {
 	text := strings.Join(xslices.Map(refs[:min(len(refs), mostNames)], Ref.String), ", ")

@@ -55,3 +55,35 @@ func TestAFailedCheckFailsTheVerdict(t *testing.T) {
 		t.Errorf("got Fails() = %t and %q, want true and the last line %q", v.Fails(), got, want)
 	}
 }
+
+func TestWarningsAndUntestedWorkloads(t *testing.T) {
+	job := Ref{kindJob, "x", "import"}
+	for _, tt := range []struct {
+		name      string
+		verdict   Verdict
+		wantText  string
+		wantFails bool
+	}{
+		{
+			name: "every command prints its warnings", verdict: Verdict{Warnings: []Warning{{Ref: job, Text: "failed"}}},
+			wantText: "warning: Job x/import: failed",
+		},
+		{
+			name: "a warning fails a strict verdict", verdict: Verdict{Strict: true, Warnings: []Warning{{Ref: job}}},
+			wantFails: true,
+		},
+		{
+			name:     "so does an untested workload",
+			verdict:  Verdict{Strict: true, All: []Result{{Ref: job, Status: StatusNotTested, Reason: "why"}}},
+			wantText: "not tested (why): Job x/import", wantFails: true,
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			v := &tt.verdict
+			v.Ready = true
+			if got := textOf(v); v.Fails() != tt.wantFails || !strings.Contains(got, tt.wantText) {
+				t.Errorf("got Fails() = %t and %q, want %t and %q", v.Fails(), got, tt.wantFails, tt.wantText)
+			}
+		})
+	}
+}

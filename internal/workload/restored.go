@@ -65,11 +65,9 @@ func (b Broken) describe() string {
 
 // isRestored is like isFinal, but never gives up on a pod that has a node.
 func (j *judge) isRestored(l look) bool {
-	mayRun := func(pod *corev1.Pod) bool {
-		return conditionOf(pod, corev1.PodScheduled).Reason != corev1.PodReasonUnschedulable
-	}
+	mayRun := func(pod *corev1.Pod) bool { return !isUnschedulable(pod) }
 	for _, s := range xslices.Filter(l.standings, standing.isShort) {
-		if len(s.young) > 0 || slices.ContainsFunc(s.down, mayRun) || l.at.Sub(j.waitBegan) < unschedulablePatience {
+		if len(s.young) > 0 || slices.ContainsFunc(s.down, mayRun) || l.at.Sub(j.progress) < unschedulablePatience {
 			return false
 		}
 	}

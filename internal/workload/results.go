@@ -25,7 +25,8 @@ func (c *Check) verdictOf(ctx context.Context, l look, complaints []Warning) *Ve
 	v := &Verdict{Broken: []Broken{}, Warnings: complaints, Trial: c.opt.Trial}
 	results := map[Ref]Result{}
 	for _, ref := range l.all() {
-		results[ref] = Result{Ref: ref, Status: StatusNotTested, Reason: c.judge.whyUnexpected(ref, l.State)}
+		reason, isIdle := c.judge.whyUnexpected(ref, l.State)
+		results[ref] = Result{Ref: ref, Status: StatusNotTested, Reason: reason, Idle: isIdle}
 	}
 	c.judge.addStandings(v, results, l)
 	c.judge.addRuns(v, results, l)
@@ -50,41 +51,63 @@ func (c *Check) verdictOf(ctx context.Context, l look, complaints []Warning) *Ve
 }
 
 // whyUnexpected says why a workload has no expectation, or needs no pods.
-func (j *judge) whyUnexpected(ref Ref, now *State) string {
+func (j *judge) whyUnexpected(ref Ref, now *State) (reason string, isIdle bool) {
+	hasNoPods := len(now.Pods(ref)) == 0
 	switch {
 	case ref.Kind == kindDaemonSet && now.controllers[ref].replicas == 0:
-		return "it selects no node"
+		return "it selects no node", true
 	case ref.hasReplicas() && now.controllers[ref].replicas == 0:
-		return "it is scaled to zero"
+		return "it is scaled to zero", true
 	case j.before.identityOf(ref) == "":
-		return "it was created during the change"
+		return "it was created during the change", false
 	case ref.isBatch() && j.before.isFailing(ref):
-		return "it was failing before the change"
-	case ref.isBatch(), !ref.hasReplicas() && len(now.Pods(ref)) == 0:
-		return "it has finished"
+		return "it was failing before the change" + whyUnready(j.before.Pods(ref)), ref.Kind == kindJob && hasNoPods
+	case ref.isBatch(), !ref.hasReplicas() && hasNoPods:
+		return "it has finished", true
 	}
-	return "it was not ready before the change"
+	return "it was not ready before the change" + whyUnready(j.before.Pods(ref)), false
+}
+
+// whyUnready returns a suffix for a reason. It leaves out the kubelet's messages, which may quote secrets.
+func whyUnready(pods []*corev1.Pod) string {
+	if pod, found := xslices.Find(pods, isUnschedulable); found {
+		reason, _, _ := strings.Cut(conditionOf(pod, corev1.PodScheduled).Message, " preemption: ")
+		return ": " + strings.TrimSuffix(reason, ".")
+	}
+	for _, c := range xslices.FlatMap(pods, containersOf) {
+		if c.failsProbe() {
+			return ": container " + c.Name + " failed its probe"
+		}
+		if _, crashed := c.lastCrash(); crashed {
+			return ": container " + c.Name + " had crashed"
+		}
+		if c.State.Waiting != nil {
+			return ": " + c.State.Waiting.Reason
+		}
+	}
+	return ""
 }
 
 func (j *judge) addStandings(v *Verdict, results map[Ref]Result, l look) {
 	for _, s := range l.standings {
 		v.Workloads++
-		// If the time is up, a young pod gets the benefit of the doubt, unless it has crashed.
-		for _, pod := range s.young {
+		tested := xslices.Filter(s.back, j.isTested)
+		reason := reasonElsewhere
+		for _, pod := range s.young { // the time is up
 			if _, crashed := j.lastCrashOf(pod, s.Ref); crashed {
 				s.down = append(s.down, pod)
 			} else {
 				s.back = append(s.back, pod)
+				reason = "it had only just become ready at the timeout"
 			}
 		}
 
-		tested := xslices.Filter(s.back, j.isTested)
 		switch {
 		case s.isShort():
 			v.Broken = append(v.Broken, Broken{Ref: s.Ref, ReadyPods: len(s.back), WantedPods: s.wanted, Pod: j.worst(s, l.State)})
 		case s.wanted == 0:
 		case len(tested) == 0:
-			results[s.Ref] = Result{Ref: s.Ref, Status: StatusNotTested, Reason: reasonElsewhere}
+			results[s.Ref] = Result{Ref: s.Ref, Status: StatusNotTested, Reason: reason}
 		default:
 			results[s.Ref] = Result{Ref: s.Ref, Status: StatusWorking, Reason: "it is ready on " + nodesOf(tested)}
 			if pod, found := xslices.Find(tested, func(pod *corev1.Pod) bool { return j.compared[pod.UID].warning != "" }); found {
@@ -127,10 +150,12 @@ func (j *judge) addRuns(v *Verdict, results map[Ref]Result, l look) {
 		if _, exists := results[r.Ref]; !exists {
 			continue
 		}
+		isIdle := r.status == StatusNotTested && r.warning == "" && len(l.Pods(r.Ref)) == 0
 		if r.status == StatusNotTested && j.expected[r.Ref].WasBroken {
 			r.reason = "an earlier change broke it, and no run has succeeded since"
+			isIdle = false
 		}
-		results[r.Ref] = Result{Ref: r.Ref, Status: r.status, Reason: r.reason}
+		results[r.Ref] = Result{Ref: r.Ref, Status: r.status, Reason: r.reason, Idle: isIdle}
 		if r.status == StatusBroken {
 			v.Workloads++ // so that it is never less than the number of broken ones
 			v.Broken = append(v.Broken, Broken{Ref: r.Ref, WantedPods: 1, Pod: r.pod})

@@ -262,21 +262,16 @@ func (s *State) isControlPlane(ref Ref) bool {
 	return slices.ContainsFunc(s.pods[ref], func(pod *corev1.Pod) bool { return ownership.IsControlPlane(pod) })
 }
 
-func (s *State) lastEvent(pod *corev1.Pod) corev1.Event {
+func (s *State) lastEvent(isAbout func(corev1.ObjectReference) bool) corev1.Event {
 	for _, e := range slices.Backward(s.events) {
-		if e.InvolvedObject.UID == pod.UID {
+		if isAbout(e.InvolvedObject) {
 			return e
 		}
 	}
 	return corev1.Event{}
 }
 
-// hasPodsOf reports whether all pods of an earlier State still exist, except those of Jobs and CronJobs.
-func (s *State) hasPodsOf(earlier *State) bool {
-	for ref, pods := range earlier.pods {
-		if !ref.isBatch() && !slices.EqualFunc(pods, s.pods[ref], func(a, b *corev1.Pod) bool { return a.UID == b.UID }) {
-			return false
-		}
-	}
-	return true
+// workloadOf returns the workload that an event is about, unless it is about a controller's pod.
+func (s *State) workloadOf(about corev1.ObjectReference) Ref {
+	return s.topOf(Ref{about.Kind, about.Namespace, about.Name})
 }

@@ -17,7 +17,7 @@ type Verdict struct {
 	// All lists every workload with its status, except the control plane.
 	All      []Result  `json:"all,omitempty"`
 	Warnings []Warning `json:"warnings,omitempty"`
-	// NothingTested is true if the user has workloads, and a swap or an upgrade has tested none of them.
+	// NothingTested is true if a swap or an upgrade has tested none of the user's workloads, but could have.
 	NothingTested bool `json:"nothingTested,omitempty"`
 	// Move lists the commands that move untested workloads to the changed nodes.
 	Move []string `json:"move,omitempty"`
@@ -25,6 +25,8 @@ type Verdict struct {
 	Check *UserCheck `json:"check,omitempty"`
 	// Trial is Options.Trial, which selects the long form of Report.
 	Trial bool `json:"-"`
+	// Strict makes warnings and untested workloads fail the verdict.
+	Strict bool `json:"-"`
 }
 
 // Status says what a change has shown about a workload.
@@ -44,6 +46,8 @@ type Result struct {
 	Reason string `json:"reason"`
 	// System is true if kluster or kubeadm installed the workload.
 	System bool `json:"system,omitempty"`
+	// Idle is true if it was not tested because it has nothing to run, like a finished Job.
+	Idle bool `json:"idle,omitempty"`
 	// WasBroken is true if an earlier swap or upgrade broke it.
 	WasBroken bool `json:"wasBroken,omitempty"`
 }
@@ -70,6 +74,9 @@ type UserCheck struct {
 func (v *Verdict) Fails() bool {
 	if v == nil {
 		return false
+	}
+	if v.Strict && len(v.Warnings)+len(withStatus(v.users(), StatusNotTested)) > 0 {
+		return true
 	}
 	return !v.Ready || v.NothingTested || v.Check != nil && !v.Check.Passed
 }

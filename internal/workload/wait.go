@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/traffic"
 )
 
@@ -38,14 +39,11 @@ func (c *Check) readAll(ctx context.Context) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	// No rule needs events before a pod has used up most of its patience.
-	if c.now().Sub(c.judge.progress) > errorPatience/2 {
-		if err := now.readEvents(ctx, c.opt.Client); err != nil {
-			return nil, err
-		}
-	}
 	c.fullRead = time.Now()
-	return now, nil
+	if c.now().Sub(c.judge.progress) <= errorPatience/2 { // no rule needs events yet
+		return now, nil
+	}
+	return now, now.readEvents(ctx, c.opt.Client)
 }
 
 // look reads, measures and judges the workloads.
@@ -87,8 +85,8 @@ func (w *waiter) wait(ctx context.Context, timeout time.Duration) error {
 		return w.err
 	}
 	deadline := time.Now().Add(timeout)
-	if err := w.begin(ctx); err != nil {
-		return err
+	if !w.opt.Trial { // the turns of a trial report its progress, and a repeated one has none
+		w.NoteProgress()
 	}
 
 	for {
@@ -122,20 +120,6 @@ func (w *waiter) wait(ctx context.Context, timeout time.Duration) error {
 	}
 }
 
-// begin starts the time that failing pods have. A repeated swap or upgrade that has touched no pod gives
-// them no reason to recover, so their time does not start again.
-func (w *waiter) begin(ctx context.Context) error {
-	w.judge.waitBegan = w.now().Truncate(time.Second)
-	if w.hasStored && len(w.judge.restarted) == 0 {
-		now, err := w.read(ctx)
-		if err != nil || now.hasPodsOf(w.Before()) {
-			return err
-		}
-	}
-	w.judge.advance(w.now())
-	return nil
-}
-
 // awaitTraffic waits until requests reach the Ready pods. It does not try again after a failure.
 func (w *waiter) awaitTraffic(ctx context.Context) {
 	if w.trafficErr == nil {
@@ -152,18 +136,20 @@ func (w *waiter) readComplaints(ctx context.Context) (isDone bool) {
 	return !isOpen
 }
 
+// showProgress names a workload that the wait is for.
 func (w *waiter) showProgress() {
-	var left []Ref
-	for _, s := range w.last.standings {
-		if s.isShort() {
-			left = append(left, s.Ref)
+	var left []string
+	for _, r := range xslices.Filter(w.last.runs, func(r runs) bool { return r.isOpen }) {
+		left = append(left, r.String()+" is still starting")
+	}
+	for _, s := range xslices.Filter(w.last.standings, standing.isShort) {
+		if !s.isDown() {
+			left = append(left, "watching "+s.String())
+		} else if !w.judge.isLost(s, w.last.State) {
+			left = slices.Insert(left, 0, s.String()+" is still starting")
 		}
 	}
-	for _, r := range w.last.runs {
-		if r.isOpen {
-			left = append(left, r.Ref)
-		}
-	}
+
 	if len(left) == 0 {
 		w.step.Detail("reading logs")
 		return

@@ -16,7 +16,7 @@ type Func func(context.Context, status.Step) error
 // Do runs one step of an operation that is written as a function instead of a plan. A step without a
 // title is hidden, unless debug logging is on.
 func Do(ctx context.Context, reporter status.Reporter, name, title string, work Func) error {
-	callHook(ctx, name)
+	Announce(ctx, name)
 	err := perform(ctx, name, func() status.Step { return progressOf(ctx, reporter, name, title) }, work)
 	if err != nil {
 		return fmt.Errorf("%s: %w", errorPrefix(name, title), err)

@@ -19,7 +19,8 @@ func OnStep(ctx context.Context, hook func(ctx context.Context, step string)) co
 	return context.WithValue(ctx, hookKey{}, hook)
 }
 
-func callHook(ctx context.Context, step string) {
+// Announce calls the hook of OnStep. Work that reports its own progress can be a step in this way.
+func Announce(ctx context.Context, step string) {
 	hook, _ := ctx.Value(hookKey{}).(func(context.Context, string))
 	if hook != nil {
 		hook(OnStep(ctx, nil), step) // clear the hook to avoid recursion if it calls Run

@@ -192,7 +192,7 @@ func (r *run[T]) step(ctx context.Context, s Step[T]) error {
 	if s.When != nil && !s.When(r.of) {
 		return nil
 	}
-	callHook(ctx, s.Name)
+	Announce(ctx, s.Name)
 	ctx, cancel := r.begin(ctx, s)
 	defer cancel()
 	work := func(ctx context.Context, step status.Step) error { return s.Run(r.of, ctx, step) }

@@ -16,10 +16,11 @@ type Kind struct {
 	Yields bool
 
 	Needs Needs
-	Nodes Effect
-	// Repairs is true if the command first finishes a runtime swap that was killed.
-	Repairs bool
-	// Drains is true if the command evicts pods. Its caller prints the verdict.
+	// Nodes is not Keeps if the command must call Begin, which checks etcd's quorum.
+	Nodes    Effect
+	Recovers Recovery
+	Verdict  Verdict
+	// Drains is true if the command evicts pods.
 	Drains bool
 	// Trial is true if the command puts workloads on new software.
 	Trial bool
@@ -51,32 +52,55 @@ const (
 	Removes
 )
 
+// Recovery is when a command finishes or undoes what an earlier one has left unfinished.
+type Recovery int
+
+// The values of Recovery.
+const (
+	First      Recovery = iota
+	AfterStart          // once it has started its nodes
+	Never               // it must work on a broken cluster, and keeps the record
+)
+
+// Verdict is what a command does about the workloads.
+type Verdict int
+
+// The values of Verdict.
+const (
+	NoVerdict      Verdict = iota
+	PrintsVerdict          // as its last lines
+	ReturnsVerdict         // for its caller to print
+	StoresBaseline         // for the verdict of the next start
+)
+
 // The table.
 var (
 	Swap = Kind{
-		Name: "swap", Command: "runtime swap", Needs: NeedsAPI, Nodes: Restarts, Repairs: true, Drains: true, Trial: true,
+		Name: "swap", Command: "runtime swap", Needs: NeedsAPI, Nodes: Restarts,
+		Verdict: ReturnsVerdict, Drains: true, Trial: true,
 		Doing: "the container runtimes of cluster %q are being swapped",
 		End:   "the node being swapped reverts to its old runtime",
 	}
 	Upgrade = Kind{
-		Name: "upgrade", Command: "upgrade", Needs: NeedsAPI, Nodes: Restarts, Repairs: true, Drains: true, Trial: true,
+		Name: "upgrade", Command: "upgrade", Needs: NeedsAPI, Nodes: Restarts,
+		Verdict: ReturnsVerdict, Drains: true, Trial: true,
 		Doing: "cluster %q is being upgraded", End: "rerunning the command resumes the upgrade",
 	}
 	Add = Kind{
-		Name: "add", Needs: NeedsAPI, Nodes: Adds, Repairs: true,
+		Name: "add", Needs: NeedsAPI, Nodes: Adds,
 		Doing: "nodes are being added to cluster %q", End: "the new nodes are removed",
 	}
 	Remove = Kind{
-		Name: "remove", Command: "node remove", Needs: NeedsNodes, Nodes: Removes, Repairs: true, Drains: true,
+		Name: "remove", Command: "node remove", Needs: NeedsNodes, Nodes: Removes, Verdict: ReturnsVerdict, Drains: true,
 		Doing: "nodes are being removed from cluster %q", End: "rerunning the command resumes the removal",
 	}
 	Certs = Kind{
-		Name: "certs", Command: "certs renew", Needs: NeedsNodes, Nodes: Restarts, Repairs: true,
+		Name: "certs", Command: "certs renew", Needs: NeedsNodes, Nodes: Restarts, Verdict: PrintsVerdict,
 		Doing: "the certificates of cluster %q are being renewed",
 		End:   "rerunning the command renews the remaining certificates",
 	}
 	Component = Kind{
-		Name: "component", Command: "component", Needs: NeedsNodes, Nodes: Restarts, Repairs: true,
+		Name: "component", Command: "component", Needs: NeedsNodes, Nodes: Restarts, Verdict: PrintsVerdict,
 		Doing: "components of cluster %q are being replaced", End: "the node being changed is rolled back",
 	}
 	Debug = Kind{
@@ -84,20 +108,19 @@ var (
 		Doing: "cluster %q is being debugged", End: "the debugger detaches",
 	}
 	Addon = Kind{
-		Name: "addon", Needs: NeedsAPIOnly, Repairs: true, Yields: true,
+		Name: "addon", Needs: NeedsAPIOnly, Yields: true,
 		Doing: "add-ons of cluster %q are being changed", End: "rerunning the command completes the change",
 	}
 	Snapshot = Kind{Name: "snapshot", Needs: NeedsAPI, Doing: "cluster %q is being saved", End: "nothing is saved"}
 
-	// Start and Resume repair a killed swap themselves, once the API is back.
 	Start   = power("start", NeedsContainers, Keeps, "started", "started machines keep running")
 	Resume  = power("resume", NeedsProcesses, Keeps, "resumed", "resumed machines keep running")
-	Stop    = power("stop", NeedsContainers, Stops, "stopped", "stopped machines stay stopped")
-	Pause   = power("pause", NeedsContainers, Stops, "paused", "paused machines stay paused")
+	Stop    = halt("stop", StoresBaseline, "stopped")
+	Pause   = halt("pause", NoVerdict, "paused")
 	Restart = power("restart", NeedsContainers, Restarts, "restarted", "stopped machines may stay stopped")
 	Reboot  = power("reboot", NeedsProcesses, Restarts, "rebooted", "a reboot that has begun continues")
 
-	// These take the lock without package change, because they also run during a create.
+	// These call change.Recover instead of change.Run, because they also run during a create.
 	Checkpoint = Kind{Name: "checkpoint", Doing: "a checkpoint of cluster %q is being saved", End: "nothing is saved"}
 	Port       = Kind{
 		Name: "port", Needs: NeedsNodes,
@@ -122,8 +145,16 @@ var All = []Kind{
 func power(name string, needs Needs, effect Effect, done, end string) Kind {
 	return Kind{
 		Name: name, Command: name, Needs: needs, Nodes: effect, Yields: true, LockIsOptional: true,
+		Recovers: AfterStart, Verdict: PrintsVerdict,
 		Doing: "machines of cluster %q are being " + done, End: end,
 	}
+}
+
+func halt(name string, verdict Verdict, done string) Kind {
+	kind := power(name, NeedsContainers, Stops, done, done+" machines stay "+done)
+	kind.Recovers = Never
+	kind.Verdict = verdict
+	return kind
 }
 
 // Named returns a row. An unknown name, which may come from a newer release, gets a generic one.

@@ -15,11 +15,11 @@ import (
 // removes only its own nodes.
 const AddedLabel = "io.kluster.added"
 
-// ChangingFile names the operation, such as a runtime swap, that has stopped the node's kubelet, if
-// any. A file is used because the API server may be down during the operation.
+// ChangingFile holds "remove" once a removal has stopped the node's kubelet. Earlier releases also
+// wrote "swap" and "upgrade" to it.
 const ChangingFile = "/etc/kluster/changing"
 
-// MarkChanging writes the name of the operation that stopped a node's kubelet, such as "swap", to a
+// MarkChanging writes the name of the operation that stopped a node's kubelet, such as "remove", to a
 // file on the node. An empty name clears the file.
 func MarkChanging(ctx context.Context, p provider.Provider, n provider.Node, work string) error {
 	return innode.PutFiles(ctx, p, n, nodespec.File{Path: ChangingFile, Mode: 0o644, Data: []byte(work)})

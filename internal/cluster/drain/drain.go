@@ -39,7 +39,7 @@ type Node struct {
 
 	// Drained is true once Drain has evicted the pods.
 	Drained bool
-	// HalfChanged is true if a killed command or a failed rollback has left the node out of service.
+	// HalfChanged is true if a failed rollback, or a killed upgrade of an earlier release, has left the node out of service.
 	HalfChanged bool
 }
 

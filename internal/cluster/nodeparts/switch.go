@@ -2,6 +2,7 @@ package nodeparts
 
 import (
 	"context"
+	"errors"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -22,6 +23,15 @@ func Switch(ctx context.Context, env *cluster.Env, n provider.Node, parts *nodei
 		return err
 	}
 	return writeManifest(ctx, env, n, now)
+}
+
+// IsSwitching reports whether a node is between Switch and Commit.
+func IsSwitching(ctx context.Context, env *cluster.Env, n provider.Node) (bool, error) {
+	err := env.Provider.Stat(ctx, n.ID, nodespec.BeforeSwapDir)
+	if errors.Is(err, provider.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // Commit makes Switch permanent.

@@ -117,9 +117,9 @@ func (r *renewal) check(ctx context.Context) (err error) {
 	}
 	controlPlanes := apiservers.MachinesIn(r.controlPlanes)
 	if certexpiry.First(ctx, r.Provider, controlPlanes).Fatal() {
-		return nil // a member with expired certificates comes back only through the renewal
+		return r.Begin(ctx) // a member with expired certificates comes back only through the renewal
 	}
-	return r.CheckQuorum(ctx, cluster.NodeNames(controlPlanes)...)
+	return r.Begin(ctx, cluster.NodeNames(controlPlanes)...)
 }
 
 func (r *renewal) readCA(ctx context.Context) error {
@@ -229,6 +229,7 @@ func (r *renewal) restartKubelets(ctx context.Context) error {
 func (r *renewal) awaitRecovery(ctx context.Context, step status.Step) error {
 	if lb, found := xslices.Find(r.Machines, cluster.IsLoadBalancer); found && !cluster.IsRunning(lb) {
 		step.Note("warning: cannot wait for nodes without the load balancer; start it: kluster node start %s", lb.Name)
+		r.Workloads = nil
 		return status.Skip("the load balancer is not running")
 	}
 	since := map[string]time.Time{}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
@@ -58,11 +59,19 @@ type choice struct {
 	versions, shown cri.Versions
 }
 
-func (c choice) String() string { return c.runtimeText() + " with " + c.ociText() }
+func (c choice) String() string { return describe(c.software()) }
 
-func (c choice) runtimeText() string { return cri.Text(c.runtime.Name, c.shown) }
+func describe(s change.Software) string { return runtimeText(s) + " with " + ociText(s) }
 
-func (c choice) ociText() string { return cri.Text(ociName(c.oci), c.shown) }
+func runtimeText(s change.Software) string { return cri.Text(s.Runtime, s.Versions) }
+
+func ociText(s change.Software) string { return cri.Text(ociName(s.OCIRuntime), s.Versions) }
+
+func (c choice) runtimeText() string { return runtimeText(c.software()) }
+
+func (c choice) software() change.Software {
+	return change.Software{Runtime: c.runtime.Name, OCIRuntime: c.oci, Versions: c.shown}
+}
 
 // ociName returns the name of an OCI runtime, resolving "" to the default.
 func ociName(name string) string { return cmp.Or(name, cri.Runc) }

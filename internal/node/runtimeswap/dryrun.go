@@ -19,6 +19,10 @@ func dryRun(ctx context.Context, env *cluster.Env, how change.Options, opt Optio
 	if err != nil {
 		return nil, err
 	}
+	if c.HasUnfinishedNodes(ctx) {
+		env.Reporter.Note("warning: an earlier command has left a node half changed, so this dry run may be wrong")
+	}
+
 	swaps, err := planSwaps(ctx, c, opt, to)
 	if err != nil {
 		return nil, err

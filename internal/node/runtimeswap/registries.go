@@ -96,6 +96,7 @@ func (s *swap) probe(ctx context.Context, repositories []string, timeout time.Du
 // measureAccess records how far the old runtime gets in each repository. What an earlier swap has lost
 // is still expected, or the next runtime, or a repeated command, would look like the cure.
 func (v *survey) measureAccess(ctx context.Context, s *swap) error {
+	s.pulled = v.pulledImages()
 	earlier := v.nodes[s.node.Machine.Name].LostAccess
 	if !s.isDue() {
 		s.access = earlier
@@ -117,18 +118,23 @@ func (v *survey) measureAccess(ctx context.Context, s *swap) error {
 }
 
 // compareAccess returns the repositories in which the new runtime gets less far, and records them in the node.
-func (s *swap) compareAccess(ctx context.Context, v *survey) map[string]agentapi.RegistryProbe {
+func (s *swap) compareAccess(ctx context.Context) map[string]agentapi.RegistryProbe {
 	lost := s.probeWorse(ctx, slices.Sorted(maps.Keys(s.access)))
 	lost = s.probeWorse(ctx, slices.Sorted(maps.Keys(lost)))
 
-	record := &agentapi.RecordPulls{Images: v.pulledImages(), LostAccess: map[string]agentapi.Access{}}
+	lostAccess := map[string]agentapi.Access{}
 	for repository := range lost {
-		record.LostAccess[repository] = s.access[repository]
+		lostAccess[repository] = s.access[repository]
 	}
+	s.recordPulls(ctx, lostAccess)
+	return lost
+}
+
+func (s *swap) recordPulls(ctx context.Context, lost map[string]agentapi.Access) {
+	record := &agentapi.RecordPulls{Images: s.pulled, LostAccess: lost}
 	if err := agent.Do(ctx, s.node.Env, s.node.Machine, agentapi.Request{RecordPulls: record}); err != nil && ctx.Err() == nil {
 		s.node.Reporter.Note("warning: the next swap may not check the registries: %v", err)
 	}
-	return lost
 }
 
 func (s *swap) probeWorse(ctx context.Context, repositories []string) map[string]agentapi.RegistryProbe {
@@ -172,7 +178,7 @@ func (r *run) checkRegistries(ctx context.Context, verdict *workload.Verdict) {
 
 	step := c.Reporter.Step("Checking the registries", 0)
 	step.End(xslices.Parallel(ctx, swapped, func(ctx context.Context, s *swap) error {
-		s.lostRegistries = r.survey.lostRegistries(s.compareAccess(ctx, r.survey))
+		s.lostRegistries = r.survey.lostRegistries(s.compareAccess(ctx))
 		return context.Cause(ctx)
 	}))
 

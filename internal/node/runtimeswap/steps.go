@@ -29,7 +29,7 @@ func (s *swap) stopRuntime(ctx context.Context) error {
 	if err := s.act(ctx, "stop", s.from); err != nil {
 		return err
 	}
-	s.cluster.Workloads.Restarting(ctx, s.node.Machine.Name)
+	s.cluster.Workloads.RestartedAt(s.node.Machine.Name, time.Now())
 	return nil
 }
 
@@ -65,7 +65,11 @@ func (s *swap) startRuntime(ctx context.Context) error {
 // noteNode records the images and the configuration files that the node has with its old runtime.
 func (s *swap) noteNode(ctx context.Context) error {
 	reply, err := agent.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{SaveEdits: true, Config: true, Images: true})
-	s.config, s.imageIDs, s.edits = reply.Config.Current, reply.Images, reply.Edits
+	s.edits = reply.Edits
+	s.before = change.SwapDetails{
+		Config: reply.Config.Current, Generated: reply.Edits.Generated, Images: reply.Images,
+		Followed: change.CountFollowed(reply.Config),
+	}
 	if err != nil || !s.changesRuntime() {
 		return err
 	}
@@ -80,16 +84,8 @@ func (s *swap) copyImages(ctx context.Context, step status.Step) (err error) {
 	return err
 }
 
-// updateCheckpoints lets a reset keep the new runtime.
 func (s *swap) updateCheckpoints(ctx context.Context) error {
-	runtimes := agentapi.Swap{
-		From: agentapi.RuntimesOf(s.from.runtime.Name, s.from.oci),
-		To:   agentapi.RuntimesOf(s.to.runtime.Name, s.to.oci),
-	}
-	follow := &agentapi.FollowSwap{Swap: runtimes, Before: s.config, Generated: s.edits.Generated, Images: s.imageIDs}
-	if err := agent.Do(ctx, s.node.Env, s.node.Machine, agentapi.Request{FollowSwap: follow}); err != nil {
-		s.node.Reporter.Note("warning: the cluster cannot be reset to its existing checkpoints: %v", err)
-	}
+	s.cluster.FollowSwap(ctx, s.node, s.entry)
 	return nil
 }
 
@@ -122,6 +118,18 @@ func (s *swap) label(ctx context.Context) error {
 	return s.cluster.LabelRuntime(ctx, s.node, s.to.runtime)
 }
 
-func (s *swap) record(ctx context.Context) error { return s.act(ctx, "record", s.to) }
+// record first stores what another command needs to finish the swap.
+func (s *swap) record(ctx context.Context) error {
+	s.entry.Swap = &s.before
+	if err := s.cluster.SaveRecord(ctx); err != nil {
+		return err
+	}
+	if len(s.access) > 0 { // until it is checked, all access counts as lost, so that a repeated swap checks it
+		s.recordPulls(ctx, s.access)
+	}
+	return change.RecordRuntime(ctx, s.node, s.entry.To)
+}
 
-func (s *swap) undoRecord(ctx context.Context) error { return s.act(ctx, "record", s.from) }
+func (s *swap) undoRecord(ctx context.Context) error {
+	return change.RecordRuntime(ctx, s.node, s.entry.From)
+}

@@ -3,10 +3,8 @@ package runtimeswap
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
@@ -38,6 +36,8 @@ type Options struct {
 	Check string
 	// DryRun only runs the checks and finds the risks.
 	DryRun bool
+	// Watch is how long pods must keep working afterwards, if not the default.
+	Watch time.Duration
 	// Timeout is the time limit for each node, and for the workloads at the end.
 	Timeout time.Duration
 }
@@ -78,10 +78,12 @@ type swap struct {
 	classes  []string                   // the installed OCI runtimes
 	pause    string                     // the sandbox image
 	started  time.Time                  // when the kubelet was last started
-	config   agentapi.Checksums         // before the swap
-	imageIDs map[string]string          // likewise
+	before   change.SwapDetails         // the node before the swap
 	edits    agentapi.Edits             // likewise
-	access   map[string]agentapi.Access // likewise, by repository
+	pulled   []string                   // the images from registries
+	access   map[string]agentapi.Access // before the swap, by repository
+
+	entry *change.NodeChange // in the record of the change
 
 	risks          []Risk
 	deprecations   []Deprecation
@@ -101,8 +103,10 @@ func (s *swap) turn() change.Turn[*swap] {
 	if !s.isDue() {
 		return change.Turn[*swap]{Node: s.node, Skip: name + " already uses " + s.to.String()}
 	}
+
+	s.entry = &change.NodeChange{From: s.from.software(), To: s.to.software()}
 	return change.Turn[*swap]{
-		Node: s.node, State: s, Title: "Switching " + name + " to " + s.to.String(),
+		Node: s.node, Change: s.entry, State: s, Title: "Switching " + name + " to " + s.to.String(),
 		Steps: []steps.Step[*swap]{
 			// Stop the kubelet first, or it would restart the containers that the next step stops.
 			{Name: "kubelet stop", Run: steps.Quiet((*swap).stopKubelet), Undo: (*swap).restore},
@@ -126,8 +130,7 @@ func (s *swap) turn() change.Turn[*swap] {
 			Title: "Rolling back to " + s.from.String(), Time: rollbackTimeout,
 			Untouched: "the node was not changed", Undone: "the node was rolled back to " + s.from.String(),
 		},
-		StuckHint: fmt.Sprintf("switch the node back to %s by running: kluster exec %s -- %s; then: kluster kubectl -- uncordon %[2]s",
-			s.from, name, strings.Join(change.RestoreCommand, " ")),
+		StuckHint: fmt.Sprintf("switch the node back to %s by running: kluster start %s", s.from, s.opt.Cluster),
 	}
 }
 
@@ -141,21 +144,18 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *worklo
 	if err != nil {
 		return nil, nil, &cluster.InputError{Err: err}
 	}
-	how := change.Options{Kind: changespec.Swap, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout, Check: opt.Check}
+	r := &run{opt: opt, target: to}
+	how := change.Options{
+		Kind: changespec.Swap, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout,
+		Watch: opt.Watch, Check: opt.Check, Prepare: r.prepare,
+	}
 	if opt.DryRun {
 		planned, err := dryRun(ctx, env, how, opt, to)
 		return planned, nil, err
 	}
 
-	r := &run{opt: opt, target: to}
 	verdict, err := change.Run(ctx, env, how, r.swapAll)
-	if errors.Is(err, errNeedsDonors) { // the lock is released, so that an image build does not block other commands
-		if r.donors, err = findDonors(ctx, env, r.swaps); err != nil {
-			return nil, nil, err
-		}
-		defer r.donors.close()
-		verdict, err = change.Run(ctx, env, how, r.swapAll)
-	}
+	r.donors.close()
 
 	r.checkRegistries(ctx, verdict)
 	if verdict != nil && len(verdict.Broken) > 0 {
@@ -175,6 +175,8 @@ type run struct {
 	donors donors
 	survey *survey
 	before measurements
+	// recovered lists the nodes that an interrupted run has swapped.
+	recovered []*change.NodeChange
 	// took has an entry for each node that is finished.
 	took []time.Duration
 }
@@ -183,13 +185,41 @@ func (r *run) results(verdict *workload.Verdict) []Swapped {
 	var results []Swapped
 	for i, duration := range r.took {
 		result := r.swaps[i].result()
-		result.Swapped, result.Seconds, result.Verdict = r.swaps[i].isDue(), duration.Seconds(), verdict
+		result.Swapped = r.swaps[i].isDue()
+		result.Seconds = duration.Seconds()
+		result.Verdict = verdict
+
+		earlier, isRecovered := xslices.Find(r.recovered, r.swaps[i].isDoneBy)
+		if isRecovered {
+			result.Swapped = true
+			result.From = describe(earlier.From)
+		}
 		results = append(results, result)
 	}
 	return results
 }
 
-var errNeedsDonors = errors.New("nodes lack the new runtime")
+// isDoneBy reports whether an interrupted run has done this swap.
+func (s *swap) isDoneBy(earlier *change.NodeChange) bool {
+	return !s.isDue() && earlier.Name == s.node.Machine.Name
+}
+
+// prepare finds or builds the software that the nodes lack, unless the swap would be refused.
+func (r *run) prepare(ctx context.Context, c *change.Cluster) error {
+	swaps, err := planSwaps(ctx, c, r.opt, r.target)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(swaps, (*swap).needsDonor) {
+		return nil
+	}
+
+	if err := checkSwaps(ctx, swaps); err != nil {
+		return err
+	}
+	r.donors, err = findDonors(ctx, c.Env, swaps)
+	return err
+}
 
 func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
 	if r.swaps, err = planSwaps(ctx, c, r.opt, r.target); err != nil {
@@ -198,11 +228,10 @@ func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
 	if err := checkSwaps(ctx, r.swaps); err != nil {
 		return err
 	}
-	if r.donors == nil && slices.ContainsFunc(r.swaps, (*swap).needsDonor) {
-		return errNeedsDonors
-	}
+	r.recovered = xslices.Filter(c.Recovered, func(n *change.NodeChange) bool { return n.Command == c.Kind.Name })
 
-	if err := c.Begin(ctx); err != nil {
+	due := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string { return s.node.Machine.Name })
+	if err := c.Begin(ctx, due...); err != nil {
 		return err
 	}
 	if err := installRuntime(ctx, c.Env, r.swaps, r.donors, time.Duration(len(r.swaps))*c.Timeout); err != nil {

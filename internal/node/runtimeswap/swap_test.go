@@ -22,6 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/lifecycle"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/internal/workload"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -248,12 +249,20 @@ func TestInterruptedSwapRollsBack(t *testing.T) {
 	}
 }
 
-func TestSwapHintsAtManualRollback(t *testing.T) {
+func TestStartRepeatsAFailedRollback(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
 	s.Broken = "runtime" // both ways
 	_, err := s.swap(t.Context(), Options{Runtime: "cri-o"})
-	if hints := strings.Join(failure.Hints(err), "\n"); !strings.Contains(hints, "kluster exec c-1 -- kluster-node runtime restore") || !strings.Contains(hints, "uncordon c-1") {
-		t.Errorf("%v; hints: %s", err, hints)
+	if hints := strings.Join(failure.Hints(err), "\n"); !strings.Contains(hints, "kluster start c") {
+		t.Errorf("got the error %v with the hints %q, want a hint to run kluster start", err, hints)
+	}
+
+	s.Broken = ""
+	if _, err := lifecycle.Run(t.Context(), s.Env, lifecycle.Options{Verb: lifecycle.Start, Cluster: "c"}); err != nil {
+		t.Fatal(err)
+	}
+	if state := s.state(t); strings.Contains(state, "cordoned:true") {
+		t.Errorf("after following the hint, got %s, want all nodes in service", state)
 	}
 }
 

@@ -80,22 +80,28 @@ func (r *run) explain(ctx context.Context, env *cluster.Env, verdict *workload.V
 		return b
 	})
 	step.End(context.Cause(ctx))
-	verdict.Undo = undoCommands(swapped)
+
+	changes := slices.Concat(r.recovered, xslices.Map(swapped, func(s *swap) *change.NodeChange { return s.entry }))
+	verdict.Undo = r.undoCommands(changes)
 }
 
 // undoCommands returns one command for each combination of runtimes that the nodes had.
-func undoCommands(swapped []*swap) []string {
+func (r *run) undoCommands(changes []*change.NodeChange) []string {
 	nodes := map[string][]string{}
-	for _, s := range swapped {
-		line := "kluster runtime swap --cluster " + s.opt.Cluster + " --to " + s.from.runtimeText()
-		if s.from.ociText() != s.to.ociText() {
-			line += " --oci-runtime " + s.from.ociText()
+	for i, n := range changes {
+		if slices.ContainsFunc(changes[:i], func(other *change.NodeChange) bool { return other.Name == n.Name }) {
+			continue
 		}
-		nodes[line] = append(nodes[line], s.node.Machine.Name)
+		line := "kluster runtime swap --cluster " + r.opt.Cluster + " --to " + runtimeText(n.From)
+		if ociText(n.From) != ociText(n.To) {
+			line += " --oci-runtime " + ociText(n.From)
+		}
+		nodes[line] = append(nodes[line], n.Name)
 	}
+
 	var commands []string
 	for _, line := range slices.Sorted(maps.Keys(nodes)) {
-		if len(nodes[line]) == len(swapped[0].node.Cluster) {
+		if len(nodes[line]) == len(r.swaps[0].node.Cluster) {
 			commands = append(commands, line+" --all")
 		} else {
 			commands = append(commands, line+" --node "+strings.Join(nodes[line], ","))

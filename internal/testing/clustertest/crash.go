@@ -100,6 +100,12 @@ func (d doomed) CreateNode(ctx context.Context, spec provider.NodeSpec) (provide
 	return d.Provider.CreateNode(ctx, spec)
 }
 
+// Kill runs the command, and kills it before the nth time that it runs a step.
+func (w World) Kill(t *testing.T, step string, nth int) {
+	t.Helper()
+	w.crash(t, step, nth, true)
+}
+
 // crash runs the command and cancels it at the given step. If killed is true, all later provider
 // and API calls of the command fail, which simulates a killed process.
 func (w World) crash(t *testing.T, step string, nth int, killed bool) {

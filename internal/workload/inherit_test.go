@@ -1,13 +1,13 @@
 package workload
 
 import (
-	"errors"
 	"testing"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 )
 
@@ -118,7 +118,7 @@ func TestStoredExpectations(t *testing.T) {
 		f.pass(time.Second)
 		f.finishRun(0)
 		f.pass(time.Minute)
-		check.Restarting(t.Context(), "c-1")
+		check.RestartedAt("c-1", time.Now())
 		check.Changed("c-1")
 		restartWeb(f)
 		got, _ := f.end(check)
@@ -128,20 +128,35 @@ func TestStoredExpectations(t *testing.T) {
 
 		f.expect(got, "cron=not tested, web=working")
 	})
-	clustertest.InBubble(t, "a swap that fails after its first node", func(t *testing.T) {
+	clustertest.InBubble(t, "a swap that ends without a verdict", func(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)
 		check := Begin(t.Context(), f.Env, f.options(true))
 		check.Changed("c-1")
 		f.crashLoop()
-		failure := errors.New("no space left")
-		if got, err := check.End(t.Context(), failure, time.Minute); got != nil || !errors.Is(err, failure) {
-			t.Fatalf("got %+v, %v; want no verdict and %v", got, err, failure)
-		}
+		f.left = encode.JSON(check.Baseline())
 		f.pass(time.Minute)
 
 		got, _ := f.swap(f.crashLoop)
 
 		f.expect(got, "web=broken")
+	})
+}
+
+func TestTheBaselineOfAStop(t *testing.T) {
+	clustertest.InBubble(t, "restarts from before a stop are not a crash loop", func(t *testing.T) {
+		t.Helper()
+		f := newFixture(t)
+		old := runningFor(time.Hour)
+		old.RestartCount = 2
+		f.setPod("web", old)
+		f.left = encode.JSON(Begin(t.Context(), f.Env, f.options(false)).Baseline())
+
+		check := BeginAfter(t.Context(), f.Env, f.options(false), nil)
+		f.crashLoop()
+		f.startAfter(15*time.Second, "web")
+		got, _ := f.end(check)
+
+		f.expect(got, "web=working")
 	})
 }

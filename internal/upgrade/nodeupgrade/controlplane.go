@@ -1,4 +1,4 @@
-package upgrade
+package nodeupgrade
 
 import (
 	"context"
@@ -19,7 +19,7 @@ import (
 // awaitControlPlane waits until the node's control plane pods are Ready. A kubelet of another minor
 // version can assign new UIDs to static pods. It then restarts them, but only after it has reported
 // the node as Ready.
-func (n *node) awaitControlPlane(ctx context.Context, step status.Step) error {
+func (n *Node) awaitControlPlane(ctx context.Context, step status.Step) error {
 	if !cluster.IsControlPlane(n.drain.Machine) {
 		return nil
 	}
@@ -32,7 +32,7 @@ func (n *node) awaitControlPlane(ctx context.Context, step status.Step) error {
 }
 
 // checkControlPlane asks the kubelet, because the mirror pods may still describe the old pods.
-func (n *node) checkControlPlane(ctx context.Context) error {
+func (n *Node) checkControlPlane(ctx context.Context) error {
 	out, err := innode.Output(ctx, n.drain.Provider, n.drain.Machine, "kubectl", "--kubeconfig", cluster.AdminConf, "get", "--raw", "/api/v1/nodes/"+n.drain.Machine.Name+"/proxy/pods")
 	if err != nil {
 		return err

@@ -2,7 +2,7 @@ package change
 
 import (
 	"context"
-	"fmt"
+	"maps"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -11,64 +11,93 @@ import (
 	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/provider"
 )
 
-const repairTimeout = 5 * time.Minute
+// This file has the steps of a runtime swap that its recovery needs too.
 
-// RestoreCommand switches a node back to the runtime that is recorded in its configuration.
-var RestoreCommand = []string{"kluster-node", "runtime", "restore"}
-
-// Repair puts running nodes back into service if kluster was killed while swapping their container runtime.
-func (c *Cluster) Repair(ctx context.Context, machines []provider.Node) error {
-	for _, n := range xslices.Filter(machines, cluster.IsRunning) {
-		if work, err := clusterlock.Unfinished(ctx, c.Provider, n); work != changespec.Swap.Name || err != nil {
-			continue // the calling command reports unreadable nodes
-		}
-		step := c.Reporter.Step("Recovering "+n.Name+" from a killed runtime swap", 0)
-		err := c.finishSwap(ctx, n, step)
-		if step.End(err); err != nil {
-			return fmt.Errorf("recovering node %s from an interrupted runtime swap: %w", n.Name, err)
-		}
+// isSwapPermanent reports whether a node has its new software, and would keep it after a reboot.
+func (c *Cluster) isSwapPermanent(ctx context.Context, n *drain.Node, change *NodeChange) (bool, error) {
+	if change.Swap == nil {
+		return false, nil
 	}
-	return nil
+	conf, err := cluster.NodeConf(ctx, c.Provider, n.Machine)
+	if err != nil {
+		return false, err
+	}
+	holds, err := nodeparts.Manifest(ctx, c.Env, n.Machine)
+	if err != nil {
+		return false, err
+	}
+	isSwitching, err := nodeparts.IsSwitching(ctx, c.Env, n.Machine)
+	if err != nil {
+		return false, err
+	}
+
+	to := change.To
+	hasRuntimes := agentapi.RuntimesOf(conf.Runtime, conf.OCIRuntime) == to.runtimes()
+	hasVersions := maps.Equal(nodeimages.VersionsOf(holds).Only(to.Versions.Products()...), to.Versions)
+	return hasRuntimes && hasVersions && !isSwitching, nil
 }
 
-func (c *Cluster) finishSwap(ctx context.Context, machine provider.Node, step status.Step) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, repairTimeout, cluster.ChangeTimeoutError(repairTimeout))
-	defer cancel()
-	if err := c.Connect(ctx); err != nil {
-		return err
-	}
-	n := c.Node(machine)
-	n.Work = changespec.Swap.Name
+func (s Software) runtimes() agentapi.Runtimes { return agentapi.RuntimesOf(s.Runtime, s.OCIRuntime) }
 
-	if !isRepaired(ctx, n) {
-		if err := c.RestoreRuntime(ctx, n, step); err != nil {
+// finishSwap updates the checkpoints unless the killed command has, because that cannot be repeated.
+func (c *Cluster) finishSwap(ctx context.Context, n *drain.Node, change *NodeChange) {
+	reply, err := agent.Call(ctx, c.Env, n.Machine, agentapi.Request{Config: true})
+	if err != nil {
+		c.warnOfCheckpoints(err)
+	} else if CountFollowed(reply.Config) == change.Swap.Followed {
+		c.FollowSwap(ctx, n, change)
+	}
+}
+
+// CountFollowed returns how many swaps a node's checkpoints have followed, in all.
+func CountFollowed(config agentapi.Config) int {
+	count := 0
+	for _, saved := range config.Saved {
+		count += len(saved.Swaps)
+	}
+	return count
+}
+
+// FollowSwap updates a node's checkpoints, so that a reset keeps its new runtime.
+func (c *Cluster) FollowSwap(ctx context.Context, n *drain.Node, change *NodeChange) {
+	follow := &agentapi.FollowSwap{
+		Swap:   agentapi.Swap{From: change.From.runtimes(), To: change.To.runtimes()},
+		Before: change.Swap.Config, Generated: change.Swap.Generated, Images: change.Swap.Images,
+	}
+	if err := agent.Do(ctx, c.Env, n.Machine, agentapi.Request{FollowSwap: follow}); err != nil {
+		c.warnOfCheckpoints(err)
+	}
+}
+
+func (c *Cluster) warnOfCheckpoints(err error) {
+	c.Reporter.Note("warning: the cluster cannot be reset to its existing checkpoints: %v", err)
+}
+
+func (c *Cluster) undoSwap(ctx context.Context, n *drain.Node, change *NodeChange, step status.Step) error {
+	if change.Swap != nil { // the node may have recorded the new runtime
+		if err := RecordRuntime(ctx, n, change.From); err != nil {
 			return err
 		}
 	}
-	if err := c.balance(ctx, n, true); err != nil {
+	if err := c.RestoreRuntime(ctx, n, step); err != nil {
 		return err
 	}
-	return release(ctx, n)
+	return c.clearLegacyMark(ctx, n.Machine)
 }
 
-// isRepaired reports whether the user has already repaired the node after an interrupted swap,
-// judging by whether it is uncordoned. If so, its pods must not be restarted.
-func isRepaired(ctx context.Context, n *drain.Node) bool {
-	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout) // the API may be down along with this node
-	defer cancel()
-	object, err := n.Object(ctx)
-	return err == nil && !object.Spec.Unschedulable
+// RecordRuntime sets the runtimes that a node starts when it boots or is restored.
+func RecordRuntime(ctx context.Context, n *drain.Node, s Software) error {
+	return n.Do(ctx, "kluster-node", "runtime", "record", s.Runtime, s.OCIRuntime)
 }
 
 // RestoreRuntime starts the runtime that is recorded in a node's configuration, and waits for the node.
@@ -80,7 +109,7 @@ func (c *Cluster) RestoreRuntime(ctx context.Context, n *drain.Node, step status
 
 	FreeSockets(ctx, n)
 	started := time.Now()
-	if err := n.Do(ctx, RestoreCommand...); err != nil {
+	if err := n.Do(ctx, "kluster-node", "runtime", "restore"); err != nil {
 		return err
 	}
 	if err := AwaitRuntime(ctx, n, runtime, started, step); err != nil {
