@@ -10,6 +10,7 @@ import (
 	"github.com/containerd/errdefs"
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -60,11 +61,17 @@ var _ = It("A control plane swaps both of its runtimes, and loses no write", har
 	m := &made{Cluster: harness.Lease(ctx, 3)}
 	m.Discard()
 	node := m.Name + "-control-plane-3"
+	web := harness.Deployment("web", 1, harness.Command(m.Image(ctx, "busybox"), "httpd", "-f", "-p", "8080"))
+	web.Spec.Template.Spec.NodeSelector = map[string]string{corev1.LabelHostname: node}
+	web.Spec.Template.Spec.Tolerations = nil // so that it waits for the node
+	mainOf(web).ReadinessProbe = portProbe()
+	m.Deploy(ctx, m.Namespace(ctx), web)
 	before := m.lasting(ctx)
 	w := harness.StartCounter(ctx, m.Cluster)
 
-	m.Must(ctx, way{"cri-dockerd", "crun"}.swap(m.Name, "--node", node, "--exit-code")...)
+	r := m.Must(ctx, way{"cri-dockerd", "crun"}.swap(m.Name, "--node", node, "--strict")...)
 
+	Expect(r.Stderr).To(ContainSubstring("1 of 1 workloads are ready again"))
 	m.reports(ctx, []string{"containerd", "containerd", "cri-dockerd"})
 	Expect(m.has(ctx)).To(HaveExactElements(HaveField("OCIRuntime", "runc"), HaveField("OCIRuntime", "runc"), HaveField("OCIRuntime", "crun")))
 	Eventually(ctx, m.runBy).WithArguments(node).WithTimeout(reach).Should(And(Not(BeEmpty()), HaveEach([]string{"crun"})))

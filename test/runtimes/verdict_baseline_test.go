@@ -22,7 +22,7 @@ import (
 // judge runs a command that gives a verdict, and checks its exit status.
 func (m *made) judge(ctx context.Context, wantCode int, args ...string) (*workload.Verdict, harness.Result) {
 	GinkgoHelper()
-	r := m.Run(ctx, append(args, "--exit-code", "--timeout", "10m", "-o", "json")...)
+	r := m.Run(ctx, append(args, "--exit-code", "--timeout", "4m", "-o", "json")...)
 	GinkgoWriter.Print(r.Stderr)
 	Expect(r.Code).To(Equal(wantCode), r.String())
 	var nodes []struct{ Verdict *workload.Verdict }
@@ -202,17 +202,28 @@ var _ = Describe("The table of ordinary workloads", Ordered, harness.Long, func(
 	// servers names the rows that are Ready and keep running.
 	var servers []string
 	BeforeAll(func(ctx SpecContext) {
-		m = create(ctx, "", ordinary.New(ctx, harness.New(), ordinary.All()).Flags()...)
+		m = create(ctx, "", ordinary.New(ctx, harness.New(), ordinary.AllWithBreaking()).Flags()...)
 		m.Must(ctx, "node", "add", "--cluster", m.Name, "--role", "worker") // after the PVC is bound, so it can be removed
+		pinned := ordinary.Get("pinned")
+		pinned.Scale(ctx, m.Cluster, 2)
+		m.AwaitDeployment(ctx, pinned.Namespace(), pinned.Name)
 		isServer := func(r ordinary.Row) bool { return r.IsServer() && r.Name != "standby" }
 		servers = ordinary.Names(xslices.Filter(ordinary.All(), isServer))
 	}, createLimit)
 
 	for _, runtime := range []string{"cri-o", "cri-dockerd", "containerd"} {
-		It("works after a swap to "+runtime, func(ctx SpecContext) {
-			v, _ := m.judge(ctx, 0, way{to: runtime}.swap(m.Name, "--all")...)
+		It("works after a swap to "+runtime+", except for the rows that break there", func(ctx SpecContext) {
+			breaking := xslices.Filter(ordinary.AllWithBreaking(), func(r ordinary.Row) bool { return r.BreaksOn == runtime })
+			wantCode := 0
+			if len(breaking) > 0 {
+				wantCode = 3
+			}
 
+			v, _ := m.judge(ctx, wantCode, way{to: runtime}.swap(m.Name, "--all")...)
+
+			Expect(namesWith(v, workload.StatusBroken)).To(ConsistOf(ordinary.Names(breaking)))
 			Expect(namesWith(v, workload.StatusWorking)).To(ContainElements(servers))
+			Expect(v.All).To(ContainElement(And(HaveField("Name", "finished-job"), HaveField("Idle", true))))
 			Expect(v.Warnings).To(BeEmpty())
 		}, swapLimit)
 	}
@@ -230,6 +241,7 @@ var _ = Describe("The table of ordinary workloads", Ordered, harness.Long, func(
 
 	It("works after the removal of a node with pods", func(ctx SpecContext) {
 		controlPlane, rows := m.Name+"-control-plane-1", ordinary.Named("slow-start", "liveness-only", "db-emptydir")
+		ordinary.Get("pinned").Scale(ctx, m.Cluster, 1)
 		Expect(m.kubectl(ctx, "", "cordon", controlPlane).Code).To(BeZero())
 		ordinary.DeletePods(ctx, m.Cluster, rows)
 		for _, row := range rows {

@@ -6,7 +6,9 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -27,6 +29,7 @@ const (
 	deployment kind = iota
 	statefulSet
 	cronJob
+	oneJob
 	// agent is a DaemonSet in kube-system, which a Job applies under its own field manager.
 	agent
 )
@@ -81,6 +84,12 @@ func (r Row) objects(image string) []runtime.Object {
 	if r.IsServer() {
 		objects = append(objects, r.service())
 	}
+	if r.isPinned {
+		objects = append(objects, r.budget())
+	}
+	if r.elects {
+		objects = append(objects, r.account(coordinationv1.GroupName, "leases")...)
+	}
 	if r.kind == agent {
 		return append(objects, r.installer(r.controller(image))...)
 	}
@@ -107,6 +116,22 @@ func (r Row) service() *corev1.Service {
 	return service
 }
 
+func (r Row) budget() *policyv1.PodDisruptionBudget {
+	return &policyv1.PodDisruptionBudget{ObjectMeta: r.meta(), Spec: policyv1.PodDisruptionBudgetSpec{
+		MaxUnavailable: new(intstr.FromInt32(1)), Selector: &metav1.LabelSelector{MatchLabels: r.labels()},
+	}}
+}
+
+// pin lets every node run one replica, and no more.
+func (r Row) pin(pod *corev1.PodSpec) {
+	replicas := &metav1.LabelSelector{MatchLabels: r.labels()}
+	apart := []corev1.PodAffinityTerm{{TopologyKey: corev1.LabelHostname, LabelSelector: replicas}}
+	pod.Affinity = &corev1.Affinity{
+		PodAntiAffinity: &corev1.PodAntiAffinity{RequiredDuringSchedulingIgnoredDuringExecution: apart},
+	}
+	pod.Tolerations = []corev1.Toleration{{Key: "node-role.kubernetes.io/control-plane", Operator: corev1.TolerationOpExists}}
+}
+
 func (r Row) controller(image string) runtime.Object {
 	selector := &metav1.LabelSelector{MatchLabels: r.labels()}
 	pod := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: r.labels()}, Spec: r.pod(image)}
@@ -119,6 +144,9 @@ func (r Row) controller(image string) runtime.Object {
 		return set
 	case agent:
 		return &appsv1.DaemonSet{ObjectMeta: r.meta(), Spec: appsv1.DaemonSetSpec{Selector: selector, Template: pod}}
+	case oneJob:
+		pod.Spec.RestartPolicy = corev1.RestartPolicyNever
+		return &batchv1.Job{ObjectMeta: r.meta(), Spec: batchv1.JobSpec{Template: pod}}
 	case cronJob:
 		pod.Spec.RestartPolicy = corev1.RestartPolicyNever
 		return &batchv1.CronJob{ObjectMeta: r.meta(), Spec: batchv1.CronJobSpec{
@@ -149,6 +177,12 @@ func (r Row) pod(image string) corev1.PodSpec {
 	}
 	if r.volume != noVolume {
 		pod.Volumes = []corev1.Volume{{Name: "data", VolumeSource: r.volumeSource()}}
+	}
+	if r.isPinned {
+		r.pin(&pod)
+	}
+	if r.elects {
+		pod.ServiceAccountName = r.Name
 	}
 	if r.isRestricted {
 		id := new(int64(1001))
@@ -208,16 +242,20 @@ func (r Row) installer(daemonSet runtime.Object) []runtime.Object {
 	pod.InitContainers = []corev1.Container{
 		{Name: "apply", Image: stableRef, Args: []string{"apply", urlPath, document(daemonSet)}},
 	}
+	return append(r.account(appsv1.GroupName, "daemonsets"), job)
+}
+
+// account returns a ServiceAccount that may apply one resource.
+func (r Row) account(group, resource string) []runtime.Object {
 	return []runtime.Object{
 		&corev1.ServiceAccount{ObjectMeta: r.meta()},
 		&rbacv1.Role{ObjectMeta: r.meta(), Rules: []rbacv1.PolicyRule{
-			{APIGroups: []string{appsv1.GroupName}, Resources: []string{"daemonsets"}, Verbs: []string{"create", "patch"}},
+			{APIGroups: []string{group}, Resources: []string{resource}, Verbs: []string{"create", "patch"}},
 		}},
 		&rbacv1.RoleBinding{
 			ObjectMeta: r.meta(),
 			RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: r.Name},
 			Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Name: r.Name, Namespace: r.Namespace()}},
 		},
-		job,
 	}
 }

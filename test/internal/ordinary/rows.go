@@ -34,6 +34,8 @@ type Row struct {
 	LooseFiles []string
 	// KeepsWriting is true if it changes a volume without any request.
 	KeepsWriting bool
+	// BreaksOn names a container runtime on which it does not work.
+	BreaksOn string
 
 	kind   kind
 	image  image
@@ -43,6 +45,10 @@ type Row struct {
 	args, initArgs string
 	// isRestricted selects a user other than root, an fsGroup and a read-only root file system.
 	isRestricted bool
+	// isPinned gives it at most one replica on each node, and a PodDisruptionBudget.
+	isPinned bool
+	// elects lets it write Leases.
+	elects bool
 	// detail follows the build and the data in its answer.
 	detail string
 }
@@ -100,10 +106,21 @@ var table = []Row{
 	{Name: "latest", image: pulled},
 	// Fluent Bit's chart is a DaemonSet. Neither kubectl nor Helm applies this one.
 	{Name: "agent", kind: agent},
+	// Like the replicas of a database on local volumes, a drained one must wait for its own node.
+	{Name: "pinned", isPinned: true, initArgs: "-delay 5s report"},
+	{
+		Name: "leader", Data: InEmptyDir, image: stable, volume: emptyDir, elects: true,
+		initArgs: "initdb /data", args: "-data /data -lease leader",
+	},
+	{Name: "finished-job", kind: oneJob, image: stable, probe: noProbe, args: "report"},
+	{Name: "dies-after-ready", BreaksOn: "cri-o", args: "-chroot-after 8s"},
 }
 
-// All returns every row.
-func All() []Row { return slices.Clone(table) }
+// All returns the rows that work on every runtime.
+func All() []Row { return xslices.Filter(table, func(r Row) bool { return r.BreaksOn == "" }) }
+
+// AllWithBreaking returns every row.
+func AllWithBreaking() []Row { return slices.Clone(table) }
 
 // Named returns the given rows and those that they need, in the table's order. It panics on an unknown name.
 func Named(names ...string) []Row {
@@ -142,7 +159,7 @@ func (r Row) Namespace() string {
 }
 
 // IsServer reports whether the row has pods that keep running, behind a Service.
-func (r Row) IsServer() bool { return r.kind != cronJob }
+func (r Row) IsServer() bool { return r.kind != cronJob && r.kind != oneJob }
 
 // IsRebuilt reports whether the row runs the image that Set.Rebuild returns.
 func (r Row) IsRebuilt() bool { return r.image == rebuilt }

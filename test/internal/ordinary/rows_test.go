@@ -19,7 +19,7 @@ func TestDocsListEveryRow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range Names(All()) {
+	for _, name := range Names(AllWithBreaking()) {
 		if !strings.Contains(string(page), "\n| `"+name+"` |") {
 			t.Errorf("docs/testing.md does not list the workload %s", name)
 		}

@@ -161,7 +161,9 @@ func (s *Set) apply(ctx context.Context, c *harness.Cluster, rows []Row) {
 // Want returns a row's answer on a new cluster.
 func (s *Set) Want(r Row) string {
 	switch {
-	case !r.IsServer():
+	case r.kind == oneJob:
+		return jobAnswer(true)
+	case r.kind == cronJob:
 		return cronAnswer(everyMinute, false, nil)
 	case r.Data != NoData:
 		return s.Unseeded(r) + "seed"

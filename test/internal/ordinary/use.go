@@ -22,10 +22,13 @@ import (
 func (r Row) Ask(ctx context.Context, c *harness.Cluster) string {
 	var answer string
 	var err error
-	if r.IsServer() {
-		answer, err = r.request(ctx, c, "/")
-	} else {
+	switch r.kind {
+	case cronJob:
 		answer, err = r.askCronJob(ctx, c)
+	case oneJob:
+		answer, err = r.askJob(ctx, c)
+	default:
+		answer, err = r.request(ctx, c, "/")
 	}
 	if err != nil {
 		return "no answer: " + err.Error()
@@ -73,6 +76,16 @@ func (r Row) askCronJob(ctx context.Context, c *harness.Cluster) (string, error)
 func cronAnswer(schedule string, isSuspended bool, failedJobs []string) string {
 	return fmt.Sprintf("schedule=%q suspended=%t failed=%v", schedule, isSuspended, failedJobs)
 }
+
+func (r Row) askJob(ctx context.Context, c *harness.Cluster) (string, error) {
+	job, err := c.Client.BatchV1().Jobs(r.Namespace()).Get(ctx, r.Name, metav1.GetOptions{})
+	if err != nil {
+		return "", err
+	}
+	return jobAnswer(hasCondition(*job, batchv1.JobComplete)), nil
+}
+
+func jobAnswer(isComplete bool) string { return fmt.Sprint("complete=", isComplete) }
 
 func (r Row) jobs(ctx context.Context, c *harness.Cluster) ([]batchv1.Job, error) {
 	list, err := c.Client.BatchV1().Jobs(r.Namespace()).List(ctx, metav1.ListOptions{LabelSelector: "app=" + r.Name})

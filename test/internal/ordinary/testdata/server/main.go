@@ -13,13 +13,14 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
 var (
 	dataDir   = flag.String("data", "", "directory that stores the rows")
 	private   = flag.Bool("private", false, "refuse a data directory that other users can access")
-	delay     = flag.Duration("delay", 0, "time until the server listens")
+	delay     = flag.Duration("delay", 0, "time until the server listens, or the report is printed")
 	database  = flag.String("database", "", "host whose loss ends the process")
 	config    = flag.String("config", "", "file that is read once, and is part of the answer")
 	advertise = flag.String("advertise", "", "file that must hold the pod's IP")
@@ -29,6 +30,8 @@ var (
 	pidFile   = flag.String("pid", "", "file that holds the process ID")
 	heartbeat = flag.String("heartbeat", "", "file that is rewritten every two seconds")
 	standby   = flag.Bool("standby", false, "fail the readiness probe")
+	lease     = flag.String("lease", "", "Lease that is renewed every two seconds")
+	chroot    = flag.Duration("chroot-after", 0, "time after which the server needs the capability SYS_CHROOT")
 )
 
 // client resolves the name and connects for each request.
@@ -46,8 +49,11 @@ func main() {
 	case "await":
 		await(flag.Arg(1))
 	case "apply":
-		apply(flag.Arg(1), flag.Arg(2))
+		check(apply(flag.Arg(1), flag.Arg(2)))
+	case "initdb":
+		appendTo(filepath.Join(flag.Arg(1), "rows"), "")
 	case "report":
+		time.Sleep(*delay)
 		fmt.Println(read("/build"))
 	default:
 		check(fmt.Errorf("unknown subcommand %q", flag.Arg(0)))
@@ -102,7 +108,23 @@ func start() string {
 	if *database != "" {
 		go exitOnLoss(connect(*database))
 	}
+	if *lease != "" {
+		go every(2*time.Second, renewLease)
+	}
+	if *chroot > 0 {
+		time.AfterFunc(*chroot, func() { check(os.NewSyscallError("chroot", syscall.Chroot("/"))) })
+	}
 	return greeting
+}
+
+// renewLease ignores errors, so that the server outlives a restart of the API server.
+func renewLease() {
+	const object = `{"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": %q},
+		"spec": {"holderIdentity": "%s_1", "leaseDurationSeconds": 15, "renewTime": %q}}`
+	host, _ := os.Hostname()
+	path := "/apis/coordination.k8s.io/v1/namespaces/" + read(account+"namespace") + "/leases/" + *lease
+	now := time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")
+	_ = apply(path+"?fieldManager=server&force=true", fmt.Sprintf(object, *lease, host, now))
 }
 
 func installedBuild() string {
@@ -181,9 +203,10 @@ func await(url string) {
 	}
 }
 
+const account = "/var/run/secrets/kubernetes.io/serviceaccount/"
+
 // apply installs an object with a server-side apply, as a GitOps controller does.
-func apply(path, object string) {
-	const account = "/var/run/secrets/kubernetes.io/serviceaccount/"
+func apply(path, object string) error {
 	check(os.Setenv("SSL_CERT_FILE", account+"ca.crt"))
 	server := net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"))
 	request, err := http.NewRequest(http.MethodPatch, "https://"+server+path, strings.NewReader(object))
@@ -191,7 +214,7 @@ func apply(path, object string) {
 	request.Header.Set("Authorization", "Bearer "+read(account+"token"))
 	request.Header.Set("Content-Type", "application/apply-patch+yaml")
 	_, err = bodyOf(client.Do(request))
-	check(err)
+	return err
 }
 
 func get(url string) (string, error) { return bodyOf(client.Get(url)) }
