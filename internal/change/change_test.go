@@ -293,25 +293,37 @@ func TestPrepareRunsWithoutTheLock(t *testing.T) {
 }
 
 func TestADrainStopsAtTheBudgetOfABrokenWorkload(t *testing.T) {
-	clustertest.InBubble(t, "swap", func(t *testing.T) {
-		t.Helper()
-		kept, lost := clustertest.Pod("kept", "c-2", "Operator"), clustertest.Pod("lost", "c-1", "Operator")
-		lost.OwnerReferences = kept.OwnerReferences
-		kept.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-		lost.Status.Conditions = kept.Status.Conditions
-		c, _ := newCluster(t, clustertest.ThreeControlPlanes, kept, lost, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "x"}})
-		c.Budgets["kept"] = true
-		breakPod := func(_ context.Context, step string) {
-			lost.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Reason: corev1.PodReasonUnschedulable}}
-			if err := c.Client.Tracker().Update(apicall.Pods, lost, "x"); err != nil {
-				t.Errorf("before step %s: %v", step, err)
+	for _, test := range []struct {
+		name, reason string
+		wantTimeout  bool
+	}{
+		{name: "a lasting error", reason: corev1.PodReasonUnschedulable},
+		{name: "a silent hang", wantTimeout: true},
+	} {
+		clustertest.InBubble(t, test.name, func(t *testing.T) {
+			t.Helper()
+			kept, lost := clustertest.Pod("kept", "c-2", "Operator"), clustertest.Pod("lost", "c-1", "Operator")
+			lost.OwnerReferences = kept.OwnerReferences
+			kept.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+			lost.Status.Conditions = kept.Status.Conditions
+			c, _ := newCluster(t, clustertest.ThreeControlPlanes, kept, lost, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "x"}})
+			c.Budgets["kept"] = true
+			breakPod := func(_ context.Context, step string) {
+				lost.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodScheduled, Reason: test.reason}}
+				if err := c.Client.Tracker().Update(apicall.Pods, lost, "x"); err != nil {
+					t.Errorf("before step %s: %v", step, err)
+				}
 			}
-		}
 
-		verdict, err := roll(steps.OnStep(t.Context(), breakPod), c, optionsOf(changespec.Swap), nothing)
+			began := time.Now()
+			verdict, err := roll(steps.OnStep(t.Context(), breakPod), c, optionsOf(changespec.Swap), nothing)
 
-		if !errors.Is(err, drain.ErrReplicasDown) || len(verdict.Broken) != 1 {
-			t.Errorf("got the error %v and the verdict %+v, want %v and a broken workload", err, verdict, drain.ErrReplicasDown)
-		}
-	})
+			if !errors.Is(err, drain.ErrReplicasDown) || len(verdict.Broken) != 1 {
+				t.Errorf("got the error %v and the verdict %+v, want %v and a broken workload", err, verdict, drain.ErrReplicasDown)
+			}
+			if got := time.Since(began) >= time.Minute; got != test.wantTimeout {
+				t.Errorf("waited until the timeout on the fake clock: got %t, want %t", got, test.wantTimeout)
+			}
+		})
+	}
 }

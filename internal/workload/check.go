@@ -154,17 +154,18 @@ func (c *Check) RestartedAt(node string, at time.Time) {
 	c.judge.advance(at)
 }
 
-// IsBroken implements drain.Node.IsBroken.
+// IsBroken implements drain.Node.IsBroken. Once ctx has timed out, no evidence is needed.
 func (c *Check) IsBroken(ctx context.Context, pods []corev1.Pod) bool {
-	if c.err != nil {
-		return false
+	isOver := hasTimedOut(ctx)
+	if isOver {
+		ctx = context.WithoutCancel(ctx)
 	}
 	l, err := c.look(ctx)
-	if err != nil || !c.judge.isFinal(l) {
+	if err != nil || (!isOver && !c.judge.isFinal(l)) {
 		return false
 	}
 	return slices.ContainsFunc(l.standings, func(s standing) bool {
-		return s.isShort() && slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return l.refOf(&pod) == s.Ref })
+		return s.isDown() && slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return l.refOf(&pod) == s.Ref })
 	})
 }
 

@@ -176,6 +176,24 @@ func TestReadiness(t *testing.T) {
 			want: "web=broken", wantText: []string{"FailedCreate"}, wantWait: errorPatience,
 		},
 		{
+			name: "pods that the kubelet rejects",
+			after: func(f *fixture) {
+				f.pass(time.Second)
+				f.setPod("web", corev1.ContainerStatus{}, func(pod *corev1.Pod) {
+					pod.CreationTimestamp, pod.Status.Phase = ago(0), corev1.PodFailed
+				})
+			},
+			want: "web=broken", wantWait: errorPatience,
+		},
+		{
+			name: "a pod that failed long ago is not evidence",
+			after: func(f *fixture) {
+				f.setPod("web", corev1.ContainerStatus{}, func(pod *corev1.Pod) { pod.Status.Phase = corev1.PodFailed })
+				f.startAfter(time.Minute, "web")
+			},
+			want: "web=working", wantWait: time.Minute + DefaultWatch,
+		},
+		{
 			name: "a workload that the user deleted",
 			after: func(f *fixture) {
 				f.deletePod("web")

@@ -40,14 +40,17 @@ func (j *judge) isLost(s standing, now *State) bool {
 		mayRecover := func(pod *corev1.Pod) bool { return !j.hasFailed(pod, s.Ref, now) }
 		return len(s.young) == 0 && !slices.ContainsFunc(s.down, mayRecover)
 	}
-	if s.Kind == kindPod && !j.expected[s.Ref].IsStatic {
+	e := j.expected[s.Ref]
+	if s.Kind == kindPod && !e.IsStatic {
 		return true
 	}
 
-	hasRejectedPods := len(now.pods[s.Ref]) > len(now.Pods(s.Ref))
+	isRejected := func(pod *corev1.Pod) bool {
+		return pod.Status.Phase == corev1.PodFailed && lastStart(pod).After(e.Since)
+	}
 	last := now.lastEvent(func(about corev1.ObjectReference) bool { return now.workloadOf(about) == s.Ref })
-	hasError := hasRejectedPods || last.Type == corev1.EventTypeWarning
-	return hasError && j.hasLasted(j.expected[s.Ref].Since, now.at)
+	hasError := last.Type == corev1.EventTypeWarning || slices.ContainsFunc(now.pods[s.Ref], isRejected)
+	return hasError && j.hasLasted(e.Since, now.at)
 }
 
 func (j *judge) hasFailed(pod *corev1.Pod, ref Ref, now *State) bool {

@@ -13,13 +13,11 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
-// This file decides from a State which workloads are back. It has no side effects. docs/verdict.md states
-// the same rules.
-
-// DefaultWatch is how long a pod must keep working after a swap or an upgrade.
-const DefaultWatch = 10 * time.Second
+// This file decides from a State which workloads are back. docs/verdict.md states the same rules.
 
 const (
+	// DefaultWatch is how long a pod must keep working after a swap or an upgrade.
+	DefaultWatch = 10 * time.Second
 	// restartWatch applies after other commands, to a container that is Ready merely because it runs.
 	restartWatch = 5 * time.Second
 	// A container whose last run was shorter than shortRun may be in a crash loop.

@@ -52,6 +52,7 @@ func isDNS(namespace, pod string) bool {
 
 func (d *Node) drain(ctx context.Context, step status.Step) error {
 	var left, refused []string
+	var blocked []corev1.Pod
 	first, err := d.pods(ctx)
 	if err != nil {
 		return err
@@ -69,7 +70,7 @@ func (d *Node) drain(ctx context.Context, step status.Step) error {
 		}
 		if err == nil {
 			left, refused = xslices.Map(pods, PodName), nil
-			var blocked []corev1.Pod
+			blocked = nil
 			for _, p := range pods {
 				if p.DeletionTimestamp != nil {
 					continue
@@ -90,7 +91,7 @@ func (d *Node) drain(ctx context.Context, step status.Step) error {
 		}
 		if !wait.For(ctx, pollEvery) {
 			if len(refused) > 0 {
-				return d.undrainable(context.Cause(ctx), refused)
+				return cmp.Or(d.checkStuck(ctx, blocked), d.undrainable(context.Cause(ctx), refused))
 			}
 			return fmt.Errorf("%w: pods still on the node: %s", context.Cause(ctx), strings.Join(left, ", "))
 		}
@@ -176,12 +177,15 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 	if cluster.IsControlPlane(d.Machine) && len(d.controlPlanes()) == 1 {
 		step.Note("%s is the only control plane: the API will be unavailable until it is back", d.Machine.Name)
 	}
+
+	var blocked []corev1.Pod
 	for {
-		blocked, err := d.blocked(ctx)
+		found, err := d.blocked(ctx)
 		switch {
-		case err == nil && len(blocked) == 0:
+		case err == nil && len(found) == 0:
 			return nil
 		case err == nil:
+			blocked = found
 			step.Detail("waiting for the PodDisruptionBudget of " + PodName(blocked[0]))
 			if err := d.checkStuck(ctx, blocked); err != nil {
 				return err
@@ -190,7 +194,8 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 			return err
 		}
 		if !wait.For(ctx, pollEvery) {
-			return d.undrainable(errors.Join(context.Cause(ctx), err), xslices.Map(blocked, PodName))
+			timedOut := d.undrainable(errors.Join(context.Cause(ctx), err), xslices.Map(blocked, PodName))
+			return cmp.Or(d.checkStuck(ctx, blocked), timedOut)
 		}
 	}
 }
