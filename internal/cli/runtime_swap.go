@@ -76,8 +76,6 @@ func newRuntimeSwapCmd(a *app) *cobra.Command {
 				return command.UsageError(cmd, "--to is required and must be one of: %s", strings.Join(cri.Names(), ", "))
 			case opts.all == (len(opts.Nodes) > 0):
 				return command.UsageError(cmd, "specify either --node NODE or --all")
-			case opts.DryRun && opts.Check != "":
-				return command.UsageError(cmd, "--check cannot be used with --dry-run")
 			}
 			return runRuntimeSwap(cmd.Context(), a, opts)
 		},
@@ -133,6 +131,10 @@ func printRisks(a *app, opts *runtimeSwapOptions, planned []runtimeswap.Swapped,
 	if len(planned) == 0 {
 		return refusal
 	}
+	if opts.Check != "" {
+		a.Reporter().Note("a dry run does not run the check")
+	}
+
 	hasRisks := slices.ContainsFunc(planned, func(s runtimeswap.Swapped) bool { return len(s.Risks) > 0 })
 	if !hasRisks && refusal == nil {
 		a.Reporter().Note("no workload is known to break, but a dry run cannot tell which ones need the old defaults")

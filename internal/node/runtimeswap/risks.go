@@ -33,13 +33,15 @@ type move struct {
 	images   map[string]agentapi.Image
 	// shown has the versions to name in messages.
 	shown cri.Versions
+	// removed is empty unless the pod goes from containerd 1 to 2.
+	removed removals
 }
 
 func (m move) target() string { return cri.Text(m.to.Name, m.shown) }
 
 // riskRules return the reasons why a pod may not survive a swap.
 var riskRules = []func(move) []string{
-	hostPathRisks, socketRisks, logRisks, declaredVolumeRisks, lowPortRisks, featureRisks, digestRisks,
+	hostPathRisks, socketRisks, logRisks, declaredVolumeRisks, lowPortRisks, featureRisks, digestRisks, removalRisks,
 }
 
 func (v *survey) risksOn(s *swap) []Risk {
@@ -49,6 +51,9 @@ func (v *survey) risksOn(s *swap) []Risk {
 			continue
 		}
 		m := move{pod: subject.pod, from: s.from.runtime, to: s.to.runtime, images: v.images, shown: s.to.shown}
+		if s.entersContainerd2() {
+			m.removed = v.removed
+		}
 		for _, reason := range m.risks() {
 			risks = append(risks, Risk{subject.ref, reason})
 		}

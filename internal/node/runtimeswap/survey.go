@@ -21,7 +21,8 @@ type survey struct {
 	// images is keyed by fully qualified name. An image counts as pulled if any node pulled it.
 	images map[string]agentapi.Image
 	// nodes is keyed by node name.
-	nodes map[string]agentapi.RuntimeInfo
+	nodes   map[string]agentapi.RuntimeInfo
+	removed removals
 }
 
 // takeSurvey reads the workloads and the nodes, and sets what is known about each swap.
@@ -40,9 +41,14 @@ func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swa
 	}
 	v.inspectNodes(ctx, c.Env, xslices.Filter(nodes, cluster.IsRunning), names)
 	deprecations := xslices.ParallelMap(due, func(s *swap) []Deprecation { return s.readDeprecations(ctx) })
-
 	for i, s := range due {
 		s.deprecations = deprecations[i]
+	}
+	if v.removed, err = readRemovals(ctx, due); err != nil {
+		return nil, err
+	}
+
+	for _, s := range due {
 		s.risks = v.risksOn(s)
 		s.lostSettings = lostSettings(v.nodes[s.node.Machine.Name].Settings, s.from, s.to)
 	}
