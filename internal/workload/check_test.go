@@ -534,6 +534,15 @@ func TestRepeatedErrors(t *testing.T) {
 			want: "web=working", wantWarnings: 1, wantWait: DefaultWatch,
 		},
 		{
+			name: "a new one beside a pod that hangs until the timeout", before: withDatabase,
+			after: func(f *fixture) {
+				restartWeb(f)
+				f.logEverySecond("web", complaint, 400)
+				f.setPod("db", waiting("PodInitializing"))
+			},
+			want: "db=broken, web=working", wantWarnings: 1, wantWait: timeout + DefaultWatch + reconnection + slowInterval,
+		},
+		{
 			name: "one that was logged before", before: func(f *fixture) { f.log("web", complaint) }, after: complain,
 			want: "web=working", wantWait: DefaultWatch,
 		},

@@ -98,15 +98,14 @@ func (w *waiter) wait(ctx context.Context, timeout time.Duration) error {
 		w.last = l
 		pause := max(pollInterval, 2*time.Since(began)) // a big cluster or a measurement takes CPU time from the pods
 
-		isOver := time.Now().After(deadline)
-		isFinal := w.isFinal(l) || isOver
+		isFinal := w.isFinal(l) || time.Now().After(deadline)
 		switch {
 		case !isFinal && slices.ContainsFunc(l.standings, standing.isDown):
 			w.routed = time.Time{}
 		case w.routed.IsZero(): // meanwhile, young containers gain their uptime
 			w.awaitTraffic(ctx)
 		}
-		if isFinal && w.readComplaints(ctx) || isOver {
+		if isFinal && w.readComplaints(ctx) {
 			return nil
 		}
 		if isFinal {
