@@ -54,16 +54,18 @@ type interlude struct {
 }
 
 var interludes = []interlude{
-	{name: "a reset", do: resetOrRefuse},
+	{name: "a reset", do: reset},
 	{name: "kubectl uncordon", do: uncordonAll},
 	{name: "nothing", do: func(context.Context, *harness.Cluster) {}},
 }
 
-func resetOrRefuse(ctx context.Context, c *harness.Cluster) {
+// reset may fail, because it keeps the new software, on which a pod of the checkpoint crashes.
+func reset(ctx context.Context, c *harness.Cluster) {
 	GinkgoHelper()
 	r := c.Run(ctx, "reset", "--cluster", c.Name)
 	GinkgoWriter.Print(r.Stderr)
-	Expect(r).To(Or(HaveField("Code", 0), refuse("a reset cannot undo upgrades")), r.String())
+	crashes := And(HaveField("Code", 1), HaveField("Stderr", MatchRegexp(`pod default/breaking-\S+ keeps crashing`)))
+	Expect(r).To(Or(HaveField("Code", 0), crashes, refuse("a reset cannot undo upgrades")), r.String())
 }
 
 // uncordonAll may fail, because the only API server may be down.
