@@ -53,8 +53,6 @@ type Cluster struct {
 	Workloads *workload.Check
 	// Disturbed is true once the command may have stopped pods, which the nodes' history must not blame.
 	Disturbed bool
-	// Recovered lists the nodes that an earlier command has changed without reaching its verdict.
-	Recovered []*NodeChange
 
 	hasBegun bool
 	record   record
@@ -128,6 +126,9 @@ func (c *Cluster) Reread(ctx context.Context) (err error) {
 	c.Machines, err = cluster.Existing(ctx, c.Provider, c.Cluster)
 	return err
 }
+
+// Recovered returns the nodes that killed swaps and upgrades have changed since the last verdict. It needs Begin.
+func (c *Cluster) Recovered() []*NodeChange { return c.stored.Nodes }
 
 // Nodes returns the machines that are Kubernetes nodes.
 func (c *Cluster) Nodes() []provider.Node {

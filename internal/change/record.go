@@ -42,7 +42,11 @@ type baseline struct {
 type storedBaseline struct {
 	header
 	baseline
+	// Nodes lists the nodes that killed commands have changed since the last verdict.
+	Nodes []*NodeChange `json:"nodes,omitempty"`
 }
+
+func (s storedBaseline) isEmpty() bool { return len(s.Workloads)+len(s.Nodes) == 0 && s.Check == "" }
 
 // NodeState is how far the turn of a node has come.
 type NodeState string
@@ -153,13 +157,24 @@ func (c *Cluster) readBaseline(ctx context.Context) (err error) {
 }
 
 // leaveBaseline stores a baseline for the next swap or upgrade.
-func (c *Cluster) leaveBaseline(ctx context.Context, b baseline) error {
-	isEmpty := func(b baseline) bool { return len(b.Workloads) == 0 && b.Check == "" }
-	if isEmpty(b) && isEmpty(c.stored.baseline) {
+func (c *Cluster) leaveBaseline(ctx context.Context, b baseline, nodes []*NodeChange) error {
+	next := storedBaseline{header: c.stored.next(), baseline: b, Nodes: nodes}
+	if next.isEmpty() && c.stored.isEmpty() {
 		return nil
 	}
-	c.stored = storedBaseline{header: c.stored.next(), baseline: b}
+	c.stored = next
 	return c.write(ctx, baselineFile, c.stored)
+}
+
+// doneNodes leaves out the details, which only a recovery needs.
+func (r record) doneNodes() []*NodeChange {
+	var done []*NodeChange
+	for _, n := range r.Nodes {
+		if n.State == Done {
+			done = append(done, &NodeChange{Name: n.Name, Command: n.Command, State: Done, From: n.From, To: n.To})
+		}
+	}
+	return done
 }
 
 // closeRecord ends the record of this command. verdict is nil if the command has failed.
@@ -167,9 +182,9 @@ func (c *Cluster) closeRecord(ctx context.Context, verdict *workload.Verdict) er
 	var err error
 	switch isJudged := verdict != nil && verdict.All != nil; {
 	case c.Kind.Trial && isJudged:
-		err = c.leaveBaseline(ctx, baseline{Baseline: c.Workloads.Unconfirmed(verdict)})
+		err = c.leaveBaseline(ctx, baseline{Baseline: c.Workloads.Unconfirmed(verdict)}, nil)
 	case c.Kind.Trial && c.ownsRecord:
-		err = c.leaveUnjudged(ctx, c.currentBaseline())
+		err = c.leaveUnjudged(ctx, c.currentBaseline(), nil)
 	}
 	if err != nil || !c.ownsRecord {
 		return err
@@ -178,12 +193,12 @@ func (c *Cluster) closeRecord(ctx context.Context, verdict *workload.Verdict) er
 }
 
 // leaveUnjudged hands on the baseline of a trial that has no verdict.
-func (c *Cluster) leaveUnjudged(ctx context.Context, b baseline) error {
+func (c *Cluster) leaveUnjudged(ctx context.Context, b baseline, recovered []*NodeChange) error {
 	if len(b.Workloads) == 0 { // they could not be read, so an earlier baseline is better
 		b.Baseline = c.stored.Baseline
 	}
-	if !slices.ContainsFunc(c.record.Nodes, func(n *NodeChange) bool { return n.State == Done }) {
+	if len(c.record.doneNodes()) == 0 {
 		b.Check = c.stored.Check // the test can still run on the old software
 	}
-	return c.leaveBaseline(ctx, b)
+	return c.leaveBaseline(ctx, b, slices.Concat(c.stored.Nodes, recovered))
 }

@@ -92,19 +92,29 @@ func (c *Cluster) Recover(ctx context.Context) error {
 	if err := c.recoverNodes(ctx); err != nil {
 		return err
 	}
-	c.Recovered = append(c.Recovered, xslices.Filter(c.record.Nodes, func(n *NodeChange) bool { return n.State == Done })...)
 
-	if changespec.Named(c.record.Command).Trial {
-		if err := c.readBaseline(ctx); err != nil {
-			return err
-		}
-		if err := c.leaveUnjudged(ctx, c.record.Baseline); err != nil {
-			return err
-		}
-	} else if c.keepsBaseline() {
+	if err := c.handOver(ctx); err != nil {
+		return err
+	}
+	if c.keepsBaseline() {
 		return nil
 	}
 	return c.deleteRecord(ctx)
+}
+
+// handOver stores what the next swap or upgrade needs of the record.
+func (c *Cluster) handOver(ctx context.Context) error {
+	if err := c.readBaseline(ctx); err != nil {
+		return err
+	}
+	done := c.record.doneNodes()
+	switch {
+	case changespec.Named(c.record.Command).Trial:
+		return c.leaveUnjudged(ctx, c.record.Baseline, done)
+	case len(done) > 0: // a failed command has left its baseline already
+		return c.leaveBaseline(ctx, c.stored.baseline, slices.Concat(c.stored.Nodes, done))
+	}
+	return nil
 }
 
 // keepsBaseline reports whether the record's baseline is for this command, or for a start that is still to come.
@@ -112,7 +122,7 @@ func (c *Cluster) keepsBaseline() bool {
 	if c.record.Command == changespec.Stop.Name {
 		return c.Kind.Recovers == changespec.AfterStart || !c.isAllRunning()
 	}
-	return c.record.Command == c.Kind.Name
+	return c.record.Command == c.Kind.Name && !c.Kind.Trial
 }
 
 func (c *Cluster) recoverNodes(ctx context.Context) error {

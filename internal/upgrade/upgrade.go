@@ -113,7 +113,7 @@ func (r *run) upgradeAll(ctx context.Context, c *change.Cluster) error {
 	turns := xslices.Map(nodes, func(n *node) change.Turn[*nodeupgrade.Node] { return n.turn(c.Machines) })
 	took, err := change.Roll(ctx, c, turns)
 	for i, duration := range took {
-		r.done = append(r.done, nodes[i].result(c.Recovered, duration))
+		r.done = append(r.done, nodes[i].result(c.Recovered(), duration))
 	}
 	return err
 }

@@ -184,6 +184,7 @@ func TestARepeatedSwapReportsTheNodesOfTheKilledOne(t *testing.T) {
 		t.Helper()
 		m := newMigration(t)
 		m.killAt("verdict")
+		m.must(change.Recover(t.Context(), m.Env, changespec.Reset, "c"))
 
 		done, err := m.swap(t.Context(), Options{Runtime: cri.Containerd})
 		if err != nil {

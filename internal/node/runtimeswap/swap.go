@@ -228,12 +228,13 @@ func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
 	if err := checkSwaps(ctx, r.swaps); err != nil {
 		return err
 	}
-	r.recovered = xslices.Filter(c.Recovered, func(n *change.NodeChange) bool { return n.Command == c.Kind.Name })
 
 	due := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string { return s.node.Machine.Name })
 	if err := c.Begin(ctx, due...); err != nil {
 		return err
 	}
+	r.recovered = xslices.Filter(c.Recovered(), func(n *change.NodeChange) bool { return n.Command == c.Kind.Name })
+
 	if err := installRuntime(ctx, c.Env, r.swaps, r.donors, time.Duration(len(r.swaps))*c.Timeout); err != nil {
 		return err
 	}
