@@ -12,7 +12,9 @@ import (
 	"github.com/kluster-project/kluster/internal/change"
 	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/checkpoint"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/testing/clustertest"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -68,8 +70,26 @@ func TestCommandsRecoverFromAKilledSwap(t *testing.T) {
 	}
 }
 
+// addFacts adds a machine with the label that a reset needs.
+func addFacts(t *testing.T, c *clustertest.Cluster) {
+	t.Helper()
+	facts, err := cluster.Facts{Kubernetes: "v1.36.3"}.Label()
+	if err != nil {
+		t.Fatal(err)
+	}
+	labels := map[string]string{
+		nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleWorker), nodespec.LabelSpec: facts,
+		nodespec.LabelProtocol: fmt.Sprint(nodespec.Protocol),
+	}
+	n, err := c.CreateNode(t.Context(), provider.NodeSpec{Name: "c-4", Image: clustertest.Image, Labels: labels})
+	if err := errors.Join(err, c.StartNode(t.Context(), n.ID)); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestAResetRecoversFromAKilledSwap(t *testing.T) {
 	c := halfSwapped(t)
+	addFacts(t, c)
 	others := c.Fake.Handle
 	c.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		if slices.Contains(cmd.Args, "fault") {
@@ -85,6 +105,7 @@ func TestAResetRecoversFromAKilledSwap(t *testing.T) {
 
 func TestAPoolRefusesAClusterWithARecord(t *testing.T) {
 	c := halfSwapped(t)
+	addFacts(t, c)
 
 	_, err := checkpoint.Recycle(t.Context(), c.Env, checkpoint.ResetOptions{Cluster: "c"})
 

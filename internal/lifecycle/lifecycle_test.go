@@ -70,6 +70,10 @@ func newLiving(t *testing.T, nodes map[string]nodespec.Role) *living {
 				return 0
 			}
 			l.boot(n.Name)
+		case "kluster-node":
+			if cmd.Args[len(cmd.Args)-1] == "restore" { // it starts the kubelet, which also reports a second later
+				defer l.boot(n.Name)
+			}
 		}
 		return inner(ctx, n, cmd)
 	}

@@ -99,13 +99,9 @@ func (s *Cluster) AddNode(t *testing.T, name string, role nodespec.Role, image n
 	if err != nil {
 		t.Fatal(err)
 	}
-	facts, err := cluster.Facts{Kubernetes: image.Kubernetes, Runtime: cri.Containerd}.Label()
-	if err != nil {
-		t.Fatal(err)
-	}
 	spec := provider.NodeSpec{Name: name, Image: Image, Restart: true, Labels: map[string]string{
 		nodespec.LabelCluster: "c", nodespec.LabelRole: string(role), nodespec.LabelManifest: string(manifest),
-		nodespec.LabelProtocol: fmt.Sprint(nodespec.Protocol), nodespec.LabelSpec: facts,
+		nodespec.LabelProtocol: fmt.Sprint(nodespec.Protocol),
 	}}
 	if role == nodespec.RoleLoadBalancer {
 		spec.Ports = []provider.Port{{NodePort: nodespec.APIPort, HostPort: 40000, Protocol: "tcp"}}
