@@ -159,7 +159,7 @@ upstream: ## test upstream's downloads, Calico and Kata; fails if anything is co
 	KLUSTER=$(KLUSTER) hack/upstream.sh
 
 .PHONY: vm
-vm: build $(QUICKGO) ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user privileged desktop ha leases docs newest arm64 rootless userns pods podman podman-rootless podman-features')
+vm: build $(QUICKGO) ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user privileged desktop ha leases docs newest migration arm64 rootless userns pods podman podman-rootless podman-features')
 	$(ENGINE)
 	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs /bin/busybox=busybox-static
 	KLUSTER=$(KLUSTER) $(QUICKGO) hack/vm/vm.sh $(VM)

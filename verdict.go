@@ -17,6 +17,8 @@ type Verdict struct {
 	NothingTested bool
 	// Warnings describes workloads that are not broken, but behave differently.
 	Warnings []WorkloadNote
+	// NotChecked lists what a swap could not find out, such as a pull from a registry that is down.
+	NotChecked []WorkloadNote
 	// Check is the result of [SwapOptions.Check] after the swap, or nil if it did not run.
 	Check *CheckResult
 	// LostImages names the images that could not be copied to the new runtime.
@@ -33,7 +35,7 @@ type BrokenWorkload struct {
 	Kind, Namespace, Name string
 	// Cause describes the problem, and Line is the log line that best explains it.
 	Cause, Line string
-	// Changes lists what differs on the new runtime, such as capabilities and sysctls.
+	// Changes lists the losses that can explain the problem, such as capabilities and sysctls.
 	Changes []string
 }
 
@@ -81,6 +83,9 @@ func verdictOf(v *workload.Verdict) Verdict {
 	}
 	for _, w := range v.Warnings {
 		verdict.Warnings = append(verdict.Warnings, noteOf(w.Ref, w.Text, w.Line))
+	}
+	for _, w := range v.NotChecked {
+		verdict.NotChecked = append(verdict.NotChecked, noteOf(w.Ref, w.Text, w.Line))
 	}
 	return verdict
 }

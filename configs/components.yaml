@@ -3,6 +3,7 @@
 # Placeholders:
 #   {version}         the version of the component's graph
 #   {number}          {version} without the "v"
+#   {short}           {number} without a final ".0"
 #   {major}, {minor}  the first two parts of {version}
 #   {kubernetes}      the Kubernetes version
 #   {arch}, {uname}   the architecture, as Go and the kernel name it
@@ -256,8 +257,9 @@ components:
 - {name: pinns, graph: cri-o, c: pinns/src/, release: cri-o, target: /usr/local/bin/pinns, layer: cri-o, shared: true, runtimes: [cri-o]}
 - {name: conmon, root: conmon, extract: usr/bin/conmon, target: /usr/bin/conmon, layer: conmon, shared: true, runtimes: [cri-o]}
 - {name: libglib, root: conmon, extract: "usr/lib/{triplet}/libglib-2.0.so.0", target: "/usr/lib/{triplet}/libglib-2.0.so.0", layer: conmon, shared: true, runtimes: [cri-o]}
-- {name: crun, root: crun, extract: usr/bin/crun, target: /usr/bin/crun, layer: crun}
-- {name: libyajl, root: crun, extract: "usr/lib/{triplet}/libyajl.so.2", target: "/usr/lib/{triplet}/libyajl.so.2", layer: crun}
+# A source build has Debian's crun, because crun cannot be compiled from a Go module.
+- {name: crun, release: crun, root: crun, extract: usr/bin/crun, target: /usr/bin/crun, layer: crun, shared: true}
+- {name: libyajl, root: crun, extract: "usr/lib/{triplet}/libyajl.so.2", target: "/usr/lib/{triplet}/libyajl.so.2", layer: crun, shared: true}
 # Debian 13's nft, and the libraries that the node lacks or has in older versions. /usr/sbin/nft runs it.
 - &nft {name: nft, root: nftables, extract: usr/sbin/nft, target: /usr/local/lib/nft/nft, layer: nftables}
 - {<<: *nft, name: nft-loader, extract: usr/bin/ld.so, target: /usr/local/lib/nft/ld.so}

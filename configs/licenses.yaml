@@ -11,8 +11,9 @@
   images: [registry.k8s.io/kube-*, registry.k8s.io/pause, registry.k8s.io/e2e-test-images/*]}
 - {license: Apache-2.0, source: "https://github.com/etcd-io/etcd", names: [etcd, etcd-tools], images: [registry.k8s.io/etcd]}
 - {license: Apache-2.0, source: "https://github.com/coredns/coredns", names: [coredns], images: [registry.k8s.io/coredns/coredns]}
-- {license: Apache-2.0, source: "https://github.com/containerd/containerd", names: [containerd]}
+- {license: Apache-2.0, source: "https://github.com/containerd/containerd", names: [containerd, containerd-shim, containerd-shim-runc-v1]}
 - {license: Apache-2.0, source: "https://github.com/opencontainers/runc", names: [runc]}
+- {license: GPL-2.0-or-later AND LGPL-2.1-or-later, source: "https://github.com/containers/crun", names: [crun]}
 - {license: Apache-2.0, source: "https://github.com/containernetworking/plugins", names: [cni-plugins]}
 - {license: Apache-2.0, source: "https://github.com/kubernetes-sigs/cri-tools", names: [cri-tools]}
 - {license: Apache-2.0, source: "https://github.com/moby/moby", names: [dockerd, docker-proxy]}

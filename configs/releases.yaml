@@ -16,8 +16,9 @@
 # - Docker, cri-dockerd: minikube, the hash files in deploy/iso/minikube-iso/arch/*/package.
 # - CRI-O, cri-dockerd v0.3: kubespray, as above.
 # - distribution: the Dockerfile of the official registry image.
-# - container images, containerd, runc, and etcd v3.7, which kubespray lacks: any two unrelated
-#   projects that pin the same tag or file to the same checksum.
+# - crun up to v1.17: kubespray, as above.
+# - container images, containerd, runc, later versions of crun, and etcd v3.7, which kubespray lacks:
+#   any two unrelated projects that pin the same tag or file to the same checksum.
 releases:
 - name: kubernetes
   required: true # compiling it takes longer than everything else
@@ -274,6 +275,18 @@ releases:
     v1.1.2/arm64: 6ebd968d46d00a3886e9a0cae2e0a7b399e110cf5d7b26e63ce23c1d81ea10ef
     v1.1.0/amd64: ab1c67fbcbdddbe481e48a55cf0ef9a86b38b166b5079e0010737fd87d7454bb
     v1.1.0/arm64: 9ec8e68feabc4e7083a4cfa45ebe4d529467391e0b03ee7de7ddda5770b05e68
+- name: crun
+  version: v1.29.1
+  url: https://github.com/containers/crun/releases/download/{short}/crun-{short}-linux-{arch}
+  sha256:
+    v1.29.1/amd64: 0a5ea25cafe618bbfbf1c747871155063619f18025ccdd8ad648c97633f35d57
+    v1.29.1/arm64: 1ea99c6fc7a8e17a4a1d666df09cccb0769a4db0aa738cf38c967a777a731b1d
+    v1.28.0/amd64: 2aa6b7024a9c9f153895c0d11ae233d3758f54844011c3a039e3e89048d01d42
+    v1.28.0/arm64: cc1e8ec89aef1422e0741be196f9ed099e2e09d2f48f30f27cd44a22ef1f0342
+    v1.17.0/amd64: e9512a3e034e781b2396d068fd24eafcd5788e410403da886df9dc8871d504a5
+    v1.17.0/arm64: 3049017b99208f5ecd15c1366f47a77dace87f42dccf317ad40a07f1a867518c
+    v1.16.1/amd64: 7b6f1791fb9b2c49ec959b9384b3c4e2ec8c69945fd5292a179d23eb62422eb3
+    v1.16.1/arm64: 973817340e6da12c90c751b011c797396940cca965cefa74557bd1c0939f4042
 - name: cni-plugins
   url: https://github.com/containernetworking/plugins/releases/download/{version}/cni-plugins-linux-{arch}-{version}.tgz
   member: "{name}"

@@ -3,6 +3,7 @@
 # newest first. Other releases are downloaded if they can be verified; see releases.yaml.
 # internal/kube/cri/series.go says how the versions differ.
 #   followsKubernetes  makes the version with Kubernetes' minor version the default for downloads
+#   debian             is the version of a source build, for a product without a graph; its release has the default
 #   source             can be compiled; "go run ./node-image/modgen" pins its modules
 #   module             replaces the graph's module path
 #   stamp              adds to the graph's linker values
@@ -39,3 +40,10 @@ runtimes:
   - {version: v1.2.9, source: true, stamp: &runc-stamp {main.version: "{number}"}}
   - {version: v1.2.6, source: true, stamp: *runc-stamp}
   - {version: v1.1.15, source: true, stamp: *runc-stamp}
+- name: crun
+  debian: v1.8.1
+  versions:
+  - {version: v1.28.0}
+  - {version: v1.17.0}
+  - {version: v1.16.1}
+  - {version: v1.8.1}

@@ -9,9 +9,10 @@ import (
 	"strings"
 )
 
-//go:embed base/encode base/failure base/host base/limit base/suggest base/wait base/xslices
+//go:embed base/encode base/failure base/host base/limit base/suggest base/tomlkeys base/wait base/xslices
 //go:embed cluster/agentapi cluster/nodespec fault/faultspec
-//go:embed kube/cri kube/loadbalancer kube/pki load/imagestream load/splice logs/history nodeagent
+//go:embed kube/containerdconf kube/cri kube/loadbalancer kube/pki kube/pullsecret
+//go:embed load/imagestream load/splice logs/history nodeagent
 var source embed.FS
 
 // NodeSource returns the source files of kluster-node, keyed by their path in the module.

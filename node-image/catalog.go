@@ -92,9 +92,12 @@ var RuntimeLayers = []string{"runc", "containerd", "docker", "cri-o"}
 // Unlike RuntimeLayers, they are not needed to preload images.
 var HelperLayers = []string{"nftables", "conmon", "crun", "runsc", "kata"}
 
-// ProgramLayers lists the node image layers that come after the preloaded images. The layers that
-// change most often come last.
+// ProgramLayers lists the node image layers that hold all other binaries.
 var ProgramLayers = []string{"manifests", "cni", "crictl", "registry", "nginx", "keepalived", "kubeadm", "kubelet"}
+
+// CommonLayers lists those of HelperLayers and ProgramLayers that do not depend on the runtimes. They come
+// first, because a container engine shares only the layers below the first difference between two images.
+var CommonLayers = []string{"nftables", "manifests", "cni", "crictl", "kubeadm", "kubelet"}
 
 // BuilderRoot names the root file system that has a C compiler.
 const BuilderRoot = "builder"

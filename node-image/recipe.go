@@ -20,8 +20,10 @@ type Spec struct {
 	// Conformance, if true, also preloads the images that the Kubernetes conformance tests use.
 	Conformance bool
 	// Extra lists optional layers to include; see Component.OnDemand. It may also choose a version of
-	// runc, as in "runc@1.2".
+	// runc or crun, as in "runc@1.2".
 	Extra []string
+	// OnlyFolders, if set, limits the image to the layers of these ProgramFolders. It cannot run as a node.
+	OnlyFolders []string
 	// Source selects where the binaries and images come from: SourceModules (the default),
 	// SourceRelease or SourceAuto.
 	Source string
@@ -62,7 +64,7 @@ const (
 
 // format is the version of the image format. Increment it whenever a change makes the same inputs
 // produce a different image.
-const format = 4
+const format = 5
 
 // Recipe lists the exact inputs of a node image build. A hash of its JSON identifies the image.
 type Recipe struct {
@@ -79,6 +81,8 @@ type Recipe struct {
 	Images         []ContainerImage
 	UserImages     []UserImage `json:",omitempty"`
 	RootFS         string      // digest of the embedded files
+	// IsPartial is true if Spec.OnlyFolders was set.
+	IsPartial bool `json:",omitempty"`
 	// AskKubeadm is true if the Kubernetes version is not in the version table. The build then asks
 	// kubeadm which etcd, CoreDNS and pause images to use. See WithImages.
 	AskKubeadm bool `json:",omitempty"`

@@ -35,6 +35,9 @@ func ResolveFrom(ctx context.Context, c *Catalog, spec Spec, env Env) (*Recipe, 
 		return nil, err
 	}
 	x.R.Runtimes = x.Spec.Runtimes
+	if len(spec.OnlyFolders) > 0 {
+		return x.resolveFolders()
+	}
 	for _, name := range x.R.Runtimes {
 		x.R.Steps[StoreStep(name)] = storeEstimate
 	}
@@ -53,6 +56,19 @@ func ResolveFrom(ctx context.Context, c *Catalog, spec Spec, env Env) (*Recipe, 
 	}
 	x.R.RootFS = rootfsDigest()
 	x.R.AskKubeadm = x.K.Like != "" && x.tree == nil
+	x.R.Seal()
+	return x.R, nil
+}
+
+// resolveFolders resolves an image that has only the binaries in Spec.OnlyFolders.
+func (x *Resolver) resolveFolders() (*Recipe, error) {
+	x.use(func(comp Component) bool {
+		return x.onNode(comp) && slices.Contains(x.Spec.OnlyFolders, ProgramFolder(comp.Layer))
+	})
+	if err := x.Pin(); err != nil {
+		return nil, err
+	}
+	x.R.IsPartial = true
 	x.R.Seal()
 	return x.R, nil
 }
@@ -204,7 +220,8 @@ func (x *Resolver) Expand(s, name, version string) string {
 		parts[1] += "+" // Kubernetes uses "+" to mark a build between releases
 	}
 	out := strings.NewReplacer("{os}", cmp.Or(x.Spec.OS, "linux"), "{exe}", Exe(x.Spec.OS), "{channel}", channel(x.K.Version),
-		"{uname}", strings.TrimSuffix(triplets[x.Spec.Arch], "-linux-gnu"), "{version}", version, "{number}", number, "{major}", parts[0], "{minor}", parts[1],
+		"{uname}", strings.TrimSuffix(triplets[x.Spec.Arch], "-linux-gnu"), "{version}", version, "{number}", number,
+		"{short}", strings.TrimSuffix(number, ".0"), "{major}", parts[0], "{minor}", parts[1],
 		"{kubernetes}", imageTag(x.K.Version), "{arch}", x.Spec.Arch, "{name}", name, "{triplet}", triplets[x.Spec.Arch],
 		"{commit}", cmp.Or(x.tree.commitID(), x.K.Commit), "{state}", x.tree.treeState()).Replace(s)
 	return versionOf.ReplaceAllStringFunc(out, func(m string) string {
@@ -252,7 +269,7 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	if slices.Contains(x.K.Without, g.Name) && !x.fromTree(&g) {
 		return GraphInput{}, &SpecError{FieldKubernetes, fmt.Sprintf("%s cannot be built for %s", g.Name, x.K.Version)}
 	}
-	if err := x.checkCompilable(g); err != nil {
+	if err := x.checkCompilable(g.Product, g.Version); err != nil {
 		return GraphInput{}, err
 	}
 	version := x.C.VersionOf(g.Name, x.K)

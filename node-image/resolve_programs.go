@@ -29,6 +29,11 @@ func (x *Resolver) program(comp Component) (Program, error) {
 	case comp.Member != "" || x.Published(comp):
 		return p, x.release(&p, comp)
 	case comp.Extract != "":
+		if chosen := x.R.ChosenVersions[comp.Release]; chosen != "" {
+			if err := x.checkCompilable(comp.Release, chosen); err != nil {
+				return p, err
+			}
+		}
 		p.Kind, p.Source, p.Version, p.Root, p.File = KindDebian, "debian", "", comp.Root, x.Expand(comp.Extract, comp.Name, "")
 		p.Target = x.Expand(comp.Target, comp.Name, "")
 	case comp.Own != "":

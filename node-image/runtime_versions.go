@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -12,12 +13,14 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
-// RuntimeProduct is an entry of runtimes.yaml. Its name is also that of a graph and of a release.
+// RuntimeProduct is an entry of runtimes.yaml. Its name is also that of a release, and usually of a graph.
 type RuntimeProduct struct {
 	Name string `yaml:"name"`
 	// FollowsKubernetes is true if the product's minor version should match that of Kubernetes.
-	FollowsKubernetes bool             `yaml:"followsKubernetes"`
-	Versions          []RuntimeVersion `yaml:"versions"`
+	FollowsKubernetes bool `yaml:"followsKubernetes"`
+	// Debian is set for a product without a graph. It is the version that a source build takes from Debian.
+	Debian   string           `yaml:"debian"`
+	Versions []RuntimeVersion `yaml:"versions"`
 }
 
 // RuntimeVersion is a known version of a product other than the default.
@@ -35,7 +38,10 @@ type RuntimeVersion struct {
 func (c *Catalog) KnownRuntimes() cri.KnownVersions {
 	known := cri.KnownVersions{}
 	for _, product := range c.Runtimes {
-		known[product.Name] = []string{c.Graph(product.Name).Version}
+		known[product.Name] = []string{c.sourceVersion(product.Name)}
+		if product.Debian != "" {
+			known[product.Name] = []string{c.Release(product.Name).Version}
+		}
 		for _, v := range product.Versions {
 			known[product.Name] = append(known[product.Name], v.Version)
 		}
@@ -45,13 +51,21 @@ func (c *Catalog) KnownRuntimes() cri.KnownVersions {
 
 // CompilableVersions returns the versions of a product that can be compiled, the default first.
 func (c *Catalog) CompilableVersions(product string) []string {
-	versions := []string{c.Graph(product).Version}
+	versions := []string{c.sourceVersion(product)}
 	for _, v := range c.runtimeProduct(product).Versions {
 		if v.Source {
 			versions = append(versions, v.Version)
 		}
 	}
 	return versions
+}
+
+// sourceVersion returns the default version of a product in a source build.
+func (c *Catalog) sourceVersion(product string) string {
+	if debian := c.runtimeProduct(product).Debian; debian != "" {
+		return debian
+	}
+	return c.Graph(product).Version
 }
 
 func (c *Catalog) runtimeProduct(name string) *RuntimeProduct {
@@ -66,7 +80,7 @@ func (c *Catalog) AtVersion(product, version string) *Catalog {
 	other.Release(product).Version = version
 
 	base := c.Graph(product)
-	if version == base.Version {
+	if base == nil || version == base.Version {
 		return &other
 	}
 	var row RuntimeVersion // empty for an unlisted version
@@ -85,12 +99,27 @@ func (c *Catalog) AtVersion(product, version string) *Catalog {
 	maps.Copy(graph.Stamp, row.Stamp)
 	other.Graphs = append(other.Graphs, graph)
 
+	other.Components = append(other.Components, c.extraComponents(product, version)...)
 	for i, comp := range other.Components {
 		if comp.Graph == product && comp.Own == "" {
 			other.Components[i].Graph, other.Components[i].Package = graph.Name, move.Replace(comp.Package)
 		}
 	}
 	return &other
+}
+
+// extraComponents returns the binaries that only some versions of a product have. They are next to its main
+// binary: in the source, in the release and in the node.
+func (c *Catalog) extraComponents(product, version string) []Component {
+	var extra []Component
+	for _, name := range (cri.Versions{product: version}).ExtraBinaries(product) {
+		comp := *c.Component(product)
+		comp.Name = name
+		comp.Package = path.Join(path.Dir(comp.Package), name)
+		comp.Target = path.Join(path.Dir(comp.Target), name)
+		extra = append(extra, comp)
+	}
+	return extra
 }
 
 // chooseRuntimes replaces the spec's runtimes with their bare names, in a fixed order, and gives the
@@ -131,7 +160,7 @@ func (x *Resolver) catalogVersion(product string) string {
 	if release := x.C.Release(product); x.downloads() && release.Version != "" {
 		return release.Version
 	}
-	return x.C.Graph(product).Version
+	return x.C.sourceVersion(product)
 }
 
 // defaultVersion returns the version of a product for a spec that does not choose one.
@@ -147,19 +176,19 @@ func (x *Resolver) defaultVersion(product RuntimeProduct) string {
 	return x.catalogVersion(product.Name)
 }
 
-// checkCompilable returns an error if a graph is for a version whose modules are not pinned.
-func (x *Resolver) checkCompilable(g Graph) error {
-	if g.Product == "" || slices.Contains(x.C.CompilableVersions(g.Product), g.Version) {
+// checkCompilable returns an error if a source build cannot provide a version of a product. An empty product
+// stands for a default version.
+func (x *Resolver) checkCompilable(product, version string) error {
+	if product == "" || slices.Contains(x.C.CompilableVersions(product), version) {
 		return nil
 	}
 
-	release := x.C.Release(g.Product)
-	url := x.Expand(release.URL, "", g.Version)
+	url := x.Expand(x.C.Release(product).URL, "", version)
 	if x.downloads() && !slices.Contains(x.Spec.Unavailable, url) {
 		return &SpecError{"runtime", fmt.Sprintf(
 			"cannot verify %s %s, because upstream publishes no checksum: add the sha256 of %s to the file in KLUSTER_PINS",
-			g.Product, g.Version, url)}
+			product, version, url)}
 	}
 	return &SpecError{"runtime", fmt.Sprintf("%s %s can be downloaded but not compiled; these versions can be compiled: %s",
-		g.Product, g.Version, strings.Join(x.C.CompilableVersions(g.Product), ", "))}
+		product, version, strings.Join(x.C.CompilableVersions(product), ", "))}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 )
 
@@ -52,6 +53,10 @@ func TestSourceOfAChosenVersion(t *testing.T) {
 			name: "the default's minor version", spec: specWith(SourceRelease, "containerd@2.4", ""),
 			binary: "containerd", want: "(sha256 pinned)", wantIsDefault: true,
 		},
+		{name: "the old shims", spec: specWith(SourceRelease, "containerd@1.7", ""), binary: "containerd-shim-runc-v1", want: "containerd-1.7.36-linux"},
+		{name: "a current crun", spec: specWith(SourceRelease, "", ""), binary: "crun", want: "/1.29.1/crun-1.29.1-linux-amd64", wantIsDefault: true},
+		{name: "crun without a patch number", spec: specWith(SourceRelease, "", "crun@1.28"), binary: "crun", want: "/1.28/crun-1.28-linux-amd64"},
+		{name: "Debian's crun", spec: specWith(SourceRelease, "", "crun@1.8"), binary: "crun", want: "debian"},
 		{name: "CRI-O follows Kubernetes", spec: olderKubernetes, binary: "crio", want: crioURL + "v1.35.6", wantIsDefault: true},
 		{name: "unless that release is unavailable", spec: unavailable, binary: "crio", want: crioURL + "v1.36.1", wantIsDefault: true},
 		{name: "or kluster compiles", spec: specWith(SourceModules, "cri-o", ""), binary: "crio", want: "cri-o@v1.36.1", wantIsDefault: true},
@@ -80,6 +85,8 @@ func TestVersionsThatAreRefused(t *testing.T) {
 		{"an unknown minor version", specWith(SourceRelease, "containerd@1.9", ""), "unknown version containerd@1.9"},
 		{"a kubelet that cannot use it", newer, "does not work with Kubernetes v1.38.0"},
 		{"a release without a checksum", specWith(SourceRelease, "cri-dockerd+docker@27.5.1", ""), "docker-27.5.1.tgz to the file in KLUSTER_PINS"},
+		{"a crun without a checksum", specWith(SourceRelease, "", "crun@1.21.0"), "crun-1.21-linux-amd64 to the file in KLUSTER_PINS"},
+		{"a current crun from source", specWith(SourceModules, "", "crun@1.29"), "these versions can be compiled: v1.8.1"},
 		{"unpinned modules", specWith(SourceModules, "containerd@1.7.27", ""), "can be downloaded but not compiled"},
 	}
 	for _, tt := range tests {
@@ -118,7 +125,7 @@ func TestEveryKnownVersionResolves(t *testing.T) {
 			text := cri.Text(cri.OwnerOf(product), cri.Versions{product: version})
 			t.Run(text, func(t *testing.T) {
 				spec := specWith(SourceRelease, text, "")
-				if product == cri.Runc {
+				if slices.Contains(cri.OCIProducts(), product) {
 					spec = specWith(SourceRelease, "", text)
 				}
 				for _, spec.Arch = range []string{"amd64", "arm64"} {
@@ -130,5 +137,17 @@ func TestEveryKnownVersionResolves(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestOnlyFoldersNeedNoOtherDownload(t *testing.T) {
+	spec := specWith(SourceRelease, "cri-o", "")
+	spec.OnlyFolders = []string{ProgramFolder("cri-o")}
+
+	recipe := mustResolve(t, spec)
+
+	got := xslices.Map(recipe.Programs, func(p Program) string { return p.Name })
+	if want := []string{"crio", "kluster-images", "pinns"}; !slices.Equal(got, want) || len(recipe.Images) > 0 {
+		t.Errorf("got the binaries %q and %d images, want only %q", got, len(recipe.Images), want)
 	}
 }

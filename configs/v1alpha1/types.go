@@ -24,10 +24,10 @@ type Cluster struct {
 	// Container runtime, unless a node sets its own. It may have a version, as in containerd@1.7.
 	// Default: containerd.
 	Runtime string `json:"runtime,omitempty" jsonschema:"enum=containerd,enum=cri-dockerd,enum=cri-o,enum=dockershim,pattern=^[a-z-]+[@+].+$"`
-	// OCI runtime, unless a node sets its own. runc may have a version, as in runc@1.2. With runsc,
-	// pods that use the RuntimeClass gvisor run in gVisor, and all other pods use runc. kata works
-	// the same way and requires /dev/kvm. Default: runc.
-	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata,pattern=^runc@.+$"`
+	// OCI runtime, unless a node sets its own. runc and crun may have a version, as in runc@1.2.
+	// With runsc, pods that use the RuntimeClass gvisor run in gVisor, and all other pods use runc.
+	// kata works the same way and requires /dev/kvm. Default: runc.
+	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata,pattern=^(runc|crun)@.+$"`
 	// Trades durability for speed: etcd skips fsync. The cluster may not survive a power failure or a
 	// host crash, but killing a node still loses no data. Default: false.
 	Ephemeral *bool `json:"ephemeral,omitempty" flag:"faster and lighter for CI: no etcd fsync"`
@@ -86,7 +86,7 @@ type Node struct {
 	// Container runtime. Default: the cluster's runtime.
 	Runtime string `json:"runtime,omitempty" jsonschema:"enum=containerd,enum=cri-dockerd,enum=cri-o,enum=dockershim,pattern=^[a-z-]+[@+].+$"`
 	// OCI runtime. Default: the cluster's ociRuntime.
-	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata,pattern=^runc@.+$"`
+	OCIRuntime string `json:"ociRuntime,omitempty" jsonschema:"enum=runc,enum=crun,enum=runsc,enum=kata,pattern=^(runc|crun)@.+$"`
 	// Additional labels for the Node object. Default: none.
 	Labels map[string]string `json:"labels,omitempty"`
 	// Taints for the Node object; an empty list means no taints. Default:

@@ -39,6 +39,8 @@ type Options struct {
 	Removing []string
 	// Prepare, if set, does slow work such as an image build. It runs before the cluster is locked.
 	Prepare func(context.Context, *Cluster) error
+	// Amend, if set, completes the verdict before the user's check runs. The next command does not inherit that.
+	Amend func(context.Context, *workload.Verdict)
 }
 
 // Cluster is a cluster that a command is changing.
@@ -55,7 +57,9 @@ type Cluster struct {
 	Disturbed bool
 
 	hasBegun bool
-	record   record
+	// unconfirmed is what the verdict of a swap or an upgrade leaves for the next one.
+	unconfirmed *workload.Baseline
+	record      record
 	// ownsRecord is true if the command's end deletes the record.
 	ownsRecord bool
 	stored     storedBaseline

@@ -178,11 +178,11 @@ func (r record) doneNodes() []*NodeChange {
 }
 
 // closeRecord ends the record of this command. verdict is nil if the command has failed.
-func (c *Cluster) closeRecord(ctx context.Context, verdict *workload.Verdict) error {
+func (c *Cluster) closeRecord(ctx context.Context) error {
 	var err error
-	switch isJudged := verdict != nil && verdict.All != nil; {
-	case c.Kind.Trial && isJudged:
-		err = c.leaveBaseline(ctx, baseline{Baseline: c.Workloads.Unconfirmed(verdict)}, nil)
+	switch {
+	case c.unconfirmed != nil:
+		err = c.leaveBaseline(ctx, baseline{Baseline: *c.unconfirmed}, nil)
 	case c.Kind.Trial && c.ownsRecord:
 		err = c.leaveUnjudged(ctx, c.currentBaseline(), nil)
 	}

@@ -124,7 +124,7 @@ func (c *Cluster) end(ctx context.Context, result error) (*workload.Verdict, err
 
 	verdict, err := c.judge(ctx, result)
 	if !errors.Is(context.Cause(ctx), clusterlock.ErrLockLost) { // the record may be another command's
-		if err := c.closeRecord(ctx, verdict); err != nil {
+		if err := c.closeRecord(ctx); err != nil {
 			c.Reporter.Note("warning: cannot record the end of the change: %v", err)
 		}
 	}
@@ -147,12 +147,18 @@ func (c *Cluster) judge(ctx context.Context, result error) (*workload.Verdict, e
 
 	steps.Announce(ctx, "verdict")
 	verdict := c.Workloads.Await(ctx, c.Timeout)
+	if c.Kind.Trial && verdict.All != nil {
+		c.unconfirmed = new(c.Workloads.Unconfirmed(verdict))
+	}
+	if c.Amend != nil {
+		c.Amend(ctx, verdict)
+	}
 	if result != nil || c.Check == "" {
 		return verdict, result
 	}
 
 	var err error
-	verdict.Check, err = usercheck.After(ctx, c.Env, c.Cluster, c.Check, c.began)
+	verdict.Check, err = usercheck.After(ctx, c.Env, c.Cluster, c.Check, c.began, verdict.Broken)
 	return verdict, err
 }
 

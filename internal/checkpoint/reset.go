@@ -175,10 +175,7 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 	if err := r.startMachines(ctx, loadSource); err != nil {
 		return nil, err
 	}
-	if err := r.recoverChange(ctx); err != nil {
-		return nil, err
-	}
-	if err := r.inspect(ctx, loadSource); err != nil {
+	if err := r.inspectOrRecover(ctx, loadSource); err != nil {
 		return nil, err
 	}
 	// Locking takes longer than comparing, so a reset that has nothing to change takes no lock.
@@ -241,16 +238,37 @@ func newReset(ctx context.Context, env *cluster.Env, opt ResetOptions) (*reset, 
 	return r, nil
 }
 
+// inspectOrRecover looks for an unfinished change while it inspects the cluster, because there is rarely one.
+func (r *reset) inspectOrRecover(ctx context.Context, loadSource loader) error {
+	errUnfinished := errors.New("a change is unfinished")
+	group, untilFound := errgroup.WithContext(ctx)
+	env, name := r.target.Env, r.target.name
+	group.Go(func() error {
+		hasRecord, err := change.HasRecord(ctx, env, name)
+		if err == nil && hasRecord {
+			return errUnfinished
+		}
+		return err
+	})
+	var inspectErr error
+	group.Go(func() error {
+		inspectErr = r.inspect(untilFound, loadSource)
+		return nil
+	})
+
+	err := group.Wait()
+	if !errors.Is(err, errUnfinished) {
+		return cmp.Or(err, inspectErr)
+	}
+	if err := r.recoverChange(ctx); err != nil {
+		return err
+	}
+	return r.inspect(ctx, loadSource)
+}
+
 // recoverChange finishes or undoes an unfinished swap or upgrade. A pool replaces such a cluster.
 func (r *reset) recoverChange(ctx context.Context) error {
 	t := r.target
-	hasRecord, err := change.HasRecord(ctx, t.Env, t.name)
-	if err != nil {
-		return err
-	}
-	if !hasRecord {
-		return nil
-	}
 	if r.opt.pooled {
 		return errors.New("a command that changed the cluster did not finish")
 	}
@@ -261,6 +279,8 @@ func (r *reset) recoverChange(ctx context.Context) error {
 	if err := change.Recover(ctx, t.Env, changespec.Reset, t.name); err != nil {
 		return err
 	}
+
+	var err error
 	r.target, err = find(ctx, t.Env, t.name)
 	return err
 }

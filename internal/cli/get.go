@@ -118,12 +118,9 @@ func nodeTable(nodes []nodeStatus) command.Table {
 	return t
 }
 
-// runtimesCell lists an image's container runtimes with the chosen versions, and runc if it has one.
+// runtimesCell lists an image's container runtimes with the chosen versions, and the OCI runtimes that have one.
 func runtimesCell(m nodespec.Manifest) string {
-	runtimes := nodeimages.SpecOf(m).Runtimes
-	if m.ChosenVersions[cri.Runc] != "" {
-		runtimes = append(runtimes, cri.Text(cri.Runc, m.ChosenVersions))
-	}
+	runtimes := slices.Concat(nodeimages.SpecOf(m).Runtimes, cri.Versions(m.ChosenVersions).OCITexts())
 	return strings.Join(runtimes, ",")
 }
 

@@ -155,6 +155,8 @@ type Patches struct {
 	// ContainerdJSON6902 holds RFC 6902 patches in JSON, which are applied afterwards.
 	Containerd         []string
 	ContainerdJSON6902 []string
+	// ContainerdSources holds Containerd as the user wrote it, for messages.
+	ContainerdSources []string `json:"-"`
 	// Docker holds at most one JSON merge patch for daemon.json. CRIO holds TOML documents to merge into
 	// crio.conf.
 	Docker []string `json:",omitempty"`

@@ -104,9 +104,10 @@ func checkPatches(t *testing.T, patches Patches) {
 	p := &problems{}
 	again := Patches{
 		Kubeadm:            kubeadmPatches(numbered(patches.Kubeadm, "kubeadm"), p),
-		Containerd:         containerdPatches(numbered(patches.Containerd, "containerd"), p),
 		ContainerdJSON6902: containerdJSONPatches(numbered(patches.ContainerdJSON6902, "json"), p),
 	}
+	again.Containerd, _ = containerdPatches(numbered(patches.Containerd, "containerd"), p)
+	again.ContainerdSources = patches.ContainerdSources
 	var specs []kindJSON6902
 	for _, j := range patches.KubeadmJSON6902 {
 		specs = append(specs, kindJSON6902{Group: j.Group, Version: j.Version, Kind: j.Kind, Patch: j.Patch})
@@ -138,9 +139,9 @@ func FuzzPatches(f *testing.F) {
 				{Kind: "ClusterConfiguration", Patch: operations},
 				{Kind: "KubeletConfiguration", Group: "kubelet.config.k8s.io", Version: "v1beta1", Patch: operations},
 			}, "b", p),
-			Containerd:         containerdPatches([]patchText{{"c", toml}}, p),
 			ContainerdJSON6902: containerdJSONPatches([]patchText{{"d", operations}}, p),
 		}
+		patches.Containerd, _ = containerdPatches([]patchText{{"c", toml}}, p)
 		checkPatches(t, patches)
 		nodeMask(&Cluster{Patches: patches}, true)
 	})

@@ -57,7 +57,7 @@ func fromKind(k kindCluster, p *problems) rawConfig {
 	w.Name, w.FeatureGates, w.RuntimeConfig = k.Name, k.FeatureGates, k.RuntimeConfig
 	w.Networking = kindNetwork(k.Networking)
 	w.patches = kindPatches(k.Kubeadm, k.KubeadmJSON, "", p)
-	w.patches.Containerd = containerdPatches(numbered(k.Containerd, "containerdConfigPatches"), p)
+	w.patches.Containerd, w.patches.ContainerdSources = containerdPatches(numbered(k.Containerd, "containerdConfigPatches"), p)
 	w.patches.ContainerdJSON6902 = containerdJSONPatches(numbered(k.ContainerdJSONs, "containerdConfigPatchesJSON6902"), p)
 	for i, n := range k.Nodes {
 		w.Nodes = append(w.Nodes, v1alpha1.Node{

@@ -126,12 +126,12 @@ func filePatches(spec v1alpha1.Patches, field string, p *problems) Patches {
 			texts = append(texts, patchText{at, typedPatch(string(typed.text), typed.kind, at, p)})
 		}
 	}
-	return Patches{
-		Kubeadm:    kubeadmPatches(texts, p),
-		Containerd: containerdPatches(numbered(spec.Containerd, field+".containerd"), p),
-		Docker:     dockerPatches(patchText{field + ".docker", string(spec.Docker)}, p),
-		CRIO:       crioPatches(numbered(spec.CRIO, field+".crio"), p),
-	}
+
+	patches := Patches{Kubeadm: kubeadmPatches(texts, p)}
+	patches.Containerd, patches.ContainerdSources = containerdPatches(numbered(spec.Containerd, field+".containerd"), p)
+	patches.Docker = dockerPatches(patchText{field + ".docker", string(spec.Docker)}, p)
+	patches.CRIO = crioPatches(numbered(spec.CRIO, field+".crio"), p)
+	return patches
 }
 
 func numbered[S ~string](list []S, field string) []patchText {

@@ -18,6 +18,7 @@ import (
 // cluster's, and then the node's.
 func (c *Cluster) WithRuntimePatches(conf nodespec.Node, n Node) nodespec.Node {
 	conf.RuntimePatches = slices.Concat(c.Patches.Containerd, n.Patches.Containerd)
+	conf.RuntimePatchSources = slices.Concat(c.Patches.ContainerdSources, n.Patches.ContainerdSources)
 	conf.RuntimeJSONPatches = slices.Concat(c.Patches.ContainerdJSON6902, n.Patches.ContainerdJSON6902)
 	conf.DockerPatches = slices.Concat(c.Patches.Docker, n.Patches.Docker)
 	conf.CRIOPatches = slices.Concat(c.Patches.CRIO, n.Patches.CRIO)

@@ -52,7 +52,7 @@ func resolveRuntimes(w *rawConfig, c *Cluster, o Options, p *problems) {
 // resolveNodeRuntimes sets a node's runtimes. Each defaults to the cluster's, with its versions.
 func resolveNodeRuntimes(n *Node, spec v1alpha1.Node, c *Cluster, field string, o Options, p *problems) {
 	runtime, _ := cri.Get(c.Runtime) // an unknown name is already reported
-	versions, ociVersions := c.Versions.Only(runtime.Products...), c.Versions.Only(cri.Runc)
+	versions, ociVersions := c.Versions.Only(runtime.Products...), c.Versions.Only(cri.OCIProducts()...)
 	n.Runtime, n.OCIRuntime = c.Runtime, c.OCIRuntime
 	if spec.Runtime != "" {
 		n.Runtime, versions = o.containerRuntime(spec.Runtime, field+".runtime", p)

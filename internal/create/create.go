@@ -154,6 +154,7 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	}
 	endTurn()
 
+	warnOfUnusedSettings(ctx, c.batch)
 	if err := c.publish(ctx, site, api); err != nil {
 		return nil, err
 	}

@@ -2,16 +2,20 @@ package create
 
 import (
 	"context"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster/runtimesettings"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // checkRuntimes checks that the host can run the nodes' OCI runtimes.
@@ -50,4 +54,20 @@ func noteIgnoredPatches(b *provision.Imaged, config cri.Patchable) {
 	if len(others) > 0 {
 		b.Note(config.Owner + " configuration patches are ignored on nodes that use " + strings.Join(others, " or "))
 	}
+}
+
+// warnOfUnusedSettings asks only the nodes that have the user's settings for containerd.
+func warnOfUnusedSettings(ctx context.Context, b *provision.Batch) {
+	isConfig := func(m clusterconfig.Mount) bool {
+		return innode.Within(m.ContainerPath, path.Dir(cri.ContainerdConfig.File))
+	}
+
+	var nodes []provider.Node
+	for _, n := range b.Cfg.Nodes {
+		isPatched := cri.ContainerdConfig.IsPatched(b.Cfg.WithRuntimePatches(nodespec.Node{}, n))
+		if isPatched || slices.ContainsFunc(n.Mounts, isConfig) {
+			nodes = append(nodes, b.Nodes[n.Name])
+		}
+	}
+	runtimesettings.ReportUnused(ctx, b.Env, nodes)
 }

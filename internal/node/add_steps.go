@@ -128,6 +128,7 @@ func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 
 func (a *addition) withCommonPatches(conf nodespec.Node) nodespec.Node {
 	conf.RuntimePatches = common(a.existing, func(t nodespec.Node) []string { return t.RuntimePatches })
+	conf.RuntimePatchSources = common(a.existing, func(t nodespec.Node) []string { return t.RuntimePatchSources })
 	conf.RuntimeJSONPatches = common(a.existing, func(t nodespec.Node) []string { return t.RuntimeJSONPatches })
 	conf.DockerPatches = common(a.existing, func(t nodespec.Node) []string { return t.DockerPatches })
 	conf.CRIOPatches = common(a.existing, func(t nodespec.Node) []string { return t.CRIOPatches })

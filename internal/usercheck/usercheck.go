@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -37,10 +39,10 @@ func Before(ctx context.Context, env *cluster.Env, clusterName, command string) 
 		failure.Hint("fix the check or the workloads, so that it passes on the cluster as it is"))
 }
 
-// After runs the check on the changed cluster. If the check fails, After saves its output and the
-// cluster's logs since began. A failed check is a result, not an error.
+// After runs the check on the changed cluster. If the check fails, After saves its output, the
+// broken workloads and the cluster's logs since began. A failed check is a result, not an error.
 func After(
-	ctx context.Context, env *cluster.Env, clusterName, command string, began time.Time,
+	ctx context.Context, env *cluster.Env, clusterName, command string, began time.Time, broken []workload.Broken,
 ) (*workload.UserCheck, error) {
 	status, output, err := run(ctx, env, clusterName, command, "Running the check after the change")
 	if err != nil {
@@ -55,7 +57,7 @@ func After(
 	check.Evidence, err = saveEvidence(ctx, env, logs.ExportOptions{
 		Cluster: clusterName,
 		Since:   began,
-		Failure: logs.FailedCommand(command, ExitError(status)),
+		Failure: logs.FailedCommand(command, ExitError(status)) + describe(broken),
 		Output:  output,
 	})
 	if ctx.Err() != nil {
@@ -65,6 +67,19 @@ func After(
 		env.Reporter.Note("warning: cannot save the evidence of the failed check: %v", err)
 	}
 	return check, nil
+}
+
+func describe(broken []workload.Broken) string {
+	var text strings.Builder
+	for _, b := range broken {
+		fmt.Fprintf(&text, "broken:  %s: %s\n", b.Ref, b.Cause)
+		for _, line := range slices.Concat([]string{b.Line}, b.Changes) {
+			if line != "" {
+				fmt.Fprintf(&text, "           %s\n", line)
+			}
+		}
+	}
+	return text.String()
 }
 
 // saveEvidence exports the logs to a new directory. It returns the directory unless it is empty.

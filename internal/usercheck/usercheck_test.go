@@ -108,7 +108,7 @@ func TestCheckGetsPrivateKubeconfig(t *testing.T) {
 
 func TestAfterPasses(t *testing.T) {
 	env, _, _ := newCluster(t)
-	got, err := After(t.Context(), env, "c", "true", time.Now())
+	got, err := After(t.Context(), env, "c", "true", time.Now(), nil)
 	if want := (workload.UserCheck{Command: "true", Passed: true}); err != nil || *got != want {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
@@ -123,9 +123,13 @@ func TestAfterSavesEvidence(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	broken := []workload.Broken{
+		{Ref: workload.Ref{Kind: "Deployment", Namespace: "shop", Name: "cart"}, Cause: "it crashes"},
+		{Ref: workload.Ref{Kind: "DaemonSet", Namespace: "shop", Name: "agent"}, Cause: "it hangs"},
+	}
 	var dirs []string
 	for range 2 {
-		got, err := After(t.Context(), env, "c", command, time.Now())
+		got, err := After(t.Context(), env, "c", command, time.Now(), broken)
 		if err != nil || got.Passed || got.ExitCode != 5 || filepath.Dir(got.Evidence) != artifacts {
 			t.Fatalf("got %+v, %v; want status 5 and evidence in %s", got, err, artifacts)
 		}
@@ -135,7 +139,8 @@ func TestAfterSavesEvidence(t *testing.T) {
 		t.Errorf("got %s twice, want a new directory for each failure", dirs[0])
 	}
 
-	for file, want := range map[string]string{"output.txt": "GET /cart: 502", "summary.txt": "exit status 5"} {
+	for file, want := range map[string]string{"output.txt": "GET /cart: 502", "summary.txt": "exit status 5\n" +
+		"broken:  Deployment shop/cart: it crashes\nbroken:  DaemonSet shop/agent: it hangs\n"} {
 		got, err := os.ReadFile(filepath.Join(dirs[0], file))
 		if err != nil || !strings.Contains(string(got), want) || strings.Contains(string(got), key) {
 			t.Errorf("%s: got %q, %v; want %q and no key", file, got, err, want)
@@ -149,7 +154,7 @@ func TestAfterKeepsResultWithoutEvidence(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	got, err := After(t.Context(), env, "c", "false", time.Now())
+	got, err := After(t.Context(), env, "c", "false", time.Now(), nil)
 	if want := (workload.UserCheck{Command: "false", ExitCode: 1}); err != nil || *got != want {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
@@ -163,7 +168,7 @@ func TestCancelKillsTheGroup(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	printed.onNote = cancel
 
-	got, err := After(ctx, env, "c", `sh -c 'echo $$; exec tail -f /dev/null'; true`, time.Now())
+	got, err := After(ctx, env, "c", `sh -c 'echo $$; exec tail -f /dev/null'; true`, time.Now(), nil)
 	if got != nil || !errors.Is(err, context.Canceled) {
 		t.Errorf("got %+v, %v; want no result and a cancellation", got, err)
 	}

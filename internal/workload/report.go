@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -41,6 +42,8 @@ func (v *Verdict) summary() string {
 		return "the system workloads are ready again"
 	case broken == 0 && ownBroken > 0:
 		return fmt.Sprintf("%s did not become ready again", status.Count(ownBroken, "system workload"))
+	case broken > 0 && slices.ContainsFunc(v.Broken, Broken.looksReady):
+		text = fmt.Sprintf("%d of %d workloads are broken", broken, len(users))
 	case broken > 0:
 		text = fmt.Sprintf("%d of %d workloads did not become ready again", broken, len(users))
 	default:
@@ -55,6 +58,11 @@ func (v *Verdict) summary() string {
 	return text
 }
 
+// looksReady is true for a workload that runs only because its node has the image.
+func (b Broken) looksReady() bool {
+	return b.Pod == nil && b.WantedPods > 0 && b.ReadyPods == b.WantedPods
+}
+
 // Report prints the verdict, if there is one.
 func (v *Verdict) Report(to status.Reporter) {
 	switch {
@@ -67,7 +75,9 @@ func (v *Verdict) Report(to status.Reporter) {
 	}
 
 	v.reportBroken(to)
-	v.reportWarnings(to)
+	v.reportDifferences(to)
+	reportWarnings(to, "warning", "further warnings", v.Warnings)
+	reportWarnings(to, "not checked", "also not checked", v.NotChecked)
 	if v.Trial || v.Strict {
 		v.reportOthers(to)
 	}
@@ -95,13 +105,22 @@ func (v *Verdict) reportBroken(to status.Reporter) {
 	}
 }
 
-func (v *Verdict) reportWarnings(to status.Reporter) {
-	for i, w := range v.Warnings {
+func (v *Verdict) reportDifferences(to status.Reporter) {
+	if len(v.Differences) > 0 {
+		to.Note("  other differences, which do not fit these errors:")
+	}
+	for _, line := range v.Differences {
+		to.Note("    %s", line)
+	}
+}
+
+func reportWarnings(to status.Reporter, label, restLabel string, warnings []Warning) {
+	for i, w := range warnings {
 		if i == mostDetails {
-			to.Note("  further warnings: %s", names(xslices.Map(v.Warnings[i:], func(w Warning) Ref { return w.Ref })))
+			to.Note("  %s: %s", restLabel, names(xslices.Map(warnings[i:], func(w Warning) Ref { return w.Ref })))
 			return
 		}
-		to.Note("  warning: %s: %s", w.Ref, w.Text)
+		to.Note("  %s: %s: %s", label, w.Ref, w.Text)
 		reportLine(to, w.Line)
 	}
 }

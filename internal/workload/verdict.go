@@ -17,6 +17,10 @@ type Verdict struct {
 	// All lists every workload with its status, except the control plane.
 	All      []Result  `json:"all,omitempty"`
 	Warnings []Warning `json:"warnings,omitempty"`
+	// NotChecked lists what a swap could not find out about workloads, such as a pull from a registry that is down.
+	NotChecked []Warning `json:"notChecked,omitempty"`
+	// Differences lists what else a swap has changed for the containers of the broken workloads.
+	Differences []string `json:"differences,omitempty"`
 	// NothingTested is true if a swap or an upgrade has tested none of the user's workloads, but could have.
 	NothingTested bool `json:"nothingTested,omitempty"`
 	// Move lists the commands that move untested workloads to the changed nodes.
@@ -75,7 +79,7 @@ func (v *Verdict) Fails() bool {
 	if v == nil {
 		return false
 	}
-	if v.Strict && len(v.Warnings)+len(withStatus(v.users(), StatusNotTested)) > 0 {
+	if v.Strict && len(v.Warnings)+len(v.NotChecked)+len(withStatus(v.users(), StatusNotTested)) > 0 {
 		return true
 	}
 	return !v.Ready || v.NothingTested || v.Check != nil && !v.Check.Passed
@@ -89,7 +93,7 @@ type Broken struct {
 	Cause      string `json:"cause"`
 	// Line is the log line that best explains Cause.
 	Line string `json:"line,omitempty"`
-	// Changes lists what a runtime swap has changed for the workload.
+	// Changes lists what a runtime swap has taken from the workload that can explain Cause.
 	Changes []string `json:"changes,omitempty"`
 	// Pod is the pod that Cause describes, or nil if the workload lacks pods.
 	Pod *corev1.Pod `json:"-"`

@@ -11,12 +11,13 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// assemble stacks the layers into an image. The layers that change least often are at the bottom.
+// assemble stacks the layers into an image. The layers that most images share are at the bottom.
 func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Manifest, error) {
 	none := nodespec.Manifest{}
 	images, err := b.clusterImages(ctx, p)
@@ -35,13 +36,14 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 	}
 	s := newStack()
 	s.add(p.roots[nodeRoot].layer, "")
-	if err := b.addBinaries(ctx, p, s, nodeimage.RuntimeLayers); err != nil {
+	below, above := b.layerOrder()
+	if err := b.addBinaries(ctx, p, s, below); err != nil {
 		return nil, none, err
 	}
 	if err := b.addStores(ctx, p, s, images); err != nil {
 		return nil, none, err
 	}
-	if err := b.addBinaries(ctx, p, s, slices.Concat(nodeimage.HelperLayers, nodeimage.ProgramLayers)); err != nil {
+	if err := b.addBinaries(ctx, p, s, above); err != nil {
 		return nil, none, err
 	}
 	files, err := b.layer(ctx, "layer-rootfs", []string{b.r.RootFS}, writeRootEntries)
@@ -65,6 +67,35 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 		return nil, none, err
 	}
 	s.add(licenses, "")
+	img, err := b.finish(s, manifest)
+	return img, manifest, err
+}
+
+// layerOrder returns the layers of binaries below and above the preloaded images. A common layer with one of
+// the user's binaries goes above them, so that each new build does not load the images again.
+func (b *builder) layerOrder() (below, above []string) {
+	common := xslices.Filter(nodeimage.CommonLayers, func(layer string) bool {
+		isCustom := func(p nodeimage.Program) bool { return p.Layer == layer && p.Kind == nodeimage.KindFile }
+		return !slices.ContainsFunc(b.r.Programs, isCustom)
+	})
+	others := xslices.Filter(slices.Concat(nodeimage.HelperLayers, nodeimage.ProgramLayers), func(layer string) bool {
+		return !slices.Contains(common, layer)
+	})
+	return slices.Concat(common, nodeimage.RuntimeLayers), others
+}
+
+// assemblePartial stacks only the layers of binaries.
+func (b *builder) assemblePartial(ctx context.Context, p *parts) (v1.Image, nodespec.Manifest, error) {
+	s := newStack()
+	below, above := b.layerOrder()
+	if err := b.addBinaries(ctx, p, s, slices.Concat(below, above)); err != nil {
+		return nil, nodespec.Manifest{}, err
+	}
+
+	manifest, err := b.manifest(ctx, p, nil)
+	if err != nil {
+		return nil, manifest, err
+	}
 	img, err := b.finish(s, manifest)
 	return img, manifest, err
 }
@@ -128,6 +159,8 @@ func (b *builder) addBinaries(ctx context.Context, p *parts, s *stack, names []s
 func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage) (nodespec.Manifest, error) {
 	m := nodespec.Manifest{Kubernetes: b.r.Kubernetes, Arch: b.r.Arch, Runtimes: b.r.Runtimes, Recipe: b.r.Digest(), Unavailable: b.r.Unavailable}
 	m.PatchesAllRuntimes = true
+	m.KeepsUserConfig = true
+	m.AdoptsImages = true
 	m.KubeadmDefaults, m.ConfiguresVersions, m.ChosenVersions = true, true, b.r.ChosenVersions
 	reported, err := b.userVersions(ctx, p)
 	if err != nil {
@@ -180,6 +213,7 @@ func (b *builder) addPackages(p *parts, m *nodespec.Manifest) {
 			switch {
 			case r.Name == nodeimage.BuilderRoot: // not part of any image
 			case r.Extracted() && !slices.Contains(r.Packages, pkg.Name): // an unused dependency
+			case r.Extracted() && b.isDownloaded(pkg.Name):
 			case r.Extracted():
 				m.Components = append(m.Components, nodespec.ComponentRecord{Name: pkg.Name, Version: pkg.Version, Source: "debian", Digest: root.layer.meta.DiffID.String()})
 			case !slices.Contains(m.Packages, pkg):
@@ -187,6 +221,12 @@ func (b *builder) addPackages(p *parts, m *nodespec.Manifest) {
 			}
 		}
 	}
+}
+
+// isDownloaded reports whether a binary comes from upstream's release, and so not from Debian's package.
+func (b *builder) isDownloaded(name string) bool {
+	prog := b.r.Program(name)
+	return prog != nil && prog.Kind == nodeimage.KindRelease
 }
 
 // finish sets the image's configuration.

@@ -110,6 +110,9 @@ func Build(ctx context.Context, r *nodeimage.Recipe, opts Options) (v1.Image, no
 	if err != nil {
 		return nil, nodespec.Manifest{}, err
 	}
+	if r.IsPartial {
+		return b.assemblePartial(ctx, p)
+	}
 	return b.assemble(ctx, p)
 }
 

@@ -85,8 +85,8 @@ func TestBuildMakesANode(t *testing.T) {
 		"usr/bin/kubectl":                                "/opt/kluster/programs/kubelet/kubectl",
 		"usr/bin/kubelet":                                "/opt/kluster/programs/kubelet/kubelet",
 		"usr/local/bin/containerd":                       "/opt/kluster/programs/containerd/containerd",
-		"usr/bin/crun":                                   "crun\n",
-		"usr/lib/x86_64-linux-gnu/libyajl.so.2":          "yajl\n",
+		"opt/kluster/programs/crun/crun":                 "crun\n",
+		"opt/kluster/programs/crun/libyajl":              "yajl\n",
 		"usr/local/sbin/runc":                            "/opt/kluster/programs/runc/runc",
 		"opt/kluster/programs/kubelet/kubelet":           "k8s.io/kubernetes/cmd/kubelet\n",
 		"opt/kluster/programs/containerd/containerd":     "github.com/containerd/containerd/v2/cmd/containerd\n",
@@ -209,13 +209,58 @@ func TestOneComponentChangedIsOneLayer(t *testing.T) {
 			}
 			changed := 0
 			old := diffIDs(t, before)
-			for i, d := range diffIDs(t, after)[:len(old)-1] { // the last layer lists the versions
-				if d != old[i] {
+			for _, d := range diffIDs(t, after)[:len(old)-1] { // the last layer lists the versions
+				if !slices.Contains(old, d) {
 					changed++
 				}
 			}
 			if changed != 1 {
 				t.Errorf("%d layers changed", changed)
+			}
+		})
+	}
+}
+
+// A container engine shares the layers of two images up to the first that differs.
+func TestImagesShareTheLayersBelow(t *testing.T) {
+	withKubelet := func(text string) func(*machine, *nodeimage.Spec) {
+		return func(m *machine, s *nodeimage.Spec) { s.Overrides = map[string]string{"kubelet": m.write(text, text)} }
+	}
+	tests := []struct {
+		name          string
+		first, second func(*machine, *nodeimage.Spec)
+		dir           string
+	}{
+		{
+			name: "two runtimes share the kubelet", dir: nodeimage.ProgramFolder("kubelet"),
+			first:  func(*machine, *nodeimage.Spec) {},
+			second: func(_ *machine, s *nodeimage.Spec) { s.Runtimes = []string{"containerd@1.7"} },
+		},
+		{
+			name: "two of the user's kubelets share the images", dir: nodeimage.StoreFolder("containerd"),
+			first: withKubelet("one"), second: withKubelet("two"),
+		},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			m, cache := newMachine(t), t.TempDir()
+			first, second := m.spec(), m.spec()
+			tt.first(m, &first)
+			tt.second(m, &second)
+			one, _, _, _ := m.build(first, cache)
+			two, _, _, _ := m.build(second, cache)
+
+			config, err := one.ConfigFile()
+			if err != nil {
+				t.Fatal(err)
+			}
+			var layers map[string]string
+			if err := json.Unmarshal([]byte(config.Config.Labels[nodespec.LabelLayers]), &layers); err != nil {
+				t.Fatal(err)
+			}
+			upTo := slices.Index(diffIDs(t, one), layers[tt.dir]) + 1
+			if got, want := diffIDs(t, two)[:upTo], diffIDs(t, one)[:upTo]; upTo == 0 || !slices.Equal(got, want) {
+				t.Errorf("got the layers %q up to %s, want %q", got, tt.dir, want)
 			}
 		})
 	}
@@ -355,6 +400,9 @@ func TestSingleLayerDirectories(t *testing.T) {
 		"/opt/kluster/programs/kubelet":   {"opt/kluster/programs/kubelet/kubelet", "usr/bin/kubelet", "opt/kluster/programs/kubelet/kubectl", "usr/bin/kubectl"},
 		"/opt/kluster/programs/kubeadm":   {"opt/kluster/programs/kubeadm/kubeadm", "usr/bin/kubeadm"},
 		"/opt/kluster/programs/runc":      {"opt/kluster/programs/runc/runc", "usr/local/sbin/runc"},
+		"/opt/kluster/programs/crun": {
+			"opt/kluster/programs/crun/crun", "usr/bin/crun", "opt/kluster/programs/crun/libyajl", "usr/lib/x86_64-linux-gnu/libyajl.so.2",
+		},
 		"/opt/kluster/programs/kluster-node": {
 			"opt/kluster/programs/kluster-node/kluster-node", "usr/local/bin/kluster-node",
 			"opt/kluster/programs/kluster-node/kluster-oci", "usr/local/sbin/kluster-oci",

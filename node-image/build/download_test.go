@@ -56,7 +56,7 @@ func TestAReleaseAssemblesANodeWithoutCompiling(t *testing.T) {
 		"opt/kluster/programs/runc/runc":                 "runc",
 		"opt/kluster/programs/kluster-node/kluster-node": "carried kluster-node",
 		"opt/cni/bin/ptp":                                "ptp",
-		"usr/bin/crun":                                   "crun from apt",
+		"opt/kluster/programs/crun/crun":                 "crun",
 		"usr/share/doc/systemd/copyright":                "LGPL",
 		"usr/share/doc/systemd/NEWS":                     "",
 	} {

@@ -38,7 +38,7 @@ var Command = []string{
 // Call sends a request. If the node is from another release, it first gives it a matching agent.
 func Call(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Request) (agentapi.Reply, error) {
 	reply, err := send(ctx, env.Provider, n, request)
-	if failed, ok := errors.AsType[*provider.ExecError](err); !ok || failed.Code != agentapi.ExitUnsupported {
+	if !IsOutdated(err) {
 		return reply, err
 	}
 	step := env.Reporter.Step("Updating the agent of "+n.Name, 0)
@@ -55,10 +55,26 @@ func Try(ctx context.Context, env *cluster.Env, n provider.Node, request agentap
 	return send(ctx, env.Provider, n, request)
 }
 
+// IsOutdated reports whether Try has failed because the node is from another release.
+func IsOutdated(err error) bool {
+	failed, ok := errors.AsType[*provider.ExecError](err)
+	return ok && failed.Code == agentapi.ExitUnsupported
+}
+
 // Do is like Call, for a request that has no result.
 func Do(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Request) error {
 	_, err := Call(ctx, env, n, request)
 	return err
+}
+
+// TakeOver makes a node from an earlier release use kluster's agent for everything, also when it boots.
+func TakeOver(ctx context.Context, env *cluster.Env, n provider.Node) error {
+	if err := Do(ctx, env, n, agentapi.Request{}); err != nil {
+		return err
+	}
+	const script = `[ ! -x "$1" ] || { ln -sfn "$1" "$2.new" && mv -T "$2.new" "$2"; }`
+	cmd := provider.Command{Args: []string{path.Join(updateDir, "kluster-node"), nodespec.NodeBinary}}
+	return innode.Script(ctx, env.Provider, n.ID, script, cmd)
 }
 
 // Etcd sends a request to etcd from a control plane node.

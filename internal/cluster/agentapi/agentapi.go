@@ -8,7 +8,7 @@ import (
 
 // Version changes whenever kluster needs a newer agent. kluster copies its own agent into a node that
 // has another version.
-const Version = "5"
+const Version = "6"
 
 // ExitUnsupported is the exit status of an agent that has another version, or none.
 const ExitUnsupported = 2
@@ -54,10 +54,14 @@ type Request struct {
 	Measure *Measure `json:",omitzero"`
 	Config  bool     `json:",omitzero"`
 	// Images works like Node.Images, but also while the kubelet is stopped.
-	Images          bool             `json:",omitzero"`
-	Volumes         *ListVolumes     `json:",omitzero"`
-	InspectRuntime  *InspectRuntime  `json:",omitzero"`
-	ProbeRegistries *ProbeRegistries `json:",omitzero"`
+	Images         bool            `json:",omitzero"`
+	Volumes        *ListVolumes    `json:",omitzero"`
+	InspectRuntime *InspectRuntime `json:",omitzero"`
+	// UnusedSettings asks for the user's settings that have no effect.
+	UnusedSettings bool `json:",omitzero"`
+	// PullSetup asks for a digest of the files that affect pulls.
+	PullSetup bool      `json:",omitzero"`
+	TryPulls  *TryPulls `json:",omitzero"`
 	// ClearHistory drops the kept logs, exits and deleted objects.
 	ClearHistory bool `json:",omitzero"`
 }
@@ -74,11 +78,13 @@ type Reply struct {
 	// LostData lists the directories of Request.FindLostData that lack saved files.
 	LostData []string `json:",omitzero"`
 	// Measured answers Request.Measure.
-	Measured Measured    `json:",omitzero"`
-	Edits    Edits       `json:",omitzero"`
-	Runtime  RuntimeInfo `json:",omitzero"`
-	// Registries is keyed by repository.
-	Registries map[string]RegistryProbe `json:",omitzero"`
+	Measured       Measured        `json:",omitzero"`
+	Edits          Edits           `json:",omitzero"`
+	Runtime        RuntimeInfo     `json:",omitzero"`
+	UnusedSettings []UnusedSetting `json:",omitzero"`
+	PullSetup      string          `json:",omitzero"`
+	// Pulls has a result for each pull of Request.TryPulls, by its key.
+	Pulls map[string]PullResult `json:",omitzero"`
 	// Error says why an operation failed.
 	Error string `json:",omitzero"`
 }

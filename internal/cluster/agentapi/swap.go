@@ -13,8 +13,8 @@ type RuntimeInfo struct {
 	Settings []Setting `json:",omitzero"`
 	// Images describes those of the requested images that the node has.
 	Images map[string]Image `json:",omitzero"`
-	// LostAccess is the value from the last RecordPulls.
-	LostAccess map[string]Access `json:",omitzero"`
+	// LostPulls is the value from the last RecordPulls. An earlier release stored repositories instead.
+	LostPulls []string `json:",omitzero"`
 }
 
 // Setting is a part of a runtime's configuration that the user wrote. It has no values, because they
@@ -28,42 +28,56 @@ type Setting struct {
 	IsEdit bool
 }
 
+// UnusedSetting is a part of the user's configuration that has no effect.
+type UnusedSetting struct {
+	// Source is as in Setting, and Keys are as the user wrote them.
+	Source string   `json:"source"`
+	Keys   []string `json:"keys"`
+	// Override says why kluster overrides the keys. It is empty if the runtime ignores them.
+	Override string `json:"override,omitempty"`
+}
+
 // Image describes an image in a node.
 type Image struct {
 	// Volumes lists the paths of its VOLUME instructions.
 	Volumes []string
 	IsRoot  bool
-	// IsPulled is true if the image came from a registry for which kluster configures no mirror.
+	// IsPulled is true if the image came from a registry.
 	IsPulled bool
 }
 
-// Access says how far a runtime gets in a repository, without a pod's pull secrets.
-type Access string
+// TryPulls makes the runtime pull images as it does for the kubelet. Afterwards, the node has the same images
+// under the same names as before.
+type TryPulls struct {
+	// Pulls has arbitrary keys.
+	Pulls map[string]ImagePull
+	// Timeout limits each pull.
+	Timeout time.Duration
+}
 
-// The values of Access, from worst to best.
+// ImagePull is the pull of an image for a pod.
+type ImagePull struct {
+	// Image is as the pod names it.
+	Image string
+	// Secrets holds the content of the pod's pull secrets.
+	Secrets [][]byte
+}
+
+// PullOutcome is how a pull ended.
+type PullOutcome string
+
+// The values of PullOutcome. The last two say nothing about the runtime.
 const (
-	Unreachable Access = "unreachable"
-	Denied      Access = "denied"
-	Readable    Access = "readable"
+	Pulled      PullOutcome = "pulled"
+	PullFailed  PullOutcome = "failed"
+	RateLimited PullOutcome = "rate limited"
+	PullUnknown PullOutcome = "unknown"
 )
 
-// IsBelow reports whether a is worse than other.
-func (a Access) IsBelow(other Access) bool {
-	rank := map[Access]int{Denied: 1, Readable: 2}
-	return rank[a] < rank[other]
-}
-
-// ProbeRegistries makes the runtime look up a tag that does not exist in each repository. It downloads
-// nothing, and changes no image.
-type ProbeRegistries struct {
-	Repositories []string
-	Timeout      time.Duration
-}
-
-// RegistryProbe is the result for one repository.
-type RegistryProbe struct {
-	Access Access
-	// Error is the runtime's message.
+// PullResult is the result of an ImagePull.
+type PullResult struct {
+	Outcome PullOutcome
+	// Error is the runtime's message, or the reason for PullUnknown.
 	Error string
 }
 
@@ -71,9 +85,8 @@ type RegistryProbe struct {
 type RecordPulls struct {
 	// Images names the pulled images. Their copies look like loaded ones.
 	Images []string
-	// LostAccess holds the access that an earlier runtime had, for each repository in which the
-	// current one has less.
-	LostAccess map[string]Access
+	// Lost has the keys of the pulls that worked with an earlier runtime, and not with the current one.
+	Lost []string
 }
 
 // Generated maps the paths of the files that kluster generates to digests of its text.

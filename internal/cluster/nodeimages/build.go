@@ -34,7 +34,9 @@ func (r *request) buildImage(ctx context.Context) (*found, error) {
 	if err != nil {
 		return nil, err
 	}
-	recipe, img, err := build.Make(ctx, r.spec, r.opts)
+	spec := r.spec
+	spec.OnlyFolders = r.onlyDirs
+	recipe, img, err := build.Make(ctx, spec, r.opts)
 	if isDiskFull(err) {
 		err = fullCacheError(r.Env, err)
 	}
@@ -42,7 +44,7 @@ func (r *request) buildImage(ctx context.Context) (*found, error) {
 		release()
 		return nil, err
 	}
-	return &found{ref: recipe.Ref(), content: img, release: release}, nil
+	return &found{ref: recipe.Ref(), content: img, isPartial: recipe.IsPartial, release: release}, nil
 }
 
 // cacheNeed is the cache space needed to build all components.

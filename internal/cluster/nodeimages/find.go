@@ -143,7 +143,7 @@ func (r *request) find(ctx context.Context, sources []imageSource, use func(cont
 
 // noteSubstitute tells the user if the image is not the one that a download would give.
 func (r *request) noteSubstitute(f *found) {
-	compiled := f.ref != r.plainRefs[0]
+	compiled := f.ref != r.plainRefs[0] && !f.isPartial
 	if f.otherRelease {
 		compiled = f.otherCompiled
 		r.Reporter.Note("using node image %s, built by another kluster release; to update it, run: kluster build node-image", f.ref)

@@ -16,6 +16,7 @@ type found struct {
 	ref           string
 	otherRelease  bool     // built by another kluster release
 	otherCompiled bool     // built by another kluster release, with compiled components
+	isPartial     bool     // has only some directories
 	content       v1.Image // nil if the image is already in the container engine
 	// registry is the repository that the image content is read from, or nil if it is read from the
 	// cache.

@@ -95,12 +95,16 @@ type request struct {
 	step status.Step
 	// plainRefs are the names of the image if no download has failed. The find method sets them.
 	plainRefs []string
+	// onlyDirs, if set, limits a build to the binaries in these directories.
+	onlyDirs []string
 }
 
 func newRequest(ctx context.Context, env *cluster.Env, spec Options, step status.Step) (*request, error) {
 	opts, err := BuildOptions(ctx, env, step)
 	spec.Source, spec.Arch, spec.Pins = cmp.Or(spec.Source, opts.Source), cmp.Or(spec.Arch, opts.Arch), opts.Pins
-	return &request{Env: env, spec: spec, opts: opts, step: step}, err
+	r := &request{Env: env, spec: spec, opts: opts, step: step, onlyDirs: spec.OnlyFolders}
+	r.spec.OnlyFolders = nil // a whole image has them too
+	return r, err
 }
 
 // refs returns the possible names of the requested image: one for a build from downloaded binaries,

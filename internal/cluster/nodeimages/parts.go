@@ -18,7 +18,7 @@ import (
 // Parts reads selected directories from a node image, without loading it into the container engine.
 // Each directory must be stored in its own image layer. The caller must call Close.
 type Parts struct {
-	Manifest nodespec.Manifest // describes the whole image
+	Manifest nodespec.Manifest // describes at least the directories
 	Layers   []Layer
 
 	env *cluster.Env
@@ -33,7 +33,7 @@ type Layer struct {
 }
 
 // OpenParts opens the given directories of a node image. It locates the image as Find does, but
-// does not load it into the container engine.
+// does not load it into the container engine. spec.OnlyFolders applies only if it has to build the image.
 func OpenParts(ctx context.Context, env *cluster.Env, spec Options, dirs []string, step status.Step) (*Parts, error) {
 	r, err := newRequest(ctx, env, spec, step)
 	if err != nil {
@@ -42,7 +42,7 @@ func OpenParts(ctx context.Context, env *cluster.Env, spec Options, dirs []strin
 	var opened *Parts
 	_, err = r.find(ctx, allSources, func(ctx context.Context, f *found, _ status.Step) error {
 		p := &Parts{env: env, f: f}
-		if err := p.findLayers(ctx, dirs); err != nil {
+		if err := p.Add(ctx, dirs...); err != nil {
 			p.Close()
 			return fmt.Errorf("image %q: %w", f.ref, err)
 		}
@@ -65,8 +65,8 @@ func (p *Parts) Only(dirs ...string) *Parts {
 	return &view
 }
 
-// findLayers looks up the layer of each directory.
-func (p *Parts) findLayers(ctx context.Context, dirs []string) error {
+// Add looks up the layers of more directories.
+func (p *Parts) Add(ctx context.Context, dirs ...string) error {
 	img, sizes, err := p.describe(ctx)
 	if err != nil {
 		return err

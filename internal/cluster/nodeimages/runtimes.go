@@ -61,7 +61,7 @@ func Suits(n clusterconfig.Node, m nodespec.Manifest) error {
 	if err != nil {
 		return err
 	}
-	if other := Differing(m, n.Versions, slices.Concat(runs.Runtime.Products, []string{cri.Runc})...); len(other) > 0 {
+	if other := Differing(m, n.Versions, slices.Concat(runs.Runtime.Products, cri.OCIProducts())...); len(other) > 0 {
 		return fmt.Errorf("the image has %s %s, not the default version", other[0], m.ChosenVersions[other[0]])
 	}
 	return nil

@@ -12,7 +12,8 @@ import (
 
 // productBinaries names the component that has each product's version.
 var productBinaries = map[string]string{
-	cri.Containerd: "containerd", cri.CRIO: "crio", cri.CRIDockerd: "cri-dockerd", cri.Docker: "dockerd", cri.Runc: "runc",
+	cri.Containerd: "containerd", cri.CRIO: "crio", cri.CRIDockerd: "cri-dockerd", cri.Docker: "dockerd",
+	cri.Runc: "runc", cri.Crun: "crun",
 }
 
 // VersionsOf returns the full versions of the runtimes' products in an image or a node.
@@ -45,9 +46,7 @@ func SpecOf(m nodespec.Manifest) Options {
 	for _, name := range m.Runtimes {
 		spec.Runtimes = append(spec.Runtimes, cri.Text(name, m.ChosenVersions))
 	}
-	if m.ChosenVersions[cri.Runc] != "" {
-		spec.Extra = append(spec.Extra, cri.Text(cri.Runc, m.ChosenVersions))
-	}
+	spec.Extra = append(spec.Extra, cri.Versions(m.ChosenVersions).OCITexts()...)
 	return spec
 }
 

@@ -250,6 +250,8 @@ type Node struct {
 	RuntimeJSONPatches []string `json:"runtimeJSONPatches,omitempty"`
 	DockerPatches      []string `json:"dockerPatches,omitempty"`
 	CRIOPatches        []string `json:"crioPatches,omitempty"`
+	// RuntimePatchSources holds RuntimePatches as the user wrote them, for messages. It may be incomplete.
+	RuntimePatchSources []string `json:"runtimePatchSources,omitempty"`
 	// KubeadmDefaults makes the node use kubeadm's default settings instead of kluster's tuned
 	// ones.
 	KubeadmDefaults bool `json:"kubeadmDefaults,omitempty"`
@@ -317,6 +319,10 @@ type Manifest struct {
 	ConfiguresVersions bool `json:"configuresVersions,omitempty"`
 	// PatchesAllRuntimes is true if kluster-node applies Node.DockerPatches and Node.CRIOPatches.
 	PatchesAllRuntimes bool `json:"patchesAllRuntimes,omitempty"`
+	// KeepsUserConfig is true if kluster-node keeps the user's configuration files when a runtime's version changes.
+	KeepsUserConfig bool `json:"keepsUserConfig,omitempty"`
+	// AdoptsImages is true if the image's binaries support cri.Store.AdoptCommand.
+	AdoptsImages bool `json:"adoptsImages,omitempty"`
 }
 
 // ComponentRecord describes one binary in the image.
@@ -355,3 +361,6 @@ type ImageRecord struct {
 	// those runtimes pull the image instead.
 	Without []string `json:"without,omitempty"`
 }
+
+// PullRecordsDir holds a record for each image that the kubelet has pulled, since Kubernetes v1.35.
+const PullRecordsDir = "/var/lib/kubelet/image_manager/pulled"

@@ -3,12 +3,15 @@ package cri
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/containerdconf"
 )
 
-const containerdSocket = "unix:///run/containerd/containerd.sock"
+const (
+	containerdSocket = "unix:///run/containerd/containerd.sock"
+	containerdRoot   = "/var/lib/containerd"
+)
 
 var containerdDaemon = Supervisor{Containerd, "containerd.service", []string{"containerd", "--version"}}
 
@@ -21,17 +24,20 @@ var containerd = Runtime{
 	Units:              []string{"containerd.service"},
 	LogUnits:           []string{"containerd.service"},
 	Configure:          configureContainerd,
+	Needs:              containerdNeeds,
 	Patchable:          ContainerdConfig,
 	DefaultSpecCommand: []string{"ctr", "oci", "spec"},
 	InventoryCommand:   script("load/containerd.sh"),
 	LoadCommand:        []string{"kluster-containerd"},
 	ImportCommand:      []string{"ctr", "-n", "k8s.io", "images", "import", "-"},
 	PinCommand:         []string{"sh", "-ec", `for image; do ctr -n k8s.io images label "$image" io.cri-containerd.pinned=pinned; done`, "sh"},
+	PulledCommand:      script("read/containerd-pulled.sh"),
+	TagCommand:         []string{"ctr", "-n", "k8s.io", "images", "tag", "--local", "--force"},
 	ReadFunctions:      scriptText("read/containerd.sh"),
 	CrictlCommand:      []string{"crictl", "--runtime-endpoint", containerdSocket},
 	Mirrors:            Mirrors{Files: containerdMirrors, Glob: containerdHosts + "/*/hosts.toml"},
-	StateDir:           "/var/lib/containerd",
-	Volumes:            []string{"/var/lib/containerd"},
+	StateDir:           containerdRoot,
+	Volumes:            []string{containerdRoot},
 	Store: Store{
 		Fill: scriptText("fill/containerd.sh"),
 		Parts: []string{
@@ -61,14 +67,12 @@ var containerd = Runtime{
 }
 
 // containerdConfig is the path of containerd's configuration file.
-const containerdConfig = "/etc/containerd/config.toml"
+const containerdConfig = containerdconf.MainFile
 
-// Version 3 of containerd's configuration splits the CRI plugin into three plugins. The plugin for
-// the streaming server keeps the name from version 2.
 const (
-	pluginRuntime = "io.containerd.cri.v1.runtime"
-	pluginImages  = "io.containerd.cri.v1.images"
-	pluginGRPC    = "io.containerd.grpc.v1.cri"
+	pluginRuntime = containerdconf.PluginRuntime
+	pluginImages  = containerdconf.PluginImages
+	pluginGRPC    = containerdconf.PluginV2
 )
 
 func configureContainerd(s Settings) ([]nodespec.File, error) {
@@ -100,22 +104,7 @@ func containerdTree(s Settings) (tomlTree, error) {
 		"version": int64(3),
 		"plugins": tomlTree{pluginRuntime: containerdRuntime(s), pluginImages: containerdImages(s)},
 	}
-	tree, err := patched(base, s.Patches, s.JSONPatches)
-	if s.CgroupVersion == 1 {
-		keepCgroupfs(tree)
-	}
-	return tree, err
-}
-
-// keepCgroupfs undoes patches of the cgroup driver. On cgroup v1, nodes are set up only for cgroupfs.
-func keepCgroupfs(tree tomlTree) {
-	for key, value := range tree {
-		if table, ok := value.(tomlTree); ok {
-			keepCgroupfs(table)
-		} else if strings.EqualFold(key, "SystemdCgroup") {
-			tree[key] = false
-		}
-	}
+	return patched(base, s.Patches, s.JSONPatches)
 }
 
 // handlers returns a node's runtime handlers: one per OCI runtime, plus "test-handler". The

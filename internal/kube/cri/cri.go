@@ -13,6 +13,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/containerdconf"
 )
 
 // Default is the name of the default container runtime.
@@ -42,6 +43,8 @@ type Runtime struct {
 	Units, LogUnits []string
 	// Configure returns the files that must exist on a node before the runtime's units start.
 	Configure func(Settings) ([]nodespec.File, error)
+	// Needs returns the settings that kluster adds to the user's own files (containerd only).
+	Needs func(Settings) (containerdconf.Needs, error)
 	// Patchable is the file to which Settings.Patches apply.
 	Patchable Patchable
 	// DefaultSpecCommand prints the default OCI spec, which is the basis for Settings.BaseSpec. It is
@@ -59,6 +62,13 @@ type Runtime struct {
 	// PinCommand protects images from being pruned. The caller appends the image names. It is nil if
 	// the runtime cannot protect images.
 	PinCommand []string
+	// PulledCommand lists the names of the images that the runtime has pulled. It is nil if the runtime cannot
+	// tell them from loaded ones.
+	PulledCommand []string
+	// TagCommand points a name at an image. The caller appends the image's ID and the name.
+	TagCommand []string
+	// HasBareImageIDs is true if the runtime reports image IDs without "sha256:".
+	HasBareImageIDs bool
 	// ReadFunctions is a bash script that defines functions for locating image content. See ReadScript.
 	ReadFunctions string
 	// AcceptsDigestNames is true if the runtime can import an image under a REPOSITORY@DIGEST name
@@ -93,6 +103,8 @@ type Runtime struct {
 	// ConfigLocations lists the files and directories from which the runtime reads its settings.
 	ConfigLocations []string
 	Defaults        Defaults
+	// PackagedOCI is the default OCI runtime of the runtime's packages, if that is not kluster's default.
+	PackagedOCI string
 	// Limitations is text to show to users.
 	Limitations []string
 	// KubeletArgs holds the kubelet flags that enable dockershim. It is nil for other runtimes.
@@ -160,6 +172,9 @@ type Store struct {
 	Unlinked []string
 	// InPlace is true if the runtime can read preloaded images directly from the node image.
 	InPlace bool
+	// AdoptCommand creates the store in a running node, from the layers that another runtime has unpacked.
+	// It reads a runtimestore.Adoption from stdin. It is nil if the store must come from a node image.
+	AdoptCommand []string
 }
 
 // Unit returns the systemd unit of the runtime that starts last.

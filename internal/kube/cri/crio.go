@@ -25,6 +25,8 @@ var crio = Runtime{
 	Patchable:        CRIOConfig,
 	InventoryCommand: script("load/crio.sh"),
 	LoadCommand:      script("load/crio-import.sh"),
+	TagCommand:       []string{"kluster-images", "tag"},
+	HasBareImageIDs:  true,
 	ReadFunctions:    scriptText("read/crio.sh"),
 	CrictlCommand:    []string{"crictl", "--runtime-endpoint", crioSocket},
 	Mirrors:          Mirrors{Files: crioMirrors},
@@ -32,10 +34,11 @@ var crio = Runtime{
 	Volumes:          []string{"/var/lib/containers"},
 	StateDirConfig:   crioStateAt,
 	Store: Store{
-		Fill:    scriptText("fill/crio.sh"),
-		Parts:   []string{"overlay", "overlay-images", "overlay-layers", "storage.lock"},
-		Copied:  []string{"overlay", "overlay-layers", "overlay-images"},
-		InPlace: true,
+		Fill:         scriptText("fill/crio.sh"),
+		Parts:        []string{"overlay", "overlay-images", "overlay-layers", "storage.lock"},
+		Copied:       []string{"overlay", "overlay-layers", "overlay-images"},
+		InPlace:      true,
+		AdoptCommand: []string{"kluster-images", "adopt"},
 	},
 	SupportsRuntimeClasses: true,
 	SupportsCDI:            true,
@@ -45,8 +48,10 @@ var crio = Runtime{
 	MountableSockets:       []string{"/run/crio/crio.sock", "/run/nri/nri.sock"},
 	MountableDirs:          []string{"/run/crio", "/run/containers", "/run/nri", "/var/lib/containers", "/etc/crio"},
 	ConfigLocations:        []string{"/etc/crio", "/etc/containers", "/etc/docker/certs.d"},
-	Defaults:               Defaults{Marker: "/run/.containerenv", LogFormat: criLogFormat},
-	Limitations:            []string{"a pod's volume of type image cannot use a preloaded image (containers/storage#1864)"},
+	// The release archive, the deb and the rpm take their unit from cri-o/packaging, not from CRI-O's contrib.
+	Defaults:    Defaults{OpenFiles: "1048576", Marker: "/run/.containerenv", LogFormat: criLogFormat},
+	PackagedOCI: Crun,
+	Limitations: []string{"a pod's volume of type image cannot use a preloaded image (containers/storage#1864)"},
 }
 
 const (

@@ -41,6 +41,8 @@ var dockerd = Runtime{
 	InventoryCommand: script("load/dockerd.sh"),
 	LoadCommand:      []string{"kluster-node", "docker-load"},
 	ImportCommand:    script("load/dockerd-import.sh"),
+	PulledCommand:    []string{"docker", "images", "--digests", "--format", `{{if ne .Digest "<none>"}}{{.Repository}}:{{.Tag}}{{end}}`},
+	TagCommand:       []string{"docker", "tag"},
 	ReadFunctions:    scriptText("read/dockerd.sh"),
 	CrictlCommand:    []string{"crictl", "--runtime-endpoint", dockerdSocket},
 	StateDir:         dockerStorage,

@@ -47,7 +47,7 @@ var ociTable = []OCI{
 	runc,
 	// Debian 12's crun accepts only OCI spec version 1.0. Relabeling a newer spec as 1.0 is safe,
 	// because newer versions only add fields.
-	{Name: "crun", Binary: "/usr/bin/crun", Shim: "/usr/local/sbin/kluster-oci-crun", Spec: "1.0.2"},
+	{Name: Crun, Binary: "/usr/bin/crun", Shim: "/usr/local/sbin/kluster-oci-crun", Spec: "1.0.2"},
 	runsc,
 	// Kata uses Cloud Hypervisor, which unlike QEMU does not need the host's vhost devices.
 	{Name: "kata", Binary: "/usr/local/bin/containerd-shim-kata-v2", Sandbox: &Sandbox{

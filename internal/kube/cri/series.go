@@ -1,6 +1,7 @@
 package cri
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -14,12 +15,16 @@ import (
 // seccomp profile, need no configuration, and are listed so that a swap can warn of them.
 type series struct {
 	product, since string
-	// openFiles is LimitNOFILE in upstream's systemd unit. Without it, systemd sets a soft limit of 1,024.
+	// openFiles is LimitNOFILE in the packaged systemd unit. Without it, systemd sets a soft limit of 1,024.
 	openFiles string
+	// extraBinaries are in the packages of this series, and not in those of the default version.
+	extraBinaries []string
 	// allowsIOUring is true if the default seccomp profile permits io_uring.
 	allowsIOUring bool
-	lacks         []feature
-	schema        containerdSchema
+	// deniesTun is true if an OCI runtime's default device rules do not include /dev/net/tun.
+	deniesTun bool
+	lacks     []feature
+	schema    containerdSchema
 	// unusableFrom is the first Kubernetes version whose kubelet cannot use the series, and why.
 	unusableFrom, reason string
 }
@@ -28,8 +33,9 @@ type series struct {
 var allSeries = []series{
 	{
 		product: Containerd, since: "v1.7", openFiles: "infinity", allowsIOUring: true,
-		lacks:  []feature{lowPorts, ping, imageVolumes, userNamespaces, cdi, nri},
-		schema: containerdSchema{onePlugin: true, oneBinDir: true, noDefaultHosts: true, noStatsPeriod: true},
+		extraBinaries: []string{"containerd-shim", "containerd-shim-runc-v1"},
+		lacks:         []feature{lowPorts, ping, imageVolumes, userNamespaces, cdi, nri},
+		schema:        containerdSchema{onePlugin: true, oneBinDir: true, noDefaultHosts: true, noStatsPeriod: true},
 		// The kubelet of v1.38.0-rc.0 still has the fallback, so pre-releases are accepted.
 		unusableFrom: "v1.38.0", reason: "it does not report its cgroup driver to the kubelet (KEP-4033)",
 	},
@@ -42,9 +48,8 @@ var allSeries = []series{
 	{product: Containerd, since: "v2.3"},
 
 	// Older releases do not reload registry mirrors.
-	{product: CRIO, since: "v1.30", openFiles: "1048576", lacks: []feature{imageVolumes}},
-	{product: CRIO, since: "v1.31", openFiles: "1048576"},
-	{product: CRIO, since: "v1.33"},
+	{product: CRIO, since: "v1.30", lacks: []feature{imageVolumes}},
+	{product: CRIO, since: "v1.31"},
 
 	// Older releases report a wrong cgroup driver.
 	{product: CRIDockerd, since: "v0.3.17"},
@@ -52,6 +57,9 @@ var allSeries = []series{
 
 	{product: Runc, since: "v1.1", lacks: []feature{userNamespaces}},
 	{product: Runc, since: "v1.2"},
+
+	{product: Crun, since: "v1.8", deniesTun: true},
+	{product: Crun, since: "v1.20"},
 }
 
 // feature is something that the default version of a runtime has, or has turned on.
@@ -100,6 +108,23 @@ func (v Versions) seriesOf(product string) series {
 	return found
 }
 
+// AllowsTun reports whether an OCI runtime lets a container open /dev/net/tun by default.
+func (v Versions) AllowsTun(oci string) bool { return !v.seriesOf(oci).deniesTun }
+
+// ExtraBinaries returns the binaries that a product's packages have, and those of its default version lack.
+func (v Versions) ExtraBinaries(product string) []string { return v.seriesOf(product).extraBinaries }
+
+// AllExtraBinaries returns the ExtraBinaries of all versions of a product.
+func AllExtraBinaries(product string) []string {
+	var names []string
+	for _, s := range allSeries {
+		if s.product == product {
+			names = append(names, s.extraBinaries...)
+		}
+	}
+	return names
+}
+
 // At describes the runtime at the given full versions, including runc's.
 func (r Runtime) At(v Versions) Runtime {
 	own := v.seriesOf(r.Name)
@@ -111,7 +136,7 @@ func (r Runtime) At(v Versions) Runtime {
 		*has = false
 	}
 	r.Defaults.IOUring = own.allowsIOUring
-	r.Defaults.OpenFiles = v.seriesOf(r.Supervisor.Product).openFiles
+	r.Defaults.OpenFiles = cmp.Or(v.seriesOf(r.Supervisor.Product).openFiles, r.Defaults.OpenFiles)
 	return r
 }
 

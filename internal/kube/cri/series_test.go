@@ -24,8 +24,8 @@ func TestRuntimeAtAVersion(t *testing.T) {
 		{"a pre-release of 2.0", containerd, Versions{Containerd: "v2.0.0-rc.1"}, traits{LowPorts: true, UserNS: true, CDI: true}},
 		{"runc 1.1", containerd, Versions{Runc: "v1.1.15"}, traits{LowPorts: true, ImageVolumes: true, CDI: true}},
 		{"Docker Engine gets only containerd's limit", dockerd, Versions{Containerd: "v1.7.36"}, traits{OpenFiles: "infinity", LowPorts: true}},
-		{"CRI-O 1.32", crio, Versions{CRIO: "v1.32.13"}, traits{OpenFiles: "1048576", ImageVolumes: true, UserNS: true, CDI: true}},
-		{"CRI-O beside containerd 1.7", crio, Versions{Containerd: "v1.7.36"}, traits{ImageVolumes: true, UserNS: true, CDI: true}},
+		{"CRI-O 1.36", crio, Versions{CRIO: "v1.36.1"}, traits{OpenFiles: "1048576", ImageVolumes: true, UserNS: true, CDI: true}},
+		{"CRI-O beside containerd 1.7", crio, Versions{Containerd: "v1.7.36"}, traits{OpenFiles: "1048576", ImageVolumes: true, UserNS: true, CDI: true}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -9,13 +9,14 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// The products whose version can be chosen. Each names a graph and a release in components.yaml.
+// The products whose version can be chosen. Each names a release in releases.yaml.
 const (
 	Containerd = "containerd"
 	CRIO       = "cri-o"
 	CRIDockerd = "cri-dockerd"
 	Docker     = "docker"
 	Runc       = "runc"
+	Crun       = "crun"
 )
 
 // Versions maps products to versions, which may be partial: "v1.7" or "v1.7.36". A product that is not
@@ -108,10 +109,24 @@ func Text(name string, v Versions) string {
 
 // Products lists the software of an OCI runtime whose version can be chosen.
 func (o OCI) Products() []string {
-	if o.Name != Runc {
+	if !slices.Contains(OCIProducts(), o.Name) {
 		return nil
 	}
-	return []string{Runc}
+	return []string{o.Name}
+}
+
+// OCIProducts lists the OCI runtimes whose version can be chosen. Every node has them.
+func OCIProducts() []string { return []string{Runc, Crun} }
+
+// OCITexts returns the OCI runtimes that have a version, in the form that ParseOCI reads.
+func (v Versions) OCITexts() []string {
+	var texts []string
+	for _, product := range OCIProducts() {
+		if v[product] != "" {
+			texts = append(texts, Text(product, v))
+		}
+	}
+	return texts
 }
 
 // With returns the versions of both sets, preferring the other's. It returns nil if there are none.

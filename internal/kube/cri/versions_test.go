@@ -77,7 +77,7 @@ func TestParseAll(t *testing.T) {
 		{name: "a version and the default", runtimes: []string{"containerd@1.7", "containerd"}, wantErr: "cannot hold both"},
 		{name: "two runtimes that disagree", runtimes: []string{"containerd@1.7", "cri-dockerd+containerd@2.1"}, wantErr: "cannot hold both"},
 		{name: "two versions of runc", extra: []string{"runc@1.1", "runc@1.2"}, wantErr: "cannot hold both"},
-		{name: "a version of crun", extra: []string{"crun@1.8"}, wantErr: "has only one version"},
+		{name: "a version of gVisor", extra: []string{"runsc@1.8"}, wantErr: "has only one version"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -18,6 +18,8 @@ import (
 type build struct {
 	id    string
 	store runtimestore.Store
+	// listed describes the image in that store.
+	listed imagestream.Listed
 }
 
 // Open finds the image's config and layers.
@@ -44,7 +46,7 @@ func buildsOf(images []imagestream.Listed, in runtimestore.Store) builds {
 	all := builds{}
 	for _, image := range images {
 		for _, name := range image.Names() {
-			all[name] = build{image.ID, in}
+			all[name] = build{image.ID, in, image}
 		}
 	}
 	return all

@@ -32,6 +32,7 @@ func (c *Images) Supply(ctx context.Context, n provider.Node, runtime cri.Runtim
 		return nil, err
 	}
 	var lost []string
+	var originals []Image
 	copies := &source{}
 	for _, image := range missingImages(wanted, held, runtime) {
 		if reason := c.obstacle(ctx, image, runtime); reason != nil && ctx.Err() == nil {
@@ -43,13 +44,41 @@ func (c *Images) Supply(ctx context.Context, n provider.Node, runtime cri.Runtim
 		if err := c.packer.addTo(ctx, copies, image); err != nil {
 			return nil, fmt.Errorf("reading image %s: %w", image.Names[0], err)
 		}
+		originals = append(originals, image)
 	}
+
 	if len(copies.images) > 0 {
 		if err := load.SendToRuntime(ctx, c.env, n, runtime, copies, step); err != nil {
 			return nil, err
 		}
+		if err := copyPullRecords(ctx, originals, copies.images, target); err != nil {
+			return nil, err
+		}
 	}
 	return lost, removeOutdated(ctx, target, held, lost)
+}
+
+// copyPullRecords limits each copy to the pods that may use its original. The kubelet would otherwise take it
+// for a loaded image, which needs no pull secret.
+func copyPullRecords(ctx context.Context, originals []Image, copies []*imagestream.Image, to runtimestore.Store) error {
+	byNode := map[string][]runtimestore.PullRecord{}
+	copied := map[string]runtimestore.PullRecord{}
+	for i, image := range originals {
+		records, isRead := byNode[image.store.Node.Name]
+		if !isRead {
+			var err error
+			if records, err = image.store.PullRecords(ctx); err != nil {
+				return err
+			}
+			byNode[image.store.Node.Name] = records
+		}
+
+		record, found := xslices.Find(records, func(r runtimestore.PullRecord) bool { return r.Describes(image.listed) })
+		if found {
+			copied[copies[i].ID.String()] = record
+		}
+	}
+	return to.PutPullRecords(ctx, copied)
 }
 
 // SupplyAll calls Supply for nodes that keep their runtimes.

@@ -54,6 +54,7 @@ type Image struct {
 	// Layers are ordered from the base layer up.
 	Layers []Layer
 	config map[string]json.RawMessage
+	text   []byte // of the config
 }
 
 // Config returns the image's config for the diff IDs of its packed layers.
@@ -69,7 +70,7 @@ func (s Store) Open(ctx context.Context, id string) (*Image, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the image config: %w", err)
 	}
-	image := &Image{}
+	image := &Image{text: []byte(text)}
 	if err := json.Unmarshal([]byte(text), &image.config); err != nil {
 		return nil, fmt.Errorf("parsing the image config: %w", err)
 	}

@@ -215,5 +215,17 @@ func (c Cause) groupKey() string {
 	if !isNamespaced {
 		namespace = ""
 	}
-	return strings.Join([]string{string(c.Kind), c.Runtime, c.Image, shape(c.Text, namespace)}, "\n")
+	return strings.Join([]string{string(c.Kind), c.Runtime, c.Image, c.application(), shape(c.Text, namespace)}, "\n")
+}
+
+// application returns the name of a container's pod without its generated parts. Different applications crash
+// for different reasons, although their messages have the same shape.
+func (c Cause) application() string {
+	parts := strings.Split(c.Object, "/")
+	if len(parts) != 3 || c.Image != "" {
+		return ""
+	}
+	first, rest, _ := strings.Cut(parts[1], "-")
+	words := xslices.Filter(strings.Split(rest, "-"), func(word string) bool { return !generated.MatchString("-" + word) })
+	return strings.Join(append([]string{first}, words...), "-")
 }

@@ -73,6 +73,8 @@ func (c choice) software() change.Software {
 	return change.Software{Runtime: c.runtime.Name, OCIRuntime: c.oci, Versions: c.shown}
 }
 
+func (c choice) allowsTun() bool { return c.versions.AllowsTun(ociName(c.oci)) }
+
 // ociName returns the name of an OCI runtime, resolving "" to the default.
 func ociName(name string) string { return cmp.Or(name, cri.Runc) }
 

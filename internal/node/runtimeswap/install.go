@@ -7,12 +7,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodeparts"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/load/runtimestore"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -33,8 +37,14 @@ func (s *swap) needsInstall() bool {
 
 func (s *swap) needsDonor() bool { return s.needsInstall() || s.changesVersions() }
 
-// needsAgent reports whether the node's agent is from a release that knows only the default versions.
-func (s *swap) needsAgent() bool { return s.changesVersions() && !s.holds.ConfiguresVersions }
+// needsAgent reports whether the node's agent would configure the new software as an earlier release did. One
+// that does not even know versions is replaced only if it must be.
+func (s *swap) needsAgent() bool {
+	if s.holds.KeepsUserConfig || !s.isDue() {
+		return false
+	}
+	return s.changesVersions() || s.holds.ConfiguresVersions
+}
 
 // donor describes the node image to copy software from. It has the node's current Kubernetes version.
 func (s *swap) donor() nodeimages.Options {
@@ -44,34 +54,27 @@ func (s *swap) donor() nodeimages.Options {
 		return spec
 	}
 	wanted := s.target.wanted.Only(s.replaced...)
-	spec.Runtimes, spec.Extra = []string{cri.Text(s.to.runtime.Name, wanted)}, []string{cri.Text(cri.Runc, wanted)}
+	spec.Runtimes = []string{cri.Text(s.to.runtime.Name, wanted)}
+	spec.Extra = wanted.OCITexts()
 	return spec
 }
 
-// addedDirs returns the directories of the donor that hold a runtime which the node lacks.
+// addedDirs returns the directories of the donor that hold a runtime which the node lacks. They do not include
+// the preloaded images if the runtime can adopt the node's.
 func (s *swap) addedDirs() []string {
 	if !s.needsInstall() {
 		return nil
 	}
-	return s.target.catalog.FoldersOf(s.to.runtime.Name)
+	dirs := s.target.catalog.FoldersOf(s.to.runtime.Name)
+	if s.to.runtime.Store.AdoptCommand == nil {
+		return dirs
+	}
+	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == nodeimage.StoreFolder(s.to.runtime.Name) })
 }
 
 func (s *swap) replacedDirs() []string { return s.target.catalog.ProductFolders(s.replaced...) }
 
-func (s *swap) agentDirs() []string {
-	if !s.needsAgent() {
-		return nil
-	}
-	return []string{nodeimage.ProgramFolder(nodeimage.NodeLayer)}
-}
-
-func (s *swap) donorDirs() []string {
-	return xslices.Distinct(slices.Concat(s.addedDirs(), s.replacedDirs(), s.agentDirs()))
-}
-
-func donorOf(s *swap) string {
-	return fmt.Sprint(s.donor(), s.addedDirs(), s.replacedDirs(), s.agentDirs())
-}
+func donorOf(s *swap) string { return fmt.Sprint(s.donor(), s.addedDirs(), s.replacedDirs()) }
 
 // findDonors finds or builds the images to copy software from, for the nodes that need any.
 func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, error) {
@@ -80,8 +83,8 @@ func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, e
 		if !s.needsDonor() || found[donorOf(s)] != nil {
 			continue
 		}
-		step := env.Reporter.Step("Preparing the node image", 0)
-		parts, err := nodeimages.OpenParts(ctx, env, s.donor(), s.donorDirs(), step)
+		step := env.Reporter.Step("Preparing "+s.to.String(), 0)
+		parts, err := s.openDonor(ctx, env, step)
 		step.End(err)
 		if err != nil {
 			found.close()
@@ -90,6 +93,28 @@ func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, e
 		found[donorOf(s)] = parts
 	}
 	return found, nil
+}
+
+func (s *swap) openDonor(ctx context.Context, env *cluster.Env, step status.Step) (*nodeimages.Parts, error) {
+	dirs := xslices.Distinct(slices.Concat(s.addedDirs(), s.replacedDirs()))
+	store := nodeimage.StoreFolder(s.to.runtime.Name)
+	spec := s.donor()
+	if !slices.Contains(dirs, store) {
+		spec.OnlyFolders = dirs
+	}
+	parts, err := nodeimages.OpenParts(ctx, env, spec, dirs, step)
+	if err != nil {
+		return nil, err
+	}
+
+	// An image from an earlier release has to bring its preloaded images.
+	if s.needsInstall() && !parts.Manifest.AdoptsImages && !slices.Contains(dirs, store) {
+		if err := parts.Add(ctx, store); err != nil {
+			parts.Close()
+			return nil, err
+		}
+	}
+	return parts, nil
 }
 
 // installRuntime copies the software that the nodes lack into them. Running workloads are not affected.
@@ -109,29 +134,32 @@ func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from d
 			return fmt.Errorf("%w; running workloads were not affected", err)
 		}
 	}
+
+	err := xslices.Parallel(ctx, swaps, func(ctx context.Context, s *swap) error {
+		return steps.InOrder(ctx, s.replaceAgent, s.shareStock)
+	})
+	if err != nil {
+		return fmt.Errorf("%w; running workloads were not affected", err)
+	}
 	return nil
 }
 
 // installFrom copies software into nodes that all need the same.
 func installFrom(ctx context.Context, env *cluster.Env, donor *nodeimages.Parts, swaps []*swap) error {
 	first := swaps[0]
-	added, replaced, agent := first.addedDirs(), first.replacedDirs(), first.agentDirs()
+	replaced := first.replacedDirs()
 
 	if len(replaced) > 0 {
 		nodes := xslices.Map(swaps, func(s *swap) provider.Node { return s.node.Machine })
-		parts := donor.Only(slices.Concat(replaced, agent)...)
-		if err := nodeparts.Unpack(ctx, env, strings.Join(first.replaced, ", "), parts, nodes...); err != nil {
+		if err := nodeparts.Unpack(ctx, env, strings.Join(first.replaced, ", "), donor.Only(replaced...), nodes...); err != nil {
 			return err
 		}
 	}
 	for _, s := range swaps {
 		s.binaries = donor.Only(replaced...)
 		s.learnVersions(nodeimages.VersionsOf(donor.Manifest))
-		if err := s.replaceAgent(ctx, donor.Only(agent...)); err != nil {
-			return err
-		}
 	}
-	if len(added) == 0 {
+	if !first.needsInstall() {
 		return nil
 	}
 
@@ -140,21 +168,35 @@ func installFrom(ctx context.Context, env *cluster.Env, donor *nodeimages.Parts,
 		s.holds = withRuntime(s.holds, donor.Manifest, s.to.runtime)
 		to = append(to, nodeparts.Target{Node: s.node.Machine, Volumes: s.to.runtime.Volumes, Holds: s.holds})
 	}
-	return nodeparts.Install(ctx, env, first.to.runtime.Name, donor.Only(added...), to...)
+	added := donor.Only(first.target.catalog.FoldersOf(first.to.runtime.Name)...)
+	return nodeparts.Install(ctx, env, first.to.runtime.Name, added, to...)
 }
 
-// replaceAgent gives the node an agent that configures other versions, also when the node boots. It stays
-// if the swap is rolled back.
-func (s *swap) replaceAgent(ctx context.Context, agent *nodeimages.Parts) error {
+// replaceAgent gives the node kluster's agent, which stays if the swap is rolled back.
+func (s *swap) replaceAgent(ctx context.Context) error {
 	if !s.needsAgent() {
 		return nil
 	}
-	if err := nodeparts.Replace(ctx, s.node.Env, s.node.Machine, agent); err != nil {
+	if err := agent.TakeOver(ctx, s.node.Env, s.node.Machine); err != nil {
 		return err
 	}
-	s.holds = nodeparts.With(s.holds, agent.Manifest, s.isIn(s.agentDirs()))
 	s.holds.ConfiguresVersions = true
+	s.holds.KeepsUserConfig = true
 	return nodeparts.Keep(ctx, s.node.Env, s.node.Machine, s.holds)
+}
+
+// shareStock gives a runtime that came without preloaded images those of the node.
+func (s *swap) shareStock(ctx context.Context) error {
+	isInImage := slices.Contains(s.image.Runtimes, s.to.runtime.Name)
+	if isInImage || !s.changesRuntime() || s.to.runtime.Store.AdoptCommand == nil {
+		return nil
+	}
+
+	store := runtimestore.Store{Provider: s.node.Provider, Node: s.node.Machine, Runtime: s.from.runtime}
+	if err := store.ShareStock(ctx, s.to.runtime, s.target.catalog); err != nil {
+		return fmt.Errorf("sharing the preloaded images of %s with %s: %w", s.node.Machine.Name, s.to.runtime.Name, err)
+	}
+	return nil
 }
 
 // isIn returns a function that reports whether a component is stored in one of the directories.

@@ -70,23 +70,29 @@ func suspectIn(pod *corev1.Pod) (corev1.ContainerStatus, bool) {
 	return suspects[0], true
 }
 
-// changes returns the settings that differ for the failing container of a broken workload.
-func (m measurements) changes(ctx context.Context, b workload.Broken, swapped []*swap) []string {
+// differences returns the settings that differ for the failing container of a broken workload.
+func (m measurements) differences(ctx context.Context, b workload.Broken, swapped []*swap) containerenv.Differences {
+	var none containerenv.Differences
 	if b.Pod == nil {
-		return nil
+		return none
 	}
 	s, isSwapped := swapOf(b.Pod, swapped)
 	failing, found := suspectIn(b.Pod)
 	if !isSwapped || !found {
-		return nil
+		return none
 	}
 	before := m[b.Ref][failing.Name]
 	if before == nil { // it was not running, like a CronJob or a workload that an earlier swap broke
-		return nil
+		return none
 	}
+
 	after, err := s.meter().Measure(ctx, b.Pod, failing)
 	if err != nil {
-		return []string{fmt.Sprintf("cannot measure the settings of container %s: %v", failing.Name, err)}
+		return containerenv.Differences{Fitting: []string{fmt.Sprintf("cannot measure the settings of container %s: %v", failing.Name, err)}}
 	}
-	return containerenv.Compare(before, after, b.Cause+"\n"+b.Line)
+	unseen := containerenv.Unseen{
+		LosesIOUring: s.from.runtime.Defaults.IOUring && !s.to.runtime.Defaults.IOUring,
+		LosesTun:     s.from.allowsTun() && !s.to.allowsTun(),
+	}
+	return containerenv.Compare(before, after, unseen, b.Cause+"\n"+b.Line)
 }

@@ -8,13 +8,19 @@ import (
 	"strings"
 
 	"golang.org/x/mod/semver"
+	corev1 "k8s.io/api/core/v1"
 	nodev1 "k8s.io/api/node/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
 
+	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
+	"github.com/kluster-project/kluster/internal/workload"
 )
 
 // This file ties what containerd 2 has removed to the workloads that use it.
@@ -23,6 +29,10 @@ const (
 	oldCRIDeprecation = "io.containerd.deprecation/cri-api-v1alpha2"
 	schema1Label      = "io.containerd.image/converted-docker-schema1"
 	containerdSocket  = "/run/containerd/containerd.sock"
+
+	oldCRIRisk = "mounts containerd's socket, on which a client has called CRI v1alpha2; containerd 2 has removed that API"
+	// oldCRIRefusal is in containerd 2's answer to such a call.
+	oldCRIRefusal = "unknown service runtime.v1alpha2"
 )
 
 var removedShims = []string{"io.containerd.runtime.v1.linux", "io.containerd.runc.v1"}
@@ -119,7 +129,7 @@ func removalRisks(m move) []string {
 		}
 	}
 	if m.removed.usesOldCRI && reachesSocket(m, containerdSocket) {
-		reasons = append(reasons, "mounts containerd's socket, on which a client has called CRI v1alpha2; containerd 2 has removed that API")
+		reasons = append(reasons, oldCRIRisk)
 	}
 	if class := m.pod.Spec.RuntimeClassName; class != nil && m.removed.oldShims[*class] != "" {
 		const text = "uses the RuntimeClass %q, whose shim %s is not part of containerd 2"
@@ -133,4 +143,53 @@ func reachesSocket(m move, socket string) bool {
 	return slices.ContainsFunc(hostPaths(m.pod), func(hostPath string) bool {
 		return innode.Within(socket, strings.TrimSuffix(resolved(hostPath), "/"))
 	})
+}
+
+// findOldCRIClients looks for the refusal in the logs of the suspects. An agent that polls may stay ready, and
+// log it too rarely for a warning.
+func findOldCRIClients(ctx context.Context, swaps []*swap, verdict *workload.Verdict) error {
+	isOldCRI := func(r Risk) bool { return r.Reason == oldCRIRisk }
+	suspects := xslices.Distinct(xslices.FlatMap(swaps, func(s *swap) []Risk { return xslices.Filter(s.risks, isOldCRI) }))
+	if len(suspects) == 0 {
+		return nil
+	}
+
+	client := swaps[0].node.Client
+	now, err := workload.Read(ctx, client)
+	if err != nil {
+		return err
+	}
+	for _, suspect := range suspects {
+		if slices.ContainsFunc(verdict.Broken, func(b workload.Broken) bool { return b.Ref == suspect.Ref }) {
+			continue
+		}
+
+		pods := now.Pods(suspect.Ref)
+		line := findInLogs(ctx, client, pods, oldCRIRefusal)
+		if line == "" {
+			markNotChecked(verdict, workload.Warning{Ref: suspect.Ref, Text: "whether it calls CRI v1alpha2: its log does not say"})
+			continue
+		}
+		markBroken(verdict, workload.Broken{
+			Ref: suspect.Ref, ReadyPods: len(xslices.Filter(pods, condition.PodReady)), WantedPods: len(pods),
+			Cause: "its calls of CRI v1alpha2 fail", Line: line,
+		})
+	}
+	return nil
+}
+
+// findInLogs returns the first line that has a text, or "". It skips the logs that it cannot read.
+func findInLogs(ctx context.Context, client kubernetes.Interface, pods []*corev1.Pod, text string) string {
+	for _, pod := range pods {
+		for _, c := range containersOf(pod) {
+			options := &corev1.PodLogOptions{Container: c.Name, LimitBytes: new(int64(4 << 20))}
+			log, _ := client.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, options).DoRaw(ctx)
+			for line := range strings.Lines(string(log)) {
+				if strings.Contains(line, text) {
+					return diagnose.Clip(diagnose.OneLine(string(redact.Text([]byte(line)))), 400)
+				}
+			}
+		}
+	}
+	return ""
 }

@@ -2,14 +2,18 @@ package runtimeswap
 
 import (
 	"bytes"
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/runtimesettings"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // LostSetting is a part of the user's configuration of the old runtime that stops applying.
@@ -35,14 +39,14 @@ func stillApplies(setting agentapi.Setting, from, to choice) bool {
 		return setting.Source == to.runtime.Patchable.Field
 	}
 
+	// A change of version keeps all files. kluster never replaces one that it did not generate.
+	if from.runtime.Name == to.runtime.Name && (!setting.IsEdit || ociName(from.oci) == ociName(to.oci)) {
+		return true
+	}
+
 	contains := func(dir string) bool { return innode.Within(setting.Source, dir) }
 	if !slices.ContainsFunc(to.runtime.SettingPaths(), contains) {
 		return false
-	}
-
-	// kluster never replaces a file that the user mounted, but another runtime has other needs.
-	if from.runtime.Name == to.runtime.Name && !setting.IsEdit {
-		return true
 	}
 	return bytes.Equal(from.generates(setting.Source), to.generates(setting.Source))
 }
@@ -56,6 +60,14 @@ func (c choice) generates(path string) []byte {
 	files, _ := c.runtime.Configure(cri.Settings{Versions: c.versions, OCI: []cri.OCI{oci}}) // only patches can fail
 	file, _ := xslices.Find(files, func(f nodespec.File) bool { return f.Path == path })
 	return file.Data
+}
+
+// checkSettings reports the user's settings that have no effect with the new software.
+func checkSettings(ctx context.Context, env *cluster.Env, swaps []*swap) {
+	nodes := xslices.Map(swaps, func(s *swap) provider.Node { return s.node.Machine })
+	for i, unused := range runtimesettings.ReportUnused(ctx, env, nodes) {
+		swaps[i].unusedSettings = unused
+	}
 }
 
 // lostDefaults describes what containers got from one runtime, and do not get from another.

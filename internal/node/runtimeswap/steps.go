@@ -124,9 +124,7 @@ func (s *swap) record(ctx context.Context) error {
 	if err := s.cluster.SaveRecord(ctx); err != nil {
 		return err
 	}
-	if len(s.access) > 0 { // until it is checked, all access counts as lost, so that a repeated swap checks it
-		s.recordPulls(ctx, s.access)
-	}
+	s.recordPulls(ctx, s.expectedPulls()) // they count as lost until they are tried, so that a repeated swap expects them
 	return change.RecordRuntime(ctx, s.node, s.entry.To)
 }
 

@@ -81,18 +81,19 @@ func imagesOf(pod *corev1.Pod) []string {
 }
 
 type imageUse struct {
-	name   string
-	policy corev1.PullPolicy
+	// image is as the pod names it, and name is fully qualified.
+	image, name string
+	policy      corev1.PullPolicy
 }
 
 func imageUses(pod *corev1.Pod) []imageUse {
 	var uses []imageUse
 	for _, c := range containersOf(pod) {
-		uses = append(uses, imageUse{qualified(c.Image), c.ImagePullPolicy})
+		uses = append(uses, imageUse{c.Image, qualified(c.Image), c.ImagePullPolicy})
 	}
 	for _, v := range pod.Spec.Volumes {
 		if v.Image != nil {
-			uses = append(uses, imageUse{qualified(v.Image.Reference), v.Image.PullPolicy})
+			uses = append(uses, imageUse{v.Image.Reference, qualified(v.Image.Reference), v.Image.PullPolicy})
 		}
 	}
 	return uses

@@ -58,6 +58,10 @@ type Swapped struct {
 	LostSettings   []LostSetting  `json:"lostSettings,omitempty"`
 	LostDefaults   []string       `json:"lostDefaults,omitempty"`
 	LostRegistries []LostRegistry `json:"lostRegistries,omitempty"`
+	// UnusedSettings lists the user's settings that kluster overrides, or that the new version ignores.
+	UnusedSettings []agentapi.UnusedSetting `json:"unusedSettings,omitempty"`
+	// Notes says how the node differs from one with the new runtime's usual packages.
+	Notes []string `json:"notes,omitempty"`
 	// Deprecations lists the warnings of the node's containerd before the swap.
 	Deprecations []Deprecation `json:"deprecations,omitempty"`
 	// Verdict covers the whole command, so it is the same for all nodes.
@@ -73,15 +77,17 @@ type swap struct {
 	binaries *nodeimages.Parts // their new binaries
 	from     choice
 	to       choice
-	image    nodespec.Manifest          // the contents of the node's image
-	holds    nodespec.Manifest          // the node's current contents
-	classes  []string                   // the installed OCI runtimes
-	pause    string                     // the sandbox image
-	started  time.Time                  // when the kubelet was last started
-	before   change.SwapDetails         // the node before the swap
-	edits    agentapi.Edits             // likewise
-	pulled   []string                   // the images from registries
-	access   map[string]agentapi.Access // before the swap, by repository
+	image    nodespec.Manifest  // the contents of the node's image
+	holds    nodespec.Manifest  // the node's current contents
+	classes  []string           // the installed OCI runtimes
+	pause    string             // the sandbox image
+	started  time.Time          // when the kubelet was last started
+	before   change.SwapDetails // the node before the swap
+	edits    agentapi.Edits     // likewise
+
+	// pulled names the images from registries. The others hold the keys of pulls: those that worked with the old
+	// runtime, and those that an earlier swap has lost.
+	pulled, pulledBefore, lostBefore []string
 
 	entry *change.NodeChange // in the record of the change
 
@@ -90,6 +96,7 @@ type swap struct {
 	lostImages     []string
 	lostSettings   []LostSetting
 	lostRegistries []LostRegistry
+	unusedSettings []agentapi.UnusedSetting
 
 	// All nodes of one command share these.
 	cluster *change.Cluster
@@ -144,10 +151,10 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *worklo
 	if err != nil {
 		return nil, nil, &cluster.InputError{Err: err}
 	}
-	r := &run{opt: opt, target: to}
+	r := &run{env: env, opt: opt, target: to}
 	how := change.Options{
 		Kind: changespec.Swap, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout,
-		Watch: opt.Watch, Check: opt.Check, Prepare: r.prepare,
+		Watch: opt.Watch, Check: opt.Check, Prepare: r.prepare, Amend: r.amend,
 	}
 	if opt.DryRun {
 		planned, err := dryRun(ctx, env, how, opt, to)
@@ -156,11 +163,6 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *worklo
 
 	verdict, err := change.Run(ctx, env, how, r.swapAll)
 	r.donors.close()
-
-	r.checkRegistries(ctx, verdict)
-	if verdict != nil && len(verdict.Broken) > 0 {
-		r.explain(ctx, env, verdict)
-	}
 	if verdict != nil {
 		err = wait.CauseOr(ctx, err)
 	}
@@ -169,11 +171,13 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *worklo
 
 // run is the state of one command.
 type run struct {
+	env    *cluster.Env
 	opt    Options
 	target target
 	swaps  []*swap
 	donors donors
 	survey *survey
+	pulls  map[string]*pull
 	before measurements
 	// recovered lists the nodes that an interrupted run has swapped.
 	recovered []*change.NodeChange
@@ -264,7 +268,7 @@ func (s *swap) result() Swapped {
 	result := Swapped{
 		Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Risks: s.risks,
 		LostImages: s.lostImages, LostSettings: s.lostSettings, LostRegistries: s.lostRegistries,
-		Deprecations: s.deprecations,
+		Deprecations: s.deprecations, UnusedSettings: s.unusedSettings, Notes: s.packagingNotes(),
 	}
 	if s.isDue() {
 		result.LostDefaults = lostDefaults(s.from.runtime.Defaults, s.to.runtime.Defaults)
@@ -273,6 +277,16 @@ func (s *swap) result() Swapped {
 		result.Limits = s.to.runtime.Limitations
 	}
 	return result
+}
+
+// packagingNotes says nothing if the user has chosen the OCI runtime.
+func (s *swap) packagingNotes() []string {
+	packaged, kept := s.to.runtime.PackagedOCI, ociName(s.to.oci)
+	if !s.changesRuntime() || s.opt.OCIRuntime != "" || packaged == "" || packaged == kept {
+		return nil
+	}
+	const text = "the packages of %s default to %s, but this swap keeps %s; to test %[2]s, add --oci-runtime %[2]s"
+	return []string{fmt.Sprintf(text, s.to.runtime.Name, packaged, kept)}
 }
 
 func planSwaps(ctx context.Context, c *change.Cluster, opt Options, to target) ([]*swap, error) {

@@ -348,7 +348,7 @@ func TestWhatAnEarlierSwapBrokeIsNotCompared(t *testing.T) {
 	ref := workload.Ref{Kind: "Deployment", Namespace: "x", Name: "web"}
 	verdict := &workload.Verdict{Broken: []workload.Broken{{Ref: ref}}, All: []workload.Result{{Ref: ref, WasBroken: true}}}
 
-	new(run).explain(t.Context(), newSwapping(t, nil).Env, verdict)
+	(&run{env: newSwapping(t, nil).Env}).explain(t.Context(), verdict)
 
 	if diff := cmp.Diff([]string{"an earlier swap or upgrade broke it"}, verdict.Broken[0].Changes); diff != "" {
 		t.Errorf("changes (-want +got):\n%s", diff)

@@ -2,6 +2,7 @@ package runtimeswap
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -15,10 +16,23 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/load/clusterimages"
 	"github.com/kluster-project/kluster/internal/workload"
+	"github.com/kluster-project/kluster/internal/workload/containerenv"
 )
 
-// inspect records the images, container settings and registries before the first swap, and warns of the risks.
+// inspect records the images, container settings and pulls before the first swap, and warns of the risks.
 func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
+	if err := r.observe(ctx, c); err != nil {
+		return err
+	}
+
+	for _, line := range Warnings(xslices.Map(r.swaps, (*swap).result)) {
+		c.Reporter.Note("%s", line)
+	}
+	r.noteSkew(c.Reporter)
+	return r.pullBefore(ctx)
+}
+
+func (r *run) observe(ctx context.Context, c *change.Cluster) error {
 	ctx, cancel := c.Limit(ctx)
 	defer cancel()
 
@@ -38,19 +52,12 @@ func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
 		return nil
 	})
 	group.Go(func() (err error) {
-		if r.survey, err = takeSurvey(ctx, c, c.Workloads.Before(), r.swaps); err != nil {
-			return err
-		}
-		return xslices.Parallel(ctx, r.swaps, r.survey.measureAccess)
+		r.survey, err = takeSurvey(ctx, c, c.Workloads.Before(), r.swaps)
+		return err
 	})
 	if err := group.Wait(); err != nil {
 		return err
 	}
-
-	for _, line := range Warnings(xslices.Map(r.swaps, (*swap).result)) {
-		c.Reporter.Note("%s", line)
-	}
-	r.noteSkew(c.Reporter)
 	return context.Cause(ctx)
 }
 
@@ -66,20 +73,43 @@ func (r *run) noteSkew(to status.Reporter) {
 	}
 }
 
-// explain adds what the swap has changed for each broken workload, and how to go back.
-func (r *run) explain(ctx context.Context, env *cluster.Env, verdict *workload.Verdict) {
+// amend completes the verdict with what only a swap knows.
+func (r *run) amend(ctx context.Context, verdict *workload.Verdict) {
+	if verdict.Error != "" {
+		return
+	}
+	done := r.swaps[:len(r.took)]
+	checkSettings(ctx, r.env, done)
+
+	if err := errors.Join(findOldCRIClients(ctx, done, verdict), r.pullAfter(ctx, done, verdict)); err != nil {
+		verdict.Ready = false
+		verdict.Error = err.Error()
+	}
+	if len(verdict.Broken) > 0 {
+		r.explain(ctx, verdict)
+	}
+}
+
+// explain adds what the swap has changed for the broken workloads, and how to go back.
+func (r *run) explain(ctx context.Context, verdict *workload.Verdict) {
 	swapped := xslices.Filter(r.swaps[:len(r.took)], (*swap).isDue)
-	step := env.Reporter.Step("Comparing the settings of containers", 0)
-	verdict.Broken = xslices.ParallelMap(verdict.Broken, func(b workload.Broken) workload.Broken {
-		b.Changes = append(b.Changes, risksOf(b.Ref, r.swaps)...)
+	step := r.env.Reporter.Step("Comparing the settings of containers", 0)
+	found := xslices.ParallelMap(verdict.Broken, func(b workload.Broken) containerenv.Differences {
 		if result, _ := xslices.Find(verdict.All, func(r workload.Result) bool { return r.Ref == b.Ref }); result.WasBroken {
-			b.Changes = append(b.Changes, "an earlier swap or upgrade broke it") // so this swap's changes would mislead
-		} else {
-			b.Changes = append(b.Changes, r.before.changes(ctx, b, swapped)...)
+			// This swap's changes would mislead.
+			return containerenv.Differences{Fitting: []string{"an earlier swap or upgrade broke it"}}
 		}
-		return b
+		return r.before.differences(ctx, b, swapped)
 	})
 	step.End(context.Cause(ctx))
+
+	for i, differences := range found {
+		b := &verdict.Broken[i]
+		b.Changes = slices.Concat(b.Changes, risksOf(b.Ref, r.swaps), differences.Fitting)
+		verdict.Differences = xslices.Distinct(append(verdict.Differences, differences.Others...))
+	}
+	printed := xslices.FlatMap(verdict.Broken, func(b workload.Broken) []string { return b.Changes })
+	verdict.Differences = xslices.Filter(verdict.Differences, func(line string) bool { return !slices.Contains(printed, line) })
 
 	changes := slices.Concat(r.recovered, xslices.Map(swapped, func(s *swap) *change.NodeChange { return s.entry }))
 	verdict.Undo = r.undoCommands(changes)

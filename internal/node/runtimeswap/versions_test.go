@@ -124,7 +124,9 @@ func TestSwapOfAnEarlierReleasesNodeDownAndUp(t *testing.T) {
 		if err != nil {
 			t.Fatalf("to %s: %v", step.to, err)
 		}
-		if diff := cmp.Diff(imageWith(step.want), s.holds(t)); diff != "" {
+		want := imageWith(step.want)
+		want.KeepsUserConfig = true
+		if diff := cmp.Diff(want, s.holds(t)); diff != "" {
 			t.Errorf("the node's software after the swap to %s (-want +got):\n%s", step.to, diff)
 		}
 		if got := strings.Join(done[0].LostDefaults, "; "); !strings.Contains(got, step.wantLost) {

@@ -6,11 +6,9 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/runtimesettings"
 	"github.com/kluster-project/kluster/internal/workload"
 )
-
-// mostKeys limits the keys of one file in a warning. JSON has all.
-const mostKeys = 8
 
 // Warnings returns the lines that describe what is known before a swap: the risks, containerd's
 // deprecations, the lost settings and defaults, and the new runtime's limitations.
@@ -24,6 +22,7 @@ func Warnings(results []Swapped) []string {
 			risks = append(risks, "containerd warns: "+deprecation.Message)
 		}
 		defaults = append(defaults, xslices.Map(result.LostDefaults, func(text string) string { return "  - " + text })...)
+		limits = append(limits, result.Notes...)
 		if len(result.Limits) > 0 {
 			limits = append(limits, "limitations of the new runtime: "+strings.Join(result.Limits, "; "))
 		}
@@ -41,7 +40,7 @@ func settingWarnings(results []Swapped) []string {
 	nodes := map[string][]string{}
 	for _, result := range results {
 		for _, setting := range result.LostSettings {
-			text := setting.Source + keyList(setting.Keys)
+			text := runtimesettings.Describe(setting.Source, setting.Keys)
 			texts = append(texts, text)
 			nodes[text] = append(nodes[text], result.Node)
 		}
@@ -50,16 +49,6 @@ func settingWarnings(results []Swapped) []string {
 	return xslices.Map(xslices.Distinct(texts), func(text string) string {
 		return fmt.Sprintf("warning: your settings stop applying on %s: %s", strings.Join(nodes[text], ", "), text)
 	})
-}
-
-func keyList(keys []string) string {
-	switch {
-	case len(keys) == 0:
-		return ""
-	case len(keys) > mostKeys:
-		return fmt.Sprintf(" (%s and %d more)", strings.Join(keys[:mostKeys], ", "), len(keys)-mostKeys)
-	}
-	return " (" + strings.Join(keys, ", ") + ")"
 }
 
 // registryWarnings returns a line for each lost registry, with the first node's error.

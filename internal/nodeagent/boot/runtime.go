@@ -9,36 +9,45 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
+	"github.com/kluster-project/kluster/internal/nodeagent/userconf"
 )
 
 // configureRuntime writes the container runtime's config and enables its systemd units.
 func configureRuntime(ctx context.Context, m *Machine) error {
+	return reconfigureRuntime(ctx, m, agentapi.RuntimesOf(m.Node.Runtime, m.Node.OCIRuntime))
+}
+
+// reconfigureRuntime is configureRuntime for a node whose record may name other runtimes than m.
+func reconfigureRuntime(ctx context.Context, m *Machine, recorded agentapi.Runtimes) error {
 	runtime, err := cri.Get(m.Node.Runtime)
 	if err != nil {
 		return err
 	}
 
-	if err := edits.Save(m.Root, edits.Generated(m.Root)); err != nil {
-		return err
-	}
 	versions := installedVersions(ctx, m, runtime.Supervisor)
-	if err := generateConfig(ctx, m, runtime, versions); err != nil {
-		return err
+	setup := edits.Setup{
+		Runtimes: agentapi.RuntimesOf(runtime.Name, m.Node.OCIRuntime), Version: versions[runtime.Supervisor.Product],
 	}
-	if err := setUnitLimits(m, runtime.At(versions)); err != nil {
-		return err
-	}
-	if _, err := edits.Restore(m.Root, edits.Generated(m.Root)); err != nil {
+	err = edits.Regenerate(m.Root, setup, recorded, func() error { return generateConfig(ctx, m, runtime, versions) })
+	if err != nil {
 		return err
 	}
 
+	if err := setUnitLimits(m, runtime.At(versions)); err != nil {
+		return err
+	}
+	if err := linkExtraBinaries(m, runtime.Supervisor, versions); err != nil {
+		return err
+	}
 	if err := configureMirrors(m, runtime); err != nil {
 		return err
 	}
@@ -73,7 +82,25 @@ func generateConfig(ctx context.Context, m *Machine, runtime cri.Runtime, versio
 			return err
 		}
 	}
-	return nil
+	return writeNeeds(m, runtime, settings)
+}
+
+// writeNeeds makes containerd's unit add kluster's settings to the user's. Docker Engine uses that unit too,
+// without them.
+func writeNeeds(m *Machine, runtime cri.Runtime, settings cri.Settings) error {
+	const dropIn = unitDir + "containerd.service.d/00-kluster-config.conf"
+	if runtime.Needs == nil {
+		return errors.Join(m.remove(dropIn), m.remove(userconf.NeedsFile))
+	}
+
+	needs, err := runtime.Needs(settings)
+	if err != nil {
+		return err
+	}
+	if err := m.write(userconf.NeedsFile, string(encode.JSON(needs)), 0o644); err != nil {
+		return err
+	}
+	return m.write(dropIn, userconf.DropIn, 0o644)
 }
 
 // validatePatched asks the runtime, because otherwise systemd would restart it until the node times out.

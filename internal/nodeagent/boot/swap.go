@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
@@ -43,7 +45,7 @@ func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string) error {
 	next := *m
 	next.Node.Runtime, next.Node.OCIRuntime = runtime.Name, oci
-	if err := configureRuntime(ctx, &next); err != nil {
+	if err := reconfigureRuntime(ctx, &next, agentapi.RuntimesOf(m.Node.Runtime, m.Node.OCIRuntime)); err != nil {
 		return err
 	}
 	if err := m.remove(nodespec.RuntimeDropIn); err != nil {
@@ -75,15 +77,35 @@ func sharesState(runtime cri.Runtime) bool {
 	})
 }
 
-// StartRuntime starts a runtime and checks that its socket responds.
+// StartRuntime starts a runtime and checks that its socket responds. An error quotes the runtime's reason.
 func StartRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
-	if err := m.controlRuntime(ctx, "start", runtime); err != nil {
-		return err
+	began := time.Now()
+	err := m.controlRuntime(ctx, "start", runtime)
+	if err == nil {
+		if _, err = m.crictl(ctx, runtime, "version"); err != nil {
+			err = fmt.Errorf("getting the %s version: %w", runtime.Name, err)
+		}
 	}
-	if _, err := m.crictl(ctx, runtime, "version"); err != nil {
-		return fmt.Errorf("getting the %s version: %w", runtime.Name, err)
+	if err == nil {
+		return nil
 	}
-	return nil
+
+	if reason := loggedFailure(ctx, m, runtime, began); reason != "" {
+		return fmt.Errorf("%s does not start: %s", runtime.Name, reason)
+	}
+	return err
+}
+
+// loggedFailure returns the line of a runtime's journal that says why it did not start, or "".
+func loggedFailure(ctx context.Context, m *Machine, runtime cri.Runtime, since time.Time) string {
+	_, _ = m.Kernel.Output(ctx, "", "journalctl", "--sync")
+
+	args := []string{"--output=cat", "--no-pager", fmt.Sprint("--since=@", since.Unix())}
+	for _, unit := range runtime.Units {
+		args = append(args, "--unit="+unit)
+	}
+	journal, _ := m.Kernel.Output(ctx, "", "journalctl", args...) // the caller has another error
+	return cri.StartFailure(journal)
 }
 
 // RecordRuntime saves the runtime in the node's config, so that later boots use it.

@@ -33,6 +33,7 @@ func commands() []command {
 		{"init", "prepare the node, then exec systemd (or run the load balancer)", runInit},
 		{"cgroups", "create the kubelet's cgroups; run before the runtime and the kubelet start", noArgs(runCgroups)},
 		{"store", "link the preloaded container images; run before the runtime starts: [RUNTIME]", runStore},
+		{"containerd-config", "add kluster's settings to the user's; run before containerd starts", noArgs(runContainerdConfig)},
 		{"runtime", "change the container runtime: stop R | use R [OCI] | start R | record R [OCI] | restore", runRuntime},
 		{"call", "answer a request from kluster on stdin, such as a step of a reset: VERSION", runCall},
 		{"fault", "inject and undo faults: check | start (request on stdin) | undo ID | work ID | list | tags | addresses", runFault},

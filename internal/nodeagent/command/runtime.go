@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
+	"github.com/kluster-project/kluster/internal/nodeagent/userconf"
 )
 
 // runRuntime runs one phase of switching the node's container runtime. The "record" phase makes the
@@ -40,4 +41,12 @@ func runRuntime(ctx context.Context, log *slog.Logger, args []string) error {
 		return boot.StartRuntime(ctx, machine, runtime)
 	}
 	return boot.RecordRuntime(machine, runtime, oci)
+}
+
+func runContainerdConfig(_ context.Context, log *slog.Logger) error {
+	overrides, err := userconf.Prepare("")
+	for _, o := range overrides {
+		log.Warn("overriding a setting of containerd", "key", o.Key.String(), "reason", o.Why)
+	}
+	return err
 }

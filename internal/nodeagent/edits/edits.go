@@ -2,7 +2,8 @@
 //
 // A swap can replace a generated file: containerd and Docker Engine both use config.toml, and each
 // runtime's main file names the OCI runtime. An edited file is therefore saved under the digest of the
-// text that it was made from, and comes back when kluster generates that text again.
+// text that it was made from, and comes back when kluster generates that text again. A change of version
+// keeps all edited files, as a package upgrade does.
 package edits
 
 import (
@@ -13,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
@@ -22,7 +24,55 @@ const (
 	WrittenDir = "/etc/kluster/written"
 	// SavedDir holds the edited files that are not in use, as PATH/DIGEST.
 	SavedDir = "/etc/kluster/edits"
+	// setupFile holds the Setup of the files in WrittenDir.
+	setupFile = "/etc/kluster/written.json"
 )
+
+// Setup is what files are generated for.
+type Setup struct {
+	Runtimes agentapi.Runtimes
+	Version  string
+}
+
+// Regenerate calls generate, and keeps the user's edits. recorded names the runtimes of the current files, for
+// a node from an earlier release.
+func Regenerate(root string, setup Setup, recorded agentapi.Runtimes, generate func() error) error {
+	last := Setup{Runtimes: recorded}
+	_ = files.ReadJSON(root+setupFile, &last)
+
+	before := Generated(root)
+	if err := Save(root, before); err != nil {
+		return err
+	}
+	if err := generate(); err != nil {
+		return err
+	}
+
+	after := Generated(root)
+	if last.Runtimes == setup.Runtimes && last.Version != setup.Version {
+		if err := Carry(root, before, after); err != nil {
+			return err
+		}
+	}
+	if _, err := Restore(root, after); err != nil {
+		return err
+	}
+	return files.Write(root+setupFile, encode.JSON(setup), 0o644)
+}
+
+// Carry makes the saved edits of the old generated texts those of the new ones.
+func Carry(root string, before, after agentapi.Generated) error {
+	for path, digest := range before {
+		saved := filepath.Join(root+SavedDir, path, digest)
+		if after[path] == "" || !files.Exists(saved) {
+			continue
+		}
+		if err := os.Rename(saved, filepath.Join(root+SavedDir, path, after[path])); err != nil {
+			return fmt.Errorf("keeping the edits of %s: %w", path, err)
+		}
+	}
+	return nil
+}
 
 // Generated returns the generated files of the node whose file system starts at root.
 func Generated(root string) agentapi.Generated {

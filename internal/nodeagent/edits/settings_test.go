@@ -4,7 +4,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/kluster-project/kluster/internal/base/tomlkeys"
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -52,10 +54,14 @@ func TestSettings(t *testing.T) {
 			unitDropIn: "[Service]\nLimitNOFILE=infinity",
 		}, want: []agentapi.Setting{{Source: unitDropIn}}},
 		{name: "patches", runtime: "containerd", node: patched, want: []agentapi.Setting{
-			{Source: "patches.containerd", Keys: []string{"/oom_score", "debug.level"}},
+			{Source: "patches.containerd", Keys: []string{"debug.level", "oom_score"}},
 		}},
+		{name: "a patch as the user wrote it", runtime: "containerd", node: nodespec.Node{
+			RuntimePatches:      []string{"[plugins.'io.containerd.cri.v1.images'.pinned_images]\nsandbox = 'a'"},
+			RuntimePatchSources: []string{"[plugins.cri]\nsandbox_image = 'a'"},
+		}, want: []agentapi.Setting{{Source: "patches.containerd", Keys: []string{"plugins.cri.sandbox_image"}}}},
 		{name: "patches of Docker Engine", runtime: "cri-dockerd", node: patched, want: []agentapi.Setting{
-			{Source: "patches.docker", Keys: []string{"debug", "log-opts"}},
+			{Source: "patches.docker", Keys: []string{"log-opts", "debug"}},
 		}},
 		{name: "patches of CRI-O", runtime: "cri-o", node: nodespec.Node{CRIOPatches: []string{"[crio.a]\nb = 1"}}, want: []agentapi.Setting{
 			{Source: "patches.crio", Keys: []string{"crio.a.b"}},
@@ -81,7 +87,13 @@ func TestSettings(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			if diff := cmp.Diff(tt.want, Settings(root, tt.node, runtime)); diff != "" {
+			var got []agentapi.Setting
+			for _, source := range Sources(root, tt.node, runtime, nil) {
+				setting, _ := source.Only(func(tomlkeys.Setting) bool { return true })
+				got = append(got, setting)
+			}
+
+			if diff := cmp.Diff(tt.want, got, cmpopts.EquateEmpty()); diff != "" {
 				t.Errorf("settings (-want +got):\n%s", diff)
 			}
 		})

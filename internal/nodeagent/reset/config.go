@@ -134,7 +134,7 @@ func (c configFiles) repair(ctx context.Context, r agentapi.RepairConfig) error 
 func (c configFiles) followSwap(r agentapi.FollowSwap) error {
 	config := c.inspect()
 	for id := range config.Saved {
-		if err := c.followFiles(c.copyOf(id), r.Before.Compare(config.Current), r.Generated); err != nil {
+		if err := c.followFiles(c.copyOf(id), r.Before.Compare(config.Current), r); err != nil {
 			return err
 		}
 		if err := boot.PointKubeletAt(c.copyOf(id), r.To.CRI); err != nil {
@@ -150,26 +150,38 @@ func (c configFiles) followSwap(r agentapi.FollowSwap) error {
 
 // followFiles repeats a swap in a saved copy. The copy keeps its own edits, and gets none of the node's,
 // because a reset must undo those that are newer than the checkpoint.
-func (c configFiles) followFiles(copyRoot string, changed []agentapi.File, before agentapi.Generated) error {
-	if err := edits.Save(copyRoot, before); err != nil {
+func (c configFiles) followFiles(copyRoot string, changed []agentapi.File, r agentapi.FollowSwap) error {
+	if err := edits.Save(copyRoot, r.Generated); err != nil {
 		return err
 	}
 
 	generated := edits.Generated(c.Root)
-	for _, f := range changed {
+	paths := xslices.Map(changed, func(f agentapi.File) string { return f.Path })
+	for path, digest := range r.Generated {
+		if generated[path] != digest { // the node's file is the same if it has kept an edit
+			paths = append(paths, path)
+		}
+	}
+
+	for _, path := range paths {
 		// A swap only edits the kubelet's files, so they may also have changes that a reset must undo.
-		if filepath.Dir(f.Path) == "/var/lib/kubelet" || strings.HasPrefix(f.Path, edits.SavedDir) {
+		if filepath.Dir(path) == "/var/lib/kubelet" || strings.HasPrefix(path, edits.SavedDir) {
 			continue
 		}
 		from := c.Root
-		if generated[f.Path] != "" {
+		if generated[path] != "" {
 			from += edits.WrittenDir
 		}
-		if err := mirror(from, copyRoot, f.Path); err != nil {
+		if err := mirror(from, copyRoot, path); err != nil {
 			return err
 		}
 	}
 
+	if r.From == r.To { // only a version has changed
+		if err := edits.Carry(copyRoot, r.Generated, generated); err != nil {
+			return err
+		}
+	}
 	_, err := edits.Restore(copyRoot, generated)
 	return err
 }

@@ -11,12 +11,12 @@ import (
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 )
 
-// pullsDir holds a record for each image that the kubelet has pulled, since Kubernetes v1.35.
-const pullsDir = "/var/lib/kubelet/image_manager/pulled"
+const pullsDir = nodespec.PullRecordsDir
 
 // localRegistry needs a port, because Podman names its own builds "localhost/NAME".
 var localRegistry = regexp.MustCompile(`^(localhost|127\.0\.0\.1):\d+/`)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"maps"
 	"net"
 	"net/http"
@@ -75,7 +76,8 @@ func (n *Node) record(ctx context.Context, r agentapi.Record) error {
 	return n.writeProof(r.ID, proof)
 }
 
-// followImages gives the checkpoints' builds the IDs that they have in a new runtime.
+// followImages gives the checkpoints' builds the IDs that they have in a new runtime, and the pull records of
+// those IDs.
 func (n *Node) followImages(ctx context.Context, before map[string]string) error {
 	if len(before) == 0 {
 		return nil
@@ -90,11 +92,28 @@ func (n *Node) followImages(ctx context.Context, before map[string]string) error
 				proof.Builds[tag] = after[tag]
 			}
 		}
+		addCopiedPulls(proof.Pulls, n.pullRecords())
 		if err := n.writeProof(id, proof); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// addCopiedPulls adds the current records that grant the same access as a saved one.
+func addCopiedPulls(saved, current map[string]string) {
+	accessIn := func(text string) string {
+		var record pullRecord
+		_ = json.Unmarshal([]byte(text), &record) // a damaged record grants nothing
+		return string(encode.JSON(record.Repositories))
+	}
+
+	granted := xslices.Map(slices.Collect(maps.Values(saved)), accessIn)
+	for name, text := range current {
+		if saved[name] == "" && slices.Contains(granted, accessIn(text)) {
+			saved[name] = text
+		}
+	}
 }
 
 // probeAll returns the IDs of the running containers that are not ready. The kubelet would report that

@@ -94,6 +94,10 @@ func (n *Node) Handle(ctx context.Context, r agentapi.Request) agentapi.Reply {
 			reply.LostData, err = n.findLostData(r.FindLostData)
 			return err
 		}},
+		{r.TryPulls != nil, func() (err error) {
+			reply.Pulls, err = n.tryPulls(ctx, *r.TryPulls)
+			return err
+		}},
 		{true, func() error { return n.read(ctx, r, &reply) }},
 		{r.ClearHistory, n.clearHistory},
 	}
@@ -135,9 +139,15 @@ func (n *Node) read(ctx context.Context, r agentapi.Request, reply *agentapi.Rep
 			return err
 		})
 	}
-	if r.ProbeRegistries != nil {
+	if r.UnusedSettings {
 		group.Go(func() (err error) {
-			reply.Registries, err = n.probeRegistries(ctx, *r.ProbeRegistries)
+			reply.UnusedSettings, err = n.unusedSettings(ctx)
+			return err
+		})
+	}
+	if r.PullSetup {
+		group.Go(func() (err error) {
+			reply.PullSetup, err = n.pullSetup()
 			return err
 		})
 	}

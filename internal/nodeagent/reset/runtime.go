@@ -35,6 +35,11 @@ type criClient struct {
 func (n *Node) withRuntime(ctx context.Context, use func(context.Context, criClient) error) error {
 	ctx, cancel := context.WithTimeout(ctx, runtimeTimeout)
 	defer cancel()
+	return n.connect(ctx, use)
+}
+
+// connect is like withRuntime, without a time limit.
+func (n *Node) connect(ctx context.Context, use func(context.Context, criClient) error) error {
 	runtime, err := cri.Get(n.Conf.Runtime)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/distribution/reference"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
@@ -13,9 +14,9 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
-	"github.com/kluster-project/kluster/internal/nodeagent/mirrors"
 )
 
 func (n *Node) saveEdits() (agentapi.Edits, error) {
@@ -44,12 +45,16 @@ const swapPullsFile = "/var/lib/kubelet/kluster/pulls.json"
 type swapPulls struct {
 	Version int `json:"version"`
 	// Images maps names to IDs, because the user may load another build under the same name.
-	Images     map[string]string          `json:"images"`
-	LostAccess map[string]agentapi.Access `json:"lostAccess"`
+	Images map[string]string `json:"images"`
+	// LostAccess is a set. Its values are those of earlier releases.
+	LostAccess map[string]string `json:"lostAccess"`
 }
 
 func (n *Node) recordPulls(ctx context.Context, r agentapi.RecordPulls) error {
-	record := swapPulls{Version: 1, Images: map[string]string{}, LostAccess: r.LostAccess}
+	record := swapPulls{Version: 1, Images: map[string]string{}, LostAccess: map[string]string{}}
+	for _, key := range r.Lost {
+		record.LostAccess[key] = "readable"
+	}
 	for name, status := range n.imageStatuses(ctx, r.Images) {
 		record.Images[name] = status.Image.Id
 	}
@@ -79,6 +84,11 @@ func (n *Node) inspectRuntime(ctx context.Context, r agentapi.InspectRuntime) (a
 	}
 
 	origins := n.readOrigins()
+	if runtime.PulledCommand != nil && len(r.Images) > 0 {
+		names, _ := n.Run(ctx, runtime.PulledCommand...) // a broken runtime can still be swapped
+		origins.byRuntime = strings.Fields(names)
+	}
+
 	images := map[string]agentapi.Image{}
 	for name, status := range n.imageStatuses(ctx, r.Images) {
 		images[name] = agentapi.Image{
@@ -88,8 +98,8 @@ func (n *Node) inspectRuntime(ctx context.Context, r agentapi.InspectRuntime) (a
 		}
 	}
 
-	settings := edits.Settings(n.Root, n.Conf, runtime)
-	return agentapi.RuntimeInfo{Settings: settings, Images: images, LostAccess: origins.swapped.LostAccess}, nil
+	lost := slices.Sorted(maps.Keys(origins.swapped.LostAccess))
+	return agentapi.RuntimeInfo{Settings: n.userSettings(ctx, runtime), Images: images, LostPulls: lost}, nil
 }
 
 // declaredVolumes reads the verbose status of an image. CRI does not define it, but the runtimes agree.
@@ -109,8 +119,9 @@ type origins struct {
 	hasRecords bool
 	records    []pullRecord
 	swapped    swapPulls
-	preloaded  []nodespec.ImageRecord
-	mirrors    []nodespec.Mirror
+	// byRuntime names the images that the runtime has pulled, also for clients other than the kubelet.
+	byRuntime []string
+	preloaded []nodespec.ImageRecord
 }
 
 // pullRecord is the kubelet's ImagePulledRecord.
@@ -118,7 +129,7 @@ type pullRecord struct {
 	// ImageRef is an ID or, with some runtimes, REPOSITORY@DIGEST.
 	ImageRef string `json:"imageRef"`
 	// Repositories has the names as the pods spelled them.
-	Repositories map[string]struct{} `json:"credentialMapping"`
+	Repositories map[string]json.RawMessage `json:"credentialMapping"`
 }
 
 func (r pullRecord) describes(image *runtimeapi.Image) bool {
@@ -139,7 +150,6 @@ func (n *Node) readOrigins() origins {
 	_ = files.ReadJSON(n.path(nodespec.ManifestFile), &manifest)
 	_ = files.ReadJSON(n.path(swapPullsFile), &o.swapped)
 	o.preloaded = slices.Concat(manifest.Images, manifest.UserImages)
-	o.mirrors, _ = mirrors.Read(n.Root)
 	return o
 }
 
@@ -150,24 +160,24 @@ func (o origins) isPulled(name string, image *runtimeapi.Image) bool {
 		return false
 	}
 
-	isMirror := func(m nodespec.Mirror) bool { return m.Of == reference.Domain(named) }
 	isPreloaded := func(r nodespec.ImageRecord) bool { return r.Ref == name }
-	isDigest := func(digest string) bool { return isInRepository(digest, named) }
+	isName := func(other string) bool {
+		qualified, _ := imagestream.QualifiedName(other)
+		return qualified == name
+	}
+	isOwn := func(digest string) bool { return isInRepository(digest, named) }
 	isRecord := func(r pullRecord) bool {
-		isName := func(repository string) bool { return isInRepository(repository, named) }
-		return r.describes(image) && slices.ContainsFunc(slices.Collect(maps.Keys(r.Repositories)), isName)
+		return r.describes(image) && slices.ContainsFunc(slices.Collect(maps.Keys(r.Repositories)), isOwn)
 	}
 
 	switch {
-	case slices.ContainsFunc(o.mirrors, isMirror):
-		return false
-	case o.swapped.Images[name] == image.Id:
+	case o.swapped.Images[name] == image.Id, slices.ContainsFunc(o.byRuntime, isName):
 		return true
 	case o.hasRecords:
 		return slices.ContainsFunc(o.records, isRecord)
 	}
 	// This is weaker evidence: CRI-O also has digests for loaded images.
-	return slices.ContainsFunc(image.RepoDigests, isDigest) && !slices.ContainsFunc(o.preloaded, isPreloaded)
+	return slices.ContainsFunc(image.RepoDigests, isOwn) && !slices.ContainsFunc(o.preloaded, isPreloaded)
 }
 
 func isInRepository(name string, repository reference.Named) bool {

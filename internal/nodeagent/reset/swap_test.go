@@ -33,6 +33,21 @@ func (n *fakeNode) swapTo(runtime string) {
 	n.must(configFiles{n.Node}.followSwap(change))
 }
 
+// changeVersion generates another text, and keeps an edited file.
+func (n *fakeNode) changeVersion() {
+	n.t.Helper()
+	before := n.do(agentapi.Request{SaveEdits: true, Config: true})
+	runtimes := agentapi.RuntimesOf("containerd", "")
+	n.must(edits.Regenerate(n.Root, edits.Setup{Runtimes: runtimes, Version: "newer"}, runtimes, func() error {
+		n.generate("newer")
+		return nil
+	}))
+
+	change := agentapi.FollowSwap{Before: before.Config.Current, Generated: before.Edits.Generated}
+	change.Swap = agentapi.Swap{From: runtimes, To: runtimes}
+	n.must(configFiles{n.Node}.followSwap(change))
+}
+
 func (n *fakeNode) resetConfig() {
 	n.t.Helper()
 	changed := n.do(agentapi.Request{Config: true}).Config.Changed("saved")
@@ -46,6 +61,7 @@ func TestEditsAcrossSwapsAndResets(t *testing.T) {
 		"checkpoint": func(n *fakeNode) { n.do(agentapi.Request{SaveConfig: "saved"}) },
 		"away":       func(n *fakeNode) { n.swapTo("cri-dockerd") },
 		"back":       func(n *fakeNode) { n.swapTo("containerd") },
+		"version":    (*fakeNode).changeVersion,
 		"reset":      (*fakeNode).resetConfig,
 	}
 	tests := []struct {
@@ -59,6 +75,9 @@ func TestEditsAcrossSwapsAndResets(t *testing.T) {
 		{"a checkpoint while away", []string{"edit", "away", "checkpoint", "back", "reset"}, "containerd edit"},
 		{"a new edit, and a reset while away", []string{"checkpoint", "edit", "away", "reset", "back"}, "containerd"},
 		{"a new edit, and a reset when back", []string{"checkpoint", "edit", "away", "back", "reset"}, "containerd"},
+		{"another version", []string{"edit", "version"}, "containerd edit"},
+		{"an old edit, and another version", []string{"edit", "checkpoint", "version", "reset"}, "containerd edit"},
+		{"a new edit, and another version", []string{"checkpoint", "edit", "version", "reset"}, "newer"},
 		{"an old and a new edit", []string{"edit", "checkpoint", "edit", "away", "back", "reset"}, "containerd edit"},
 	}
 	for _, tt := range tests {
@@ -93,7 +112,7 @@ func TestIsPulled(t *testing.T) {
 		{"pulled under another name", map[string]string{records: recordOf("id", "team/other")}, nil, false},
 		{"a mirror", map[string]string{
 			records: recordOf("id", "team/app"), nodespec.MirrorsDir + "/a.json": `[{"of": "docker.io"}]`,
-		}, nil, false},
+		}, nil, true},
 		{"the copy of a swap", map[string]string{swapPullsFile: `{"images": {"` + name + `": "id"}}`}, nil, true},
 		{"loaded over such a copy", map[string]string{swapPullsFile: `{"images": {"` + name + `": "older"}}`}, nil, false},
 		{"a digest and an old kubelet", nil, []string{digest}, true},
@@ -116,26 +135,32 @@ func TestIsPulled(t *testing.T) {
 	}
 }
 
-func TestAccessOf(t *testing.T) {
-	const repository = "denied.example/errors/404"
-	const image = repository + ":TAG"
+func TestIsRateLimit(t *testing.T) {
+	const image = "docker.io/envoyproxy/ratelimit:1"
 	tests := []struct {
 		name, message string
-		want          agentapi.Access
+		want          bool
 	}{
-		{"containerd finds no tag", `failed to resolve image: ` + image + `: not found`, agentapi.Readable},
-		{"CRI-O finds no tag", `reading manifest TAG in ` + repository + `: manifest unknown`, agentapi.Readable},
-		{"Docker finds no tag", `manifest for ` + image + ` not found: manifest unknown`, agentapi.Readable},
-		{"Docker gets a web page", `Error response from daemon: unknown: <html>Nothing here</html>`, agentapi.Readable},
-		{"no credentials", `pull access denied: authorization failed: no basic auth credentials`, agentapi.Denied},
-		{"CRI-O has no credentials", `reading manifest TAG in ` + repository + `: authentication required`, agentapi.Denied},
-		{"plain HTTP", `docker://` + image + `: http: server gave HTTP response to HTTPS client`, agentapi.Unreachable},
-		{"an unknown CA", `tls: failed to verify certificate: x509: certificate signed by unknown authority`, agentapi.Unreachable},
-		{"offline", `Head "https://denied.example/v2/errors/404/manifests/TAG": no such host`, agentapi.Unreachable},
+		{"containerd", `unexpected status from GET request to https://r/v2/envoyproxy/ratelimit: 429 Too Many Requests`, true},
+		{"CRI-O", `reading manifest 1 in docker.io/envoyproxy/ratelimit: toomanyrequests: pull limit reached`, true},
+		{"the image's name", `failed to resolve ` + image + `: not found`, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			expect(t, "access", accessOf(repository, tt.message), tt.want)
+			expect(t, "is a rate limit", isRateLimit(image, tt.message), tt.want)
 		})
 	}
+}
+
+func TestCheckpointsGetThePullRecordsOfCopies(t *testing.T) {
+	const (
+		original = `{"imageRef": "a", "credentialMapping": {"r/app": {"kubernetesSecrets": [{"name": "s"}]}}}`
+		copied   = `{"imageRef":"b","credentialMapping":{"r/app":{"kubernetesSecrets":[{"name":"s"}]}}}`
+		newer    = `{"imageRef": "c", "credentialMapping": {"r/other": {"nodePodsAccessible": true}}}`
+	)
+	saved := map[string]string{"a": original}
+
+	addCopiedPulls(saved, map[string]string{"a": original, "b": copied, "c": newer})
+
+	expect(t, "records", saved, map[string]string{"a": original, "b": copied})
 }

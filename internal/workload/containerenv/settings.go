@@ -34,6 +34,7 @@ type Settings struct {
 
 // These are keys of Settings.values.
 const (
+	seccompMode    = "seccomp"
 	cgroupName     = "the name in /proc/self/cgroup"
 	hostnameSource = "the source of /etc/hostname in /proc/self/mountinfo"
 )
@@ -107,7 +108,7 @@ func (s *Settings) addStatus(line string) {
 			}
 		}
 	case "Seccomp":
-		s.values["seccomp"] = seccompModes[value]
+		s.values[seccompMode] = seccompModes[value]
 	case "Seccomp_filters": // the node itself may have one
 		s.values["number of seccomp filters"] = value
 	case "NoNewPrivs":

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	corev1 "k8s.io/api/core/v1"
 )
 
@@ -63,24 +64,43 @@ func TestCompare(t *testing.T) {
 		"marker files added: /run/.containerenv",
 		"mounts added: /sys/dev (read-only)",
 	}
-	if diff := cmp.Diff(want, Compare(mustParse(t, onDocker), mustParse(t, onCRIO), "")); diff != "" {
+
+	got := Compare(mustParse(t, onDocker), mustParse(t, onCRIO), Unseen{}, "")
+
+	if diff := cmp.Diff(Differences{Others: want}, got, cmpopts.SortSlices(strings.Compare)); diff != "" {
 		t.Errorf("changes (-want +got):\n%s", diff)
 	}
 }
 
-func TestTheChangeThatFitsTheSymptomIsFirst(t *testing.T) {
-	tests := []struct{ name, symptom, want string }{
-		{"open files", "accept4() failed (24: Too many open files)", "open files"},
-		{"a low port", "httpd: bind: Permission denied", "ip_unprivileged_port_start"},
-		{"ping", "ping: permission denied (are you root?)", "NET_RAW"},
-		{"loopback", "listening on 127.0.0.1:8080", "/.dockerenv"},
-		{"the container's ID", "cannot find the container ID", "/proc/self/"},
+func TestOnlyTheLossesThatFitTheFailureExplainIt(t *testing.T) {
+	tests := []struct {
+		name, failure string
+		isReversed    bool
+		// want has a part of each line.
+		want []string
+	}{
+		{name: "open files", failure: "accept4() failed (24: Too many open files)", want: []string{"open files"}},
+		{name: "a low port", failure: "httpd: bind: Permission denied", want: []string{"ip_unprivileged_port_start"}},
+		{name: "ping", failure: "ping: permission denied (are you root?)", want: []string{"NET_RAW", "ping_group_range"}},
+		{name: "loopback", failure: "listening on 127.0.0.1:8080", want: []string{"/.dockerenv"}},
+		{name: "the container's ID", failure: "cannot find the container ID", want: []string{"/cgroup", "/mountinfo"}},
+		{name: "io_uring", failure: "io_uring_setup: operation not permitted", want: []string{"io_uring"}},
+		{name: "only an errno", failure: "operation not permitted", want: []string{"capabilities", "io_uring", "seccomp was"}},
+		{name: "an error of the application", failure: "FATAL no registry config path"},
+		{name: "a gain", failure: "too many open files; bind: permission denied; ping", isReversed: true},
+		{name: "a mount", failure: "stat /sys/dev/block: no such file", isReversed: true, want: []string{"/sys/dev"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			got := Compare(mustParse(t, onDocker), mustParse(t, onCRIO), tt.symptom)
-			if !strings.Contains(got[0], tt.want) {
-				t.Errorf("got %q first, want a line about %s", got[0], tt.want)
+			before, after := mustParse(t, onDocker), mustParse(t, onCRIO)
+			if tt.isReversed {
+				before, after = after, before
+			}
+
+			got := Compare(before, after, Unseen{LosesIOUring: true}, tt.failure).Fitting
+
+			if !slices.EqualFunc(got, tt.want, strings.Contains) {
+				t.Errorf("got %q, want lines about %q", got, tt.want)
 			}
 		})
 	}
@@ -90,7 +110,7 @@ func TestAStandInDoesNotLoseVolumes(t *testing.T) {
 	after := mustParse(t, onCRIO)
 	after.isPartial = true
 
-	got := Compare(mustParse(t, onDocker), after, "")
+	got := Compare(mustParse(t, onDocker), after, Unseen{}, "").Others
 
 	if slices.ContainsFunc(got, func(line string) bool { return strings.Contains(line, "VOLUME") }) {
 		t.Errorf("got %q, want no line about a VOLUME", got)

@@ -3,11 +3,15 @@
 //
 //	kluster-images DIR|-
 //	kluster-images - WORKDIR
+//	kluster-images tag ID NAME
+//	kluster-images adopt
 //
 // DIR is an OCI layout. "-" reads a tar stream from stdin: an OCI layout or the output of "docker
 // save". In the second form, the stream starts with layers.json, which lists the layers. Layers are
 // streamed directly into the store. The other files are written to WORKDIR, which must be empty if
 // it exists.
+//
+// "tag" points a name at an image. "adopt" creates a read-only store from unpacked layers; see adoption.
 package main
 
 import (
@@ -18,6 +22,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"go.podman.io/image/v5/copy"
@@ -42,9 +47,15 @@ func main() {
 }
 
 func run(ctx context.Context, args []string) error {
-	if len(args) != 1 && (len(args) != 2 || args[0] != "-") {
-		return errors.New("usage: kluster-images DIR, kluster-images -, or kluster-images - WORKDIR")
+	if slices.Equal(args, []string{"adopt"}) {
+		return adopt(ctx, os.Stdin)
 	}
+	isTag := len(args) == 3 && args[0] == "tag"
+	isLayered := len(args) == 2 && args[0] == "-"
+	if len(args) != 1 && !isLayered && !isTag {
+		return errors.New("usage: kluster-images DIR | - | - WORKDIR | tag ID NAME | adopt")
+	}
+
 	options, err := storage.DefaultStoreOptions()
 	if err != nil {
 		return fmt.Errorf("reading the storage configuration: %w", err)
@@ -54,7 +65,9 @@ func run(ctx context.Context, args []string) error {
 		return fmt.Errorf("opening the store: %w", err)
 	}
 	switch {
-	case len(args) == 2:
+	case isTag:
+		err = store.AddNames(args[1], args[2:])
+	case isLayered:
 		err = importLayered(ctx, store, os.Stdin, args[1])
 	case args[0] == "-":
 		err = importStream(ctx, store, os.Stdin)

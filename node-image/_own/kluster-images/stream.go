@@ -115,15 +115,20 @@ func (s *stream) plan(r io.Reader) error {
 			if err := l.DiffID.Validate(); err != nil {
 				return fmt.Errorf("invalid diff ID in layers.json: %w", err)
 			}
-			id := l.DiffID.Encoded()
-			if parent != "" {
-				id = digest.Canonical.FromString(parent + "+" + id).Encoded()
-			}
+			id := layerID(parent, l.DiffID)
 			s.layers[path.Clean(l.File)] = place{id, parent, l.DiffID}
 			parent = id
 		}
 	}
 	return nil
+}
+
+// layerID returns the ID that a pull gives a layer.
+func layerID(parent string, diffID digest.Digest) string {
+	if parent == "" {
+		return diffID.Encoded()
+	}
+	return digest.Canonical.FromString(parent + "+" + diffID.Encoded()).Encoded()
 }
 
 // put creates a layer in the store and verifies its digests.

@@ -1,0 +1,52 @@
+// Package runtimesettings tells the user about settings of a container runtime that have no effect.
+package runtimesettings
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agent"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// mostKeys limits the keys of one file in a message. JSON has all.
+const mostKeys = 8
+
+// Describe names some keys of a file or a field.
+func Describe(source string, keys []string) string {
+	switch {
+	case len(keys) == 0:
+		return source
+	case len(keys) > mostKeys:
+		return fmt.Sprintf("%s (%s and %d more)", source, strings.Join(keys[:mostKeys], ", "), len(keys)-mostKeys)
+	}
+	return source + " (" + strings.Join(keys, ", ") + ")"
+}
+
+// ReportUnused warns of the settings that kluster overrides or the runtime ignores, and returns those of each node.
+func ReportUnused(ctx context.Context, env *cluster.Env, nodes []provider.Node) [][]agentapi.UnusedSetting {
+	unused := xslices.ParallelMap(nodes, func(n provider.Node) []agentapi.UnusedSetting {
+		reply, err := agent.Try(ctx, env, n, agentapi.Request{UnusedSettings: true})
+		if err != nil && !agent.IsOutdated(err) && ctx.Err() == nil {
+			env.Reporter.Note("warning: cannot check the runtime settings of %s: %v", n.Name, err)
+		}
+		return reply.UnusedSettings
+	})
+
+	for _, line := range xslices.Distinct(xslices.Map(slices.Concat(unused...), warningOf)) {
+		env.Reporter.Note("%s", line)
+	}
+	return unused
+}
+
+func warningOf(s agentapi.UnusedSetting) string {
+	if s.Override == "" {
+		return "warning: containerd ignores " + Describe(s.Source, s.Keys)
+	}
+	return "warning: kluster overrides " + Describe(s.Source, s.Keys) + ": " + s.Override
+}

@@ -1,0 +1,185 @@
+package userconf
+
+import (
+	"os"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/pelletier/go-toml/v2"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/tomlkeys"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/containerdconf"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
+)
+
+const (
+	oldCRI     = `plugins."io.containerd.grpc.v1.cri"`
+	newRuntime = `plugins."io.containerd.cri.v1.runtime"`
+	dropIn     = "/etc/containerd/conf.d/gpu.toml"
+)
+
+// prepare sets up a restricted node with the generated files and then the user's.
+func prepare(t *testing.T, version string, patches []string, users map[string]string) (root string, overridden []string) {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	runtime, err := cri.Get(cri.Containerd)
+	must(err)
+	settings := cri.Settings{
+		Versions: cri.Versions{cri.Containerd: version}, Patches: patches,
+		CgroupVersion: 1, RestrictOOM: true, LacksCaps: true, PauseImage: "pause:1",
+	}
+	generated, err := runtime.Configure(settings)
+	must(err)
+	needs, err := runtime.Needs(settings)
+	must(err)
+
+	root = t.TempDir()
+	must(files.Write(root+NeedsFile, encode.JSON(needs), 0o644))
+	for _, file := range generated {
+		must(files.Write(root+file.Path, file.Data, 0o644))
+	}
+	for file, text := range users {
+		must(files.Write(root+file, []byte(text), 0o644))
+	}
+
+	overrides, err := Prepare(root)
+	must(err)
+	return root, xslices.Map(overrides, func(o containerdconf.Override) string { return o.Key.String() })
+}
+
+func readSettings(t *testing.T, file string) map[string]any {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var table tomlkeys.Table
+	if err := toml.Unmarshal(text, &table); err != nil {
+		t.Fatal(err)
+	}
+
+	values := map[string]any{}
+	for _, s := range tomlkeys.Flatten(table) {
+		values[s.Key.String()] = s.Value
+	}
+	return values
+}
+
+func TestContainerdReadsTheFileItself(t *testing.T) {
+	tests := []struct {
+		name, version string
+		patches       []string
+		users         map[string]string
+	}{
+		{name: "generated for 1.7", version: "v1.7.36"},
+		{name: "generated for 2.4", version: "v2.4.3"},
+		{name: "a patch of kluster's defaults", version: "v2.4.3", patches: []string{
+			"[plugins.'io.containerd.cri.v1.images'.pinned_images]\nsandbox = 'pause:2'",
+		}},
+		{name: "invalid TOML", version: "v2.4.3", users: map[string]string{containerdconf.MainFile: "["}},
+		{name: "a missing import", version: "v2.4.3", users: map[string]string{containerdconf.MainFile: "imports = ['gone.toml']"}},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			root, overridden := prepare(t, tt.version, tt.patches, tt.users)
+
+			if files.Exists(root+flagsFile) || len(overridden) > 0 {
+				t.Errorf("got an overlay that overrides %q, want none", overridden)
+			}
+		})
+	}
+}
+
+func TestOverlay(t *testing.T) {
+	tests := []struct {
+		name, version string
+		patches       []string
+		users         map[string]string
+		overridden    []string
+		// want has some settings of kluster's file. nil means that it lacks the key.
+		want map[string]any
+	}{
+		{
+			name: "patches that no node can use", version: "v2.4.3",
+			patches: []string{"[" + newRuntime + "]\nrestrict_oom_score_adj = false\n" +
+				"containerd.runtimes.gpu.options.SystemdCgroup = true"},
+			overridden: []string{oldCRI + ".restrict_oom_score_adj", oldCRI + ".containerd.runtimes.gpu.options.SystemdCgroup"},
+			want:       map[string]any{oldCRI + ".restrict_oom_score_adj": true, oldCRI + ".containerd.runtimes.gpu.options.SystemdCgroup": false},
+		},
+		{
+			name: "version 1", version: "v1.7.36",
+			users:      map[string]string{containerdconf.MainFile: "root = '/data'\n[plugins.cri]\nsandbox_image = 'pause:2'"},
+			overridden: []string{"root"},
+			want: map[string]any{
+				"version": int64(1), "root": "/var/lib/containerd",
+				"plugins.cri.sandbox_image": "pause:2", "plugins.cri.disable_apparmor": true,
+			},
+		},
+		{
+			name: "version 4", version: "v2.4.3",
+			users: map[string]string{containerdconf.MainFile: "version = 4\n[" + newRuntime + "]\nenable_selinux = true\n" +
+				"containerd.runtimes.runc.options.BinaryName = ''"},
+			overridden: []string{newRuntime + ".containerd.runtimes.runc.options.BinaryName"},
+			want: map[string]any{
+				"version": int64(4), newRuntime + ".disable_apparmor": true, newRuntime + ".enable_selinux": nil,
+				`plugins."io.containerd.cri.v1.images".pinned_images.sandbox`: "pause:1",
+			},
+		},
+		{
+			name: "the user's own OCI runtime", version: "v2.4.3",
+			users: map[string]string{containerdconf.MainFile: "version = 2\n[" + oldCRI + "]\n" +
+				"containerd.runtimes.runc.options.BinaryName = '/usr/bin/gpu-runtime'"},
+			want: map[string]any{oldCRI + ".containerd.runtimes.runc.options.BinaryName": nil},
+		},
+		{
+			name: "old mirrors, which rule out config_path", version: "v1.7.36",
+			users: map[string]string{containerdconf.MainFile: "version = 2\n[" + oldCRI + ".registry.mirrors.a]\nendpoint = ['b']"},
+			want:  map[string]any{oldCRI + ".registry.mirrors.a.endpoint": []any{"b"}, oldCRI + ".registry.config_path": nil},
+		},
+		{
+			name: "an import that replaces the CRI plugin in 1.7", version: "v1.7.36",
+			users: map[string]string{
+				containerdconf.MainFile: "version = 2\nimports = ['conf.d/*.toml']\n[" + oldCRI + "]\nenable_selinux = true",
+				dropIn:                  "version = 2\n[" + oldCRI + "]\nenable_cdi = true",
+			},
+			want: map[string]any{oldCRI + ".enable_cdi": true, oldCRI + ".enable_selinux": nil, oldCRI + ".sandbox_image": "pause:1"},
+		},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			root, overridden := prepare(t, tt.version, tt.patches, tt.users)
+
+			if diff := cmp.Diff(tt.overridden, overridden); diff != "" {
+				t.Errorf("overridden keys (-want +got):\n%s", diff)
+			}
+			got := readSettings(t, root+overlayFile)
+			for key, want := range tt.want {
+				if !cmp.Equal(got[key], want) {
+					t.Errorf("got %s = %v, want %v", key, got[key], want)
+				}
+			}
+		})
+	}
+}
+
+func TestKlustersFileIsImportedLast(t *testing.T) {
+	const nested = "/opt/nested.toml"
+	root, _ := prepare(t, "v2.4.3", nil, map[string]string{
+		containerdconf.MainFile: "version = 2\noom_score = 1\nimports = ['conf.d/*.toml']",
+		dropIn:                  "imports = ['" + nested + "', '../config.toml']",
+		nested:                  "",
+	})
+
+	want := map[string]any{"version": int64(2), "oom_score": int64(1), "imports": []any{dropIn, nested, overlayFile}}
+	if diff := cmp.Diff(want, readSettings(t, root+mainFile)); diff != "" {
+		t.Errorf("main file (-want +got):\n%s", diff)
+	}
+}
