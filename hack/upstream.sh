@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # upstream.sh creates clusters the way a release user does, from upstream downloads with an empty
-# cache. It runs the smoke suite with the default pod network and with Calico, and a Kata pod if the
-# host has KVM. KLUSTER must have the in-node binaries embedded.
+# cache. It runs the smoke suite with the default pod network and with Calico, the swaps from
+# containerd 1.7 to 2.4 and to CRI-O, and a Kata pod if the host has KVM.
+# KLUSTER must have the in-node binaries embedded.
 set -euo pipefail
 
 kluster=${KLUSTER:-bin/kluster}
@@ -24,6 +25,17 @@ smoke() {
 	"$kluster" delete "$name"
 }
 
+# swaps checks that a workload from a public registry survives both swaps. --strict also fails if its
+# image could not be pulled.
+swaps() {
+	"$kluster" create --name "$name" --image-from release --runtime containerd@1.7
+	kubectl create deployment pulled --image=registry.k8s.io/e2e-test-images/nginx:1.14-4
+	kubectl rollout status deployment pulled --timeout=5m
+	"$kluster" runtime swap --cluster "$name" --all --strict --to containerd@2.4
+	"$kluster" runtime swap --cluster "$name" --all --strict --to cri-o --oci-runtime crun
+	"$kluster" delete "$name"
+}
+
 # kata checks that a pod runs on a kernel of its own.
 kata() {
 	local image kernel
@@ -39,6 +51,7 @@ kata() {
 rm -rf bin/e2e-upstream
 smoke default
 smoke calico
+swaps
 if [[ -e /dev/kvm ]]; then
 	kata
 else

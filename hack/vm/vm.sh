@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # vm.sh KIND... boots a Debian VM and creates, uses and deletes a cluster there, once for each kind.
 # docs/testing.md describes the kinds. The VM's disk stays in bin/vm, so that node images are loaded
-# once. NODES is the number of nodes for use.sh, and STEPS selects steps of newest.sh and arm64.sh.
+# once. NODES is the number of nodes for use.sh, and STEPS selects steps of newest.sh, migration.sh and arm64.sh.
 # KLUSTER is the kluster binary. ICOUNT=1 prevents timeouts on a busy host (see run.sh).
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kluster=${KLUSTER:-bin/kluster}
-kinds=(root user privileged desktop rootless userns pods ha leases docs newest arm64 podman podman-rootless podman-features)
+kinds=(root user privileged desktop rootless userns pods ha leases docs newest migration arm64 podman podman-rootless podman-features)
 bed_address=127.0.0.1:2280 # of the test bed, on the host and in the VM
 
 for kind in "$@"; do
@@ -55,7 +55,7 @@ emulate_arm64() {
 serve_bed() {
 	local pins
 	go build -o "$vm/" ./hack/testbed
-	go run ./hack/carry -o "$vm/carry" -arch "$ARCH" kluster-node kluster-oci kluster-containerd
+	go run ./hack/carry -o "$vm/carry" -arch "$ARCH" kluster-node kluster-oci kluster-containerd kluster-images
 	GOARCH=$ARCH go build -overlay "$vm/carry/overlay.json" -o "$vm/tools/" ./cmd/kluster
 	coproc BED { exec "$vm/testbed" -listen "$bed_address" -arch "$ARCH" "$@"; }
 	bed=$BED_PID
@@ -73,6 +73,8 @@ pack() {
 	elif [[ $1 == newest ]]; then
 		pack_docker
 		serve_bed cri-dockerd
+	elif [[ $1 == migration ]]; then
+		serve_bed cri-o containerd@1.7
 	elif [[ $1 == arm64 ]]; then
 		serve_bed
 	elif [[ $1 == podman-features ]]; then
@@ -159,7 +161,7 @@ for kind in "$@"; do
 		ARCH=arm64 vm+=/arm64 scripts=(arm64.sh)
 		emulate_arm64
 	fi
-	[[ ! $kind =~ ^(pods|ha|leases|docs|newest|privileged)$ ]] || scripts=("$kind.sh")
+	[[ ! $kind =~ ^(pods|ha|leases|docs|newest|migration|privileged)$ ]] || scripts=("$kind.sh")
 	[[ $kind != podman* ]] || scripts=(contract.sh use.sh) provider=podman
 	[[ $kind != podman-features ]] || scripts=(features.sh)
 	[[ $kind != root && $kind != podman && $kind != docs ]] || user=root

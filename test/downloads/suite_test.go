@@ -34,7 +34,7 @@ var release, releaseOverlay string
 func buildRelease(ctx context.Context, dir string) {
 	GinkgoHelper()
 	release, releaseOverlay = filepath.Join(dir, "kluster"), filepath.Join(dir, "overlay.json")
-	runGo(ctx, "run", "./hack/carry", "-o", dir, "-arch", runtime.GOARCH, "kluster-node", "kluster-oci", "kluster-containerd")
+	runGo(ctx, "run", "./hack/carry", "-o", dir, "-arch", runtime.GOARCH, "kluster-node", "kluster-oci", "kluster-containerd", "kluster-images")
 	runGo(ctx, "build", "-overlay", releaseOverlay, "-o", release, "./cmd/kluster")
 }
 

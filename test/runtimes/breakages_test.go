@@ -1,124 +1,155 @@
 package runtimes_test
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
+	"flag"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
+	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
+	nodev1 "k8s.io/api/node/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/node/runtimeswap"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-// These scripts imitate programs that broke when their users left Docker Engine.
-const (
-	parsesDockerLogs = `while sleep 2; do
-		line=$(tail -qn 1 /var/log/containers/talker-*.log | tail -n 1)
-		case $line in "" | "{"*) ;; *) echo "[warn]: pattern not matched: \"$line\"" ;; esac
-	done`
-	needsOpenFiles = `[ "$(ulimit -n)" -ge 4096 ] || { echo "accept: Too many open files"; exit 1; }; sleep 3600`
-	needsDockerenv = `[ -e /.dockerenv ] && at=0.0.0.0 || at=127.0.0.1; exec httpd -f -p $at:8080`
-	needsItsID     = `grep -qE '/containers/[0-9a-f]{64}/hostname' /proc/self/mountinfo && exec sleep 3600
-		for i in $(seq 12); do echo "ERROR cannot find the container ID"; sleep 5; done; exit 1`
-	waitsWithPing = `until ping -c 1 127.0.0.1; do sleep 1; done`
-)
+var breakageRuns = flag.Int("breakage-runs", 1, "how often to swap each migration of the breakage table")
 
-// configureDocker raises the limit of open files, and allows a registry without TLS.
-func (m *made) configureDocker(ctx context.Context, registry string) {
+const breakageImage = "kluster.test/breakage:1"
+
+// prepare gives a cluster what the rows of a migration need, and returns their Deployments.
+func (m *made) prepare(ctx SpecContext, plan migration) []*appsv1.Deployment {
 	GinkgoHelper()
-	const file = "/etc/docker/daemon.json"
-	node := m.Nodes(ctx)[0].Name
-	var config map[string]any
-	Expect(json.Unmarshal([]byte(m.MustExec(ctx, node, "cat", file)), &config)).To(Succeed())
+	source, err := os.ReadFile("testdata/legacy/main.go")
+	Expect(err).NotTo(HaveOccurred())
+	image := shellImage(ctx, breakageImage)
+	image.Volumes = map[string]struct{}{"/cachedata": {}}
+	image.Files["legacy"], err = harness.Compile(ctx, GinkgoT().TempDir(), string(source))
+	Expect(err).NotTo(HaveOccurred())
+	m.loadImage(ctx, image)
 
-	config["insecure-registries"] = []string{registry}
-	config["default-ulimits"] = map[string]any{"nofile": map[string]any{"Name": "nofile", "Soft": 4096, "Hard": 4096}}
-	m.MustExec(ctx, node, "sh", "-ec", `echo "$1" >"$0"; systemctl restart docker`, file, string(encode.JSON(config)))
-}
-
-func listening(d *appsv1.Deployment) *appsv1.Deployment {
-	d.Spec.Template.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 8080}}
-	return d
-}
-
-func (m *made) tailer() *appsv1.Deployment {
-	d := m.script("tailer", parsesDockerLogs)
-	pod := &d.Spec.Template.Spec
-	for i, dir := range []string{"/var/log", "/var/lib/docker/containers"} {
-		name, source := fmt.Sprint("logs-", i), corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: dir}}
-		pod.Volumes = append(pod.Volumes, corev1.Volume{Name: name, VolumeSource: source})
-		pod.Containers[0].VolumeMounts = append(pod.Containers[0].VolumeMounts, corev1.VolumeMount{Name: name, MountPath: dir})
+	c := m.startCompany(ctx)
+	m.configureNodes(ctx, c, plan.setup)
+	for _, handler := range []string{"old", "own"} {
+		class := &nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: handler}, Handler: handler}
+		_, err := m.Client.NodeV1().RuntimeClasses().Create(ctx, class, metav1.CreateOptions{})
+		Expect(err).NotTo(HaveOccurred())
 	}
-	return d
+
+	return xslices.Map(plan.rows, func(row breakage) *appsv1.Deployment {
+		ref := breakageImage
+		if row.image != nil {
+			ref = row.image(c)
+		}
+		d := m.scriptIn(ref, row.name, cmp.Or(row.script, idle))
+		if row.edit != nil {
+			row.edit(&d.Spec.Template.Spec)
+		}
+		return d
+	})
 }
 
-func (m *made) pinger() *appsv1.Deployment {
-	d := m.script("pinger", "sleep 3600")
-	wait := harness.Command(m.busybox, "sh", "-c", waitsWithPing)
-	wait.Name = "wait"
-	d.Spec.Template.Spec.InitContainers = []corev1.Container{wait}
-	return d
+// working returns the names of the rows whose probes succeed.
+func (m *made) working(ctx context.Context, rows []breakage) []string {
+	var names []string
+	for _, row := range rows {
+		pods := m.Pods(ctx, m.ns, row.name)
+		if len(pods) != 1 || !harness.PodReady(&pods[0]) || pods[0].Status.ContainerStatuses[0].RestartCount > 0 {
+			continue
+		}
+		if m.PodExec(ctx, m.ns, pods[0].Name, "/busybox", "sh", "-c", cmp.Or(row.probe, "true")).Code == 0 {
+			names = append(names, row.name)
+		}
+	}
+	return names
 }
 
-// addMentions collects what a swap says against each workload.
-func addMentions(mentions map[string][]string, result runtimeswap.Swapped) {
-	add := func(name, how, text string) {
-		mentions[name] = append(mentions[name], fmt.Sprintf("%s, %s: %s", result.To, how, text))
-	}
-	for _, risk := range result.Risks {
-		add(risk.Name, "risk", risk.Reason)
-	}
+func namesOf(rows []breakage) []string {
+	return xslices.Map(rows, func(row breakage) string { return row.name })
+}
+
+// mentions returns all that a verdict says against each workload.
+func mentions(result runtimeswap.Swapped) map[string]string {
+	all := map[string]string{}
 	for _, b := range result.Verdict.Broken {
-		add(b.Name, "broken", b.Cause)
+		all[b.Name] += b.Cause + "; " + strings.Join(b.Changes, "; ")
 	}
-	for _, warning := range result.Verdict.Warnings {
-		add(warning.Name, "warning", warning.Text)
+	for _, w := range result.Verdict.Warnings {
+		all[w.Name] += w.Text
 	}
+	return all
 }
 
-var _ = It("Leaving Docker Engine names the workloads that break, and no others", harness.Long, func(ctx SpecContext) {
-	planted := []string{"tailer", "many-files", "loopback", "janitor", "shop", "worker", "pinger", "cache"}
-	m := create(ctx, "", "--runtime", "cri-dockerd")
-	_, registry := m.plainRegistry(ctx)
-	m.configureDocker(ctx, registry)
-	m.deployAll(ctx,
-		m.tailer(),
-		m.script("many-files", needsOpenFiles),
-		listening(m.script("loopback", needsDockerenv)),
-		m.scriptIn(registry+"/app:1", "shop", "sleep 3600"),
-		m.script("worker", needsItsID),
-		m.pinger(),
-		m.cache(ctx),
+var _ = Describe("The breakage table", harness.Long, func() {
+	for _, plan := range migrations {
+		breaking := xslices.Filter(plan.rows, func(row breakage) bool { return row.breaks })
+		healthy := xslices.Filter(plan.rows, func(row breakage) bool { return !row.breaks })
 
-		m.script("talker", "while sleep 2; do echo hello; done"),
-		listening(m.script("web", "exec httpd -f -p 8080")),
-		withScratch(m.script("scratch", "sleep 3600")),
-	)
-	m.addCronJob(ctx, "* * * * *", mounting(m.script("janitor", "true"), "/var/run/docker.sock", corev1.HostPathSocket))
-	m.addCronJob(ctx, "* * * * *", m.script("report", "true"))
+		It("agrees with a new cluster: "+plan.title, func(ctx SpecContext) {
+			m := create(ctx, "", "--runtime", plan.to.to, "--oci-runtime", cmp.Or(plan.to.oci, "runc"))
+			for _, d := range m.prepare(ctx, plan) {
+				_, err := m.Client.AppsV1().Deployments(m.ns).Create(ctx, d, metav1.CreateOptions{})
+				Expect(err).NotTo(HaveOccurred())
+			}
 
-	mentions := map[string][]string{}
-	var output string
-	for _, runtime := range []string{"containerd", "cri-o"} {
-		result, stderr := m.swapOnlyNode(ctx, runtime, 3)
-		addMentions(mentions, result)
-		output += stderr
+			Eventually(ctx, m.working).WithArguments(healthy).WithTimeout(2 * reach).Should(ConsistOf(namesOf(healthy)))
+			Consistently(ctx, m.working).WithArguments(breaking).WithTimeout(reach / 2).WithPolling(time.Second).Should(BeEmpty())
+		}, createLimit)
+
+		for run := range *breakageRuns {
+			It(fmt.Sprintf("agrees with swap %d: %s", run+1, plan.title), func(ctx SpecContext) {
+				m := create(ctx, "", "--runtime", plan.from)
+				m.deployRows(ctx, plan)
+
+				r := m.Run(ctx, plan.to.swap(m.Name, "--all", "-o", "json")...)
+
+				GinkgoWriter.Print(r.Stderr)
+				Expect(r.Code).To(BeZero(), r.String())
+				var nodes []runtimeswap.Swapped
+				r.Decode(&nodes)
+				said := mentions(nodes[0])
+				Expect(slices.Collect(maps.Keys(said))).To(ConsistOf(namesOf(breaking)))
+				for _, row := range breaking {
+					Expect(said[row.name]).To(ContainSubstring(row.explanation), "%s, from %s", row.name, row.source)
+				}
+				reportShares(plan.title, breaking, nodes[0].Risks)
+			}, createLimit)
+		}
 	}
+})
 
-	named := slices.Sorted(maps.Keys(mentions))
-	for _, name := range named {
-		GinkgoWriter.Printf("%s:\n  %s\n", name, strings.Join(mentions[name], "\n  "))
-		Expect(output).To(ContainSubstring(m.ns + "/" + name))
+// deployRows waits until all rows work.
+func (m *made) deployRows(ctx SpecContext, plan migration) {
+	GinkgoHelper()
+	var deployments []*appsv1.Deployment
+	for i, d := range m.prepare(ctx, plan) {
+		if !plan.rows[i].isCronJob {
+			deployments = append(deployments, d)
+			continue
+		}
+		d.Spec.Template.Spec.Containers[0].Command = []string{"/busybox", "true"}
+		m.addCronJob(ctx, "* * * * *", d)
 	}
-	Expect(planted).To(ContainElements(named), "no healthy workload may be named")
-	Expect(len(named)).To(BeNumerically(">=", len(planted)-1), "named: %s", named)
-	Expect(output).To(ContainSubstring("daemon.json (default-ulimits, insecure-registries)"))
-}, createLimit)
+	m.deployAll(ctx, deployments...)
+
+	rows := xslices.Filter(plan.rows, func(row breakage) bool { return !row.isCronJob })
+	Eventually(ctx, m.working).WithArguments(rows).WithTimeout(reach).Should(ConsistOf(namesOf(rows)))
+}
+
+// reportShares counts the rows that a dry run names, whose risks are the swap's, and those with an explanation.
+func reportShares(title string, breaking []breakage, risks []runtimeswap.Risk) {
+	predicted := xslices.Filter(breaking, func(row breakage) bool {
+		return slices.ContainsFunc(risks, func(risk runtimeswap.Risk) bool { return risk.Name == row.name })
+	})
+	explained := xslices.Filter(breaking, func(row breakage) bool { return row.explanation != "" })
+	AddReportEntry(title, fmt.Sprintf("%d break; the dry run names %v; explained: %v", len(breaking), namesOf(predicted), namesOf(explained)))
+}

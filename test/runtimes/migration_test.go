@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strings"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -115,10 +114,7 @@ func (m *made) swapOnlyNode(ctx context.Context, to string, code int) (runtimesw
 }
 
 var _ = Describe("What a real migration would hit", Ordered, harness.Long, func() {
-	const (
-		configTOML = "/etc/containerd/config.toml"
-		socket     = "/run/containerd/containerd.sock"
-	)
+	const socket = "/run/containerd/containerd.sock"
 	var m *made
 	var node, registry, edited string
 	cannotPull := func() OmegaMatcher {
@@ -204,7 +200,6 @@ var _ = Describe("What a real migration would hit", Ordered, harness.Long, func(
 
 		Expect(result.LostSettings).To(BeEmpty())
 		Expect(m.MustExec(ctx, node, "cat", configTOML)).To(Equal(edited))
-		Expect(strings.Fields(m.MustExec(ctx, node, "crictl", "images"))).NotTo(ContainElement(HavePrefix("kluster-probe")))
 		m.Must(ctx, "reset", "--cluster", m.Name, "edited")
 		Expect(m.MustExec(ctx, node, "cat", configTOML)).To(Equal(edited))
 	}, swapLimit)

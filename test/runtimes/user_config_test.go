@@ -1,0 +1,110 @@
+package runtimes_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/test/internal/harness"
+)
+
+const configTOML = "/etc/containerd/config.toml"
+
+// productionConfig has a setting that no node can use, one that containerd 2 ignores, and a default.
+const productionConfig = `version = 2
+imports = ["conf.d/*.toml"]
+[plugins."io.containerd.grpc.v1.cri"]
+  max_container_log_line_size = 4321
+  stream_server_address = "127.0.0.1"
+  [plugins."io.containerd.grpc.v1.cri".containerd]
+    snapshotter = "native"
+    no_pivot = false
+`
+
+var _ = Describe("The user's config.toml", Ordered, harness.Long, func() {
+	const criPlugin = `plugins."io.containerd.grpc.v1.cri".`
+	var m *made
+	var node string
+
+	expectUsersConfig := func(ctx SpecContext) {
+		GinkgoHelper()
+		Expect(m.MustExec(ctx, node, "cat", configTOML)).To(Equal(productionConfig))
+		Expect(m.MustExec(ctx, node, "crictl", "info")).To(ContainSubstring("4321"))
+	}
+
+	BeforeAll(func(ctx SpecContext) {
+		m = create(ctx, "", "--runtime", "containerd@1.7")
+		node = m.Nodes(ctx)[0].Name
+		m.Must(ctx, "checkpoint", "--cluster", m.Name, "generated")
+		m.MustExec(ctx, node, "sh", "-ec", `printf %s "$1" >"$0"; systemctl restart containerd`, configTOML, productionConfig)
+		m.deployAll(ctx, m.script("idle", "sleep 3600"))
+		m.Must(ctx, "checkpoint", "--cluster", m.Name, "edited")
+	}, createLimit)
+
+	It("is compared with the defaults for a swap to another runtime", func(ctx SpecContext) {
+		r := m.Must(ctx, way{to: "cri-o"}.swap(m.Name, "--all", "--dry-run")...)
+
+		Expect(r.Stdout).To(ContainSubstring(criPlugin + "max_container_log_line_size"))
+		Expect(r.Stdout).NotTo(Or(ContainSubstring("stream_server_address"), ContainSubstring("test-handler")))
+	}, swapLimit)
+
+	It("reaches the next version, whose swap names the keys without effect", func(ctx SpecContext) {
+		result, _ := m.swapOnlyNode(ctx, "containerd@2.4", 0)
+
+		Expect(result.LostSettings).To(BeEmpty())
+		Expect(result.UnusedSettings).To(HaveExactElements(
+			And(HaveField("Keys", HaveExactElements(criPlugin+"containerd.snapshotter")), HaveField("Override", Not(BeEmpty()))),
+			Equal(agentapi.UnusedSetting{Source: configTOML, Keys: []string{criPlugin + "containerd.no_pivot"}}),
+		))
+		expectUsersConfig(ctx)
+		Expect(m.Exec(ctx, node, "test", "-e", "/usr/local/bin/containerd-shim-runc-v1").Code).NotTo(BeZero())
+	}, swapLimit)
+
+	It("survives a restart and a reset", func(ctx SpecContext) {
+		m.Must(ctx, "node", "restart", "--cluster", m.Name, node)
+		m.Must(ctx, "reset", "--cluster", m.Name, "edited")
+
+		expectUsersConfig(ctx)
+	}, swapLimit)
+
+	It("rolls the node back if an imported file stops the next version", func(ctx SpecContext) {
+		m.MustExec(ctx, node, "sh", "-ec", "mkdir /etc/containerd/conf.d; echo 'version = 3' >/etc/containerd/conf.d/gpu.toml")
+
+		r := m.Run(ctx, way{to: "containerd@1.7"}.swap(m.Name, "--all")...)
+
+		Expect(r.Code).To(Equal(1), r.String())
+		Expect(r.Stderr).To(And(ContainSubstring("unsupported config version `3`"), ContainSubstring("rolled back")))
+		Expect(m.Nodes(ctx)[0].Status.NodeInfo.ContainerRuntimeVersion).To(HavePrefix("containerd://2."))
+		expectUsersConfig(ctx)
+		Expect(m.Exec(ctx, node, "test", "-e", "/usr/local/bin/containerd-shim-runc-v1").Code).NotTo(BeZero())
+	}, swapLimit)
+
+	It("is undone by a reset to an older checkpoint", func(ctx SpecContext) {
+		m.Must(ctx, "reset", "--cluster", m.Name, "generated")
+
+		Expect(m.MustExec(ctx, node, "cat", configTOML)).To(Equal(m.MustExec(ctx, node, "cat", "/etc/kluster/written"+configTOML)))
+	}, swapLimit)
+})
+
+var _ = It("A mounted config.toml of version 1 needs none of kluster's settings", harness.Long, func(ctx SpecContext) {
+	file := filepath.Join(GinkgoT().TempDir(), "config.toml")
+	text := "[plugins.cri]\nmax_container_log_line_size = 4321\ndisable_apparmor = false\n"
+	Expect(os.WriteFile(file, []byte(text), 0o644)).To(Succeed())
+	m := create(ctx, fmt.Sprintf(`apiVersion: kluster.dev/v1alpha1
+kind: Cluster
+runtime: containerd@1.7
+nodes:
+- role: control-plane
+  extraMounts: [{hostPath: %s, containerPath: %s, readOnly: true}]
+`, file, configTOML))
+	m.deployAll(ctx, m.script("idle", "sleep 3600"))
+
+	_, stderr := m.swapOnlyNode(ctx, "containerd@2.4", 0)
+
+	Expect(stderr).To(ContainSubstring("kluster overrides " + configTOML + " (plugins.cri.disable_apparmor)"))
+	Expect(m.MustExec(ctx, m.Nodes(ctx)[0].Name, "crictl", "info")).To(ContainSubstring("4321"))
+}, createLimit)
