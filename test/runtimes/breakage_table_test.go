@@ -121,7 +121,10 @@ var migrations = []migration{
 		title: "containerd 2.4 to 2.1 with a newer drop-in", from: "containerd@2.4", to: way{to: "containerd@2.1"},
 		setup: useOldMirrors + addNewerDropIn + restartContainerd,
 		rows: []breakage{
-			{name: "merged-mirrors", source: "cluster-api-runtime-extensions-nutanix#1613", image: behindMirror},
+			{
+				name: "merged-mirrors", source: "cluster-api-runtime-extensions-nutanix#1613", image: behindMirror,
+				breaks: true, explanation: "cannot pull",
+			},
 			{name: "gpu", source: "NVIDIA/aicr#1688", edit: withClass("own")},
 		},
 	},

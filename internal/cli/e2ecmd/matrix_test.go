@@ -145,7 +145,7 @@ func TestInvalidMatrixFlags(t *testing.T) {
 		"unknown container runtime": {"--over", "runtime=containerdd"},
 		"containerd 1.6 is too old": {"--over", "runtime=containerd@1.6"},
 		"unknown version runc@1.99": {"--over", "oci-runtime=runc,runc@1.99"},
-		"crun has only one version": {"--oci-runtimes", "crun@1.20"},
+		"unknown version crun@1.20": {"--oci-runtimes", "crun@1.20"},
 	} {
 		cmd := newE2EMatrixCmd(quietApp(), func(context.Context, *app, *e2eMatrixOptions) error { return nil })
 		cmd.SetArgs(args)
