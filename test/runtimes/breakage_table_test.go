@@ -167,7 +167,10 @@ var migrations = []migration{
 			{name: "tailer", source: "log collectors", script: parsesDockerLogs, probe: isDockerLog, edit: withLogs, breaks: true},
 			{name: "loopback", source: "/.dockerenv", script: needsDockerenv, probe: "nc $(hostname -i) 8080 </dev/null", edit: withPort, breaks: true},
 			{name: "janitor", source: "docker.sock", edit: withHostPath("/var/run/docker.sock", "/data"), isCronJob: true, breaks: true, explanation: "docker.sock"},
-			{name: "shop", source: "insecure-registries", image: inCompany("app"), breaks: true, explanation: "cannot pull"},
+			{
+				name: "shop", source: "insecure-registries", image: inCompany("private"), edit: withPullSecret,
+				breaks: true, explanation: "cannot pull",
+			},
 			{name: "worker", source: "container IDs", script: needsItsID, probe: findsItsID, breaks: true},
 			{name: "pinger", source: "NET_RAW", edit: withInit("until ping -c 1 127.0.0.1; do sleep 1; done"), breaks: true},
 			{
@@ -189,6 +192,10 @@ func behindMirror(c *company) string { return c.blocked + "/mirrored:1" }
 
 func withDefaultSeccomp(pod *corev1.PodSpec) {
 	pod.SecurityContext = &corev1.PodSecurityContext{SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}}
+}
+
+func withPullSecret(pod *corev1.PodSpec) {
+	pod.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "company"}}
 }
 
 func withUser(pod *corev1.PodSpec) {

@@ -39,6 +39,7 @@ func (m *made) prepare(ctx SpecContext, plan migration) []*appsv1.Deployment {
 
 	c := m.startCompany(ctx)
 	m.configureNodes(ctx, c, plan.setup)
+	m.pullSecret(ctx, c)
 	for _, handler := range []string{"old", "own"} {
 		class := &nodev1.RuntimeClass{ObjectMeta: metav1.ObjectMeta{Name: handler}, Handler: handler}
 		_, err := m.Client.NodeV1().RuntimeClasses().Create(ctx, class, metav1.CreateOptions{})
