@@ -5,8 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
-	"io"
-	"log"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -60,7 +59,7 @@ func (m *made) startCompany(ctx SpecContext) *company {
 		gateway = network.Gateway
 	}
 
-	c := &company{store: registry.New(registry.Logger(log.New(io.Discard, "", 0))), blocked: gateway + ":9"}
+	c := &company{store: registry.New(registry.Logger(slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo))), blocked: gateway + ":9"}
 	pushes := httptest.NewServer(c.store)
 	DeferCleanup(pushes.Close)
 	c.loopback = pushes.Listener.Addr().String()
