@@ -2,11 +2,11 @@ package cri
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/kube/cri/wrapper"
 )
 
 // OCI describes an OCI runtime, such as runc.
@@ -40,14 +40,16 @@ type Sandbox struct {
 	KVM bool
 }
 
-var runc = OCI{Name: Runc, Binary: "/usr/local/sbin/runc", Shim: "/usr/local/sbin/kluster-oci"}
+func wrapped(r wrapper.Runtime) OCI {
+	return OCI{Name: r.Name, Binary: r.Binary, Shim: r.Shim, Spec: r.Spec}
+}
+
+var runc = wrapped(wrapper.Runc)
 
 // ociTable lists the OCI runtimes, the default first.
 var ociTable = []OCI{
 	runc,
-	// Debian 12's crun accepts only OCI spec version 1.0. Relabeling a newer spec as 1.0 is safe,
-	// because newer versions only add fields.
-	{Name: Crun, Binary: "/usr/bin/crun", Shim: "/usr/local/sbin/kluster-oci-crun", Spec: "1.0.2"},
+	wrapped(wrapper.Crun),
 	runsc,
 	// Kata uses Cloud Hypervisor, which unlike QEMU does not need the host's vhost devices.
 	{Name: "kata", Binary: "/usr/local/bin/containerd-shim-kata-v2", Sandbox: &Sandbox{
@@ -56,15 +58,14 @@ var ociTable = []OCI{
 }
 
 // ShimPrefix is the path prefix of kluster's OCI runtime wrappers. The runtime's name is appended.
-const ShimPrefix = "/usr/local/sbin/kluster-oci-"
+const ShimPrefix = wrapper.Prefix
 
 // AddedOCI describes a runtime that "kluster component add" installed.
 func AddedOCI(name string, kind nodespec.Handler) OCI {
-	o := OCI{Name: name, Binary: path.Join(nodespec.ReplacedBin, name)}
+	o := wrapped(wrapper.Added(name))
 	if kind == nodespec.HandlerShim {
 		o.Sandbox = &Sandbox{Class: name, Type: "io.containerd." + name + ".v1", Path: o.Binary}
-	} else {
-		o.Shim = ShimPrefix + name
+		o.Shim = ""
 	}
 	return o
 }

@@ -8,18 +8,17 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/kube/cri/wrapper"
 )
 
 // Run adapts the OCI spec to the node and execs the real runtime. args[0] is the wrapper's name,
 // which selects the runtime. Run only returns on error.
 func Run(args []string) error {
-	all := cri.AllOCI()
-	if name, ok := strings.CutPrefix(filepath.Base(args[0]), filepath.Base(cri.ShimPrefix)); ok {
-		all = append(all, cri.AddedOCI(name, nodespec.HandlerOCI))
+	all := []wrapper.Runtime{wrapper.Runc, wrapper.Crun}
+	if name, ok := strings.CutPrefix(filepath.Base(args[0]), filepath.Base(wrapper.Prefix)); ok {
+		all = append(all, wrapper.Added(name))
 	}
-	i := slices.IndexFunc(all, func(o cri.OCI) bool { return filepath.Base(o.Shim) == filepath.Base(args[0]) })
+	i := slices.IndexFunc(all, func(o wrapper.Runtime) bool { return filepath.Base(o.Shim) == filepath.Base(args[0]) })
 	if i < 0 {
 		return fmt.Errorf("%s is not a known OCI runtime shim", args[0])
 	}
