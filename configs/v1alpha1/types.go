@@ -42,8 +42,8 @@ type Cluster struct {
 	// Runs nodes as privileged containers with access to all host devices, as kind does. Default:
 	// false.
 	Privileged *bool `json:"privileged,omitempty" flag:"run nodes as privileged containers with access to all host devices, as kind does"`
-	// Nodes of the cluster, at most 32. At least one must be a control plane node; exactly two
-	// control plane nodes are not supported. Default: one control plane node.
+	// Nodes of the cluster, at most 32. At least one must be a control plane node.
+	// Default: one control plane node.
 	Nodes []Node `json:"nodes,omitempty" jsonschema:"maxItems=32"`
 	// Number of additional nodes simulated by kwok. Pods that tolerate their taint are scheduled
 	// there and reported as running, but run no containers. Default: 0.

@@ -20,7 +20,7 @@ func addClusterFlags(a *app, cmd *cobra.Command, flags *clusterconfig.Flags, fil
 	var build bool
 	f := cmd.Flags()
 	f.IntVar(&nodes, "nodes", 0, "total number of nodes (default 1)")
-	f.IntVar(&controlPlanes, "control-planes", 0, "number of control plane nodes: 1, 3, 5 or 7")
+	f.IntVar(&controlPlanes, "control-planes", 0, "number of control plane nodes; use 3 for high availability")
 	f.IntVar(&workers, "workers", 0, "number of workers")
 	f.StringVarP(file, "config", "f", "", "configuration `FILE`, or - for standard input")
 	f.StringVar(&flags.Image, "image", "", "node image, pulled if missing (default: based on the Kubernetes version)")

@@ -76,7 +76,6 @@ func TestBadFlags(t *testing.T) {
 		{"too many", Flags{Nodes: number(99)}, "", "--nodes: must be from 1 to 32, not 99"},
 		{"negative", Flags{Workers: number(-1)}, "", "--workers: must be from 0 to 31, not -1"},
 		{"too many in all", Flags{ControlPlanes: number(3), Workers: number(30)}, "", "--control-planes: a cluster can have at most 32 nodes, not 33"},
-		{"two", Flags{ControlPlanes: number(2)}, "", "--control-planes: two control plane nodes are not supported: etcd would lose quorum if either one failed (use 1 or 3)"},
 		{"none", Flags{ControlPlanes: number(0)}, "", "--control-planes: must be from 1 to 32, not 0"},
 		{"shorthand and count", Flags{Nodes: number(3), ControlPlanes: number(1)}, "", "--nodes: cannot be combined with --control-planes (remove one of the flags)"},
 		{"file has nodes", Flags{Nodes: number(3)}, withNodes, "--nodes: cannot be used when the configuration file lists nodes (remove either the flag or the nodes field)"},

@@ -46,7 +46,6 @@ type kindNetworking struct {
 
 // fromKind converts a kind file to an unresolved configuration. It differs from kind as follows:
 //   - The default cluster name is kluster.
-//   - A cluster with exactly two control plane nodes is rejected.
 //   - A kindest/node image only selects the Kubernetes version.
 //   - Without workers, all control plane nodes are schedulable.
 //   - Port -1 means a free port that kluster picks once and keeps.

@@ -48,8 +48,8 @@ func (w *rawConfig) checkCounts(controlPlanes, workers int, p *problems) {
 	switch {
 	case controlPlanes == 0 && len(p.list) == 0:
 		p.add("nodes", "add a node with role: control-plane", "at least one control plane node is required")
-	case controlPlanes == 2 && w.savedControlPlanes != 2: // "node add" and "node remove" can leave two
-		p.add("nodes", "use 1 or 3", "two control plane nodes are not supported: etcd would lose quorum if either one failed")
+	case controlPlanes == 2:
+		w.note("warning: two control plane nodes tolerate no failure, because etcd needs both for quorum; use three for high availability")
 	}
 }
 

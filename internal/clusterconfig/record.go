@@ -84,7 +84,6 @@ func (r Record) Resolve(f Flags, o Options) (*Cluster, error) {
 	}
 	p := &problems{file: "the snapshot's configuration", at: map[string]position{}, broken: map[string]bool{}}
 	w := rawConfig{Cluster: own.Cluster, patches: own.Patches}
-	w.savedControlPlanes = len(own.withRole(nodespec.RoleControlPlane))
 	for _, n := range own.resized(f, p) {
 		w.Nodes, w.nodePatches = append(w.Nodes, n.Spec), append(w.nodePatches, n.Patches)
 	}

@@ -45,23 +45,12 @@ func TestRecordWithFlags(t *testing.T) {
 	}
 }
 
-func TestOnlyASnapshotOfTwoControlPlanesRestoresTwo(t *testing.T) {
-	saved, err := FromFlags(Flags{ControlPlanes: number(3)}, testOptions())
+func TestTwoControlPlanesGetAWarning(t *testing.T) {
+	cfg, err := FromFlags(Flags{ControlPlanes: number(2)}, testOptions())
 	if err != nil {
 		t.Fatal(err)
 	}
-	record := saved.Record()
-	_, err = record.Resolve(Flags{ControlPlanes: number(2)}, testOptions())
-	if want := "two control plane nodes are not supported"; err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("two from a snapshot of three: got error %v, want %q", err, want)
-	}
-
-	record.Nodes = record.Nodes[:2]
-	cfg, err := record.Resolve(Flags{}, testOptions())
-	if err != nil {
-		t.Fatalf("a snapshot of two: got error %v, want none", err)
-	}
-	if len(cfg.Nodes) != 2 {
-		t.Errorf("a snapshot of two: got %d nodes, want 2", len(cfg.Nodes))
+	if len(cfg.Nodes) != 2 || !strings.Contains(strings.Join(cfg.Notes, "\n"), "two control plane nodes tolerate no failure") {
+		t.Errorf("got %d nodes and the notes %q, want 2 nodes and a warning", len(cfg.Nodes), cfg.Notes)
 	}
 }

@@ -24,8 +24,6 @@ type rawConfig struct {
 	nodePatches []Patches
 	// notes are messages for the user.
 	notes []string
-	// savedControlPlanes is the number of control plane nodes in the snapshot, if there is one.
-	savedControlPlanes int
 }
 
 // resolve applies defaults to a configuration and validates it. It returns all problems, including
@@ -60,6 +58,7 @@ func resolve(w rawConfig, o Options, p *problems) (*Cluster, error) {
 		return nil, err
 	}
 	c.Asked = w.Cluster
+	c.Notes = append(c.Notes, w.notes...)
 	return c, nil
 }
 

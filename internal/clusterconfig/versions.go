@@ -81,7 +81,6 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 	for _, version := range explicit {
 		delete(c.Substitutes, version)
 	}
-	c.Notes = w.notes
 	c.Image, c.ImageFrom = w.Image, w.ImageFrom
 	if w.ImageFrom != "" && len(o.ImageSources) > 0 && !slices.Contains(o.ImageSources, w.ImageFrom) {
 		p.add("imageFrom", "use one of: "+strings.Join(o.ImageSources, ", "), "unknown image source %q", w.ImageFrom)

@@ -59,7 +59,6 @@ var _ = DescribeTable("Invalid input is rejected with a reason, and nothing is c
 	Entry("an unexpected argument", input{args: []string{"3"}, code: 2, says: []string{"3"}}),
 	Entry("a flag's value of the wrong type", input{args: []string{"--nodes", "three"}, code: 2, says: []string{"three"}}),
 	Entry("a negative number of nodes", input{args: []string{"--nodes", "-1"}, code: 2, says: []string{"-1"}}),
-	Entry("two control planes", input{args: []string{"--control-planes", "2"}, code: 2, says: []string{"control"}}),
 	Entry("a name that is a path", input{args: []string{"--name", "../x"}, code: 2, says: []string{"../x"}}),
 	Entry("a name that is too long", input{args: []string{"--name", strings.Repeat("long", 20)}, code: 2, says: []string{"--name", "80"}}),
 	Entry("a negative --timeout", input{args: []string{"--timeout", "-1s"}, code: 2, says: []string{"--timeout"}}),
