@@ -318,6 +318,7 @@ components:
 - {name: csi-snapshotter, graph: csi-snapshotter, package: github.com/kubernetes-csi/external-snapshotter/v8/cmd/csi-snapshotter}
 - {name: snapshot-controller, graph: csi-snapshotter, package: github.com/kubernetes-csi/external-snapshotter/v8/cmd/snapshot-controller}
 - {name: nonewprivs, graph: e2e, package: k8s.io/kubernetes/test/images/nonewprivs}
+- {name: regression-issue-74839, graph: e2e, package: k8s.io/kubernetes/test/images/regression-issue-74839}
 - {name: sample-apiserver, graph: sample-apiserver, package: k8s.io/sample-apiserver}
 
 # Files that an e2e run needs on the host: the test binary of package "test", the list of
@@ -424,7 +425,8 @@ roots:
 #   conformance  marks images that the Kubernetes conformance tests use: "also" is in every node image,
 #                "only" just in conformance node images, and "built" in those and in source builds.
 #                It is skipped for versions that define no tag for it
-#   standIn      describes how the stand-in differs from upstream's image; required with "conformance"
+#   otherSpecs   not preloaded; loaded for runs with Kubernetes specs outside conformance
+#   standIn      describes how the stand-in differs from upstream's image; required for test images
 #   pulled       a test pulls the image even if the node has it, so a registry must serve it
 #   mounted      a test mounts the image as a volume
 #   onDemand     not preloaded; loaded with an add-on (addons.yaml)
@@ -715,6 +717,27 @@ images:
   standIn: the published sample-apiserver v0.29.2, compiled with a newer Go, in an otherwise empty image
   files: [{component: sample-apiserver, path: /sample-apiserver}]
   entrypoint: [/sample-apiserver]
+- ref: registry.k8s.io/e2e-test-images/nginx:{nginx-new}
+  otherSpecs: true
+  standIn: the stand-in for the older nginx, with a label that distinguishes it
+  from: registry.k8s.io/e2e-test-images/nginx:{nginx}
+  labels: {io.kluster.image: new}
+- ref: registry.k8s.io/e2e-test-images/nonroot:{nonroot}
+  otherSpecs: true
+  standIn: Debian 12 with network tools, and upstream's user
+  root: tools
+  user: "1234"
+  cmd: [sh]
+- ref: registry.k8s.io/e2e-test-images/regression-issue-74839:{issue-74839}
+  otherSpecs: true
+  standIn: upstream's binary in an otherwise empty image
+  files: [{component: regression-issue-74839, path: /regression-issue-74839}]
+  entrypoint: [/regression-issue-74839]
+- ref: registry.k8s.io/build-image/distroless-iptables:{distroless-iptables}
+  otherSpecs: true
+  standIn: Debian 12 with iptables and conntrack
+  root: tools
+  cmd: [bash]
 
 # critest, the CRI validation suite from cri-tools: its test binary, and stand-ins for the
 # images that it hard-codes. They are the same for every Kubernetes version. A registry in the

@@ -8,7 +8,7 @@
 - {license: GPL-2.0-only, source: "https://www.busybox.net", images: [registry.k8s.io/e2e-test-images/busybox]}
 - {license: BSD-2-Clause, source: "https://nginx.org", images: [registry.k8s.io/e2e-test-images/nginx]}
 - {license: Apache-2.0, source: "https://github.com/kubernetes/kubernetes", names: [kubernetes, e2e, sample-apiserver],
-  images: [registry.k8s.io/kube-*, registry.k8s.io/pause, registry.k8s.io/e2e-test-images/*]}
+  images: [registry.k8s.io/kube-*, registry.k8s.io/pause, registry.k8s.io/e2e-test-images/*, registry.k8s.io/build-image/*]}
 - {license: Apache-2.0, source: "https://github.com/etcd-io/etcd", names: [etcd, etcd-tools], images: [registry.k8s.io/etcd]}
 - {license: Apache-2.0, source: "https://github.com/coredns/coredns", names: [coredns], images: [registry.k8s.io/coredns/coredns]}
 - {license: Apache-2.0, source: "https://github.com/containerd/containerd", names: [containerd, containerd-shim, containerd-shim-runc-v1]}

@@ -195,6 +195,8 @@ type ContainerImage struct {
 	// Conformance is one of the Used constants if the Kubernetes conformance tests use the image, and ""
 	// otherwise.
 	Conformance string `yaml:"conformance" json:"-"`
+	// OtherSpecs marks a test image that only specs outside conformance use. It is never preloaded.
+	OtherSpecs bool `yaml:"otherSpecs" json:"-"`
 	// StandIn describes how a test image built from source differs from upstream's image.
 	StandIn string `yaml:"standIn" json:"-"`
 	// Pulled is set if a conformance test pulls the image even when the node already has it.

@@ -35,14 +35,23 @@ func (c *Catalog) ConformanceImages(k KubernetesVersion) ([]ConformanceImage, er
 	if err := c.HasConformance(k); err != nil {
 		return nil, err
 	}
+	return c.testImages(k, func(img ContainerImage) bool { return img.Conformance != "" }), nil
+}
+
+// OtherTestImages returns those images of version k's other specs that kluster can build.
+func (c *Catalog) OtherTestImages(k KubernetesVersion) []ConformanceImage {
+	return c.testImages(k, func(img ContainerImage) bool { return img.OtherSpecs })
+}
+
+func (c *Catalog) testImages(k KubernetesVersion, wanted func(ContainerImage) bool) []ConformanceImage {
 	x := Resolver{C: c, K: k}
 	var out []ConformanceImage
 	for _, img := range c.Images {
-		if img.Conformance != "" && c.Uses(k, img) {
+		if wanted(img) && c.Uses(k, img) {
 			out = append(out, ConformanceImage{Ref: x.Expand(img.Ref, "", k.Version), StandIn: img.StandIn, Pulled: img.pulledBy(k.Version)})
 		}
 	}
-	return out, nil
+	return out
 }
 
 // pulledBy reports whether a conformance test of the given Kubernetes version pulls the image.

@@ -16,7 +16,7 @@ func imageTag(version string) string { return strings.ReplaceAll(version, "+", "
 // PickPreloaded selects the container images to preload into the node image.
 func (x *Resolver) PickPreloaded() {
 	for _, img := range x.C.Images {
-		if img.OnDemand {
+		if img.OnDemand || img.OtherSpecs {
 			continue
 		}
 		img.Pinned = x.inEveryNode(img)

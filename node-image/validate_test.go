@@ -304,13 +304,14 @@ func (c *Catalog) checkImage(p *problems, img ContainerImage, all []ContainerIma
 }
 
 // checkConformance checks an image's conformance settings. The image's reference must resolve for
-// every Kubernetes version, or for at least one if the image is UsedOnly.
+// every Kubernetes version, or for at least one if the image is not in every node.
 func (c *Catalog) checkConformance(p *problems, img ContainerImage) {
-	if !slices.Contains([]string{"", UsedAlso, UsedBuilt, UsedOnly}, img.Conformance) || (img.Conformance == "") != (img.StandIn == "") {
+	isForTests := img.Conformance != "" || img.OtherSpecs
+	if !slices.Contains([]string{"", UsedAlso, UsedBuilt, UsedOnly}, img.Conformance) || isForTests != (img.StandIn != "") {
 		p.add("image %s: conformance must be %s, %s or %s, with standIn", img.Ref, UsedAlso, UsedBuilt, UsedOnly)
 	}
 	missing := slices.DeleteFunc(slices.Clone(c.Kubernetes), func(k KubernetesVersion) bool { return c.Uses(k, img) })
-	if img.Conformance == UsedOnly && len(missing) < len(c.Kubernetes) {
+	if (img.Conformance == UsedOnly || img.OtherSpecs) && len(missing) < len(c.Kubernetes) {
 		return
 	}
 	for _, k := range missing {

@@ -130,7 +130,7 @@ func pick(x *nodeimage.Resolver, refs []string, kind string, among func(nodeimag
 	return imageSet{r, refs}, err
 }
 
-// conformanceSet returns the conformance images named by refs, or all of them if refs is nil.
+// conformanceSet returns the test images named by refs, or all conformance images if refs is nil.
 func conformanceSet(ctx context.Context, spec nodeimage.Spec, refs []string, opts Options) (imageSet, error) {
 	x, err := nodeimage.Begin(ctx, spec, opts.env)
 	if err != nil {
@@ -145,7 +145,9 @@ func conformanceSet(ctx context.Context, spec nodeimage.Spec, refs []string, opt
 			refs = append(refs, img.Ref)
 		}
 	}
-	return pick(x, refs, "conformance images", func(img nodeimage.ContainerImage) bool { return img.Conformance != "" && x.C.Uses(x.K, img) })
+	return pick(x, refs, "conformance images", func(img nodeimage.ContainerImage) bool {
+		return (img.Conformance != "" || img.OtherSpecs) && x.C.Uses(x.K, img)
+	})
 }
 
 // output returns the build cache and the name under which these images are cached.
