@@ -45,6 +45,16 @@ suites:
   images: [agnhost, busybox, glibc-dns-testing]
   nodes: 1
   estimate: 1m
+- name: pull-request
+  description: the selection of pull-kubernetes-e2e-kind, the job that gates Kubernetes' pull requests
+  program: stock
+  labels: "Feature: isEmpty && !Slow && !Disruptive && !Flaky"
+  nodes: 2
+- name: all
+  description: every spec of the test binary, for filters that mean what they mean in Ginkgo
+  program: stock
+  labels: Flaky || !Flaky # without any filter, e2e.test skips the Flaky and Feature specs
+  nodes: 1
 - name: networkpolicy
   description: NetworkPolicy enforcement specs, except those for SCTP, which many kernels lack
   program: stock
@@ -105,6 +115,16 @@ needUpstream:
 - match: Aggregator Should be able to support the 1.17 Sample API Server
   image: registry.k8s.io/e2e-test-images/sample-apiserver:1.17.5
   reason: it needs upstream's sample-apiserver 1.17.5, and the spec does not grant the permissions that the newer stand-in needs
+
+# Kubernetes specs that start controllers with an image that kluster does not have. They would wait for
+# many minutes, so a node pulls the image beforehand. If that fails, they are reported as not run.
+needPull:
+- {image: hostpathplugin, match: '\[Driver: csi-hostpath\]|CSI Mock|\[DRA\].*\[Feature:DynamicResourceAllocation\]'}
+- {image: nfs-provisioner, match: '\[Driver: nfs3?\]'}
+- {image: resource-consumer, match: '\[Feature:HPA'}
+
+# Images that specs expect to be refused, as regular expressions.
+refusedImages: ['/alpine:', '/agnhost:2\.6$', '/windows-nanoserver:']
 
 # Template for one suite per Kubernetes SIG that has specs for any cluster. {sig} is
 # the SIG's label. Disruptive specs are excluded unless they are conformance specs.

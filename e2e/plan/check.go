@@ -49,7 +49,7 @@ func (s Suite) requiredSpecs(f report.Filter, list []string) []string {
 
 func (s Suite) mismatchError(format string, args ...any) error {
 	return failure.New(fmt.Sprintf("suite %s does not match its definition: "+format, append([]any{s.Name}, args...)...),
-		failure.Hint("rebuild the suite: its test binaries and conformance list were modified or have different versions"))
+		failure.Hint("the test binary and its conformance list are modified or have different versions; to run what it has, use --suite all"))
 }
 
 func specsAre(specs []string) string {

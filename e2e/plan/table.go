@@ -84,6 +84,12 @@ type ImageNeed struct {
 	Image   string `yaml:"image"`
 }
 
+// PullNeed describes specs that cannot run unless the nodes can pull an image.
+type PullNeed struct {
+	Image string `yaml:"image"` // without registry or tag
+	Match string `yaml:"match"` // regular expression for spec names
+}
+
 // Table holds all suite definitions.
 type Table struct {
 	Suites []Suite `yaml:"suites"`
@@ -91,6 +97,10 @@ type Table struct {
 	Heavy []string `yaml:"heavy"`
 	// NeedUpstream lists the Kubernetes specs that cannot pass with the stand-in for an image.
 	NeedUpstream []ImageNeed `yaml:"needUpstream"`
+	// NeedPull lists the Kubernetes specs whose images are pulled before they start.
+	NeedPull []PullNeed `yaml:"needPull"`
+	// RefusedImages holds regular expressions for the images whose pulls are meant to fail.
+	RefusedImages []string `yaml:"refusedImages"`
 	// SIG is the template for per-SIG suites. "{sig}" is replaced with the SIG's label.
 	SIG Suite `yaml:"sig"`
 	// SIGs lists the SIG names without the "sig-" prefix.
@@ -137,6 +147,9 @@ func (s Suite) OfKluster() bool { return s.Program == Package && s.Packages[0] !
 
 // IsHeavy reports whether a Kubernetes spec overloads a host by itself.
 func (t *Table) IsHeavy(spec string) bool { return anyMatch(t.Heavy, spec) }
+
+// IsRefused reports whether specs expect the pull of an image to fail.
+func (t *Table) IsRefused(image string) bool { return anyMatch(t.RefusedImages, image) }
 
 // Names returns all suite names, with the SIG suites last.
 func (t *Table) Names() []string {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/event"
+	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -22,6 +23,8 @@ type Display struct {
 	mu     sync.Mutex
 	screen status.Screen
 	state  *state
+	// listed is state.lastEnd at the time when the running specs were last listed.
+	listed time.Time
 
 	stop func() // stops the refresh loop
 }
@@ -35,8 +38,11 @@ const (
 	plainTick    = 30 * time.Second
 )
 
-// maxRunning is the maximum number of running specs shown on a terminal.
+// maxRunning is the maximum number of running specs shown.
 const maxRunning = 12
+
+// stalledAfter is the time without a result after which a log lists the running specs.
+const stalledAfter = time.Minute
 
 // New starts a display. seconds maps spec names to their expected durations, where known.
 func New(opt status.Options, seconds map[string]float64) *Display {
@@ -92,6 +98,8 @@ func (d *Display) Event(cluster string, e event.Event) {
 		d.line("%s %s (%s, %s): %s", d.screen.Paint("✗", "31"), sp.name, e.State, took, firstLine(e.Message))
 	case sp.failed && e.State == "passed":
 		d.line("%s %s (%s): flaky, passed on rerun", d.screen.Paint("~", "33"), sp.name, took)
+	case e.State == report.AttemptNotRun:
+		d.line("%s %s: not run: %s", d.screen.Paint("?", "33"), sp.name, firstLine(e.Message))
 	case e.State == "skipped":
 		d.line("%s %s: skipped: %s", d.screen.Paint("-", "2"), sp.name, firstLine(e.Message))
 	}
@@ -137,6 +145,17 @@ func (d *Display) refresh() {
 		text += "; longest: " + running[0].name + " (" + status.Short(now.Sub(running[0].since)) + ")"
 	}
 	d.screen.Print(text)
+	d.listIfStalled(now)
+}
+
+// listIfStalled names the specs that the run waits for, once for each time that it stalls.
+func (d *Display) listIfStalled(now time.Time) {
+	running := d.state.running()
+	if now.Sub(d.state.lastEnd) < stalledAfter || d.listed.Equal(d.state.lastEnd) || len(running) < 2 {
+		return
+	}
+	d.listed = d.state.lastEnd
+	d.screen.Print("· waiting for:\n" + strings.Join(d.runningLines(now), "\n"))
 }
 
 // summary returns a one-line progress summary.
@@ -150,7 +169,14 @@ func (d *Display) summary(now time.Time) string {
 	for _, p := range []struct {
 		n           int
 		word, color string
-	}{{c.failed, "failed", "31"}, {c.flaky, "flaky", "33"}, {c.skipped, "skipped", "2"}, {c.lost, "lost", "31"}, {c.running, "running", ""}} {
+	}{
+		{c.failed, "failed", "31"},
+		{c.flaky, "flaky", "33"},
+		{c.skipped, "skipped", "2"},
+		{c.notRun, "not run", "33"},
+		{c.lost, "lost", "31"},
+		{c.running, "running", ""},
+	} {
 		if p.n > 0 {
 			parts = append(parts, d.screen.Paint(fmt.Sprintf("%d %s", p.n, p.word), p.color))
 		}
@@ -170,7 +196,12 @@ func (d *Display) line(format string, args ...any) {
 // draw redraws the status lines. The caller must hold d.mu.
 func (d *Display) draw() {
 	now := time.Now()
-	lines := []string{d.screen.Spinner(0) + " " + d.summary(now)}
+	d.screen.Draw(append([]string{d.screen.Spinner(0) + " " + d.summary(now)}, d.runningLines(now)...))
+}
+
+// runningLines lists the running specs with their durations.
+func (d *Display) runningLines(now time.Time) []string {
+	var lines []string
 	running := d.state.running()
 	for i, sp := range running {
 		if i == maxRunning {
@@ -183,5 +214,5 @@ func (d *Display) draw() {
 		}
 		lines = append(lines, age+sp.name)
 	}
-	d.screen.Draw(lines)
+	return lines
 }

@@ -219,3 +219,16 @@ running 4 specs on one, 2 at a time
 		t.Errorf("output (-want +got):\n%s", diff)
 	}
 }
+
+func TestAStalledRunNamesItsSpecs(t *testing.T) {
+	out := play(t, nil, func(d *progress.Display) {
+		d.Begin(runner.Begin{Cluster: "one", Procs: 2, Specs: plan("done", "first", "second", "serial")})
+		end(d, "done", "passed", 1, "")
+		time.Sleep(3 * time.Minute)
+	})
+
+	_, list, _ := strings.Cut(out, "waiting for:")
+	if strings.Count(out, "waiting for:") != 1 || !strings.Contains(list, "  first\n") || !strings.Contains(list, "  second\n") {
+		t.Errorf("got:\n%s\nwant one list of the specs first and second", out)
+	}
+}

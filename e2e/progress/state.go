@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/e2e/event"
+	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/e2e/timings"
 	"github.com/kluster-project/kluster/internal/base/encode"
@@ -20,6 +21,7 @@ type state struct {
 	specs     map[string]*spec
 	procs     map[string]int // by cluster
 	hasEvents bool           // at least one event has arrived
+	lastEnd   time.Time      // when a spec last ended, or the run started
 
 	// Total actual and estimated seconds of the passed specs, ignoring those with no estimate.
 	took, expected float64
@@ -44,7 +46,7 @@ const (
 )
 
 func newState(known map[string]float64) *state {
-	return &state{started: time.Now(), known: known, specs: map[string]*spec{}, procs: map[string]int{}}
+	return &state{started: time.Now(), lastEnd: time.Now(), known: known, specs: map[string]*spec{}, procs: map[string]int{}}
 }
 
 // begin registers the specs that are about to run.
@@ -61,6 +63,27 @@ func (s *state) begin(b runner.Begin) {
 		}
 		s.specs[planned.Name] = now
 	}
+	s.inferRunning(b.Cluster)
+}
+
+// inferRunning marks a cluster's last parallel specs as running. Ginkgo does not report their start,
+// but each must have a process once there are enough.
+func (s *state) inferRunning(cluster string) {
+	var left []*spec
+	for _, sp := range s.specs {
+		if sp.cluster == cluster && sp.phase != ended && !sp.serial && !sp.long {
+			left = append(left, sp)
+		}
+	}
+	if procs := s.procs[cluster]; procs < 2 || len(left) > procs {
+		return
+	}
+	for _, sp := range left {
+		if sp.phase == waiting {
+			sp.phase = running
+			sp.since = time.Now()
+		}
+	}
 }
 
 // event applies e and returns the affected spec.
@@ -74,7 +97,8 @@ func (s *state) event(cluster string, e event.Event) *spec {
 	sp.cluster = cluster
 	switch e.Kind {
 	case event.Start:
-		sp.phase, sp.since = running, time.Now()
+		sp.phase = running
+		sp.since = time.Now().Add(-time.Duration(e.Seconds * float64(time.Second)))
 	case event.Failing:
 		sp.phase = failing
 	case event.End:
@@ -83,12 +107,14 @@ func (s *state) event(cluster string, e event.Event) *spec {
 		if known, ok := s.known[e.Spec]; ok && e.State == "passed" {
 			s.took, s.expected = s.took+e.Seconds, s.expected+known
 		}
+		s.lastEnd = time.Now()
+		s.inferRunning(cluster)
 	}
 	return sp
 }
 
 // counts holds the number of specs in each state.
-type counts struct{ total, done, failed, flaky, skipped, lost, running int }
+type counts struct{ total, done, failed, flaky, skipped, notRun, lost, running int }
 
 func (s *state) counts() counts {
 	c := counts{total: len(s.specs)}
@@ -108,6 +134,8 @@ func (s *state) counts() counts {
 				c.failed++
 			case sp.result == "skipped":
 				c.skipped++
+			case sp.result == report.AttemptNotRun:
+				c.notRun++
 			case sp.result == "":
 				c.lost++
 			}

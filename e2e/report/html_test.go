@@ -25,7 +25,7 @@ func TestHTML(t *testing.T) {
 		"<title>conformance: 2 of 7 specs passed, 1 failed, 1 flaky, 2 missing, 1 skipped</title>",
 		"The run ended early: interrupted by a signal.",
 		"3 conformance specs were skipped or missing",
-		`<a href="#made-with">1 test artifact is</a> not from upstream`,
+		`<a href="#made-with">1 stand-in</a> for upstream`,
 		"node demo-worker was NotReady for 20s",
 		`<a href="evidence/dns%201/kubelet%20worker.log">kubelet worker.log</a> <span class="dim">300 KiB</span>`,
 		`<a href="evidence/dns%201/core.bin">core.bin</a>`,
@@ -60,7 +60,7 @@ func TestHTMLNamesPartsOnce(t *testing.T) {
 	other.Digest = "sha256:33"
 	r.Parts = append(r.Parts, other)
 	page := html(t, r, nil)
-	if !strings.Contains(page, `>1 test artifact is</a> not from upstream`) {
+	if !strings.Contains(page, `>1 stand-in</a> for upstream`) {
 		t.Error("the page counts an image twice")
 	}
 	row := regexp.MustCompile(`<tr>.*` + regexp.QuoteMeta(other.Name) + `.*</tr>`).FindString(page)

@@ -108,6 +108,15 @@ func (r *Report) junitProperties(s Summary) []junitProperty {
 		{"focus", strings.Join(r.Filter.Focus, " | ")},
 		{"skip", strings.Join(r.Filter.Skip, " | ")},
 	}
+	if r.Outside != nil {
+		all = append(all, junitProperty{"outside", r.Outside.String()})
+	}
+	for i, line := range r.shardLines() {
+		all = append(all, junitProperty{"shard " + strconv.Itoa(i+1), line})
+	}
+	for _, note := range r.Notes {
+		all = append(all, junitProperty{"note", note})
+	}
 	for _, p := range r.StandIns() {
 		all = append(all, junitProperty{"standIn " + p.Name, p.StandIn})
 	}
@@ -161,7 +170,7 @@ func junitReruns(attempts []Attempt) []junitRerun {
 			Message: oneLine(message, 300),
 			Type:    a.word(),
 			Time:    seconds(a.Seconds),
-			Text:    strings.TrimSpace(clip(message, junitOutput) + "\n" + a.Location),
+			Text:    strings.TrimSpace(clip(message, junitOutput) + "\n" + a.details()),
 			Output:  clip(plain(a.Output), junitOutput),
 		}
 	})

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +22,11 @@ func (r *Report) Markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "### %s e2e %s: %s\n\n", verdictMark[s.Verdict], inline(r.Suite), s.Headline())
 	fmt.Fprintf(&b, "%s\n", strings.Join(r.facts(), " · "))
-	for _, line := range r.remarks() {
+	remarks := slices.Concat(r.remarks(), r.notRunLines())
+	if r.Outside != nil {
+		remarks = append(remarks, r.Outside.String())
+	}
+	for _, line := range remarks {
 		fmt.Fprintf(&b, "\n> %s\n", inline(line))
 	}
 	left := markdownSpecs
@@ -39,6 +44,9 @@ func (r *Report) facts() []string {
 	if v := r.Versions(); len(v) > 0 {
 		facts = append(facts, "Kubernetes "+strings.Join(v, ", "))
 	}
+	if len(r.Shards) > 0 {
+		facts = append(facts, plural(len(r.Shards), "shard", "shards"))
+	}
 	if nodes := len(r.nodes()); nodes > 0 {
 		facts = append(facts, plural(len(r.Clusters), "cluster", "clusters"), plural(nodes, "node", "nodes"))
 	}
@@ -52,6 +60,9 @@ func (r *Report) facts() []string {
 // markdownSpecs writes the specs in the given state, up to a limit, and returns the number written.
 func (r *Report) markdownSpecs(b *strings.Builder, state State, most int) int {
 	specs := r.InState(state)
+	if state == Missing {
+		specs = r.unfinished() // the remarks have the others
+	}
 	if len(specs) == 0 {
 		return 0
 	}
@@ -67,6 +78,9 @@ func (r *Report) markdownSpecs(b *strings.Builder, state State, most int) int {
 		}
 		b.WriteString("\n")
 		message := clip(strings.TrimSpace(s.Message()), markdownMessage)
+		if a := s.Failure(); a != nil && state != Skipped {
+			message = strings.TrimSpace(message + "\n" + a.details())
+		}
 		fence := fenceFor(message)
 		b.WriteString(indent(fence+"text\n"+message+"\n"+fence, "  "))
 	}

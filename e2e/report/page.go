@@ -20,7 +20,8 @@ type page struct {
 	Facts     []string
 	Tallies   []tally
 	Notices   []string
-	StandIns  string // phrase that counts the non-upstream binaries and images, if any
+	Shards    []string // the result of each shard
+	StandIns  string   // phrase that counts the non-upstream binaries and images, if any
 	Parts     []mergedPart
 	Incidents []pageIncident
 	Cards     []card
@@ -79,6 +80,7 @@ type pageAttempt struct {
 	Clock, Offset string
 	Message       string
 	Location      string
+	Cause         string
 	Output        string
 	OutputSize    string
 	Evidence      *evidence
@@ -96,6 +98,7 @@ func newPage(r *Report, dir fs.FS) *page {
 		Summary:   s,
 		Headline:  s.passed(),
 		Facts:     r.facts(),
+		Shards:    r.shardLines(),
 		StandIns:  r.standIns(),
 		Parts:     mergeParts(r.Parts),
 		Timelines: timelines(r),
@@ -127,7 +130,14 @@ func (p *page) notices() {
 			add("%s %s", plural(n, one, many), rest)
 		}
 	}
-	count(s.Missing, "spec was", "specs were", "planned but did not finish, so the outcome is unknown.")
+	if p.Report.Outside != nil {
+		add("Note: %s.", p.Report.Outside)
+	}
+	for _, note := range p.Report.Notes {
+		add("Note: %s.", plain(note))
+	}
+	p.Notices = append(p.Notices, p.Report.notRunLines()...)
+	count(s.Missing-s.NotRun, "spec was", "specs were", "planned but did not finish, so the outcome is unknown.")
 	count(s.Unproven, "conformance spec was", "conformance specs were", "skipped or missing, so this run does not demonstrate conformance.")
 	count(s.Flaky, "spec", "specs", "failed and then passed on rerun. Flaky specs do not count as passed.")
 	count(s.ExpectedFailures, "spec", "specs", "failed as expected according to "+list+". Known failures do not count as passed.")
@@ -191,6 +201,7 @@ func (p *page) card(r row, s Spec, dir fs.FS, budget *int64) card {
 			Seconds: a.Seconds, Where: p.Report.where(a), Clock: clock, Offset: offset,
 			Message:    clipToBudget(message(s.Attempts, i), pageMessage, budget),
 			Location:   a.Location,
+			Cause:      plain(a.Cause),
 			Output:     clipToBudget(output, pageOutput, budget),
 			OutputSize: size(int64(len(output))),
 			Evidence:   readEvidence(dir, a.Evidence, budget),

@@ -43,6 +43,12 @@ type Report struct {
 	Filter     Filter    `json:"filter"`
 	// Shard is set if the run covers only one shard of the suite.
 	Shard *Shard `json:"shard,omitempty"`
+	// Shards lists the runs that a merged report combines.
+	Shards []ShardRun `json:"shards,omitempty"`
+	// Outside is set if the user's filter also matches specs that the suite does not have.
+	Outside *Outside `json:"outside,omitempty"`
+	// Notes are caveats about what was tested.
+	Notes []string `json:"notes,omitempty"`
 	// Resumed is the number of times the run was resumed after an interruption.
 	Resumed int `json:"resumed,omitempty"`
 	// Interrupted is the reason why the run ended early, or empty if it completed.
@@ -64,10 +70,33 @@ type Shard struct {
 	Count int `json:"count"`
 	// Plan is a digest of the Kubernetes version and of the specs of every shard.
 	Plan string `json:"plan,omitempty"`
+	// Command is the command line that ran the shard, without --shard and --report-dir.
+	Command string `json:"command,omitempty"`
 }
 
 // String returns the shard in the form "2/4".
 func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Index, s.Count) }
+
+// ShardRun describes one shard of a merged report.
+type ShardRun struct {
+	Index   int       `json:"index"`
+	Started time.Time `json:"started"`
+	Ended   time.Time `json:"ended"`
+	Summary Summary   `json:"summary"`
+}
+
+// Outside counts the specs that a filter matches in the test binary, but not in the suite.
+type Outside struct {
+	Specs int `json:"specs"`
+	// Suite has all specs that the filter matches.
+	Suite string `json:"suite"`
+}
+
+// String describes the specs, and how to run them.
+func (o Outside) String() string {
+	return fmt.Sprintf("the filter also matches %s outside this suite; to run all matches, use --suite %s",
+		plural(o.Specs, "spec", "specs"), plain(o.Suite))
+}
 
 // Filter selects the specs to run.
 type Filter struct {
@@ -111,6 +140,8 @@ type Spec struct {
 	Attempts []Attempt `json:"attempts,omitempty"` // in order; none if Missing
 	// LeftOut is the reason why the suite excludes the spec, or empty if the spec is not excluded.
 	LeftOut string `json:"leftOut,omitempty"`
+	// NotRun is the reason why a Missing spec could not run, such as an image that cannot be pulled.
+	NotRun string `json:"notRun,omitempty"`
 	// Expectation is set if the spec is a known failure.
 	Expectation *Expectation `json:"expectation,omitempty"`
 }
@@ -127,15 +158,20 @@ type Attempt struct {
 	Proc    int       `json:"proc"` // Ginkgo process number, starting at 1
 	Started time.Time `json:"started"`
 	Seconds float64   `json:"seconds"`
-	// State is the Ginkgo state: passed, failed, skipped, panicked, timedout, interrupted or
-	// aborted. It is empty if the attempt never finished.
+	// State is AttemptNotRun or the Ginkgo state: passed, failed, skipped, panicked, timedout,
+	// interrupted or aborted. It is empty if the attempt never finished.
 	State    string `json:"state"`
 	Message  string `json:"message,omitempty"`
 	Location string `json:"location,omitempty"`
 	Output   string `json:"output,omitempty"`
 	// Evidence is the directory of failure diagnostics, relative to the report directory.
 	Evidence string `json:"evidence,omitempty"`
+	// Cause is the most likely cause in the evidence.
+	Cause string `json:"cause,omitempty"`
 }
+
+// AttemptNotRun is the state of an attempt that failed for lack of something that it needs.
+const AttemptNotRun = "not-run"
 
 // Incident is a problem that occurred outside the specs.
 type Incident struct {

@@ -38,6 +38,8 @@ type Summary struct {
 	Flaky    int `json:"flaky"`
 	Skipped  int `json:"skipped"`
 	Missing  int `json:"missing"`
+	// NotRun counts those missing specs that could not run; see Spec.NotRun.
+	NotRun int `json:"notRun,omitempty"`
 	// ExpectedFailures and UnexpectedPasses count the specs that are listed as known failures.
 	// Those specs are not counted in Failed or Passed.
 	ExpectedFailures int `json:"expectedFailures,omitempty"`
@@ -54,6 +56,9 @@ func (r *Report) Summarize() Summary {
 	s := Summary{Planned: len(r.Specs), Seconds: r.Wall().Seconds()}
 	for _, spec := range r.Specs {
 		*s.count(spec.State)++
+		if spec.NotRun != "" {
+			s.NotRun++
+		}
 		if spec.Conformance() && (spec.State == Skipped || spec.State == Missing) && spec.LeftOut == "" {
 			s.Unproven++
 		}
@@ -88,10 +93,14 @@ func (s Summary) Of(state State) int { return *s.count(state) }
 // Headline returns a one-line summary with all non-zero counts.
 func (s Summary) Headline() string {
 	words := s.passed()
+	s.Missing -= s.NotRun
 	for _, state := range states {
 		if n := s.Of(state); n > 0 && state != Passed {
 			words += fmt.Sprintf(", %d %s", n, state.Words())
 		}
+	}
+	if s.NotRun > 0 {
+		words += fmt.Sprintf(", %d not run", s.NotRun)
 	}
 	return words
 }
@@ -107,8 +116,25 @@ func (s Summary) passed() string {
 	}
 }
 
-// Wall returns the wall-clock duration of the run.
-func (r *Report) Wall() time.Duration { return max(0, r.Ended.Sub(r.Started)) }
+// Wall returns the wall-clock duration of the run. It leaves out the times in which no shard ran.
+func (r *Report) Wall() time.Duration {
+	if len(r.Shards) == 0 {
+		return max(0, r.Ended.Sub(r.Started))
+	}
+	byStart := func(a, b ShardRun) int { return a.Started.Compare(b.Started) }
+	var total time.Duration
+	var covered time.Time
+	for _, shard := range slices.SortedFunc(slices.Values(r.Shards), byStart) {
+		if shard.Started.After(covered) {
+			covered = shard.Started
+		}
+		if shard.Ended.After(covered) {
+			total += shard.Ended.Sub(covered)
+			covered = shard.Ended
+		}
+	}
+	return total
+}
 
 // Conformance reports whether s is a conformance spec.
 func (s Spec) Conformance() bool {
@@ -141,6 +167,8 @@ func (s Spec) Message() string {
 		return ""
 	case s.LeftOut != "":
 		return "excluded: " + s.LeftOut
+	case s.NotRun != "":
+		return "not run: " + plain(s.NotRun)
 	case s.State == UnexpectedPass:
 		return "passed, but is on the list of known failures: " + s.Expectation.text()
 	case s.State == ExpectedFailure:
@@ -158,6 +186,18 @@ func (s Spec) Message() string {
 	}
 }
 
+// details returns the place and the likely cause of the attempt's failure, one per line.
+func (a Attempt) details() string {
+	var b strings.Builder
+	if a.Location != "" {
+		fmt.Fprintf(&b, "at %s\n", plain(a.Location))
+	}
+	if a.Cause != "" {
+		fmt.Fprintf(&b, "likely cause: %s\n", plain(a.Cause))
+	}
+	return b.String()
+}
+
 // InState returns the specs in the given state, in report order.
 func (r *Report) InState(state State) []Spec {
 	return xslices.Filter(r.Specs, func(s Spec) bool { return s.State == state })
@@ -168,14 +208,14 @@ func (r *Report) StandIns() []Part {
 	return xslices.Filter(r.Parts, func(p Part) bool { return p.StandIn != "" })
 }
 
-// standIns counts the binaries and images that differ from upstream's. It returns the start of a
-// sentence ("3 test artifacts are"), or "" if there are none.
+// standIns counts the binaries and images that differ from upstream's, as in "3 stand-ins". It returns ""
+// if there are none.
 func (r *Report) standIns() string {
 	n := len(mergeParts(r.StandIns()))
 	if n == 0 {
 		return ""
 	}
-	return plural(n, "test artifact is", "test artifacts are")
+	return plural(n, "stand-in", "stand-ins")
 }
 
 // mergedPart is a binary or image with all of its digests. An image can have several, because

@@ -2,11 +2,14 @@ package report
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // textLines is the maximum number of lines shown per failure message.
@@ -16,47 +19,99 @@ const textLines = 6
 // verdict.
 func (r *Report) Text() string {
 	var b strings.Builder
-	for _, state := range []State{Failed, UnexpectedPass, Flaky, Skipped} {
+	for _, state := range []State{Failed, UnexpectedPass, Flaky} {
 		for _, s := range r.InState(state) {
-			fmt.Fprintf(&b, "%s %s\n", mark[state], s.Name)
-			message, more := firstLines(s.Message(), textLines)
-			b.WriteString(indent(message, "    "))
-			if more {
-				b.WriteString("    ...\n")
-			}
-			if a := s.Failure(); a != nil && a.Evidence != "" {
-				fmt.Fprintf(&b, "    evidence: %s\n", a.Evidence)
-			}
+			b.WriteString(s.failureText())
 		}
 	}
-	r.missingText(&b)
+	listSome(&b, r.InState(Skipped), "that were skipped")
+	listSome(&b, r.unfinished(), "that did not finish")
+	for _, line := range r.notRunLines() {
+		fmt.Fprintf(&b, "%s %s\n", mark[Missing], line)
+	}
 	for _, s := range r.InState(ExpectedFailure) {
 		fmt.Fprintf(&b, "%s %s\n    %s\n", mark[ExpectedFailure], s.Name, s.Expectation.known())
 	}
 	if b.Len() > 0 {
 		b.WriteString("\n")
 	}
+
 	for _, line := range r.remarks() {
 		fmt.Fprintf(&b, "%s\n", line)
 	}
 	s := r.Summarize()
-	fmt.Fprintf(&b, "%s: %s in %s\n", s.Verdict, s.Headline(), status.Short(r.Wall()))
-	return b.String()
+	fmt.Fprintf(&b, "%s: %s in %s", s.Verdict, s.Headline(), status.Short(r.Wall()))
+	if r.Outside != nil {
+		fmt.Fprintf(&b, "; %s", r.Outside)
+	}
+	return b.String() + "\n"
 }
 
-// maxMissingSpecs is the maximum number of missing specs listed by name.
-const maxMissingSpecs = 10
+// messageText returns the spec's name and the start of its message.
+func (s Spec) messageText() string {
+	message, more := firstLines(s.Message(), textLines)
+	if more {
+		message += "\n..."
+	}
+	return mark[s.State] + " " + s.Name + "\n" + indent(message, "    ")
+}
 
-// missingText lists the first missing specs and counts the rest.
-func (r *Report) missingText(b *strings.Builder) {
-	missing := r.InState(Missing)
-	for i, s := range missing {
-		if i == maxMissingSpecs {
-			fmt.Fprintf(b, "%s and %d more that did not finish\n", mark[Missing], len(missing)-i)
+// failureText adds where the spec failed, why, and where its evidence is.
+func (s Spec) failureText() string {
+	a := s.Failure()
+	if a == nil {
+		return s.messageText()
+	}
+	details := a.details()
+	if a.Evidence != "" {
+		details += "evidence: " + a.Evidence + "\n"
+	}
+	return s.messageText() + nonEmptyLine.ReplaceAllString(details, "    $0")
+}
+
+// maxListedSpecs is the maximum number of skipped or missing specs listed by name.
+const maxListedSpecs = 10
+
+// listSome lists the first specs and counts the rest.
+func listSome(b *strings.Builder, specs []Spec, rest string) {
+	for i, s := range specs {
+		if i == maxListedSpecs {
+			fmt.Fprintf(b, "%s and %d more %s\n", mark[s.State], len(specs)-i, rest)
 			return
 		}
-		fmt.Fprintf(b, "%s %s\n    %s\n", mark[Missing], s.Name, s.Message())
+		b.WriteString(s.messageText())
 	}
+}
+
+// unfinished returns the missing specs that could have run.
+func (r *Report) unfinished() []Spec {
+	return xslices.Filter(r.InState(Missing), func(s Spec) bool { return s.NotRun == "" })
+}
+
+// notRunLines returns a line for each reason why specs could not run.
+func (r *Report) notRunLines() []string {
+	names := map[string][]string{}
+	for _, s := range r.Specs {
+		if s.NotRun != "" {
+			names[s.NotRun] = append(names[s.NotRun], s.Name)
+		}
+	}
+	var lines []string
+	for _, reason := range slices.Sorted(maps.Keys(names)) {
+		which := names[reason][0]
+		if more := len(names[reason]) - 1; more > 0 {
+			which += " and " + plural(more, "other spec", "other specs")
+		}
+		lines = append(lines, fmt.Sprintf("%s: not run: %s", which, plain(reason)))
+	}
+	return lines
+}
+
+// shardLines returns the result of each shard of a merged report.
+func (r *Report) shardLines() []string {
+	return xslices.Map(r.Shards, func(s ShardRun) string {
+		return fmt.Sprintf("shard %d/%d: %s in %s", s.Index, len(r.Shards), s.Summary.Headline(), status.Short(s.Ended.Sub(s.Started)))
+	})
 }
 
 // mark maps each state to a symbol that is readable without color.
@@ -64,7 +119,7 @@ var mark = map[State]string{Passed: "✓", Failed: "✗", Flaky: "~", Skipped: "
 
 // remarks returns the caveats to show with the counts, one per line.
 func (r *Report) remarks() []string {
-	var lines []string
+	lines := slices.Concat(r.shardLines(), xslices.Map(r.Notes, plain))
 	if r.Shard != nil {
 		lines = append(lines, "shard "+r.Shard.String()+" of the suite; combine the shards with: kluster e2e merge")
 	}
@@ -81,7 +136,7 @@ func (r *Report) remarks() []string {
 		lines = append(lines, "applied known failures from "+plain(r.Expectations))
 	}
 	if parts := r.standIns(); parts != "" {
-		lines = append(lines, parts+" not from upstream; see the report for details")
+		lines = append(lines, "used "+parts+" for upstream's images or binaries; see the report for details")
 	}
 	return lines
 }

@@ -113,7 +113,7 @@ func (a Attempt) state() State {
 		return Passed
 	case "skipped":
 		return Skipped
-	case "":
+	case "", AttemptNotRun:
 		return Missing
 	default:
 		return Failed

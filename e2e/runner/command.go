@@ -32,6 +32,9 @@ func (r *run) command(dir string, inv invocation) (*exec.Cmd, error) {
 		if err != nil {
 			return nil, err
 		}
+		if r.PollsProgress { // nothing else tells which specs the processes are running
+			flags = append(flags, "--poll-progress-after=1m", "--poll-progress-interval=1h")
+		}
 		// The Ginkgo CLI resolves the report name relative to the output directory.
 		flags = append(flags, "--procs="+strconv.Itoa(inv.procs), "--output-dir="+dir, "--json-report=report.json", path, "--")
 		cmd = exec.Command(r.Ginkgo, append(append([]string{"run"}, flags...), r.Args...)...) //nolint:noctx // cancellation must interrupt the suite, not kill it

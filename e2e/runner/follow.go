@@ -118,9 +118,22 @@ func (h history) has(kind event.Kind, spec string) bool {
 
 // record shows and stores an End event, and examines its spec in the background.
 func (s *results) record(ctx context.Context, e event.Event) {
+	e = s.excused(e)
 	s.Watch.Event(s.Cluster, e)
 	s.store(e)
 	s.examine(ctx, e)
+}
+
+// excused returns an End event, changed to "not run" if Options.Excuse explains its failure.
+func (s *results) excused(e event.Event) event.Event {
+	if !Failed(e.State) || s.Excuse == nil {
+		return e
+	}
+	if reason := s.Excuse(e); reason != "" {
+		e.State = report.AttemptNotRun
+		e.Message = reason
+	}
+	return e
 }
 
 // store writes an attempt to the journal.

@@ -9,6 +9,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/kluster-project/kluster/e2e/event"
+	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
@@ -32,6 +33,7 @@ func (s *results) fill(ctx context.Context, file string) error {
 		case spec.LeafNodeType != types.NodeTypeIt && spec.Failed():
 			errs = append(errs, fmt.Errorf("%s: %s", spec.LeafNodeType, message(spec)))
 		case spec.LeafNodeType != types.NodeTypeIt || !ended(spec):
+		case s.recorded[spec.FullText()] == report.AttemptNotRun: // Ginkgo knows only that it failed
 		case s.recorded[spec.FullText()] != "":
 			exact := endOf(spec)
 			exact.Kind = kindCorrection
@@ -47,7 +49,7 @@ func (s *results) fill(ctx context.Context, file string) error {
 
 // recordAttempts records a spec whose result was not recognized in the log.
 func (s *results) recordAttempts(ctx context.Context, spec types.SpecReport) {
-	ends := endsOf(spec)
+	ends := xslices.Map(endsOf(spec), s.excused)
 	for _, e := range ends {
 		s.Watch.Event(s.Cluster, e)
 		s.store(e)

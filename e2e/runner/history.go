@@ -161,9 +161,21 @@ func (s *specs) all() []report.Spec {
 	out := make([]report.Spec, len(s.list))
 	for i, spec := range s.list {
 		spec.State = stateOf(spec.Attempts)
+		spec.NotRun = whyNotRun(*spec)
 		out[i] = *spec
 	}
 	return out
+}
+
+// whyNotRun returns the reason why a spec could not run, if that is why it is missing.
+func whyNotRun(spec report.Spec) string {
+	if spec.State != report.Missing {
+		return ""
+	}
+	if n := len(spec.Attempts); n > 0 && spec.Attempts[n-1].State == report.AttemptNotRun {
+		return spec.Attempts[n-1].Message
+	}
+	return spec.NotRun
 }
 
 // failedStates lists the Ginkgo states that count as failures. It excludes "interrupted", because

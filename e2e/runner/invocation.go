@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
@@ -81,7 +82,8 @@ func (s *results) allEnded(p Plan) bool {
 // explain returns an error that says why the test binary exited abnormally. Failed specs alone are
 // not an error.
 func (s *results) explain(exit, reportErr error) error {
-	failed := slices.ContainsFunc(slices.Collect(maps.Values(s.recorded)), Failed)
+	states := slices.Collect(maps.Values(s.recorded))
+	failed := slices.ContainsFunc(states, Failed) || slices.Contains(states, report.AttemptNotRun)
 	switch {
 	case errors.Is(reportErr, errNoReport):
 		return failure.With(fmt.Errorf("the test binary exited without writing a report (%s); see %s", exitText(exit), LogFile),

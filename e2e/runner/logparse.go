@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/kluster-project/kluster/e2e/event"
 )
@@ -21,6 +22,8 @@ type logParser struct {
 	tell    func(event.Event)
 
 	rest []byte // incomplete last line
+	// inProgressReport is set within a report about a running spec, which is not part of any block.
+	inProgressReport bool
 	// The current block:
 	spec       Spec
 	heading    []string // the lines that may hold the name
@@ -37,13 +40,20 @@ func newLogParser(specs []Spec, procs int, tell func(event.Event)) *logParser {
 	return p
 }
 
-const blockDelimiter = "------------------------------"
+const (
+	blockDelimiter = "------------------------------"
+	// A progress report of a parallel run has these first and last lines.
+	progressStart = "  Progress Report for Ginkgo Process #"
+	progressEnd   = "  " + blockDelimiter
+)
 
 var (
 	// resultLine matches "• [FAILED] [1.234 seconds]".
 	resultLine = regexp.MustCompile(`^(?:•!?|S) (?:\[SLOW TEST\] |\[([A-Z]+)\] )?\[([0-9.]+) seconds\]$`)
 	// failedNode matches the mark that Ginkgo inserts into the name of a spec that did not pass.
 	failedNode = regexp.MustCompile(`(?:TOP-LEVEL )?\[(?:It|(?:Just|Report)?(?:Before|After)(?:Each|All)|DeferCleanup[^\]]*)\] `)
+	// runningSpec matches the line of a progress report that has the spec's name and duration.
+	runningSpec = regexp.MustCompile(`^(.+) \(Spec Runtime: (\S+)\)$`)
 	// codeLocation matches the line that follows each part of a name.
 	codeLocation = regexp.MustCompile(`^ *\S+\.go:\d+$`)
 	// failureSection matches a failure's message and location.
@@ -70,7 +80,12 @@ func (p *logParser) Write(part []byte) (int, error) {
 
 func (p *logParser) line(line string) {
 	if line == blockDelimiter {
+		p.inProgressReport = false
 		p.endBlock()
+		return
+	}
+	if p.inProgressReport || strings.HasPrefix(line, progressStart) {
+		p.progressLine(line)
 		return
 	}
 	if result := resultLine.FindStringSubmatch(line); result != nil {
@@ -82,6 +97,20 @@ func (p *logParser) line(line string) {
 	p.output = append(append(p.output, line...), '\n')
 	if len(p.output) > 2*maxOutput {
 		p.output = slices.Clone(p.output[len(p.output)-maxOutput:])
+	}
+}
+
+// progressLine handles a line of a progress report.
+func (p *logParser) progressLine(line string) {
+	p.inProgressReport = line != progressEnd
+	m := runningSpec.FindStringSubmatch(line)
+	if m == nil {
+		return
+	}
+	spec, isPlanned := p.planned[squeezed(m[1])]
+	running, err := time.ParseDuration(m[2])
+	if isPlanned && err == nil {
+		p.tell(event.Event{Kind: event.Start, Spec: spec.Name, Labels: spec.Labels, Seconds: running.Seconds()})
 	}
 }
 

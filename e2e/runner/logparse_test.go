@@ -136,3 +136,31 @@ func TestLogParser(t *testing.T) {
 		})
 	}
 }
+
+func TestProgressReportNamesARunningSpec(t *testing.T) {
+	const log = `------------------------------
+  Progress Report for Ginkgo Process #2
+  Automatically polling progress:
+    tiny waits [Slow] (Spec Runtime: 1m0.5s)
+      /suite_test.go:70
+      STEP: Collecting events from namespace "other-1".
+  ------------------------------
+• [FAILED] [1.500 seconds]
+tiny [It] fails
+/suite_test.go:71
+------------------------------
+`
+	var got []event.Event
+	parser := newLogParser([]Spec{{Name: "tiny waits [Slow]"}, {Name: "tiny fails"}}, 2, func(e event.Event) { got = append(got, e) })
+	if _, err := parser.Write([]byte(log)); err != nil {
+		t.Fatal(err)
+	}
+
+	want := []event.Event{
+		{Kind: event.Start, Spec: "tiny waits [Slow]", Seconds: 60.5},
+		{Kind: event.End, Spec: "tiny fails", State: "failed", Seconds: 1.5},
+	}
+	if diff := cmp.Diff(want, got, cmpopts.IgnoreFields(event.Event{}, "Output", "Message")); diff != "" {
+		t.Errorf("events (-want +got):\n%s", diff)
+	}
+}

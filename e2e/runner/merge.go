@@ -103,6 +103,7 @@ func Merge(parts []Part) *report.Report {
 		merged.Parts = addNew(merged.Parts, r.Parts)
 		for _, s := range r.Specs {
 			into := specs.spec(s.Name, s.Labels)
+			into.NotRun = s.NotRun
 			into.Attempts = append(into.Attempts, rebaseEvidence(s.Attempts, part.Dir)...)
 		}
 	}

@@ -51,6 +51,11 @@ type Options struct {
 	// CleanUp, if not nil, removes what a failed or interrupted spec kept for Evidence. It may be
 	// called concurrently, and again when a killed run is resumed.
 	CleanUp func(ctx context.Context, ended event.Event) error
+	// CannotRun maps the names of planned specs that must not start to the reason.
+	CannotRun map[string]string
+	// Excuse, if not nil, is asked about each failed spec. If it returns a reason, the spec counts as
+	// not run. It may be called concurrently.
+	Excuse func(failed event.Event) string
 	// Clusters lists the clusters under test, for the report. Parts lists the binaries and images.
 	Clusters []report.Cluster
 	Parts    []report.Part
@@ -73,7 +78,8 @@ type Options struct {
 type Watch interface {
 	// Begin is called before each round.
 	Begin(Begin)
-	// Event is called when a spec ends and, in a serial run, when it starts.
+	// Event is called when a spec ends and, in a serial run, when it starts. In a parallel run, a Start
+	// event may follow later, with the Seconds that the spec has been running.
 	Event(cluster string, e event.Event)
 	// Incident is called for each problem other than a spec failure, such as a node outage.
 	Incident(cluster, text string)

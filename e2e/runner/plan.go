@@ -32,6 +32,8 @@ type Program struct {
 	// Tagged means that the specs have tags in their names, such as "[Serial]", in place of labels
 	// and of Ginkgo's Serial decorator. The runner then evaluates label filters itself.
 	Tagged bool
+	// PollsProgress means that the binary's Ginkgo can report the specs that have been running for long.
+	PollsProgress bool
 }
 
 // Plan lists the specs that a suite would run.
@@ -43,6 +45,8 @@ type Plan struct {
 	// All lists every spec in the binary, including those that the filter excludes. It is set by
 	// MakePlan and is not persisted.
 	All []string `json:"-"`
+	// AllLabels holds the labels of each spec in All.
+	AllLabels [][]string `json:"-"`
 }
 
 // Spec is a planned spec.
@@ -122,6 +126,7 @@ func planOf(r types.Report) (Plan, error) {
 			continue
 		}
 		plan.All = append(plan.All, s.FullText())
+		plan.AllLabels = append(plan.AllLabels, s.Labels())
 		if !s.State.Is(types.SpecStatePassed) {
 			continue
 		}

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,18 +41,29 @@ func Run(ctx context.Context, o Options) (*report.Report, error) {
 	r.startMonitor, stopMonitor = r.newMonitor(ctx, lose)
 	err = r.all(ctx)
 	err = errors.Join(err, stopMonitor())
-	if len(j.history()) == 0 {
+	var rep *report.Report
+	switch {
+	case len(j.history()) > 0:
+		rep = j.history().report()
+	case err == nil && len(o.CannotRun) > 0: // none of the specs can
+		rep = NotRun(o, nil)
+		rep.Clusters = o.Clusters
+	default:
 		return nil, err
 	}
-	rep := j.history().report()
+	for i, s := range rep.Specs {
+		if s.State == report.Missing {
+			rep.Specs[i].NotRun = cmp.Or(o.CannotRun[s.Name], s.NotRun)
+		}
+	}
 	return rep, incomplete(rep, err)
 }
 
-// incomplete returns an *IncompleteError if some specs did not run or if cause is set.
+// incomplete returns an *IncompleteError if cause is set, or if specs are missing without a reason.
 func incomplete(r *report.Report, cause error) error {
-	planned := len(r.Specs)
-	e := &IncompleteError{Ran: planned - len(r.InState(report.Missing)), Planned: planned, Cause: cause}
-	if e.Ran < e.Planned && cause == nil {
+	s := r.Summarize()
+	e := &IncompleteError{Ran: s.Planned - s.Missing, Planned: s.Planned, Cause: cause}
+	if s.Missing > s.NotRun && cause == nil {
 		e.Cause = fmt.Errorf("the suite exited early; see %s", LogFile)
 	}
 	if e.Cause == nil {
@@ -74,6 +86,10 @@ func (r *run) all(ctx context.Context) error {
 	todo, exact := r.Plan, r.Exact
 	if len(r.journal.history()) > 0 {
 		todo, exact = r.inState(report.Missing), true // resume with the unfinished specs
+	}
+	if len(r.CannotRun) > 0 {
+		todo = todo.where(func(s Spec) bool { return r.CannotRun[s.Name] == "" })
+		exact = true
 	}
 	for _, rnd := range r.mainRounds(todo, exact) {
 		if err := r.round(ctx, rnd); err != nil {

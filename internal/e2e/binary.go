@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 
@@ -32,6 +33,8 @@ type binary struct {
 	runner.Program
 	name string // report subdirectory; empty if the suite has only one binary
 	plan runner.Plan
+	// onFramework is set if the binary has the flags of the Kubernetes e2e framework.
+	onFramework bool
 }
 
 // binaryEnv is the environment variable that tells kluster's e2e specs which binary to test.
@@ -58,12 +61,7 @@ func (r *run) prepareBinaries(ctx context.Context, display status.Step) error {
 
 // prepareUpstream prepares the test binary of a Kubernetes or cri-tools suite.
 func (r *run) prepareUpstream(ctx context.Context, display status.Step) error {
-	release, err := cache.UseCache(ctx, r.runner.CacheDir)
-	if err != nil {
-		return err
-	}
-	r.cleanups.add(release)
-	opts, err := r.runner.Clusters.BuildOptions(ctx, display)
+	opts, err := r.buildOptions(ctx, display)
 	if err != nil {
 		return err
 	}
@@ -74,12 +72,22 @@ func (r *run) prepareUpstream(ctx context.Context, display status.Step) error {
 	return r.prepareKubernetes(ctx, opts)
 }
 
+// buildOptions returns the options for builds, whose results stay in the cache until the run ends.
+func (r *run) buildOptions(ctx context.Context, display status.Step) (build.Options, error) {
+	release, err := cache.UseCache(ctx, r.runner.CacheDir)
+	if err != nil {
+		return build.Options{}, err
+	}
+	r.cleanups.add(release)
+	return r.runner.Clusters.BuildOptions(ctx, display)
+}
+
 // firstLabeled is the first Kubernetes version whose specs have all labels that the suites filter
 // by, and whose Ginkgo understands those filters.
 const firstLabeled = "v1.31"
 
 func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
-	built, err := buildSuite(ctx, r.runner, r.opt, r.version, opts)
+	built, err := buildSuite(ctx, r.runner, r.opt, r.specsVersion(), opts)
 	if err != nil {
 		return err
 	}
@@ -95,27 +103,43 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 	if err != nil {
 		return err
 	}
-	program := runner.Program{
-		Args:   kubernetesArgs(r.drivers, built.Path(partKubectl)),
-		Env:    []string{"TMPDIR=" + tmp}, // every test process leaves files in TMPDIR
-		Tagged: semver.Compare(semver.MajorMinor(r.version), firstLabeled) < 0,
-	}
+
+	b := binary{onFramework: true}
+	b.Args = kubernetesArgs(r.drivers, built.Path(partKubectl))
+	b.Env = []string{"TMPDIR=" + tmp} // every test process leaves files in TMPDIR
 	glibc := sync.OnceValues(func() (build.Glibc, error) { return build.MakeGlibc(ctx, opts) })
-	if program.Path, err = runnable(built.Path(build.PartTests), tmp, glibc); err != nil {
+	if b.Path, err = runnable(built.Path(build.PartTests), tmp, glibc); err != nil {
 		return err
 	}
-	if program.Ginkgo, err = runnable(built.Path(partGinkgo), tmp, glibc); err != nil {
+	if b.Ginkgo, err = runnable(built.Path(partGinkgo), tmp, glibc); err != nil {
 		return err
 	}
-	r.binaries = []binary{{Program: program}}
+	version := built.Kubernetes
+	if r.opt.TestBinary.File != "" {
+		own, err := r.useFile(ctx, &b, tmp)
+		if err != nil {
+			return err
+		}
+		version = cmp.Or(own, version)
+	}
+	b.Tagged = semver.Compare(semver.MajorMinor(version), firstLabeled) < 0
+	b.PollsProgress = !b.Tagged
+	r.binaries = []binary{b}
 	return nil
 }
+
+// specsVersion returns the Kubernetes version whose e2e suite the run needs. With a file of the user's,
+// that suite only provides kubectl and Ginkgo.
+func (r *run) specsVersion() string { return cmp.Or(r.opt.TestBinary.Version, r.version) }
 
 // buildSuite builds or downloads the Kubernetes e2e suite for the host's platform. If the version
 // is unavailable, it falls back to a release of the same minor version from configs/versions.yaml.
 func buildSuite(ctx context.Context, runs *Runner, opt Options, kubernetes string, opts build.Options) (build.Suite, error) {
 	suiteOf := func(version string) (build.Suite, error) {
 		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: opt.Source, OS: runtime.GOOS}, opts)
+	}
+	if opt.TestBinary.Checkout != "" {
+		return build.MakeSuite(ctx, build.SuiteSpec{Checkout: opt.TestBinary.Checkout, Source: opt.Source, OS: runtime.GOOS}, opts)
 	}
 	built, err := suiteOf(kubernetes)
 	if like := knownPatchRelease(kubernetes); like != "" && errors.Is(err, download.ErrUnavailable) {
@@ -139,11 +163,13 @@ func knownPatchRelease(version string) string {
 	return k.Like
 }
 
-// kubernetesArgs returns the flags for e2e.test. They select the "skeleton" provider, which needs
-// no cloud. They also disable the framework's log dump and keep the namespaces of failed specs,
-// because kluster collects its own diagnostics and deletes the namespaces afterwards.
+// frameworkArgs disable the framework's log dump and keep the namespaces of failed specs, because
+// kluster collects its own diagnostics and deletes the namespaces afterwards.
+var frameworkArgs = []string{"--disable-log-dump", "--delete-namespace-on-failure=false"}
+
+// kubernetesArgs returns the flags for e2e.test. They select the "skeleton" provider, which needs no cloud.
 func kubernetesArgs(drivers []driver, kubectl string) []string {
-	args := []string{"--provider=skeleton", "--disable-log-dump", "--delete-namespace-on-failure=false", "--kubectl-path=" + kubectl}
+	args := slices.Concat([]string{"--provider=skeleton"}, frameworkArgs, []string{"--kubectl-path=" + kubectl})
 	for _, d := range drivers {
 		args = append(args, "--storage.testdriver="+d.file)
 	}
@@ -182,6 +208,11 @@ func (r *run) compile(ctx context.Context, pkg string, display status.Step) erro
 			return err
 		}
 	}
+	if !r.suite.OfKluster() {
+		if err := r.adoptFramework(ctx, &p); err != nil {
+			return err
+		}
+	}
 	r.binaries = append(r.binaries, p)
 	return nil
 }
@@ -208,15 +239,19 @@ func (r *run) compileTests(ctx context.Context, dir, temp, binary string) error 
 }
 
 func goRun(ctx context.Context, dir string, args ...string) error {
+	_, err := goOutput(ctx, dir, args...)
+	return err
+}
+
+func goOutput(ctx context.Context, dir string, args ...string) (string, error) {
 	cmd := host.InProcessGroup(exec.CommandContext(ctx, "go", args...))
 	cmd.Dir = dir
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	if err := cmd.Run(); err != nil {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		return fmt.Errorf("go %s in %s: %w\n%s", args[0], dir, err, strings.TrimSpace(out.String()))
+	out, err := cmd.CombinedOutput()
+	if err != nil && ctx.Err() != nil {
+		return "", context.Cause(ctx)
 	}
-	return nil
+	if err != nil {
+		return "", fmt.Errorf("go %s in %s: %w\n%s", args[0], dir, err, bytes.TrimSpace(out))
+	}
+	return string(out), nil
 }

@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -34,6 +35,11 @@ func checkCertification(opt Options, suite plan.Suite) error {
 	switch {
 	case opt.Expectations != nil:
 		return usageError(errors.New("a certification run cannot have expected failures"), "remove --expectations")
+	case opt.TestBinary.String() != "":
+		return usageError(errors.New("certification requires the e2e.test of the cluster's version"), "remove --test-binary")
+	case redirection(opt.Args) != "":
+		return usageError(fmt.Errorf("cannot certify with the images that %s selects", redirection(opt.Args)),
+			"use upstream's image names, with a registry mirror on the nodes if necessary")
 	case !suite.Complete:
 		return usageError(errors.New("certification requires the conformance suite"), "use --suite conformance")
 	case f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0 || opt.RerunFailed > 0 || opt.Resume || len(opt.Create) > 1,
@@ -114,7 +120,7 @@ func checkNoStandIns(opt Options, parts []report.Part) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return failure.New("cannot certify with substitutes for upstream components: "+strings.Join(names, "; "), failure.Exit(failure.CodeUsage),
+	return failure.New("cannot certify with stand-ins for upstream components: "+strings.Join(names, "; "), failure.Exit(failure.CodeUsage),
 		failure.Hint("use a cluster with images downloaded from upstream, or remove --certification-bundle"))
 }
 

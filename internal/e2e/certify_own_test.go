@@ -43,7 +43,7 @@ func TestCertifyKlusterCluster(t *testing.T) {
 		want  string
 	}{
 		"upstream's images": {testimages.Placed{Ref: pause, Upstream: certify.Published(pause)}, ""},
-		"a stand-in":        {testimages.Placed{Ref: pause, StandIn: "compiled"}, "cannot certify with substitutes"},
+		"a stand-in":        {testimages.Placed{Ref: pause, StandIn: "compiled"}, "cannot certify with stand-ins"},
 		"a mirror's image":  {testimages.Placed{Ref: pause, Upstream: "sha256:1"}, "the downloaded image does not match upstream digest"},
 		"a missing image":   {testimages.Placed{Ref: "other"}, "no node's status lists the upstream image " + pause},
 	} {

@@ -26,9 +26,10 @@ func (c *cleanups) run() {
 	}
 }
 
-// tempDir creates a directory that is removed when the run ends.
+// tempDir creates a directory that is removed when the run ends. Its name is short, because specs
+// create sockets below it, whose paths are limited to 103 characters on macOS.
 func (c *cleanups) tempDir() (string, error) {
-	dir, err := os.MkdirTemp("", "kluster-e2e-")
+	dir, err := os.MkdirTemp("", "e2e-")
 	if err != nil {
 		return "", fmt.Errorf("creating temporary directory: %w", err)
 	}

@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -26,6 +27,7 @@ func ClustersOf(env *cluster.Env) Clusters { return envClusters{env} }
 
 // Clusters is the set of cluster operations that a run needs. Tests replace it with a fake.
 type Clusters interface {
+	TestImages
 	Host(ctx context.Context) (provider.Host, error)
 	Create(ctx context.Context, opt create.Options) (*cluster.Summary, error)
 	Delete(ctx context.Context, name, kubeconfig string) (existed bool, err error)
@@ -35,21 +37,31 @@ type Clusters interface {
 	AddNodes(ctx context.Context, export *logdump.Options) error
 	SaveSnapshot(ctx context.Context, opt snapshot.SaveOptions) (*snapshot.Info, error)
 	FindImage(ctx context.Context, spec nodeimage.Spec, from string, step status.Step) (string, error)
-	// PrepareConformance loads the conformance images into a cluster and starts a registry for the
-	// images that specs pull.
-	PrepareConformance(ctx context.Context, name string) error
-	// ConformanceImages lists the conformance images on a cluster's nodes.
-	ConformanceImages(ctx context.Context, name string) ([]testimages.Placed, error)
-	// PrepareCRI starts a registry for the cri-tools test images on each node and returns the
-	// images. Afterwards the cluster is only usable for the cri-tools specs.
-	PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error)
 	// OpenComponents builds or opens the --component binaries. SetComponents installs them.
 	OpenComponents(ctx context.Context, sources []component.Source, kubernetes string) (component.Binaries, error)
 	SetComponents(ctx context.Context, name string, binaries component.Binaries) error
 	// Replaced lists the components, such as the kubelet, that the user replaced in a cluster.
 	Replaced(ctx context.Context, name string) ([]component.Replaced, error)
+	// Checkout describes the Kubernetes checkout that a cluster's node image was built from, if any.
+	Checkout(ctx context.Context, name string) (string, error)
 	// BuildOptions returns the options for downloading or building the test binaries.
 	BuildOptions(ctx context.Context, step status.Step) (build.Options, error)
+}
+
+// TestImages gives the nodes of a cluster the images that specs need.
+type TestImages interface {
+	// PrepareConformance loads the conformance images into a cluster and starts a registry for the
+	// images that specs pull.
+	PrepareConformance(ctx context.Context, name string) error
+	// ConformanceImages lists the conformance images on a cluster's nodes.
+	ConformanceImages(ctx context.Context, name string) ([]testimages.Placed, error)
+	// LoadTestImages loads more test images into a cluster, and returns them.
+	LoadTestImages(ctx context.Context, name string, set testimages.Set) ([]testimages.Placed, error)
+	// TryPull returns the reason why a cluster's nodes cannot get an image, or "" if they can.
+	TryPull(ctx context.Context, name, ref string) (string, error)
+	// PrepareCRI starts a registry for the cri-tools test images on each node and returns the
+	// images. Afterwards the cluster is only usable for the cri-tools specs.
+	PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error)
 }
 
 // CommandSupportOf returns an implementation of the CommandSupport interface that uses env.
@@ -121,6 +133,33 @@ func (c envClusters) PrepareConformance(ctx context.Context, name string) error 
 
 func (c envClusters) ConformanceImages(ctx context.Context, name string) ([]testimages.Placed, error) {
 	return testimages.ConformanceImages(ctx, c.Env, name)
+}
+
+func (c envClusters) LoadTestImages(ctx context.Context, name string, set testimages.Set) ([]testimages.Placed, error) {
+	return testimages.Load(ctx, c.Env, name, set)
+}
+
+func (c envClusters) TryPull(ctx context.Context, name, ref string) (string, error) {
+	return testimages.TryPull(ctx, c.Env, name, ref)
+}
+
+func (c envClusters) Checkout(ctx context.Context, name string) (string, error) {
+	nodes, _, err := cluster.MachinesOf(ctx, c.Provider, name)
+	if err != nil {
+		return "", err
+	}
+	for _, n := range nodes {
+		manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
+		if err != nil {
+			continue // a load balancer has none
+		}
+		for _, component := range manifest.Components {
+			if strings.HasPrefix(component.Source, nodeimage.SourceCheckout) {
+				return component.Source, nil
+			}
+		}
+	}
+	return "", nil
 }
 
 func (c envClusters) PrepareCRI(ctx context.Context, name string) ([]testimages.Placed, error) {

@@ -23,6 +23,8 @@ type Options struct {
 	Filter report.Filter
 	// Shard, if set, selects one shard of the specs. The run fills in its Plan.
 	Shard *report.Shard
+	// TestBinary chooses another e2e.test than that of the cluster's version.
+	TestBinary TestBinary
 	// Tags are the build tags for a Go package.
 	Tags []string
 	// Args are the user's arguments for the test binary.
@@ -83,6 +85,9 @@ type Target struct {
 	// Another, if set, lets the run decide how many clusters to create. It returns the configuration
 	// of the only cluster in Create under another name.
 	Another func(name string) (*clusterconfig.Cluster, error)
+	// Renamed, if set, lets the run replace the name of a cluster in Create that is taken. It returns
+	// the configuration under another name.
+	Renamed func(name string) (*clusterconfig.Cluster, error)
 	// From, if set, is the snapshot to create the clusters from.
 	From *snapshotfmt.Snapshot
 	// Components lists the user's own builds, such as a kubelet, to install in the new clusters.

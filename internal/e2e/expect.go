@@ -36,6 +36,9 @@ func (r *run) expect(context.Context, status.Step) error {
 	if r.record != nil {
 		return nil // resumed run: the spec names were already checked
 	}
+	if r.opt.TestBinary.String() != "" {
+		return nil // the lists are for the specs of the cluster's version
+	}
 	return known.Check(r.version, allNames(r.binaries))
 }
 

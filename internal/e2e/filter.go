@@ -21,6 +21,7 @@ func checkFilter(suite plan.Suite, flags report.Filter) error {
 	if slices.ContainsFunc(slices.Concat(flags.Focus, flags.Skip), mayBeName) {
 		flags = report.Filter{Labels: flags.Labels}
 	}
+	suite.Specs = nil // whether any of them matches is checked later, together with the other suites
 	_, err := suite.Filter(flags)
 	return err
 }
@@ -30,12 +31,12 @@ func listedNames(suite plan.Suite) []string {
 	return slices.Concat(suite.Specs, xslices.Map(suite.Specs, plan.Renamed))
 }
 
-// resolveFilter returns the suite's filter, narrowed by the user's.
-func resolveFilter(ctx context.Context, r *run) (report.Filter, error) {
+// resolveFlags returns the user's filter as regular expressions; see plan.Literal.
+func resolveFlags(ctx context.Context, r *run) (report.Filter, error) {
 	flags := r.opt.Filter
 	isSpecial := func(value string) bool { return !plan.IsPlain(value) }
 	if len(flags.Skip) == 0 && !slices.ContainsFunc(flags.Focus, isSpecial) {
-		return r.suite.Filter(flags)
+		return flags, nil
 	}
 	all, inSuite, err := specNames(ctx, r.suite, r.binaries, r.opt.Args)
 	if err != nil {
@@ -43,12 +44,30 @@ func resolveFilter(ctx context.Context, r *run) (report.Filter, error) {
 	}
 	escaped := plan.Literal(flags, all)
 	for i, value := range escaped.Skip {
-		expression, err := regexp.Compile(value) // Filter reports an error
+		expression, err := regexp.Compile(value) // Suite.Filter reports an error
 		if err == nil && !slices.ContainsFunc(inSuite, expression.MatchString) {
 			r.runner.Reporter.Note("warning: --skip %q matches no spec in suite %s", flags.Skip[i], r.suite.Name)
 		}
 	}
-	return r.suite.Filter(escaped)
+	return escaped, nil
+}
+
+// countOutside counts the specs that the user's filter matches, but the suite does not have. It returns
+// nil if there are none. A filter that only skips asks for no more than the suite.
+func (r *run) countOutside(ctx context.Context, flags report.Filter) *report.Outside {
+	if r.suite.Program != plan.Stock || r.suite.Name == plan.AllSuite || (flags.Labels == "" && len(flags.Focus) == 0) {
+		return nil
+	}
+	matching, err := r.binaries[0].list(ctx, flags, r.opt.Args)
+	if err != nil {
+		return nil // the filter is invalid, which the suite's own listing reports
+	}
+	outside := len(matching.Specs) - len(plannedSpecs(r.binaries)) - len(r.leftOut)
+	if outside <= 0 {
+		return nil
+	}
+	labels := xslices.Map(matching.Specs, func(s runner.Spec) []string { return s.Labels })
+	return &report.Outside{Specs: outside, Suite: plan.Load().Narrowest(labels, matching.AllLabels)}
 }
 
 // specNames returns the names of all specs in the binaries, and the texts by which Ginkgo filters the suite's.

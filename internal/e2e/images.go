@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/preflight"
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/e2e/testimages"
@@ -28,12 +29,16 @@ func knowsImages(kubernetes string) bool {
 
 // loadImages loads the test images into every kluster cluster and records them in the report.
 func (r *run) loadImages(ctx context.Context, _ status.Step) error {
-	if r.suite.Program == plan.Package {
+	if r.suite.Program == plan.Package && !r.usesFramework() {
 		return nil
 	}
 	if r.suite.Program != plan.CRI && !knowsImages(r.version) {
 		r.runner.Reporter.Note("kluster has no list of test images for Kubernetes %s, so the nodes pull them while the specs run", r.version)
 		return nil
+	}
+	more, err := r.moreImages()
+	if err != nil {
+		return err
 	}
 	placed := make([][]testimages.Placed, len(r.clusters))
 	group, each := errgroup.WithContext(ctx)
@@ -41,6 +46,9 @@ func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 		if t.exec != nil {
 			group.Go(func() (err error) {
 				placed[i], err = loadImagesInto(each, r.runner, r.suite, t.name)
+				if err == nil && len(more.Images) > 0 {
+					placed[i] = append(placed[i], r.loadMore(each, t.name, more)...)
+				}
 				return err
 			})
 		}
@@ -48,8 +56,57 @@ func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	r.recordParts(xslices.Map(slices.Concat(placed...), placedPart)...)
+	used := xslices.Filter(slices.Concat(placed...), func(image testimages.Placed) bool { return r.mayUse(image.Ref) })
+	r.recordParts(xslices.Map(used, placedPart)...)
 	return checkNoStandIns(r.opt, r.parts)
+}
+
+// loadMore loads images that few specs need, so a failure does not end the run.
+func (r *run) loadMore(ctx context.Context, cluster string, set testimages.Set) []testimages.Placed {
+	placed, err := r.runner.Clusters.LoadTestImages(ctx, cluster, set)
+	if err != nil && ctx.Err() == nil {
+		r.runner.Reporter.Note("warning: the nodes of %s must pull some test images, because loading them failed: %v", cluster, err)
+	}
+	return placed
+}
+
+// moreImages returns the images that the specs may need besides the cluster's conformance images: those
+// of other specs, and those of a test binary of another version.
+func (r *run) moreImages() (testimages.Set, error) {
+	if r.images == nil {
+		return testimages.Set{}, nil
+	}
+	catalog, err := nodeimage.LoadCatalog()
+	if err != nil {
+		return testimages.Set{}, err
+	}
+	own, err := catalog.Find(r.version)
+	if err != nil {
+		return testimages.Set{}, err
+	}
+	usedOf := func(k nodeimage.KubernetesVersion) []nodeimage.ConformanceImage {
+		images, _ := catalog.ConformanceImages(k) // not every version has a list
+		if len(images) > 0 && r.hasOtherSpecs() {
+			images = append(images, catalog.OtherTestImages(k)...)
+		}
+		return xslices.Filter(images, func(image nodeimage.ConformanceImage) bool { return r.mayUse(image.Ref) })
+	}
+
+	best := own
+	if r.opt.TestBinary.String() != "" || r.suite.Program == plan.Package {
+		best = slices.MaxFunc(append([]nodeimage.KubernetesVersion{own}, catalog.Kubernetes...), func(a, b nodeimage.KubernetesVersion) int {
+			return cmp.Compare(len(usedOf(a)), len(usedOf(b)))
+		})
+	}
+	loaded, _ := catalog.ConformanceImages(own)
+	isNew := func(image nodeimage.ConformanceImage) bool { return !slices.Contains(refsOf(loaded), image.Ref) }
+	return testimages.Set{Kubernetes: best.Version, Images: xslices.Filter(usedOf(best), isNew)}, nil
+}
+
+// hasOtherSpecs reports whether a planned spec may need more than the conformance images.
+func (r *run) hasOtherSpecs() bool {
+	isOther := func(s runner.Spec) bool { return !report.Spec{Name: s.Name, Labels: s.Labels}.Conformance() }
+	return len(r.suite.Images) == 0 && slices.ContainsFunc(plannedSpecs(r.binaries), isOther)
 }
 
 // dropSpecsOfStandIns leaves out the specs that cannot pass with the stand-ins among the test images.
@@ -114,7 +171,7 @@ func (r *run) recordListedImages(ctx context.Context) error {
 		}
 		for _, names := range listed {
 			for _, image := range wanted {
-				if slices.Contains(names, image.Ref) {
+				if slices.Contains(names, image.Ref) && r.mayUse(image.Ref) {
 					r.recordParts(listedPart(image.Ref, names))
 				}
 			}

@@ -104,6 +104,9 @@ func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Plann
 		return first, err
 	}
 	err = first.expected.CheckUse(versions, runtimes)
+	if opt.TestBinary.String() != "" {
+		return first, err // the lists are for the specs of the clusters' versions
+	}
 	for i, version := range versions {
 		err = errors.Join(err, first.expected.Check(version, planned[i].All))
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // MergeOptions configures Merge.
@@ -99,21 +101,25 @@ func checkShards(shards []shardReport) error {
 				sameFlags)
 		}
 	}
-	return checkComplete(dirs, first.Shard.Count)
+	return checkComplete(dirs, *first.Shard)
 }
 
 func runtimeNames(clusters []report.Cluster) string {
 	return strings.Join(slices.Sorted(slices.Values(expect.Runtimes(clusters))), " and ")
 }
 
-// checkComplete names the first shard that is not in dirs.
-func checkComplete(dirs map[int]string, count int) error {
-	for index := 1; index <= count; index++ {
-		if _, ok := dirs[index]; !ok {
-			shard := report.Shard{Index: index, Count: count}
-			return usageError(fmt.Errorf("shard %s is missing: got %d of %d reports", shard, len(dirs), count),
-				"pass its report, or run it: kluster e2e run --shard "+shard.String())
+// checkComplete names the first shard that is not in dirs. The last argument is one that is.
+func checkComplete(dirs map[int]string, present report.Shard) error {
+	for index := 1; index <= present.Count; index++ {
+		if _, ok := dirs[index]; ok {
+			continue
 		}
+		shard := report.Shard{Index: index, Count: present.Count}
+		hint := "pass its report, or run it with the flags of the other shards and --shard " + shard.String()
+		if command, found := strings.CutPrefix(present.Command, "kluster e2e run"); found {
+			hint = "pass its report, or run it: kluster e2e run --shard " + shard.String() + encode.TerminalLine(command)
+		}
+		return usageError(fmt.Errorf("shard %s is missing: got %d of %d reports", shard, len(dirs), present.Count), hint)
 	}
 	return nil
 }
@@ -132,6 +138,12 @@ func mergeShards(shards []shardReport) *report.Report {
 	}
 	merged := runner.Merge(parts)
 	merged.Shard = nil
+	merged.Procs = 0
+	for _, s := range shards {
+		merged.Procs = max(merged.Procs, s.Procs)
+		merged.Notes = xslices.Distinct(slices.Concat(merged.Notes, s.Notes))
+		merged.Shards = append(merged.Shards, report.ShardRun{Index: s.Shard.Index, Started: s.Started, Ended: s.Ended, Summary: s.Summarize()})
+	}
 	for i, spec := range merged.Specs { // runner.Merge knows only what follows from the attempts
 		whole := given[spec.Name]
 		whole.Attempts = spec.Attempts

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -132,5 +133,52 @@ func TestMergeCopiesNothingFromOutsideAShard(t *testing.T) {
 	_, err := Merge(MergeOptions{Shards: shards, Dir: t.TempDir()})
 	if want := "copying the evidence of shard 1/2"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got error %v, want %q", err, want)
+	}
+}
+
+func TestMergedReportListsItsShards(t *testing.T) {
+	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+	tests := []struct {
+		name   string
+		second time.Duration // when the second shard starts
+		want   time.Duration
+	}{
+		{"with a pause", time.Hour, 2 * time.Minute},
+		{"overlapping", 30 * time.Second, 90 * time.Second},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			minuteFrom := func(start time.Time) func(*report.Report) {
+				return func(r *report.Report) {
+					r.Started = start
+					r.Ended = start.Add(time.Minute)
+				}
+			}
+			shards := []string{writeShard(t, 1, minuteFrom(noon)), writeShard(t, 2, minuteFrom(noon.Add(tt.second)), failedSpec("a", ""))}
+
+			got, err := Merge(MergeOptions{Shards: shards, Dir: t.TempDir()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got.Wall() != tt.want {
+				t.Errorf("got the duration %s, want %s", got.Wall(), tt.want)
+			}
+			for _, text := range []string{got.Text(), got.Markdown(), got.JUnit()} {
+				if want := "shard 2/2: 0 of 1 spec passed, 1 failed in 1m"; !strings.Contains(text, want) {
+					t.Errorf("got:\n%s\nwant %q", text, want)
+				}
+			}
+		})
+	}
+}
+
+func TestHintForAMissingShardKeepsTheFlags(t *testing.T) {
+	shard := writeShard(t, 1, func(r *report.Report) { r.Shard.Command = "kluster e2e run --create --suite all -- --v=4" })
+
+	_, err := Merge(MergeOptions{Shards: []string{shard}, Dir: t.TempDir()})
+
+	want := "kluster e2e run --shard 2/2 --create --suite all -- --v=4"
+	if got := strings.Join(failure.Hints(err), "\n"); !strings.HasSuffix(got, want) {
+		t.Errorf("got the hint %q, want %q", got, want)
 	}
 }

@@ -2,11 +2,14 @@ package e2e
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/create"
 )
 
 // chooseClusters adds clusters to Options.Create if the run ends sooner with them.
@@ -29,16 +32,60 @@ func (r *run) chooseClusters(context.Context, status.Step) error {
 	return nil
 }
 
-// recallClusters adds the clusters that chooseClusters added to the run that is being resumed.
+// recallClusters repeats what chooseClusters and createRenamed did to the run that is being resumed.
 func (r *run) recallClusters(context.Context, status.Step) error {
-	if r.opt.Another == nil || r.record == nil || len(r.record.Clusters) == 0 {
+	if r.record == nil {
 		return nil
 	}
-	for _, c := range r.record.Clusters[1:] {
-		if err := r.addCluster(c.Name); err != nil {
+	for i, c := range r.record.Clusters {
+		var err error
+		switch {
+		case i >= len(r.opt.Create) && r.opt.Another != nil:
+			err = r.addCluster(c.Name)
+		case i < len(r.opt.Create) && r.opt.Renamed != nil && isRenamed(c.Name, r.opt.Create[i].Name):
+			err = r.rename(i, c.Name)
+		}
+		if err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// suffixLength is the number of random characters that createRenamed adds to a name.
+const suffixLength = 4
+
+// isRenamed reports whether createRenamed may have derived a name from the original one.
+func isRenamed(name, original string) bool {
+	suffix, found := strings.CutPrefix(name, original+"-")
+	return found && len(suffix) == suffixLength
+}
+
+// createRenamed creates the next cluster under a random name, because another job on this host has its own.
+func (r *run) createRenamed(ctx context.Context, opt create.Options) (*target, error) {
+	name := opt.Config.Name + "-" + strings.ToLower(rand.Text()[:suffixLength])
+	r.runner.Reporter.Note("cluster name %s is taken; using %s", opt.Config.Name, name)
+	i := len(r.clusters)
+	if err := r.rename(i, name); err != nil {
+		return nil, err
+	}
+	var err error
+	if opt.Config, err = r.withSuiteImages(ctx, r.opt.Create[i]); err != nil {
+		return nil, err
+	}
+	return r.createCluster(ctx, opt)
+}
+
+// rename changes the name of the cluster at an index of Options.Create.
+func (r *run) rename(i int, name string) error {
+	cfg, err := r.opt.Renamed(name)
+	if err != nil {
+		return err
+	}
+	addDrivers(cfg, r.drivers)
+	r.opt.Create = slices.Clone(r.opt.Create)
+	r.opt.Create[i] = cfg
+	clustersToCreate(r.opt, r.configurations)
 	return nil
 }
 

@@ -32,7 +32,7 @@ func (r *run) preflight(ctx context.Context, _ status.Step) error {
 	if err != nil {
 		return err
 	}
-	return r.checkClusters(ctx, images)
+	return r.checkClusters(ctx, xslices.Filter(images, r.mayUse))
 }
 
 // nodeDirs are the node directories that specs fill with data.

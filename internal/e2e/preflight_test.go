@@ -87,11 +87,11 @@ func TestPreflightFailsEarly(t *testing.T) {
 		},
 		"certified on kluster's own": {
 			api: fakeAPI("v1.36.3", two...), certified: true, code: failure.CodeUsage,
-			want: "cannot certify with substitutes for upstream components: registry.k8s.io/",
+			want: "cannot certify with stand-ins for upstream components: registry.k8s.io/",
 		},
 		"certified with stand-ins": {
 			api: fakeAPI("v1.36.3", worker("a", pulled), worker("b", standIn)), kubeconfig: true, certified: true, code: failure.CodeUsage,
-			want: "cannot certify with substitutes for upstream components: registry.k8s.io/e2e-test-images/agnhost:2.63.0 (the image on the nodes does not match upstream digest sha256:",
+			want: "cannot certify with stand-ins for upstream components: registry.k8s.io/e2e-test-images/agnhost:2.63.0 (the image on the nodes does not match upstream digest sha256:",
 		},
 		"certified in a version of which digests are not known": {
 			api: fakeAPI("v1.35.4", two...), kubeconfig: true, certified: true, code: failure.CodeUsage,

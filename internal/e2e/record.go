@@ -55,6 +55,10 @@ type Record struct {
 	Seed       int64         `json:"seed"`
 	// Shard is set if the run covers only one shard of the suite.
 	Shard *report.Shard `json:"shard,omitempty"`
+	// TestBinary is the value of --test-binary, as an absolute path or a full version.
+	TestBinary string `json:"testBinary,omitempty"`
+	// Outside counts the specs that Filter matches outside the suite.
+	Outside *report.Outside `json:"outside,omitempty"`
 	// Components holds the names and digests of the binaries given with --component.
 	Components string `json:"components,omitempty"`
 	// Clusters lists the clusters under test. It is empty if the suite creates its own.
@@ -159,6 +163,7 @@ func (x *Record) facts() []setting {
 		{"--focus", quoteAll(x.Filter.Focus)},
 		{"--skip", quoteAll(x.Filter.Skip)},
 		{"--shard", shard},
+		{"--test-binary", quoteAll([]string{x.TestBinary})},
 		{"test arguments", quoteAll(x.Args)},
 		{"--seed", strconv.FormatInt(x.Seed, 10)},
 		{"cluster", strings.Join(names, ", ")},
@@ -195,6 +200,7 @@ func recordOf(opt Options, kubernetes string, configurations map[*clusterconfig.
 	x := &Record{
 		Begun: time.Now(), Flags: opt.Flags, Args: opt.Args, Suite: opt.Suite, Filter: opt.Filter,
 		Kubernetes: kubernetes, Seed: opt.Seed, Shard: opt.Shard, Components: describeComponents(components),
+		TestBinary: opt.TestBinary.String(),
 	}
 	var err error
 	if strings.ContainsRune(x.Suite, filepath.Separator) || x.Suite == "." {
@@ -300,7 +306,9 @@ func (r *run) assignSpecs(context.Context, status.Step) error {
 	if r.record != nil {
 		x.Begun, x.Flags, x.Parts, x.LeftOut = r.record.Begun, r.record.Flags, r.record.Parts, r.record.LeftOut
 		x.Shard = r.record.Shard
+		x.Outside = r.record.Outside
 	} else {
+		x.Outside = r.outside
 		x.Parts, x.LeftOut = r.split(), r.leftOut
 	}
 	r.record, r.recordSaved = x, true

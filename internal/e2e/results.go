@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
 )
 
 // Report files, written next to report.json.
@@ -24,6 +25,26 @@ func writeReports(dir string, r *report.Report) error {
 		return err
 	}
 	return writeFiles(dir, map[string]string{JUnitFile: r.JUnit(), HTMLFile: page.String(), MarkdownFile: r.Markdown()})
+}
+
+// addCauses gives each failed attempt the most likely cause in its evidence, which is below dir.
+func addCauses(r *report.Report, dir string) {
+	for _, spec := range r.Specs {
+		for i, attempt := range spec.Attempts {
+			if attempt.Evidence == "" {
+				continue
+			}
+			summary, err := logdump.ReadSummary(filepath.Join(dir, filepath.FromSlash(attempt.Evidence)))
+			if err != nil || len(summary.Causes) == 0 {
+				continue // the report has an incident if the evidence could not be saved
+			}
+			first := summary.Causes[0]
+			spec.Attempts[i].Cause = first.Said()
+			if first.Line != "" {
+				spec.Attempts[i].Cause += "; log line: " + first.Line
+			}
+		}
+	}
 }
 
 // writeFiles writes files, a map from name to content, to dir.

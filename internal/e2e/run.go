@@ -27,15 +27,19 @@ type run struct {
 	suite       plan.Suite
 	filter      report.Filter
 	schedule    schedule
-	version     string // Kubernetes version of the test binaries
+	version     string // Kubernetes version of the clusters
 	binaries    []binary
 	leftOut     []report.Spec // specs that cannot run on kluster
+	outside     *report.Outside
+	notes       []string // see report.Report.Notes
 	parts       []report.Part
-	drivers     []driver // CSI drivers under test
-	record      *Record  // saved run settings; nil until created or loaded
-	recordSaved bool     // run.json exists in the report directory
-	ended       bool     // no specs are left to run
-	lock        *os.File // lock on the report directory
+	images      []string          // all that the test binary may use; nil if unknown
+	cannotRun   map[string]string // see runner.Options.CannotRun
+	drivers     []driver          // CSI drivers under test
+	record      *Record           // saved run settings; nil until created or loaded
+	recordSaved bool              // run.json exists in the report directory
+	ended       bool              // no specs are left to run
+	lock        *os.File          // lock on the report directory
 	deadline    time.Time
 	// configurations caches a digest of each cluster configuration in Options.Create.
 	configurations map[*clusterconfig.Cluster]string
@@ -84,10 +88,13 @@ var (
 		{"", (*run).finishIfEmpty},
 		{"", (*run).ensureClusters},
 		{"", (*run).recordReplaced},
+		{"", (*run).noteCheckout},
+		{"", (*run).listImages},
 		{"Loading test images", (*run).loadImages},
 		{"", (*run).dropSpecsOfStandIns},
 		{"", (*run).finishIfEmpty},
 		{"Checking nodes and images", (*run).preflight},
+		{"", (*run).tryPulls},
 		{"", (*run).prepareCRINode},
 		{"", (*run).assignSpecs},
 		{"", (*run).runSpecs},
@@ -125,12 +132,7 @@ func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 	if notListed := x.recordListedImages(context.WithoutCancel(ctx)); notListed != nil {
 		r.Reporter.Note("the report's image list may be incomplete: %v", notListed)
 	}
-	x.report.Parts = xslices.Distinct(append(x.report.Parts, x.parts...))
-	x.report.Shard = x.opt.Shard
-	if x.record != nil {
-		x.report.Specs, x.report.Shard = append(x.report.Specs, x.record.LeftOut...), x.record.Shard
-	}
-	x.opt.Expectations.Apply(x.report)
+	x.completeReport()
 	if err = errors.Join(err, writeReports(x.opt.Dir, x.report)); err != nil || opt.Certification == nil {
 		return x.report, err
 	}
@@ -140,6 +142,22 @@ func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 			opt.Certification.Dir, submission.Folder, strings.Join(submission.Unchecked(), "; "))
 	}
 	return x.report, err
+}
+
+// completeReport adds what the runner does not know.
+func (r *run) completeReport() {
+	r.recordPulledImages()
+	r.report.Parts = xslices.Distinct(append(r.report.Parts, r.parts...))
+	r.report.Shard = r.opt.Shard
+	r.report.Outside = r.outside
+	r.report.Notes = r.notes
+	if r.record != nil {
+		r.report.Specs = append(r.report.Specs, r.record.LeftOut...)
+		r.report.Shard = r.record.Shard
+		r.report.Outside = r.record.Outside
+	}
+	addCauses(r.report, r.opt.Dir)
+	r.opt.Expectations.Apply(r.report)
 }
 
 func (r *run) do(ctx context.Context, steps []step) error {
@@ -193,7 +211,29 @@ func (r *run) findSuite(_ context.Context, _ status.Step) (err error) {
 // listSpecs lists the specs that each test binary would run and checks them against the suite
 // definition.
 func (r *run) listSpecs(ctx context.Context, _ status.Step) error {
-	asked, err := resolveFilter(ctx, r)
+	flags, err := resolveFlags(ctx, r)
+	if err != nil {
+		return err
+	}
+	err = r.selectSpecs(ctx, flags)
+	if r.record != nil {
+		return err
+	}
+
+	r.outside = r.countOutside(ctx, flags)
+	switch {
+	case r.outside == nil:
+	case err == nil:
+		r.runner.Reporter.Note("warning: %s", r.outside)
+	case len(plannedSpecs(r.binaries)) == 0:
+		return usageError(fmt.Errorf("no spec in suite %s matches the filter", r.suite.Name),
+			fmt.Sprintf("it matches %s in another suite: use --suite %s", status.Count(r.outside.Specs, "spec"), r.outside.Suite))
+	}
+	return err
+}
+
+func (r *run) selectSpecs(ctx context.Context, flags report.Filter) error {
+	asked, err := r.suite.Filter(flags)
 	if err != nil {
 		return err
 	}
@@ -215,7 +255,12 @@ func (r *run) listSpecs(ctx context.Context, _ status.Step) error {
 	if r.record != nil {
 		return nil // resumed run: the plan was already checked
 	}
-	return r.suite.Check(asked, runner.Plan{Specs: plannedSpecs(r.binaries)}.Names(), r.list)
+
+	planned := runner.Plan{Specs: plannedSpecs(r.binaries)}.Names()
+	if r.opt.TestBinary.isModified() {
+		return r.suite.Check(asked, planned, slices.Concat(r.list, planned)) // it may have new conformance specs
+	}
+	return r.suite.Check(asked, planned, r.list)
 }
 
 // plannedSpecs returns the planned specs of all test binaries.

@@ -28,7 +28,9 @@ func (r *run) selectShard(context.Context, status.Step) error {
 	}
 	whole := runner.Plan{Specs: plannedSpecs(r.binaries)}
 	shards := shardNames(whole, r.opt.Shard.Count, secondsOf(whole, builtin))
-	r.opt.Shard = &report.Shard{Index: r.opt.Shard.Index, Count: r.opt.Shard.Count, Plan: planDigest(r.version, shards)}
+	shard := *r.opt.Shard
+	shard.Plan = planDigest(r.version, shards)
+	r.opt.Shard = &shard
 	own := shards[r.opt.Shard.Index-1]
 	for i := range r.binaries {
 		p := &r.binaries[i].plan

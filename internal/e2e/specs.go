@@ -112,7 +112,7 @@ func (r *run) optionsOf(p binary) runner.Options {
 	o := runner.Options{
 		Program: p.Program, Suite: r.suite.Name, Dir: filepath.Join(r.opt.Dir, p.name), Resume: r.opt.Resume,
 		Filter: r.filter, Plan: p.plan, Long: r.schedule.long, Seed: r.opt.Seed, Deadline: r.deadline,
-		RerunFailed: r.opt.RerunFailed, Parts: r.parts, Lock: r.lock, Kill: r.opt.Kill,
+		RerunFailed: r.opt.RerunFailed, Parts: r.parts, Lock: r.lock, Kill: r.opt.Kill, CannotRun: r.cannotRun,
 	}
 	if r.opt.Certification != nil {
 		o.Args = append(slices.Clone(o.Args), "--report-dir="+r.opt.Dir) // makes e2e.test write junit_01.xml
@@ -132,7 +132,7 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 		o := whole
 		o.Dir, o.Plan, o.Exact = filepath.Join(r.opt.Dir, part.Dir), part.Plan, part.Exact
 		if i := slices.IndexFunc(r.clusters, func(t *target) bool { return t.name == part.Cluster }); i >= 0 {
-			if err := attach(ctx, r.runner, r.opt, r.suite, r.display, r.keeper, &o, r.clusters[i]); err != nil {
+			if err := r.attach(ctx, &o, r.clusters[i]); err != nil {
 				return nil, err
 			}
 			if isAdded := i > 0 && r.opt.Another != nil; isAdded && !r.opt.KeepFailed {
@@ -147,35 +147,42 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 
 // attach configures a part to use its cluster, and sets up monitoring and the collection of
 // diagnostics.
-func attach(ctx context.Context, runs *Runner, opt Options, suite plan.Suite, display Shown, keeper *keeper, part *runner.Options, t *target) error {
+func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error {
 	part.Cluster, part.Clusters = t.name, []report.Cluster{t.facts}
-	if suite.Program == plan.CRI {
+	if r.suite.Program == plan.CRI {
 		return nil // the API server is not running
 	}
-	watchShard(runs, suite, display, part, t)
-	part.Env = slices.Concat(part.Env, t.env, suite.Handover(t.kubeconfig, t.facts))
-	if suite.Program != plan.Package {
-		described, err := clusterArgs(ctx, t.client)
-		if err != nil {
-			runs.Reporter.Note("warning: %v; if it is not cluster.local, add: -- --dns-domain=DOMAIN", err)
-		}
-		part.Args = slices.Concat(part.Args, described, []string{"--kubeconfig=" + t.kubeconfig})
+	watchShard(r.runner, r.suite, r.display, part, t)
+	part.Env = slices.Concat(part.Env, t.env, r.suite.Handover(t.kubeconfig, t.facts))
+	if r.usesFramework() {
+		r.attachFramework(ctx, part, t)
 	}
-	if suite.Program != plan.Package && !opt.KeepNamespaces {
-		part.CleanUp = func(ctx context.Context, e event.Event) error {
-			return deleteSpecNamespaces(ctx, t.client.CoreV1().Namespaces(), e.Namespaces)
-		}
-	}
-	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Again: func(spec string) []string { return rerunCommand(opt, spec) }}
+
+	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Again: func(spec string) []string { return rerunCommand(r.opt, spec) }}
 	if t.exec != nil {
-		collect.AddNodes = runs.Clusters.AddNodes
+		collect.AddNodes = r.runner.Clusters.AddNodes
 	}
 	collector, err := evidence.New(collect)
 	if err != nil {
 		return err
 	}
 	part.Evidence = collector.Collect
-	return keeper.keepOnFailure(ctx, part)
+	return r.keeper.keepOnFailure(ctx, part)
+}
+
+// attachFramework adds what only specs on the Kubernetes e2e framework need.
+func (r *run) attachFramework(ctx context.Context, part *runner.Options, t *target) {
+	described, err := clusterArgs(ctx, t.client)
+	if err != nil {
+		r.runner.Reporter.Note("warning: %v; if it is not cluster.local, add: -- --dns-domain=DOMAIN", err)
+	}
+	part.Args = slices.Concat(part.Args, described, []string{"--kubeconfig=" + t.kubeconfig})
+	if !r.opt.KeepNamespaces {
+		part.CleanUp = func(ctx context.Context, e event.Event) error {
+			return deleteSpecNamespaces(ctx, t.client.CoreV1().Namespaces(), e.Namespaces)
+		}
+	}
+	r.watchPulls(part, t)
 }
 
 // rerunCommand returns the command line that reruns a single spec.

@@ -3,6 +3,7 @@ package e2e
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -26,9 +27,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/e2e/pullwatch"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
@@ -42,6 +45,8 @@ type target struct {
 	client     kubernetes.Interface
 	env        []string       // for the suite's processes
 	facts      report.Cluster // set by the preflight checks
+	// pulls is set once specs on the Kubernetes e2e framework run.
+	pulls *pullwatch.Watcher
 	// remove deletes a temporary cluster, unless it has been called before.
 	remove func(status.Reporter)
 	// exec runs a command in a node. It is nil for external clusters.
@@ -52,7 +57,7 @@ type target struct {
 // created at once, right after a build.
 const createWait = 10 * time.Minute
 
-// findVersion determines the cluster's Kubernetes version, which the test binaries must match.
+// findVersion determines the cluster's Kubernetes version, which the test binaries match by default.
 func (r *run) findVersion(ctx context.Context, _ status.Step) error {
 	switch {
 	case r.suite.MakesClusters:
@@ -202,16 +207,25 @@ func (r *run) createClusters(ctx context.Context) error {
 	group.SetLimit(r.createsAtOnce(ctx))
 	for i, opt := range options {
 		group.Go(func() (err error) {
-			if created[i], err = r.createCluster(each, opt); err != nil {
-				return err
+			created[i], err = r.createCluster(each, opt)
+			if _, isTaken := errors.AsType[*clusterstate.ExistsError](err); isTaken && r.opt.Renamed != nil && r.record == nil {
+				return nil
 			}
-			return reserveProxyCPU(each, created[i].client)
+			return err
 		})
 	}
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	r.clusters = append(r.clusters, created...)
+
+	for i, t := range created {
+		if t == nil {
+			if t, err = r.createRenamed(ctx, options[i]); err != nil {
+				return err
+			}
+		}
+		r.clusters = append(r.clusters, t)
+	}
 	return nil
 }
 
@@ -242,7 +256,7 @@ func (r *run) createCluster(ctx context.Context, opt create.Options) (*target, e
 		return nil, err
 	}
 	t.remove = remove
-	return t, nil
+	return t, reserveProxyCPU(ctx, t.client)
 }
 
 // removeLeftover deletes the cluster that a killed run left behind. It checks the cluster's

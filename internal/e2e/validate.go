@@ -20,6 +20,9 @@ func (r *run) validate(context.Context, status.Step) error {
 	if r.suite.Program == plan.Package && r.opt.Source != "" {
 		return usageError(errors.New("--source: applies only to Kubernetes test binaries, not to Go packages"), "remove --source")
 	}
+	if r.suite.Program != plan.Stock && r.opt.TestBinary.String() != "" {
+		return usageError(fmt.Errorf("--test-binary: suite %s does not use e2e.test", r.suite.Name), "remove --test-binary, or use --suite all")
+	}
 	if r.suite.OneNode && (len(r.opt.Create) != 1 || len(r.opt.Create[0].Nodes) != 1) {
 		return usageError(fmt.Errorf("suite %s requires a dedicated single-node cluster", r.suite.Name), "use --create without --workers and --control-planes")
 	}
@@ -37,11 +40,11 @@ const firstSupported = "v1.25"
 
 // checkVersion rejects a version whose e2e.test kluster cannot run, before it is built.
 func (r *run) checkVersion(context.Context, status.Step) error {
-	if r.suite.Program != plan.Stock || semver.Compare(semver.MajorMinor(r.version), firstSupported) >= 0 {
+	if r.suite.Program != plan.Stock || semver.Compare(semver.MajorMinor(r.specsVersion()), firstSupported) >= 0 {
 		return nil
 	}
 	err := fmt.Errorf("cannot run suite %s on Kubernetes %s: its e2e.test uses Ginkgo 1, "+
-		"which lacks the JSON reports that kluster plans and records runs with", r.suite.Name, r.version)
+		"which lacks the JSON reports that kluster plans and records runs with", r.suite.Name, r.specsVersion())
 	return usageError(err, "use Kubernetes "+firstSupported+" or later, or run your own suite: kluster e2e run DIR")
 }
 

@@ -22,7 +22,7 @@
     </testcase>
     <testcase name="[sig-cli] Kubectl should print [Conformance]" classname="conformance.sig-cli" time="12.500"></testcase>
     <testcase name="[sig-network] DNS should resolve &lt;names&gt; &amp; more [Conformance]" classname="conformance.sig-network" time="28.000" file="test/e2e/network/dns.go" line="42">
-      <failure message="lookup failed: expected &lt;string&gt;: a ``` to equal &lt;string&gt;: b &lt;/script&gt;&lt;script&gt;alert(1)&lt;/script&gt;" type="failed">lookup failed:&#xA;    expected &lt;string&gt;: a&#xA;```&#xA;to equal &lt;string&gt;: b &lt;/script&gt;&lt;script&gt;alert(1)&lt;/script&gt;&#xA;test/e2e/network/dns.go:42</failure>
+      <failure message="lookup failed: expected &lt;string&gt;: a ``` to equal &lt;string&gt;: b &lt;/script&gt;&lt;script&gt;alert(1)&lt;/script&gt;" type="failed">lookup failed:&#xA;    expected &lt;string&gt;: a&#xA;```&#xA;to equal &lt;string&gt;: b &lt;/script&gt;&lt;script&gt;alert(1)&lt;/script&gt;&#xA;at test/e2e/network/dns.go:42</failure>
       <rerunFailure message="too late" type="timedout" time="28.000">
         <stackTrace>too late</stackTrace>
       </rerunFailure>

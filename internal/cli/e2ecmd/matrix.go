@@ -94,6 +94,9 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 			}
 			opts.given = givenFlags(cmd, slices.Concat(invocationFlags, matrixFlags))
 			opts.Command = commandLine(cmd, opts.Suite, slices.Concat(runFlags, matrixFlags))
+			if err := opts.resolveTestBinary(a); err != nil {
+				return err
+			}
 			return run(cmd.Context(), a, opts)
 		},
 	}
@@ -120,7 +123,7 @@ var matrixFlags = []string{"runtimes", "oci-runtimes", "over", "at-once", "name"
 // suiteFlags lists the flags that apply only to suites.
 var suiteFlags = []string{
 	"suite", "label-filter", "focus", "skip", "csi-driver", "procs", "seed", "rerun-failed", "allow-flaky", "source",
-	"expectations",
+	"expectations", "test-binary",
 }
 
 // checkTestCommand rejects the flags and arguments that would have no effect with --command.

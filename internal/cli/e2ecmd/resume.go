@@ -1,6 +1,7 @@
 package e2ecmd
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kluster-project/kluster/e2e/expect"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/e2e"
 	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
@@ -28,7 +30,7 @@ var (
 	// existingFlags lists the flags that select an existing cluster. createFlags lists the flags
 	// that configure new clusters.
 	existingFlags = []string{"cluster", "kubeconfig"}
-	createFlags   = []string{"create", "name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "component", "from", "identity"}
+	createFlags   = []string{"create", "name", "clusters", "config", "nodes", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "component", "from", "identity"}
 )
 
 // givenFlags returns the flags that were set on the command line, except the excluded ones. It
@@ -61,6 +63,9 @@ func valuesOf(f *pflag.Flag) []string {
 	if f.Name == "kubeconfig" || f.Name == "identity" || f.Name == "config" && value != "-" || f.Name == "from" && snapshotfmt.PlaceOf(value) == snapshotfmt.InFile {
 		value = absolute(value)
 	}
+	if _, err := os.Stat(value); f.Name == "test-binary" && err == nil {
+		value = absolute(value)
+	}
 	return []string{value}
 }
 
@@ -85,6 +90,15 @@ func commandLine(cmd *cobra.Command, suite string, without []string) []string {
 		}
 	})
 	return words
+}
+
+// shardCommand returns the command line that runs another shard, without --shard.
+func shardCommand(cmd *cobra.Command, o *e2eRunOptions) string {
+	words := commandLine(cmd, o.Suite, append([]string{"shard"}, invocationFlags...))
+	if len(o.Args) > 0 {
+		words = slices.Concat(words, []string{"--"}, o.Args)
+	}
+	return shellquote.Join(words)
 }
 
 // restoreFlags uses the resumed run's saved flags as defaults. Conflicts with the user's flags are

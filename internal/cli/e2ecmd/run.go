@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,8 +48,8 @@ type e2eRunOptions struct {
 	product      string
 	output       command.Choice
 
-	controlPlanes, workers int
-	source                 string
+	nodes, controlPlanes, workers int
+	source, testBinary            string
 	// given holds the flags that were set, with their values.
 	given map[string][]string
 }
@@ -56,10 +57,12 @@ type e2eRunOptions struct {
 const e2eRunLong = `Run a Kubernetes e2e suite, or the Ginkgo specs of the Go package in DIR, on a cluster. Writes
 report.html, report.json, junit.xml and a directory of diagnostics for each failed spec.
 
-Suites: smoke, conformance, node-conformance, networkpolicy, sig-*, csi, cri, upgrade, kluster.
+Suites: smoke, conformance, node-conformance, pull-request, all, networkpolicy, sig-*, csi, cri,
+upgrade, kluster. Filters narrow a suite; with --suite all, they select from every spec.
 
-Test binaries and images match the cluster's Kubernetes version and are cached; no registry is
-needed. Long specs start first, and Serial specs run last.
+The test binary has the cluster's Kubernetes version, unless --test-binary names another version, a
+file or a Kubernetes checkout. kluster loads the conformance images and some others into its
+clusters. The nodes pull the rest, and a spec whose image they cannot pull is reported as not run.
 
 The suite runs on the current cluster unless --cluster, --kubeconfig or --create is set. --create
 uses a temporary cluster, and --from restores that cluster from a snapshot. If it saves time,
@@ -98,6 +101,9 @@ const e2eRunExample = `  # Run the smoke suite on the current cluster
   # Run selected specs on a named cluster
   kluster e2e run --suite sig-network --focus 'Services should' --cluster kluster
 
+  # Run any of upstream's specs, from your checkout of Kubernetes
+  kluster e2e run --suite all --label-filter 'DRA && !Slow' --test-binary ~/kubernetes
+
   # Run your own specs on any cluster
   kluster e2e run ./test/e2e --tags e2e --kubeconfig ~/.kube/config`
 
@@ -134,6 +140,12 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 			opts.given = givenFlags(cmd, invocationFlags)
 			opts.Command = commandLine(cmd, opts.Suite, runFlags)
 			opts.Resumed = commandLine(cmd, opts.Suite, []string{"resume", "report-dir"})
+			if opts.Shard != nil {
+				opts.Shard.Command = shardCommand(cmd, opts)
+			}
+			if err := opts.resolveTestBinary(a); err != nil {
+				return err
+			}
 			return run(cmd.Context(), a, opts)
 		},
 	}
@@ -144,7 +156,7 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 	f.StringVar(&opts.Cluster, "cluster", "", "cluster name (default: the only or current cluster)")
 	f.StringVar(&opts.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` of an external cluster")
 	f.BoolVar(&opts.create, "create", false, "run on a temporary cluster")
-	f.StringVar(&opts.flags.Name, "name", "e2e", "with --create: cluster name")
+	f.StringVar(&opts.flags.Name, "name", "e2e", "with --create: cluster name; the default gets a suffix if it is taken")
 	f.IntVar(&opts.clusters, "clusters", 0, "with --create: number of clusters (default: the fastest)")
 	f.Var(shardFlag{&opts.Shard}, "shard", "run only one shard of the specs, such as 2/4")
 	f.StringVar(&opts.flags.Runtime, "runtime", "", "with --create: container runtime, optionally @VERSION")
@@ -179,6 +191,7 @@ func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 	f.Int64Var(&o.Seed, "seed", 0, "seed for the spec order (default: random)")
 	f.IntVar(&o.RerunFailed, "rerun-failed", 0, "rerun failed specs serially, up to `N` times")
 	f.BoolVar(&o.allowFlaky, "allow-flaky", false, "succeed if failed specs pass on a rerun")
+	f.StringVar(&o.testBinary, "test-binary", "", "e2e.test to run: a `FILE`, a Kubernetes version or a checkout")
 	f.StringVar(&o.source, "source", nodeimage.SourceAuto, "test binary source: release, modules or auto")
 	command.AddOutput(cmd, &o.output, command.FormatText)
 	command.Complete(cmd, "suite", suiteNames)
@@ -189,6 +202,7 @@ func (o *e2eRunOptions) addSpecFlags(cmd *cobra.Command) {
 func (o *e2eRunOptions) addClusterFlags(a *app, cmd *cobra.Command, when string) {
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "config", "f", "", when+"cluster config `FILE`")
+	f.IntVar(&o.nodes, "nodes", 0, when+"total number of nodes, as in kluster create")
 	f.IntVar(&o.controlPlanes, "control-planes", 1, when+"number of control planes")
 	f.IntVar(&o.workers, "workers", 2, when+"number of workers")
 	f.StringVar(&o.flags.KubernetesVersion, "kubernetes-version", "", when+"Kubernetes version")
@@ -227,6 +241,10 @@ func (o *e2eRunOptions) setSuite(cmd *cobra.Command, args []string) error {
 	if cmd.Flags().Changed("suite") {
 		return command.UsageError(cmd, "specify either a directory or --suite, not both")
 	}
+	if _, err := os.Stat(args[0]); err != nil && slices.Contains(plan.Load().Names(), args[0]) {
+		return failure.New(args[0]+" is a suite, not a directory", failure.Exit(failure.CodeUsage),
+			failure.Hint("run: %s --suite %s", cmd.CommandPath(), args[0]))
+	}
 	o.Suite = dirOf(args[0])
 	return nil
 }
@@ -249,6 +267,10 @@ func (o *e2eRunOptions) applySuiteCluster(cmd *cobra.Command) error {
 	if o.file == "" && o.from.Ref == "" {
 		maps.Copy(flags, suite.Cluster)
 	}
+	if cmd.Flags().Changed("nodes") {
+		delete(flags, "control-planes")
+		delete(flags, "workers")
+	}
 	for name, value := range flags {
 		f := cmd.Flags().Lookup(name)
 		if f == nil || f.Changed {
@@ -261,8 +283,9 @@ func (o *e2eRunOptions) applySuiteCluster(cmd *cobra.Command) error {
 	return nil
 }
 
-// applyGiven applies --control-planes, --workers and --source, but only if the user set them.
+// applyGiven applies the node counts and --source, but only if the user set them.
 func (o *e2eRunOptions) applyGiven(cmd *cobra.Command) {
+	o.flags.Nodes = command.Given(cmd, "nodes", &o.nodes)
 	o.flags.ControlPlanes = command.Given(cmd, "control-planes", &o.controlPlanes)
 	o.flags.Workers = command.Given(cmd, "workers", &o.workers)
 	if cmd.Flags().Changed("source") {
@@ -287,7 +310,7 @@ func (o *e2eRunOptions) check(cmd *cobra.Command) error {
 	if o.Cluster != "" && o.Kubeconfig != "" || o.create && o.Cluster+o.Kubeconfig != "" {
 		return command.UsageError(cmd, "--cluster, --kubeconfig and --create are mutually exclusive")
 	}
-	for _, name := range []string{"name", "clusters", "config", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "component"} {
+	for _, name := range []string{"name", "clusters", "config", "nodes", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "component"} {
 		if cmd.Flags().Changed(name) && !o.create {
 			return command.UsageError(cmd, "--%s requires --create", name)
 		}

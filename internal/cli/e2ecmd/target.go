@@ -39,12 +39,16 @@ func (o *e2eRunOptions) createsClusters() bool {
 
 // resolveClusters resolves the configuration of each cluster that the run creates.
 func resolveClusters(a *app, opts *e2eRunOptions) error {
+	named := func(name string) (*clusterconfig.Cluster, error) {
+		flags := opts.flags
+		flags.Name = name
+		return resolveCluster(a, opts.From, opts.file, flags)
+	}
 	if opts.clusters == 0 && canReadAgain(opts.file) {
-		opts.Another = func(name string) (*clusterconfig.Cluster, error) {
-			flags := opts.flags
-			flags.Name = name
-			return resolveCluster(a, opts.From, opts.file, flags)
-		}
+		opts.Another = named
+	}
+	if _, isChosen := opts.given["name"]; !isChosen && canReadAgain(opts.file) {
+		opts.Renamed = named
 	}
 	for i := range max(1, opts.clusters) {
 		flags := opts.flags
@@ -69,7 +73,7 @@ func canReadAgain(file string) bool {
 // resolveCluster resolves the configuration of one cluster. The default is one control plane and
 // two workers.
 func resolveCluster(a *app, from *snapshotfmt.Snapshot, file string, flags clusterconfig.Flags) (*clusterconfig.Cluster, error) {
-	if file == "" && from == nil {
+	if file == "" && from == nil && flags.Nodes == nil {
 		flags.ControlPlanes = cmp.Or(flags.ControlPlanes, new(1))
 		flags.Workers = cmp.Or(flags.Workers, new(2))
 	}

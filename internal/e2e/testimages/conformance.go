@@ -28,7 +28,13 @@ import (
 // images that tests pull.
 func PrepareConformance(ctx context.Context, env *cluster.Env, cluster string) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return loadConformance(ctx, env, cluster) })
+	g.Go(func() error {
+		c, err := conformanceOf(ctx, env, cluster)
+		if err != nil {
+			return err
+		}
+		return c.load(ctx, env, "Loading conformance images")
+	})
 	g.Go(func() error { return registry.EnsureRegistry(ctx, env, cluster) })
 	return g.Wait()
 }
@@ -81,13 +87,9 @@ func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 	return held, g.Wait()
 }
 
-// loadConformance loads the conformance images that a cluster's running nodes lack, or have only as
-// copies. Node images built for conformance already include them.
-func loadConformance(ctx context.Context, env *cluster.Env, cluster string) error {
-	c, err := conformanceOf(ctx, env, cluster)
-	if err != nil {
-		return err
-	}
+// load loads the wanted images that the running nodes lack, or have only as copies. Node images built
+// for conformance already include the conformance images.
+func (c conformance) load(ctx context.Context, env *cluster.Env, title string) error {
 	refs := xslices.Map(c.wanted, func(img nodeimage.ConformanceImage) string { return img.Ref })
 	lacking, err := copiedImages(ctx, env, c)
 	if err != nil {
@@ -99,7 +101,7 @@ func loadConformance(ctx context.Context, env *cluster.Env, cluster string) erro
 	if len(lacking) == 0 {
 		return nil
 	}
-	step := env.Reporter.Step("Loading conformance images", 0)
+	step := env.Reporter.Step(title, 0)
 	err = provideImages(ctx, env, c.nodes, c.facts, lacking, step)
 	step.End(err)
 	return err
@@ -122,6 +124,10 @@ func ConformanceImages(ctx context.Context, env *cluster.Env, cluster string) ([
 	if err != nil {
 		return nil, err
 	}
+	return c.placed(ctx, env)
+}
+
+func (c conformance) placed(ctx context.Context, env *cluster.Env) ([]Placed, error) {
 	placed := placedImages(c.wanted, c.held)
 	known, err := recordsOf(ctx, env, c, placed)
 	markUpstream(placed, known)

@@ -1,0 +1,91 @@
+package pullwatch
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/kluster-project/kluster/e2e/evidence"
+)
+
+const (
+	listed  = "registry.test/nonroot:1"
+	failed  = "ErrImagePull"
+	backOff = "ImagePullBackOff"
+	running = ""
+)
+
+// newWatcher returns a Watcher for an API server on which only the namespace "spec" belongs to a spec.
+func newWatcher(t *testing.T, patches *atomic.Int32) *Watcher {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPatch {
+			patches.Add(1)
+		}
+		var namespace corev1.Namespace
+		if strings.HasSuffix(r.URL.Path, "/spec") {
+			namespace.Labels = map[string]string{evidence.RunLabel: "1"}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(namespace)
+	}))
+	t.Cleanup(server.Close)
+	return New(typedcorev1.NewForConfigOrDie(&rest.Config{Host: server.URL}), func(image string) bool { return image == listed })
+}
+
+func podIn(namespace, image, reason string) *corev1.Pod {
+	status := corev1.ContainerStatus{Name: "c", ImageID: "registry.test/nonroot@sha256:1"}
+	if reason != running {
+		status.ImageID = ""
+		status.State.Waiting = &corev1.ContainerStateWaiting{Reason: reason, Message: "no such host"}
+	}
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "p", UID: "1"},
+		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: image}}},
+		Status:     corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{status}},
+	}
+}
+
+func TestWatcher(t *testing.T) {
+	threeAttempts := []string{failed, backOff, failed, backOff, failed}
+	tests := []struct {
+		name, namespace, image string
+		states                 []string
+		wantEnded              bool
+		wantUnpullable         string
+		wantDigest             string
+	}{
+		{name: "three failed pulls", namespace: "spec", image: listed, states: threeAttempts, wantEnded: true, wantUnpullable: listed},
+		{name: "repeats of one status", namespace: "spec", image: listed, states: []string{failed, failed, failed}, wantUnpullable: listed},
+		{name: "a pull that recovers", namespace: "spec", image: listed, states: []string{failed, backOff, running}, wantDigest: "sha256:1"},
+		{name: "an image that is meant to fail", namespace: "spec", image: "webserver:404", states: threeAttempts},
+		{name: "a user's pod", namespace: "shop", image: listed, states: threeAttempts},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			var patches atomic.Int32
+			w := newWatcher(t, &patches)
+			for _, state := range tt.states {
+				w.Observe(t.Context(), podIn(tt.namespace, tt.image, state))
+			}
+
+			if ended := patches.Load() > 0; ended != tt.wantEnded {
+				t.Errorf("got ended %t, want %t", ended, tt.wantEnded)
+			}
+			if got, _ := w.Unpullable([]string{"spec"}); got != tt.wantUnpullable {
+				t.Errorf("got the unpullable image %q, want %q", got, tt.wantUnpullable)
+			}
+			if got := w.Digests()[listed]; got != tt.wantDigest {
+				t.Errorf("got the digest %q, want %q", got, tt.wantDigest)
+			}
+		})
+	}
+}

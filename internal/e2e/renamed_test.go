@@ -1,0 +1,34 @@
+//go:build integration
+
+package e2e
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
+)
+
+func TestATakenDefaultNameGetsASuffix(t *testing.T) {
+	r, clusters := newRunner(t)
+	clusters.refuse = map[string]error{"e2e": &clusterstate.ExistsError{Name: "e2e"}}
+	opt := Options{Suite: specs, Dir: t.TempDir(), Target: toCreate("e2e")}
+	opt.Renamed = func(name string) (*clusterconfig.Cluster, error) { return toCreate(name).Create[0], nil }
+
+	got, err := r.Run(t.Context(), opt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	name := got.Clusters[0].Name
+	if !strings.HasPrefix(name, "e2e-") || !slices.Equal(clusters.deleted, []string{name}) {
+		t.Errorf("ran on %s and deleted %q, want a name with a suffix, and only that one deleted", name, clusters.deleted)
+	}
+
+	opt.Resume = true
+	opt.Create = toCreate("e2e").Create
+	if _, err := r.Run(t.Context(), opt); err != nil {
+		t.Errorf("resuming: got %v, want no error", err)
+	}
+}

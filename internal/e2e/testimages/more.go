@@ -1,0 +1,91 @@
+package testimages
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Set is a list of test images, and the Kubernetes version whose specs use them.
+type Set struct {
+	Kubernetes string
+	Images     []nodeimage.ConformanceImage
+}
+
+// Load loads test images into a cluster, which may have another version, and describes them.
+func Load(ctx context.Context, env *cluster.Env, name string, set Set) ([]Placed, error) {
+	c := conformance{wanted: set.Images}
+	var err error
+	if c.nodes, c.facts, err = cluster.MachinesOf(ctx, env.Provider, name); err != nil {
+		return nil, err
+	}
+	c.facts.Kubernetes = set.Kubernetes
+	if c.held, err = ImagesOnNodes(ctx, env, c.nodes); err != nil {
+		return nil, err
+	}
+	if err := c.load(ctx, env, "Loading more test images"); err != nil {
+		return nil, err
+	}
+
+	if c.held, err = ImagesOnNodes(ctx, env, c.nodes); err != nil {
+		return nil, err
+	}
+	return c.placed(ctx, env)
+}
+
+// pullTimeout limits a trial pull. One that takes longer is slow, but has not failed.
+const pullTimeout = 2 * time.Minute
+
+// pullAttempts lets a trial pull survive a registry's passing error.
+const pullAttempts = 3
+
+// TryPull pulls an image on a node that lacks it. It returns the runtime's reason if that fails.
+func TryPull(ctx context.Context, env *cluster.Env, name, ref string) (reason string, err error) {
+	nodes, _, err := cluster.MachinesOf(ctx, env.Provider, name)
+	if err != nil {
+		return "", err
+	}
+	held, err := ImagesOnNodes(ctx, env, nodes)
+	if err != nil {
+		return "", err
+	}
+	lacking := NodesMissingImages(nodes, MissingImages([]string{ref}, held))
+	if len(lacking) == 0 {
+		return "", nil
+	}
+	node := lacking[len(lacking)-1] // workers come last
+	runtime, err := cluster.RuntimeOf(ctx, env.Provider, node)
+	if err != nil {
+		return "", err
+	}
+
+	pulling, cancel := context.WithTimeout(ctx, pullTimeout)
+	defer cancel()
+	for range pullAttempts {
+		var stderr strings.Builder
+		command := provider.Command{Args: append(slices.Clone(runtime.CrictlCommand), "pull", ref), Stderr: &stderr}
+		err := env.Provider.Exec(pulling, node.ID, command)
+		if err == nil || pulling.Err() != nil {
+			return reasonUnlessPulled(reason, err), context.Cause(ctx)
+		}
+		if stderr.Len() == 0 {
+			return "", fmt.Errorf("pulling %s on node %s: %w", ref, node.Name, err)
+		}
+		reason = strings.TrimSpace(stderr.String())
+	}
+	return reason, nil
+}
+
+// reasonUnlessPulled keeps the reason of an earlier attempt if the last one ran out of time.
+func reasonUnlessPulled(earlier string, err error) string {
+	if err == nil {
+		return ""
+	}
+	return earlier
+}
