@@ -59,8 +59,8 @@ var _ = It("A first swap to CRI-O fetches only CRI-O", Serial, harness.Long, fun
 	cost := measureSwaps(ctx, release)
 
 	Expect(cost.requests).NotTo(ContainElement(Or(ContainSubstring("registry.k8s.io"), ContainSubstring("dl.k8s.io"))))
-	Expect(cost.bytes).To(BeNumerically("<=", 400e6))
 	AddReportEntry("the first swap", fmt.Sprintf("%d MB", cost.bytes/1e6))
+	Expect(cost.bytes).To(BeNumerically("<=", 400e6))
 
 	if binary := os.Getenv("BEFORE"); binary != "" {
 		before := measureSwaps(ctx, binary)

@@ -125,11 +125,11 @@ func (a adoption) addLayer(
 
 	// The store accepts the given digests, which a layer that is packed again does not have.
 	options := &storage.LayerOptions{OriginalDigest: diffID, UncompressedDigest: diffID}
-	layer, size, err := store.PutLayer(id, parent, nil, "", false, options, files)
+	layer, _, err := store.PutLayer(id, parent, nil, "", false, options, files)
 	if err != nil {
 		return nil, err
 	}
-	if size > largestCopy {
+	if layer.UncompressedSize > largestCopy {
 		err = a.share(ctx, id, dir)
 	}
 	return layer, errors.Join(err, ctx.Err())
