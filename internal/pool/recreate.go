@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
@@ -16,6 +18,8 @@ type recipe struct {
 	Config      clusterconfig.Cluster `json:"config"`
 	Asked       v1alpha1.Cluster      `json:"asked"`
 	Substitutes map[string]string     `json:"substitutes,omitempty"`
+	// PatchSources holds the ContainerdSources of the cluster under "", and those of each node under its name.
+	PatchSources map[string][]string `json:",omitempty"`
 }
 
 // recipe returns nil unless the request asks for new clusters.
@@ -23,11 +27,21 @@ func (q *request) recipe() *recipe {
 	if !q.Recreate {
 		return nil
 	}
-	return &recipe{Config: *q.Config, Asked: q.Config.Asked, Substitutes: q.Config.Substitutes}
+	sources := map[string][]string{"": q.Config.Patches.ContainerdSources}
+	for _, n := range q.Config.Nodes {
+		sources[n.Name] = n.Patches.ContainerdSources
+	}
+	maps.DeleteFunc(sources, func(_ string, patches []string) bool { return len(patches) == 0 })
+	return &recipe{Config: *q.Config, Asked: q.Config.Asked, Substitutes: q.Config.Substitutes, PatchSources: sources}
 }
 
 func (r recipe) config() *clusterconfig.Cluster {
 	r.Config.Asked, r.Config.Substitutes = r.Asked, r.Substitutes
+	r.Config.Patches.ContainerdSources = r.PatchSources[""]
+	r.Config.Nodes = slices.Clone(r.Config.Nodes)
+	for i, n := range r.Config.Nodes {
+		r.Config.Nodes[i].Patches.ContainerdSources = r.PatchSources[n.Name]
+	}
 	return &r.Config
 }
 
