@@ -27,6 +27,7 @@ step_create() {
 	app
 	kluster load vm/app:1
 	serve
+	# shellcheck disable=SC2016 # for the pod's shell
 	deploy files 'ulimit -n | /bin/busybox awk "{ exit \$1 < 4096 }" || { echo "Too many open files"; false; }'
 	deploy jail '/bin/busybox chroot / /bin/busybox true'
 }

@@ -19,7 +19,7 @@ type recipe struct {
 	Asked       v1alpha1.Cluster      `json:"asked"`
 	Substitutes map[string]string     `json:"substitutes,omitempty"`
 	// PatchSources holds the ContainerdSources of the cluster under "", and those of each node under its name.
-	PatchSources map[string][]string `json:",omitempty"`
+	PatchSources map[string][]string `json:"patchSources,omitempty"`
 }
 
 // recipe returns nil unless the request asks for new clusters.

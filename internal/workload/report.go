@@ -107,7 +107,7 @@ func (v *Verdict) reportBroken(to status.Reporter) {
 
 func (v *Verdict) reportDifferences(to status.Reporter) {
 	if len(v.Differences) > 0 {
-		to.Note("  other differences, which do not fit these errors:")
+		to.Note("  other differences, which do not explain these errors:")
 	}
 	for _, line := range v.Differences {
 		to.Note("    %s", line)

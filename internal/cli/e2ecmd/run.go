@@ -101,7 +101,7 @@ const e2eRunExample = `  # Run the smoke suite on the current cluster
   # Run selected specs on a named cluster
   kluster e2e run --suite sig-network --focus 'Services should' --cluster kluster
 
-  # Run any of upstream's specs, from your checkout of Kubernetes
+  # Run any Kubernetes specs, from your checkout of Kubernetes
   kluster e2e run --suite all --label-filter 'DRA && !Slow' --test-binary ~/kubernetes
 
   # Run your own specs on any cluster
