@@ -1,6 +1,7 @@
 package boot
 
 import (
+	"errors"
 	"os"
 	"path"
 	"slices"
@@ -23,7 +24,8 @@ func linkExtraBinaries(m *Machine, daemon cri.Supervisor, versions cri.Versions)
 		var err error
 		switch {
 		case !isWanted && strings.Contains(target, packagedDir):
-			err = m.remove(link)
+			// If the link was renamed over a deleted file of the node image, fuse-overlayfs shows that file again.
+			err = errors.Join(m.remove(link), m.remove(link))
 		case isWanted && !m.exists(link) && m.exists(packaged):
 			err = os.Symlink(packaged, m.path(link))
 		}

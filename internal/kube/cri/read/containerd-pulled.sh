@@ -1,4 +1,4 @@
-# Functions that locate image content in containerd's store; see Runtime.Read.
+# shellcheck shell=sh
 # Lists the images that containerd has pulled. It labels their manifests, or the images if it converted them.
 ctr -n k8s.io images list --quiet 'labels."io.containerd.image/converted-docker-schema1"'
 {
