@@ -56,7 +56,9 @@ type Report struct {
 	Clusters    []Cluster `json:"clusters"`
 	// Parts lists the binaries and container images that the run used.
 	Parts []Part `json:"parts,omitempty"`
-	Specs []Spec `json:"specs"`
+	// Images lists all images that the test binary may use, such as those that a mirror must have.
+	Images []string `json:"images,omitempty"`
+	Specs  []Spec   `json:"specs"`
 	// Incidents lists problems outside the specs, such as a lost node, an unresponsive API server
 	// or a suite process that died.
 	Incidents []Incident `json:"incidents,omitempty"`

@@ -151,6 +151,7 @@ func (r *run) completeReport() {
 	r.report.Shard = r.opt.Shard
 	r.report.Outside = r.outside
 	r.report.Notes = r.notes
+	r.report.Images = slices.Sorted(slices.Values(r.images))
 	if r.record != nil {
 		r.report.Specs = append(r.report.Specs, r.record.LeftOut...)
 		r.report.Shard = r.record.Shard
