@@ -1,5 +1,5 @@
 // Package wrapper lists the OCI runtimes that kluster-oci wraps. It is separate from package cri, whose
-// dependencies would double the start time of a binary that runs several times for each container.
+// dependencies would slow down the start of a binary that runs several times for each container.
 package wrapper
 
 import (
