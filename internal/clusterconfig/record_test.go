@@ -54,3 +54,18 @@ func TestTwoControlPlanesGetAWarning(t *testing.T) {
 		t.Errorf("got %d nodes and the notes %q, want 2 nodes and a warning", len(cfg.Nodes), cfg.Notes)
 	}
 }
+
+func TestASnapshotOfTwoControlPlanesRestoresTwo(t *testing.T) {
+	saved, err := FromFlags(Flags{ControlPlanes: number(2)}, testOptions())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	cfg, err := saved.Record().Resolve(Flags{}, testOptions())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(cfg.Nodes) != 2 {
+		t.Errorf("got %d nodes, want 2", len(cfg.Nodes))
+	}
+}

@@ -16,7 +16,7 @@ type Needs struct {
 	Settings      []Need `json:"settings"`
 }
 
-// Need is one of kluster's settings. It applies if the user has not set its key.
+// Need is a setting that kluster requires. It applies if the user has not set its key.
 type Need struct {
 	// Key is in version 2. If it has a "*", the setting only overrides the user's.
 	Key   tomlkeys.Key `json:"key"`
@@ -40,7 +40,7 @@ type Override struct {
 
 // Overlay is what containerd must read after the user's files.
 type Overlay struct {
-	// Table is nil if the user's files have all of kluster's settings.
+	// Table is nil if the user's files have every required setting.
 	Table     tomlkeys.Table
 	Overrides []Override
 }

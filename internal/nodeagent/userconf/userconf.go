@@ -1,7 +1,7 @@
 // Package userconf starts containerd with the user's configuration files and kluster's own settings.
 //
-// The user's files are never changed or converted. If they lack one of kluster's settings, containerd reads a
-// copy of the main file, which imports the user's files and then one of kluster's.
+// The user's files are never changed or converted. If they lack a required setting, containerd reads a
+// copy of the main file, which imports the user's files and then a generated one.
 package userconf
 
 import (
