@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/logs/inventory"
 )
 
@@ -61,6 +62,11 @@ func notReady(n corev1.Node) string {
 		return ""
 	}
 	return why
+}
+
+// CountSchedulable returns the number of nodes that can run a pod that has no tolerations.
+func CountSchedulable(nodes []corev1.Node) int {
+	return len(xslices.Filter(nodes, func(n corev1.Node) bool { return whyUnschedulable(n) == "" }))
 }
 
 // schedulable checks that enough nodes can run a pod that has no tolerations.

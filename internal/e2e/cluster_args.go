@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -26,7 +27,11 @@ func clusterArgs(ctx context.Context, client kubernetes.Interface) ([]string, er
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the cluster's taints and DNS domain: %w", err)
 	}
-	args := []string{"--non-blocking-taints=" + strings.Join(preflight.NonBlockingTaints(nodes.Items), ",")}
+	args := []string{
+		"--non-blocking-taints=" + strings.Join(preflight.NonBlockingTaints(nodes.Items), ","),
+		// Only the first process counts the nodes itself. The others would skip the specs that need two.
+		"--num-nodes=" + strconv.Itoa(preflight.CountSchedulable(nodes.Items)),
+	}
 	ready := slices.IndexFunc(nodes.Items, func(n corev1.Node) bool { return apicall.NotReady(&n) == "" })
 	if ready < 0 {
 		return args, errors.New("cannot read the cluster's DNS domain: no node is Ready")

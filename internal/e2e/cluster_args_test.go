@@ -25,9 +25,9 @@ func TestClusterArgs(t *testing.T) {
 	}{
 		{
 			name: "another domain", configz: `{"kubeletconfig": {"clusterDomain": "corp.test"}}`,
-			want: []string{taints, "--dns-domain=corp.test"},
+			want: []string{taints, "--num-nodes=1", "--dns-domain=corp.test"},
 		},
-		{name: "the kubelet does not tell", want: []string{taints}, fails: true},
+		{name: "the kubelet does not tell", want: []string{taints, "--num-nodes=1"}, fails: true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			answers := map[string]string{"/api/v1/nodes": nodes, "/api/v1/nodes/up/proxy/configz": tc.configz}
