@@ -728,12 +728,12 @@ images:
   root: tools
   user: "1234"
   cmd: [sh]
-- ref: registry.k8s.io/e2e-test-images/regression-issue-74839:{issue-74839}
+- ref: registry.k8s.io/e2e-test-images/regression-issue-74839:{regression-issue}
   otherSpecs: true
   standIn: upstream's binary in an otherwise empty image
   files: [{component: regression-issue-74839, path: /regression-issue-74839}]
   entrypoint: [/regression-issue-74839]
-- ref: registry.k8s.io/build-image/distroless-iptables:{distroless-iptables}
+- ref: registry.k8s.io/build-image/distroless-iptables:v{distroless-iptables}
   otherSpecs: true
   standIn: Debian 12 with iptables and conntrack
   root: tools

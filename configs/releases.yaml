@@ -395,8 +395,13 @@ imageDigests:
   registry.k8s.io/e2e-test-images/nginx:1.14-2: 13616070e3f29de4417eee434a8ef472221c9e51b3d037b5a6b46cef08eb7443
   registry.k8s.io/e2e-test-images/nginx:1.14-4: 5c99cf6a02adda929b10321dbf4ecfa00d87be9ba4fb456006237d530ab4baa1
   registry.k8s.io/e2e-test-images/nginx:1.15-4: db048754ae68ae337d8fa96494c96d2a1204c3320f5dcf7e8e71085adec85da6
+  registry.k8s.io/e2e-test-images/nginx:1.27-0: 037a9ce8ffbc267f5e65bc08e1279da84b6f136bbf9bbf5a15cfb4088dc85b7d
   registry.k8s.io/e2e-test-images/nonewprivs:1.3: 8ac1264691820febacf3aea5d152cbde6d10685731ec14966a9401c6f47a68ac
   registry.k8s.io/e2e-test-images/nonewprivs:1.4: 176bf4c0e3555b7be45fb0922a463de6019746cbbb27fa74bd0e97a6dad6af9c
+  registry.k8s.io/e2e-test-images/nonroot:1.4: ee9f50b3c64b174d296d91ca9f69a914ac30e59095dfb462b2b518ad28a63655
+  registry.k8s.io/e2e-test-images/nonroot:1.5: 4f7a587cdbc2aec71473e791e5e783355955efaaf9b1b8e11193c45fe34c89c5
+  registry.k8s.io/e2e-test-images/nonroot:1.6.0: 0711ba9635b07b8ea45bb6120fb046443e19e72f321ab29ed71b9ba7f41ace3d
+  registry.k8s.io/e2e-test-images/regression-issue-74839:1.4: 55cf49aeaafe4b3e8ce90783e6bb59e5a8b1b6b41aaeced7d0b26562a149ffb0
   registry.k8s.io/e2e-test-images/sample-apiserver:1.29.2: 19d4ecf1e0731b9ea55aca9c070d520f68b96ed0defbcc0e4eefe97b3d663ca3
   registry.k8s.io/etcd:3.5.10-0: 22f892d7672adc0b9c86df67792afdb8b2dc08880f49f669eaaa59c47d7908c2
   registry.k8s.io/etcd:3.5.12-0: 44a8e24dcbba3470ee1fee21d5e88d128c936e9b55d4bc51fbef8086f8ed123b

@@ -13,29 +13,29 @@ kubernetes:
   tested: [integration, conformance, upgrade]
   versions: {etcd: v3.7.0, etcd-tools: v3.7.1, coredns: v1.14.6, pause: "3.10.2", agnhost: "2.66.1", busybox: 1.37.0-2,
     agnhost-previous: "2.55", nginx: 1.27.0-2, dns-testing: "glibc-dns-testing:2.1.1", nautilus: "1.8", kitten: "1.8", nonewprivs: "1.4",
-    sample-apiserver-image: 1.29.2, nginx-new: 1.28.0-2, nonroot: "1.5", issue-74839: "1.5", distroless-iptables: v0.9.10}
+    sample-apiserver-image: 1.29.2, nginx-new: 1.28.0-2, nonroot: "1.5", regression-issue: "1.5", distroless-iptables: v0.9.10}
   conformance: true
 - version: v1.36.8
   tested: [upgrade]
   versions: {etcd: v3.6.8, etcd-tools: v3.6.8, coredns: v1.14.2, pause: "3.10.2", agnhost: "2.66.1", busybox: 1.37.0-1,
     agnhost-previous: "2.55", nginx: 1.15-4, dns-testing: "glibc-dns-testing:2.0.0", nautilus: "1.8", kitten: "1.8", nonewprivs: "1.4",
-    sample-apiserver-image: 1.29.2, nginx-new: 1.27-0, nonroot: "1.5", issue-74839: "1.4", distroless-iptables: v0.9.10}
+    sample-apiserver-image: 1.29.2, nginx-new: 1.27-0, nonroot: "1.5", regression-issue: "1.4", distroless-iptables: v0.9.10}
   conformance: true
 - version: v1.36.3
   tested: [conformance, chaos]
   versions: {etcd: v3.6.8, etcd-tools: v3.6.8, coredns: v1.14.2, pause: "3.10.2", agnhost: "2.63.0", busybox: 1.37.0-1,
     agnhost-previous: "2.55", nginx: 1.15-4, dns-testing: "glibc-dns-testing:2.0.0", nautilus: "1.8", kitten: "1.8", nonewprivs: "1.4",
-    sample-apiserver-image: 1.29.2, nginx-new: 1.27-0, nonroot: "1.5", issue-74839: "1.4", distroless-iptables: v0.9.6}
+    sample-apiserver-image: 1.29.2, nginx-new: 1.27-0, nonroot: "1.5", regression-issue: "1.4", distroless-iptables: v0.9.6}
   conformance: true
 - version: v1.35.12
   versions: {etcd: v3.6.6, etcd-tools: v3.6.6, coredns: v1.13.1, pause: "3.10.1", agnhost: "2.59", busybox: 1.37.0-1,
     agnhost-previous: "2.55", nginx: 1.14-4, dns-testing: "jessie-dnsutils:1.7", nautilus: "1.7", nonewprivs: "1.3",
-    sample-apiserver-image: 1.29.2, nginx-new: 1.15-4, nonroot: "1.4", issue-74839: "1.4", distroless-iptables: v0.9.10}
+    sample-apiserver-image: 1.29.2, nginx-new: 1.15-4, nonroot: "1.4", regression-issue: "1.4", distroless-iptables: v0.9.10}
   conformance: true
 - version: v1.35.4
   versions: {etcd: v3.6.6, etcd-tools: v3.6.6, coredns: v1.13.1, pause: "3.10.1", agnhost: "2.59", busybox: 1.37.0-1,
     agnhost-previous: "2.55", nginx: 1.14-4, dns-testing: "jessie-dnsutils:1.7", nautilus: "1.7", nonewprivs: "1.3",
-    sample-apiserver-image: 1.29.2, nginx-new: 1.15-4, nonroot: "1.4", issue-74839: "1.4", distroless-iptables: v0.8.9}
+    sample-apiserver-image: 1.29.2, nginx-new: 1.15-4, nonroot: "1.4", regression-issue: "1.4", distroless-iptables: v0.8.9}
   conformance: true
 - version: v1.34.4
   versions: {etcd: v3.6.5, etcd-tools: v3.6.5, coredns: v1.12.1, pause: "3.10.1", agnhost: "2.56", busybox: 1.37.0-1}
@@ -93,5 +93,5 @@ kubernetes:
   tested: [smoke]
   versions: {etcd: v3.7.3, etcd-tools: v3.7.3, coredns: v1.15.0, pause: "3.10.2", agnhost: "2.67.0", busybox: 1.37.0-2,
     agnhost-previous: "2.55", nginx: 1.27.0-2, dns-testing: "glibc-dns-testing:2.1.1", nautilus: "1.9.0", kitten: "1.9", nonewprivs: "1.4",
-    sample-apiserver-image: 1.29.2, nginx-new: 1.28.0-2, nonroot: 1.6.0, issue-74839: "1.5"}
+    sample-apiserver-image: 1.29.2, nginx-new: 1.28.0-2, nonroot: 1.6.0, regression-issue: "1.5"}
   conformance: true

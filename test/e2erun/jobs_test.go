@@ -120,7 +120,9 @@ var _ = Describe("Upstream's jobs", func() {
 		result, got := runJob(ctx, nil, "--suite", "all", "--focus", nonRootSpec)
 
 		Expect(result.Code).To(BeZero(), result.String())
-		Expect(got.Parts).To(ContainElement(HaveField("Name", ContainSubstring("/nonroot:"))))
+		for _, image := range []string{"/nonroot:", "/regression-issue-74839:", "/distroless-iptables:"} {
+			Expect(got.Parts).To(ContainElement(HaveField("Name", ContainSubstring(image))))
+		}
 	})
 
 	It("report a spec whose image cannot be pulled as not run", func(ctx SpecContext) {
