@@ -609,7 +609,16 @@ images:
   append:
   - {path: etc/passwd, text: "user-defined-in-image:x:1000:1000::/home/user-defined-in-image:/bin/sh\n"}
   - {path: etc/group, text: "user-defined-in-image:x:1000:\ngroup-defined-in-image:x:50000:user-defined-in-image\n"}
-  links: [{target: agnhost, paths: [/agnhost-2]}]
+  # Specs also use Alpine's shell, which has "[[", and other commands of its busybox.
+  extract:
+  - {root: shell, from: bin/busybox, path: /usr/bin/ash}
+  - {root: busybox, from: usr/bin/busybox, path: /usr/local/bin/busybox} # Debian 12's crashes on "wget -T"
+  links:
+  - {target: ash, paths: [/usr/bin/sh]}
+  - {target: agnhost, paths: [/agnhost-2]}
+  - target: busybox
+    paths: [/usr/local/bin/arp, /usr/local/bin/arping, /usr/local/bin/hexdump, /usr/local/bin/ifconfig, /usr/local/bin/killall,
+      /usr/local/bin/netstat, /usr/local/bin/route, /usr/local/bin/traceroute, /usr/local/bin/wget]
   entrypoint: [/agnhost]
   cmd: [pause]
 - ref: registry.k8s.io/e2e-test-images/agnhost:{agnhost-previous}

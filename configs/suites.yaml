@@ -115,11 +115,17 @@ needUpstream:
 - match: Aggregator Should be able to support the 1.17 Sample API Server
   image: registry.k8s.io/e2e-test-images/sample-apiserver:1.17.5
   reason: it needs upstream's sample-apiserver 1.17.5, and the spec does not grant the permissions that the newer stand-in needs
+- match: should be able to pull from private registry|Ensure Credential Pulled Images
+  image: "registry.k8s.io/e2e-test-images/agnhost:" # any tag
+  reason: it pulls from a registry inside upstream's agnhost image, and the stand-in's registry is empty
+- match: DNS should support configurable pod resolv.conf
+  image: "registry.k8s.io/e2e-test-images/agnhost:"
+  reason: it runs the CoreDNS inside upstream's agnhost image, which would add 75 MB to the stand-in
 
 # Kubernetes specs that start controllers with an image that kluster does not have. They would wait for
 # many minutes, so a node pulls the image beforehand. If that fails, they are reported as not run.
 needPull:
-- {image: hostpathplugin, match: '\[Driver: csi-hostpath\]|CSI Mock|\[DRA\].*\[Feature:DynamicResourceAllocation\]'}
+- {image: hostpathplugin, match: '\[Driver: csi-hostpath\]|CSI Mock|Volume metrics|MutableCSINodeAllocatableCount|\[DRA\] control plane|\[DRA\].*\[Feature:DynamicResourceAllocation\]'}
 - {image: nfs-provisioner, match: '\[Driver: nfs3?\]'}
 - {image: resource-consumer, match: '\[Feature:HPA'}
 

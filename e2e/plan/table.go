@@ -81,7 +81,7 @@ type LeftOut struct {
 // ImageNeed describes specs that are left out if an image is a stand-in.
 type ImageNeed struct {
 	LeftOut `yaml:",inline"`
-	Image   string `yaml:"image"`
+	Image   string `yaml:"image"` // a reference, or the start of one
 }
 
 // PullNeed describes specs that cannot run unless the nodes can pull an image.

@@ -115,7 +115,7 @@ func (r *run) dropSpecsOfStandIns(context.Context, status.Step) error {
 		return nil
 	}
 	for _, need := range plan.Load().NeedUpstream {
-		isStandIn := func(p report.Part) bool { return p.Name == need.Image && p.StandIn != "" }
+		isStandIn := func(p report.Part) bool { return strings.HasPrefix(p.Name, need.Image) && p.StandIn != "" }
 		if slices.ContainsFunc(r.parts, isStandIn) {
 			r.suite.LeftOut = append(r.suite.LeftOut, need.LeftOut)
 			r.filter.Skip = append(r.filter.Skip, need.Match)
