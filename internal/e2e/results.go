@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 	"github.com/kluster-project/kluster/internal/logs/logdump"
 )
 
@@ -38,13 +39,22 @@ func addCauses(r *report.Report, dir string) {
 			if err != nil || len(summary.Causes) == 0 {
 				continue // the report has an incident if the evidence could not be saved
 			}
-			first := summary.Causes[0]
-			spec.Attempts[i].Cause = first.Said()
-			if first.Line != "" {
-				spec.Attempts[i].Cause += "; log line: " + first.Line
-			}
+			spec.Attempts[i].Cause = describeFirst(summary.Causes)
 		}
 	}
+}
+
+// describeFirst describes the first cause. A parallel run keeps a small host overloaded, so that
+// alone must not hide the next one.
+func describeFirst(causes []diagnose.Cause) string {
+	first := causes[0]
+	if first.Kind == diagnose.KindOverload && len(causes) > 1 {
+		return describeFirst(causes[1:]) + "; also, " + first.Said()
+	}
+	if first.Line == "" {
+		return first.Said()
+	}
+	return first.Said() + "; log line: " + first.Line
 }
 
 // writeFiles writes files, a map from name to content, to dir.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/logs/diagnose"
 )
 
 func TestEveryReportShowsAFailuresLineAndCause(t *testing.T) {
@@ -32,5 +33,20 @@ func TestEveryReportShowsAFailuresLineAndCause(t *testing.T) {
 				t.Errorf("the %s report lacks %q", name, want)
 			}
 		}
+	}
+}
+
+func TestAnOverloadDoesNotHideACause(t *testing.T) {
+	overload := diagnose.Cause{Kind: diagnose.KindOverload, Text: "overloaded"}
+	exit := diagnose.Cause{Kind: diagnose.KindExit, Text: "exited", Line: "no URL"}
+	for want, causes := range map[string][]diagnose.Cause{
+		"overloaded": {overload},
+		"exited; log line: no URL; also, overloaded": {overload, exit},
+	} {
+		t.Run(want, func(t *testing.T) {
+			if got := describeFirst(causes); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
 	}
 }
