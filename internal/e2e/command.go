@@ -85,13 +85,21 @@ func (x *commandRun) createAndTest(ctx context.Context) (*report.Attempt, error)
 	}
 
 	var unprepared *report.Attempt
-	t, err := x.createCluster(ctx, create.Options{
-		Config:           x.combination.Cluster,
+	opt := create.Options{
+		Config:           x.opt.Create[0],
 		Kubeconfig:       filepath.Join(dir, "config"), // not the user's
 		Wait:             createWait,
 		PrepareWait:      x.opt.Timeout,
 		OnInstallFailure: func(ctx context.Context, err error) { unprepared = x.unprepared(ctx, err) },
-	})
+	}
+	t, err := x.createCluster(ctx, opt)
+	if x.isNameTaken(err) {
+		if err := x.addSuffix(0); err != nil {
+			return nil, err
+		}
+		opt.Config = x.opt.Create[0]
+		t, err = x.createCluster(ctx, opt)
+	}
 	if unprepared != nil {
 		x.runner.Reporter.Note("%s: %v", x.combination.Name, err) // includes a failed rollback
 		return unprepared, nil
@@ -177,7 +185,7 @@ func (x *commandRun) test(ctx context.Context, t *target) (*report.Attempt, erro
 }
 
 func (x *commandRun) attemptSince(started time.Time) *report.Attempt {
-	return &report.Attempt{Cluster: x.combination.Cluster.Name, Proc: 1, Started: started, Seconds: time.Since(started).Seconds()}
+	return &report.Attempt{Cluster: x.opt.Create[0].Name, Proc: 1, Started: started, Seconds: time.Since(started).Seconds()}
 }
 
 var notInVariables = regexp.MustCompile(`[^A-Z0-9]+`)
@@ -198,7 +206,7 @@ func (x *commandRun) hideSecrets(ctx context.Context, output []byte) string {
 	if len(output) == 0 {
 		return ""
 	}
-	redactor, err := x.runner.Commands.Redactor(context.WithoutCancel(ctx), x.combination.Cluster.Name)
+	redactor, err := x.runner.Commands.Redactor(context.WithoutCancel(ctx), x.opt.Create[0].Name)
 	if err != nil {
 		x.runner.Reporter.Note("warning: the report of %s may show values of Secrets: %v", x.combination.Name, err)
 	}
@@ -210,7 +218,7 @@ func (x *commandRun) saveEvidence(ctx context.Context, cause error, output []byt
 	ctx, cancel := context.WithTimeout(ctx, logs.EvidenceTimeout)
 	defer cancel()
 	summary, err := x.runner.Commands.ExportLogs(ctx, logs.ExportOptions{
-		Cluster: x.combination.Cluster.Name,
+		Cluster: x.opt.Create[0].Name,
 		Dir:     filepath.Join(x.opt.Dir, evidenceDir),
 		Failure: logs.FailedCommand(x.line, cause),
 		Output:  output,

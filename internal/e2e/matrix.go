@@ -39,6 +39,8 @@ type Combination struct {
 	// holds the reason.
 	Cluster *clusterconfig.Cluster
 	Refused error
+	// Renamed is as in Target.
+	Renamed func(name string) (*clusterconfig.Cluster, error)
 	// Components lists the user's own builds, such as a kubelet, to install in the cluster.
 	Components []component.Source
 	// Command, Resumed and Flags replace the Options fields of the same name for this run.
@@ -73,7 +75,7 @@ type Matrix struct {
 	Comparison *report.Comparison
 }
 
-// PlanMatrix validates a matrix without starting anything, and returns the plan for its first
+// PlanMatrix validates a matrix without running specs, and returns the plan for its first
 // Kubernetes version. It returns an error for problems that affect every run.
 func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Planned, err error) {
 	if err := allRefused(opt.Combinations); err != nil {
@@ -91,7 +93,7 @@ func (r *Runner) PlanMatrix(ctx context.Context, opt MatrixOptions) (first Plann
 		}
 		one := opt.Options
 		one.Expectations = nil // checked below, across all runtimes
-		one.Target = Target{Create: []*clusterconfig.Cluster{c.Cluster}}
+		one.Target = Target{Create: []*clusterconfig.Cluster{c.Cluster}, Renamed: c.Renamed}
 		p, err := r.Plan(ctx, one)
 		if err != nil {
 			return Planned{}, err
@@ -216,7 +218,8 @@ func (r *Runner) runAll(ctx context.Context, opt MatrixOptions) []Outcome {
 
 func (r *Runner) runOne(ctx context.Context, c Combination, opt MatrixOptions) (*report.Report, error) {
 	one := opt.Options
-	one.Dir, one.Target = filepath.Join(opt.Dir, c.Name), Target{Create: []*clusterconfig.Cluster{c.Cluster}, Components: c.Components}
+	one.Dir = filepath.Join(opt.Dir, c.Name)
+	one.Target = Target{Create: []*clusterconfig.Cluster{c.Cluster}, Renamed: c.Renamed, Components: c.Components}
 	one.Command, one.Resumed, one.Flags = c.Command, c.Resumed, c.Flags
 	if version := c.Cluster.KubernetesVersion; version != "" {
 		one.Expectations = opt.Expectations.For(c.Runtime, version)

@@ -3,11 +3,14 @@ package e2e
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
 )
@@ -52,21 +55,41 @@ func (r *run) recallClusters(context.Context, status.Step) error {
 	return nil
 }
 
-// suffixLength is the number of random characters that createRenamed adds to a name.
+// suffixLength is the number of random characters that addSuffix adds to a name.
 const suffixLength = 4
 
-// isRenamed reports whether createRenamed may have derived a name from the original one.
+// isRenamed reports whether addSuffix may have derived a name from the original one.
 func isRenamed(name, original string) bool {
 	suffix, found := strings.CutPrefix(name, original+"-")
 	return found && len(suffix) == suffixLength
 }
 
-// createRenamed creates the next cluster under a random name, because another job on this host has its own.
+// isNameTaken reports whether a create failed because another job on this host has the cluster's name,
+// and the run may choose another.
+func (r *run) isNameTaken(err error) bool {
+	_, exists := errors.AsType[*clusterstate.ExistsError](err)
+	return exists && r.opt.Renamed != nil && r.record == nil
+}
+
+// addSuffix gives the cluster at an index of Options.Create a random name.
+func (r *run) addSuffix(i int) error {
+	taken := r.opt.Create[i].Name
+	if err := r.rename(i, taken+"-"+strings.ToLower(rand.Text()[:suffixLength])); err != nil {
+		return err
+	}
+	name := r.opt.Create[i].Name
+	r.runner.Reporter.Note("cluster name %s is taken; using %s", taken, name)
+	if r.opt.Flags["name"] != nil { // a matrix records it for --resume
+		r.opt.Flags = maps.Clone(r.opt.Flags)
+		r.opt.Flags["name"] = []string{name}
+	}
+	return nil
+}
+
+// createRenamed creates the next cluster under a random name.
 func (r *run) createRenamed(ctx context.Context, opt create.Options) (*target, error) {
-	name := opt.Config.Name + "-" + strings.ToLower(rand.Text()[:suffixLength])
-	r.runner.Reporter.Note("cluster name %s is taken; using %s", opt.Config.Name, name)
 	i := len(r.clusters)
-	if err := r.rename(i, name); err != nil {
+	if err := r.addSuffix(i); err != nil {
 		return nil, err
 	}
 	var err error

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -30,5 +31,24 @@ func TestATakenDefaultNameGetsASuffix(t *testing.T) {
 	opt.Create = toCreate("e2e").Create
 	if _, err := r.Run(t.Context(), opt); err != nil {
 		t.Errorf("resuming: got %v, want no error", err)
+	}
+}
+
+func TestAMatrixRenamesATakenCluster(t *testing.T) {
+	r, clusters := newRunner(t)
+	clusters.refuse = map[string]error{"containerd": &clusterstate.ExistsError{Name: "containerd"}}
+	opt := matrixOf(t, "containerd")
+	opt.Combinations[0].Flags = map[string][]string{"name": {"containerd"}}
+	opt.Combinations[0].Renamed = func(name string) (*clusterconfig.Cluster, error) { return toCreate(name).Create[0], nil }
+
+	if _, err := r.Matrix(t.Context(), opt); err != nil {
+		t.Fatal(err)
+	}
+	record, err := LoadRecord(filepath.Join(opt.Dir, "containerd"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if name := record.Flags["name"]; !slices.Equal(name, clusters.deleted) || name[0] == "containerd" {
+		t.Errorf("a resumed run gets --name %q, and %q were deleted; want the same new name", name, clusters.deleted)
 	}
 }

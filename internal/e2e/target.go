@@ -3,7 +3,6 @@ package e2e
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -27,7 +26,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
@@ -208,7 +206,7 @@ func (r *run) createClusters(ctx context.Context) error {
 	for i, opt := range options {
 		group.Go(func() (err error) {
 			created[i], err = r.createCluster(each, opt)
-			if _, isTaken := errors.AsType[*clusterstate.ExistsError](err); isTaken && r.opt.Renamed != nil && r.record == nil {
+			if r.isNameTaken(err) {
 				return nil
 			}
 			return err

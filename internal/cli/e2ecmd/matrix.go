@@ -28,6 +28,7 @@ type e2eMatrixOptions struct {
 	atOnce                      int
 	testCommand                 string
 	fields                      []matrixField // parsed from runtimes, ociRuntimes and over
+	mayRename                   bool          // the user did not choose the clusters' names
 }
 
 const e2eMatrixLong = `Run a test suite or your own test command once per combination of cluster settings, and compare the
@@ -92,6 +93,7 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 			if err := opts.check(cmd); err != nil {
 				return err
 			}
+			opts.mayRename = !cmd.Flags().Changed("name")
 			opts.given = givenFlags(cmd, slices.Concat(invocationFlags, matrixFlags))
 			opts.Command = commandLine(cmd, opts.Suite, slices.Concat(runFlags, matrixFlags))
 			if err := opts.resolveTestBinary(a); err != nil {

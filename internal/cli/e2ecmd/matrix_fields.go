@@ -169,9 +169,8 @@ func combinationNames(fields []matrixField, chosen [][]string) []string {
 // maxClusterName leaves room for "-control-plane-1" in a host name of 63 characters.
 const maxClusterName = 47
 
-// clusterName joins --name and a combination's name. It replaces the end of a long name with a hash.
-func clusterName(prefix, combination string) string {
-	name := prefix + "-" + combination
+// shortName replaces the end of a cluster name that is too long with a hash.
+func shortName(name string) string {
 	if len(name) <= maxClusterName {
 		return name
 	}
@@ -208,11 +207,18 @@ func combination(a *app, opts *e2eMatrixOptions, name string, values []string) e
 		}
 		c.Command = append(c.Command, "--"+own.flag, value)
 	}
-	flags.Name = clusterName(flags.Name, c.Name)
+	flags.Name = shortName(flags.Name + "-" + c.Name)
 	c.Runtime = cri.NameOf(flags.Runtime)
 	c.Components, c.Refused = parseComponents(components)
 	if c.Refused == nil {
 		c.Cluster, c.Refused = resolveCluster(a, nil, opts.file, flags)
+	}
+	if opts.mayRename {
+		c.Renamed = func(name string) (*clusterconfig.Cluster, error) {
+			renamed := flags
+			renamed.Name = shortName(name)
+			return resolveCluster(a, nil, opts.file, renamed)
+		}
 	}
 	// Record the flags as "e2e run" would, so that "e2e run --resume" can continue this run.
 	c.Flags["create"], c.Flags["name"] = []string{"true"}, []string{flags.Name}
