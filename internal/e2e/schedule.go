@@ -158,9 +158,6 @@ func sizeOf(cfg *clusterconfig.Cluster) int { return len(cfg.Nodes) + controlPla
 
 // bestClusters returns the number of clusters with which the run ends first. See sizeOf for size.
 func (s schedule) bestClusters(size int) int {
-	if !s.isTimed() {
-		return 1
-	}
 	cost := func(clusters int) time.Duration {
 		return s.duration(clusters) + workerCPUTime*time.Duration(clusters*size)/time.Duration(s.left.cpus)
 	}

@@ -15,7 +15,7 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
-// defaultSuite returns the default Kubernetes version and the specs that kluster ships timings for.
+// defaultSuite returns the default Kubernetes version and the conformance specs that kluster ships timings for.
 func defaultSuite(t *testing.T) (string, runner.Plan, map[string]float64) {
 	t.Helper()
 	catalog, err := nodeimage.LoadCatalog()
@@ -27,6 +27,7 @@ func defaultSuite(t *testing.T) (string, runner.Plan, map[string]float64) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	maps.DeleteFunc(table, func(name string, _ []float64) bool { return !strings.Contains(name, "[Conformance]") })
 	var whole runner.Plan
 	for _, name := range slices.Sorted(maps.Keys(table)) {
 		whole.Specs = append(whole.Specs, runner.Spec{Name: name, Serial: strings.Contains(name, "[Serial]")})
