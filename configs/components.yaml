@@ -331,7 +331,7 @@ suite:
   specs: test/conformance/testdata/conformance.yaml
   estimate: 240s
   programs:
-  - {name: ginkgo, graph: e2e, package: github.com/onsi/ginkgo/v2/ginkgo, release: kubernetes-test}
+  - &ginkgo {name: ginkgo, graph: e2e, package: github.com/onsi/ginkgo/v2/ginkgo, release: kubernetes-test}
   - {name: kubectl, graph: e2e, package: k8s.io/kubernetes/cmd/kubectl, release: kubernetes}
   downloads:
   - {name: e2e.test, graph: e2e, release: kubernetes-test}
@@ -342,6 +342,15 @@ suite:
   - {name: libdl.so.2, root: glibc, extract: "usr/lib/{triplet}/libdl.so.2"}
   - {name: libpthread.so.0, root: glibc, extract: "usr/lib/{triplet}/libpthread.so.0"}
   - {name: libresolv.so.2, root: glibc, extract: "usr/lib/{triplet}/libresolv.so.2"}
+
+# Files of the node suite, which runs inside a node.
+nodeSuite:
+  graph: e2e
+  test: k8s.io/kubernetes/test/e2e_node
+  estimate: 240s
+  programs: [*ginkgo]
+  downloads:
+  - {name: e2e_node.test, graph: e2e, release: kubernetes-test}
 
 # Root file systems made of Debian packages. apt installs them in a container of "base", or
 # mmdebstrap on the host if that image is not available. "extract" only unpacks the packages.

@@ -15,6 +15,7 @@ type Catalog struct {
 	Graphs     []Graph             `yaml:"graphs"`
 	Components []Component         `yaml:"components"`
 	Suite      SuiteTable          `yaml:"suite"`
+	NodeSuite  SuiteTable          `yaml:"nodeSuite"`
 	CRI        CRITable            `yaml:"cri"`
 	Releases   []Release           `yaml:"releases"`
 	Roots      []Root              `yaml:"roots"`
@@ -81,11 +82,11 @@ type CRITable struct {
 	Images []ContainerImage `yaml:"images"`
 }
 
-// SuiteTable lists the files that the host needs to run the Kubernetes e2e tests.
+// SuiteTable lists the files of a Kubernetes test suite.
 type SuiteTable struct {
 	Graph string `yaml:"graph"`
 	Test  string `yaml:"test"` // package that contains the tests
-	// Specs is the path of the conformance test list in the Kubernetes source.
+	// Specs is the path of the conformance test list in the Kubernetes source, if the suite has one.
 	Specs    string      `yaml:"specs"`
 	Programs []Component `yaml:"programs"`
 	// Downloads lists the upstream files to download when the suite is not built from source.

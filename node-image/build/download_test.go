@@ -239,7 +239,7 @@ func TestSuiteAndKubectlAreDownloadedForTheHost(t *testing.T) {
 		n := newInternet(t)
 		n.env.Go = n.path("no-go")
 		spec := nodeimage.Spec{Kubernetes: "v1.36.3", Source: nodeimage.SourceAuto, OS: c.os, Arch: c.arch}
-		x, err := resolveSuite(t.Context(), spec, n.env)
+		x, err := resolveSuite(t.Context(), spec, e2eTable, n.env)
 		n.must(err)
 		n.publish(x.R)
 		s, err := MakeSuite(t.Context(), SuiteSpec{Kubernetes: "v1.36.3", OS: c.os, Arch: c.arch}, n.options())
@@ -259,6 +259,29 @@ func TestSuiteAndKubectlAreDownloadedForTheHost(t *testing.T) {
 				t.Errorf("no request for %s: %q", want, n.bed.Requests())
 			}
 		}
+	}
+}
+
+func TestNodeSuiteIsDownloadedForTheNodes(t *testing.T) {
+	n := newInternet(t)
+	n.env.Go = n.path("no-go")
+	spec := nodeimage.Spec{Kubernetes: "v1.36.3", Source: nodeimage.SourceAuto, Arch: "arm64"}
+	x, err := resolveSuite(t.Context(), spec, nodeTable, n.env)
+	n.must(err)
+	n.publish(x.R)
+	opts := n.options()
+	opts.Arch = "arm64"
+
+	s, err := MakeNodeSuite(t.Context(), SuiteSpec{Kubernetes: "v1.36.3"}, opts)
+	n.must(err)
+
+	for _, part := range []string{PartNodeTests, "ginkgo"} {
+		if text, err := os.ReadFile(s.Path(part)); string(text) != part {
+			t.Errorf("%s holds %q (error: %v), want %s", s.Path(part), text, err, part)
+		}
+	}
+	if want := "/dl.k8s.io/release/v1.36.3/kubernetes-test-linux-arm64.tar.gz"; !slices.Contains(n.bed.Requests(), want) {
+		t.Errorf("got the requests %q, want %s", n.bed.Requests(), want)
 	}
 }
 

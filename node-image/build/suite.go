@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -66,6 +67,8 @@ type SuitePart struct {
 const (
 	// PartTests is upstream's e2e test binary.
 	PartTests = "e2e.test"
+	// PartNodeTests is upstream's test binary for a single node.
+	PartNodeTests = "e2e_node.test"
 	// PartMain is a test binary that only the suites of earlier releases have.
 	PartMain = "kluster-e2e.test"
 	// PartSpecs lists the conformance specs.
@@ -76,25 +79,47 @@ const (
 // possible. It returns the same errors as Resolve and Build.
 func MakeSuite(ctx context.Context, spec SuiteSpec, opts Options) (Suite, error) {
 	opts.Arch = "" // opts.Arch is for nodes, but the suite runs on the host
+	return makeSuiteOf(ctx, spec, e2eTable, opts)
+}
+
+// MakeNodeSuite is like MakeSuite, for the node suite. Its binaries are for the nodes' platform.
+func MakeNodeSuite(ctx context.Context, spec SuiteSpec, opts Options) (Suite, error) {
+	return makeSuiteOf(ctx, spec, nodeTable, opts)
+}
+
+// tableOf selects a suite in the catalog.
+type tableOf func(*nodeimage.Catalog) nodeimage.SuiteTable
+
+func e2eTable(c *nodeimage.Catalog) nodeimage.SuiteTable  { return c.Suite }
+func nodeTable(c *nodeimage.Catalog) nodeimage.SuiteTable { return c.NodeSuite }
+
+// testsOf returns the name of a suite's test binary.
+func testsOf(table nodeimage.SuiteTable) string { return path.Base(table.Test) + ".test" }
+
+func makeSuiteOf(ctx context.Context, spec SuiteSpec, choose tableOf, opts Options) (Suite, error) {
 	wanted := nodeimage.Spec{Kubernetes: spec.Kubernetes, Source: spec.Source, Checkout: spec.Checkout, Arch: spec.Arch, OS: spec.OS}
 	return withFallback(wanted, opts, func(wanted nodeimage.Spec, opts Options) (Suite, error) {
-		return makeSuite(ctx, wanted, opts)
+		return makeSuite(ctx, wanted, choose, opts)
 	})
 }
 
-func makeSuite(ctx context.Context, spec nodeimage.Spec, opts Options) (Suite, error) {
+func makeSuite(ctx context.Context, spec nodeimage.Spec, choose tableOf, opts Options) (Suite, error) {
 	outputs, err := cache.Open(opts.CacheDir)
 	if err != nil {
 		return Suite{}, err
 	}
-	x, err := resolveSuite(ctx, spec, opts.env)
+	x, err := resolveSuite(ctx, spec, choose, opts.env)
 	if err != nil {
 		return Suite{}, err
 	}
-	output := suiteOutput(x)
+	table := choose(x.C)
+	output := suiteOutput(x, table)
 	dir, err := outputs.Find(output, func(dir string) bool {
 		s, err := openSuite(dir)
-		return err == nil && s.Kubernetes == x.R.Kubernetes && s.OS == x.R.OS && cmp.Or(s.Arch, x.R.Arch) == x.R.Arch
+		if err != nil || s.Path(testsOf(table)) == "" {
+			return false
+		}
+		return s.Kubernetes == x.R.Kubernetes && s.OS == x.R.OS && cmp.Or(s.Arch, x.R.Arch) == x.R.Arch
 	})
 	if dir == "" && err == nil {
 		dir, err = publishedOutput(ctx, outputs, output, opts)
@@ -109,7 +134,7 @@ func makeSuite(ctx context.Context, spec nodeimage.Spec, opts Options) (Suite, e
 	if err != nil {
 		return Suite{}, err
 	}
-	s := suiteBuild{builder: b, table: x.C.Suite, graph: x.R.Graph(x.C.Suite.Graph)}
+	s := suiteBuild{builder: b, table: table, graph: x.R.Graph(table.Graph)}
 	if dir, err = outputs.Get(ctx, output, func(dir string) error { return s.build(ctx, dir) }); err != nil {
 		return Suite{}, err
 	}
@@ -117,12 +142,12 @@ func makeSuite(ctx context.Context, spec nodeimage.Spec, opts Options) (Suite, e
 }
 
 // suiteOutput returns the name of an e2e suite's cache entry, which includes a hash of its inputs.
-func suiteOutput(x *nodeimage.Resolver) string {
+func suiteOutput(x *nodeimage.Resolver, table nodeimage.SuiteTable) string {
 	x.R.Seal()
 	return cache.OutputName("suite", struct {
 		Recipe string
 		Table  nodeimage.SuiteTable
-	}{x.R.Digest(), x.C.Suite})
+	}{x.R.Digest(), table})
 }
 
 // suiteFileName is the JSON file that lists the contents of a cached e2e suite.
@@ -138,17 +163,18 @@ func openSuite(dir string) (Suite, error) {
 }
 
 // resolveSuite decides which e2e binaries to download or compile, and at which versions.
-func resolveSuite(ctx context.Context, spec nodeimage.Spec, env nodeimage.Env) (*nodeimage.Resolver, error) {
+func resolveSuite(ctx context.Context, spec nodeimage.Spec, choose tableOf, env nodeimage.Env) (*nodeimage.Resolver, error) {
 	x, err := nodeimage.Begin(ctx, spec, env)
 	if err != nil {
 		return nil, err
 	}
-	x.Components = x.C.Suite.Programs
-	if !slices.ContainsFunc(x.C.Suite.Downloads, func(c nodeimage.Component) bool { return !x.Published(c) }) {
-		x.Components = slices.Concat(x.Components, x.C.Suite.Downloads)
+	table := choose(x.C)
+	x.Components = table.Programs
+	if !slices.ContainsFunc(table.Downloads, func(c nodeimage.Component) bool { return !x.Published(c) }) {
+		x.Components = slices.Concat(x.Components, table.Downloads)
 	} else {
-		x.Spec.Unavailable = append(slices.Clip(x.Spec.Unavailable), x.URLs(x.C.Suite.Downloads)...) // compile ginkgo too, because it must match the tests
-		x.R.Steps[testStep(PartTests)] = x.C.Suite.Estimate
+		x.Spec.Unavailable = append(slices.Clip(x.Spec.Unavailable), x.URLs(table.Downloads)...) // compile ginkgo too, because it must match the tests
+		x.R.Steps[testStep(testsOf(table))] = table.Estimate
 	}
 	x.Compiled = x.Components
 	if err := x.Pin(); err != nil {
@@ -200,7 +226,7 @@ func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	if s.r.Program(PartTests) == nil {
+	if s.r.Program(testsOf(s.table)) == nil {
 		compiled, err := s.compile(ctx)
 		if err != nil {
 			return err
@@ -220,11 +246,14 @@ func (s *suiteBuild) build(ctx context.Context, dir string) error {
 	return writeJSON(filepath.Join(dir, suiteFileName), out)
 }
 
-// compile builds e2e.test from source and copies the list of conformance specs.
+// compile builds the test binary from source and copies the list of conformance specs.
 func (s *suiteBuild) compile(ctx context.Context) ([]suiteFile, error) {
-	tests, err := s.testBinary(ctx, PartTests, s.table.Test)
+	tests, err := s.testBinary(ctx, testsOf(s.table), s.table.Test)
 	if err != nil {
 		return nil, err
+	}
+	if s.table.Specs == "" {
+		return []suiteFile{tests}, nil
 	}
 	specs, err := s.imageFile(ctx, nil, nodeimage.ImageFile{Graph: s.graph.Name, File: s.table.Specs})
 	part := SuitePart{Name: PartSpecs, Version: s.graph.Version, Source: s.testSource(), Digest: specs.Digest}

@@ -62,7 +62,7 @@ func jobsOf(c *nodeimage.Catalog) []job {
 				j.packages = append(j.packages, k.Schema)
 			}
 			if c.Suite.Graph == g.Name {
-				j.tests = []string{c.Suite.Test}
+				j.tests = []string{c.Suite.Test, c.NodeSuite.Test}
 			}
 			if c.CRI.Graph == g.Name {
 				j.tests = []string{c.CRI.Test}
@@ -102,10 +102,8 @@ func (j job) generate(ctx context.Context, out string) error {
 	if err := tidy(ctx, tmp); err != nil {
 		return err
 	}
-	for _, p := range j.tests {
-		if err := importTests(ctx, tmp, p); err != nil {
-			return err
-		}
+	if err := importTests(ctx, tmp, j.tests); err != nil {
+		return err
 	}
 	if len(packages) > 0 {
 		if _, err := goRun(ctx, tmp, append([]string{"list", "-mod=readonly", "-deps"}, packages...)...); err != nil {
@@ -126,15 +124,19 @@ func tidy(ctx context.Context, dir string) error {
 	return err
 }
 
-// importTests adds the dependencies of pkg's tests to the go.mod in dir. It copies their imports to
+// importTests adds the dependencies of packages' tests to the go.mod in dir. It copies their imports to
 // a temporary test file, because "go mod tidy" fully covers only the main module's tests.
-func importTests(ctx context.Context, dir, pkg string) error {
-	out, err := goRun(ctx, dir, "list", "-mod=readonly", "-f", `{{join .TestImports "\n"}}{{"\n"}}{{join .XTestImports "\n"}}`, pkg)
+func importTests(ctx context.Context, dir string, packages []string) error {
+	if len(packages) == 0 {
+		return nil
+	}
+	list := []string{"list", "-mod=readonly", "-f", `{{join .TestImports "\n"}}{{"\n"}}{{join .XTestImports "\n"}}`}
+	out, err := goRun(ctx, dir, append(list, packages...)...)
 	if err != nil {
 		return err
 	}
 	text := "package own\n"
-	for _, p := range append(strings.Fields(string(out)), pkg) {
+	for _, p := range append(strings.Fields(string(out)), packages...) {
 		text += fmt.Sprintf("import _ %q\n", p)
 	}
 	own := filepath.Join(dir, "own")
