@@ -1,11 +1,10 @@
 package runner
 
 import (
-	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,8 +14,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// command returns the command for one invocation of the test binary.
-func (r *run) command(dir string, inv invocation) (*exec.Cmd, error) {
+// ginkgoReport is the name of Ginkgo's JSON report.
+const ginkgoReport = "report.json"
+
+// command returns the command line for one invocation of the test binary.
+func (r *run) command(dir string, inv invocation) ([]string, error) {
 	filter := r.Filter
 	if inv.exact {
 		var err error
@@ -26,25 +28,26 @@ func (r *run) command(dir string, inv invocation) (*exec.Cmd, error) {
 	}
 	flags := append(filterFlags(filter), "--no-color", "--v",
 		"--seed="+strconv.FormatInt(r.Seed, 10), "--timeout="+time.Until(r.Deadline).Round(time.Millisecond).String())
-	var cmd *exec.Cmd
-	if inv.procs > 1 {
-		path, err := r.ginkgoTarget(dir)
-		if err != nil {
-			return nil, err
-		}
-		if r.PollsProgress { // nothing else tells which specs the processes are running
-			flags = append(flags, "--poll-progress-after=1m", "--poll-progress-interval=1h")
-		}
-		// The Ginkgo CLI resolves the report name relative to the output directory.
-		flags = append(flags, "--procs="+strconv.Itoa(inv.procs), "--output-dir="+dir, "--json-report=report.json", path, "--")
-		cmd = exec.Command(r.Ginkgo, append(append([]string{"run"}, flags...), r.Args...)...) //nolint:noctx // cancellation must interrupt the suite, not kill it
-	} else {
-		flags = append(flags, "--json-report="+filepath.Join(dir, "report.json"))
-		cmd = exec.Command(r.Path, append(append([]string{"--test.timeout=0"}, prefixed(flags)...), r.Args...)...) //nolint:noctx // as above
+	if inv.procs <= 1 {
+		return r.serialCommand(dir, flags), nil
 	}
-	cmd.Dir = cmp.Or(r.WorkDir, dir)
-	cmd.Env = append(os.Environ(), r.Env...)
-	return cmd, nil
+
+	path, err := r.ginkgoTarget(dir)
+	if err != nil {
+		return nil, err
+	}
+	if r.PollsProgress { // nothing else tells which specs the processes are running
+		flags = append(flags, "--poll-progress-after=1m", "--poll-progress-interval=1h")
+	}
+	// The Ginkgo CLI resolves the report name relative to the output directory.
+	flags = append(flags, "--procs="+strconv.Itoa(inv.procs), "--output-dir="+r.outputDir(dir), "--json-report="+ginkgoReport)
+	return slices.Concat([]string{r.Ginkgo, "run"}, flags, []string{path, "--"}, r.Args), nil
+}
+
+// serialCommand returns the command line that runs the binary without the Ginkgo CLI.
+func (p Program) serialCommand(dir string, flags []string) []string {
+	flags = append(flags, "--json-report="+filepath.Join(p.outputDir(dir), ginkgoReport))
+	return slices.Concat([]string{p.Path, "--test.timeout=0"}, prefixed(flags), p.Args)
 }
 
 // ginkgoTarget returns the path to pass to the Ginkgo CLI. The CLI always runs a binary in the

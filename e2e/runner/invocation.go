@@ -33,7 +33,7 @@ func (r *run) invoke(ctx context.Context, inv invocation) error {
 		return fmt.Errorf("creating temporary directory: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	cmd, err := r.command(dir, inv)
+	args, err := r.command(dir, inv)
 	if err != nil {
 		return err
 	}
@@ -42,27 +42,23 @@ func (r *run) invoke(ctx context.Context, inv invocation) error {
 		return err
 	}
 	defer log.Close()
-	cmd.Stdout, cmd.Stderr = log, log
 
-	guard, err := newGuard(r.Grace, r.Lock)
-	if err != nil {
-		return err
-	}
-	defer guard.end()
 	results := r.newResults(inv)
 	unfollow, err := results.follow(ctx, logFrom)
 	if err != nil {
 		return err
 	}
 	defer unfollow()
-	if err := guard.start(cmd); err != nil {
-		return fmt.Errorf("starting the suite: %w", err)
+	suite, err := r.start(ctx, args, dir, log)
+	if err != nil {
+		return err
 	}
-	exit, ended := r.wait(ctx, cmd, guard)
-	guard.signal(syscall.SIGKILL)
+	defer suite.end()
+	exit, ended := r.wait(ctx, suite)
+	suite.signal(syscall.SIGKILL)
 	unfollow()
 
-	reportErr := results.fill(ctx, filepath.Join(dir, "report.json"))
+	reportErr := results.fill(ctx, r.fetchReport(ctx, dir))
 	switch {
 	case ended == nil:
 		ended = results.explain(exit, reportErr)

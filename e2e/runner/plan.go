@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -34,6 +35,8 @@ type Program struct {
 	Tagged bool
 	// PollsProgress means that the binary's Ginkgo can report the specs that have been running for long.
 	PollsProgress bool
+	// Remote, if not nil, is the machine that has Path and Ginkgo. Env and WorkDir must then be empty.
+	Remote Remote
 }
 
 // Plan lists the specs that a suite would run.
@@ -87,25 +90,20 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 		return Plan{}, fmt.Errorf("planning the suite: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, "plan.json")
 	labels := f.Labels
 	if p.Tagged {
 		f.Labels = ""
 	}
-	flags := append(filterFlags(f), "--dry-run", "--no-color", "--json-report="+file)
-	args := append([]string{"--test.timeout=0"}, prefixed(flags)...)
-	cmd := host.InProcessGroup(exec.CommandContext(ctx, p.Path, append(args, p.Args...)...))
-	cmd.Dir, cmd.Env = cmp.Or(p.WorkDir, dir), append(os.Environ(), p.Env...)
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	if err := cmd.Run(); err != nil {
+	args := p.serialCommand(dir, append(filterFlags(f), "--dry-run", "--no-color"))
+	if err := p.runToEnd(ctx, args, dir, &out); err != nil {
 		if ctx.Err() != nil {
 			return Plan{}, context.Cause(ctx)
 		}
 		return Plan{}, failure.With(fmt.Errorf("planning the suite: %s: %w", filepath.Base(p.Path), err),
 			failure.Output(out.String()))
 	}
-	r, err := readGinkgo(file)
+	r, err := readGinkgo(p.fetchReport(ctx, dir))
 	if err != nil {
 		return Plan{}, fmt.Errorf("planning the suite: %w", err)
 	}
@@ -115,6 +113,19 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 		}
 	}
 	return planOf(r)
+}
+
+// runToEnd runs a command that needs no cleanup if it is canceled.
+func (p Program) runToEnd(ctx context.Context, args []string, dir string, output io.Writer) error {
+	if p.Remote != nil {
+		return p.Remote.Run(ctx, args, output)
+	}
+	cmd := host.InProcessGroup(exec.CommandContext(ctx, args[0], args[1:]...))
+	cmd.Dir = cmp.Or(p.WorkDir, dir)
+	cmd.Env = append(os.Environ(), p.Env...)
+	cmd.Stdout = output
+	cmd.Stderr = output
+	return cmd.Run()
 }
 
 // planOf builds a plan from the report of a dry run.
