@@ -567,6 +567,17 @@ images:
         esac
       done < /proc/self/environ
       exec -a "$0" /bin/ash "$@"
+  # Debian's busybox lacks nmeter, which the node suite's lifecycle specs use as a clock.
+  - path: /bin/nmeter
+    mode: 0o755
+    text: |
+      #!/bin/bash-static
+      if [ "$*" != '-d0 %3t' ]; then
+        echo "nmeter: this stand-in supports only: -d0 %3t" >&2
+        exit 1
+      fi
+      now=$EPOCHREALTIME
+      printf '%(%T)T.%.3s\n' "${now%.*}" "${now#*.}"
   dirs: [/root, /home, /var, /usr/bin, /usr/sbin, /sbin, /proc, /sys, /dev]
   links:
   - target: busybox
@@ -604,7 +615,7 @@ images:
       /bin/xargs, /bin/xxd, /bin/xz, /bin/xzcat, /bin/yes, /bin/zcat]
   cmd: [sh]
   conformance: also
-  standIn: Debian 13's busybox-static with a link for every applet; sh runs bash if the environment has variable names that Debian's ash would drop
+  standIn: Debian 13's busybox-static with a link for every applet; sh runs bash if the environment has variable names that Debian's ash would drop; nmeter only prints the time
 - ref: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
   root: tools
   conformance: built

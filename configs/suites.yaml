@@ -1,7 +1,7 @@
 # The suites available to "kluster e2e run".
 #
-# program   the test binary: "stock" is upstream's e2e.test, "cri" is critest from cri-tools, and
-#           "package" is Go packages with Ginkgo specs, compiled for the run
+# program   the test binary: "stock" is upstream's e2e.test, "node" its e2e_node.test, "cri" is
+#           critest from cri-tools, and "package" is Go packages with Ginkgo specs, compiled for the run
 # labels    a Ginkgo label filter; {drivers} expands to the storage drivers that the user names
 # specs     exact spec names
 # nodes     the number of nodes that must accept a pod without tolerations
@@ -101,6 +101,28 @@ suites:
     reason: it pulls an image from gcr.io/k8s-staging-cri-tools by a digest that cannot be reproduced
   - match: '\[k8s\.io\] AppArmor'
     reason: nodes run containers without AppArmor, because its profiles would be loaded into the host kernel
+
+- name: node
+  description: upstream's node suite for the kubelet and the container runtime, inside a node
+  program: node
+  labels: Flaky || !Flaky # see the suite "all"
+  defaultLabels: NodeConformance && !Serial && !Slow && !Flaky # as in Kubernetes' pull request job
+  oneNode: true
+  cluster: {workers: "0"}
+  nodes: 1
+  leftOut:
+  - match: 'Eviction|SystemNodeCriticalPod|LocalStorageCapacityIsolation|KubeletSeparateDiskGC'
+    reason: it fills the disk, the memory or the process table, which the node shares with the host
+  - match: 'OOMKiller for pod using more memory than node allocatable|Node Performance Testing|\] Density '
+    reason: it uses up the memory or the CPUs, which the node shares with the host
+  - match: '(?i)huge ?pages|Memory Manager'
+    reason: it reserves huge pages in the host's kernel
+  - match: '\[Feature:Swap\]'
+    reason: it fills the host's memory and swap space
+  - match: AppArmor when running with AppArmor
+    reason: nodes run containers without AppArmor, because its profiles would be loaded into the host kernel
+  - match: NodeProblemDetector
+    reason: it mounts the host's clock settings and kernel log, and source builds of the suite lack it
 
 # Kubernetes specs that start so many pods that they stall all clusters on the host, and make other
 # specs time out. They run one at a time, after all parallel specs. Some versions mark them Serial.

@@ -17,7 +17,7 @@ import (
 
 // List holds the known failures of one container runtime on one Kubernetes minor version.
 type List struct {
-	// Suite is SuiteCRI for cri-tools specs, or empty for all Kubernetes e2e suites.
+	// Suite is SuiteCRI, SuiteNode, or empty for all suites of e2e.test.
 	Suite      string
 	Runtime    string // "cri-dockerd"
 	Kubernetes string // "v1.36"
@@ -38,8 +38,11 @@ type Failure struct {
 	Issue  string `json:"issue"`  // URL of the upstream issue
 }
 
-// SuiteCRI is the cri-tools suite, which uses a different test binary from the Kubernetes suites.
-const SuiteCRI = "cri"
+// The suites that have another test binary than e2e.test.
+const (
+	SuiteCRI  = "cri"
+	SuiteNode = "node"
+)
 
 var minorVersion = regexp.MustCompile(`^v[0-9]+\.[0-9]+$`)
 
@@ -71,8 +74,8 @@ func (d *document) check(invalid clusterconfig.ReportFunc) {
 	} else if _, err := cri.Get(d.Runtime); err != nil {
 		invalid("runtime", "", "%v", err)
 	}
-	if d.Suite != "" && d.Suite != SuiteCRI {
-		invalid("suite", "omit it for the Kubernetes e2e specs", "must be %s, not %q", SuiteCRI, d.Suite)
+	if d.Suite != "" && d.Suite != SuiteCRI && d.Suite != SuiteNode {
+		invalid("suite", "omit it for the Kubernetes e2e specs", "must be %s or %s, not %q", SuiteCRI, SuiteNode, d.Suite)
 	}
 	if !minorVersion.MatchString(d.Kubernetes) {
 		invalid("kubernetes", "", "must be a minor version such as v1.36, not %q", d.Kubernetes)

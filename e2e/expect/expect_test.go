@@ -45,7 +45,7 @@ func TestParseRefuses(t *testing.T) {
 		{"an issue's number", with("https://github.com/Mirantis/cri-dockerd/issues/", ""), `https:// URL, not "526"`},
 		{"an unknown runtime", with("runtime: cri-dockerd", "runtime: rkt"), "unknown container runtime"},
 		{"no runtime", with("runtime: cri-dockerd\n", ""), "runtime: is required"},
-		{"another suite", "suite: smoke\n" + good, `suite: must be cri, not "smoke"`},
+		{"another suite", "suite: smoke\n" + good, `suite: must be cri or node, not "smoke"`},
 		{"a patch version", with("v1.36", "v1.36.3"), `must be a minor version such as v1.36, not "v1.36.3"`},
 		{"two documents", good + "---\n" + good, "contains 2 YAML documents"},
 		{"a key twice", good + "runtime: cri-o\n", "runtime: duplicate key, first defined on line 1"},

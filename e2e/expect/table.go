@@ -93,7 +93,7 @@ func parseAll(files fs.FS) ([]*List, error) {
 // sameTarget reports whether two lists apply to the same suite, runtime and version.
 func (l *List) sameTarget(other *List) bool { return l.target() == other.target() }
 
-// ForSuite returns the lists for one suite: SuiteCRI, or "" for the Kubernetes suites. It returns
+// ForSuite returns the lists for one suite: SuiteCRI, SuiteNode, or "" for e2e.test. It returns
 // an error if a user-supplied list is for a different suite.
 func (t Table) ForSuite(suite string) (Table, error) {
 	for _, l := range t {

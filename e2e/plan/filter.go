@@ -20,6 +20,9 @@ func (s Suite) Filter(flags report.Filter) (report.Filter, error) {
 	if err := checkFlags(flags); err != nil {
 		return report.Filter{}, err
 	}
+	if flags.Labels == "" && len(flags.Focus) == 0 {
+		flags.Labels = s.DefaultLabels
+	}
 	out := report.Filter{Labels: andLabels(s.Labels, flags.Labels), Focus: flags.Focus, Skip: flags.Skip}
 	if len(s.Specs) == 0 {
 		return out, nil

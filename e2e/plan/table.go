@@ -33,9 +33,18 @@ const (
 	Stock Program = "stock"
 	// CRI is critest from cri-tools. It runs inside a node and talks only to the container runtime.
 	CRI Program = "cri"
+	// Node is the unmodified Kubernetes e2e_node.test binary. It runs inside a node, and starts its own
+	// API server and kubelet.
+	Node Program = "node"
 	// Package is a set of Go packages with Ginkgo specs, compiled for the run.
 	Package Program = "package"
 )
+
+// IsKubernetes reports whether the binary is one of Kubernetes' own.
+func (p Program) IsKubernetes() bool { return p == Stock || p == Node }
+
+// RunsInNode reports whether the binary runs inside a node instead of on the host.
+func (p Program) RunsInNode() bool { return p == CRI || p == Node }
 
 // Suite is one entry in the suite table.
 type Suite struct {
@@ -44,6 +53,8 @@ type Suite struct {
 	Program     Program `yaml:"program"`
 	// Labels is a Ginkgo label filter.
 	Labels string `yaml:"labels"`
+	// DefaultLabels is the label filter of a run that has neither a label filter nor a focus.
+	DefaultLabels string `yaml:"defaultLabels"`
 	// Specs lists full spec names, in old or new Kubernetes spelling. If it is empty, the suite
 	// includes every spec that matches Labels.
 	Specs []string `yaml:"specs"`
@@ -54,7 +65,7 @@ type Suite struct {
 	Environment map[string]string `yaml:"environment"`
 	// MakesClusters is true if the specs create their own clusters.
 	MakesClusters bool `yaml:"makesClusters"`
-	// OneNode is true if the suite must run on a single-node cluster created for the run.
+	// OneNode is true if the suite must run on single-node clusters created for the run.
 	OneNode bool `yaml:"oneNode"`
 	// Cluster holds default "kluster e2e run" flags for the suite's temporary cluster. If it is empty,
 	// or the user names a cluster, the suite runs on an existing cluster.

@@ -134,6 +134,7 @@ var directories = map[string]string{
 	"internal/component/...":              "components",
 	"internal/create/...":                 core + " configs crashes devices hardened hostcluster kind prepare snapshots",
 	"internal/e2e/...":                    "e2e-runner e2erun smoke",
+	"internal/e2e/innode/...":             "nodesuite",
 	"internal/fault/...":                  "chaos faults",
 	"internal/hostport/...":               "cluster sequences services",
 	"internal/kube/apicall/...":           core,

@@ -74,6 +74,7 @@ var suites = []suite{
 	{name: "kubeadm"},
 	{name: "lifecycle"},
 	{name: "nodeimage"},
+	{name: "nodesuite"},
 	{name: "offline"},
 	{name: "pool"},
 	{name: "prepare"},

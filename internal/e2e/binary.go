@@ -35,6 +35,16 @@ type binary struct {
 	plan runner.Plan
 	// onFramework is set if the binary has the flags of the Kubernetes e2e framework.
 	onFramework bool
+	// forNode has the host's path of each binary that runs in a node, by name.
+	forNode map[string]string
+	// listsInNode is set if the binary cannot list its specs on the host.
+	listsInNode bool
+}
+
+// setVersion records what a Kubernetes version's test binary supports.
+func (b *binary) setVersion(version string) {
+	b.Tagged = semver.Compare(semver.MajorMinor(version), firstLabeled) < 0
+	b.PollsProgress = !b.Tagged
 }
 
 // binaryEnv is the environment variable that tells kluster's e2e specs which binary to test.
@@ -68,6 +78,9 @@ func (r *run) prepareUpstream(ctx context.Context, display status.Step) error {
 	if r.suite.Program == plan.CRI {
 		return r.prepareCRI(ctx, opts)
 	}
+	if r.suite.Program == plan.Node {
+		return r.prepareNodeSuite(ctx, opts)
+	}
 	opts.Progress = &buildStep{Step: display, nearlyDone: func() { _ = r.createEarly(ctx, nil) }}
 	return r.prepareKubernetes(ctx, opts)
 }
@@ -87,7 +100,7 @@ func (r *run) buildOptions(ctx context.Context, display status.Step) (build.Opti
 const firstLabeled = "v1.31"
 
 func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
-	built, err := buildSuite(ctx, r.runner, r.opt, r.specsVersion(), opts)
+	built, err := r.buildSuite(ctx, build.MakeSuite, runtime.GOOS, opts)
 	if err != nil {
 		return err
 	}
@@ -122,8 +135,7 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 		}
 		version = cmp.Or(own, version)
 	}
-	b.Tagged = semver.Compare(semver.MajorMinor(version), firstLabeled) < 0
-	b.PollsProgress = !b.Tagged
+	b.setVersion(version)
 	r.binaries = []binary{b}
 	return nil
 }
@@ -132,19 +144,23 @@ func (r *run) prepareKubernetes(ctx context.Context, opts build.Options) error {
 // that suite only provides kubectl and Ginkgo.
 func (r *run) specsVersion() string { return cmp.Or(r.opt.TestBinary.Version, r.version) }
 
-// buildSuite builds or downloads the Kubernetes e2e suite for the host's platform. If the version
-// is unavailable, it falls back to a release of the same minor version from configs/versions.yaml.
-func buildSuite(ctx context.Context, runs *Runner, opt Options, kubernetes string, opts build.Options) (build.Suite, error) {
-	suiteOf := func(version string) (build.Suite, error) {
-		return build.MakeSuite(ctx, build.SuiteSpec{Kubernetes: version, Source: opt.Source, OS: runtime.GOOS}, opts)
+// suiteMaker is build.MakeSuite or build.MakeNodeSuite.
+type suiteMaker func(context.Context, build.SuiteSpec, build.Options) (build.Suite, error)
+
+// buildSuite builds or downloads a Kubernetes suite. If the version is unavailable, it falls back to
+// a release of the same minor version from configs/versions.yaml.
+func (r *run) buildSuite(ctx context.Context, makeSuite suiteMaker, goos string, opts build.Options) (build.Suite, error) {
+	spec := build.SuiteSpec{Checkout: r.opt.TestBinary.Checkout, Source: r.opt.Source, OS: goos}
+	if spec.Checkout != "" {
+		return makeSuite(ctx, spec, opts)
 	}
-	if opt.TestBinary.Checkout != "" {
-		return build.MakeSuite(ctx, build.SuiteSpec{Checkout: opt.TestBinary.Checkout, Source: opt.Source, OS: runtime.GOOS}, opts)
-	}
-	built, err := suiteOf(kubernetes)
-	if like := knownPatchRelease(kubernetes); like != "" && errors.Is(err, download.ErrUnavailable) {
-		runs.Reporter.Note("using the e2e suite of Kubernetes %s, whose specs may differ slightly, because the suite of %s is unavailable: %v", like, kubernetes, err)
-		return suiteOf(like)
+
+	spec.Kubernetes = r.specsVersion()
+	built, err := makeSuite(ctx, spec, opts)
+	if like := knownPatchRelease(spec.Kubernetes); like != "" && errors.Is(err, download.ErrUnavailable) {
+		r.runner.Reporter.Note("using the e2e suite of Kubernetes %s, whose specs may differ slightly, because the suite of %s is unavailable: %v", like, spec.Kubernetes, err)
+		spec.Kubernetes = like
+		return makeSuite(ctx, spec, opts)
 	}
 	return built, err
 }

@@ -100,10 +100,8 @@ type Runner struct {
 	Commands CommandSupport // required for MatrixOptions.TestCommand
 	Reporter status.Reporter
 	CacheDir string
-	// Binary is the path of the kluster binary, used by kluster's own specs and the CRI suite.
+	// Binary is the path of the kluster binary, used by kluster's own specs.
 	Binary string
-	// Provider is the user's --provider value, if any. The CRI suite passes it to "kluster exec".
-	Provider string
 	// LostAfter is how long a cluster's API server may be unreachable before the run is aborted.
 	// The default is five minutes.
 	LostAfter time.Duration

@@ -24,7 +24,7 @@ type earlyCreate struct {
 // the last test binary and listing the specs, which use only one CPU. Starting earlier would be
 // slower, because creation would compete with the compiler for CPUs.
 func (r *run) createEarly(ctx context.Context, _ status.Step) error {
-	if r.earlyCreate != nil || !r.starts || len(r.opt.Create) == 0 || mayFailPlanning(r.opt, r.suite, r.record) {
+	if r.earlyCreate != nil || !r.starts || len(r.opt.Create) <= len(r.clusters) || mayFailPlanning(r.opt, r.suite, r.record) {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)

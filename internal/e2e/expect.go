@@ -48,6 +48,8 @@ func listsFor(s plan.Suite, all expect.Table) (expect.Table, error) {
 	switch s.Program {
 	case plan.CRI:
 		return all.ForSuite(expect.SuiteCRI)
+	case plan.Node:
+		return all.ForSuite(expect.SuiteNode)
 	case plan.Package:
 		return all.Chosen().ForSuite("")
 	default:

@@ -70,6 +70,21 @@ func (r *run) countOutside(ctx context.Context, flags report.Filter) *report.Out
 	return &report.Outside{Specs: outside, Suite: plan.Load().Narrowest(labels, matching.AllLabels)}
 }
 
+// dropExcluded removes the suite's excluded specs from a binary's plan and records them for the
+// report.
+func (r *run) dropExcluded(p *binary) {
+	var left []runner.Spec
+	for _, s := range p.plan.Specs {
+		reason := r.suite.WhyLeftOut(s.Name)
+		if reason == "" {
+			left = append(left, s)
+			continue
+		}
+		r.leftOut = append(r.leftOut, report.Spec{Name: s.Name, Labels: s.Labels, State: report.Skipped, LeftOut: reason})
+	}
+	p.plan.Specs = left
+}
+
 // specNames returns the names of all specs in the binaries, and the texts by which Ginkgo filters the suite's.
 func specNames(
 	ctx context.Context, suite plan.Suite, binaries []binary, args []string,
@@ -91,8 +106,8 @@ func specNames(
 	return append(all, listedNames(suite)...), inSuite, nil
 }
 
-// badFlag matches the errors of Go's flag package.
-var badFlag = regexp.MustCompile(`(?m)^(flag provided but not defined|flag needs an argument|invalid .*value ).*`)
+// badFlag matches the errors of Go's flag package and of pflag.
+var badFlag = regexp.MustCompile(`(?m)^(flag provided but not defined|flag needs an argument|invalid .*value |unknown flag|invalid argument ).*`)
 
 // list returns the specs that a filter selects. It also lets the binary check the user's arguments.
 func (b binary) list(ctx context.Context, filter report.Filter, args []string) (runner.Plan, error) {

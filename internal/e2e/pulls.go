@@ -111,7 +111,9 @@ func (r *run) watchPulls(part *runner.Options, t *target) {
 	part.Beside = func(ctx context.Context, tell func(report.Incident), lose func(error)) {
 		var watching sync.WaitGroup
 		watching.Go(func() { t.pulls.Run(ctx) })
-		monitor(ctx, tell, lose)
+		if monitor != nil {
+			monitor(ctx, tell, lose)
+		}
 		watching.Wait()
 	}
 	part.Excuse = func(failed event.Event) string {

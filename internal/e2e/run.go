@@ -77,6 +77,7 @@ var (
 	checking = []step{{"", (*run).preflightFirst}, {"", (*run).openComponents}}
 	planning = []step{
 		{"Preparing test binaries", (*run).prepareBinaries},
+		{"", (*run).installForListing},
 		{"", (*run).createEarly},
 		{"Listing specs", (*run).listSpecs},
 		{"", (*run).expect},
@@ -95,8 +96,8 @@ var (
 		{"", (*run).finishIfEmpty},
 		{"Checking nodes and images", (*run).preflight},
 		{"", (*run).tryPulls},
-		{"", (*run).prepareCRINode},
 		{"", (*run).assignSpecs},
+		{"", (*run).prepareNodes},
 		{"", (*run).runSpecs},
 	}
 )
@@ -105,7 +106,8 @@ func (r *Runner) newRun(opt Options) *run {
 	return &run{runner: r, opt: opt, cleanups: &cleanups{}, configurations: map[*clusterconfig.Cluster]string{}}
 }
 
-// Plan returns the specs that a run would execute, without starting anything on a cluster.
+// Plan returns the specs that a run would execute, without starting anything on a cluster. If the
+// test binary can only list them in a node, Plan creates a temporary cluster.
 func (r *Runner) Plan(ctx context.Context, opt Options) (Planned, error) {
 	x := r.newRun(opt)
 	defer x.clean()

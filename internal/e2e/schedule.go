@@ -44,7 +44,7 @@ func newSchedule(
 	s := schedule{plan: p, seconds: seconds, fixed: fixedProcs(opt, suite), heavy: heavySpecs(suite, p), left: machine}
 	cpus := float64(machine.cpus) / podCost
 	var long []string
-	if mayRearrange(opt, suite) {
+	if mayRearrange(opt, suite) && !suite.Program.RunsInNode() { // a node has room for only one invocation
 		long = longSpecs(p, seconds, min(int(longProcsPerCPU*cpus), maxAutoProcs))
 	}
 	if len(long) == 0 {

@@ -16,6 +16,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/timings"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/e2e/innode"
+	"github.com/kluster-project/kluster/internal/logs/logdump"
 )
 
 // timingsDir returns the directory that stores the spec durations measured on this host.
@@ -72,7 +74,7 @@ func (r *run) runSpecs(ctx context.Context, _ status.Step) error {
 	r.keeper = &keeper{runner: r.runner, opt: r.opt, targets: r.clusters, isPackage: r.suite.Program == plan.Package, cleanups: r.cleanups}
 	err := r.runBinaries(ctx)
 	r.keeper.stopHooks(ctx, r.report)
-	if r.report == nil || r.suite.Program == plan.Package || r.suite.Program == plan.CRI {
+	if r.report == nil || !r.suite.Program.IsKubernetes() {
 		return err
 	}
 	if err := timings.Update(timingsDir(r.runner), r.version, r.report); err != nil {
@@ -149,18 +151,22 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 // diagnostics.
 func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error {
 	part.Cluster, part.Clusters = t.name, []report.Cluster{t.facts}
-	if r.suite.Program == plan.CRI {
-		return nil // the API server is not running
+	switch r.suite.Program {
+	case plan.CRI:
+		part.Program = inNode(part.Program, t)
+		return nil // there is no API server
+	case plan.Node: // its specs stop the kubelet, so the cluster is not monitored
+		part.Program = inNode(part.Program, t)
+	default:
+		r.attachCluster(ctx, part, t)
 	}
-	watchShard(r.runner, r.suite, r.display, part, t)
-	part.Env = slices.Concat(part.Env, t.env, r.suite.Handover(t.kubeconfig, t.facts))
 	if r.usesFramework() {
-		r.attachFramework(ctx, part, t)
+		r.attachFramework(part, t)
 	}
 
 	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Again: func(spec string) []string { return rerunCommand(r.opt, spec) }}
 	if t.exec != nil {
-		collect.AddNodes = r.runner.Clusters.AddNodes
+		collect.AddNodes = r.addNodes
 	}
 	collector, err := evidence.New(collect)
 	if err != nil {
@@ -170,13 +176,33 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 	return r.keeper.keepOnFailure(ctx, part)
 }
 
-// attachFramework adds what only specs on the Kubernetes e2e framework need.
-func (r *run) attachFramework(ctx context.Context, part *runner.Options, t *target) {
+// addNodes adds a cluster's nodes to the evidence of a spec.
+func (r *run) addNodes(ctx context.Context, export *logdump.Options) error {
+	err := r.runner.Clusters.AddNodes(ctx, export)
+	if r.suite.Program == plan.Node {
+		for i := range export.Machines {
+			export.Machines[i].KubeletLog = innode.KubeletLog
+		}
+	}
+	return err
+}
+
+// attachCluster monitors a cluster, and describes it to a test binary that runs on the host.
+func (r *run) attachCluster(ctx context.Context, part *runner.Options, t *target) {
+	watchShard(r.runner, r.suite, r.display, part, t)
+	part.Env = slices.Concat(part.Env, t.env, r.suite.Handover(t.kubeconfig, t.facts))
+	if !r.usesFramework() {
+		return
+	}
 	described, err := clusterArgs(ctx, t.client)
 	if err != nil {
 		r.runner.Reporter.Note("warning: %v; if it is not cluster.local, add: -- --dns-domain=DOMAIN", err)
 	}
 	part.Args = slices.Concat(part.Args, described, []string{"--kubeconfig=" + t.kubeconfig})
+}
+
+// attachFramework adds what only specs on the Kubernetes e2e framework need.
+func (r *run) attachFramework(part *runner.Options, t *target) {
 	if !r.opt.KeepNamespaces {
 		part.CleanUp = func(ctx context.Context, e event.Event) error {
 			return deleteSpecNamespaces(ctx, t.client.CoreV1().Namespaces(), e.Namespaces)

@@ -29,6 +29,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
 	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/e2e/innode"
 	"github.com/kluster-project/kluster/internal/e2e/pullwatch"
 	"github.com/kluster-project/kluster/internal/kube/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -45,6 +46,9 @@ type target struct {
 	facts      report.Cluster // set by the preflight checks
 	// pulls is set once specs on the Kubernetes e2e framework run.
 	pulls *pullwatch.Watcher
+	// node is set for a suite that runs in a node, and args are then its flags for that node.
+	node *innode.Node
+	args []string
 	// remove deletes a temporary cluster, unless it has been called before.
 	remove func(status.Reporter)
 	// exec runs a command in a node. It is nil for external clusters.

@@ -22,7 +22,7 @@ import (
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
-// TestBinary chooses the e2e.test of a run. At most one field is set, and paths are absolute.
+// TestBinary chooses the e2e.test or e2e_node.test of a run. At most one field is set, and paths are absolute.
 type TestBinary struct {
 	File     string
 	Checkout string // a Kubernetes source directory
@@ -51,13 +51,7 @@ func (r *run) useFile(ctx context.Context, b *binary, tmp string) (string, error
 		return "", usageError(fmt.Errorf("--test-binary %s does not accept the flags of the Kubernetes e2e framework: %w", file, err),
 			"pass an e2e.test for this host's platform; to run other Ginkgo specs, pass their directory: kluster e2e run DIR")
 	}
-	if ginkgo, err := exec.LookPath(filepath.Join(filepath.Dir(file), partGinkgo)); err == nil {
-		b.Ginkgo = ginkgo
-	}
-	digest, err := nodeimage.DigestFile(file)
-	if err != nil {
-		return "", fmt.Errorf("--test-binary: %w", err)
-	}
+	b.Ginkgo = cmp.Or(ginkgoBeside(file), b.Ginkgo)
 
 	// Only Kubernetes' own binary has these two flags.
 	list, _ := b.ask(ctx, "--list-conformance-tests")
@@ -67,15 +61,37 @@ func (r *run) useFile(ctx context.Context, b *binary, tmp string) (string, error
 		version = ""
 	}
 
-	r.parts = slices.DeleteFunc(r.parts, func(p report.Part) bool { return p.Name == build.PartTests || p.Name == build.PartSpecs })
-	r.recordParts(report.Part{Name: build.PartTests, Version: version, Digest: digest, StandIn: "the file " + file})
-	return version, nil
+	return version, r.recordFile(build.PartTests, version)
+}
+
+// ginkgoBeside returns the Ginkgo CLI in a file's directory, or "".
+func ginkgoBeside(file string) string {
+	ginkgo, _ := exec.LookPath(filepath.Join(filepath.Dir(file), partGinkgo))
+	return ginkgo
+}
+
+// recordFile puts the user's file into the report, in place of the named test binary.
+func (r *run) recordFile(name, version string) error {
+	file := r.opt.TestBinary.File
+	digest, err := nodeimage.DigestFile(file)
+	if err != nil {
+		return fmt.Errorf("--test-binary: %w", err)
+	}
+	r.parts = slices.DeleteFunc(r.parts, func(p report.Part) bool { return p.Name == name || p.Name == build.PartSpecs })
+	r.recordParts(report.Part{Name: name, Version: version, Digest: digest, StandIn: "the file " + file})
+	return nil
 }
 
 // ask starts the binary with a flag that makes it print something and exit. If the binary ignores the
 // flag, it only does a dry run.
 func (b binary) ask(ctx context.Context, flag string, args ...string) (string, error) {
 	args = slices.Concat([]string{"--ginkgo.dry-run", flag}, b.Args, args)
+	if b.Remote != nil {
+		var out strings.Builder
+		err := b.Remote.Run(ctx, append([]string{b.Path}, args...), &out)
+		return strings.TrimSpace(out.String()), err
+	}
+
 	cmd := host.InProcessGroup(exec.CommandContext(ctx, b.Path, args...))
 	cmd.Dir = b.WorkDir
 	cmd.Env = append(os.Environ(), b.Env...)
@@ -134,12 +150,12 @@ func (r *run) kubectl(ctx context.Context) (string, error) {
 
 // usesFramework reports whether the run's specs are built on the Kubernetes e2e framework.
 func (r *run) usesFramework() bool {
-	return r.suite.Program == plan.Stock || slices.ContainsFunc(r.binaries, func(b binary) bool { return b.onFramework })
+	return r.suite.Program.IsKubernetes() || slices.ContainsFunc(r.binaries, func(b binary) bool { return b.onFramework })
 }
 
 // noteCheckout says so if a cluster was built from a checkout, but the specs are those of a release.
 func (r *run) noteCheckout(ctx context.Context, _ status.Step) error {
-	if r.suite.Program != plan.Stock || r.opt.TestBinary.isModified() || r.clusters[0].exec == nil {
+	if !r.suite.Program.IsKubernetes() || r.opt.TestBinary.isModified() || r.clusters[0].exec == nil {
 		return nil
 	}
 	source, err := r.runner.Clusters.Checkout(ctx, r.clusters[0].name)

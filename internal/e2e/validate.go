@@ -20,10 +20,13 @@ func (r *run) validate(context.Context, status.Step) error {
 	if r.suite.Program == plan.Package && r.opt.Source != "" {
 		return usageError(errors.New("--source: applies only to Kubernetes test binaries, not to Go packages"), "remove --source")
 	}
-	if r.suite.Program != plan.Stock && r.opt.TestBinary.String() != "" {
+	if !r.suite.Program.IsKubernetes() && r.opt.TestBinary.String() != "" {
 		return usageError(fmt.Errorf("--test-binary: suite %s does not use e2e.test", r.suite.Name), "remove --test-binary, or use --suite all")
 	}
-	if r.suite.OneNode && (len(r.opt.Create) != 1 || len(r.opt.Create[0].Nodes) != 1) {
+	if err := r.validateNodeSuite(); err != nil {
+		return err
+	}
+	if r.suite.OneNode && (len(r.opt.Create) == 0 || len(r.opt.Create[0].Nodes) != 1) {
 		return usageError(fmt.Errorf("suite %s requires a dedicated single-node cluster", r.suite.Name), "use --create without --workers and --control-planes")
 	}
 	for _, cfg := range r.opt.Create {
@@ -35,12 +38,27 @@ func (r *run) validate(context.Context, status.Step) error {
 	return nil
 }
 
+// validateNodeSuite rejects the settings that would not reach a suite with its own Kubernetes.
+func (r *run) validateNodeSuite() error {
+	if r.suite.Program != plan.Node {
+		return nil
+	}
+	if r.opt.KeepFailed {
+		return usageError(fmt.Errorf("--keep-failed: suite %s replaces the cluster that a snapshot would save", r.suite.Name), "remove --keep-failed")
+	}
+	if variable := redirection(nil); variable != "" {
+		return usageError(fmt.Errorf("%s does not reach suite %s, which runs in a node", variable, r.suite.Name),
+			"unset it, and add registry mirrors to the cluster's --config")
+	}
+	return nil
+}
+
 // firstSupported is the first Kubernetes version whose e2e.test uses Ginkgo 2.
 const firstSupported = "v1.25"
 
 // checkVersion rejects a version whose e2e.test kluster cannot run, before it is built.
 func (r *run) checkVersion(context.Context, status.Step) error {
-	if r.suite.Program != plan.Stock || semver.Compare(semver.MajorMinor(r.specsVersion()), firstSupported) >= 0 {
+	if !r.suite.Program.IsKubernetes() || semver.Compare(semver.MajorMinor(r.specsVersion()), firstSupported) >= 0 {
 		return nil
 	}
 	err := fmt.Errorf("cannot run suite %s on Kubernetes %s: its e2e.test uses Ginkgo 1, "+

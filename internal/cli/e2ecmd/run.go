@@ -256,9 +256,9 @@ func (o *e2eRunOptions) applySuiteCluster(cmd *cobra.Command) error {
 	switch {
 	case err != nil || suite.Cluster == nil:
 		return nil //nolint:nilerr // reported later
-	case suite.OneNode && (o.Cluster != "" || o.Kubeconfig != "" || o.clusters > 1):
-		return command.UsageError(cmd, "suite %s runs on a dedicated node: remove --cluster, --kubeconfig and --clusters", suite.Name)
-	case o.Kubeconfig != "" || o.clusters > 1:
+	case suite.OneNode && (o.Cluster != "" || o.Kubeconfig != ""):
+		return command.UsageError(cmd, "suite %s runs on a dedicated node: remove --cluster and --kubeconfig", suite.Name)
+	case !suite.OneNode && (o.Kubeconfig != "" || o.clusters > 1):
 		return command.UsageError(cmd, "suite %s requires a single kluster cluster: remove --kubeconfig and --clusters", suite.Name)
 	case o.Cluster != "":
 		return nil
@@ -416,7 +416,7 @@ func e2eRunner(a *app, clusters e2e.Clusters) (*e2e.Runner, error) {
 	if err != nil {
 		return nil, fmt.Errorf("finding the kluster binary: %w", err)
 	}
-	return &e2e.Runner{Clusters: clusters, Reporter: a.Reporter(), CacheDir: cache, Binary: self, Provider: a.Target.Provider}, nil
+	return &e2e.Runner{Clusters: clusters, Reporter: a.Reporter(), CacheDir: cache, Binary: self}, nil
 }
 
 // resolveDir makes the report directory absolute. The default is kluster-KIND-SUITE-TIME.

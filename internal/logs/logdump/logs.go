@@ -43,6 +43,8 @@ type Machine struct {
 	// Runtime is the node's container runtime. It is nil for a machine without systemd or
 	// containers, such as the load balancer.
 	Runtime *cri.Runtime
+	// KubeletLog, if set, is the log file of a kubelet that a test has started in place of the node's own.
+	KubeletLog string
 	// Config lists additional configuration files to export.
 	Config []string
 }

@@ -49,17 +49,25 @@ type source struct {
 // ($1) in the cgroup name. The rest of the kernel log belongs to the host and must not be exported.
 const kernelScript = `dmesg --time-format=iso 2>/dev/null | grep oom-kill: | grep -F "$1" | tail -n 1000; true`
 
+// klogSince is an awk script that prints a Kubernetes log from the first entry at or after the time in "since".
+const klogSince = `/^[IWEF][0-9][0-9][0-9][0-9] / && substr($0, 2, 13) >= since { found = 1 } found`
+
 // sources returns the files to export from a running node. The most useful files come first,
 // because later files are dropped once the size limit is reached.
 func (n *nodeExport) sources() []source {
 	runtime := n.Runtime
 	began := slices.MaxFunc([]time.Time{n.since, n.history.Began}, time.Time.Compare)
 	units := func(names ...string) []string { return journal.Query{Units: names, Since: n.since}.Args() }
-	states := append([]string{"systemctl", "show", "--property=" + unitProperties, cri.KubeletUnit}, runtime.Units...) // units that must be running
+	states := append([]string{"systemctl", "show", "--property=" + unitProperties}, runtime.Units...) // units that must be running
+	kubelet := []string{"awk", "-v", "since=" + n.since.UTC().Format("0102 15:04:05"), klogSince, n.KubeletLog}
+	if n.KubeletLog == "" {
+		states = slices.Insert(states, 3, cri.KubeletUnit)
+		kubelet = units(cri.KubeletUnit)
+	}
 	return []source{
 		{loadFile, []string{"sh", "-c", "nproc --all; cat /proc/loadavg"}, maxFileSize, (*nodeExport).readLoad},
 		{statesFile, states, maxFileSize, (*nodeExport).readStates},
-		{kubeletFile, units(cri.KubeletUnit), maxJournalSize, (*nodeExport).readKubelet},
+		{kubeletFile, kubelet, maxJournalSize, (*nodeExport).readKubelet},
 		{runtimeFile, units(runtime.LogUnits...), maxJournalSize, (*nodeExport).readRuntime},
 		{kernelFile, []string{"sh", "-c", kernelScript, "sh", n.ID}, maxFileSize, (*nodeExport).readKernel},
 		{disksFile, []string{"df", "-P", "-k"}, maxFileSize, (*nodeExport).readDisks},

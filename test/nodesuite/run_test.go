@@ -1,0 +1,91 @@
+package nodesuite_test
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/test/internal/harness"
+)
+
+// serialSpecs selects over twenty specs, most of which restart the kubelet, and one that is left out.
+const serialSpecs = `Kubelet Pods API|Kubelet Endpoints|OSArchLabelReconciliation|Unknown Pods|PodPidsLimit|SeccompDefault|` +
+	`StaticPod when|Pods status phase|certificate reload|OOMKiller.* (init container|single process)|InodeEviction`
+
+// hostState returns the host's mounts, its cgroups and the sysctls that a kubelet or a spec may set.
+func hostState() []string {
+	GinkgoHelper()
+	mounts, err := os.ReadFile("/proc/self/mounts")
+	Expect(err).NotTo(HaveOccurred())
+	state := strings.Split(string(mounts), "\n")
+
+	Expect(filepath.WalkDir("/sys/fs/cgroup", func(path string, entry fs.DirEntry, err error) error {
+		isEngines := filepath.Base(path) == "docker" // the container engine creates it for its first container
+		if err == nil && entry.IsDir() && !isEngines {
+			state = append(state, path)
+		}
+		return err
+	})).To(Succeed())
+
+	for _, pattern := range []string{"vm/*", "kernel/panic*", "kernel/pid_max", "kernel/keys/*", "fs/inotify/*", "fs/*-max", "net/*/*_max"} {
+		files, _ := filepath.Glob("/proc/sys/" + pattern) // the patterns are valid
+		for _, file := range files {
+			value, _ := os.ReadFile(file) // some can only be written
+			state = append(state, file+"="+string(value))
+		}
+	}
+	return state
+}
+
+var _ = Describe("The node suite", harness.Long, func() {
+	It("runs Serial specs on several nodes, and leaves the host as it was", Serial, func(ctx SpecContext) {
+		before := hostState()
+
+		got := newJob().pass(ctx, "--suite", "node", "--label-filter", "Serial", "--focus", serialSpecs)
+
+		Expect(got.Summarize().Passed).To(BeNumerically(">=", 20))
+		Expect(len(got.Clusters)).To(BeNumerically(">", 1))
+		Expect(got.Specs).To(ContainElement(And(HaveField("Name", ContainSubstring("InodeEviction")), HaveField("LeftOut", ContainSubstring("disk")))))
+		Expect(hostState()).To(Equal(before))
+	}, limit)
+
+	It("resumes after Ctrl-C and after kill -9, and leaves nothing behind", func(ctx SpecContext) {
+		j := newJob()
+		passed := func() int {
+			events, _ := os.ReadFile(filepath.Join(j.dir, "events.jsonl")) // it may not exist yet
+			return strings.Count(string(events), `"state":"passed"`)
+		}
+		stop := func(signal syscall.Signal, flags ...string) int {
+			before := passed()
+			process, err := j.Start(ctx, nil, j.args("run", flags...)...)
+			Expect(err).NotTo(HaveOccurred())
+			Eventually(ctx, passed).WithPolling(100 * time.Millisecond).Should(BeNumerically(">", before))
+			Expect(process.Signal(signal)).To(Succeed())
+			return process.Wait().Code
+		}
+		leftovers := func() ([]string, error) { return harness.SpecEngine(ctx).Leftovers(ctx, j.name) }
+
+		Expect(stop(syscall.SIGINT, "--suite", "node", "--procs", "2", "--focus", `EmptyDir volumes should support \(root`)).To(Equal(130))
+		Expect(load(j.dir).Summarize().Failed).To(BeZero())
+		Expect(leftovers()).To(BeEmpty())
+		Expect(stop(syscall.SIGKILL, "--resume")).To(Equal(-1))
+		Expect(leftovers()).NotTo(BeEmpty())
+
+		Expect(j.pass(ctx, "--resume").Specs).To(And(HaveLen(6), HaveEach(HaveField("State", report.Passed))))
+		Expect(leftovers()).To(BeEmpty())
+	}, limit)
+})
+
+var _ = Describe("critest", harness.Long, func() {
+	It("runs in the same kind of node", func(ctx SpecContext) {
+		got := newJob().pass(ctx, "--suite", "cri", "--focus", "basic operations on PodSandbox")
+		Expect(got.Summarize().Passed).To(BeNumerically(">=", 3))
+	}, limit)
+})
