@@ -58,7 +58,7 @@ const e2eRunLong = `Run a Kubernetes e2e suite, or the Ginkgo specs of the Go pa
 report.html, report.json, junit.xml and a directory of diagnostics for each failed spec.
 
 Suites: smoke, conformance, node-conformance, pull-request, all, networkpolicy, sig-*, csi, cri,
-upgrade, kluster. Filters narrow a suite; with --suite all, they select from every spec.
+node, upgrade, kluster. Filters narrow a suite; with all and node, they select from every spec.
 
 The test binary has the cluster's Kubernetes version, unless --test-binary names another version, a
 file or a Kubernetes checkout. kluster loads the conformance images and some others into its
