@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -116,7 +117,8 @@ func (r *run) dropSpecsOfStandIns(context.Context, status.Step) error {
 	}
 	for _, need := range plan.Load().NeedUpstream {
 		isStandIn := func(p report.Part) bool { return strings.HasPrefix(p.Name, need.Image) && p.StandIn != "" }
-		if slices.ContainsFunc(r.parts, isStandIn) {
+		isPlanned := slices.ContainsFunc(r.binaries[0].plan.Names(), regexp.MustCompile(need.Match).MatchString)
+		if isPlanned && slices.ContainsFunc(r.parts, isStandIn) {
 			r.suite.LeftOut = append(r.suite.LeftOut, need.LeftOut)
 			r.filter.Skip = append(r.filter.Skip, need.Match)
 			r.dropExcluded(&r.binaries[0])
