@@ -1,5 +1,6 @@
-# The settings that the node suite's specs assume, on top of the node's own. They are those of upstream's
-# test/e2e_node/jenkins/default-kubelet-config.yaml, except for eviction: the disk and the memory are the host's.
+# The settings that the node suite's specs assume, on top of the node's own. They follow Kubernetes'
+# test/e2e_node/jenkins/default-kubelet-config.yaml, without its eviction thresholds, because the node
+# shares the disk and the memory with the host.
 cgroupRoot: /
 podCIDR: 10.100.0.0/24
 volumeStatsAggPeriod: 10s

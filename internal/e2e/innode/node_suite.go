@@ -43,7 +43,7 @@ ln -s /usr/bin/kubelet ` + Dir + `/kubelet
 printf '#!/bin/sh\nexec "$@"\n' > /usr/local/bin/sudo
 chmod 755 /usr/local/bin/sudo
 if [ -d ` + nodespec.KubeletDropIns + ` ]; then cp -RT ` + nodespec.KubeletDropIns + ` ` + Dir + `/kubelet.conf.d; fi
-for tables in iptables ip6tables; do
+for tables in iptables $([ ! -e /proc/net/if_inet6 ] || echo ip6tables); do
   for port in 10250 10255; do $tables -w -I INPUT -i eth0 -p tcp --dport $port -j DROP; done
 done
 `
