@@ -570,7 +570,7 @@ images:
   # Debian's busybox lacks nmeter, which the node suite's lifecycle specs use as a clock.
   - path: /bin/nmeter
     mode: 0o755
-    text: |
+    text: &nmeter |
       #!/bin/bash-static
       if [ "$*" != '-d0 %3t' ]; then
         echo "nmeter: this stand-in supports only: -d0 %3t" >&2
@@ -615,6 +615,7 @@ images:
       /bin/xargs, /bin/xxd, /bin/xz, /bin/xzcat, /bin/yes, /bin/zcat]
   cmd: [sh]
   conformance: also
+  pulledSince: v1.37 # by the node suite
   standIn: Debian 13's busybox-static with a link for every applet; sh runs bash if the environment has variable names that Debian's ash would drop; nmeter only prints the time
 - ref: registry.k8s.io/e2e-test-images/agnhost:{agnhost}
   root: tools
@@ -625,6 +626,7 @@ images:
   - {component: agnhost, path: /agnhost}
   - {graph: kubernetes, file: test/images/agnhost/porter/localhost.crt, path: /localhost.crt}
   - {graph: kubernetes, file: test/images/agnhost/porter/localhost.key, path: /localhost.key}
+  - {path: /usr/local/bin/nmeter, mode: 0o755, text: *nmeter}
   dirs: [/uploads, /home/user-defined-in-image]
   append:
   - {path: etc/passwd, text: "user-defined-in-image:x:1000:1000::/home/user-defined-in-image:/bin/sh\n"}
@@ -635,6 +637,7 @@ images:
   - {root: busybox, from: usr/bin/busybox, path: /usr/local/bin/busybox} # Debian 12's crashes on "wget -T"
   links:
   - {target: ash, paths: [/usr/bin/sh]}
+  - {target: bash, paths: [/usr/bin/bash-static]} # for nmeter
   - {target: agnhost, paths: [/agnhost-2]}
   - target: busybox
     paths: [/usr/local/bin/arp, /usr/local/bin/arping, /usr/local/bin/hexdump, /usr/local/bin/ifconfig, /usr/local/bin/killall,
