@@ -144,6 +144,18 @@ needUpstream:
   image: "registry.k8s.io/e2e-test-images/agnhost:"
   reason: it runs the CoreDNS inside upstream's agnhost image, which would add 75 MB to the stand-in
 
+# Specs of the node suite that cannot pass on every host. They are left out if the probe fails in the node.
+needHost:
+- match: Summary API when querying /stats/summary should report resource usage
+  probe: "! grep -q ':cpuacct:' /proc/self/cgroup"
+  reason: the host mounts cgroup v1's cpuacct apart from cpu, so systemd does not count the runtime's CPU time
+- match: ContainerMetrics .*should report container metrics
+  probe: test ! -d /sys/fs/cgroup/blkio || grep -q '^[0-9]' /sys/fs/cgroup/blkio/blkio.throttle.io_serviced_recursive
+  reason: the host's kernel counts no block I/O in cgroup v1
+- match: PrivilegedPod .*should enable privileged commands
+  probe: unshare --net ip link add probe type dummy
+  reason: the host's kernel lacks the dummy network driver
+
 # Kubernetes specs that start controllers with an image that kluster does not have. They would wait for
 # many minutes, so a node pulls the image beforehand. If that fails, they are reported as not run.
 needPull:

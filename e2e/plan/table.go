@@ -95,6 +95,12 @@ type ImageNeed struct {
 	Image   string `yaml:"image"` // a reference, or the start of one
 }
 
+// HostNeed describes specs that are left out if the host's kernel lacks a feature.
+type HostNeed struct {
+	LeftOut `yaml:",inline"`
+	Probe   string `yaml:"probe"` // a shell command that succeeds in a node whose host has the feature
+}
+
 // PullNeed describes specs that cannot run unless the nodes can pull an image.
 type PullNeed struct {
 	Image string `yaml:"image"` // without registry or tag
@@ -108,6 +114,8 @@ type Table struct {
 	Heavy []string `yaml:"heavy"`
 	// NeedUpstream lists the Kubernetes specs that cannot pass with the stand-in for an image.
 	NeedUpstream []ImageNeed `yaml:"needUpstream"`
+	// NeedHost lists the specs of the node suite that cannot pass on every host.
+	NeedHost []HostNeed `yaml:"needHost"`
 	// NeedPull lists the Kubernetes specs whose images are pulled before they start.
 	NeedPull []PullNeed `yaml:"needPull"`
 	// RefusedImages holds regular expressions for the images whose pulls are meant to fail.

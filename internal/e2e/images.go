@@ -117,14 +117,21 @@ func (r *run) dropSpecsOfStandIns(context.Context, status.Step) error {
 	}
 	for _, need := range plan.Load().NeedUpstream {
 		isStandIn := func(p report.Part) bool { return strings.HasPrefix(p.Name, need.Image) && p.StandIn != "" }
-		isPlanned := slices.ContainsFunc(r.binaries[0].plan.Names(), regexp.MustCompile(need.Match).MatchString)
-		if isPlanned && slices.ContainsFunc(r.parts, isStandIn) {
-			r.suite.LeftOut = append(r.suite.LeftOut, need.LeftOut)
-			r.filter.Skip = append(r.filter.Skip, need.Match)
-			r.dropExcluded(&r.binaries[0])
+		if r.isPlanned(need.LeftOut) && slices.ContainsFunc(r.parts, isStandIn) {
+			r.leaveOut(need.LeftOut)
 		}
 	}
 	return nil
+}
+
+func (r *run) isPlanned(specs plan.LeftOut) bool {
+	return slices.ContainsFunc(r.binaries[0].plan.Names(), regexp.MustCompile(specs.Match).MatchString)
+}
+
+func (r *run) leaveOut(specs plan.LeftOut) {
+	r.suite.LeftOut = append(r.suite.LeftOut, specs)
+	r.filter.Skip = append(r.filter.Skip, specs.Match)
+	r.dropExcluded(&r.binaries[0])
 }
 
 // placedPart returns the report entry for an image in a kluster cluster. It checks the digest,

@@ -102,6 +102,26 @@ func inNode(p runner.Program, t *target) runner.Program {
 	return p
 }
 
+// dropSpecsOfHost leaves out the specs of the node suite that cannot pass with the host's kernel.
+func (r *run) dropSpecsOfHost(ctx context.Context, _ status.Step) error {
+	if r.record != nil || r.suite.Program != plan.Node {
+		return nil
+	}
+	for _, need := range plan.Load().NeedHost {
+		if !r.isPlanned(need.LeftOut) {
+			continue
+		}
+		has, err := r.clusters[0].node.Probe(ctx, need.Probe)
+		if err != nil {
+			return err
+		}
+		if !has {
+			r.leaveOut(need.LeftOut)
+		}
+	}
+	return nil
+}
+
 // prepareNodes turns each cluster into a machine for a suite that runs in a node.
 func (r *run) prepareNodes(ctx context.Context, _ status.Step) (err error) {
 	if !r.suite.Program.RunsInNode() {

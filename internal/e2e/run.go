@@ -93,6 +93,7 @@ var (
 		{"", (*run).listImages},
 		{"Loading test images", (*run).loadImages},
 		{"", (*run).dropSpecsOfStandIns},
+		{"", (*run).dropSpecsOfHost},
 		{"", (*run).finishIfEmpty},
 		{"Checking nodes and images", (*run).preflight},
 		{"", (*run).tryPulls},

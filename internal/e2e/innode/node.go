@@ -38,6 +38,12 @@ func (n *Node) script(ctx context.Context, doing, script string, stdin io.Reader
 	return stdout.Bytes(), nil
 }
 
+// Probe reports whether a shell command succeeds.
+func (n *Node) Probe(ctx context.Context, command string) (bool, error) {
+	out, err := n.script(ctx, "checking the kernel's features", "if "+command+"; then echo yes; fi", nil)
+	return string(out) == "yes\n", err
+}
+
 // Path returns the path of a test binary in the node.
 func Path(name string) string { return path.Join(Dir, name) }
 

@@ -37,7 +37,7 @@ const (
 var kubeletSettings []byte
 
 // setUp gives the suite what it expects of a machine. Its kubelet accepts anonymous requests, so only
-// the node itself may reach that.
+// the node itself may reach that. The Summary API spec assumes that a machine has received a megabyte.
 const setUp = `
 ln -s /usr/bin/kubelet ` + Dir + `/kubelet
 printf '#!/bin/sh\nexec "$@"\n' > /usr/local/bin/sudo
@@ -46,6 +46,7 @@ if [ -d ` + nodespec.KubeletDropIns + ` ]; then cp -RT ` + nodespec.KubeletDropI
 for tables in iptables $([ ! -e /proc/net/if_inet6 ] || echo ip6tables); do
   for port in 10250 10255; do $tables -w -I INPUT -i eth0 -p tcp --dport $port -j DROP; done
 done
+ping -q -f -w 5 -c 1000 -s 1400 "$(ip route show default | cut -d ' ' -f 3)" || true
 `
 
 // stopServices ends what a run of the suite has left running for the evidence of its last specs.
