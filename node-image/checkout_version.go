@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 )
 
-// describe derives the checkout's version from git tags, as the Kubernetes build does. The version
-// stays empty if no version tag is reachable from HEAD.
+// describe derives the checkout's version from git tags, as the Kubernetes build does. A shallow clone
+// has none, so it gets the minor version that its source declares. Otherwise, the version stays empty.
 func (c *checkout) describe(ctx context.Context) error {
 	var out strings.Builder
 	err := git(ctx, c.Dir, &out, "describe", "--tags", "--match=v*", "--abbrev=14", "HEAD")
@@ -21,6 +24,13 @@ func (c *checkout) describe(ctx context.Context) error {
 	}
 	if err == nil {
 		c.version = DescribedVersion(strings.TrimSpace(out.String()), c.changed)
+	}
+	if c.version != "" {
+		return nil
+	}
+
+	if minor := kubeversion.DeclaredIn(filepath.Join(c.Dir, "staging/src", kubeversion.Package)); minor != "" {
+		c.version = minor + ".0+" + c.commit[:14]
 	}
 	return nil
 }
@@ -55,7 +65,8 @@ func DescribedVersion(text string, changed bool) string {
 // version. If the checkout is newer than every row, it returns the newest row.
 func (c *Catalog) entryFor(tree *checkout) (KubernetesVersion, error) {
 	if tree.version == "" {
-		return c.Kubernetes[0], nil
+		return KubernetesVersion{}, &SpecError{"source", fmt.Sprintf("cannot determine the Kubernetes version of %s, which has no version tags; "+
+			"fetch them (git fetch --tags, with --unshallow in a shallow clone), or specify --kubernetes-version", tree.Dir)}
 	}
 	want := semver.MajorMinor(tree.version)
 	for _, k := range c.Kubernetes {

@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -25,7 +26,7 @@ import (
 type Build struct {
 	// Arch is the nodes' architecture.
 	Arch string
-	// Kubernetes is the version to embed in Kubernetes binaries if the checkout has no version tag.
+	// Kubernetes is the cluster's version.
 	Kubernetes string
 	// Race enables the race detector. Debug disables optimizations and inlining.
 	Race, Debug bool
@@ -84,7 +85,7 @@ func (b Build) stamp(ctx context.Context, graph nodeimage.Graph, dir string) (fl
 	described, dirty := strings.CutSuffix(strings.TrimSpace(string(out)), "-dirty")
 	version := nodeimage.DescribedVersion(described, dirty)
 	if version == "" && graph.Staging && b.Kubernetes != "" {
-		version = b.Kubernetes + "+local" // kubeadm and the e2e suite reject v0.0.0
+		version = b.untaggedVersion(ctx, graph, dir) + "+local" // kubeadm and the e2e suite reject v0.0.0
 	}
 	if version == "" {
 		return nil
@@ -97,6 +98,20 @@ func (b Build) stamp(ctx context.Context, graph nodeimage.Graph, dir string) (fl
 		}
 	}
 	return flags
+}
+
+// untaggedVersion returns the version for Kubernetes source that has no version tags. It is the cluster's,
+// unless the source declares another minor version.
+func (b Build) untaggedVersion(ctx context.Context, graph nodeimage.Graph, dir string) string {
+	found, err := b.goCommand(ctx, dir, graph, "list", "-find", "-f", "{{.Dir}}", kubeversion.Package)
+	if err != nil { // without that package, nothing reads the version
+		return b.Kubernetes
+	}
+	minor := kubeversion.DeclaredIn(strings.TrimSpace(string(found)))
+	if minor == "" || minor == semver.MajorMinor(b.Kubernetes) {
+		return b.Kubernetes
+	}
+	return minor + ".0"
 }
 
 // goError is a failure that the go command reported.

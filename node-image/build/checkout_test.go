@@ -110,6 +110,18 @@ func TestCheckoutVersion(t *testing.T) {
 	check("v1.35.9-1+"+second[:14], "checkout "+second, "clean")
 }
 
+func TestCheckoutWithoutTags(t *testing.T) {
+	m := newMachine(t)
+	spec := m.checkoutSpec("")
+	m.write("tree/staging/src/k8s.io/component-base/version/base.go", "const (\n\tDefaultKubeBinaryVersion = \"1.34\"\n)\n")
+	commit := m.commit()
+
+	r := m.resolve(spec)
+	if got, want := []string{r.Kubernetes, r.Program("kubelet").Version}, []string{"v1.34.4", "v1.34.0+" + commit[:14]}; !slices.Equal(got, want) {
+		t.Errorf("got the versions %v for the image and the kubelet, want %v", got, want)
+	}
+}
+
 func TestCheckoutPicksTheTableEntry(t *testing.T) {
 	for name, c := range map[string]struct{ tag, ask, want, says string }{
 		"its own minor version":     {"v1.34.99", "", "v1.34.4", ""},
@@ -118,7 +130,8 @@ func TestCheckoutPicksTheTableEntry(t *testing.T) {
 		"older than all":            {"v1.2.3", "", "", "the checkout is Kubernetes v1.2"},
 		"asked for another":         {"v1.34.99", "v1.33.13", "v1.33.13", ""},
 		"asked for what is unknown": {"v1.34.99", "v9.9.9", "", "unsupported Kubernetes version"},
-		"no tag":                    {"", "", "v1.37.3", ""},
+		"no tag":                    {"", "", "", "git fetch --tags"},
+		"no tag, and a version":     {"", "v1.37.3", "v1.37.3", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine(t)
