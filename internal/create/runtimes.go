@@ -56,15 +56,16 @@ func noteIgnoredPatches(b *provision.Imaged, config cri.Patchable) {
 	}
 }
 
-// warnOfUnusedSettings asks only the nodes that have the user's settings for containerd.
+// warnOfUnusedSettings asks only the nodes that have the user's settings for containerd or CRI-O.
 func warnOfUnusedSettings(ctx context.Context, b *provision.Batch) {
 	isConfig := func(m clusterconfig.Mount) bool {
-		return innode.Within(m.ContainerPath, path.Dir(cri.ContainerdConfig.File))
+		return innode.Within(m.ContainerPath, path.Dir(cri.ContainerdConfig.File)) || innode.Within(m.ContainerPath, path.Dir(cri.CRIOConfig.File))
 	}
 
 	var nodes []provider.Node
 	for _, n := range b.Cfg.Nodes {
-		isPatched := cri.ContainerdConfig.IsPatched(b.Cfg.WithRuntimePatches(nodespec.Node{}, n))
+		patches := b.Cfg.WithRuntimePatches(nodespec.Node{}, n)
+		isPatched := cri.ContainerdConfig.IsPatched(patches) || cri.CRIOConfig.IsPatched(patches)
 		if isPatched || slices.ContainsFunc(n.Mounts, isConfig) {
 			nodes = append(nodes, b.Nodes[n.Name])
 		}

@@ -35,6 +35,8 @@ type UnusedSetting struct {
 	Keys   []string `json:"keys"`
 	// Override says why kluster overrides the keys. It is empty if the runtime ignores them.
 	Override string `json:"override,omitempty"`
+	// IgnoredBy names the runtime that ignores the keys, unless that is containerd.
+	IgnoredBy string `json:"ignoredBy,omitempty"`
 }
 
 // Image describes an image in a node.

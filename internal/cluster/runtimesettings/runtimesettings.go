@@ -2,6 +2,7 @@
 package runtimesettings
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -46,7 +47,7 @@ func ReportUnused(ctx context.Context, env *cluster.Env, nodes []provider.Node) 
 
 func warningOf(s agentapi.UnusedSetting) string {
 	if s.Override == "" {
-		return "warning: containerd ignores " + Describe(s.Source, s.Keys)
+		return "warning: " + cmp.Or(s.IgnoredBy, "containerd") + " ignores " + Describe(s.Source, s.Keys)
 	}
 	return "warning: kluster overrides " + Describe(s.Source, s.Keys) + ": " + s.Override
 }

@@ -58,13 +58,16 @@ func (n *Node) dumpConfig(ctx context.Context, command string) (containerdconf.D
 	return containerdconf.ParseDump(output)
 }
 
-// unusedSettings returns the user's settings that kluster overrides, and those that containerd ignores.
+// unusedSettings returns the user's settings that kluster overrides, and those that the runtime ignores.
 func (n *Node) unusedSettings(ctx context.Context) ([]agentapi.UnusedSetting, error) {
 	runtime, err := cri.Get(n.Conf.Runtime)
 	if err != nil {
 		return nil, err
 	}
-	_, sources := n.sources(runtime)
+	all, sources := n.sources(runtime)
+	if runtime.Name == cri.CRIO {
+		return n.ignoredByCRIO(ctx, all)
+	}
 	if len(sources) == 0 {
 		return nil, nil
 	}

@@ -1,0 +1,53 @@
+package reset
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pelletier/go-toml/v2"
+
+	"github.com/kluster-project/kluster/internal/base/tomlkeys"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/nodeagent/edits"
+)
+
+// ignoredByCRIO returns the user's keys that the running CRI-O does not have. It drops them without a message.
+func (n *Node) ignoredByCRIO(ctx context.Context, sources []edits.Source) ([]agentapi.UnusedSetting, error) {
+	sources = xslices.Filter(sources, func(s edits.Source) bool {
+		return s.Name == cri.CRIOConfig.Field || strings.HasPrefix(s.Name, cri.CRIOConfig.File) // the file or a drop-in
+	})
+	if len(sources) == 0 {
+		return nil, nil
+	}
+
+	output, err := n.Run(ctx, "crio", "status", "config")
+	if err != nil {
+		return nil, err
+	}
+	var table tomlkeys.Table
+	if err := toml.Unmarshal([]byte(output), &table); err != nil {
+		return nil, fmt.Errorf("parsing the configuration that CRI-O reports: %w", err)
+	}
+	running := tomlkeys.Flatten(table)
+
+	var unused []agentapi.UnusedSetting
+	for _, source := range sources {
+		if setting, found := source.Only(func(s tomlkeys.Setting) bool { return crioLacks(running, s) }); found {
+			unused = append(unused, agentapi.UnusedSetting{Source: setting.Source, Keys: setting.Keys, IgnoredBy: cri.CRIOConfig.Owner})
+		}
+	}
+	return unused, nil
+}
+
+// crioLacks reports whether CRI-O's running configuration has no place for a setting.
+func crioLacks(running []tomlkeys.Setting, s tomlkeys.Setting) bool {
+	// CRI-O omits empty values of runtime handlers from its report.
+	if s.Value == nil || s.IsZero() && s.Key.Within(tomlkeys.Key{"crio", "runtime", "runtimes"}) {
+		return false
+	}
+	return !slices.ContainsFunc(running, func(r tomlkeys.Setting) bool { return r.Key.Within(s.Key) })
+}
