@@ -1,6 +1,7 @@
 package clusterconfig
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -71,7 +72,7 @@ func resolveNodeRuntimes(n *Node, spec v1alpha1.Node, c *Cluster, field string, 
 }
 
 func (o Options) containerRuntime(text, field string, p *problems) (string, cri.Versions) {
-	name := oneOf("container runtime", cri.NameOf(text), o.Runtimes, field, p)
+	name := runtimeName("container runtime", text, o.Runtimes, field, p)
 	if text == cri.NameOf(text) || !slices.Contains(o.Runtimes, name) {
 		return name, nil
 	}
@@ -81,13 +82,24 @@ func (o Options) containerRuntime(text, field string, p *problems) (string, cri.
 }
 
 func (o Options) ociRuntime(text, field string, p *problems) (string, cri.Versions) {
-	name := oneOf("OCI runtime", cri.NameOf(text), o.OCIRuntimes, field, p)
+	name := runtimeName("OCI runtime", text, o.OCIRuntimes, field, p)
 	if text == cri.NameOf(text) || !slices.Contains(o.OCIRuntimes, name) {
 		return name, nil
 	}
 	_, versions, err := cri.ParseOCI(text)
 	o.checkVersions(versions, err, field, p)
 	return name, versions
+}
+
+// runtimeName is like oneOf for a runtime with an optional version, which a suggestion keeps.
+func runtimeName(what, text string, known []string, field string, p *problems) string {
+	name := cri.NameOf(text)
+	meant := cri.Suggest(shorten(text), known)
+	if meant == "" || slices.Contains(known, name) {
+		return oneOf(what, name, known, field, p)
+	}
+	p.add(field, fmt.Sprintf("did you mean %q?", meant), "unknown %s %q", what, shorten(name))
+	return name
 }
 
 // checkVersions reports the error of parsing versions, or else a version that is unknown.

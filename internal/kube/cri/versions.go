@@ -28,7 +28,7 @@ type Versions map[string]string
 func Parse(text string) (Runtime, Versions, error) {
 	runtime, err := Get(NameOf(text))
 	if err != nil {
-		return Runtime{}, nil, err
+		return Runtime{}, nil, withSuggestion(err, text, Known())
 	}
 	versions, err := parseVersions(text, runtime.Products)
 	return runtime, versions, err
@@ -38,7 +38,7 @@ func Parse(text string) (Runtime, Versions, error) {
 func ParseOCI(text string) (OCI, Versions, error) {
 	oci, err := GetOCI(NameOf(text))
 	if err != nil {
-		return OCI{}, nil, err
+		return OCI{}, nil, withSuggestion(err, text, OCINames())
 	}
 	versions, err := parseVersions(text, oci.Products())
 	return oci, versions, err
