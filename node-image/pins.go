@@ -2,6 +2,8 @@ package nodeimage
 
 import (
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 )
 
@@ -25,4 +27,28 @@ func ParsePins(text string) (map[string]string, error) {
 		pins[f[1]] = sum
 	}
 	return pins, nil
+}
+
+// Downloads returns the URLs and image references that can be pinned. Their parts in braces vary.
+func (c *Catalog) Downloads() []string {
+	templates := []string{c.Base}
+	for _, release := range c.Releases {
+		if !strings.Contains(release.URL, "{name}") {
+			templates = append(templates, release.URL)
+			continue
+		}
+		for _, comp := range slices.Concat(c.Components, c.Suite.Programs, c.Suite.Downloads) {
+			if comp.Release == release.Name {
+				templates = append(templates, strings.ReplaceAll(release.URL, "{name}", comp.Name))
+			}
+		}
+	}
+
+	for _, img := range slices.Concat(c.Images, c.CRI.Images) {
+		templates = append(templates, img.Ref)
+		if strings.Contains(img.Ref, "{kubernetes}") {
+			templates = append(templates, path.Join(ciRegistry, path.Base(img.Ref)))
+		}
+	}
+	return templates
 }

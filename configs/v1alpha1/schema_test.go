@@ -78,7 +78,7 @@ func mixed(t reflect.Type) *jsonschema.Schema {
 
 const intro = `# Configuration file
 
-` + "`kluster create --config FILE`" + ` reads a file in this format or in kind's. See the [examples](../configs/examples), and the [JSON schema](../configs/schema.json) for editors. Flags override the file; ` + "`--set FIELD=VALUE`" + ` sets any single field. ` + "`kluster create --dry-run -o yaml`" + ` prints the merged configuration.
+` + "`kluster create --config FILE`" + ` reads a file in this format or in kind's. See the [examples](../configs/examples), and the [JSON schema](../configs/schema.json) for editors. Flags override the file; ` + "`--set FIELD=VALUE`" + ` sets any single field. On the command line, an image or a runtime also replaces that of each node. ` + "`kluster create --dry-run -o yaml`" + ` prints the merged configuration.
 
 A field is empty, false or 0 unless it states a default. See also the [environment variables](command-line.md#environment-variables).
 `

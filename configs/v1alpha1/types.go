@@ -107,7 +107,9 @@ type Node struct {
 	ExtraPortMappings []PortMapping `json:"extraPortMappings,omitempty"`
 	// Environment variables for the node's systemd services. Default: the host's proxy variables.
 	Env map[string]string `json:"env,omitempty"`
-	// Configuration patches for this node only, applied after the cluster's patches. Default: none.
+	// Configuration patches for this node, applied after the cluster's patches. As with kubeadm, the
+	// first control plane node's patches for ClusterConfiguration, the kubelet and kube-proxy apply to
+	// the whole cluster. Other nodes cannot patch ClusterConfiguration or kube-proxy. Default: none.
 	Patches Patches `json:"patches,omitzero"`
 }
 

@@ -16,9 +16,11 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/devices"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/kube/kubeadm"
 	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
 	"github.com/kluster-project/kluster/internal/kube/pki"
 	"github.com/kluster-project/kluster/internal/prepare"
@@ -103,6 +105,9 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 	if s.kubeconfig, err = checkKubeconfig(b, opt); err != nil {
 		return nil, err
 	}
+	if err := nodeimages.CheckPins(b.Env); err != nil {
+		return nil, err
+	}
 	if s.hostRanges, err = fitHostCluster(ctx, b.Env, b.Cfg); err != nil {
 		return nil, err
 	}
@@ -125,11 +130,23 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 		return nil, err
 	}
 	warnOfProxies(b, s.host)
+	warnOfIgnoredKinds(b)
 	if s.host.CgroupVersion == 1 && patchesCgroupDriver(b.Cfg) {
 		b.Reporter.Note("patches of the cgroup driver have no effect: on a cgroup v1 host, nodes always use cgroupfs")
 	}
 	_, err = rehearse(ctx, b, s, opt.From)
 	return s, err
+}
+
+// warnOfIgnoredKinds names the kubeadm patches that are on the wrong node.
+func warnOfIgnoredKinds(b *provision.Batch) {
+	first, _ := xslices.Find(b.Cfg.Nodes, func(n clusterconfig.Node) bool { return n.Role == nodespec.RoleControlPlane })
+	for _, n := range b.Cfg.Nodes {
+		if kinds := kubeadm.IgnoredKinds(n.Patches, first.Patches); len(kinds) > 0 {
+			b.Reporter.Note("warning: the patches of %s on node %s have no effect: only those of the cluster and of %s apply",
+				strings.Join(kinds, " and "), n.Name, first.Name)
+		}
+	}
 }
 
 // checkSupport checks that the host has what the configuration asks for.

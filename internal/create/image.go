@@ -51,8 +51,7 @@ func NodeImages(ctx context.Context, env *cluster.Env, config *clusterconfig.Clu
 	return findImages(ctx, env, &cfg, nil, status.Hidden(env.Reporter))
 }
 
-// findImages returns the image of each node. Nodes that name none share an image if they chose the same
-// versions of their runtimes.
+// findImages returns the image of each node.
 func findImages(
 	ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot, step status.Step,
 ) (map[string]string, error) {
@@ -61,41 +60,70 @@ func findImages(
 		refs[n.Name] = cmp.Or(n.Image, cfg.Image)
 	}
 
-	for _, first := range cfg.Nodes {
-		if refs[first.Name] != "" {
-			continue
-		}
-		group := xslices.Filter(cfg.Nodes, func(n clusterconfig.Node) bool {
-			return n.Image == "" && maps.Equal(n.Versions, first.Versions)
+	for _, image := range defaultImages(cfg, from) {
+		var ref string
+		err := withSubstitute(env, cfg, image.spec, func(spec nodeimages.Options) (err error) {
+			ref, err = nodeimages.Find(ctx, env, spec, cfg.ImageFrom, step)
+			return err
 		})
-		spec := nodeimages.Options{
-			Runtimes:    xslices.Map(group, clusterconfig.Node.RuntimeText),
-			Extra:       append(xslices.Map(group, clusterconfig.Node.OCIText), loadbalancer.Get(cfg.Networking.APIBalancer).Name),
-			Conformance: from != nil && from.Content.Conformance,
-		}
-		ref, err := findImage(ctx, env, cfg, spec, step)
 		if err != nil {
 			return nil, err
 		}
-		for _, n := range group {
+		for _, n := range image.nodes {
 			refs[n.Name] = ref
 		}
 	}
 	return refs, nil
 }
 
-// findImage returns a node image for the cluster's Kubernetes version. If that version is
-// unavailable, it may switch the cluster to a fallback patch release.
-func findImage(
-	ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, spec nodeimages.Options, step status.Step,
-) (ref string, err error) {
+// checkDefaultImages returns the errors of findImages that need neither a download nor a build.
+func checkDefaultImages(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot) error {
+	for _, image := range defaultImages(cfg, from) {
+		err := withSubstitute(env, cfg, image.spec, func(spec nodeimages.Options) error {
+			return nodeimages.Check(ctx, env, spec, cfg.ImageFrom)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// defaultImage is a node image that kluster provides, with the nodes that use it.
+type defaultImage struct {
+	spec  nodeimages.Options
+	nodes []clusterconfig.Node
+}
+
+// defaultImages returns the images of the nodes that name none. Nodes share one if they chose the same
+// versions of their runtimes.
+func defaultImages(cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot) []defaultImage {
+	left := xslices.Filter(cfg.Nodes, func(n clusterconfig.Node) bool { return n.Image == "" && cfg.Image == "" })
+	var images []defaultImage
+	for len(left) > 0 {
+		versions := left[0].Versions
+		isSame := func(n clusterconfig.Node) bool { return maps.Equal(n.Versions, versions) }
+		group := xslices.Filter(left, isSame)
+		left = slices.DeleteFunc(left, isSame)
+
+		images = append(images, defaultImage{nodes: group, spec: nodeimages.Options{
+			Runtimes:    xslices.Map(group, clusterconfig.Node.RuntimeText),
+			Extra:       append(xslices.Map(group, clusterconfig.Node.OCIText), loadbalancer.Get(cfg.Networking.APIBalancer).Name),
+			Conformance: from != nil && from.Content.Conformance,
+		}})
+	}
+	return images
+}
+
+// withSubstitute calls get for the cluster's Kubernetes version. If that version is unavailable, it may
+// switch the cluster to a fallback patch release.
+func withSubstitute(env *cluster.Env, cfg *clusterconfig.Cluster, spec nodeimages.Options, get func(nodeimages.Options) error) (err error) {
 	asked := cfg.KubernetesVersion
-	cfg.KubernetesVersion, err = kubeversion.OrSubstitute(asked, cfg.Substitutes[asked], env.Reporter.Note, func(version string) (err error) {
+	cfg.KubernetesVersion, err = kubeversion.OrSubstitute(asked, cfg.Substitutes[asked], env.Reporter.Note, func(version string) error {
 		spec.Kubernetes = version
-		ref, err = nodeimages.Find(ctx, env, spec, cfg.ImageFrom, step)
-		return err
+		return get(spec)
 	})
-	return ref, err
+	return err
 }
 
 // checkImages checks that all node images exist and are compatible with this kluster. The first

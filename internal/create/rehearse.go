@@ -76,6 +76,9 @@ func (p *blueprint) renderRuntime(n clusterconfig.Node) error {
 // It also checks the configured node images and, for a restore, the snapshot's etcd data.
 func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot) error {
 	forgetSavedImage(ctx, b, from)
+	if err := checkDefaultImages(ctx, b.Env, b.Cfg, from); err != nil {
+		return err
+	}
 	imaged := provision.NewImaged(b)
 	for _, n := range b.Cfg.Nodes {
 		imaged.Image[n.Name] = cmp.Or(n.Image, b.Cfg.Image)

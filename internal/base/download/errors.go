@@ -15,12 +15,14 @@ var (
 	// ErrNotFound means that the server returned HTTP 404 or 410. Such errors also match
 	// ErrUnavailable.
 	ErrNotFound = errors.New("not found upstream")
+	// ErrForbidden means that the server returned HTTP 403. Such errors also match ErrUnavailable.
+	ErrForbidden = errors.New("forbidden upstream")
 )
 
 // unavailable makes an error match ErrUnavailable without changing its message.
 type unavailable struct {
 	error
-	kind error // ErrOffline, ErrNotFound or nil
+	kind error // ErrOffline, ErrNotFound, ErrForbidden or nil
 }
 
 func (e unavailable) Unwrap() error { return e.error }

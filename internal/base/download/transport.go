@@ -70,7 +70,9 @@ func statusError(code int) error {
 	switch code {
 	case http.StatusNotFound, http.StatusGone:
 		return unavailable{error: err, kind: ErrNotFound}
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:
+	case http.StatusForbidden:
+		return unavailable{error: err, kind: ErrForbidden}
+	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
 		return unavailable{error: err}
 	}
 	return err

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/distribution/reference"
 
@@ -47,6 +48,9 @@ func (a *App) BuildImage(ctx context.Context, b ImageBuild) (nodeimages.Info, er
 	}
 	env, err := a.Env(ctx)
 	if err != nil {
+		return nodeimages.Info{}, err
+	}
+	if err := nodeimages.CheckPins(env); err != nil {
 		return nodeimages.Info{}, err
 	}
 	if b.Spec.Preload, err = nodeimages.Preloads(ctx, env, b.Preload, b.Spec.Arch); err != nil {
@@ -93,7 +97,8 @@ func (a *App) addServerBinaries(ctx context.Context, b *ImageBuild, dir string) 
 	maps.Copy(server.Binaries, b.Spec.Overrides)
 	b.Spec.Overrides = server.Binaries
 	b.MaySubstitute = b.MaySubstitute || b.Spec.Kubernetes == ""
-	b.Spec.Kubernetes = cmp.Or(b.Spec.Kubernetes, server.Version)
+	// Kubernetes' build appends "-dirty" if the checkout has changes.
+	b.Spec.Kubernetes = cmp.Or(b.Spec.Kubernetes, strings.TrimSuffix(server.Version, "-dirty"))
 	return nil
 }
 

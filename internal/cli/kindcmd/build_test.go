@@ -99,14 +99,14 @@ func TestBuildFromArchive(t *testing.T) {
 	published := map[string][]byte{
 		"/server.tar.gz": good, "/server.tar.gz.sha512": fmt.Appendf(nil, "%x", sha512.Sum512(good)),
 		"/changed.tar.gz": good, "/changed.tar.gz.sha512": fmt.Appendf(nil, "%x", sha512.Sum512(nil)),
-		"/unsigned.tar.gz": good,
+		"/unsigned.tar.gz": good, "/bucket/server.tar.gz": good,
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if data, ok := published[r.URL.Path]; ok {
 			_, _ = w.Write(data)
 			return
 		}
-		if r.URL.RawQuery != "" {
+		if r.URL.RawQuery != "" || strings.HasPrefix(r.URL.Path, "/bucket/") {
 			w.WriteHeader(http.StatusForbidden)
 			return
 		}
@@ -138,6 +138,8 @@ func TestBuildFromArchive(t *testing.T) {
 		"URL":            {source: server.URL + "/server.tar.gz"},
 		"no checksum":    {source: server.URL + "/unsigned.tar.gz", says: "WARNING: no checksum is published"},
 		"signed URL":     {source: server.URL + "/unsigned.tar.gz?signature=secret", says: "published for " + server.URL + "/unsigned.tar.gz\n"},
+		"bucket":         {source: server.URL + "/bucket/server.tar.gz", says: "WARNING: no checksum is published"},
+		"dirty":          {source: file("dirty.tar.gz", serverArchive(t, "v1.37.3-dirty"))},
 		"wrong checksum": {source: server.URL + "/changed.tar.gz", says: "/changed.tar.gz failed verification", fails: true},
 		"missing URL":    {source: server.URL + "/none.tar.gz", says: "/none.tar.gz: the server returned 404", fails: true},
 		"truncated":      {source: file("cut.tar.gz", good[:len(good)/2]), says: "unexpected EOF", fails: true},
@@ -156,6 +158,17 @@ func TestBuildFromArchive(t *testing.T) {
 				t.Errorf("built %s, want %s", k.built, recipe.Ref())
 			}
 		})
+	}
+}
+
+func TestBuildFromChangedDevelopmentBranch(t *testing.T) {
+	archive := filepath.Join(t.TempDir(), "server.tar.gz")
+	if err := os.WriteFile(archive, serverArchive(t, "v1.39.0-alpha.0.12_0123456789abcd-dirty"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	k := newKind(t)
+	if code, _, stderr := k.run("build", "node-image", archive); code != 0 || !strings.Contains(k.built, ":v1.39.0-alpha.0.12_") {
+		t.Errorf("got status %d, image %q and %q, want an image of v1.39.0-alpha.0.12", code, k.built, stderr)
 	}
 }
 

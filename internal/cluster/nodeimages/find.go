@@ -55,13 +55,30 @@ func Sources() []string {
 // "from" (the --image-from value) restricts where the image may come from. On return, the image is
 // in the container engine or, if nodes run as pods, in a registry that they can pull from.
 func Find(ctx context.Context, env *cluster.Env, spec Options, from string, step status.Step) (string, error) {
-	sources := allSources
-	if source := buildSources[from]; source != "" {
-		spec.Source = source
-	} else if from != "" {
-		sources = slices.DeleteFunc(slices.Clone(sources), func(s imageSource) bool { return s.name != from })
+	spec.Source = cmp.Or(buildSources[from], spec.Source)
+	return provide(ctx, env, spec, sourcesOf(from), from == "", step)
+}
+
+// sourcesOf returns the sources that a value of --image-from allows.
+func sourcesOf(from string) []imageSource {
+	if from == "" || buildSources[from] != "" {
+		return allSources
 	}
-	return provide(ctx, env, spec, sources, from == "", step)
+	return xslices.Filter(allSources, func(s imageSource) bool { return s.name == from })
+}
+
+// Check returns the errors of Find that need neither a download nor a build.
+func Check(ctx context.Context, env *cluster.Env, spec Options, from string) error {
+	spec.Source = cmp.Or(buildSources[from], spec.Source)
+	r, err := newRequest(ctx, env, spec, status.Discard)
+	if err != nil {
+		return err
+	}
+	if from != fromEngine.name {
+		return r.resolve(ctx)
+	}
+	_, err = r.find(ctx, sourcesOf(from), func(context.Context, *found, status.Step) error { return nil })
+	return err
 }
 
 // Ensure is like Find but does not accept images built by other kluster releases.
@@ -107,12 +124,7 @@ func (r *request) hosted(ctx context.Context) (string, error) {
 // source or the callback fails, find prints a warning and tries the next source. A checksum
 // mismatch stops the search.
 func (r *request) find(ctx context.Context, sources []imageSource, use func(context.Context, *found, status.Step) error) (*found, error) {
-	var err error
-	r.plainRefs, err = r.refs(ctx, nil)
-	if err != nil {
-		if bad, ok := errors.AsType[*nodeimage.SpecError](err); ok && bad.Field == nodeimage.FieldKubernetes {
-			err = unavailableError{err}
-		}
+	if err := r.resolve(ctx); err != nil {
 		return nil, err
 	}
 	var last error
@@ -139,6 +151,15 @@ func (r *request) find(ctx context.Context, sources []imageSource, use func(cont
 		last = unavailableError{failure.New("no matching node image found", failure.Hint("omit --image-from, or choose another source: %s", strings.Join(Sources(), ", ")))}
 	}
 	return nil, last
+}
+
+// resolve sets r.plainRefs. It fails if no such image can exist.
+func (r *request) resolve(ctx context.Context) (err error) {
+	r.plainRefs, err = r.refs(ctx, nil)
+	if bad, ok := errors.AsType[*nodeimage.SpecError](err); ok && bad.Field == nodeimage.FieldKubernetes {
+		return unavailableError{err}
+	}
+	return err
 }
 
 // noteSubstitute tells the user if the image is not the one that a download would give.

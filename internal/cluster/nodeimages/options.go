@@ -3,23 +3,16 @@ package nodeimages
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"os"
 
 	"github.com/google/go-containerregistry/pkg/authn"
 
 	"github.com/kluster-project/kluster/internal/base/download"
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 )
-
-// PinsVariable is the environment variable that holds the path of a checksum file. The file's
-// checksums extend or override the built-in checksums.
-const PinsVariable = "KLUSTER_PINS"
 
 // Options describes the requested node image. Source defaults to nodeimage.SourceAuto, and Arch to
 // the container engine's architecture.
@@ -71,29 +64,13 @@ func registryLogin(env *cluster.Env) func(context.Context, string) (authn.AuthCo
 	}
 }
 
-func loadPins(env *cluster.Env) (map[string]string, error) {
-	file, _ := envLookup(env)(PinsVariable)
-	if file == "" {
-		return nil, nil
-	}
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return nil, failure.With(fmt.Errorf("reading %s: %w", PinsVariable, err), failure.Exit(failure.CodeUsage))
-	}
-	pins, err := nodeimage.ParsePins(string(text))
-	if err != nil {
-		return nil, failure.With(fmt.Errorf("reading %s: %s: %w", PinsVariable, file, err), failure.Exit(failure.CodeUsage))
-	}
-	return pins, nil
-}
-
 // request is a search for one node image.
 type request struct {
 	*cluster.Env
 	spec Options
 	opts build.Options
 	step status.Step
-	// plainRefs are the names of the image if no download has failed. The find method sets them.
+	// plainRefs are the names of the image if no download has failed. The resolve method sets them.
 	plainRefs []string
 	// onlyDirs, if set, limits a build to the binaries in these directories.
 	onlyDirs []string

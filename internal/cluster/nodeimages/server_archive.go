@@ -90,8 +90,9 @@ func downloadServer(ctx context.Context, client *download.Client, address, file 
 	shown := sums.Scheme + "://" + sums.Host + sums.Path
 	sums.Path += ".sha512"
 	text, err := client.Text(ctx, sums.String())
-	// A signed URL covers only the archive, so the server denies access to the checksum.
-	isUnverified := errors.Is(err, download.ErrNotFound) || sums.RawQuery != "" && errors.Is(err, download.ErrUnavailable)
+	// A bucket that cannot be listed answers 403 for a missing file. A signed URL covers only the archive.
+	isMissing := errors.Is(err, download.ErrNotFound) || errors.Is(err, download.ErrForbidden)
+	isUnverified := isMissing || sums.RawQuery != "" && errors.Is(err, download.ErrUnavailable)
 	if err != nil && !isUnverified {
 		return "", err
 	}

@@ -67,10 +67,27 @@ func (b *Imaged) ReadImage(ctx context.Context, ref string) (m nodespec.Manifest
 	if err != nil {
 		return m, err
 	}
-	if m, err = nodeimages.ManifestOf(img); err == nil {
-		b.Layers[ref], err = nodeimages.LayersOf(img)
+	if m, err = nodeimages.ManifestOf(img); err != nil {
+		return m, err
 	}
+	if err := b.checkArch(ctx, m); err != nil {
+		return m, err
+	}
+	b.Layers[ref], err = nodeimages.LayersOf(img)
 	return m, err
+}
+
+// checkArch refuses an image that the host could only emulate. Seccomp and iptables do not work that way.
+func (b *Imaged) checkArch(ctx context.Context, m nodespec.Manifest) error {
+	host, err := b.Provider.Host(ctx)
+	if err != nil {
+		return err
+	}
+	if m.Arch == "" || host.Arch == "" || m.Arch == host.Arch {
+		return nil
+	}
+	return cluster.PreconditionError(fmt.Errorf("it is for %s, but the nodes' host is %s", m.Arch, host.Arch),
+		"build the image for that host: kluster build node-image --arch %s", host.Arch)
 }
 
 // NodeSpec returns the provider spec for a node.
