@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/pkg/stdcopy"
 
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -24,7 +25,7 @@ const detachKeys = "ctrl-^,ctrl-_,ctrl-^,ctrl-@"
 // Exec implements provider.Provider. When ctx is done, it kills the command's process group. If
 // cmd.Stdin blocks, the goroutine that reads it exits only after that read returns.
 func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) error {
-	doing := fmt.Sprintf("running %q in", cmd.Args)
+	doing := fmt.Sprintf("running %q in", shellquote.Summary(cmd.Args))
 	created, err := p.api.ContainerExecCreate(ctx, id, execOptions(cmd))
 	if err != nil {
 		return p.nodeError(ctx, id, doing, explain(err))

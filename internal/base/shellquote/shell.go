@@ -1,7 +1,11 @@
 // Package shellquote quotes command lines for a POSIX shell.
 package shellquote
 
-import "strings"
+import (
+	"path"
+	"slices"
+	"strings"
+)
 
 // Join quotes each word and joins them into a command line.
 func Join(words []string) string {
@@ -22,3 +26,20 @@ func Quote(text string) string {
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
+
+// Summary describes a command line for an error message, without the script that it passes to a shell.
+func Summary(args []string) string {
+	for i := range len(args) - 2 {
+		isShell := slices.Contains([]string{"sh", "bash"}, path.Base(args[i]))
+		takesScript := strings.HasPrefix(args[i+1], "-") && strings.HasSuffix(args[i+1], "c")
+		if isShell && takesScript && isLong(args[i+2]) {
+			return strings.Join(args[:i+2], " ") + " ..."
+		}
+	}
+	return strings.Join(args, " ")
+}
+
+// longScript is the length from which a script would hide the rest of a message.
+const longScript = 60
+
+func isLong(script string) bool { return len(script) >= longScript || strings.Contains(script, "\n") }
