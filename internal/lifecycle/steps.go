@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/load/clusterimages"
 	"github.com/kluster-project/kluster/internal/registry"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -42,6 +43,7 @@ func verbPlans(target string) map[Verb][]steps.Step[*operation] {
 		// out.
 		expiry    = steps.Step[*operation]{Name: "certificates", Run: steps.Quiet((*operation).checkCerts)}
 		readiness = steps.Step[*operation]{Name: "readiness", Title: "Waiting for nodes", Run: (*operation).waitReady}
+		images    = steps.Step[*operation]{Name: "missed images", Run: steps.Quiet((*operation).catchUp)}
 		workloads = steps.Step[*operation]{Name: "workloads", When: startsPods, Run: steps.Quiet((*operation).expectWorkloads)}
 		recovery  = steps.Step[*operation]{Name: "recovery", Title: "Waiting for leaders", When: resumedCluster, Run: (*operation).waitRecovered}
 		freeze    = steps.Step[*operation]{Name: "freeze pods", When: pausesCluster, Run: steps.Quiet((*operation).preparePause)}
@@ -50,11 +52,11 @@ func verbPlans(target string) map[Verb][]steps.Step[*operation] {
 	)
 	return map[Verb][]steps.Step[*operation]{
 		Stop:    {resume, down},
-		Start:   {resume, settle, start, expiry, readiness, workloads, recovery},
-		Restart: {resume, stop, start, expiry, readiness, workloads},
-		Reboot:  {resume, reboot, readiness, workloads},
+		Start:   {resume, settle, start, expiry, readiness, images, workloads, recovery},
+		Restart: {resume, stop, start, expiry, readiness, images, workloads},
+		Reboot:  {resume, reboot, readiness, images, workloads},
 		Pause:   {freeze, pause},
-		Resume:  {resume, expiry, readiness, workloads, recovery},
+		Resume:  {resume, expiry, readiness, images, workloads, recovery},
 	}
 }
 
@@ -92,6 +94,13 @@ func (l *operation) pause(ctx context.Context) error {
 	return l.each(isUp, func(n *machine) error {
 		return n.become(provider.StatePaused, l.env.Provider.Abilities().Pauser.PauseNode(ctx, n.ID))
 	})
+}
+
+// catchUp gives the nodes the images that were loaded while they were down.
+func (l *operation) catchUp(ctx context.Context) error {
+	started := xslices.Filter(l.batch, func(n *machine) bool { return isNode(n) && isUp(n) && !n.leaving })
+	clusterimages.CatchUp(ctx, l.env, nodesOf(started), nodesOf(l.machines))
+	return context.Cause(ctx)
 }
 
 // stopGrace is how long a node may take to stop before it is killed.

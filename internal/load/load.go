@@ -12,11 +12,11 @@ import (
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/kube/cri"
@@ -43,12 +43,15 @@ type Options struct {
 }
 
 // Run loads images into nodes in parallel, sending each node only its missing layers. A node that
-// fails gets none of the images and does not affect the other nodes.
+// fails gets none of the images and does not affect the other nodes. See Send for nodes that are down.
 func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	defer func() { err = orInterrupted(ctx, err) }()
 	targets, err := Targets(ctx, env, opt.Cluster, opt.Nodes)
 	if err != nil {
 		return err
+	}
+	if n, found := xslices.Find(targets, isDown); found && len(opt.Nodes) > 0 {
+		return downError(n)
 	}
 	src, err := Open(ctx, env, opt)
 	if err != nil {
@@ -72,13 +75,21 @@ func WarnOfLatest(reporter status.Reporter, src imagestream.Source) {
 	}
 }
 
-// Send loads the images from src into the target nodes.
+// Send loads the images from src into the target nodes. One that is stopped or paused gets a record of
+// what it has missed, and a warning names it.
 func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src imagestream.Source, check bool, reporter status.Reporter) error {
 	runtimeOf := func(ctx context.Context, n provider.Node) (cri.Runtime, error) {
 		return cluster.RuntimeOf(ctx, env.Provider, n)
 	}
+	up, down, err := splitByState(ctx, env.Provider, targets)
+	if err != nil {
+		return err
+	}
 	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
-	return l.load(ctx, targets, check)
+	if err := l.load(ctx, up, check); err != nil {
+		return err
+	}
+	return recordMissed(ctx, env, down, src)
 }
 
 // SendToMembers is like Send, for nodes whose configurations have been read.
@@ -203,6 +214,8 @@ type loader struct {
 	// files holds the open layer files. It is nil unless the source supports concurrent reads.
 	files   imagestream.Opened
 	targets []*target
+	// unlisted holds the errors of the nodes whose images could not be listed. They are not targets.
+	unlisted []error
 	// checked holds the layers whose digests were already verified on the host.
 	checked  map[v1.Hash]bool
 	reporter status.Reporter
@@ -243,24 +256,15 @@ func (t *target) result() error {
 // inspectNodes queries every node for its images and layers and sets l.targets.
 func (l *loader) inspectNodes(ctx context.Context, nodes []provider.Node) error {
 	all := l.src.Images()
-	l.targets = make([]*target, len(nodes))
-	g, ctx := errgroup.WithContext(ctx)
-	for i, n := range nodes {
-		g.Go(func() error {
-			runtime, err := l.runtimeOf(ctx, n)
-			if err != nil {
-				return err
-			}
-			t := &target{node: n, runtime: runtime, step: status.Discard}
-			if t.held, err = l.held(ctx, t); err != nil {
-				return err
-			}
-			l.targets[i] = t
-			return nil
-		})
+	for _, t := range xslices.ParallelMap(nodes, func(n provider.Node) *target { return l.inspect(ctx, n) }) {
+		if t.err != nil {
+			l.unlisted = append(l.unlisted, t.err)
+		} else {
+			l.targets = append(l.targets, t)
+		}
 	}
-	if err := g.Wait(); err != nil {
-		return err
+	if len(l.targets) == 0 {
+		return l.failures()
 	}
 	if err := l.dropDigestNames(); err != nil {
 		return err
@@ -271,6 +275,14 @@ func (l *loader) inspectNodes(ctx context.Context, nodes []provider.Node) error 
 		t.step = l.reporter.Step("Loading images into "+t.node.Name, 0)
 	}
 	return nil
+}
+
+func (l *loader) inspect(ctx context.Context, n provider.Node) *target {
+	t := &target{node: n, step: status.Discard}
+	if t.runtime, t.err = l.runtimeOf(ctx, n); t.err == nil {
+		t.held, t.err = l.held(ctx, t)
+	}
+	return t
 }
 
 // held returns the images and layers that a node already has.
@@ -460,7 +472,7 @@ func (l *loader) verify(ctx context.Context, t *target) error {
 }
 
 func (l *loader) failures() error {
-	var all []error
+	all := slices.Clone(l.unlisted)
 	for _, t := range l.targets {
 		all = append(all, t.err)
 	}
