@@ -40,7 +40,7 @@ ADDRESS defaults to 127.0.0.1, and HOSTPORT 0 picks a free port.
 
 Without a Service name, connections go to the first LoadBalancer Service that has PORT, which may be
 created later. With svc/NAME, svc/NAMESPACE/NAME or svc/NAME.NAMESPACE, they go to the current
-external IP of that Service. If you recreate the Service and its IP changes, add the port again.
+external IP of that Service. If the Service gets another IP, remove the port and add it again.
 
 The ports are stopped, started and deleted with the cluster. If any port is unavailable, for example
 because it is in use on the host, none are added.`,

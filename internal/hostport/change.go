@@ -36,7 +36,7 @@ const (
 )
 
 // Add forwards additional host ports to the Services of a running cluster and waits until they
-// accept connections. If any port fails, none is added.
+// accept connections. If any port fails, none is added. A port that already forwards as requested is kept.
 func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconfig.ServicePort) (added []Info, err error) {
 	if env.HostCluster() != nil {
 		return nil, cluster.PreconditionError(errors.New("host ports are not supported when nodes run as pods"), "use kubectl port-forward to reach Services")
@@ -52,6 +52,12 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	if err != nil {
 		return nil, err
 	}
+	timeout := portTimeout * time.Duration(len(ports))
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
+	defer cancel()
+	if added, ports, err = a.splitExisting(ctx, machines, ports); err != nil {
+		return nil, err
+	}
 	mappings := a.withAddresses(ports)
 	if err := hostcheck.LowPorts(ctx, env.Provider, mappings); err != nil {
 		return nil, err
@@ -59,9 +65,6 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	if err := hostcheck.BalancerPorts(ctx, mappings); err != nil {
 		return nil, err
 	}
-	timeout := portTimeout * time.Duration(len(ports))
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
-	defer cancel()
 	ctx, unlock, err := clusterlock.Acquire(ctx, env, changespec.Port, name, machines)
 	if err != nil {
 		return nil, err
@@ -165,12 +168,12 @@ func (a *portAddition) add(ctx context.Context, p clusterconfig.ServicePort) (ad
 	}
 	step := a.env.Reporter.Step(fmt.Sprintf("Forwarding to Service port %d", p.ContainerPort), 0)
 	defer func() { step.End(err) }()
-	addrs := hostcheck.FirstAddrs(a.nodeConf.BalancerAddrs)
 	if p.Service.Name != "" {
 		labels[serviceLabel] = p.Service.String()
-		if addrs, err = serviceAddrs(ctx, a.env, name, p); err != nil {
-			return nil, err
-		}
+	}
+	addrs, err := a.targetOf(ctx, p)
+	if err != nil {
+		return nil, err
 	}
 	cfg := loadbalancer.Config{IPv6: a.hasFamily(netip.Addr.Is6), Services: []loadbalancer.Service{{
 		Listen: nodespec.FirstServicePort, Port: p.ContainerPort, Addrs: addrs,
