@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,6 +30,25 @@ func TestTree(t *testing.T) {
 				t.Errorf("%s --%s: usage %q is empty or ends with a period", cmd.CommandPath(), f.Name, f.Usage)
 			}
 		})
+	})
+}
+
+func TestHelpFitsANarrowTerminal(t *testing.T) {
+	const width = 60
+	words := func(text string) []string {
+		return slices.DeleteFunc(strings.Fields(text), func(word string) bool { return word == "#" })
+	}
+	eachCommand(newRootCmd(quietApp()), func(cmd *cobra.Command) {
+		narrow := command.Help(cmd, width)
+		for _, line := range strings.Split(narrow, "\n") {
+			isCommand := strings.HasPrefix(line, "  ") && !strings.Contains(strings.TrimSpace(line), "  ") && !strings.Contains(line, "# ")
+			if len(line) > width && !isCommand && strings.Contains(line, " ") {
+				t.Errorf("%s: a line of help is %d columns wide: %s", cmd.CommandPath(), len(line), line)
+			}
+		}
+		if !slices.Equal(words(narrow), words(command.Help(cmd, command.Width))) {
+			t.Errorf("%s: wrapping changed the words of its help:\n%s", cmd.CommandPath(), narrow)
+		}
 	})
 }
 

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"os/signal"
 	"strings"
@@ -58,16 +59,25 @@ func init() {
 	cobra.AddTemplateFunc("flagHelp", flagHelp)
 }
 
-// WrapHelp makes the help of root and its subcommands list common flags first, and wrap at Width.
+// WrapHelp makes the help of root and its subcommands list common flags first, and fit the terminal.
 func WrapHelp(root *cobra.Command) {
 	root.SetUsageTemplate(strings.NewReplacer(
 		".LocalFlags.FlagUsages", "flagHelp .",
 		".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", Width),
 	).Replace(root.UsageTemplate()))
-	help := root.HelpFunc()
-	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
 		// Scripts test for a flag with "--help | grep -q", which stops reading at the first match.
 		signal.Ignore(syscall.SIGPIPE)
-		help(cmd, args)
+		fmt.Fprint(cmd.OutOrStdout(), Help(cmd, WidthOf(cmd.OutOrStdout())))
 	})
+}
+
+// Help returns a command's help for a terminal of some width. It is written for Width, and wrapped again
+// for a narrower one.
+func Help(cmd *cobra.Command, width int) string {
+	description := strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short))
+	if width >= Width {
+		return description + "\n\n" + cmd.UsageString()
+	}
+	return Reflow(description, width) + "\n\n" + fitLines(cmd.UsageString(), width)
 }

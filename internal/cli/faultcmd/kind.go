@@ -115,7 +115,7 @@ func faultHelp(info faultspec.Info) string {
 	if info.Limits != "" {
 		text += "\n\n" + capital(info.Limits) + "."
 	}
-	return wrap(text, helpWidth)
+	return command.Reflow(text, command.Width)
 }
 
 // faultExample returns example command lines, with sample values for the required parameters.
@@ -133,26 +133,6 @@ func faultExample(info faultspec.Info) string {
 }
 
 func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
-
-// helpWidth is the maximum line length of help text.
-const helpWidth = 100
-
-// wrap word-wraps each paragraph of text to width columns.
-func wrap(text string, width int) string {
-	var paragraphs []string
-	for p := range strings.SplitSeq(text, "\n\n") {
-		var lines []string
-		line := ""
-		for _, word := range strings.Fields(p) {
-			if line != "" && len(line)+1+len(word) > width {
-				lines, line = append(lines, line), ""
-			}
-			line = strings.TrimPrefix(line+" "+word, " ")
-		}
-		paragraphs = append(paragraphs, strings.Join(append(lines, line), "\n"))
-	}
-	return strings.Join(paragraphs, "\n\n")
-}
 
 // paramValues returns the completion function for a parameter's values.
 func paramValues(a *app, p faultspec.Param) cobra.CompletionFunc {
