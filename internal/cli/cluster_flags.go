@@ -15,7 +15,7 @@ import (
 var commonClusterFlags = []string{"nodes", "config", "kubernetes-version", "runtime", "addon", "load", "manifest", "chart"}
 
 // addClusterFlags adds the flags that describe a new cluster. Call complete after they are parsed.
-func addClusterFlags(a *app, cmd *cobra.Command, flags *clusterconfig.Flags, file *string) (complete func()) {
+func addClusterFlags(a *app, cmd *cobra.Command, flags *clusterconfig.Flags, file *string) (complete func() error) {
 	var nodes, controlPlanes, workers int
 	var build bool
 	f := cmd.Flags()
@@ -46,12 +46,16 @@ func addClusterFlags(a *app, cmd *cobra.Command, flags *clusterconfig.Flags, fil
 	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	command.Complete(cmd, "addon", a.Complete.AddonNames)
-	return func() {
+	return func() error {
 		if build {
+			if from := flags.Fields.ImageFrom; from != "" && from != "source" {
+				return command.UsageError(cmd, "--build conflicts with --image-from %s", from)
+			}
 			flags.Fields.ImageFrom = "source"
 		}
 		flags.Nodes = command.Given(cmd, "nodes", &nodes)
 		flags.ControlPlanes = command.Given(cmd, "control-planes", &controlPlanes)
 		flags.Workers = command.Given(cmd, "workers", &workers)
+		return command.CheckSet(cmd, *flags)
 	}
 }

@@ -82,18 +82,20 @@ const createExample = `  # Create a highly available cluster
 
 func newCreateCmd(a *app, run func(context.Context, *app, *createOptions) error) *cobra.Command {
 	opts := &createOptions{}
-	var complete func()
+	var complete func() error
 	cmd := &cobra.Command{
 		Use:     "create [CLUSTER]",
 		Short:   "Create a cluster",
 		Long:    createLong,
 		Example: createExample,
-		Args:    clusterWord(cobra.MatchAll(notAGroup, command.ClusterArg(&opts.flags.Name))),
+		Args:    clusterWord(cobra.MatchAll(notAGroup, notAConfigFile, command.ClusterArg(&opts.flags.Name))),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := opts.from.Check(cmd, "new-ca"); err != nil {
 				return err
 			}
-			complete()
+			if err := complete(); err != nil {
+				return err
+			}
 			return traced(cmd.Context(), a, opts.trace, func(ctx context.Context) error { return run(ctx, a, opts) })
 		},
 	}

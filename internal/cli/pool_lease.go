@@ -21,7 +21,7 @@ import (
 type poolOptions struct {
 	flags                        clusterconfig.Flags
 	file, name                   string
-	complete                     func()
+	complete                     func() error
 	size                         int
 	reuse, restartPods, recreate bool
 	idle, wait, timeout          time.Duration
@@ -62,7 +62,9 @@ func (o *poolOptions) resolve(a *app, cmd *cobra.Command) (opt pool.Options, err
 	if err := o.check(cmd); err != nil {
 		return opt, err
 	}
-	o.complete()
+	if err := o.complete(); err != nil {
+		return opt, err
+	}
 	opt = pool.Options{Pool: o.name, Origin: pool.OriginOf(o.file, o.flags), Wait: o.wait}
 	opt.Reuse, opt.RestartPods, opt.Recreate = o.reuse, o.restartPods, o.recreate
 	if cmd.Flags().Changed("size") {

@@ -97,8 +97,7 @@ func overlay(to, from reflect.Value) {
 	}
 }
 
-// applyFlags overrides the file's settings with the flags. --image, --runtime and --oci-runtime
-// also override per-node settings.
+// applyFlags overrides the file's settings with the flags.
 func (w *rawConfig) applyFlags(f Flags, p *problems) {
 	override := func(value *string, field, flag, given string) {
 		if given != "" {
@@ -128,18 +127,24 @@ func (w *rawConfig) applyFlags(f Flags, p *problems) {
 	if len(f.Mirrors) > 0 {
 		w.mirrorsFromFlags(f.Mirrors, p)
 	}
+	w.overrideNodes(f.asFields())
+	w.overrideNodes(fieldsOfSet(f.Set))
+	w.nodesFromFlags(f, p)
+	w.devicesFromFlags(f.Devices, p)
+}
+
+// overrideNodes makes an image or a runtime from the command line apply to nodes that name their own.
+func (w *rawConfig) overrideNodes(given v1alpha1.Cluster) {
 	w.Nodes = slices.Clone(w.Nodes)
 	for i := range w.Nodes {
-		if f.Image != "" {
+		if given.Image != "" {
 			w.Nodes[i].Image = ""
 		}
-		if f.Runtime != "" {
+		if given.Runtime != "" {
 			w.Nodes[i].Runtime = ""
 		}
-		if f.OCIRuntime != "" {
+		if given.OCIRuntime != "" {
 			w.Nodes[i].OCIRuntime = ""
 		}
 	}
-	w.nodesFromFlags(f, p)
-	w.devicesFromFlags(f.Devices, p)
 }

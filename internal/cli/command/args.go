@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kluster-project/kluster/internal/base/suggest"
+	"github.com/kluster-project/kluster/internal/clusterconfig"
 )
 
 // suggestionDistance is the maximum edit distance for "did you mean" suggestions.
@@ -30,7 +31,7 @@ func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	if meant, ok := commandHabits[cmd.CommandPath()+" "+args[0]]; ok {
+	if meant := habitualCommand(cmd, args); meant != "" {
 		return UsageError(cmd, "unknown command %q for %q; did you mean %q?", args[0], cmd.CommandPath(), "kluster "+meant)
 	}
 	cmd.SuggestionsMinimumDistance = suggestionDistance
@@ -177,6 +178,14 @@ func childNames(cmd *cobra.Command) []string {
 func Given[T any](cmd *cobra.Command, flag string, value *T) *T {
 	if cmd.Flags().Changed(flag) {
 		return value
+	}
+	return nil
+}
+
+// CheckSet refuses a --set that would silently overrule another flag.
+func CheckSet(cmd *cobra.Command, flags clusterconfig.Flags) error {
+	if err := flags.CheckSet(); err != nil {
+		return UsageError(cmd, "%w", err)
 	}
 	return nil
 }

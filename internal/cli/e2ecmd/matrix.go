@@ -23,6 +23,9 @@ import (
 )
 
 type e2eMatrixOptions struct {
+	// fixed maps the fields that the user set for all runs to their flags.
+	fixed map[string]string
+
 	e2eRunOptions
 	runtimes, ociRuntimes, over []string
 	atOnce                      int
@@ -86,6 +89,10 @@ func newE2EMatrixCmd(a *app, run func(context.Context, *app, *e2eMatrixOptions) 
 			if err := opts.setSuite(cmd, args); err != nil {
 				return err
 			}
+			if err := opts.checkSet(cmd); err != nil {
+				return err
+			}
+			opts.fixed = opts.fixedFields()
 			if err := opts.applySuiteCluster(cmd); err != nil {
 				return err
 			}

@@ -43,11 +43,11 @@ var fieldFlags = map[string]fieldFlag{
 		"runtime", func(f *clusterconfig.Flags) *string { return &f.Runtime },
 		func(text string) error { return checkRuntime(cri.Parse(text)) },
 	},
-	"oci-runtime": {
+	"ociRuntime": {
 		"oci-runtime", func(f *clusterconfig.Flags) *string { return &f.OCIRuntime },
 		func(text string) error { return checkRuntime(cri.ParseOCI(text)) },
 	},
-	"kubernetes": {"kubernetes-version", func(f *clusterconfig.Flags) *string { return &f.KubernetesVersion }, nil},
+	"kubernetesVersion": {"kubernetes-version", func(f *clusterconfig.Flags) *string { return &f.KubernetesVersion }, nil},
 }
 
 // checkRuntime takes the results of cri.Parse or cri.ParseOCI, and also rejects an unknown minor version.
@@ -63,8 +63,32 @@ func checkRuntime[R any](_ R, versions cri.Versions, err error) error {
 	return err
 }
 
-// shortFields maps aliases to the full paths of nested fields.
-var shortFields = map[string]string{"cni": "networking.cni", "kube-proxy": "networking.kubeProxyMode", "ip-family": "networking.ipFamily"}
+// fieldAliases maps other spellings of fields to their paths in a configuration file.
+var fieldAliases = map[string]string{
+	"oci-runtime": "ociRuntime", "kubernetes": "kubernetesVersion", "kubernetes-version": "kubernetesVersion",
+	"cni": "networking.cni", "kube-proxy": "networking.kubeProxyMode", "ip-family": "networking.ipFamily",
+	"api-balancer": "networking.apiBalancer", "image-from": "imageFrom", "kubeadm-defaults": "kubeadmDefaults",
+}
+
+// path returns the field's path in a configuration file.
+func (f matrixField) path() string { return cmp.Or(fieldAliases[f.name], f.name) }
+
+// fixedFields returns the fields that flags set for all runs, with those flags.
+func (o *e2eMatrixOptions) fixedFields() map[string]string {
+	fixed := map[string]string{}
+	if o.flags.KubernetesVersion != "" {
+		fixed["kubernetesVersion"] = "--kubernetes-version"
+	}
+	for _, setting := range o.flags.Set {
+		path, _, _ := strings.Cut(setting, "=")
+		fixed[path] = "--set " + setting
+	}
+	for _, arg := range o.components {
+		name, _, _ := strings.Cut(arg, "=")
+		fixed[componentField+name] = "--component " + arg
+	}
+	return fixed
+}
 
 // matrixFields parses --over and its shorthands, --runtimes and --oci-runtimes. Without --over, the
 // matrix always varies the container runtime.
@@ -78,11 +102,14 @@ func (o *e2eMatrixOptions) matrixFields(cmd *cobra.Command) ([]matrixField, erro
 	}
 	for _, text := range o.over {
 		name, values, _ := strings.Cut(text, "=")
-		fields = append(fields, matrixField{name, strings.Split(values, ","), "--over " + text})
+		fields = append(fields, matrixField{name, xslices.Map(strings.Split(values, ","), strings.TrimSpace), "--over " + text})
 	}
 	for i, f := range fields {
-		if slices.ContainsFunc(fields[:i], func(other matrixField) bool { return other.name == f.name }) {
+		if slices.ContainsFunc(fields[:i], func(other matrixField) bool { return other.path() == f.path() }) {
 			return nil, command.UsageError(cmd, "%s: duplicate field %s", f.flag, f.name)
+		}
+		if flag := o.fixed[f.path()]; flag != "" {
+			return nil, command.UsageError(cmd, "%s conflicts with %s, which sets %s for each run", flag, f.flag, f.name)
 		}
 		if err := f.check(); err != nil {
 			return nil, command.UsageError(cmd, "%s: %w", f.flag, err)
@@ -102,7 +129,7 @@ func (f matrixField) check() error {
 		if slices.Contains(f.values[:i], value) {
 			return fmt.Errorf("duplicate value %s", value)
 		}
-		if known := fieldFlags[f.name].known; known != nil {
+		if known := fieldFlags[f.path()].known; known != nil {
 			if err := known(value); err != nil {
 				return err
 			}
@@ -188,7 +215,7 @@ func combination(a *app, opts *e2eMatrixOptions, name string, values []string) e
 	for i, f := range opts.fields {
 		value := values[i]
 		c.Fields[f.name] = value
-		own, ok := fieldFlags[f.name]
+		own, ok := fieldFlags[f.path()]
 		switch {
 		case ok:
 			*own.value(&flags) = value
@@ -201,7 +228,7 @@ func combination(a *app, opts *e2eMatrixOptions, name string, values []string) e
 			components = append(slices.Clone(components), value)
 			c.Flags["component"] = components
 		default:
-			own.flag, value = "set", cmp.Or(shortFields[f.name], f.name)+"="+value
+			own.flag, value = "set", f.path()+"="+value
 			flags.Set = append(flags.Set, value)
 			c.Flags["set"] = flags.Set
 		}

@@ -122,6 +122,9 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 			if err := opts.setSuite(cmd, args); err != nil {
 				return err
 			}
+			if err := opts.checkSet(cmd); err != nil {
+				return err
+			}
 			if opts.Resume && opts.Dir != "" {
 				if err := opts.restoreFlags(cmd, len(args) > len(opts.Args)); err != nil {
 					return err
@@ -247,6 +250,15 @@ func (o *e2eRunOptions) setSuite(cmd *cobra.Command, args []string) error {
 	}
 	o.Suite = dirOf(args[0])
 	return nil
+}
+
+// checkSet compares --set with the flags that the user typed. Call it before any others are filled in.
+func (o *e2eRunOptions) checkSet(cmd *cobra.Command) error {
+	typed := o.flags
+	if !cmd.Flags().Changed("name") {
+		typed.Name = ""
+	}
+	return command.CheckSet(cmd, typed)
 }
 
 // applySuiteCluster sets --create and the default cluster flags if the suite defines its own
