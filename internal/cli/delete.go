@@ -9,7 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/suggest"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -71,17 +73,31 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	if err != nil {
 		return err
 	}
+	paths := cluster.CandidateKubeconfigs(opts.kubeconfig)
+	hadContext := kubeconfig.Current(paths) != ""
+	deleted, err := deleteClusters(ctx, a, env, opts)
+	if hadContext && kubeconfig.Current(paths) == "" {
+		a.Reporter().Note("no kubeconfig context is current now; to choose one, run: kubectl config use-context NAME")
+	}
+	for _, name := range kubeconfig.Dangling(paths, xslices.FlatMap(deleted, env.ContextsOf)) {
+		a.Reporter().Note("context %q refers to a deleted cluster; to remove it, run: kubectl config delete-context %s", name, shellquote.Quote(name))
+	}
+	return a.PrintNames(opts.output.Value, deleted, err)
+}
+
+// deleteClusters returns the names of the clusters that it deleted.
+func deleteClusters(ctx context.Context, a *app, env *cluster.Env, opts *deleteOptions) ([]string, error) {
 	if opts.all {
 		done := a.Reporter().Start("Deleting all clusters", 0)
 		names, err := cleanup.DeleteAll(ctx, env, func(name string) (bool, error) {
 			return pool.DeleteCluster(ctx, env, name, opts.kubeconfig, opts.force)
 		})
 		done(err)
-		return a.PrintNames(opts.output.Value, names, err)
+		return names, err
 	}
 	names, err := cluster.Names(ctx, env.Provider)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// Unlike other commands, delete does not default to the cluster of the current kubeconfig
 	// context, because deletion cannot be undone.
@@ -90,28 +106,28 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 	case name != "":
 	case len(names) == 0:
 		a.Reporter().Note("no clusters found")
-		return a.PrintNames(opts.output.Value, nil, nil)
+		return nil, nil
 	case len(names) == 1:
 		name = names[0]
 	default:
-		return failure.New("a cluster name is required because multiple clusters exist: "+strings.Join(names, ", "),
+		return nil, failure.New("a cluster name is required because multiple clusters exist: "+strings.Join(names, ", "),
 			failure.Hint("run kluster delete NAME, or kluster delete --all"), failure.Exit(failure.CodeUsage))
 	}
 	if opts.name == "" && !safeToDeleteUnnamed(name, kubeconfig.Current(cluster.CandidateKubeconfigs(opts.kubeconfig)), a.InHostCluster()) {
-		return failure.New(fmt.Sprintf("refusing to delete cluster %q by default: it is not the cluster of the current context", name),
+		return nil, failure.New(fmt.Sprintf("refusing to delete cluster %q by default: it is not the cluster of the current context", name),
 			failure.Hint("specify the cluster name, and add --provider kubernetes if its nodes are pods"), failure.Exit(failure.CodeUsage))
 	}
 	var deleted []string
 	for _, name := range append([]string{name}, opts.more...) {
 		existed, err := deleteOne(ctx, env, name, names, opts)
 		if err != nil {
-			return a.PrintNames(opts.output.Value, deleted, err)
+			return deleted, err
 		}
 		if existed {
 			deleted = append(deleted, name)
 		}
 	}
-	return a.PrintNames(opts.output.Value, deleted, nil)
+	return deleted, nil
 }
 
 // deleteOne deletes a cluster even if it is not among the known ones, to remove any leftover volumes
@@ -123,7 +139,11 @@ func deleteOne(ctx context.Context, env *cluster.Env, name string, known []strin
 	}
 	existed, err = pool.DeleteCluster(ctx, env, name, opts.kubeconfig, opts.force)
 	done(err)
-	if err == nil && !existed {
+	switch {
+	case err != nil || existed:
+	case isConfigFile(name):
+		env.Reporter.Note("cluster %q not found; the argument is a cluster's name, not its configuration file", name)
+	default:
 		env.Reporter.Note("cluster %q not found%s", name, command.DidYouMean(suggest.Nearest(name, known)))
 	}
 	return existed, err

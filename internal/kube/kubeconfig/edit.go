@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"go.yaml.in/yaml/v4"
 	"k8s.io/client-go/tools/clientcmd"
@@ -41,12 +43,14 @@ func withEntry(data []byte, e Entry) ([]byte, error) {
 	})
 }
 
-// withoutEntry returns data without the named cluster, user and context, and resets current-context
-// if it pointed to them. If there is nothing to remove, it returns data unchanged.
+// withoutEntry returns data without the named cluster, user and context, even if that context was renamed.
+// It resets current-context if it pointed to them. If there is nothing to remove, it returns data unchanged.
 func withoutEntry(data []byte, name string) ([]byte, error) {
 	if len(bytes.TrimSpace(data)) == 0 { // another process just removed the file
 		return data, nil
 	}
+	contexts := append(markedContexts(data, name), name)
+	removed := map[string][]string{"clusters": {name}, "users": {name}, "contexts": contexts}
 	changed := false
 	out, err := edit(data, func(root *yaml.Node) error {
 		for _, l := range lists {
@@ -54,12 +58,14 @@ func withoutEntry(data []byte, name string) ([]byte, error) {
 			if err != nil {
 				return err
 			}
-			changed = drop(seq, name) || changed
+			for _, entry := range removed[l] {
+				changed = drop(seq, entry) || changed
+			}
 			if len(seq.Content) == 0 {
 				liftComment(root, l)
 			}
 		}
-		if c := field(root, "current-context"); c != nil && c.Value == name {
+		if c := field(root, "current-context"); c != nil && slices.Contains(contexts, c.Value) {
 			set(root, "current-context", text(hostIn(data, name)))
 			changed = true
 		}
@@ -69,6 +75,17 @@ func withoutEntry(data []byte, name string) ([]byte, error) {
 		return data, err
 	}
 	return out, nil
+}
+
+// markedContexts returns the contexts that kluster wrote for a cluster entry, under their present names.
+func markedContexts(data []byte, cluster string) []string {
+	conf, err := clientcmd.Load(data)
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(conf.Contexts)), func(name string) bool {
+		return conf.Contexts[name].Cluster != cluster || creationOf(conf.Contexts[name]) == ""
+	})
 }
 
 // hostIn takes the context of a cluster whose nodes are pods, and returns the context of the

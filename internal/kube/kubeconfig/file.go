@@ -57,13 +57,19 @@ func Remove(ctx context.Context, path, name string, creations []string) (warning
 	return warning, nil
 }
 
-// CreationIn returns the unique cluster ID stored in the named context, or "" if there is none.
+// CreationIn returns the unique cluster ID stored in the named context, or "" if there is none. The context
+// may have been renamed.
 func CreationIn(conf []byte, name string) string {
 	c, err := clientcmd.Load(conf)
-	if err != nil || c.Contexts[name] == nil {
+	if err != nil {
 		return ""
 	}
-	return creationOf(c.Contexts[name])
+	for _, entry := range append([]string{name}, markedContexts(conf, name)...) {
+		if c.Contexts[entry] != nil {
+			return creationOf(c.Contexts[entry])
+		}
+	}
+	return ""
 }
 
 // createDirs creates the parent directories of path and of its symlink target.

@@ -3,6 +3,7 @@ package kubeconfig
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -58,4 +59,17 @@ func Current(paths []string) string {
 		return ""
 	}
 	return conf.Contexts[conf.CurrentContext].Cluster
+}
+
+// Dangling merges the files as kubectl does and returns the contexts that refer to one of the named cluster
+// entries, if that entry does not exist.
+func Dangling(paths, clusters []string) []string {
+	conf, err := (&clientcmd.ClientConfigLoadingRules{Precedence: paths}).Load()
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(conf.Contexts)), func(name string) bool {
+		cluster := conf.Contexts[name].Cluster
+		return !slices.Contains(clusters, cluster) || conf.Clusters[cluster] != nil
+	})
 }
