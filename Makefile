@@ -149,7 +149,7 @@ lint-source: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO)
 
 .PHONY: vulncheck
 vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet access)
-	bin/govulncheck -db $(VULNDB) ./...
+	bin/govulncheck -db $(VULNDB) -format json ./... | go run ./hack/vulncheck
 
 .PHONY: upstream
 upstream: ## test upstream's downloads, Calico and Kata; fails if anything is compiled (needs internet access)
@@ -159,7 +159,7 @@ upstream: ## test upstream's downloads, Calico and Kata; fails if anything is co
 	KLUSTER=$(KLUSTER) hack/upstream.sh
 
 .PHONY: vm
-vm: build $(QUICKGO) ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user privileged desktop ha leases docs newest migration arm64 rootless userns pods podman podman-rootless podman-features')
+vm: build $(QUICKGO) ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user privileged desktop ha leases docs newest migration node-suite kvm arm64 rootless userns pods podman podman-rootless podman-features')
 	$(ENGINE)
 	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs /bin/busybox=busybox-static
 	KLUSTER=$(KLUSTER) $(QUICKGO) hack/vm/vm.sh $(VM)

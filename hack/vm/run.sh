@@ -2,6 +2,7 @@
 # run.sh DIR SECOND_DISK boots the VM built by disk.sh, with KVM if available and emulated
 # otherwise. The VM accepts SSH on 127.0.0.1:2222 and logs to DIR/console.log. The script exits when
 # the VM does. ICOUNT=1 ties an emulated VM's clock to its instruction count. ARCH is amd64 or arm64.
+# NESTED=1 gives an emulated amd64 VM KVM of its own.
 set -euo pipefail
 cd "$1"
 # Newer CPU features are slow to emulate, and so is every x86 clock source except the TSC.
@@ -9,6 +10,7 @@ case $ARCH in
 amd64) system=x86_64 board=pc cpu=Westmere console=ttyS0 kernel=tsc=reliable ;;
 arm64) system=aarch64 board=virt,gic-version=3 cpu=neoverse-n1 console=ttyAMA0 kernel= ;;
 esac
+[[ -z ${NESTED:-} ]] || cpu=EPYC,+svm,+npt # QEMU emulates only AMD's virtualization
 accel=(-accel 'tcg,thread=multi,tb-size=1024' -cpu "$cpu" -smp 2) kernel+=' mitigations=off init_on_alloc=0'
 # One instruction then takes one nanosecond, so etcd's heartbeats are on time however slow the host is. It uses one thread.
 [[ -z ${ICOUNT:-} ]] || accel=(-accel 'tcg,tb-size=1024' -cpu "$cpu" -smp 1 -icount shift=0 -rtc clock=vm)

@@ -6,7 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kluster=${KLUSTER:-bin/kluster}
-kinds=(root user privileged desktop rootless userns pods ha leases docs newest migration arm64 podman podman-rootless podman-features)
+kinds=(root user privileged desktop rootless userns pods ha leases docs newest migration node-suite kvm arm64 podman podman-rootless podman-features)
 bed_address=127.0.0.1:2280 # of the test bed, on the host and in the VM
 
 for kind in "$@"; do
@@ -45,6 +45,18 @@ pack_docker() {
 	done
 }
 
+# pack_guest writes the files of an image with the host's QEMU, the VM's kernel, and an initrd that prints a line.
+pack_guest() {
+	local root=$vm/tools/guest qemu
+	qemu=$(command -v qemu-system-x86_64)
+	mkdir -p "$root/initrd"
+	ldd "$qemu" | grep -o '/[^ ]*' | xargs cp -L --parents -t "$root" "$qemu" /usr/share/seabios/bios-256k.bin \
+		/usr/share/qemu/{linuxboot_dma,kvmvapic}.bin
+	cp "$vm/vmlinuz" "$root/"
+	cp /bin/busybox "$root/initrd/"
+	echo busybox | env -C "$root/initrd" /bin/busybox cpio -o -H newc >"$root/initrd.cpio"
+}
+
 # emulate_arm64 lets the host run arm64 binaries, which installing Debian's packages requires.
 emulate_arm64() {
 	hack/need.sh qemu-system-aarch64=qemu-system-arm qemu-aarch64-static=qemu-user-static update-binfmts=binfmt-support arch-test=arch-test
@@ -75,6 +87,9 @@ pack() {
 		serve_bed cri-dockerd
 	elif [[ $1 == migration ]]; then
 		serve_bed cri-o containerd@1.7
+	elif [[ $1 == node-suite ]]; then
+		"$kluster" bundle save "$vm/tools/bundle.tar"
+		serve_bed e2e
 	elif [[ $1 == arm64 ]]; then
 		serve_bed
 	elif [[ $1 == podman-features ]]; then
@@ -87,6 +102,7 @@ pack() {
 		KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(realpath "$kluster") env -C test/pool "$vm/tools/pool.test" \
 			-test.run TestPool -ginkgo.focus 'its seed on containerd' -leases 0 -app-dir "$vm/tools"
 	fi
+	[[ $1 != kvm ]] || pack_guest
 	if [[ $1 == docs ]]; then
 		CGO_ENABLED=0 go test -c -o "$vm/tools/test/docs/docs.test" ./test/docs
 		cp -r docs "$vm/tools/"
@@ -123,10 +139,11 @@ use_from_outside() {
 
 # boot KIND starts the VM and installs kluster.
 boot() {
-	local began=$SECONDS icount=${ICOUNT:-} memory=${MEMORY:-8G}
+	local began=$SECONDS icount=${ICOUNT:-} memory=${MEMORY:-8G} nested=''
 	[[ $1 != desktop ]] || memory=2G
 	[[ $1 != ha && $1 != podman-features ]] || icount=1
-	ICOUNT=$icount MEMORY=$memory "${isolated[@]}" hack/vm/run.sh "$vm" "$vm/tools.raw" &
+	[[ $1 != kvm ]] || nested=1
+	NESTED=$nested ICOUNT=$icount MEMORY=$memory "${isolated[@]}" hack/vm/run.sh "$vm" "$vm/tools.raw" &
 	machine=$!
 	until in_vm root true; do
 		kill -0 "$machine" 2>/dev/null || { echo "error: the VM exited; see $vm/console.log" >&2; exit 1; }
@@ -161,7 +178,7 @@ for kind in "$@"; do
 		ARCH=arm64 vm+=/arm64 scripts=(arm64.sh)
 		emulate_arm64
 	fi
-	[[ ! $kind =~ ^(pods|ha|leases|docs|newest|migration|privileged)$ ]] || scripts=("$kind.sh")
+	[[ ! $kind =~ ^(pods|ha|leases|docs|newest|migration|node-suite|kvm|privileged)$ ]] || scripts=("$kind.sh")
 	[[ $kind != podman* ]] || scripts=(contract.sh use.sh) provider=podman
 	[[ $kind != podman-features ]] || scripts=(features.sh)
 	[[ $kind != root && $kind != podman && $kind != docs ]] || user=root

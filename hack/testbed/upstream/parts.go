@@ -111,19 +111,15 @@ func (b *filler) addNode(ctx context.Context, spec nodeimage.Spec, version stamp
 // addSuite publishes Kubernetes' e2e tests and the images that they use.
 func (b *filler) addSuite(ctx context.Context) error {
 	fmt.Fprintln(b.log, "building the e2e suite")
-	suite, err := build.MakeSuite(ctx, build.SuiteSpec{}, b.options)
+	binaries, err := b.buildSuites(ctx)
 	if err != nil {
 		return err
-	}
-	binaries := map[string]binary{}
-	for _, p := range suite.Parts {
-		binaries[p.Name] = binary{p.Digest, func() ([]byte, error) { return os.ReadFile(suite.Path(p.Name)) }}
 	}
 	x, err := b.beginRelease(ctx)
 	if err != nil {
 		return err
 	}
-	x.Components = slices.Concat(x.C.Suite.Programs, x.C.Suite.Downloads)
+	x.Components = slices.Concat(x.C.Suite.Programs, x.C.Suite.Downloads, x.C.NodeSuite.Downloads)
 	if err := x.Pin(); err != nil {
 		return err
 	}
@@ -143,6 +139,26 @@ func (b *filler) addSuite(ctx context.Context) error {
 		return err
 	}
 	return b.addSelected(ctx, archive, refs)
+}
+
+// buildSuites builds the binaries of upstream's test archive, and returns them by name.
+func (b *filler) buildSuites(ctx context.Context) (map[string]binary, error) {
+	e2e, err := build.MakeSuite(ctx, build.SuiteSpec{}, b.options)
+	if err != nil {
+		return nil, err
+	}
+	node, err := build.MakeNodeSuite(ctx, build.SuiteSpec{}, b.options)
+	if err != nil {
+		return nil, err
+	}
+
+	binaries := map[string]binary{}
+	for _, suite := range []build.Suite{node, e2e} {
+		for _, p := range suite.Parts {
+			binaries[p.Name] = binary{p.Digest, func() ([]byte, error) { return os.ReadFile(suite.Path(p.Name)) }}
+		}
+	}
+	return binaries, nil
 }
 
 // addSelected publishes the images named in refs, taking their content from archive.
