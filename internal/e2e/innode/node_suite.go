@@ -28,13 +28,17 @@ const (
 	KubeletLog = reportDir + "/kubelet.log"
 	reportDir  = Dir + "/logs"
 	// kubeletConfig is the file from which the suite derives its kubelet's configuration.
-	kubeletConfig = Dir + "/base-kubelet-config.json"
+	kubeletConfig  = Dir + "/base-kubelet-config.json"
+	systemSpecFile = Dir + "/system.yaml"
 	// apiAddress is where the suite's API server listens.
 	apiAddress = "127.0.0.1:6443"
 )
 
 //go:embed kubelet.yaml
 var kubeletSettings []byte
+
+//go:embed system.yaml
+var systemSpec []byte
 
 // setUp gives the suite what it expects of a machine. Its kubelet accepts anonymous requests, so only
 // the node itself may reach that. The Summary API spec assumes that a machine has received a megabyte.
@@ -65,6 +69,9 @@ func (n *Node) PrepareNodeSuite(ctx context.Context, runtime cri.Runtime, cfg *c
 	if err != nil {
 		return nil, err
 	}
+	if err := n.write(ctx, systemSpecFile, bytes.NewReader(systemSpec)); err != nil {
+		return nil, err
+	}
 	if _, err := n.script(ctx, "setting up the node suite", setUp, nil); err != nil {
 		return nil, err
 	}
@@ -78,6 +85,7 @@ func (n *Node) PrepareNodeSuite(ctx context.Context, runtime cri.Runtime, cfg *c
 	return []string{
 		"--node-name=" + n.Name, "--report-dir=" + reportDir, "--bearer-token=" + n.token, "--stop-services=false",
 		"--prepull-images=false", // that would pull gigabytes for specs that are left out
+		"--system-spec-file=" + systemSpecFile,
 		"--kubelet-config-file=" + kubeletConfig, "--kubelet-flags=--runtime-cgroups=" + cgroup,
 		"--container-runtime-endpoint=" + runtime.Socket, "--container-runtime-process-name=" + process, "--container-runtime-pid-file=",
 		"--dns-domain=" + dnsDomain, "--runtime-config=" + pairs(cfg.RuntimeConfig),
