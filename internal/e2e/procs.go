@@ -17,6 +17,8 @@ const (
 	// procsPerCPU is the number of parallel specs per CPU. Specs spend most of their time waiting. On
 	// two CPUs, 8 processes took half as long as 4, and 12 were no faster than 8.
 	procsPerCPU = 4
+	// nodeProcsPerCPU replaces procsPerCPU for the node suite, which has no controllers and waits even more.
+	nodeProcsPerCPU = 8
 	// busyProcsPerCPU replaces procsPerCPU if the specs that wait longest have their own processes.
 	busyProcsPerCPU = 3
 	// longProcsPerCPU limits those processes, because their pods and probes need some CPU time too.

@@ -43,3 +43,21 @@ func TestProcsFollowTheEngine(t *testing.T) {
 		})
 	}
 }
+
+func TestTheNodeSuiteGetsMoreProcs(t *testing.T) {
+	for _, tc := range []struct {
+		name    string
+		podCost float64
+		want    int
+	}{
+		{name: "containerd", podCost: 1, want: 16},
+		{name: "cri-dockerd", podCost: 1.5, want: 10},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			s := newSchedule(Options{}, plan.Suite{Program: plan.Node}, runner.Plan{}, nil, capacity{cpus: 2, memory: 16 << 30}, tc.podCost)
+			if got := s.procsEach(1); got != tc.want {
+				t.Errorf("got %d processes, want %d", got, tc.want)
+			}
+		})
+	}
+}

@@ -47,6 +47,10 @@ func newSchedule(
 	if mayRearrange(opt, suite) && !suite.Program.RunsInNode() { // a node has room for only one invocation
 		long = longSpecs(p, seconds, min(int(longProcsPerCPU*cpus), maxAutoProcs))
 	}
+	if suite.Program == plan.Node {
+		s.total = s.left.take(int(nodeProcsPerCPU*cpus), memoryPerProc)
+		return s
+	}
 	if len(long) == 0 {
 		s.total = s.left.take(procsPerCPU*machine.cpus, memoryPerProc)
 		return s

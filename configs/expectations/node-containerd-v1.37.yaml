@@ -1,0 +1,6 @@
+# Specs of upstream's node suite that are known to fail on containerd.
+# List only failures seen in a run's report. See docs/e2e.md for the fields.
+suite: node
+runtime: containerd
+kubernetes: v1.37
+failures: []
