@@ -58,6 +58,7 @@ var suites = []suite{
 	{name: "chaos"},
 	{name: "configs"},
 	{name: "crashes", timeout: "24h"},
+	{name: "degraded", timeout: "3h"},
 	{name: "devices"},
 	{name: "docs"},
 	{name: "downloads"},

@@ -1,0 +1,102 @@
+package degraded_test
+
+// row is a command line and what it must do while one node is down. Its text may use these words: DOWN and UP for
+// nodes, CLUSTER, DIR for a temporary directory, IMAGE for an image archive, BINARY, a free PORT, and the NEXT version.
+type row struct {
+	command, args string
+	// status is the exit status if the node is stopped or paused, and isolated if it is partitioned.
+	status, isolated int
+	// namesNode requires that the output names the node, unless that is only partitioned.
+	namesNode bool
+	// changesNodes is set if the command may bring the node back, or take another one down.
+	changesNodes bool
+}
+
+const (
+	failed  = 1
+	refused = 4
+)
+
+// rows run in order, so that one can undo or use the result of another.
+var rows = []row{
+	{command: "list"},
+	{command: "status", namesNode: true},
+	{command: "doctor"},
+	{command: "get clusters"},
+	{command: "get nodes", namesNode: true},
+	{command: "get kubeconfig"},
+	{command: "node list", namesNode: true},
+	{command: "export kubeconfig"},
+	{command: "export logs", args: "DIR/logs"},
+	{command: "kubectl", args: "-- get nodes"},
+	{command: "kind", args: "get nodes --name CLUSTER"},
+	{command: "exec", args: "UP -- true"},
+	{command: "exec", args: "DOWN -- true", status: refused, namesNode: true},
+	{command: "logs", args: "UP --tail 1"},
+	{command: "logs", args: "DOWN --tail 1"},
+	{command: "top", args: "--once"},
+	{command: "crashes"},
+	{command: "load", args: "IMAGE", namesNode: true},
+	{command: "load", args: "IMAGE --node DOWN", status: refused, namesNode: true},
+	{command: "addon list"},
+	{command: "addon install", args: "metrics-server"},
+	{command: "addon uninstall", args: "metrics-server"},
+	{command: "port add", args: "PORT:80"},
+	{command: "port list"},
+	{command: "port remove", args: "PORT"},
+	{command: "registry connect"},
+	{command: "registry credentials"},
+	{command: "registry disconnect"},
+	{command: "runtime list"},
+	{command: "runtime swap", args: "--to cri-o --all", status: refused, isolated: refused},
+	{command: "upgrade", args: "--to NEXT", status: refused, isolated: refused},
+	{command: "component list"},
+	{command: "component add", args: "extra=BINARY", status: refused, isolated: refused},
+	{command: "component set", args: "runc=BINARY", status: refused, isolated: refused},
+	{command: "component debug", args: "kubelet --node DOWN", status: refused, isolated: refused},
+	{command: "component reset"},
+	{command: "certs renew", status: refused, isolated: refused},
+	{command: "checkpoint list"},
+	{command: "checkpoint save", args: "degraded"},
+	{command: "checkpoint delete", args: "degraded"},
+	{command: "diff"},
+	{command: "snapshot save", args: "degraded --to DIR/saved.kluster"},
+	{command: "e2e run", args: "--report-dir DIR/report", status: refused, isolated: refused},
+
+	{command: "fault list"},
+	{command: "fault bandwidth", args: "DOWN --for 1s", status: refused, namesNode: true},
+	{command: "fault cpu", args: "DOWN --for 1s", status: refused, namesNode: true},
+	{command: "fault disk-full", args: "DOWN --for 1s", status: refused, namesNode: true},
+	{command: "fault kill-process", args: "DOWN --process kubelet --for 1s", status: refused, namesNode: true},
+	{command: "fault latency", args: "DOWN --for 1s", status: refused, namesNode: true},
+	{command: "fault loss", args: "DOWN --for 1s", status: refused, namesNode: true},
+	{command: "fault memory", args: "DOWN --size 64Mi --for 1s", status: refused, namesNode: true},
+	{command: "fault partition", args: "UP --for 1s"},
+	{command: "fault pause", args: "DOWN --for 1s", status: refused, namesNode: true},
+	{command: "fault run", args: "DIR/scenario.yaml"},
+	{command: "fault clear", args: "--all"},
+	{command: "fault kill", args: "DOWN --for 1s", status: refused, namesNode: true, changesNodes: true},
+
+	{command: "node stop", args: "UP", status: refused, isolated: refused},
+	{command: "node restart", args: "UP", status: refused, isolated: refused},
+	{command: "node reboot", args: "UP", status: refused, isolated: refused},
+	{command: "node remove", args: "UP", status: refused, isolated: refused},
+	{command: "node add"},
+	{command: "node remove", args: "worker-1"},
+	{command: "node start", args: "DOWN --timeout 30s", isolated: failed, changesNodes: true},
+	{command: "start", args: "--timeout 30s", isolated: failed, changesNodes: true},
+	{command: "reset", changesNodes: true},
+	{command: "snapshot restore", args: "DIR/saved.kluster", changesNodes: true},
+	{command: "pause", changesNodes: true},
+	{command: "resume", args: "--timeout 30s", isolated: failed, changesNodes: true},
+	{command: "restart", changesNodes: true},
+	{command: "stop", changesNodes: true},
+	{command: "delete"},
+}
+
+// unrelated lists the commands that never act on an existing cluster, or only on those of a pool.
+var unrelated = []string{
+	"build node-image", "bundle load", "bundle push", "bundle save", "create", "e2e compare", "e2e matrix", "e2e merge",
+	"get images", "get versions", "pool delete", "pool fill", "pool lease", "pool list", "pool release", "pool run", "prune",
+	"registry create", "registry delete", "registry list", "snapshot delete", "snapshot inspect", "snapshot list", "version",
+}
