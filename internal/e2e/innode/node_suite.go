@@ -53,6 +53,13 @@ done
 ping -q -f -w 5 -c 1000 -s 1400 "$(ip route show default | cut -d ' ' -f 3)" || true
 `
 
+// freeKubeletSlice removes the cgroup of the node's own pods. The suite's kubelet moves itself there, and
+// cgroup v2 allows no process in a cgroup that delegates controllers.
+const freeKubeletSlice = `
+if [ -d /sys/fs/cgroup/kubelet.slice ]; then systemctl stop kubelet.slice; fi
+if [ -d /sys/fs/cgroup/kubelet.slice ]; then find /sys/fs/cgroup/kubelet.slice -depth -type d -exec rmdir {} +; fi
+`
+
 // stopServices ends what a run of the suite has left running for the evidence of its last specs.
 const stopServices = `
 systemctl stop 'kubelet-*'
@@ -72,7 +79,7 @@ func (n *Node) PrepareNodeSuite(ctx context.Context, runtime cri.Runtime, cfg *c
 	if err := n.write(ctx, systemSpecFile, bytes.NewReader(systemSpec)); err != nil {
 		return nil, err
 	}
-	if _, err := n.script(ctx, "setting up the node suite", setUp, nil); err != nil {
+	if _, err := n.script(ctx, "setting up the node suite", setUp+freeKubeletSlice, nil); err != nil {
 		return nil, err
 	}
 	process, cgroup, err := n.describeUnit(ctx, runtime.Units[len(runtime.Units)-1])
