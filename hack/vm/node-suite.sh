@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# node-suite.sh runs in the VM. It runs specs of upstream's node suite on cgroup v2, with the test binary from the
+# node-suite.sh runs in the VM. It runs node suite specs on cgroup v2, with the test binary from the
 # archive on the test bed at BED.
 set -euo pipefail
 

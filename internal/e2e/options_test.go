@@ -94,8 +94,8 @@ func TestDefaultVersionHasKnownFailures(t *testing.T) {
 	}
 	for _, runtime := range cri.Names() {
 		t.Run(runtime, func(t *testing.T) {
-			if got := len(builtIn.For(runtime, version)); got != 2 {
-				t.Errorf("configs/expectations has %d lists for %s, want one for e2e.test and one for critest", got, version)
+			if got := len(builtIn.For(runtime, version)); got != 3 {
+				t.Errorf("configs/expectations has %d lists for %s, want one each for e2e.test, critest and the node suite", got, version)
 			}
 		})
 	}

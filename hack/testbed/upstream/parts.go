@@ -141,7 +141,7 @@ func (b *filler) addSuite(ctx context.Context) error {
 	return b.addSelected(ctx, archive, refs)
 }
 
-// buildSuites builds the binaries of upstream's test archive, and returns them by name.
+// buildSuites builds the binaries that the test archive holds, and returns them by name.
 func (b *filler) buildSuites(ctx context.Context) (map[string]binary, error) {
 	e2e, err := build.MakeSuite(ctx, build.SuiteSpec{}, b.options)
 	if err != nil {
