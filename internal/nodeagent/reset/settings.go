@@ -66,7 +66,7 @@ func (n *Node) unusedSettings(ctx context.Context) ([]agentapi.UnusedSetting, er
 	}
 	all, sources := n.sources(runtime)
 	if runtime.Name == cri.CRIO {
-		return n.ignoredByCRIO(ctx, all)
+		return n.ignoredByCRIO(ctx, runtime, all)
 	}
 	if len(sources) == 0 {
 		return nil, nil
