@@ -133,7 +133,7 @@ fuzz: ## run each fuzz test for FUZZTIME
 
 .PHONY: lint
 lint: lint-source ## run the linters, check backward compatibility, and cross-compile for macOS and Windows
-	$(QUICKGO) go test -tags lint ./internal/testing/archtest -run OtherSystems
+	$(QUICKGO) go test -tags lint ./hack/archtest -run OtherSystems
 
 .PHONY: lint-source
 lint-source: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO)
@@ -145,7 +145,7 @@ lint-source: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO)
 	done
 	bin/actionlint -shellcheck bin/shellcheck
 	hack/shellcheck.sh
-	$(QUICKGO) go test -tags lint ./internal/testing/archtest -run "Released|EnvIsSmall"
+	$(QUICKGO) go test -tags lint ./hack/archtest -run "Released|EnvIsSmall"
 
 .PHONY: vulncheck
 vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet access)

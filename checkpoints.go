@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/checkpoint"
 )
 
 // Checkpoint records the cluster's state, so that [Cluster.Reset] can return to it. It replaces a

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/ops/fault"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // FaultKind identifies a type of fault. See docs/faults.md for the effect, parameters and limits of

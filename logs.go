@@ -3,7 +3,7 @@ package kluster
 import (
 	"context"
 
-	"github.com/kluster-project/kluster/internal/logs"
+	"github.com/kluster-project/kluster/internal/ops/logs"
 )
 
 // ExportLogs writes the logs of all nodes and pods, and the API objects, to a directory that must be

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/lifecycle"
-	"github.com/kluster-project/kluster/internal/node"
-	"github.com/kluster-project/kluster/internal/workload"
+	"github.com/kluster-project/kluster/internal/ops/lifecycle"
+	"github.com/kluster-project/kluster/internal/ops/node"
+	"github.com/kluster-project/kluster/internal/ops/workload"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 

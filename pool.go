@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/pool"
+	"github.com/kluster-project/kluster/internal/ops/pool"
 )
 
 // Lease is the exclusive use of a cluster from a pool. It ends when it is released or the process

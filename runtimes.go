@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
 )
 
 // SwapOptions configures [Cluster.SwapRuntime].

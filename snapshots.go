@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/snapshot"
-	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/internal/ops/snapshot"
+	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 )
 
 // SnapshotOptions configures what a snapshot includes and where it is saved. A snapshot contains

@@ -3,7 +3,7 @@ package kluster
 import (
 	"errors"
 
-	"github.com/kluster-project/kluster/internal/workload"
+	"github.com/kluster-project/kluster/internal/ops/workload"
 )
 
 // Verdict says what a swap or a removal of nodes has shown about the workloads; see docs/verdict.md.

@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/workload"
+	"github.com/kluster-project/kluster/internal/ops/workload"
 )
 
 func TestVerdictReachesTheCaller(t *testing.T) {

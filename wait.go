@@ -3,7 +3,7 @@ package kluster
 import (
 	"context"
 
-	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/internal/ops/lifecycle"
 )
 
 // WaitReady blocks until all nodes are running and Ready, and all API servers respond. If a node

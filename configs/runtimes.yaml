@@ -1,7 +1,7 @@
 # The known versions of the runtimes' products besides the default, which is the version of the graph in
 # components.yaml. A minor version such as containerd@1.7 means the first row that matches, so list the
 # newest first. Other releases are downloaded if they can be verified; see releases.yaml.
-# internal/kube/cri/series.go says how the versions differ.
+# internal/spec/cri/series.go says how the versions differ.
 #   followsKubernetes  makes the version with Kubernetes' minor version the default for downloads
 #   debian             is the version of a source build, for a product without a graph; its release has the default
 #   source             can be compiled; "go run ./node-image/modgen" pins its modules

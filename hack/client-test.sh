@@ -10,18 +10,18 @@ rows='
 internal/base/download
 internal/base/host             TestResolve
 internal/base/tarstream
-internal/bundle
-internal/bundle/bundlefmt      TestRoundTrip
-internal/cleanup
+internal/ops/bundle
+internal/store/bundlefmt       TestRoundTrip
+internal/ops/cleanup
 internal/cluster/clusterlock
-internal/kube/kubeconfig       TestCheck/links_in_a_ring|TestModes|TestSymlinks|TestRemove$|TestPath|TestSave$
-internal/load                  TestLoadRefuses/no_such_file
-internal/load/imagestream      TestLayoutOfLinks
-internal/logs/collect          TestShareQuota|TestWritesStayInDirectory
-internal/logs/logdump          TestExport$
-internal/pool
-internal/snapshot/etcddb
-internal/snapshot/snapshotfmt  TestFileIsPrivateAndNeverReplaced|TestRefusals
+internal/spec/kubeconfig       TestCheck/links_in_a_ring|TestModes|TestSymlinks|TestRemove$|TestPath|TestSave$
+internal/ops/load              TestLoadRefuses/no_such_file
+internal/spec/imagestream      TestLayoutOfLinks
+internal/base/collect          TestShareQuota|TestWritesStayInDirectory
+internal/evidence/logdump      TestExport$
+internal/ops/pool
+internal/store/etcddb
+internal/store/snapshotfmt     TestFileIsPrivateAndNeverReplaced|TestRefusals
 node-image/cache               TestPruneCountsFreedBytes
 '
 

@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-//go:embed base/encode base/failure base/host base/limit base/suggest base/tomlkeys base/wait base/xslices
-//go:embed cluster/agentapi cluster/nodespec fault/faultspec
-//go:embed kube/containerdconf kube/cri kube/loadbalancer kube/pki kube/pullsecret
-//go:embed load/imagestream load/splice logs/history nodeagent
+//go:embed base/encode base/failure base/host base/limit base/splice base/suggest base/tomlkeys base/wait base/xslices
+//go:embed spec/agentapi spec/containerdconf spec/cri spec/faultspec spec/history spec/imagestream
+//go:embed spec/loadbalancer spec/nodespec spec/pki spec/pullsecret
+//go:embed nodeagent
 var source embed.FS
 
 // NodeSource returns the source files of kluster-node, keyed by their path in the module.

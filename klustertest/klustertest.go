@@ -29,8 +29,8 @@ import (
 	"github.com/kluster-project/kluster"
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/logs"
-	"github.com/kluster-project/kluster/internal/pool"
+	"github.com/kluster-project/kluster/internal/ops/logs"
+	"github.com/kluster-project/kluster/internal/ops/pool"
 )
 
 // T is the subset of *testing.T and Ginkgo's GinkgoT() that [Cluster] uses.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 )
 
 // describe derives the checkout's version from git tags, as the Kubernetes build does. A shallow clone

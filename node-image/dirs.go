@@ -4,7 +4,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // binariesDir holds the binaries that nodes can share, in one subdirectory per image layer.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // Spec describes the requested node image.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/configs"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // SpecError reports an invalid or unsupported field of a Spec.

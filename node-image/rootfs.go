@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // rootFiles holds the files that kluster adds to a node. Files in bin directories are made

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // RuntimeProduct is an entry of runtimes.yaml. Its name is also that of a release, and usually of a graph.

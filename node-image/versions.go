@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 )
 
 // KubernetesVersion is a row of the version table. It holds a Kubernetes version and the matching

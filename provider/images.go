@@ -7,7 +7,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/load/splice"
+	"github.com/kluster-project/kluster/internal/base/splice"
 )
 
 // ImageStore stores images on the machine that runs the container engine.

@@ -1,6 +1,6 @@
 package v1alpha1_test
 
-// examples has the YAML for each section of docs/configuration.md. A test in internal/clusterconfig
+// examples has the YAML for each section of docs/configuration.md. A test in internal/spec/clusterconfig
 // validates it there.
 var examples = map[string]string{
 	"Cluster": `

@@ -13,7 +13,7 @@ import (
 	"github.com/invopop/jsonschema"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
-	"github.com/kluster-project/kluster/internal/testing/golden"
+	"github.com/kluster-project/kluster/internal/testutil/golden"
 )
 
 // TestFilesAreCurrent checks that the JSON schema and docs/configuration.md match the types.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/testing/golden"
+	"github.com/kluster-project/kluster/internal/testutil/golden"
 )
 
 var required = []string{"[sig-apps] Job should run [Conformance]", "[sig-node] Pods should \"exec\" [Conformance]"}

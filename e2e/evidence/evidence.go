@@ -16,8 +16,8 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/logs/inventory"
-	"github.com/kluster-project/kluster/internal/logs/logdump"
+	"github.com/kluster-project/kluster/internal/evidence/inventory"
+	"github.com/kluster-project/kluster/internal/evidence/logdump"
 )
 
 const (

@@ -23,7 +23,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/internal/logs/logdump"
+	"github.com/kluster-project/kluster/internal/evidence/logdump"
 )
 
 // fakeAPI maps request paths to response bodies. A body that starts with "{" is served as JSON, and

@@ -7,8 +7,8 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
-	"github.com/kluster-project/kluster/internal/logs/diagnose"
-	"github.com/kluster-project/kluster/internal/logs/inventory"
+	"github.com/kluster-project/kluster/internal/evidence/diagnose"
+	"github.com/kluster-project/kluster/internal/evidence/inventory"
 )
 
 // describe describes a spec's failure.

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/logs/inventory"
+	"github.com/kluster-project/kluster/internal/evidence/inventory"
 )
 
 const controlPlaneTaint = "node-role.kubernetes.io/control-plane"

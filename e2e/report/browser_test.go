@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/testing/browser"
+	"github.com/kluster-project/kluster/internal/testutil/browser"
 )
 
 // open loads a page from disk in a browser and runs a script that simulates a user. It decodes the

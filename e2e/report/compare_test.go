@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/testing/golden"
+	"github.com/kluster-project/kluster/internal/testutil/golden"
 )
 
 // compared returns two reports that show every kind of difference.

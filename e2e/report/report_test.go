@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/testing/golden"
+	"github.com/kluster-project/kluster/internal/testutil/golden"
 )
 
 func TestForms(t *testing.T) {

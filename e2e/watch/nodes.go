@@ -14,7 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/logs/inventory"
+	"github.com/kluster-project/kluster/internal/evidence/inventory"
 )
 
 // nodeTracker tracks each node from the time that it is first Ready. It ignores nodes without a

@@ -20,7 +20,7 @@ import (
 	"syscall"
 
 	"github.com/kluster-project/kluster/hack/testbed/upstream"
-	"github.com/kluster-project/kluster/internal/testing/testbed"
+	"github.com/kluster-project/kluster/internal/testutil/testbed"
 )
 
 func main() {

@@ -62,10 +62,10 @@ func TestAffectedSuites(t *testing.T) {
 		{"CHANGELOG.md docs/reset.md", ""},
 		{"README.md", "docs"},
 		{"docs/examples.md", "docs"},
-		{"internal/checkpoint/store.sh internal/pool/key.go", "hostcluster klustertest pool reset sequences"},
-		{"internal/node/add.go", "nodes sequences"},
-		{"internal/node/runtimeswap/swap.go", "runtimes sequences"},
-		{"internal/prepare/testdata/deep/file.yaml", "ecosystem prepare"},
+		{"internal/ops/checkpoint/store.sh internal/ops/pool/key.go", "hostcluster klustertest pool reset sequences"},
+		{"internal/ops/node/add.go", "nodes sequences"},
+		{"internal/ops/runtimeswap/swap.go", "runtimes sequences"},
+		{"internal/ops/prepare/testdata/deep/file.yaml", "ecosystem prepare"},
 		{"test/reset/testdata/base.yaml", "reset"},
 	} {
 		got, err := affectedSuites(strings.Fields(test.files))

@@ -26,7 +26,7 @@ var allowedSkips = []allowedSkip{
 	{packages: `^test/pool$`, message: `long integration test`, reason: "a plain Go test cannot have the label long"},
 	{message: `no headless shell`, reason: "Ubuntu has no package for it"},
 	{packages: `^e2e/plan$`, message: `module cache does not hold`, reason: "unit tests download nothing"},
-	{packages: `^internal/kube/kubeadm$`, message: `KLUSTER_TEST_KUBEADM`, reason: "the cluster suite runs the test in a node"},
+	{packages: `^internal/spec/kubeadm$`, message: `KLUSTER_TEST_KUBEADM`, reason: "the cluster suite runs the test in a node"},
 	{
 		message: `\broot\b|not permitted|permission denied|this user|not installed|not found in \$PATH|for Linux`, unlessRoot: true,
 		reason: "only root on Linux can create namespaces and install the tools",

@@ -89,7 +89,7 @@ var suites = []suite{
 
 	{name: "docker-provider", packages: []string{"./provider/docker"}},
 	{name: "podman-provider", packages: []string{"./provider/docker"}, wrapper: "hack/podman.sh", tools: podmanTools, byNameOnly: true},
-	{name: "e2e-runner", packages: []string{"./e2e/runner", "./internal/e2e"}},
+	{name: "e2e-runner", packages: []string{"./e2e/runner", "./internal/ops/e2erun"}},
 	{name: "node-binaries", packages: []string{"./node-image"}},
 	{name: "klustertest", module: klustertestModule, packages: []string{"./..."}},
 	{name: "framework", module: "e2e/framework", packages: []string{"./..."}},

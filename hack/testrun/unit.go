@@ -20,10 +20,10 @@ var specPackage = regexp.MustCompile(`/test/[^/]+$`)
 // slowWithRace lists the concurrent packages whose tests take over a minute with the race detector.
 // In "make test-affected", they run without it, and only the listed tests run again with it.
 var slowWithRace = map[string][]string{
-	"internal/cli":     nil, // the operations that it calls have their own tests
-	"internal/create":  {"TestFailedCreateExportsLogs", "TestOlderKubelets", "TestTwoCreatesOfOneName"},
-	"internal/node":    {"TestControlPlaneIsRemoved", "TestControlPlanesAreAdded", "TestWorkersAreAdded"},
-	"node-image/build": {"TestBuildIsDeterministic", "TestEveryUpstreamComponentIsDownloadable"},
+	"internal/cli":        nil, // the operations that it calls have their own tests
+	"internal/ops/create": {"TestFailedCreateExportsLogs", "TestOlderKubelets", "TestTwoCreatesOfOneName"},
+	"internal/ops/node":   {"TestControlPlaneIsRemoved", "TestControlPlanesAreAdded", "TestWorkersAreAdded"},
+	"node-image/build":    {"TestBuildIsDeterministic", "TestEveryUpstreamComponentIsDownloadable"},
 }
 
 // raceSample returns the arguments of "go test" that select the tests in slowWithRace.

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/lifecycle/certs"
+	"github.com/kluster-project/kluster/internal/ops/lifecycle/certs"
 )
 
 const certsRenewLong = `Renew the certificates of the control plane nodes, the kubelets and your kubeconfig, even if they

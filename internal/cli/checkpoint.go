@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/checkpoint"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/ops/checkpoint"
 )
 
 const checkpointLong = `Record a cluster's API objects and the data in its local volumes, so that "kluster reset" can return

@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/component"
+	"github.com/kluster-project/kluster/internal/ops/component"
 )
 
 func newComponentCmd(a *app) *cobra.Command {

@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/logs"
-	"github.com/kluster-project/kluster/internal/logs/diagnose"
+	"github.com/kluster-project/kluster/internal/evidence/diagnose"
+	"github.com/kluster-project/kluster/internal/ops/logs"
 )
 
 const crashesLong = `List the containers that crashed, were killed for lack of memory, or logged a panic or a data race

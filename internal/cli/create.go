@@ -9,8 +9,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/ops/create"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
 type createOptions struct {

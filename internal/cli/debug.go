@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/component"
+	"github.com/kluster-project/kluster/internal/ops/component"
 )
 
 const debugLong = `Attach the Delve debugger to a running component, and listen on 127.0.0.1 for "dlv connect" and

@@ -5,8 +5,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/checkpoint"
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/ops/checkpoint"
 )
 
 const diffLong = `List the objects and volumes that were added, changed or deleted since a checkpoint. NAME is the

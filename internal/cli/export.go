@@ -17,8 +17,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/logs"
-	"github.com/kluster-project/kluster/internal/logs/logdump"
+	"github.com/kluster-project/kluster/internal/evidence/logdump"
+	"github.com/kluster-project/kluster/internal/ops/logs"
 )
 
 const formatTar = "tar"

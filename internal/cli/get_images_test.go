@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 func TestImageTableMarksCustomImages(t *testing.T) {

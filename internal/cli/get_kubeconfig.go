@@ -16,8 +16,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
-	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
-	"github.com/kluster-project/kluster/internal/lifecycle/certs"
+	"github.com/kluster-project/kluster/internal/ops/lifecycle/certs"
+	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 )
 
 const getKubeconfigLong = `Print a cluster's admin kubeconfig. It grants full access, so keep it safe.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 

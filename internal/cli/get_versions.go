@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 

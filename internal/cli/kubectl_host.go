@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
-	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 )
 
 // hostKubectl is a kubectl binary found in kluster's own directory or on the PATH.

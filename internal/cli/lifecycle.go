@@ -10,7 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/lifecycle"
+	"github.com/kluster-project/kluster/internal/ops/lifecycle"
 )
 
 // lifecycleOptions are the flags and arguments of the lifecycle commands, such as stop and start.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/ops/load"
 )
 
 const loadLong = `Load container images into the nodes of a cluster, so that pods can use them without a registry.

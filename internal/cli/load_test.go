@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/load"
+	"github.com/kluster-project/kluster/internal/ops/load"
 )
 
 func TestLoadArguments(t *testing.T) {

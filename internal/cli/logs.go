@@ -10,8 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/logs"
+	"github.com/kluster-project/kluster/internal/ops/logs"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 type logsOptions struct {

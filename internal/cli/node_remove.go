@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/node"
+	"github.com/kluster-project/kluster/internal/ops/node"
 )
 
 type nodeRemoveOptions struct {

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/pool"
+	"github.com/kluster-project/kluster/internal/ops/pool"
 )
 
 const poolLong = `Lease clean clusters to tests. The first lease creates a cluster. When a lease ends, the cluster is

@@ -12,9 +12,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/logs"
-	"github.com/kluster-project/kluster/internal/pool"
+	"github.com/kluster-project/kluster/internal/ops/logs"
+	"github.com/kluster-project/kluster/internal/ops/pool"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
 // poolOptions holds the flags that select a pool and its clusters.

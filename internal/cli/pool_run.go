@@ -15,9 +15,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/logs"
-	"github.com/kluster-project/kluster/internal/logs/logdump"
-	"github.com/kluster-project/kluster/internal/pool"
+	"github.com/kluster-project/kluster/internal/evidence/logdump"
+	"github.com/kluster-project/kluster/internal/ops/logs"
+	"github.com/kluster-project/kluster/internal/ops/pool"
 )
 
 const poolRunLong = `Lease a clean cluster, run a command, and release the cluster. The command gets the cluster's

@@ -9,8 +9,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/hostport"
+	"github.com/kluster-project/kluster/internal/ops/hostport"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
 const portLong = `Manage the host ports that forward to a cluster's LoadBalancer Services.

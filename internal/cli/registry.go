@@ -10,9 +10,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/registry"
-	"github.com/kluster-project/kluster/internal/registry/registryserver"
+	"github.com/kluster-project/kluster/internal/ops/registry"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/store/registryserver"
 )
 
 const registryLong = `Manage the local registry and pull-through caches. They run in their own containers, are shared by

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/checkpoint"
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/ops/checkpoint"
 )
 
 const resetLong = `Return a running cluster to a checkpoint. NAME is the name of the checkpoint. It defaults to the

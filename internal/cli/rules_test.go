@@ -90,9 +90,9 @@ func TestHelpIsShortAndSelfContained(t *testing.T) {
 }
 
 // TestReleasedCommandsStillParse checks the commands and flags of releases, of which some have left
-// the help. internal/testing/archtest keeps the list.
+// the help. hack/archtest keeps the list.
 func TestReleasedCommandsStillParse(t *testing.T) {
-	text, err := os.ReadFile("../testing/archtest/testdata/released.txt")
+	text, err := os.ReadFile("../../hack/archtest/testdata/released.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 func newRuntimeCmd(a *app) *cobra.Command {

@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 type runtimeSwapOptions struct {

@@ -70,8 +70,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/setup"
-	"github.com/kluster-project/kluster/internal/testing/simclient"
-	"github.com/kluster-project/kluster/internal/testing/testport"
+	"github.com/kluster-project/kluster/internal/testutil/simclient"
+	"github.com/kluster-project/kluster/internal/testutil/testport"
 )
 
 func TestMain(m *testing.M) {

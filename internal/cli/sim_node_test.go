@@ -21,14 +21,14 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/agent"
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
-	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
+	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/pki"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -90,7 +90,7 @@ func (s *simulation) run(container provider.Node, cmd provider.Command) error {
 	switch {
 	case path.Base(cmd.Args[0]) == "kluster-node":
 		return s.runAgent(n, cmd.Args[1:], input, cmd.Stdout)
-	case slices.Equal(cmd.Args, agent.Command):
+	case slices.Equal(cmd.Args, agentclient.Command):
 		return s.answer(n, input, cmd.Stdout)
 	case line == "cat /proc/1/stat":
 		fmt.Fprintf(cmd.Stdout, "1 (systemd) S %s%d 0\n", strings.Repeat("0 ", 18), n.boots)

@@ -25,8 +25,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/testing/simclient"
+	"github.com/kluster-project/kluster/internal/ops/fault"
+	"github.com/kluster-project/kluster/internal/testutil/simclient"
 )
 
 func isGuard(args []string) bool {

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/load"
-	"github.com/kluster-project/kluster/internal/snapshot"
-	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/internal/ops/load"
+	"github.com/kluster-project/kluster/internal/ops/snapshot"
+	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 )
 
 func newSnapshotCmd(a *app) *cobra.Command {

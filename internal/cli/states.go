@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/change/changespec"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/spec/changespec"
 )
 
 // Sets of cluster states in which a command may run.

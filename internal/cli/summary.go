@@ -6,8 +6,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/naming"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/naming"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // countNodes returns the number of Kubernetes nodes, which excludes the load balancer.

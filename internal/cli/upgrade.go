@@ -9,7 +9,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/upgrade"
+	"github.com/kluster-project/kluster/internal/ops/upgrade"
 )
 
 const upgradeLong = `Upgrade all nodes of a running cluster to a newer patch release or the next minor version of

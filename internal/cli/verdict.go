@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
-	"github.com/kluster-project/kluster/internal/workload"
+	"github.com/kluster-project/kluster/internal/ops/workload"
 )
 
 // verdictHelp ends the help of the commands that drain nodes.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/spec/naming"
 	"github.com/kluster-project/kluster/provider"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/testing/clustertest"
+	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 )
 
 func TestNodesOfNoCluster(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"net/netip"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster/addrplan"
-	"github.com/kluster-project/kluster/internal/cluster/naming"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
+	"github.com/kluster-project/kluster/internal/spec/addrplan"
+	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
+	"github.com/kluster-project/kluster/internal/spec/naming"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -30,7 +30,7 @@ type Facts struct {
 	// network, named after the cluster.
 	Naming  naming.Scheme `json:"naming,omitempty"`
 	Network string        `json:"network,omitempty"`
-	// APIBalancer names the load balancer implementation (see internal/kube/loadbalancer). Empty
+	// APIBalancer names the load balancer implementation (see internal/spec/loadbalancer). Empty
 	// means the default.
 	APIBalancer string `json:"apiBalancer,omitempty"`
 	// Kubeconfig is the absolute path of the kubeconfig file that was updated when the cluster was

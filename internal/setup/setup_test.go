@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 

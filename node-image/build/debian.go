@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/download"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 

@@ -14,7 +14,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // dropped matches the paths to omit: files that nodes do not need, and files that leak build host

@@ -11,7 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/testing/testbed"
+	"github.com/kluster-project/kluster/internal/testutil/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 

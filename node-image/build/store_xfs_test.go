@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/provider/providertest"
 )
 

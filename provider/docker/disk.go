@@ -15,7 +15,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	"github.com/vbatts/tar-split/tar/storage"
 
-	"github.com/kluster-project/kluster/internal/load/splice"
+	"github.com/kluster-project/kluster/internal/base/splice"
 	"github.com/kluster-project/kluster/provider"
 )
 

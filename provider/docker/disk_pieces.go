@@ -9,7 +9,7 @@ import (
 
 	"github.com/vbatts/tar-split/tar/storage"
 
-	"github.com/kluster-project/kluster/internal/load/splice"
+	"github.com/kluster-project/kluster/internal/base/splice"
 )
 
 // diskPart is a segment of a layer's tar file: either literal bytes or a file in the layer's

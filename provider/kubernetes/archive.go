@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/tarstream"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/opencontainers/go-digest"
 
-	"github.com/kluster-project/kluster/internal/load/splice"
+	"github.com/kluster-project/kluster/internal/base/splice"
 	"github.com/kluster-project/kluster/provider"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/internal/load/splice"
+	"github.com/kluster-project/kluster/internal/base/splice"
 	"github.com/kluster-project/kluster/provider"
 )
 

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // Findings holds the results of one or more runs of the suite.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/testing/golden"
+	"github.com/kluster-project/kluster/internal/testutil/golden"
 )
 
 func sample() Findings {

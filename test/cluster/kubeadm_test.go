@@ -36,7 +36,7 @@ var _ = Describe("kubeadm inside a control plane", func() {
 	// files anywhere.
 	It("accepts the configurations that kluster renders", func(ctx SpecContext) {
 		const copied = "/root/render.test" // nothing in /tmp can be run
-		program, err := os.Open(compiledTest(ctx, "github.com/kluster-project/kluster/internal/kube/kubeadm"))
+		program, err := os.Open(compiledTest(ctx, "github.com/kluster-project/kluster/internal/spec/kubeadm"))
 		Expect(err).NotTo(HaveOccurred())
 		defer program.Close()
 		node := controlPlane(1)

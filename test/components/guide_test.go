@@ -18,7 +18,7 @@ import (
 	"github.com/onsi/gomega/gbytes"
 	"github.com/onsi/gomega/gexec"
 
-	"github.com/kluster-project/kluster/internal/component"
+	"github.com/kluster-project/kluster/internal/ops/component"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

@@ -7,7 +7,7 @@ import (
 )
 
 // kindDir holds sample kind configuration files. Their relative host paths are resolved against it.
-const kindDir = "../../internal/clusterconfig/testdata/kind"
+const kindDir = "../../internal/spec/clusterconfig/testdata/kind"
 
 var _ = DescribeTable("A cluster matches its kind config:", harness.Long,
 	func(ctx SpecContext, file string) { kindRows[file].expect(ctx, kindDir, file) }, entries(kindRows))

@@ -16,7 +16,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/hack/testbed/upstream"
-	"github.com/kluster-project/kluster/internal/testing/testbed"
+	"github.com/kluster-project/kluster/internal/testutil/testbed"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

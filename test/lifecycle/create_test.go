@@ -9,7 +9,7 @@ import (
 	. "github.com/onsi/gomega"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/ops/create"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

@@ -7,7 +7,7 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/ops/create"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

@@ -19,7 +19,7 @@ import (
 	. "github.com/onsi/gomega"
 	"golang.org/x/mod/module"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

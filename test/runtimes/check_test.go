@@ -8,7 +8,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/internal/base/shellquote"
-	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

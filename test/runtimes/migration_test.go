@@ -13,8 +13,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/node/runtimeswap"
-	"github.com/kluster-project/kluster/internal/workload"
+	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
+	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

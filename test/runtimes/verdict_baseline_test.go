@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/workload"
+	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/test/internal/harness"
 	"github.com/kluster-project/kluster/test/internal/ordinary"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/kluster-project/kluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
-	"github.com/kluster-project/kluster/internal/node/runtimeswap"
+	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/download"
-	"github.com/kluster-project/kluster/internal/testing/testbed"
+	"github.com/kluster-project/kluster/internal/testutil/testbed"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )

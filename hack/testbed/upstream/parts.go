@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/registry/registryserver"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/store/registryserver"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 )

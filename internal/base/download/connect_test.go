@@ -17,7 +17,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/testing/testbed"
+	"github.com/kluster-project/kluster/internal/testutil/testbed"
 )
 
 const fileHost = "files.example"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/testing/testbed"
+	"github.com/kluster-project/kluster/internal/testutil/testbed"
 )
 
 // pipes is a listener for in-memory connections, which synctest's fake clock requires.

@@ -9,14 +9,14 @@ import (
 	"os"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cleanup"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
-	"github.com/kluster-project/kluster/internal/kube/kubeversion"
+	"github.com/kluster-project/kluster/internal/ops/cleanup"
 	"github.com/kluster-project/kluster/internal/setup"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
+	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 	"github.com/kluster-project/kluster/provider"
 )
 

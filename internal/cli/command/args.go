@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kluster-project/kluster/internal/base/suggest"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
 // suggestionDistance is the maximum edit distance for "did you mean" suggestions.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/internal/kube/kubeversion"
 	"github.com/kluster-project/kluster/internal/setup"
+	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 )
 
 // ImageBuild is a request of "kluster build node-image" or "kluster kind build node-image".

@@ -10,8 +10,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/snapshot"
+	"github.com/kluster-project/kluster/internal/ops/snapshot"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
 // completionTimeout limits provider queries, so that tab completion never hangs.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/ops/fault"
 )
 
 // faultsTimeout limits the query for faults, so that an unresponsive node does not delay the

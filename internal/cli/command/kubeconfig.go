@@ -8,8 +8,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/kubeconfig"
+	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // AddKubeconfig adds the --kubeconfig flag.

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/term"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/snapshot"
-	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/internal/ops/snapshot"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 )
 
 const passphraseVariable = "KLUSTER_PASSPHRASE"

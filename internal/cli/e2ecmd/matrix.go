@@ -17,9 +17,9 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/usercheck"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
+	"github.com/kluster-project/kluster/internal/ops/usercheck"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 type e2eMatrixOptions struct {
@@ -152,7 +152,7 @@ func (o *e2eMatrixOptions) checkTestCommand(cmd *cobra.Command, args []string) e
 	if err := usercheck.CheckRunnable(cmd.Context(), o.testCommand); err != nil {
 		return fmt.Errorf("--command: %w", err)
 	}
-	o.Suite, o.expectations = e2e.CommandSuite, nil
+	o.Suite, o.expectations = e2erun.CommandSuite, nil
 	return nil
 }
 
@@ -180,19 +180,19 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if err != nil {
 		return err
 	}
-	r, err := e2eRunner(a, e2e.ClustersOf(env))
+	r, err := e2eRunner(a, e2erun.ClustersOf(env))
 	if err != nil {
 		return err
 	}
-	r.Commands = e2e.CommandSupportOf(env)
+	r.Commands = e2erun.CommandSupportOf(env)
 	opts.resolveDir("matrix")
-	m := e2e.MatrixOptions{
+	m := e2erun.MatrixOptions{
 		Options: opts.Options, Combinations: combinations(a, opts), TestCommand: opts.testCommand, AtOnce: opts.atOnce,
 	}
 	if opts.dryRun {
 		return printMatrixPlan(ctx, a, r, opts, m)
 	}
-	m.Show = func(seconds map[string]float64) e2e.Shown { return showSpecs(a, seconds) }
+	m.Show = func(seconds map[string]float64) e2erun.Shown { return showSpecs(a, seconds) }
 	kill, done := command.Killed(ctx)
 	defer done()
 	m.Kill = kill
@@ -201,7 +201,7 @@ func runE2EMatrix(ctx context.Context, a *app, opts *e2eMatrixOptions) error {
 	if got == nil {
 		return err
 	}
-	printErr := printOutcome(a, &opts.e2eRunOptions, got.Comparison, "comparison: "+filepath.Join(opts.Dir, e2e.ComparisonHTMLFile), matrixMarkdown(got, opts.Suite))
+	printErr := printOutcome(a, &opts.e2eRunOptions, got.Comparison, "comparison: "+filepath.Join(opts.Dir, e2erun.ComparisonHTMLFile), matrixMarkdown(got, opts.Suite))
 	verdict := matrixVerdict(got, opts.allowFlaky)
 	if opts.testCommand != "" {
 		verdict = withEvidence(verdict, got, opts.Dir)
@@ -223,7 +223,7 @@ type plannedCombination struct {
 	Limits  []string `json:"limits,omitempty"`
 }
 
-func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrixOptions, m e2e.MatrixOptions) error {
+func printMatrixPlan(ctx context.Context, a *app, r *e2erun.Runner, opts *e2eMatrixOptions, m e2erun.MatrixOptions) error {
 	if m.TestCommand != "" {
 		r.Rehearse(ctx, m.Combinations)
 	}
@@ -239,7 +239,7 @@ func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrix
 	if err != nil {
 		return err
 	}
-	combinations := xslices.Map(m.Combinations, func(c e2e.Combination) plannedCombination {
+	combinations := xslices.Map(m.Combinations, func(c e2erun.Combination) plannedCombination {
 		return plannedOf(c, config.RuntimeVersions)
 	})
 	if command.IsData(opts.output.Value) {
@@ -262,7 +262,7 @@ func printMatrixPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eMatrix
 	return a.PrintNames(command.FormatName, specNames(planned), nil)
 }
 
-func plannedOf(c e2e.Combination, known cri.KnownVersions) plannedCombination {
+func plannedOf(c e2erun.Combination, known cri.KnownVersions) plannedCombination {
 	p := plannedCombination{Name: c.Name, Fields: c.Fields, Runtime: cmp.Or(c.Fields["runtime"], c.Runtime), OCIRuntime: c.Fields["oci-runtime"]}
 	var versions cri.Versions
 	if c.Cluster == nil {
@@ -278,7 +278,7 @@ func plannedOf(c e2e.Combination, known cri.KnownVersions) plannedCombination {
 }
 
 // matrixMarkdown renders the comparison and each report as Markdown.
-func matrixMarkdown(m *e2e.Matrix, suite string) string {
+func matrixMarkdown(m *e2erun.Matrix, suite string) string {
 	text := fmt.Sprintf("## e2e matrix %s\n\n````text\n%s````\n", suite, m.Comparison.Text())
 	for _, o := range m.Outcomes {
 		if o.Report != nil {
@@ -293,7 +293,7 @@ var severity = []report.Verdict{report.VerdictFailed, report.VerdictIncomplete, 
 
 // matrixVerdict returns nil if every run succeeded, or an error with the exit status of the worst
 // verdict. A run without a report counts as incomplete.
-func matrixVerdict(m *e2e.Matrix, allowFlaky bool) error {
+func matrixVerdict(m *e2erun.Matrix, allowFlaky bool) error {
 	worst := slices.Index(severity, report.VerdictOK)
 	var messages []string
 	for _, o := range m.Outcomes {
@@ -301,7 +301,7 @@ func matrixVerdict(m *e2e.Matrix, allowFlaky bool) error {
 		if o.Report != nil {
 			s := o.Report.Summarize()
 			verdict, headline = s.Verdict, s.Headline()
-			if o.Report.Suite == e2e.CommandSuite {
+			if o.Report.Suite == e2erun.CommandSuite {
 				headline, _, _ = strings.Cut(o.Report.Specs[0].Message(), "\n")
 			}
 		}
@@ -314,7 +314,7 @@ func matrixVerdict(m *e2e.Matrix, allowFlaky bool) error {
 }
 
 // withEvidence adds the evidence of each failed test command to a verdict.
-func withEvidence(verdict error, m *e2e.Matrix, dir string) error {
+func withEvidence(verdict error, m *e2erun.Matrix, dir string) error {
 	for _, o := range m.Outcomes {
 		if o.Report == nil {
 			continue

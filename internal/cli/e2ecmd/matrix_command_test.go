@@ -11,7 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/e2e"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
 )
 
 func TestInvalidCommandFlags(t *testing.T) {
@@ -41,16 +41,16 @@ func TestInvalidCommandFlags(t *testing.T) {
 }
 
 func TestCommandVerdictNamesCausesAndEvidence(t *testing.T) {
-	outcome := func(name string, state report.State, attempt report.Attempt) e2e.Outcome {
+	outcome := func(name string, state report.State, attempt report.Attempt) e2erun.Outcome {
 		spec := report.Spec{Name: "./test.sh", State: state, Attempts: []report.Attempt{attempt}}
-		result := &report.Report{Suite: e2e.CommandSuite, Specs: []report.Spec{spec}}
-		return e2e.Outcome{Combination: e2e.Combination{Name: name}, Report: result}
+		result := &report.Report{Suite: e2erun.CommandSuite, Specs: []report.Spec{spec}}
+		return e2erun.Outcome{Combination: e2erun.Combination{Name: name}, Report: result}
 	}
-	m := &e2e.Matrix{Outcomes: []e2e.Outcome{
+	m := &e2erun.Matrix{Outcomes: []e2erun.Outcome{
 		outcome("a", report.Passed, report.Attempt{State: "passed"}),
 		outcome("b", report.Failed, report.Attempt{State: "failed", Message: "exit status 7", Evidence: "evidence"}),
 		outcome("c", report.Failed, report.Attempt{State: "failed", Message: "not ready\n  pod web: Pending"}),
-		{Combination: e2e.Combination{Name: "d"}},
+		{Combination: e2erun.Combination{Name: "d"}},
 	}}
 
 	err := withEvidence(matrixVerdict(m, false), m, "r")

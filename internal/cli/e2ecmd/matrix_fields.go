@@ -16,9 +16,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -157,7 +157,7 @@ func (f matrixField) componentArg(value string) string {
 }
 
 // combinations returns the Cartesian product of the field values.
-func combinations(a *app, opts *e2eMatrixOptions) []e2e.Combination {
+func combinations(a *app, opts *e2eMatrixOptions) []e2erun.Combination {
 	chosen := [][]string{nil}
 	for _, f := range opts.fields {
 		var longer [][]string
@@ -168,7 +168,7 @@ func combinations(a *app, opts *e2eMatrixOptions) []e2e.Combination {
 		}
 		chosen = longer
 	}
-	var all []e2e.Combination
+	var all []e2erun.Combination
 	for i, name := range combinationNames(opts.fields, chosen) {
 		all = append(all, combination(a, opts, name, chosen[i]))
 	}
@@ -207,8 +207,8 @@ func shortName(name string) string {
 }
 
 // combination configures one run of the matrix, in which opts.fields[i] is set to values[i].
-func combination(a *app, opts *e2eMatrixOptions, name string, values []string) e2e.Combination {
-	c := e2e.Combination{Name: name, Fields: map[string]string{}, Flags: maps.Clone(opts.given), Command: append(slices.Clone(opts.Command), "--create")}
+func combination(a *app, opts *e2eMatrixOptions, name string, values []string) e2erun.Combination {
+	c := e2erun.Combination{Name: name, Fields: map[string]string{}, Flags: maps.Clone(opts.given), Command: append(slices.Clone(opts.Command), "--create")}
 	flags := opts.flags
 	flags.Set = slices.Clone(flags.Set)
 	components := opts.given["component"]

@@ -11,12 +11,12 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/e2e"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
 // combined parses "e2e matrix" arguments and returns the resulting combinations.
-func combined(t *testing.T, args ...string) []e2e.Combination {
+func combined(t *testing.T, args ...string) []e2erun.Combination {
 	t.Helper()
 	a := quietApp()
 	a.Deps.Config = func() (clusterconfig.Options, error) {
@@ -25,7 +25,7 @@ func combined(t *testing.T, args ...string) []e2e.Combination {
 			OCIRuntimes: []string{"runc", "crun", "runsc"}, Addons: []string{"gvisor"}, RuntimeVersions: knownVersions,
 		}, nil
 	}
-	var all []e2e.Combination
+	var all []e2erun.Combination
 	cmd := newE2EMatrixCmd(a, func(_ context.Context, a *app, o *e2eMatrixOptions) error { all = combinations(a, o); return nil })
 	cmd.SetArgs(append(args, "--report-dir", "/r"))
 	if err := cmd.Execute(); err != nil {
@@ -64,7 +64,7 @@ func TestCombinations(t *testing.T) {
 // from the flags that the matrix recorded.
 func TestMatrixRunCanBeResumed(t *testing.T) {
 	c := combined(t, "--runtimes", "cri-o", "--workers", "3", "--focus", "Pods")[0]
-	dir := recordedRun(t, e2e.Record{Suite: "smoke", Flags: c.Flags})
+	dir := recordedRun(t, e2erun.Record{Suite: "smoke", Flags: c.Flags})
 	a := quietApp()
 	var got *e2eRunOptions
 	cmd := newE2ERunCmd(a, func(_ context.Context, _ *app, o *e2eRunOptions) error { got = o; return nil })
@@ -177,9 +177,9 @@ func TestMatrixVerdict(t *testing.T) {
 		"flaky is allowed":     {[]*report.Report{of(report.Flaky), of(report.Passed)}, true, failure.CodeOK},
 		"allowed, but one not": {[]*report.Report{of(report.Flaky), nil}, true, failure.CodeFailed},
 	} {
-		m := &e2e.Matrix{}
+		m := &e2erun.Matrix{}
 		for _, r := range test.reports {
-			o := e2e.Outcome{Combination: e2e.Combination{Name: "c"}, Report: r}
+			o := e2erun.Outcome{Combination: e2erun.Combination{Name: "c"}, Report: r}
 			if r == nil {
 				o.Err = errors.New("no")
 			}
@@ -209,8 +209,8 @@ func TestMatrixInTheStepSummary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &e2e.Matrix{Comparison: compared, Outcomes: []e2e.Outcome{
-		{Combination: e2e.Combination{Name: "containerd"}, Report: r}, {Combination: e2e.Combination{Name: "cri-o"}, Err: errors.New("no room")},
+	m := &e2erun.Matrix{Comparison: compared, Outcomes: []e2erun.Outcome{
+		{Combination: e2erun.Combination{Name: "containerd"}, Report: r}, {Combination: e2erun.Combination{Name: "cri-o"}, Err: errors.New("no room")},
 	}}
 	text := matrixMarkdown(m, "smoke")
 	for _, want := range []string{"## e2e matrix smoke", "not run: cri-o: no room", "\n## containerd\n", "too late"} {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 var knownVersions = cri.KnownVersions{cri.Containerd: {"v2.4.3", "v1.7.36"}, cri.Runc: {"v1.5.2", "v1.1.15"}}
@@ -99,7 +99,7 @@ func TestResumeKeepsVersions(t *testing.T) {
 	c := combined(t, "--runtimes", "containerd@1.7", "--oci-runtimes", "runc@1.2.6")[0]
 	var got *e2eRunOptions
 	cmd := newE2ERunCmd(quietApp(), func(_ context.Context, _ *app, o *e2eRunOptions) error { got = o; return nil })
-	cmd.SetArgs([]string{"--resume", "--report-dir", recordedRun(t, e2e.Record{Suite: "smoke", Flags: c.Flags})})
+	cmd.SetArgs([]string{"--resume", "--report-dir", recordedRun(t, e2erun.Record{Suite: "smoke", Flags: c.Flags})})
 	if err := cmd.Execute(); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/e2e"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
 )
 
 const e2eMergeLong = `Combine the reports of "kluster e2e run --shard" into one report.html, report.json and junit.xml,
@@ -61,11 +61,11 @@ func runE2EMerge(a *app, opts *e2eRunOptions, shards []string) error {
 	}
 	opts.Suite = "merged"
 	opts.resolveDir("e2e")
-	merged, err := e2e.Merge(e2e.MergeOptions{Shards: shards, Dir: opts.Dir, Expectations: known})
+	merged, err := e2erun.Merge(e2erun.MergeOptions{Shards: shards, Dir: opts.Dir, Expectations: known})
 	if err != nil {
 		return err
 	}
 	a.Close()
-	page := "report: " + filepath.Join(opts.Dir, e2e.HTMLFile)
+	page := "report: " + filepath.Join(opts.Dir, e2erun.HTMLFile)
 	return errors.Join(verdict(merged, opts.allowFlaky), printOutcome(a, opts, merged, page, merged.Markdown()))
 }

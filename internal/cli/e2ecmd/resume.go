@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/e2e/expect"
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/e2e"
-	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
+	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 )
 
 var (
@@ -104,7 +104,7 @@ func shardCommand(cmd *cobra.Command, o *e2eRunOptions) string {
 // restoreFlags uses the resumed run's saved flags as defaults. Conflicts with the user's flags are
 // checked later. suiteIsDir is true if the suite was given as a directory argument.
 func (o *e2eRunOptions) restoreFlags(cmd *cobra.Command, suiteIsDir bool) error {
-	record, err := e2e.LoadRecord(o.Dir)
+	record, err := e2erun.LoadRecord(o.Dir)
 	if err != nil {
 		return err
 	}

@@ -11,12 +11,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/e2e"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
 // recordedRun returns a directory that contains a run record.
-func recordedRun(t *testing.T, x e2e.Record) string {
+func recordedRun(t *testing.T, x e2erun.Record) string {
 	t.Helper()
 	x.APIVersion, x.Kind = "kluster.dev/v1alpha1", "E2ERun"
 	data, err := json.Marshal(x)
@@ -24,7 +24,7 @@ func recordedRun(t *testing.T, x e2e.Record) string {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, e2e.RecordFile), data, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, e2erun.RecordFile), data, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -32,13 +32,13 @@ func recordedRun(t *testing.T, x e2e.Record) string {
 
 // TestResumeTakesFlagsFromTheRecord checks that omitted flags default to their recorded values.
 func TestResumeTakesFlagsFromTheRecord(t *testing.T) {
-	created := e2e.Record{Suite: "conformance", Flags: map[string][]string{
+	created := e2erun.Record{Suite: "conformance", Flags: map[string][]string{
 		"suite": {"conformance"}, "create": {"true"}, "clusters": {"2"}, "workers": {"3"}, "kubernetes-version": {"v1.35.4"},
 		"focus": {"Pods", "a,b"}, "rerun-failed": {"2"}, "timeout": {"1h0m0s"}, "procs": {"3"},
 	}}
-	existing := e2e.Record{Suite: "/src/specs", Flags: map[string][]string{"cluster": {"c"}}}
+	existing := e2erun.Record{Suite: "/src/specs", Flags: map[string][]string{"cluster": {"c"}}}
 	for name, test := range map[string]struct {
-		record e2e.Record
+		record e2erun.Record
 		args   []string
 		want   []string // the expected command line for resuming the run
 	}{
@@ -81,14 +81,14 @@ func TestResumeTakesFlagsFromTheRecord(t *testing.T) {
 
 func TestResumeErrors(t *testing.T) {
 	odd := t.TempDir()
-	if err := os.WriteFile(filepath.Join(odd, e2e.RecordFile), []byte(`{"apiVersion":"kluster.dev/v9","kind":"E2ERun"}`), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(odd, e2erun.RecordFile), []byte(`{"apiVersion":"kluster.dev/v9","kind":"E2ERun"}`), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	for name, test := range map[string]struct{ dir, want string }{
 		"no run":       {t.TempDir(), "no run to resume in "},
 		"a newer one":  {odd, "run.json has unsupported format E2ERun kluster.dev/v9"},
-		"standard in":  {recordedRun(t, e2e.Record{Suite: "smoke", Flags: map[string][]string{"create": {"true"}, "config": {"-"}}}), "pass it again with --config -"},
-		"an odd value": {recordedRun(t, e2e.Record{Suite: "smoke", Flags: map[string][]string{"procs": {"many"}}}), "invalid --procs in the saved run settings in"},
+		"standard in":  {recordedRun(t, e2erun.Record{Suite: "smoke", Flags: map[string][]string{"create": {"true"}, "config": {"-"}}}), "pass it again with --config -"},
+		"an odd value": {recordedRun(t, e2erun.Record{Suite: "smoke", Flags: map[string][]string{"procs": {"many"}}}), "invalid --procs in the saved run settings in"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cmd := newE2ERunCmd(quietApp(), func(context.Context, *app, *e2eRunOptions) error { return nil })
@@ -122,7 +122,7 @@ func TestRecordedFlags(t *testing.T) {
 }
 
 func TestArgumentsAfterTheDash(t *testing.T) {
-	recorded := recordedRun(t, e2e.Record{Suite: "conformance", Args: []string{"--v", "4"}})
+	recorded := recordedRun(t, e2erun.Record{Suite: "conformance", Args: []string{"--v", "4"}})
 	for _, tc := range []struct {
 		name        string
 		args        []string

@@ -24,14 +24,14 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/component"
-	"github.com/kluster-project/kluster/internal/e2e"
+	"github.com/kluster-project/kluster/internal/ops/component"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
 type e2eRunOptions struct {
-	e2e.Options
+	e2erun.Options
 	create     bool
 	clusters   int
 	file       string
@@ -373,19 +373,19 @@ func parseComponents(args []string) ([]component.Source, error) {
 
 func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	env, err := a.Env(ctx)
-	clusters := e2e.ClustersOf(env)
+	clusters := e2erun.ClustersOf(env)
 	if err != nil {
 		if opts.Kubeconfig == "" {
 			return err
 		}
-		clusters = e2e.WithoutEngine(err)
+		clusters = e2erun.WithoutEngine(err)
 	}
 	if opts.bundle != "" {
 		product, err := certify.LoadProduct(opts.product)
 		if err != nil {
 			return command.BadInput("--product: %w", err)
 		}
-		opts.Certification = &e2e.Certification{Dir: opts.bundle, Product: product}
+		opts.Certification = &e2erun.Certification{Dir: opts.bundle, Product: product}
 	}
 	if opts.Expectations, err = expect.Load(opts.expectations...); err != nil {
 		return fmt.Errorf("--expectations: %w", err)
@@ -407,7 +407,7 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	opts.resolveDir("e2e")
 	opts.Resumed = append(opts.Resumed, "--resume", "--report-dir", opts.Dir)
 	opts.Flags = opts.recordedFlags()
-	opts.Show = func(seconds map[string]float64) e2e.Shown { return showSpecs(a, seconds) }
+	opts.Show = func(seconds map[string]float64) e2erun.Shown { return showSpecs(a, seconds) }
 	kill, done := command.Killed(ctx)
 	defer done()
 	opts.Kill = kill
@@ -416,10 +416,10 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 	if got == nil {
 		return err
 	}
-	return errors.Join(verdict(got, opts.allowFlaky), printOutcome(a, opts, got, "report: "+filepath.Join(opts.Dir, e2e.HTMLFile), got.Markdown()), err)
+	return errors.Join(verdict(got, opts.allowFlaky), printOutcome(a, opts, got, "report: "+filepath.Join(opts.Dir, e2erun.HTMLFile), got.Markdown()), err)
 }
 
-func e2eRunner(a *app, clusters e2e.Clusters) (*e2e.Runner, error) {
+func e2eRunner(a *app, clusters e2erun.Clusters) (*e2erun.Runner, error) {
 	cache, err := a.Deps.CacheDir()
 	if err != nil {
 		return nil, err
@@ -428,7 +428,7 @@ func e2eRunner(a *app, clusters e2e.Clusters) (*e2e.Runner, error) {
 	if err != nil {
 		return nil, fmt.Errorf("finding the kluster binary: %w", err)
 	}
-	return &e2e.Runner{Clusters: clusters, Reporter: a.Reporter(), CacheDir: cache, Binary: self}, nil
+	return &e2erun.Runner{Clusters: clusters, Reporter: a.Reporter(), CacheDir: cache, Binary: self}, nil
 }
 
 // resolveDir makes the report directory absolute. The default is kluster-KIND-SUITE-TIME.
@@ -438,7 +438,7 @@ func (o *e2eRunOptions) resolveDir(kind string) {
 }
 
 // showSpecs starts the display of spec progress, on the same screen as the setup steps.
-func showSpecs(a *app, seconds map[string]float64) e2e.Shown {
+func showSpecs(a *app, seconds map[string]float64) e2erun.Shown {
 	d := progress.New(a.Screen(), seconds)
 	return &specDisplay{d, a.RedirectMessages(d.Note)}
 }
@@ -462,7 +462,7 @@ func absolute(path string) string {
 	return path
 }
 
-func printPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eRunOptions) error {
+func printPlan(ctx context.Context, a *app, r *e2erun.Runner, opts *e2eRunOptions) error {
 	planned, err := r.Plan(ctx, opts.Options)
 	if err != nil {
 		return err
@@ -471,10 +471,10 @@ func printPlan(ctx context.Context, a *app, r *e2e.Runner, opts *e2eRunOptions) 
 	return a.Print(opts.output.Value, planned.Specs, specNames(planned)...)
 }
 
-func specNames(planned e2e.Planned) []string { return runner.Plan{Specs: planned.Specs}.Names() }
+func specNames(planned e2erun.Planned) []string { return runner.Plan{Specs: planned.Specs}.Names() }
 
 // notePlan prints the spec count, the estimated duration and the excluded specs.
-func notePlan(a *app, planned e2e.Planned) {
+func notePlan(a *app, planned e2erun.Planned) {
 	about := ""
 	if planned.Estimate > 0 {
 		about = ", about " + status.Short(planned.Estimate)

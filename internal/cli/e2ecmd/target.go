@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/e2e/plan"
-	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/internal/spec/addonspec"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 )
 
 // resolveTarget finds the existing cluster to run on, or resolves the configuration of the clusters

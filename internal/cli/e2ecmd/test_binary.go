@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/e2e"
+	"github.com/kluster-project/kluster/internal/ops/e2erun"
 )
 
 // resolveTestBinary interprets --test-binary. A path that exists wins over a version.
@@ -18,12 +18,12 @@ func (o *e2eRunOptions) resolveTestBinary(a *app) error {
 	info, err := os.Stat(path)
 	switch {
 	case err == nil && info.IsDir():
-		o.TestBinary = e2e.TestBinary{Checkout: path}
+		o.TestBinary = e2erun.TestBinary{Checkout: path}
 	case err == nil:
 		if _, err := exec.LookPath(path); err != nil {
 			return command.BadInput("--test-binary: %s is not executable; run: chmod +x %[1]s", o.testBinary)
 		}
-		o.TestBinary = e2e.TestBinary{File: path}
+		o.TestBinary = e2erun.TestBinary{File: path}
 	case isPath(o.testBinary):
 		return command.BadInput("--test-binary: %w", err)
 	default:
@@ -31,7 +31,7 @@ func (o *e2eRunOptions) resolveTestBinary(a *app) error {
 		if err != nil {
 			return command.BadInput("--test-binary: no such file or directory, and %w", err)
 		}
-		o.TestBinary = e2e.TestBinary{Version: version}
+		o.TestBinary = e2erun.TestBinary{Version: version}
 	}
 	o.given["test-binary"] = []string{o.TestBinary.String()} // "stable" may be another version when the run is resumed
 	return nil

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/ops/fault"
 )
 
 type faultClearOptions struct {

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/fault"
+	"github.com/kluster-project/kluster/internal/ops/fault"
 )
 
 // newFaultGuardCmd returns the hidden command that runs a guard: a background process that undoes a

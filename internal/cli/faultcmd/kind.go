@@ -12,8 +12,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/fault"
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/ops/fault"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 type faultOptions struct {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/fault/scenario"
+	"github.com/kluster-project/kluster/internal/ops/fault/scenario"
 )
 
 type faultRunOptions struct {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
-	"github.com/kluster-project/kluster/internal/cluster/naming"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/create"
+	"github.com/kluster-project/kluster/internal/ops/create"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/naming"
 )
 
 // createTimeout is the timeout for creating a cluster. It is long because kind has no timeout.

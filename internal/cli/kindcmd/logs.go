@@ -12,8 +12,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/naming"
-	"github.com/kluster-project/kluster/internal/logs"
+	"github.com/kluster-project/kluster/internal/ops/logs"
+	"github.com/kluster-project/kluster/internal/spec/naming"
 	"github.com/kluster-project/kluster/provider"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/cluster/naming"
+	"github.com/kluster-project/kluster/internal/spec/naming"
 	"github.com/kluster-project/kluster/provider"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/agent"
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/kube/kubeadm"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -59,13 +59,13 @@ func Read(ctx context.Context, env *cluster.Env, machines []provider.Node) (List
 
 func readFrom(ctx context.Context, env *cluster.Env, via provider.Node, nodes []provider.Node) (List, error) {
 	responds := func(n provider.Node) error {
-		_, err := agent.Etcd(ctx, env, via, agentapi.Etcd{Action: agentapi.EtcdHealth, At: n.Addrs[0]})
+		_, err := agentclient.Etcd(ctx, env, via, agentapi.Etcd{Action: agentapi.EtcdHealth, At: n.Addrs[0]})
 		return err
 	}
 	if err := responds(via); err != nil { // quicker to fail than the list, if the member hangs
 		return nil, err
 	}
-	reply, err := agent.Etcd(ctx, env, via, agentapi.Etcd{Action: agentapi.EtcdMembers})
+	reply, err := agentclient.Etcd(ctx, env, via, agentapi.Etcd{Action: agentapi.EtcdMembers})
 	if err != nil {
 		return nil, err
 	}
@@ -122,9 +122,9 @@ func Remove(ctx context.Context, env *cluster.Env, others []provider.Node, n pro
 
 	via := members.Up()[0]
 	if cluster.IsRunning(n) && !own.IsLearner { // if this fails, etcd holds an election
-		_, _ = agent.Etcd(ctx, env, n, agentapi.Etcd{Action: agentapi.EtcdResign, Member: via.ID})
+		_, _ = agentclient.Etcd(ctx, env, n, agentapi.Etcd{Action: agentapi.EtcdResign, Member: via.ID})
 	}
-	_, err = agent.Etcd(ctx, env, via.Node, agentapi.Etcd{Action: agentapi.EtcdRemove, Member: own.ID})
+	_, err = agentclient.Etcd(ctx, env, via.Node, agentapi.Etcd{Action: agentapi.EtcdRemove, Member: own.ID})
 	if err == nil {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // TarOf returns a tar archive of files and their parent directories (mode 0755), all owned by root.

@@ -14,10 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/agent"
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
-	"github.com/kluster-project/kluster/internal/snapshot/snapshotfmt"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -53,7 +53,7 @@ func Dirs(listed []agentapi.Volume) []string {
 
 // List returns the volume directories of a running node.
 func List(ctx context.Context, env *cluster.Env, n provider.Node) ([]string, error) {
-	reply, err := agent.Call(ctx, env, n, agentapi.Request{Volumes: &agentapi.ListVolumes{Roots: Roots()}})
+	reply, err := agentclient.Call(ctx, env, n, agentapi.Request{Volumes: &agentapi.ListVolumes{Roots: Roots()}})
 	return Dirs(reply.Volumes), err
 }
 

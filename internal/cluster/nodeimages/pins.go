@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/addon/addonspec"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 

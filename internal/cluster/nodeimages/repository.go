@@ -12,8 +12,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/bundle/bundlefmt"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/store/bundlefmt"
 	"github.com/kluster-project/kluster/node-image/build"
 )
 

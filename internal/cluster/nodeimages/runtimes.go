@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/clusterconfig"
-	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
-	"github.com/kluster-project/kluster/internal/registry/registryserver"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/internal/store/registryserver"
 )
 
 // Runs describes the container and OCI runtimes available on a node.

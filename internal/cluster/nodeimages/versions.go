@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // productBinaries names the component that has each product's version.

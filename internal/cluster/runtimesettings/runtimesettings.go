@@ -10,8 +10,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/agent"
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -32,8 +32,8 @@ func Describe(source string, keys []string) string {
 // ReportUnused warns of the settings that kluster overrides or the runtime ignores, and returns those of each node.
 func ReportUnused(ctx context.Context, env *cluster.Env, nodes []provider.Node) [][]agentapi.UnusedSetting {
 	unused := xslices.ParallelMap(nodes, func(n provider.Node) []agentapi.UnusedSetting {
-		reply, err := agent.Try(ctx, env, n, agentapi.Request{UnusedSettings: true})
-		if err != nil && !agent.IsOutdated(err) && ctx.Err() == nil {
+		reply, err := agentclient.Try(ctx, env, n, agentapi.Request{UnusedSettings: true})
+		if err != nil && !agentclient.IsOutdated(err) && ctx.Err() == nil {
 			env.Reporter.Note("warning: cannot check the runtime settings of %s: %v", n.Name, err)
 		}
 		return reply.UnusedSettings

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // baseSpecPath is containerd's base OCI spec. The path is the same as in kind, because users edit

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 func (m *Machine) isSwappingVersions() bool { return m.exists(nodespec.BeforeSwapDir) }

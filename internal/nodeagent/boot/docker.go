@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // dockerPools are the candidates for the addresses of Docker Engine's networks in a node. Docker's own pools

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // linkExtraBinaries gives the node those binaries of a daemon's packages that depend on the version, and

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // raiseInotifyLimits raises the kernel's inotify limits if they are too low. That works wherever the

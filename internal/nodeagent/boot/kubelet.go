@@ -7,8 +7,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // kubeletFiles are the kubeadm-generated files that may contain the CRI socket, depending on the

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // fake is a Kernel that records its calls as mount(8) command lines. It also updates the mount

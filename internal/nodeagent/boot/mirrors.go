@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/mirrors"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // ConfigureMirrors writes the node's registry mirrors to the container runtime's config. The change

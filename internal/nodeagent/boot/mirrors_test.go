@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 func TestMirrorsFollowTheNode(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"github.com/moby/sys/mountinfo"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/cri"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 const cgroupDir = "/sys/fs/cgroup"

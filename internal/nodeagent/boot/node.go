@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // ReadNode reads the node's config under root. If there is none, it returns a zero Node, and the

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 	"github.com/kluster-project/kluster/internal/nodeagent/ipam"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // manifestsDir is kubeadm's static pod manifest directory.

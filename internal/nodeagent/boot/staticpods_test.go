@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 func TestManifestsDir(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // minOpenFiles is the recommended open file limit for a node and its pods.

@@ -16,8 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // Reason is the reason field of the recorded events.

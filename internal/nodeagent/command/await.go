@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
 	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
 	"github.com/kluster-project/kluster/internal/nodeagent/timerslack"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 const (

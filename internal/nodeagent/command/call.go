@@ -9,9 +9,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/reset"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 var errOtherVersion = errors.New("this agent answers only requests of version " + agentapi.Version)

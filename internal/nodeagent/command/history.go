@@ -8,11 +8,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/logs/history"
 	"github.com/kluster-project/kluster/internal/nodeagent/etcd"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
 	"github.com/kluster-project/kluster/internal/nodeagent/recorder"
+	"github.com/kluster-project/kluster/internal/spec/history"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 var logDirs = recorder.LogDirs{Pods: "/var/log/pods", Docker: "/var/lib/docker"}

@@ -7,9 +7,9 @@ import (
 	"net"
 	"os"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostname"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // resolveHostName answers queries for nodespec.HostName, unless the node runs as a pod.

@@ -7,11 +7,11 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
 	"github.com/kluster-project/kluster/internal/nodeagent/timerslack"
+	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 const systemd = "/lib/systemd/systemd"

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/kube/loadbalancer"
 	"github.com/kluster-project/kluster/internal/nodeagent/apiproxy"
 	"github.com/kluster-project/kluster/internal/nodeagent/supervise"
+	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
 )
 
 // balancerTimeout is the timeout for updating the load balancer's backends.

@@ -16,11 +16,11 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/inject"
 	"github.com/kluster-project/kluster/internal/nodeagent/ipam"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 type command struct {

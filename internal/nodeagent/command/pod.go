@@ -11,8 +11,8 @@ import (
 	"os/exec"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/load/imagestream"
 	"github.com/kluster-project/kluster/internal/nodeagent/podagent"
+	"github.com/kluster-project/kluster/internal/spec/imagestream"
 )
 
 // runPod runs "kluster-node pod". It calls os.Exit instead of returning an error, because the

@@ -6,9 +6,9 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/userconf"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // runRuntime runs one phase of switching the node's container runtime. The "record" phase makes the

@@ -25,7 +25,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/internal/spec/imagestream"
 )
 
 // maxMetadataSize limits the total size of the non-layer files.

@@ -18,7 +18,7 @@ import (
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/load/imagestream"
+	"github.com/kluster-project/kluster/internal/spec/imagestream"
 )
 
 // fakeEngine loads archives the way Docker Engine does. It extracts the whole archive, opens the

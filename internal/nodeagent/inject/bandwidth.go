@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // Egress traffic is shaped by an HTB qdisc, which queues packets like a slow link. Ingress traffic

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/nodeagent/etcddisk"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // A disk-full fault stops etcd and the kubelet and moves etcd's data to a small file system (see

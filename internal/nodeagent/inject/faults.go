@@ -13,7 +13,7 @@ import (
 
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // Machine is the node that faults are injected into.

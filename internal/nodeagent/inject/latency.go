@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/nodeagent/delay"
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // An NFQUEUE rule passes incoming packets to a process that delays them (see package delay). This

@@ -11,8 +11,8 @@ import (
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // Outgoing packets are discarded by forwarding them to a "sink" interface that is down. A plain

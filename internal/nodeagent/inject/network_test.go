@@ -19,7 +19,7 @@ import (
 	"github.com/vishvananda/netns"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // These tests connect a node to one peer. The test's thread runs in the node's network namespace.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/vishvananda/netlink"
 
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // faultTable returns the name of a fault's dedicated nftables table.

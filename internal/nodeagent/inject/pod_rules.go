@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // A packet that passes another node's NodePort loses its sender's address before it gets its

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/fault/faultspec"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // workUnit returns the unit name of a fault's worker process.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // Name is the plugin's type in the CNI config, and so the name of its binary.

@@ -5,7 +5,7 @@ import (
 	"net"
 	"sync"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // targetConn pairs a client connection with the registry that the client wants to reach.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/kube/cri/wrapper"
+	"github.com/kluster-project/kluster/internal/spec/cri/wrapper"
 )
 
 // Run adapts the OCI spec to the node and execs the real runtime. args[0] is the wrapper's name,

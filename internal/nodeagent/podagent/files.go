@@ -15,8 +15,8 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // serialFile records the newest revision extracted from the pod's Secret. Each file in the Secret

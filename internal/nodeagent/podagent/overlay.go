@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // Pod IPs change when a pod is recreated, and pods do not share an L2 network. Nodes therefore get

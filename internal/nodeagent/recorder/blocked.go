@@ -11,7 +11,7 @@ import (
 	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 
-	"github.com/kluster-project/kluster/internal/logs/history"
+	"github.com/kluster-project/kluster/internal/spec/history"
 )
 
 // Constants of the netfilter log subsystem, from linux/netfilter/nfnetlink_log.h.

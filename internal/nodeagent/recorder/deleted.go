@@ -10,8 +10,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/logs/history"
 	"github.com/kluster-project/kluster/internal/nodeagent/etcd"
+	"github.com/kluster-project/kluster/internal/spec/history"
 )
 
 // notObjects are the prefixes of the keys through which API servers find each other.

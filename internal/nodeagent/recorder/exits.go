@@ -7,8 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/kluster-project/kluster/internal/logs/history"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
+	"github.com/kluster-project/kluster/internal/spec/history"
 )
 
 // maxRemembered limits the memory for exits that were recorded. Readers ignore duplicates.

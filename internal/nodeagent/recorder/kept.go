@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/logs/history"
+	"github.com/kluster-project/kluster/internal/spec/history"
 )
 
 // overhead is the disk space that a kept log takes besides its content, with its directories.

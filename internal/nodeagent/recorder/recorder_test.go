@@ -28,8 +28,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/logs/history"
 	"github.com/kluster-project/kluster/internal/nodeagent/etcd"
+	"github.com/kluster-project/kluster/internal/spec/history"
 )
 
 func must(t *testing.T, err error) {

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/logs/history"
+	"github.com/kluster-project/kluster/internal/spec/history"
 )
 
 // Limits are the size limits of a history, in bytes.

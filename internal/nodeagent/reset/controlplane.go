@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/cri"
-	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/pki"
 )
 
 // controlPlane checks and restarts the node's control plane components.

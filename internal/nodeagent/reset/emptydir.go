@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 // An emptyDir volume gets all of its saved data, or none. A mix would be a state that never existed.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 type volumeFiles map[string]string

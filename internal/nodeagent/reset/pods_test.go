@@ -16,8 +16,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
-	"github.com/kluster-project/kluster/internal/logs/history"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/history"
 )
 
 func TestAProcessBelongsToItsOutermostPod(t *testing.T) {

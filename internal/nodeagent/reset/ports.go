@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 func (n *Node) measurePods(ctx context.Context, want agentapi.Measure) (agentapi.Measured, error) {

@@ -14,8 +14,8 @@ import (
 
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 // seeder gives restarted pods their saved emptyDir volumes. The kubelet cannot start a container while a

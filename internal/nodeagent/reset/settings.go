@@ -8,11 +8,11 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/tomlkeys"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
-	"github.com/kluster-project/kluster/internal/kube/containerdconf"
-	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/userconf"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/containerdconf"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // sources returns all of the user's settings, and those that containerd reads as its own configuration.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/tomlkeys"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
-	"github.com/kluster-project/kluster/internal/kube/cri"
 	"github.com/kluster-project/kluster/internal/nodeagent/edits"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // ignoredByCRIO returns the user's keys that the running CRI-O does not have. It drops them without a message.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/cluster/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 func TestAFingerprintChangesWithEveryWrite(t *testing.T) {

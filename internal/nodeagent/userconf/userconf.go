@@ -14,9 +14,9 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"github.com/kluster-project/kluster/internal/base/tomlkeys"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
-	"github.com/kluster-project/kluster/internal/kube/containerdconf"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/spec/containerdconf"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 const (

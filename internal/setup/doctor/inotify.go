@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // inotify returns the check of an inotify limit.

@@ -17,7 +17,7 @@ import (
 	"github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // Engine inspects and disrupts containers directly, bypassing kluster.

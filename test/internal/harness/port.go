@@ -6,7 +6,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/internal/testing/testport"
+	"github.com/kluster-project/kluster/internal/testutil/testport"
 )
 
 // FreePort returns a host port that is reserved for the current spec, or for the container if it is

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/internal/spec/pki"
 )
 
 // TestSeen checks that a key is detected in each form in which it is stored, and that its

@@ -26,7 +26,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/internal/kube/pki"
+	"github.com/kluster-project/kluster/internal/spec/pki"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

@@ -1,0 +1,284 @@
+package archtest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+const module = "github.com/kluster-project/kluster"
+
+// listed is a package as "go list" describes it.
+type listed struct {
+	ImportPath string
+	Name       string
+	Dir        string
+	Doc        string
+	GoFiles    []string
+	Imports    []string
+	Deps       []string
+}
+
+// packages returns this module's packages by relative path.
+func packages(t *testing.T) map[string]listed {
+	t.Helper()
+	out, err := goList()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	found := map[string]listed{}
+	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
+		var p listed
+		if err := d.Decode(&p); err != nil {
+			t.Fatal(err)
+		}
+		found[strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, module), "/")] = p
+	}
+	return found
+}
+
+var goList = sync.OnceValues(func() ([]byte, error) {
+	const fields = "-json=ImportPath,Name,Dir,Doc,GoFiles,Imports,Deps"
+	return exec.CommandContext(context.Background(), "go", "list", "-e", fields, module+"/...").Output()
+})
+
+// dependencies returns all packages that a package imports, directly or not.
+func dependencies(t *testing.T, dir string) []string {
+	t.Helper()
+	p, ok := packages(t)[dir]
+	if !ok {
+		t.Fatalf("there is no package %s", dir)
+	}
+	return p.Deps
+}
+
+// within reports whether a package is dir or one of its subdirectories.
+func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
+
+func withinAny(path string, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) })
+}
+
+// layer is a group of directories.
+type layer struct {
+	name string
+	dirs []string
+}
+
+// layers lists the layers from the bottom up. A package imports only from its own and lower layers.
+var layers = []layer{
+	{"base", []string{
+		"configs", "internal/base", "internal/spec/naming", "internal/spec/nodespec", "internal/spec/kubeversion", "internal/spec/pki",
+		"internal/spec/imagestream", "internal/base/splice", "internal/base/collect", "internal/evidence/inventory", "internal/evidence/journal",
+		"internal/spec/history",
+		"internal/testutil/golden", "internal/testutil/testbed", "internal/testutil/testport",
+	}},
+	{"specifications", []string{
+		"internal/spec/clusterconfig", "internal/kube", "internal/spec/addonspec", "internal/spec/faultspec",
+		"internal/spec/agentapi", "internal/evidence/diagnose", "internal/spec/changespec",
+	}},
+	{"providers, images and suites", []string{"provider", "node-image", "e2e", "internal/nodeagent", "internal/evidence/logdump", "internal/evidence/nodehistory"}},
+	{"formats", []string{
+		"internal/store/bundlefmt", "internal/store/registryserver", "internal/setup/doctor",
+		"internal/store/etcddb", "internal/store/relocate", "internal/store/snapshotfmt",
+	}},
+	{"cluster", []string{"internal/cluster"}},
+	{"operations", []string{
+		"internal/ops/change",
+		"internal/ops/addon", "internal/ops/bundle", "internal/ops/checkpoint", "internal/ops/cleanup", "internal/ops/imageparts", "internal/ops/component",
+		"internal/ops/create", "internal/ops/e2erun", "internal/ops/fault", "internal/ops/hostport", "internal/ops/lifecycle", "internal/ops/load", "internal/ops/logs", "internal/ops/node",
+		"internal/ops/pool", "internal/ops/prepare", "internal/ops/registry", "internal/ops/snapshot", "internal/testutil", "internal/ops/upgrade", "internal/ops/workload",
+		"internal/ops/usercheck",
+	}},
+	{"setup", []string{"internal/setup"}},
+	{"user interfaces", []string{"internal/cli", "", "klustertest"}}, // the command and the public packages
+	{"binaries and tests", []string{"cmd", "hack", "test"}},
+}
+
+// layerOf returns the index of the layer that lists a package or its nearest parent, or -1.
+func layerOf(pkg string) int {
+	if pkg == "internal" { // it embeds source files and imports nothing
+		return 0
+	}
+	for dir := pkg; dir != "."; dir = path.Dir(dir) {
+		if i := slices.IndexFunc(layers, func(l layer) bool { return slices.Contains(l.dirs, dir) }); i >= 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+// TestLayers checks that no package imports from a higher layer.
+func TestLayers(t *testing.T) {
+	for path, p := range packages(t) {
+		at := layerOf(path)
+		if at < 0 {
+			t.Errorf("%s is in no layer: give it one in layers", path)
+			continue
+		}
+		for _, imported := range p.Imports {
+			to, ours := strings.CutPrefix(imported+"/", module+"/")
+			to = strings.TrimSuffix(to, "/")
+			if ours && layerOf(to) > at {
+				t.Errorf("%s (%s) imports %s (%s), which is above it", path, layers[at].name, to, layers[layerOf(to)].name)
+			}
+		}
+	}
+}
+
+// TestClusterImportsNoFeature keeps internal/cluster the base of all operations. The layers alone
+// would let it import the specifications and formats of features such as faults and logs.
+func TestClusterImportsNoFeature(t *testing.T) {
+	allowed := []string{"internal/base", "internal/cluster", "internal/spec/clusterconfig", "internal/kube", "provider"}
+	for _, imported := range packages(t)["internal/cluster"].Imports {
+		if to, ours := strings.CutPrefix(imported, module+"/"); ours && !withinAny(to, allowed) {
+			t.Errorf("internal/cluster imports %s", to)
+		}
+	}
+}
+
+// TestSiblings checks that providers, image builds and e2e runs never import each other. They
+// share internal/spec/nodespec.
+func TestSiblings(t *testing.T) {
+	siblings := []string{"provider", "node-image", "e2e"}
+	for path, p := range packages(t) {
+		for _, imported := range p.Imports {
+			to := strings.TrimPrefix(imported, module+"/")
+			if withinAny(path, siblings) && withinAny(to, siblings) && !sameFamily(path, to) {
+				t.Errorf("%s imports %s", path, to)
+			}
+		}
+	}
+}
+
+func sameFamily(a, b string) bool {
+	first, _, _ := strings.Cut(a, "/")
+	return within(b, first)
+}
+
+// bans lists the imports that only a few packages may use, and what other packages should use
+// instead. Tests are exempt.
+var bans = []struct {
+	prefix string
+	except []string
+	use    string
+}{
+	{"github.com/docker/docker", []string{"provider/docker", "test"}, "the provider interface"},
+	{module + "/provider/docker", []string{"provider/docker", "internal/setup"}, "the provider interface"},
+	{module + "/provider/kubernetes", []string{"internal/setup"}, "the provider interface"},
+	{module + "/provider/providertest", []string{"provider", "internal/cluster/clustertest"}, "a real provider: this one is for tests"},
+	{"github.com/spf13/cobra", []string{"internal/cli", "cmd"}, "plain functions"},
+	{"k8s.io/kubernetes", nil, "a module graph of its own, as node images do"},
+	{"github.com/pkg/errors", nil, "the standard library"},
+	{"github.com/stretchr/testify", nil, "testing and go-cmp"},
+}
+
+func TestBans(t *testing.T) {
+	for path, p := range packages(t) {
+		for _, imported := range p.Imports {
+			for _, ban := range bans {
+				if within(imported, ban.prefix) && !withinAny(path, ban.except) {
+					t.Errorf("%s imports %s: use %s", path, imported, ban.use)
+				}
+			}
+		}
+	}
+}
+
+// TestNodeProgramStartsQuickly checks that kluster-node does not import client-go's scheme, which
+// registers every API group at startup. Creating a cluster starts kluster-node ten times in each
+// node.
+func TestNodeProgramStartsQuickly(t *testing.T) {
+	const scheme = "k8s.io/client-go/kubernetes/scheme"
+	if slices.Contains(dependencies(t, "internal/nodeagent/command"), scheme) {
+		t.Errorf("kluster-node imports %s: add the group to those of internal/nodeagent/kube", scheme)
+	}
+}
+
+// The IPAM plugin runs three times or more for each pod, and every import slows its start.
+func TestIPAMPluginStartsQuickly(t *testing.T) {
+	for _, dependency := range dependencies(t, "internal/nodeagent/ipam") {
+		if strings.HasPrefix(dependency, "k8s.io/") || dependency == "net/http" {
+			t.Errorf("the IPAM plugin imports %s, want no Kubernetes or HTTP packages", dependency)
+		}
+	}
+}
+
+// engineWords matches Docker's commands, environment variables and packages, which only the Docker
+// provider may mention.
+var engineWords = regexp.MustCompile(`\bdocker [a-z]|\bDOCKER_|\bdocker\.(service|sock)\b|\binstall docker\.io\b`)
+
+// TestEngineWords checks that the layers between the providers and the binaries have no string
+// literal that matches engineWords.
+func TestEngineWords(t *testing.T) {
+	for path, p := range packages(t) {
+		if at := layerOf(path); at <= layerOf("provider") || at == layerOf("cmd") {
+			continue
+		}
+		for _, name := range p.GoFiles {
+			for _, text := range texts(t, filepath.Join(p.Dir, name)) {
+				if engineWords.MatchString(text) {
+					t.Errorf("%s/%s: %s: let the provider say it", path, name, text)
+				}
+			}
+		}
+	}
+}
+
+// texts returns the string literals of a Go file.
+func texts(t *testing.T, file string) []string {
+	t.Helper()
+	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var found []string
+	ast.Inspect(parsed, func(n ast.Node) bool {
+		if lit, ok := n.(*ast.BasicLit); ok && lit.Kind == token.STRING {
+			found = append(found, lit.Value)
+		}
+		return true
+	})
+	return found
+}
+
+// forUsers lists the packages that other modules are meant to import.
+var forUsers = []string{"", "klustertest", "configs/v1alpha1", "e2e/report"}
+
+// TestPackageDocs checks that every package has a doc comment, which warns of an importable package
+// that is not for users.
+func TestPackageDocs(t *testing.T) {
+	for path, p := range packages(t) {
+		if len(p.GoFiles) > 0 && p.Doc == "" {
+			t.Errorf("%s has no package comment", path)
+		}
+		importable := len(p.GoFiles) > 0 && p.Name != "main" && !slices.Contains(strings.Split(path, "/"), "internal")
+		if importable && !slices.Contains(forUsers, path) && !strings.Contains(packageComment(t, p), "not meant for use outside kluster") {
+			t.Errorf("the comment of %s does not say that it is not meant for use outside kluster", path)
+		}
+	}
+}
+
+func packageComment(t *testing.T, p listed) string {
+	t.Helper()
+	var text strings.Builder
+	for _, name := range p.GoFiles {
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.PackageClauseOnly|parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text.WriteString(file.Doc.Text())
+	}
+	return text.String()
+}

@@ -1,0 +1,46 @@
+package clustertest
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// AnswerQuery answers a command that only reads a node, as a node without loaded images or checkpoints
+// would. It reports whether cmd is such a command.
+func AnswerQuery(n provider.Node, cmd provider.Command) bool {
+	line := strings.Join(slices.Concat(cmd.Args, cmd.Env), " ")
+	switch {
+	case slices.ContainsFunc(cri.All(), func(r cri.Runtime) bool { return slices.Equal(cmd.Args, r.InventoryCommand) }):
+		fmt.Fprint(cmd.Stdout, "images\n{}")
+	case strings.HasSuffix(line, " ps --output json"):
+		fmt.Fprintf(cmd.Stdout, `{"containers": [{"id": "abc", "labels": {
+			"io.kubernetes.pod.namespace": "kube-system", "io.kubernetes.pod.name": "kube-apiserver-%s"}}]}`, n.Name)
+	case strings.HasSuffix(line, "|| preloaded"), strings.HasSuffix(line, " -maxdepth 0 -empty"), line == "systemctl is-system-running":
+	case strings.HasPrefix(line, "ctr deprecations list"):
+	case AnswerAgent(cmd, func(agentapi.Request) agentapi.Reply { return agentapi.Reply{} }):
+	case strings.Contains(line, nodespec.CheckpointDir+" list "):
+	default:
+		return false
+	}
+	return true
+}
+
+// AnswerAgent answers a request to a node's agent. It reports whether cmd is such a request.
+func AnswerAgent(cmd provider.Command, answer func(agentapi.Request) agentapi.Reply) bool {
+	if !slices.Equal(cmd.Args, agentclient.Command) {
+		return false
+	}
+	var request agentapi.Request
+	if json.NewDecoder(cmd.Stdin).Decode(&request) == nil { // otherwise the missing reply fails the call
+		_ = json.NewEncoder(cmd.Stdout).Encode(answer(request))
+	}
+	return true
+}

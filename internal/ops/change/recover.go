@@ -1,0 +1,248 @@
+package change
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/ops/nodeupgrade"
+	"github.com/kluster-project/kluster/internal/spec/changespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// This file finishes or undoes what the record of an earlier command describes.
+
+const (
+	// recoveryTimeout limits the recovery of a node. It is long because kubeadm waits for each static pod.
+	recoveryTimeout = 10 * time.Minute
+	// settleTimeout limits the wait for the pods afterwards. Some are never Ready.
+	settleTimeout = time.Minute
+	settlePoll    = 500 * time.Millisecond
+)
+
+// HasRecord reports whether a command on a cluster is running, or has not reached its verdict.
+func HasRecord(ctx context.Context, env *cluster.Env, name string) (bool, error) {
+	c := &Cluster{Env: env, Options: Options{Cluster: name}}
+	if err := c.Reread(ctx); err != nil {
+		return false, err
+	}
+	err := c.readRecord(ctx)
+	return !c.record.isEmpty(), err
+}
+
+// HasUnfinishedNodes reports whether Recover would have to change a node.
+func (c *Cluster) HasUnfinishedNodes(ctx context.Context) bool {
+	return c.readRecord(ctx) == nil && len(c.record.unfinished()) > 0
+}
+
+// Recover is Cluster.Recover for the commands that take the lock without Run. They call it first.
+func Recover(ctx context.Context, env *cluster.Env, kind changespec.Kind, name string) error {
+	c := &Cluster{Env: env, Options: Options{Kind: kind, Cluster: name}}
+	if err := c.Reread(ctx); err != nil {
+		return err
+	}
+	return c.lockAndRecover(ctx)
+}
+
+// lockAndRecover takes the lock only if there is a record, and releases it again.
+func (c *Cluster) lockAndRecover(ctx context.Context) error {
+	if err := c.readRecord(ctx); err != nil {
+		return err
+	}
+	if c.record.isEmpty() {
+		return nil
+	}
+
+	ctx, unlock, err := clusterlock.Acquire(ctx, c.Env, c.Kind, c.Cluster, c.Machines)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return c.Recover(ctx)
+}
+
+// Recover puts the running nodes back into service that an earlier command has left unfinished, and deletes
+// its record. The baseline of a swap or an upgrade remains for the next one. The cluster must be locked.
+func (c *Cluster) Recover(ctx context.Context) error {
+	if err := c.Reread(ctx); err != nil {
+		return err
+	}
+	if err := c.readRecord(ctx); err != nil {
+		return err
+	}
+	if c.record.isEmpty() {
+		return nil
+	}
+
+	if err := c.recoverNodes(ctx); err != nil {
+		return err
+	}
+
+	if err := c.handOver(ctx); err != nil {
+		return err
+	}
+	if c.keepsBaseline() {
+		return nil
+	}
+	return c.deleteRecord(ctx)
+}
+
+// handOver stores what the next swap or upgrade needs of the record.
+func (c *Cluster) handOver(ctx context.Context) error {
+	if err := c.readBaseline(ctx); err != nil {
+		return err
+	}
+	done := c.record.doneNodes()
+	switch {
+	case changespec.Named(c.record.Command).Trial:
+		return c.leaveUnjudged(ctx, c.record.Baseline, done)
+	case len(done) > 0: // a failed command has left its baseline already
+		return c.leaveBaseline(ctx, c.stored.baseline, slices.Concat(c.stored.Nodes, done))
+	}
+	return nil
+}
+
+// keepsBaseline reports whether the record's baseline is for this command, or for a start that is still to come.
+func (c *Cluster) keepsBaseline() bool {
+	if c.record.Command == changespec.Stop.Name {
+		return c.Kind.Recovers == changespec.AfterStart || !c.isAllRunning()
+	}
+	return c.record.Command == c.Kind.Name && !c.Kind.Trial
+}
+
+func (c *Cluster) recoverNodes(ctx context.Context) error {
+	hasRecovered := false
+	for _, n := range c.record.unfinished() {
+		machine, exists := xslices.Find(c.Machines, func(m provider.Node) bool { return m.Name == n.Name })
+		if !exists {
+			n.State = Undone
+			continue
+		}
+		if !cluster.IsRunning(machine) || slices.Contains(c.Removing, n.Name) {
+			continue
+		}
+
+		if err := c.recoverNode(ctx, machine, n); err != nil {
+			return err
+		}
+		c.record.Baseline.Progress = provider.NodeTime(ctx, c.Provider, time.Now())
+		if err := c.writeRecord(ctx); err != nil {
+			return err
+		}
+		hasRecovered = true
+	}
+
+	if !hasRecovered || c.Kind.Recovers == changespec.AfterStart { // those commands wait for the pods anyway
+		return nil
+	}
+	return steps.Do(ctx, c.Reporter, "settle", "Waiting for pods to start", c.awaitStartingPods)
+}
+
+func (c *Cluster) recoverNode(ctx context.Context, machine provider.Node, n *NodeChange) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, recoveryTimeout, cluster.ChangeTimeoutError(recoveryTimeout))
+	defer cancel()
+
+	title := fmt.Sprintf("Recovering %s from an unfinished %s", n.Name, changespec.Named(n.Command).Command)
+	err := steps.Do(ctx, c.Reporter, "recover", title, func(ctx context.Context, step status.Step) error {
+		return c.returnToService(ctx, machine, n, step)
+	})
+	if err != nil {
+		const hint = "see why with kluster logs %[1]s --cluster %[2]s, or remove the node: kluster node remove %[1]s --cluster %[2]s"
+		return failure.With(err, failure.Hint(hint, n.Name, c.Cluster))
+	}
+	c.etcd = nil
+	return nil
+}
+
+func (c *Cluster) returnToService(ctx context.Context, machine provider.Node, n *NodeChange, step status.Step) error {
+	if err := c.Connect(ctx); err != nil {
+		return err
+	}
+	node := c.Node(machine)
+	node.Work = n.Command
+
+	outcome := Undone
+	if n.State == Changing {
+		var err error
+		if outcome, err = c.finishOrUndo(ctx, node, n, step); err != nil {
+			return err
+		}
+		if err := c.balance(ctx, node, true); err != nil {
+			return err
+		}
+	}
+
+	if err := node.Uncordon(ctx); err != nil {
+		return err
+	}
+	n.State = outcome
+	return nil
+}
+
+// finishOrUndo finishes an upgrade, which kubeadm cannot undo in general. It undoes a swap that is not permanent.
+func (c *Cluster) finishOrUndo(ctx context.Context, node *drain.Node, n *NodeChange, step status.Step) (NodeState, error) {
+	if c.Kind.Recovers == changespec.AfterStart {
+		if err := innode.WaitBooted(ctx, c.Provider, node.Machine); err != nil {
+			return "", err
+		}
+	}
+	if n.Upgrade != nil {
+		if err := c.balance(ctx, node, false); err != nil {
+			return "", err
+		}
+		return Done, nodeupgrade.New(node, *n.Upgrade, c.Machines).Finish(ctx, step)
+	}
+
+	isPermanent, err := c.isSwapPermanent(ctx, node, n)
+	if err != nil {
+		return "", err
+	}
+	if isPermanent {
+		c.finishSwap(ctx, node, n)
+		return Done, nil
+	}
+	return Undone, c.undoSwap(ctx, node, n, step)
+}
+
+// awaitStartingPods keeps the command from measuring, testing or saving the pods that the drain has just moved.
+func (c *Cluster) awaitStartingPods(ctx context.Context, step status.Step) error {
+	bounded, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	_ = wait.Poll(bounded, settlePoll, func(ctx context.Context) (bool, error) {
+		pods, err := apicall.Fetch(ctx, "listing pods", func(ctx context.Context) (*corev1.PodList, error) {
+			return c.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+		})
+		if err != nil {
+			return false, err
+		}
+		pod, found := xslices.Find(pods.Items, isStarting)
+		if found {
+			step.Detail(drain.PodName(pod))
+		}
+		return !found, nil
+	})
+	return context.Cause(ctx)
+}
+
+func isStarting(pod corev1.Pod) bool {
+	hasEnded := pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed
+	isLooping := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		return c.State.Waiting != nil && c.State.Waiting.Reason == "CrashLoopBackOff"
+	})
+	return !hasEnded && !isLooping && !condition.PodReady(&pod)
+}

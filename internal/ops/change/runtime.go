@@ -1,0 +1,186 @@
+package change
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/spec/addonspec"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+)
+
+// This file has the steps of a runtime swap that its recovery needs too.
+
+// isSwapPermanent reports whether a node has its new software, and would keep it after a reboot.
+func (c *Cluster) isSwapPermanent(ctx context.Context, n *drain.Node, change *NodeChange) (bool, error) {
+	if change.Swap == nil {
+		return false, nil
+	}
+	conf, err := cluster.NodeConf(ctx, c.Provider, n.Machine)
+	if err != nil {
+		return false, err
+	}
+	holds, err := imageparts.Manifest(ctx, c.Env, n.Machine)
+	if err != nil {
+		return false, err
+	}
+	isSwitching, err := imageparts.IsSwitching(ctx, c.Env, n.Machine)
+	if err != nil {
+		return false, err
+	}
+
+	to := change.To
+	hasRuntimes := agentapi.RuntimesOf(conf.Runtime, conf.OCIRuntime) == to.runtimes()
+	hasVersions := maps.Equal(nodeimages.VersionsOf(holds).Only(to.Versions.Products()...), to.Versions)
+	return hasRuntimes && hasVersions && !isSwitching, nil
+}
+
+func (s Software) runtimes() agentapi.Runtimes { return agentapi.RuntimesOf(s.Runtime, s.OCIRuntime) }
+
+// finishSwap updates the checkpoints unless the killed command has, because that cannot be repeated.
+func (c *Cluster) finishSwap(ctx context.Context, n *drain.Node, change *NodeChange) {
+	reply, err := agentclient.Call(ctx, c.Env, n.Machine, agentapi.Request{Config: true})
+	if err != nil {
+		c.warnOfCheckpoints(err)
+	} else if CountFollowed(reply.Config) == change.Swap.Followed {
+		c.FollowSwap(ctx, n, change)
+	}
+}
+
+// CountFollowed returns how many swaps a node's checkpoints have followed, in all.
+func CountFollowed(config agentapi.Config) int {
+	count := 0
+	for _, saved := range config.Saved {
+		count += len(saved.Swaps)
+	}
+	return count
+}
+
+// FollowSwap updates a node's checkpoints, so that a reset keeps its new runtime.
+func (c *Cluster) FollowSwap(ctx context.Context, n *drain.Node, change *NodeChange) {
+	follow := &agentapi.FollowSwap{
+		Swap:   agentapi.Swap{From: change.From.runtimes(), To: change.To.runtimes()},
+		Before: change.Swap.Config, Generated: change.Swap.Generated, Images: change.Swap.Images,
+	}
+	if err := agentclient.Do(ctx, c.Env, n.Machine, agentapi.Request{FollowSwap: follow}); err != nil {
+		c.warnOfCheckpoints(err)
+	}
+}
+
+func (c *Cluster) warnOfCheckpoints(err error) {
+	c.Reporter.Note("warning: the cluster cannot be reset to its existing checkpoints: %v", err)
+}
+
+func (c *Cluster) undoSwap(ctx context.Context, n *drain.Node, change *NodeChange, step status.Step) error {
+	if change.Swap != nil { // the node may have recorded the new runtime
+		if err := RecordRuntime(ctx, n, change.From); err != nil {
+			return err
+		}
+	}
+	if err := c.RestoreRuntime(ctx, n, step); err != nil {
+		return err
+	}
+	return c.clearLegacyMark(ctx, n.Machine)
+}
+
+// RecordRuntime sets the runtimes that a node starts when it boots or is restored.
+func RecordRuntime(ctx context.Context, n *drain.Node, s Software) error {
+	return n.Do(ctx, "kluster-node", "runtime", "record", s.Runtime, s.OCIRuntime)
+}
+
+// RestoreRuntime starts the runtime that is recorded in a node's configuration, and waits for the node.
+func (c *Cluster) RestoreRuntime(ctx context.Context, n *drain.Node, step status.Step) error {
+	runtime, err := cluster.RuntimeOf(ctx, c.Provider, n.Machine)
+	if err != nil {
+		return err
+	}
+
+	FreeSockets(ctx, n)
+	started := time.Now()
+	if err := n.Do(ctx, "kluster-node", "runtime", "restore"); err != nil {
+		return err
+	}
+	if err := AwaitRuntime(ctx, n, runtime, started, step); err != nil {
+		return err
+	}
+	return c.LabelRuntime(ctx, n, runtime)
+}
+
+// FreeSockets removes the empty directories that appear when a pod mounts the socket of a stopped
+// runtime. They would keep that runtime from starting.
+func FreeSockets(ctx context.Context, n *drain.Node) {
+	sockets := xslices.FlatMap(cri.All(), func(r cri.Runtime) []string { return r.MountableSockets })
+	_ = n.Do(ctx, append([]string{"rmdir"}, xslices.Distinct(sockets)...)...) // most are not directories
+}
+
+// AwaitRuntime waits until a node whose kubelet was started is Ready and reports the given runtime.
+func AwaitRuntime(ctx context.Context, n *drain.Node, runtime cri.Runtime, started time.Time, step status.Step) error {
+	return n.Await(ctx, step, started, func(info corev1.NodeSystemInfo) string {
+		if now, ok := cri.Reported(info.ContainerRuntimeVersion); !ok || now.Name != runtime.Name {
+			return "the node reports runtime " + info.ContainerRuntimeVersion
+		}
+		return ""
+	})
+}
+
+// LabelRuntime labels a Node with the OCI runtimes that its container runtime supports, and creates a
+// RuntimeClass for each. It also updates kubeadm's CRI socket annotation.
+func (c *Cluster) LabelRuntime(ctx context.Context, n *drain.Node, runtime cri.Runtime) error {
+	holds, err := imageparts.Manifest(ctx, c.Env, n.Machine)
+	if err != nil {
+		return err
+	}
+	installed := nodeimages.OCIOf(holds)
+	supported := nodeimages.Runs{Runtime: runtime, OCI: installed}.Classes()
+	labels := map[string]any{}
+	for _, name := range installed {
+		labels[addonspec.OCILabel+name] = nil
+	}
+	for _, name := range supported {
+		labels[addonspec.OCILabel+name] = "true"
+	}
+
+	meta := map[string]any{"labels": labels}
+	object, err := n.Object(ctx)
+	if err != nil {
+		return err
+	}
+	if _, annotated := object.Annotations[cri.SocketAnnotation]; annotated {
+		meta["annotations"] = map[string]any{cri.SocketAnnotation: runtime.Socket}
+	}
+	if err := n.Patch(ctx, map[string]any{"metadata": meta}); err != nil {
+		return err
+	}
+	return ApplyRuntimeClasses(ctx, c.Dynamic, supported)
+}
+
+// ApplyRuntimeClasses creates the RuntimeClasses for the named OCI runtimes.
+func ApplyRuntimeClasses(ctx context.Context, client dynamic.Interface, names []string) error {
+	table, err := addonspec.Load()
+	if err != nil {
+		return err
+	}
+	classes, err := table.RuntimeClasses(names)
+	if err != nil {
+		return err
+	}
+	for _, o := range classes {
+		err := apicall.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error { return apicall.ApplyObject(ctx, client, o) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+package change
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/evidence/nodehistory"
+	"github.com/kluster-project/kluster/internal/ops/usercheck"
+	"github.com/kluster-project/kluster/internal/ops/workload"
+	"github.com/kluster-project/kluster/internal/spec/changespec"
+)
+
+// This file has what comes before a command's first change, and after its last.
+
+// Begin checks that etcd's quorum allows the command to act on the named nodes, runs the user's check and
+// measures the workloads. Call it before the first change.
+func (c *Cluster) Begin(ctx context.Context, nodes ...string) error {
+	if err := c.CheckQuorum(ctx, nodes...); err != nil {
+		return err
+	}
+	c.hasBegun = true
+
+	mayLackAPI := c.Kind.Recovers != changespec.First && !c.isAllRunning()
+	switch {
+	case c.Kind.Verdict == changespec.NoVerdict, mayLackAPI:
+		return nil
+	case c.Kind.Verdict == changespec.StoresBaseline:
+		return c.storeBaseline(ctx)
+	}
+
+	inherited, err := c.inherit(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.checkBefore(ctx, inherited); err != nil {
+		return err
+	}
+	c.Workloads = workload.Begin(ctx, c.Env, c.workloadOptions(ctx, inherited))
+	c.began = time.Now()
+	return context.Cause(ctx)
+}
+
+// Skip takes the place of Begin if the command finds nothing to change.
+func (c *Cluster) Skip() { c.hasBegun = true }
+
+// inherit returns the baseline that an earlier command has left for this one.
+func (c *Cluster) inherit(ctx context.Context) (baseline, error) {
+	if c.Kind.Trial {
+		err := c.readBaseline(ctx)
+		return c.stored.baseline, err
+	}
+	if c.record.Command != c.Kind.Name {
+		return baseline{}, nil
+	}
+	c.ownsRecord = true
+	return c.record.Baseline, nil
+}
+
+func (c *Cluster) checkBefore(ctx context.Context, inherited baseline) error {
+	switch {
+	case c.Check == "":
+		return nil
+	case inherited.Check == c.checkDigest():
+		c.Reporter.Note("the check has already passed, before the change was interrupted")
+		return nil
+	}
+	return usercheck.Before(ctx, c.Env, c.Cluster, c.Check)
+}
+
+// storeBaseline records the workloads for the next start, unless that would replace an unfinished change.
+func (c *Cluster) storeBaseline(ctx context.Context) error {
+	if err := c.readRecord(ctx); err != nil {
+		c.Reporter.Note("warning: cannot record the state of the workloads: %v", err)
+		return context.Cause(ctx)
+	}
+	if !c.record.isEmpty() && c.record.Command != c.Kind.Name {
+		return nil
+	}
+
+	c.Workloads = workload.Begin(ctx, c.Env, c.workloadOptions(ctx, baseline{}))
+	if len(c.Workloads.Baseline().Workloads) == 0 { // the API is down, perhaps from an earlier stop
+		return context.Cause(ctx)
+	}
+	return c.SaveRecord(ctx)
+}
+
+// BeginAfter makes up for Begin, if that could not measure the workloads or was not called. It uses the
+// baseline of the last stop once all machines are back. since has the times at which nodes came back.
+func (c *Cluster) BeginAfter(ctx context.Context, since map[string]time.Time) {
+	endsStop := c.record.Command == changespec.Stop.Name && c.isAllRunning()
+	c.ownsRecord = c.ownsRecord || endsStop
+
+	switch {
+	case c.Workloads != nil && len(c.Workloads.Before().Workloads()) > 0:
+	case endsStop:
+		c.Workloads = workload.BeginAfter(ctx, c.Env, c.workloadOptions(ctx, c.record.Baseline), since)
+	default:
+		c.Workloads = workload.BeginAfter(ctx, c.Env, c.workloadOptions(ctx, baseline{}), since)
+	}
+}
+
+func (c *Cluster) workloadOptions(ctx context.Context, inherited baseline) workload.Options {
+	err := c.Connect(ctx)
+	return workload.Options{
+		Cluster: c.Cluster, Client: c.Client, ClientErr: err,
+		Trial: c.Kind.Trial, Watch: c.Watch, Inherited: inherited.Baseline,
+	}
+}
+
+// end takes the command's result, and returns it with the verdict.
+func (c *Cluster) end(ctx context.Context, result error) (*workload.Verdict, error) {
+	if c.Kind.Drains { // what crashes from now on does so on nodes that are ready
+		c.noteDisturbance(ctx)
+	} else {
+		defer c.noteDisturbance(ctx)
+	}
+	if c.Workloads == nil || c.Kind.Verdict == changespec.StoresBaseline {
+		return nil, result
+	}
+
+	verdict, err := c.judge(ctx, result)
+	if !errors.Is(context.Cause(ctx), clusterlock.ErrLockLost) { // the record may be another command's
+		if err := c.closeRecord(ctx); err != nil {
+			c.Reporter.Note("warning: cannot record the end of the change: %v", err)
+		}
+	}
+	if c.Kind.Verdict == changespec.ReturnsVerdict || err != nil {
+		return verdict, err
+	}
+
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return nil, context.Cause(ctx)
+	}
+	verdict.Report(c.Reporter)
+	return verdict, nil
+}
+
+// judge gives no verdict if the change has failed for another reason than a broken workload.
+func (c *Cluster) judge(ctx context.Context, result error) (*workload.Verdict, error) {
+	if result != nil && !errors.Is(result, drain.ErrReplicasDown) {
+		return nil, result
+	}
+
+	steps.Announce(ctx, "verdict")
+	verdict := c.Workloads.Await(ctx, c.Timeout)
+	if c.Kind.Trial && verdict.All != nil {
+		c.unconfirmed = new(c.Workloads.Unconfirmed(verdict))
+	}
+	if c.Amend != nil {
+		c.Amend(ctx, verdict)
+	}
+	if result != nil || c.Check == "" {
+		return verdict, result
+	}
+
+	var err error
+	verdict.Check, err = usercheck.After(ctx, c.Env, c.Cluster, c.Check, c.began, verdict.Broken)
+	return verdict, err
+}
+
+func (c *Cluster) noteDisturbance(ctx context.Context) {
+	if c.Disturbed {
+		nodehistory.NoteCommand(ctx, c.Provider, c.Cluster, c.Kind.Command, c.began)
+	}
+}

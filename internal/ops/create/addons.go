@@ -1,0 +1,133 @@
+package create
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/ops/addon"
+	"github.com/kluster-project/kluster/internal/spec/addonspec"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+)
+
+// installLate applies the built-in add-ons that are not required for node readiness. It first waits
+// for the DNS pods to run, so that the add-ons do not slow them down, and so that the storage
+// provisioner can reach the API server at startup.
+func installLate(ctx context.Context, b *provision.API, plan *blueprint, values addonspec.Values, dnsRuns <-chan struct{}) error {
+	if plan.from != nil { // the snapshot already contains the add-ons, including the user's changes to them
+		return announceRegistry(ctx, b)
+	}
+	if expectsDNS(plan.batch) {
+		select {
+		case <-dnsRuns:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	if err := installBuiltIn(ctx, b, values, addonspec.Late); err != nil {
+		return err
+	}
+	return announceRegistry(ctx, b)
+}
+
+func installBuiltIn(ctx context.Context, b *provision.API, values addonspec.Values, part addonspec.Part) error {
+	table, err := addonspec.Load()
+	if err != nil {
+		return err
+	}
+	objects, err := table.BuiltIn(part, values)
+	if err != nil {
+		return err
+	}
+	for _, o := range objects {
+		if err := b.Apply(ctx, o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addonValues returns the template values for add-on manifests.
+func addonValues(b *provision.Placed, preloaded preloaded) addonspec.Values {
+	return addonspec.Values{
+		Images:     map[string]string{"local-path-provisioner": preloaded.provisioner, "busybox": preloaded.busybox},
+		PodNetwork: b.Cfg.Networking.CNI == nodespec.OwnNetwork, OCIRuntimes: b.Classes(),
+		Cluster: b.Cfg.Name, Kubernetes: b.Facts.Kubernetes, Subnets: b.Facts.Subnets,
+		PodSubnets: b.Cfg.Networking.PodSubnets, ServiceSubnets: b.Cfg.Networking.ServiceSubnets,
+		SelfSignedKubelets: selfSignedKubelets(b.Cfg),
+	}
+}
+
+// withoutAddons wraps err to explain that the cluster was kept but its add-ons were not installed.
+func withoutAddons(cfg *clusterconfig.Cluster, err error) error {
+	if cfg.SimulatedNodes > 0 { // simulated nodes cannot be added later
+		return failure.With(fmt.Errorf("cluster %q is ready, but its add-ons or simulated nodes were not installed: %w", cfg.Name, err),
+			failure.Hint("run kluster delete %s and create it again", cfg.Name))
+	}
+	return failure.With(fmt.Errorf("cluster %q is ready, but its add-ons were not installed: %w", cfg.Name, err),
+		failure.Hint("install them with: kluster addon install %s --cluster %s", strings.Join(cfg.Addons, " "), cfg.Name))
+}
+
+// fetchAddons downloads or builds the artifacts of the requested add-ons. Its result is nil if there
+// are none.
+func (c *creation) fetchAddons(background *steps.Group) *steps.Task[*addon.Job] {
+	start := steps.Start[*addon.Job]
+	if c.opt.KeepReady { // the cluster is useful without its add-ons
+		start = steps.Try[*addon.Job]
+	}
+	env, names := c.batch.Env, c.batch.Cfg.Addons
+	task := start(background, func(ctx context.Context) (*addon.Job, error) {
+		if len(names) == 0 {
+			return nil, nil
+		}
+		return steps.Get(ctx, env.Reporter, "artifacts of add-ons", "Preparing add-ons", func(ctx context.Context, step status.Step) (*addon.Job, error) {
+			job, err := addon.NewJob(env, names)
+			if err != nil {
+				return nil, err
+			}
+			return job, job.Prepare(ctx, job.Refs, step)
+		})
+	})
+	c.undo.closeJobLater(task)
+	return task
+}
+
+// installChosen installs the add-ons that the user requested. It restarts the Options.Wait timeout,
+// which may have expired while the add-ons' images were being built.
+func (c *creation) installChosen(ctx context.Context, plan *blueprint, b *provision.API, addons *steps.Task[*addon.Job]) error {
+	job, err := addons.Wait()
+	if err != nil || job == nil {
+		return err
+	}
+	c.undo.installing = true
+	return c.do(ctx, "chosen add-ons", "Installing add-ons", func(ctx context.Context, step status.Step) error {
+		ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
+		defer cancel()
+		values := addonValues(plan.batch.Placed, plan.preloaded)
+		if err := install(ctx, b, job, values, step); err != nil {
+			return err
+		}
+		if b.Cfg.SimulatedNodes == 0 {
+			return nil
+		}
+		return addon.Simulate(ctx, b.Client, values, b.Cfg.SimulatedNodes, step)
+	})
+}
+
+// install loads a job's images into the nodes and installs its add-ons.
+func install(ctx context.Context, b *provision.API, j *addon.Job, values addonspec.Values, step status.Step) error {
+	j.Client = b.Dynamic
+	j.Nodes = slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
+	if err := j.Load(ctx, step); err != nil {
+		return err
+	}
+	return j.Install(ctx, values, step)
+}

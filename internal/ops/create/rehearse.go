@@ -1,0 +1,127 @@
+package create
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"regexp"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
+)
+
+// Placeholders for node subnets that have not been chosen yet (RFC 5737 and RFC 3849).
+var exampleV4, exampleV6 = netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("2001:db8::/64")
+
+// rehearse rejects bad patches before anything is built or created. It does so by rendering the
+// nodes' kubeadm and runtime configuration with placeholder addresses. It returns that blueprint, or
+// nil if the Kubernetes version is not known yet.
+func rehearse(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot) (_ *blueprint, err error) {
+	cfg := *b.Cfg
+	if cfg.KubernetesVersion == "" {
+		img, _ := b.Provider.Image(ctx, cmp.Or(cfg.Nodes[0].Image, cfg.Image)) // a later step reports a missing image
+		manifest, err := nodeimages.ManifestOf(img)
+		if err != nil {
+			return nil, nil //nolint:nilerr // see above
+		}
+		cfg.KubernetesVersion = manifest.Kubernetes
+	}
+	facts := cluster.Facts{Kubernetes: cfg.KubernetesVersion, APIBalancer: cfg.Networking.APIBalancer, Subnets: withFamilies(&cfg, exampleV4, exampleV6)}
+	trial := provision.NewPlaced(provision.NewImaged(provision.New(b.Env, &cfg)), facts)
+	assignAddrs(trial)
+	plan, err := newBlueprint(trial, site, from)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range cfg.Nodes {
+		if err := plan.renderRuntime(n); err != nil {
+			return nil, &cluster.InputError{Err: fmt.Errorf("container runtime of node %s: %w", n.Name, err)}
+		}
+	}
+	return plan, nil
+}
+
+// renderRuntime renders a node's container runtime config, to catch invalid patches before boot.
+func (p *blueprint) renderRuntime(n clusterconfig.Node) error {
+	conf := p.nodeConf(n)
+	runtime, err := cri.Get(n.Runtime)
+	if err != nil || !runtime.Patchable.IsPatched(conf) {
+		return err
+	}
+	oci, err := cri.GetOCI(n.OCIRuntime)
+	if err != nil {
+		return err
+	}
+	merges, operations := runtime.Patchable.Of(conf)
+	_, err = runtime.Configure(cri.Settings{
+		CgroupVersion: p.site.host.CgroupVersion, OCI: []cri.OCI{oci}, Untuned: p.batch.Cfg.KubeadmDefaults,
+		// Use placeholder values so that the generated configuration has these keys. A patch may
+		// need to replace them.
+		PauseImage: "pause", BaseSpec: "spec.json",
+		Patches: merges, JSONPatches: operations,
+	})
+	return err
+}
+
+// rehearseFiles generates every node's files as a dry run, to find errors without creating nodes.
+// It also checks the configured node images and, for a restore, the snapshot's etcd data.
+func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot) error {
+	forgetSavedImage(ctx, b, from)
+	if err := checkDefaultImages(ctx, b.Env, b.Cfg, from); err != nil {
+		return err
+	}
+	imaged := provision.NewImaged(b)
+	for _, n := range b.Cfg.Nodes {
+		imaged.Image[n.Name] = cmp.Or(n.Image, b.Cfg.Image)
+	}
+	refs := slices.Compact(slices.Sorted(maps.Values(imaged.Image)))
+	missing := xslices.Filter(refs, func(ref string) bool { return nodeimages.WouldPull(ctx, b.Env, ref) })
+	for _, ref := range missing {
+		b.Note("would pull " + ref + ", so its content was not checked")
+	}
+	if !slices.Contains(refs, "") && len(missing) == 0 && b.HostCluster() == nil {
+		if _, err := checkImages(ctx, imaged); err != nil {
+			return err
+		}
+	}
+	plan, err := rehearse(ctx, b, site, from)
+	if plan == nil {
+		return err
+	}
+	if from != nil {
+		db, err := readEtcd(ctx, from, b.CacheDir)
+		if err != nil {
+			return err
+		}
+		plan.saved, err = relocateObjects(plan.batch, from, db)
+		if err != nil {
+			return err
+		}
+	}
+	for _, n := range plan.batch.Cfg.Nodes {
+		if _, err := plan.nodeFiles(n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cgroupDriverKey matches the runtimes' options, and the kubelet's field and flag.
+var cgroupDriverKey = regexp.MustCompile(`SystemdCgroup|native\.cgroupdriver|cgroup_manager|cgroupDriver|cgroup-driver`)
+
+func patchesCgroupDriver(cfg *clusterconfig.Cluster) bool {
+	patches := []clusterconfig.Patches{cfg.Patches}
+	for _, n := range cfg.Nodes {
+		patches = append(patches, n.Patches)
+	}
+	return cgroupDriverKey.Match(encode.JSON(patches))
+}

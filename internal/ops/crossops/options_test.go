@@ -1,0 +1,23 @@
+package crossops
+
+import (
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/ops/create"
+)
+
+func wanted(t *testing.T, name string, nodes int) create.Options {
+	t.Helper()
+	return create.Options{Config: clustertest.Config(t, name, nodes), Wait: 10 * time.Second, Kubeconfig: filepath.Join(t.TempDir(), "config")}
+}
+
+// labCreate returns the options for creating a two-node cluster.
+func labCreate(t *testing.T, l *clustertest.Lab, name string) create.Options {
+	t.Helper()
+	opt := wanted(t, name, 2)
+	opt.Kubeconfig = l.Config
+	return opt
+}

@@ -1,0 +1,45 @@
+package imageparts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Manifest describes the software currently installed in a node. The node need not be running.
+func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.Manifest, error) {
+	own, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
+	if err != nil {
+		return own, fmt.Errorf("image %q: %w", n.Image, err)
+	}
+	now, err := cluster.InstalledManifest(ctx, env.Provider, n)
+	if errors.Is(err, provider.ErrNotFound) {
+		return own, nil
+	}
+	return now, err
+}
+
+// With returns a copy of the first manifest, updated with components from the second. It replaces a
+// component only if both manifests list it and match(name) is true.
+func With(holds, from nodespec.Manifest, match func(component string) bool) nodespec.Manifest {
+	holds.Components = slices.Clone(holds.Components)
+	for i, own := range holds.Components {
+		j := slices.IndexFunc(from.Components, func(c nodespec.ComponentRecord) bool { return c.Name == own.Name })
+		if j >= 0 && match(own.Name) {
+			holds.Components[i] = from.Components[j]
+		}
+	}
+	return holds
+}
+
+func writeManifest(ctx context.Context, env *cluster.Env, n provider.Node, holds nodespec.Manifest) error {
+	return innode.PutFiles(ctx, env.Provider, n, nodespec.File{Path: nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(holds)})
+}

@@ -1,0 +1,196 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/spec/changespec"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// waitReady waits until each node in the batch has posted a new Ready status after starting. For
+// control plane nodes, it also waits for the API server, which needs an etcd quorum to be ready.
+func (l *operation) waitReady(ctx context.Context, step status.Step) error {
+	if err := l.connect(ctx); err != nil {
+		return err
+	}
+	l.findLeaving(ctx)
+	if err := l.cluster.Recover(ctx); err != nil {
+		return cmp.Or(l.checkMachines(ctx), err)
+	}
+	var why []string
+	err := apicall.Until(ctx, func(ctx context.Context) bool {
+		why = l.unready(ctx)
+		step.Detail(strings.Join(why, "; "))
+		return len(why) == 0
+	}, l.checkMachines)
+	if err != nil {
+		return fmt.Errorf("%w: %s", err, strings.Join(why, "; "))
+	}
+	step.Detail("API servers")
+	for _, n := range xslices.Filter(l.batch, isControlPlaneMachine) {
+		if err := apiservers.WaitOwnAPI(ctx, l.env.Provider, n.Node, l.checkMachines); err != nil {
+			return err
+		}
+		n.result.Seconds = time.Since(n.began).Seconds()
+	}
+	return nil
+}
+
+func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
+
+// findLeaving marks the half-added and half-removed nodes, which may never become Ready.
+func (l *operation) findLeaving(ctx context.Context) {
+	_ = l.each(isNode, func(n *machine) error {
+		work, _ := clusterlock.Unfinished(ctx, l.env.Provider, n.Node) // on error, wait for the node as usual
+		n.leaving = work == changespec.Add.Name || work == changespec.Remove.Name
+		if n.leaving {
+			l.env.Reporter.Note("not waiting for %s because an earlier %q did not finish; remove the node with: kluster node remove %[1]s", n.Name, "node "+work)
+		}
+		return nil
+	})
+}
+
+// connect creates the API client, which requires a running load balancer.
+func (l *operation) connect(ctx context.Context) error {
+	if lb, ok := xslices.Find(l.machines, func(n *machine) bool { return cluster.IsLoadBalancer(n.Node) }); ok && !isUp(lb) {
+		return cluster.PreconditionError(fmt.Errorf("cannot wait for nodes: the load balancer %s is %s", lb.Name, lb.State), "start it: kluster node start %s", lb.Name)
+	}
+	return l.cluster.Connect(ctx)
+}
+
+// checkMachines fails the readiness wait if the cluster was deleted or a machine stays stopped.
+func (l *operation) checkMachines(ctx context.Context) error {
+	now, err := l.env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
+	if err != nil {
+		return nil //nolint:nilerr // the next poll asks again
+	}
+	for _, n := range l.machines {
+		i := slices.IndexFunc(now, func(other provider.Node) bool { return other.ID == n.ID })
+		if i < 0 && cluster.IsLoadBalancer(n.Node) {
+			return fmt.Errorf("cluster %q was deleted during the wait", l.opt.Cluster)
+		}
+		if i >= 0 && now[i].State == provider.StateStopped && isUp(n) && !n.leaving && slices.Contains(l.batch, n) {
+			if err := l.exited(ctx, n, now[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// downPolls is how many times a machine must be seen stopped before kluster gives up waiting for
+// it. This gives the container engine time to restart the machine.
+const downPolls = 5
+
+// exited handles a machine that stops while kluster waits for it to be ready. If "kluster start"
+// mistook it for running while it was shutting down, exited starts it now. Otherwise it returns an
+// error once the machine has been down for downPolls polls.
+func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) error {
+	if l.opt.Verb == Start && n.since.IsZero() {
+		n.since, n.result.Changed, n.result.Ready = time.Now(), true, false
+		return l.env.Provider.StartNode(ctx, n.ID)
+	}
+	n.downs++
+	if n.downs < downPolls {
+		return nil
+	}
+	return innode.ExitedError(ctx, l.env.Provider, now)
+}
+
+// unready returns a reason for each node in the batch that is not ready yet.
+func (l *operation) unready(ctx context.Context) []string {
+	nodes, leases, err := l.listNodes(ctx)
+	if err != nil {
+		return []string{"the API is not responding: " + err.Error()}
+	}
+	var out []string
+	for _, n := range l.batch {
+		if !isNode(n) || n.leaving || n.result.Ready || !isUp(n) {
+			continue
+		}
+		if why := l.whyNot(ctx, n, nodes[n.Name], leases[n.Name]); why != "" {
+			out = append(out, n.Name+": "+why)
+			continue
+		}
+		n.result.Ready, n.result.Seconds = true, time.Since(n.began).Seconds()
+	}
+	return out
+}
+
+// listNodes returns the Node objects and their leases, by node name.
+func (l *operation) listNodes(ctx context.Context) (map[string]*corev1.Node, map[string]*coordinationv1.Lease, error) {
+	list, err := l.cluster.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+	if err != nil {
+		return nil, nil, err
+	}
+	renewed, err := l.cluster.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, nil, err
+	}
+	nodes, leases := map[string]*corev1.Node{}, map[string]*coordinationv1.Lease{}
+	for i := range list.Items {
+		nodes[list.Items[i].Name] = &list.Items[i]
+	}
+	for i := range renewed.Items {
+		leases[renewed.Items[i].Name] = &renewed.Items[i]
+	}
+	return nodes, leases, nil
+}
+
+// whyNot returns the reason why a node is not ready yet, or "" if it is.
+func (l *operation) whyNot(ctx context.Context, m *machine, n *corev1.Node, lease *coordinationv1.Lease) string {
+	since := provider.NodeTime(ctx, l.env.Provider, m.since)
+	switch {
+	case n == nil:
+		return "not registered"
+	case m.resumed && !renewedSince(lease, since), !m.resumed && !reportedSince(n, since):
+		return "the kubelet has not reported yet"
+	}
+	why := apicall.NotReady(n)
+	if strings.Contains(why, "NetworkPluginNotReady") && l.hasNoPodNetwork(ctx, m) {
+		return "" // installing a pod network is up to the user
+	}
+	return why
+}
+
+// reportedSince reports whether the kubelet has posted the node's status after the given time.
+// Status timestamps have one-second resolution, which is enough because a kubelet takes more than a
+// second to start.
+func reportedSince(n *corev1.Node, since time.Time) bool {
+	for _, c := range n.Status.Conditions {
+		if c.Type == corev1.NodeReady {
+			return c.LastHeartbeatTime.Time.Truncate(time.Second).After(since.Truncate(time.Second))
+		}
+	}
+	return false
+}
+
+// renewedSince reports whether the kubelet has renewed its lease after the given time. It is used
+// for resumed nodes, because their kubelets may take minutes to post an unchanged status again.
+func renewedSince(lease *coordinationv1.Lease, since time.Time) bool {
+	return lease != nil && lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(since)
+}
+
+// hasNoPodNetwork reports whether the node was created without a pod network. Such a node is Ready
+// only if the user has installed one.
+func (l *operation) hasNoPodNetwork(ctx context.Context, n *machine) bool {
+	nodeConf, err := cluster.NodeConf(ctx, l.env.Provider, n.Node)
+	return err == nil && nodeConf.CNI == nodespec.NoNetwork
+}

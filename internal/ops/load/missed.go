@@ -1,0 +1,115 @@
+package load
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/opencontainers/go-digest"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/spec/imagestream"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// missedDir has a file for each load that a node missed, so that concurrent loads do not overwrite each other.
+const missedDir = "/var/lib/kubelet/kluster/missed-loads"
+
+// missedLoad is the content of a file in missedDir.
+type missedLoad struct {
+	Version int      `json:"version"`
+	Names   []string `json:"names"`
+}
+
+const missedVersion = 1
+
+func isDown(n provider.Node) bool { return n.State != provider.StateRunning }
+
+func downError(n provider.Node) error {
+	return cluster.PreconditionError(fmt.Errorf("cannot load images into %s: the node is %s", n.Name, n.State), "start it: kluster node start %s", n.Name)
+}
+
+// splitByState separates the nodes that are running now from the others. It fails if none is running.
+func splitByState(ctx context.Context, p provider.Provider, nodes []provider.Node) (up, down []provider.Node, err error) {
+	if len(nodes) == 0 {
+		return nil, nil, nil
+	}
+	machines, err := cluster.Machines(ctx, p, nodes[0].Labels[nodespec.LabelCluster])
+	if err != nil {
+		return nil, nil, err
+	}
+
+	for _, n := range nodes {
+		if now, found := xslices.Find(machines, func(m provider.Node) bool { return m.ID == n.ID }); found && isDown(now) {
+			down = append(down, now)
+		} else {
+			up = append(up, n)
+		}
+	}
+	if len(up) == 0 {
+		return nil, nil, downError(down[0])
+	}
+	return up, down, nil
+}
+
+// recordMissed leaves the names of the images in nodes that are down.
+func recordMissed(ctx context.Context, env *cluster.Env, nodes []provider.Node, src imagestream.Source) error {
+	names := xslices.FlatMap(src.Images(), func(img *imagestream.Image) []string { return img.Names })
+	data := encode.JSON(missedLoad{Version: missedVersion, Names: names})
+	file := nodespec.File{Path: path.Join(missedDir, digest.FromBytes(data).Encoded()+".json"), Mode: 0o644, Data: data}
+
+	var errs []error
+	for _, n := range nodes {
+		if err := innode.PutFiles(ctx, env.Provider, n, file); err != nil {
+			errs = append(errs, fmt.Errorf("%s is %s and lacks the images, and recording that failed: %w", n.Name, n.State, err))
+			continue
+		}
+		env.Reporter.Note("warning: %s is %s, so it lacks the images until you run: kluster node start %[1]s", n.Name, n.State)
+	}
+	return errors.Join(errs...)
+}
+
+// Missed describes the loads that happened while a node was down.
+type Missed struct {
+	// Names are the tags and digests of their images.
+	Names []string
+
+	files []string
+}
+
+// ReadMissed returns the loads that a node has missed. There are none if Names is empty.
+func ReadMissed(ctx context.Context, p provider.Provider, n provider.Node) (Missed, error) {
+	files, err := innode.ReadTree(ctx, p, n.ID, missedDir)
+	if errors.Is(err, provider.ErrNotFound) {
+		return Missed{}, nil
+	}
+	if err != nil {
+		return Missed{}, err
+	}
+
+	var missed Missed
+	for _, file := range files {
+		var one missedLoad
+		if err := json.Unmarshal(file.Data, &one); err != nil {
+			return Missed{}, fmt.Errorf("parsing %s: %w", file.Path, err)
+		}
+		if one.Version != missedVersion {
+			return Missed{}, fmt.Errorf("%s has version %d, which needs a newer kluster", file.Path, one.Version)
+		}
+		missed.Names = xslices.Distinct(slices.Concat(missed.Names, one.Names))
+		missed.files = append(missed.files, file.Path)
+	}
+	return missed, nil
+}
+
+// Forget removes the records from a running node.
+func (m Missed) Forget(ctx context.Context, p provider.Provider, n provider.Node) error {
+	return innode.Run(ctx, p, n, append([]string{"rm", "-f"}, m.files...)...)
+}

@@ -1,0 +1,65 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// runtimes returns the new nodes' runtimes. The defaults come from the configuration and the software of an
+// existing node, because a swap may have changed both.
+func (o AddOptions) runtimes(like nodespec.Node, holds nodespec.Manifest) clusterconfig.Node {
+	inherited := cri.Versions(holds.ChosenVersions)
+	if o.Image != "" { // the image has its own versions
+		inherited = nil
+	}
+	runtimeText := cmp.Or(o.Runtime, cri.Text(like.Runtime, inherited))
+	ociText := o.OCIRuntime
+	if ociText == "" && cri.NameOf(runtimeText) == like.Runtime {
+		ociText = cri.Text(like.OCIRuntime, inherited)
+	}
+
+	_, versions, _ := cri.Parse(runtimeText) // validate has accepted both
+	_, ociVersions, _ := cri.ParseOCI(ociText)
+	return clusterconfig.Node{Runtime: cri.NameOf(runtimeText), OCIRuntime: cri.NameOf(ociText), Versions: versions.With(ociVersions)}
+}
+
+// ensureImage finds or builds a node image if none of the cluster's images has the requested
+// runtimes. It ignores other problems, because the check step reports them later.
+func ensureImage(ctx context.Context, env *cluster.Env, opt AddOptions, machines []provider.Node) (string, error) {
+	if err := hostcheck.KVM(ctx, env, cri.NameOf(opt.OCIRuntime)); err != nil {
+		return "", err
+	}
+	controlPlane := slices.IndexFunc(machines, func(n provider.Node) bool { return cluster.IsControlPlane(n) && n.State == provider.StateRunning })
+	if opt.Image != "" || controlPlane < 0 {
+		return opt.Image, nil
+	}
+	conf, confErr := cluster.NodeConf(ctx, env.Provider, machines[controlPlane])
+	holds, holdsErr := imageparts.Manifest(ctx, env, machines[controlPlane])
+	if confErr != nil || holdsErr != nil {
+		return "", nil
+	}
+
+	want := opt.runtimes(conf, holds)
+	hasImage := slices.ContainsFunc(machines, func(n provider.Node) bool { return nodeimages.NodeHas(n, want, holds.Kubernetes) })
+	if hasImage || cri.Together(want.Runtime, want.OCIRuntime) != nil {
+		return "", nil
+	}
+	spec := nodeimages.Options{Kubernetes: holds.Kubernetes, Runtimes: []string{want.RuntimeText()}, Extra: []string{want.OCIText()}}
+	step := env.Reporter.Step("Preparing the node image", 0)
+	ref, err := nodeimages.Find(ctx, env, spec, "", step)
+	step.End(err)
+	if err == nil {
+		nodeimages.NoteStock(env.Reporter, machines[controlPlane], ref)
+	}
+	return ref, err
+}

@@ -1,0 +1,70 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+)
+
+// patchedCluster has three nodes with the patch "all". The first one also has the patch "own".
+func patchedCluster(t *testing.T) *growing {
+	t.Helper()
+	g := grow(t, 3)
+	for i, machine := range g.controlPlanes(t) {
+		conf, err := cluster.NodeConf(t.Context(), g.env.Provider, machine)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		patches := []string{"all"}
+		if i == 0 {
+			patches = append(patches, "own")
+		}
+		conf.DockerPatches, conf.CRIOPatches = patches, patches
+		if err := g.Fake.WriteFile(machine.Name, nodespec.NodeFile, encode.JSON(conf)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return g
+}
+
+func holdImage(t *testing.T, g *growing, appliesPatches bool) string {
+	t.Helper()
+	const image = nodespec.ImageRepository + ":other"
+	clustertest.Hold(t, g.Fake, image, clustertest.Booted, nodespec.Manifest{
+		Kubernetes: "v1.36.3", Runtimes: []string{"containerd"}, Components: []nodespec.ComponentRecord{{Name: "runc"}},
+		PatchesAllRuntimes: appliesPatches,
+	})
+	return image
+}
+
+func TestAddedNodeGetsTheCommonPatches(t *testing.T) {
+	g := patchedCluster(t)
+
+	added, err := g.add(t.Context(), AddOptions{Image: holdImage(t, g, true)})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	conf, err := cluster.NodeConf(t.Context(), g.env.Provider, g.machineOf(t, added.Nodes[0].Name))
+	want := []string{"all"}
+	if err != nil || !slices.Equal(conf.DockerPatches, want) || !slices.Equal(conf.CRIOPatches, want) {
+		t.Errorf("got %q, %q, %v, want %q for both", conf.DockerPatches, conf.CRIOPatches, err, want)
+	}
+}
+
+func TestAddRefusesAnImageThatWouldIgnorePatches(t *testing.T) {
+	g := patchedCluster(t)
+
+	_, err := g.add(t.Context(), AddOptions{Image: holdImage(t, g, false)})
+
+	if got, want := fmt.Sprint(err), "does not support patches.docker"; !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

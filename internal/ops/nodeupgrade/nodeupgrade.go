@@ -1,0 +1,226 @@
+// Package nodeupgrade upgrades Kubernetes in one drained node, which already has the new binaries and images.
+// Every step can be repeated, so any command can finish an upgrade that was killed.
+package nodeupgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/spec/kubeadm"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// Plan describes the upgrade of a node. It is part of the record of a change; see docs/formats.md.
+type Plan struct {
+	// From is the version of the node's kubelet. A worker's may be older than the cluster's.
+	From string `json:"from"`
+	To   string `json:"to"`
+	// First is true if the node's kubeadm upgrades the cluster-wide configuration.
+	First bool `json:"first,omitempty"`
+	// Layers holds the diff IDs of the unpacked binaries.
+	Layers []string `json:"layers"`
+	Images []string `json:"images"`
+	// Manifest describes the node after the upgrade.
+	Manifest nodespec.Manifest `json:"manifest"`
+}
+
+// Node holds the state of one node's upgrade.
+type Node struct {
+	drain     *drain.Node
+	plan      Plan
+	balancers []provider.Node
+	started   time.Time // when the kubelet was last restarted
+}
+
+// New returns the upgrade of one of a cluster's machines.
+func New(n *drain.Node, plan Plan, machines []provider.Node) *Node {
+	return &Node{drain: n, plan: plan, balancers: apiservers.Balancers(machines)}
+}
+
+// Steps upgrades a node that is out of the load balancer.
+func Steps() []steps.Step[*Node] {
+	return []steps.Step[*Node]{
+		{Name: "clients", When: (*Node).isHAControlPlane, Run: steps.Quiet((*Node).disconnectClients)},
+		{Name: "API access", When: (*Node).isHAControlPlane, Run: steps.Quiet((*Node).useAnyAPIServer), Undo: (*Node).rollBack},
+		{Name: "programs", Run: steps.Quiet((*Node).replace)},
+		// Upgrade the static pods, the kubelet configuration and, on the first node, the
+		// cluster-wide configuration.
+		{Name: "kubeadm", Title: "Running kubeadm upgrade", Run: steps.Quiet((*Node).upgrade)},
+		{Name: "kubelet", Run: steps.Quiet((*Node).startNewKubelet)},
+		{Name: "readiness", Title: "Waiting for the node", Run: (*Node).await},
+	}
+}
+
+// Commit makes Steps permanent.
+func Commit() []steps.Step[*Node] {
+	return []steps.Step[*Node]{
+		{Name: "pin images", Run: steps.Quiet((*Node).pinImages)},
+		{Name: "record", Run: steps.Quiet((*Node).record), NoReturn: true},
+	}
+}
+
+// IsDue reports whether a node needs an upgrade to a version. A half-upgraded node does, because the new
+// version is recorded last.
+func IsDue(holds nodespec.Manifest, to string) bool {
+	return holds.Kubernetes != to || cluster.KubeletOf(holds) != to
+}
+
+// Finish completes an upgrade that was interrupted at any step.
+func (n *Node) Finish(ctx context.Context, step status.Step) error {
+	holds, err := imageparts.Manifest(ctx, n.drain.Env, n.drain.Machine)
+	if err != nil {
+		return err
+	}
+	if !IsDue(holds, n.plan.To) {
+		return nil
+	}
+	return steps.Run(ctx, n, step, steps.Back{}, slices.Concat(Steps(), Commit()))
+}
+
+func (n *Node) isHAControlPlane() bool { return n.drain.IsHAControlPlane() }
+
+// disconnectClients closes the load balancer's connections to the node, because its API server accepts
+// requests without answering them while kubeadm restarts the local etcd.
+func (n *Node) disconnectClients(ctx context.Context) error {
+	return xslices.Parallel(ctx, n.balancers, func(ctx context.Context, lb provider.Node) error {
+		return apiservers.SettleBalancer(ctx, n.drain.Provider, lb, "cut")
+	})
+}
+
+// useAnyAPIServer switches the kubelet from the local API server to the load-balanced endpoint.
+// Otherwise, the kubelet would not start static pods while the local server restarts. kubeadm later
+// switches the kubelet back.
+func (n *Node) useAnyAPIServer(ctx context.Context) error {
+	nodeConf, err := cluster.NodeConf(ctx, n.drain.Provider, n.drain.Machine)
+	if err != nil {
+		return err
+	}
+	server := fmt.Sprintf("s|server: .*|server: https://%s:%d|", nodeConf.APIHost, nodespec.APIPort)
+	if err := n.drain.Do(ctx, "sed", "-i", server, nodespec.KubeletConf); err != nil {
+		return err
+	}
+	return n.drain.Do(ctx, "systemctl", "restart", "kubelet")
+}
+
+func (n *Node) replace(ctx context.Context) error {
+	layers := xslices.Map(n.plan.Layers, func(id string) nodeimages.Layer { return nodeimages.Layer{DiffID: id} })
+	return imageparts.Replace(ctx, n.drain.Env, n.drain.Machine, &nodeimages.Parts{Layers: layers})
+}
+
+func (n *Node) upgrade(ctx context.Context) error {
+	return n.kubeadm(ctx, n.plan.To, false)
+}
+
+// kubeadm runs "kubeadm upgrade" in the node. It uses flock to wait for any kubeadm process that a
+// killed upgrade left running.
+func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
+	config, err := innode.ReadFile(ctx, n.drain.Provider, n.drain.Machine.ID, nodespec.KubeadmFile)
+	if err != nil && !errors.Is(err, provider.ErrNotFound) {
+		return err
+	}
+	command, err := kubeadm.UpgradeCommand(to, n.plan.First, back, config)
+	if err != nil {
+		return err
+	}
+	return n.drain.Do(ctx, append([]string{"flock", "/run/kluster-upgrade"}, command...)...)
+}
+
+func (n *Node) startNewKubelet(ctx context.Context) error { return n.restartKubelet(ctx, n.plan.To) }
+
+// restartKubelet restarts the kubelet, whose installed binary must have the given version.
+func (n *Node) restartKubelet(ctx context.Context, version string) error {
+	if err := n.setFeatureGates(ctx, version); err != nil {
+		return err
+	}
+	n.started = time.Now()
+	return n.drain.Do(ctx, "systemctl", "restart", "kubelet")
+}
+
+// setFeatureGates sets the kubelet feature gates that the container runtime needs with the given
+// Kubernetes version.
+func (n *Node) setFeatureGates(ctx context.Context, version string) error {
+	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
+	if err != nil || len(runtime.FeatureGates) == 0 {
+		return err
+	}
+	text, err := runtime.KubeletDropIn(version)
+	if err != nil {
+		return err
+	}
+	if text == nil {
+		return n.drain.Do(ctx, "rm", "-f", nodespec.RuntimeDropIn)
+	}
+	if err := innode.PutFiles(ctx, n.drain.Provider, n.drain.Machine, nodespec.File{Path: nodespec.RuntimeDropIn, Mode: 0o644, Data: text}); err != nil {
+		return err
+	}
+	// Add the --config-dir flag, which is missing on nodes that had no drop-in files.
+	return n.drain.Do(ctx, "sed", "-i", `/--config-dir=/! s|"$| --config-dir=`+nodespec.KubeletDropIns+`"|`, "/var/lib/kubelet/kubeadm-flags.env")
+}
+
+func (n *Node) await(ctx context.Context, step status.Step) error {
+	return n.awaitVersion(ctx, step, n.plan.To)
+}
+
+func (n *Node) awaitVersion(ctx context.Context, step status.Step, version string) error {
+	if err := n.awaitControlPlane(ctx, step); err != nil {
+		return err
+	}
+	return n.drain.Await(ctx, step, n.started, func(info corev1.NodeSystemInfo) string {
+		if nodespec.Release(info.KubeletVersion) != version {
+			return "the kubelet reports version " + info.KubeletVersion
+		}
+		return ""
+	})
+}
+
+// rollBack restores the previous version on the node and in the cluster-wide configuration. etcd is
+// not downgraded, because an older version may not be able to read the data.
+func (n *Node) rollBack(ctx context.Context) error {
+	if err := imageparts.Restore(ctx, n.drain.Env, n.drain.Machine); err != nil {
+		return err
+	}
+	// The kubelet is restarted twice: before kubeadm, which needs it to start the static pods, and
+	// after kubeadm, which rewrites its configuration.
+	if err := errors.Join(n.setFeatureGates(ctx, n.plan.From), n.useAnyAPIServer(ctx)); err != nil {
+		return err
+	}
+	if err := n.kubeadm(ctx, n.plan.From, true); err != nil {
+		return err
+	}
+	if err := n.restartKubelet(ctx, n.plan.From); err != nil {
+		return err
+	}
+	if err := n.awaitVersion(ctx, status.Discard, n.plan.From); err != nil {
+		return err
+	}
+	n.drain.HalfChanged = false
+	return nil
+}
+
+// pinImages pins the new version's images, so that "crictl rmi --prune" does not remove them.
+func (n *Node) pinImages(ctx context.Context) error {
+	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
+	if err != nil || runtime.PinCommand == nil {
+		return err
+	}
+	return n.drain.Do(ctx, slices.Concat(runtime.PinCommand, n.plan.Images)...)
+}
+
+func (n *Node) record(ctx context.Context) error {
+	return imageparts.Keep(ctx, n.drain.Env, n.drain.Machine, n.plan.Manifest)
+}

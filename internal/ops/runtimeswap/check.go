@@ -1,0 +1,105 @@
+package runtimeswap
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+)
+
+// preflight returns an error if the node's runtime cannot be swapped. It changes nothing.
+func (s *swap) preflight(ctx context.Context) error {
+	if !s.isDue() {
+		return nil
+	}
+	ctx, cancel := s.cluster.Limit(ctx)
+	defer cancel()
+
+	err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkKubelet, s.checkCustomBinaries, s.checkOwnBuilds, s.checkOCI, s.checkAdded)
+	if err == nil {
+		err = s.cluster.Refuse(ctx, s.node)
+	}
+	if err != nil {
+		return fmt.Errorf("node %s: %w", s.node.Machine.Name, steps.WithCause(ctx, err))
+	}
+	return nil
+}
+
+// checkNotBuiltIn rejects a swap to or from a runtime that is built into the kubelet. A swap has to
+// control the runtime while the kubelet is stopped.
+func (s *swap) checkNotBuiltIn(context.Context) error {
+	for _, r := range []cri.Runtime{s.from.runtime, s.to.runtime} {
+		if r.InKubelet() {
+			return &cluster.InputError{Err: failure.With(fmt.Errorf("%s is built into the kubelet and cannot be swapped", r.Name),
+				failure.Hint("add a node with another runtime: kluster node add --runtime containerd"))}
+		}
+	}
+	return nil
+}
+
+// checkAdded rejects the swap if the new runtime cannot use an OCI runtime or shim that the user
+// added to the node.
+func (s *swap) checkAdded(ctx context.Context) error {
+	return cluster.RefuseReplaced(ctx, s.node.Provider, s.node.Machine, "a swap to "+s.to.runtime.Name, func(r nodespec.Replacement) bool {
+		return r.Handler != "" && !s.to.runtime.Selects(cri.AddedOCI(r.Name, r.Handler))
+	})
+}
+
+// checkCustomBinaries refuses to install a runtime if the node's preloaded images contain binaries
+// that the user supplied. The new runtime would bring stock images, without those binaries.
+func (s *swap) checkCustomBinaries(context.Context) error {
+	own, err := nodeimages.CustomBinaries(s.holds)
+	if err != nil || len(own) == 0 || !s.needsInstall() {
+		return err
+	}
+	err = fmt.Errorf("image %q contains custom binaries (%s), which would be lost by switching to %s",
+		s.node.Machine.Image, strings.Join(own, ", "), s.to.runtime.Name)
+	runtimes := strings.Join(append(slices.Clone(s.image.Runtimes), s.to.runtimeText()), ",")
+	hint := failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", runtimes)
+	return &cluster.InputError{Err: failure.With(err, hint)}
+}
+
+// checkOCI checks that the target OCI runtime is installed on the node and works with the target
+// container runtime.
+func (s *swap) checkOCI(context.Context) error {
+	if want := ociName(s.to.oci); !slices.Contains(s.classes, want) {
+		return &cluster.InputError{Err: fmt.Errorf("image %q does not contain the OCI runtime %s (available: %s)", s.node.Machine.Image, want, strings.Join(s.classes, ", "))}
+	}
+	if err := cri.Together(s.to.runtime.Name, s.to.oci); err != nil {
+		return &cluster.InputError{Err: failure.With(err, failure.Hint("choose another OCI runtime with --oci-runtime"))}
+	}
+	return nil
+}
+
+// checkKubelet rejects a version of the runtime that the node's kubelet cannot use.
+func (s *swap) checkKubelet(context.Context) error {
+	if err := s.to.runtime.CheckKubelet(cluster.KubeletOf(s.holds), s.to.versions); err != nil {
+		return &cluster.InputError{Err: err}
+	}
+	return nil
+}
+
+// checkOwnBuilds refuses to replace the user's build of a runtime, because a swap could not bring it back.
+func (s *swap) checkOwnBuilds(ctx context.Context) error {
+	if !s.changesVersions() {
+		return nil
+	}
+	isReplaced := s.isIn(s.replacedDirs())
+	for _, c := range s.holds.Components {
+		if c.Source == nodeimage.SourceFile && isReplaced(c.Name) {
+			err := fmt.Errorf("image %q has your build of %s, which a swap to %s would replace", s.node.Machine.Image, c.Name, s.to)
+			return &cluster.InputError{Err: failure.With(err, failure.Hint("create another cluster for that version"))}
+		}
+	}
+	return cluster.RefuseReplaced(ctx, s.node.Provider, s.node.Machine, "a swap to "+s.to.String(), func(r nodespec.Replacement) bool {
+		return isReplaced(r.Name)
+	})
+}

@@ -1,0 +1,241 @@
+package runtimeswap
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/ops/load/runtimestore"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// donors holds the node images to copy software from. Nodes that need the same share an entry; see donorOf.
+type donors map[string]*nodeimages.Parts
+
+func (d donors) close() {
+	for _, parts := range d {
+		parts.Close()
+	}
+}
+
+// needsInstall reports whether the target runtime is missing from the node.
+func (s *swap) needsInstall() bool {
+	return s.isDue() && !slices.Contains(s.holds.Runtimes, s.to.runtime.Name)
+}
+
+func (s *swap) needsDonor() bool { return s.needsInstall() || s.changesVersions() }
+
+// needsAgent reports whether the node's agent would configure the new software as an earlier release did. One
+// that does not even know versions is replaced only if it must be.
+func (s *swap) needsAgent() bool {
+	if s.holds.KeepsUserConfig || !s.isDue() {
+		return false
+	}
+	return s.changesVersions() || s.holds.ConfiguresVersions
+}
+
+// donor describes the node image to copy software from. It has the node's current Kubernetes version.
+func (s *swap) donor() nodeimages.Options {
+	spec := nodeimages.Options{Kubernetes: s.holds.Kubernetes}
+	if len(s.replaced)+len(s.holds.ChosenVersions) == 0 {
+		spec.Runtimes = append(slices.Clone(s.image.Runtimes), s.to.runtime.Name)
+		return spec
+	}
+	wanted := s.target.wanted.Only(s.replaced...)
+	spec.Runtimes = []string{cri.Text(s.to.runtime.Name, wanted)}
+	spec.Extra = wanted.OCITexts()
+	return spec
+}
+
+// addedDirs returns the directories of the donor that hold a runtime which the node lacks. They do not include
+// the preloaded images if the runtime can adopt the node's.
+func (s *swap) addedDirs() []string {
+	if !s.needsInstall() {
+		return nil
+	}
+	dirs := s.target.catalog.FoldersOf(s.to.runtime.Name)
+	if s.to.runtime.Store.AdoptCommand == nil {
+		return dirs
+	}
+	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == nodeimage.StoreFolder(s.to.runtime.Name) })
+}
+
+func (s *swap) replacedDirs() []string { return s.target.catalog.ProductFolders(s.replaced...) }
+
+func donorOf(s *swap) string { return fmt.Sprint(s.donor(), s.addedDirs(), s.replacedDirs()) }
+
+// findDonors finds or builds the images to copy software from, for the nodes that need any.
+func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, error) {
+	found := donors{}
+	for _, s := range swaps {
+		if !s.needsDonor() || found[donorOf(s)] != nil {
+			continue
+		}
+		step := env.Reporter.Step("Preparing "+s.to.String(), 0)
+		parts, err := s.openDonor(ctx, env, step)
+		step.End(err)
+		if err != nil {
+			found.close()
+			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to.runtimeText(), s.node.Machine.Name, err)
+		}
+		found[donorOf(s)] = parts
+	}
+	return found, nil
+}
+
+func (s *swap) openDonor(ctx context.Context, env *cluster.Env, step status.Step) (*nodeimages.Parts, error) {
+	dirs := xslices.Distinct(slices.Concat(s.addedDirs(), s.replacedDirs()))
+	store := nodeimage.StoreFolder(s.to.runtime.Name)
+	spec := s.donor()
+	if !slices.Contains(dirs, store) {
+		spec.OnlyFolders = dirs
+	}
+	parts, err := nodeimages.OpenParts(ctx, env, spec, dirs, step)
+	if err != nil {
+		return nil, err
+	}
+
+	// An image from an earlier release has to bring its preloaded images.
+	if s.needsInstall() && !parts.Manifest.AdoptsImages && !slices.Contains(dirs, store) {
+		if err := parts.Add(ctx, store); err != nil {
+			parts.Close()
+			return nil, err
+		}
+	}
+	return parts, nil
+}
+
+// installRuntime copies the software that the nodes lack into them. Running workloads are not affected.
+func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from donors, limit time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.ChangeTimeoutError(limit))
+	defer cancel()
+
+	groups := map[string][]*swap{}
+	for _, s := range xslices.Filter(swaps, (*swap).needsDonor) {
+		if from[donorOf(s)] == nil {
+			return fmt.Errorf("another command has changed node %s; run the swap again", s.node.Machine.Name)
+		}
+		groups[donorOf(s)] = append(groups[donorOf(s)], s)
+	}
+	for donor, group := range groups {
+		if err := installFrom(ctx, env, from[donor], group); err != nil {
+			return fmt.Errorf("%w; running workloads were not affected", err)
+		}
+	}
+
+	err := xslices.Parallel(ctx, swaps, func(ctx context.Context, s *swap) error {
+		return steps.InOrder(ctx, s.replaceAgent, s.shareStock)
+	})
+	if err != nil {
+		return fmt.Errorf("%w; running workloads were not affected", err)
+	}
+	return nil
+}
+
+// installFrom copies software into nodes that all need the same.
+func installFrom(ctx context.Context, env *cluster.Env, donor *nodeimages.Parts, swaps []*swap) error {
+	first := swaps[0]
+	replaced := first.replacedDirs()
+
+	if len(replaced) > 0 {
+		nodes := xslices.Map(swaps, func(s *swap) provider.Node { return s.node.Machine })
+		if err := imageparts.Unpack(ctx, env, strings.Join(first.replaced, ", "), donor.Only(replaced...), nodes...); err != nil {
+			return err
+		}
+	}
+	for _, s := range swaps {
+		s.binaries = donor.Only(replaced...)
+		s.learnVersions(nodeimages.VersionsOf(donor.Manifest))
+	}
+	if !first.needsInstall() {
+		return nil
+	}
+
+	var to []imageparts.Target
+	for _, s := range swaps {
+		s.holds = withRuntime(s.holds, donor.Manifest, s.to.runtime)
+		to = append(to, imageparts.Target{Node: s.node.Machine, Volumes: s.to.runtime.Volumes, Holds: s.holds})
+	}
+	added := donor.Only(first.target.catalog.FoldersOf(first.to.runtime.Name)...)
+	return imageparts.Install(ctx, env, first.to.runtime.Name, added, to...)
+}
+
+// replaceAgent gives the node kluster's agent, which stays if the swap is rolled back.
+func (s *swap) replaceAgent(ctx context.Context) error {
+	if !s.needsAgent() {
+		return nil
+	}
+	if err := agentclient.TakeOver(ctx, s.node.Env, s.node.Machine); err != nil {
+		return err
+	}
+	s.holds.ConfiguresVersions = true
+	s.holds.KeepsUserConfig = true
+	return imageparts.Keep(ctx, s.node.Env, s.node.Machine, s.holds)
+}
+
+// shareStock gives a runtime that came without preloaded images those of the node.
+func (s *swap) shareStock(ctx context.Context) error {
+	isInImage := slices.Contains(s.image.Runtimes, s.to.runtime.Name)
+	if isInImage || !s.changesRuntime() || s.to.runtime.Store.AdoptCommand == nil {
+		return nil
+	}
+
+	store := runtimestore.Store{Provider: s.node.Provider, Node: s.node.Machine, Runtime: s.from.runtime}
+	if err := store.ShareStock(ctx, s.to.runtime, s.target.catalog); err != nil {
+		return fmt.Errorf("sharing the preloaded images of %s with %s: %w", s.node.Machine.Name, s.to.runtime.Name, err)
+	}
+	return nil
+}
+
+// isIn returns a function that reports whether a component is stored in one of the directories.
+func (s *swap) isIn(dirs []string) func(name string) bool {
+	return func(name string) bool {
+		comp := s.target.catalog.Component(name)
+		return comp != nil && slices.Contains(dirs, nodeimage.ProgramFolder(comp.Layer))
+	}
+}
+
+// withRuntime returns a node's manifest as it will be after installing runtime from another image.
+func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Manifest {
+	has := nodeimages.VersionsOf(holds).Products()
+	added := slices.DeleteFunc(slices.Clone(runtime.Products), func(product string) bool { return slices.Contains(has, product) })
+	holds.ChosenVersions = withChosen(holds, from, added)
+
+	holds.Runtimes = append(slices.Clone(holds.Runtimes), runtime.Name)
+	holds.Components = slices.Clone(holds.Components)
+	for _, c := range from.Components {
+		if !slices.ContainsFunc(holds.Components, func(own nodespec.ComponentRecord) bool { return own.Name == c.Name }) {
+			holds.Components = append(holds.Components, c)
+		}
+	}
+	return holds
+}
+
+// withChosen returns a node's chosen versions after it has received some products from another image.
+func withChosen(holds, from nodespec.Manifest, products []string) cri.Versions {
+	kept := slices.DeleteFunc(cri.Products(), func(product string) bool { return slices.Contains(products, product) })
+	return cri.Versions(holds.ChosenVersions).Only(kept...).With(cri.Versions(from.ChosenVersions).Only(products...))
+}
+
+// switchVersions makes the node use the binaries that installFrom has copied.
+func (s *swap) switchVersions(ctx context.Context) error {
+	now := imageparts.With(s.holds, s.binaries.Manifest, s.isIn(s.replacedDirs()))
+	now.ChosenVersions = withChosen(s.holds, s.binaries.Manifest, s.replaced)
+	return imageparts.Switch(ctx, s.node.Env, s.node.Machine, s.binaries, s.holds, now)
+}
+
+func (s *swap) keepVersions(ctx context.Context) error {
+	return imageparts.Commit(ctx, s.node.Env, s.node.Machine)
+}

@@ -1,0 +1,98 @@
+package runtimeswap
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/runtimesettings"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// LostSetting is a part of the user's configuration of the old runtime that stops applying.
+type LostSetting struct {
+	// Source is a file in the node, or a field such as "patches.containerd".
+	Source string `json:"source"`
+	// Keys is empty if the whole file is meant.
+	Keys []string `json:"keys,omitempty"`
+}
+
+func lostSettings(settings []agentapi.Setting, from, to choice) []LostSetting {
+	var lost []LostSetting
+	for _, setting := range settings {
+		if !stillApplies(setting, from, to) {
+			lost = append(lost, LostSetting{Source: setting.Source, Keys: setting.Keys})
+		}
+	}
+	return lost
+}
+
+func stillApplies(setting agentapi.Setting, from, to choice) bool {
+	if setting.Source == from.runtime.Patchable.Field {
+		return setting.Source == to.runtime.Patchable.Field
+	}
+
+	// A change of version keeps all files. kluster never replaces one that it did not generate.
+	if from.runtime.Name == to.runtime.Name && (!setting.IsEdit || ociName(from.oci) == ociName(to.oci)) {
+		return true
+	}
+
+	contains := func(dir string) bool { return innode.Within(setting.Source, dir) }
+	if !slices.ContainsFunc(to.runtime.SettingPaths(), contains) {
+		return false
+	}
+	return bytes.Equal(from.generates(setting.Source), to.generates(setting.Source))
+}
+
+// generates returns kluster's text for a file, without the parts that depend on the node.
+func (c choice) generates(path string) []byte {
+	oci, _ := cri.GetOCI(c.oci) // the preflight checks have accepted it
+	if oci.Sandbox != nil {     // a sandbox is never the default
+		oci = cri.AllOCI()[0]
+	}
+	files, _ := c.runtime.Configure(cri.Settings{Versions: c.versions, OCI: []cri.OCI{oci}}) // only patches can fail
+	file, _ := xslices.Find(files, func(f nodespec.File) bool { return f.Path == path })
+	return file.Data
+}
+
+// checkSettings reports the user's settings that have no effect with the new software.
+func checkSettings(ctx context.Context, env *cluster.Env, swaps []*swap) {
+	nodes := xslices.Map(swaps, func(s *swap) provider.Node { return s.node.Machine })
+	for i, unused := range runtimesettings.ReportUnused(ctx, env, nodes) {
+		swaps[i].unusedSettings = unused
+	}
+}
+
+// lostDefaults describes what containers got from one runtime, and do not get from another.
+func lostDefaults(from, to cri.Defaults) []string {
+	capabilities := xslices.Filter(from.Capabilities, func(c string) bool { return !slices.Contains(to.Capabilities, c) })
+	changes := []struct {
+		isLost bool
+		text   string
+	}{
+		{len(capabilities) > 0, "the capabilities " + strings.Join(capabilities, ", ")},
+		{from.OpenFiles != "" && to.OpenFiles == "", "more than 1,024 open files, unless a process raises its own soft limit"},
+		{from.IOUring && !to.IOUring, "io_uring, under the RuntimeDefault seccomp profile"},
+		{from.LowPorts && !to.LowPorts, "ports below 1024, except for root with NET_BIND_SERVICE"},
+		{from.Ping && !to.Ping, "ping, except for root with NET_RAW"},
+		{from.DeclaredVolumes && !to.DeclaredVolumes, "a writable mount for each VOLUME of the image"},
+		{from.Marker != "" && from.Marker != to.Marker, "the file " + from.Marker},
+		{from.LogFormat != to.LogFormat, "log files in " + from.LogFormat},
+		{from.ShortNames && !to.ShortNames, "short image names, on a host with several search registries (kluster's nodes have one)"},
+	}
+
+	var lost []string
+	for _, change := range changes {
+		if change.isLost {
+			lost = append(lost, change.text)
+		}
+	}
+	return lost
+}

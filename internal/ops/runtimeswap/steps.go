@@ -1,0 +1,133 @@
+package runtimeswap
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/ops/change"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+)
+
+// act runs a "kluster-node runtime" subcommand in the node.
+func (s *swap) act(ctx context.Context, name string, c choice) error {
+	return s.node.Do(ctx, "kluster-node", "runtime", name, c.runtime.Name, c.oci)
+}
+
+func (s *swap) stopKubelet(ctx context.Context) error {
+	return s.node.Do(ctx, "systemctl", "stop", "kubelet")
+}
+
+func (s *swap) stopRuntime(ctx context.Context) error {
+	if err := s.node.StopContainers(ctx, s.from.runtime); err != nil {
+		return err
+	}
+	if err := s.act(ctx, "stop", s.from); err != nil {
+		return err
+	}
+	s.cluster.Workloads.RestartedAt(s.node.Machine.Name, time.Now())
+	return nil
+}
+
+func (s *swap) configure(ctx context.Context) error {
+	if err := s.act(ctx, "use", s.to); err != nil {
+		return err
+	}
+	if err := s.keepEdits(ctx, agentapi.Request{RestoreEdits: true}); err != nil || s.to.runtime.StateDirConfig == nil {
+		return err
+	}
+
+	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, "readlink", "-f", s.to.runtime.StateDir)
+	if err != nil {
+		return err
+	}
+	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.runtime.StateDirConfig(strings.TrimSpace(out)))
+}
+
+// keepEdits sends a request to save or restore the user's edits, if there are any. The "runtime" commands
+// do that themselves, except in a node from an earlier release.
+func (s *swap) keepEdits(ctx context.Context, request agentapi.Request) error {
+	if !s.edits.AnySaved {
+		return nil
+	}
+	return agentclient.Do(ctx, s.node.Env, s.node.Machine, request)
+}
+
+func (s *swap) startRuntime(ctx context.Context) error {
+	change.FreeSockets(ctx, s.node)
+	return s.act(ctx, "start", s.to)
+}
+
+// noteNode records the images and the configuration files that the node has with its old runtime.
+func (s *swap) noteNode(ctx context.Context) error {
+	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{SaveEdits: true, Config: true, Images: true})
+	s.edits = reply.Edits
+	s.before = change.SwapDetails{
+		Config: reply.Config.Current, Generated: reply.Edits.Generated, Images: reply.Images,
+		Followed: change.CountFollowed(reply.Config),
+	}
+	if err != nil || !s.changesRuntime() {
+		return err
+	}
+	return s.images.Keep(ctx, s.node.Machine, s.from.runtime, s.to.runtime)
+}
+
+// changesRuntime is false if only versions or the OCI runtime change. The images then stay where they are.
+func (s *swap) changesRuntime() bool { return s.from.runtime.Name != s.to.runtime.Name }
+
+func (s *swap) copyImages(ctx context.Context, step status.Step) (err error) {
+	s.lostImages, err = s.images.Supply(ctx, s.node.Machine, s.to.runtime, step)
+	return err
+}
+
+func (s *swap) updateCheckpoints(ctx context.Context) error {
+	s.cluster.FollowSwap(ctx, s.node, s.entry)
+	return nil
+}
+
+func (s *swap) startKubelet(ctx context.Context) error {
+	s.started = time.Now()
+	return s.node.Do(ctx, "systemctl", "start", "kubelet")
+}
+
+// restore rolls back all changes inside the node.
+func (s *swap) restore(ctx context.Context) error {
+	if !s.started.IsZero() && s.node.Do(ctx, "systemctl", "stop", "kubelet") == nil {
+		_ = s.node.StopContainers(ctx, s.to.runtime) // the next command kills what is left
+	}
+
+	saveErr := s.keepEdits(ctx, agentapi.Request{SaveEdits: true}) // it must not prevent the rollback
+	if err := s.cluster.RestoreRuntime(ctx, s.node, status.Discard); err != nil {
+		return err
+	}
+	if err := errors.Join(saveErr, s.keepEdits(ctx, agentapi.Request{RestoreEdits: true})); err != nil {
+		s.node.Reporter.Note("warning: your edits of the runtime's configuration may only be in .bak files: %v", err)
+	}
+	return nil
+}
+
+func (s *swap) waitNew(ctx context.Context, step status.Step) error {
+	return change.AwaitRuntime(ctx, s.node, s.to.runtime, s.started, step)
+}
+
+func (s *swap) label(ctx context.Context) error {
+	return s.cluster.LabelRuntime(ctx, s.node, s.to.runtime)
+}
+
+// record first stores what another command needs to finish the swap.
+func (s *swap) record(ctx context.Context) error {
+	s.entry.Swap = &s.before
+	if err := s.cluster.SaveRecord(ctx); err != nil {
+		return err
+	}
+	s.recordPulls(ctx, s.expectedPulls()) // they count as lost until they are tried, so that a repeated swap expects them
+	return change.RecordRuntime(ctx, s.node, s.entry.To)
+}
+
+func (s *swap) undoRecord(ctx context.Context) error {
+	return change.RecordRuntime(ctx, s.node, s.entry.From)
+}

@@ -1,0 +1,62 @@
+package upgrade
+
+import (
+	"time"
+
+	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/ops/change"
+	"github.com/kluster-project/kluster/internal/ops/nodeupgrade"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// node is a node of the cluster that is being upgraded.
+type node struct {
+	drain *drain.Node
+	opt   Options
+	holds nodespec.Manifest
+	from  string // current kubelet version; a worker's may be older than the cluster's
+	first bool   // whether this node's kubeadm upgrades the cluster-wide configuration
+	parts *parts
+}
+
+func (n *node) due() bool { return nodeupgrade.IsDue(n.holds, n.opt.To) }
+
+// rollbackTimeout limits a rollback. It is long because kubeadm waits for each static pod.
+const rollbackTimeout = 10 * time.Minute
+
+// turn upgrades the node. Only the first control plane of an HA cluster is rolled back on failure.
+// Later nodes cannot be, because the cluster-wide configuration is already upgraded. Nor can a
+// single control plane, because kubeadm needs a working API server.
+func (n *node) turn(machines []provider.Node) change.Turn[*nodeupgrade.Node] {
+	name := n.drain.Machine.Name
+	if !n.due() {
+		return change.Turn[*nodeupgrade.Node]{Node: n.drain, Skip: name + " already runs " + n.opt.To}
+	}
+	back := steps.Back{Time: rollbackTimeout, Untouched: "run the same command again to resume the upgrade"}
+	if n.first && n.drain.IsHAControlPlane() {
+		back.Title, back.Untouched = "Rolling back to "+n.from, "nothing was changed"
+		back.Undone = "the node was rolled back to " + n.from
+	}
+
+	plan := n.plan()
+	return change.Turn[*nodeupgrade.Node]{
+		Node: n.drain, State: nodeupgrade.New(n.drain, plan, machines), Title: "Upgrading " + name + " to " + n.opt.To,
+		Change: &change.NodeChange{
+			From: change.Software{Kubernetes: n.from}, To: change.Software{Kubernetes: n.opt.To}, Upgrade: &plan,
+		},
+		Steps: nodeupgrade.Steps(), Commit: nodeupgrade.Commit(),
+		Back: back, StuckHint: "run the same command again to retry the upgrade",
+	}
+}
+
+func (n *node) plan() nodeupgrade.Plan {
+	return nodeupgrade.Plan{
+		From: n.from, To: n.opt.To, First: n.first, Manifest: n.parts.addTo(n.holds),
+		Layers: xslices.Map(n.parts.binaries.Layers, func(l nodeimages.Layer) string { return l.DiffID }),
+		Images: xslices.Map(n.parts.images.Images(), func(img nodespec.ImageRecord) string { return img.Ref }),
+	}
+}

@@ -1,0 +1,166 @@
+package containerenv
+
+import (
+	"errors"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/moby/sys/capability"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/spec/cri"
+)
+
+// Settings are the measured settings of a container.
+type Settings struct {
+	capabilities sets.Set[string]
+	// mounts holds the mount points. Read-only ones have a suffix.
+	mounts sets.Set[string]
+	// declared holds the mount points of the image's VOLUME instructions.
+	declared sets.Set[string]
+	// isPartial is true if declared is unknown, because a stand-in has another image.
+	isPartial bool
+	// markers holds the files by which a process can tell its runtime.
+	markers sets.Set[string]
+	// values holds all others, by names such as "sysctl net.core.somaxconn".
+	values map[string]string
+}
+
+// These are keys of Settings.values.
+const (
+	seccompMode    = "seccomp"
+	cgroupName     = "the name in /proc/self/cgroup"
+	hostnameSource = "the source of /etc/hostname in /proc/self/mountinfo"
+)
+
+var (
+	// volatile matches the sysctls that differ between any two pods: counters, keys and interfaces.
+	volatile = regexp.MustCompile(`_count$|_key$|_secret$|\.neigh\.|\.conf\.(veth|cali|lxc)`)
+	// declaredVolume matches the source of the mount for an image's VOLUME.
+	declaredVolume = regexp.MustCompile(`/volumes/[0-9a-f]{64}(/_data)?$|/userdata/mounts/`)
+	// userEntry matches the files that CRI-O mounts for the image's user, which a stand-in does not have.
+	userEntry = regexp.MustCompile(`/userdata/(passwd|group)$`)
+	// podOrContainerID matches what differs between any two pods in a path.
+	podOrContainerID = regexp.MustCompile(`[0-9a-f]{64}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+	// limitLine matches a line such as "Max open files   1024   524288   files".
+	limitLine = regexp.MustCompile(`^Max (.+?)\s{2,}(\S+)\s+(\S+)`)
+
+	seccompModes = map[string]string{"0": "off", "1": "strict", "2": "filtered"}
+)
+
+// markerFiles returns the marker files of all runtimes.
+func markerFiles() []string {
+	return xslices.Distinct(xslices.Map(cri.All(), func(r cri.Runtime) string { return r.Defaults.Marker }))
+}
+
+// parse reads lines of the form "FILE:LINE" from /proc, and the paths of markers below /proc/PID/root. It
+// leaves out the mounts of the pod's volumes, which do not depend on the runtime.
+func parse(out string, volumes []corev1.VolumeMount) (*Settings, error) {
+	s := &Settings{
+		mounts: sets.New[string](), declared: sets.New[string](), markers: sets.New[string](), values: map[string]string{},
+	}
+	for line := range strings.Lines(out) {
+		file, text, _ := strings.Cut(strings.TrimSpace(line), ":")
+		sysctl, isSysctl := strings.CutPrefix(file, "/proc/sys/")
+		_, marker, isMarker := strings.Cut(file, "/root/")
+		switch {
+		case isSysctl:
+			s.addSysctl(strings.ReplaceAll(sysctl, "/", "."), text)
+		case isMarker:
+			s.markers.Insert("/" + marker)
+		case path.Base(file) == "cgroup":
+			s.addCgroup(text)
+		case path.Base(file) == "status":
+			s.addStatus(text)
+		case path.Base(file) == "limits":
+			s.addLimit(text)
+		case path.Base(file) == "mountinfo":
+			s.addMount(text, volumes)
+		}
+	}
+	if s.capabilities == nil || len(s.mounts) == 0 {
+		return nil, errors.New("the container has exited")
+	}
+	return s, nil
+}
+
+func (s *Settings) addSysctl(name, value string) {
+	if !volatile.MatchString(name) {
+		s.values["sysctl "+name] = strings.Join(strings.Fields(value), " ")
+	}
+}
+
+func (s *Settings) addStatus(line string) {
+	key, value, _ := strings.Cut(line, ":\t")
+	switch key {
+	case "CapBnd": // unlike the effective set, it does not depend on the user
+		bits, _ := strconv.ParseUint(value, 16, 64)
+		s.capabilities = sets.New[string]()
+		for _, c := range capability.ListKnown() {
+			if bits&(1<<c) != 0 {
+				s.capabilities.Insert(strings.ToUpper(c.String()))
+			}
+		}
+	case "Seccomp":
+		s.values[seccompMode] = seccompModes[value]
+	case "Seccomp_filters": // the node itself may have one
+		s.values["number of seccomp filters"] = value
+	case "NoNewPrivs":
+		s.values["no_new_privs"] = value
+	}
+}
+
+// addCgroup reads a line such as "4:memory:/kubepods/pod1/crio-ID". Many libraries find the container's ID there.
+func (s *Settings) addCgroup(line string) {
+	if strings.Contains(line, ":memory:") || strings.HasPrefix(line, "0::") && s.values[cgroupName] == "" {
+		_, dir, _ := strings.Cut(line, ":/")
+		s.values[cgroupName] = podOrContainerID.ReplaceAllString(path.Base("/"+dir), "ID")
+	}
+}
+
+func (s *Settings) addLimit(line string) {
+	if match := limitLine.FindStringSubmatch(line); match != nil {
+		s.values["soft limit of "+match[1]] = match[2]
+		s.values["hard limit of "+match[1]] = match[3]
+	}
+}
+
+func (s *Settings) addMount(line string, volumes []corev1.VolumeMount) {
+	fields := strings.Fields(line)
+	if len(fields) < 6 {
+		return
+	}
+	source, at, options := fields[3], fields[4], fields[5]
+	if userEntry.MatchString(source) || slices.Contains(markerFiles(), at) {
+		return
+	}
+	if declaredVolume.MatchString(source) {
+		s.declared.Insert(at)
+		return
+	}
+	if at == "/etc/hostname" { // the other place in which libraries look for the container's ID
+		s.values[hostnameSource] = podOrContainerID.ReplaceAllString(lastElements(source, 3), "ID")
+	}
+	for _, v := range volumes {
+		dir := path.Clean(v.MountPath)
+		if innode.Within(at, dir) || innode.Within("/var"+at, dir) { // /var/run is often a symlink
+			return
+		}
+	}
+	if strings.HasPrefix(options, "ro") {
+		at += " (read-only)"
+	}
+	s.mounts.Insert(at)
+}
+
+// lastElements shortens a path, whose start depends on the host.
+func lastElements(file string, count int) string {
+	elements := strings.Split(file, "/")
+	return strings.Join(elements[max(0, len(elements)-count):], "/")
+}

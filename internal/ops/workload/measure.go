@@ -1,0 +1,142 @@
+package workload
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// measurement is the behavior of one pod, or why it is unknown.
+type measurement struct {
+	behavior
+	err error
+}
+
+// measureBaseline adds the behavior of the user's workloads to the expectations, as far as it can be measured.
+func (c *Check) measureBaseline(ctx context.Context) {
+	users := c.usersServers()
+	if len(users) == 0 {
+		return
+	}
+	measured := c.measure(ctx, xslices.FlatMap(users, func(e *expectation) []*corev1.Pod { return e.pods }))
+
+	var services []corev1.Service
+	if list, err := c.opt.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{}); err == nil {
+		services = list.Items // without them, fewer ports count as declared
+	}
+	for _, e := range users {
+		var all []behavior
+		for _, pod := range e.pods {
+			if m, found := measured[pod.UID]; found && m.err == nil {
+				all = append(all, m.behavior)
+			}
+		}
+		e.Behavior = commonBehavior(all, declaredPorts(e.pods[0], services))
+		// Without a probe, all that is known is that the pod has opened its ports by now.
+		if slices.ContainsFunc(containersOf(e.pods[0]), container.isUnprobed) {
+			e.Startup = max(e.Startup, min(c.Before().at.Sub(lastStart(e.pods[0])), startPatience))
+		}
+	}
+}
+
+// usersServers returns the expectations of the user's workloads, except Jobs and CronJobs.
+func (c *Check) usersServers() []*expectation {
+	var users []*expectation
+	for ref, e := range c.judge.expected {
+		if !ref.isBatch() && !c.judge.before.IsSystem(ref) {
+			users = append(users, e)
+		}
+	}
+	return users
+}
+
+// measure asks all nodes at once. It omits the pods of nodes that are down or simulated.
+func (c *Check) measure(ctx context.Context, pods []*corev1.Pod) map[types.UID]measurement {
+	if len(pods) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+
+	all := map[types.UID]measurement{}
+	machines, err := cluster.Machines(ctx, c.env.Provider, c.opt.Cluster)
+	if err != nil {
+		for _, pod := range pods {
+			all[pod.UID] = measurement{err: err}
+		}
+		return all
+	}
+
+	var mu sync.Mutex
+	var calls sync.WaitGroup
+	for _, n := range xslices.Filter(machines, cluster.RunsContainers) {
+		local := xslices.Filter(pods, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == n.Name })
+		if len(local) == 0 {
+			continue
+		}
+		calls.Go(func() {
+			measured, err := c.ask(ctx, n, local)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, pod := range local {
+				all[pod.UID] = measurement{behaviorOf(pod, measured), err}
+			}
+		})
+	}
+	calls.Wait()
+	return all
+}
+
+func (c *Check) ask(ctx context.Context, n provider.Node, pods []*corev1.Pod) (agentapi.Measured, error) {
+	request := &agentapi.Measure{Probes: map[string]agentapi.Probe{}}
+	for _, pod := range pods {
+		request.Pods = append(request.Pods, pod.UID)
+		for _, c := range containersOf(pod) {
+			if probe := livenessProbe(pod, c); probe != nil {
+				request.Probes[c.id()] = *probe
+			}
+		}
+	}
+
+	call := agentclient.Try
+	if c.opt.Trial {
+		call = agentclient.Call
+	}
+	reply, err := call(ctx, c.env, n, agentapi.Request{Measure: request})
+	return reply.Measured, err
+}
+
+// livenessProbe returns the probe that the agent runs, or nil. The kubelet needs half a minute to act on it.
+func livenessProbe(pod *corev1.Pod, c container) *agentapi.Probe {
+	if !c.isUnprobed() {
+		return nil
+	}
+	return agentapi.ProbeOf(pod, c.spec, c.spec.LivenessProbe)
+}
+
+// id returns the container's ID in its runtime.
+func (c container) id() string {
+	_, id, _ := strings.Cut(c.ContainerID, "://")
+	return id
+}
+
+func behaviorOf(pod *corev1.Pod, measured agentapi.Measured) behavior {
+	b := behavior{Listeners: measured.Listeners[pod.UID]}
+	for _, c := range containersOf(pod) {
+		if livenessProbe(pod, c) != nil && !slices.Contains(measured.Failing, c.id()) {
+			b.Alive = append(b.Alive, c.Name)
+		}
+	}
+	return b
+}
