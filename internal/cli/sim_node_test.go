@@ -22,6 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
+	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -228,8 +229,8 @@ func (s *simulation) answer(n *simNode, input []byte, out io.Writer) error {
 		return err
 	}
 	var reply agentapi.Reply
-	if request.Etcd != nil {
-		reply = s.answerEtcd(n, *request.Etcd)
+	if call := clustertest.ArgsOf(request, agentapi.StepEtcd); call != nil {
+		reply = s.answerEtcd(n, *call)
 	}
 	return json.NewEncoder(out).Encode(reply)
 }

@@ -36,7 +36,7 @@ var Command = []string{
 }
 
 // Call sends a request. If the node is from another release, it first gives it a matching agent.
-func Call(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Request) (agentapi.Reply, error) {
+func Call(ctx context.Context, env *cluster.Env, n provider.Node, request ...agentapi.Step) (agentapi.Reply, error) {
 	reply, err := send(ctx, env.Provider, n, request)
 	if !IsOutdated(err) {
 		return reply, err
@@ -51,7 +51,7 @@ func Call(ctx context.Context, env *cluster.Env, n provider.Node, request agenta
 }
 
 // Try is like Call, but fails for a node from another release, because a matching agent may need compiling.
-func Try(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Request) (agentapi.Reply, error) {
+func Try(ctx context.Context, env *cluster.Env, n provider.Node, request ...agentapi.Step) (agentapi.Reply, error) {
 	return send(ctx, env.Provider, n, request)
 }
 
@@ -62,14 +62,14 @@ func IsOutdated(err error) bool {
 }
 
 // Do is like Call, for a request that has no result.
-func Do(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Request) error {
-	_, err := Call(ctx, env, n, request)
+func Do(ctx context.Context, env *cluster.Env, n provider.Node, request ...agentapi.Step) error {
+	_, err := Call(ctx, env, n, request...)
 	return err
 }
 
 // TakeOver makes a node from an earlier release use kluster's agent for everything, also when it boots.
 func TakeOver(ctx context.Context, env *cluster.Env, n provider.Node) error {
-	if err := Do(ctx, env, n, agentapi.Request{}); err != nil {
+	if err := Do(ctx, env, n); err != nil {
 		return err
 	}
 	const script = `[ ! -x "$1" ] || { ln -sfn "$1" "$2.new" && mv -T "$2.new" "$2"; }`
@@ -79,7 +79,7 @@ func TakeOver(ctx context.Context, env *cluster.Env, n provider.Node) error {
 
 // Etcd sends a request to etcd from a control plane node.
 func Etcd(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Etcd) (agentapi.EtcdReply, error) {
-	reply, err := Call(ctx, env, n, agentapi.Request{Etcd: &request})
+	reply, err := Call(ctx, env, n, agentapi.StepEtcd.With(request))
 	return reply.Etcd, err
 }
 

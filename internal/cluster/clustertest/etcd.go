@@ -14,7 +14,8 @@ import (
 // AnswerEtcd answers a request for etcd's members or their health. Each control plane node of cluster "c"
 // has a member, which responds if its node is running and is not among the lost ones.
 func AnswerEtcd(ctx context.Context, p provider.Provider, request agentapi.Request, lost ...string) agentapi.Reply {
-	if request.Etcd == nil {
+	call := ArgsOf(request, agentapi.StepEtcd)
+	if call == nil {
 		return agentapi.Reply{}
 	}
 	machines, err := cluster.Existing(ctx, p, "c")
@@ -30,7 +31,7 @@ func AnswerEtcd(ctx context.Context, p provider.Provider, request agentapi.Reque
 	for i, n := range nodes {
 		reply.Etcd.Members = append(reply.Etcd.Members, agentapi.EtcdMember{ID: uint64(i + 1), Name: n.Name})
 		isDown := !cluster.IsRunning(n.Node) || slices.Contains(lost, n.Name)
-		if isDown && slices.Contains(n.Addrs, request.Etcd.At) {
+		if isDown && slices.Contains(n.Addrs, call.At) {
 			return agentapi.Reply{Error: "cannot connect to etcd"}
 		}
 	}

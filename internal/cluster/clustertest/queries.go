@@ -44,3 +44,14 @@ func AnswerAgent(cmd provider.Command, answer func(agentapi.Request) agentapi.Re
 	}
 	return true
 }
+
+// ArgsOf returns the arguments of a request's step, or nil if it has no step of that kind.
+func ArgsOf[Args any](request agentapi.Request, kind agentapi.Kind[Args]) *Args {
+	var args Args
+	for _, step := range request {
+		if step.Kind == string(kind) && json.Unmarshal(step.Args, &args) == nil {
+			return &args
+		}
+	}
+	return nil
+}

@@ -53,7 +53,7 @@ func Dirs(listed []agentapi.Volume) []string {
 
 // List returns the volume directories of a running node.
 func List(ctx context.Context, env *cluster.Env, n provider.Node) ([]string, error) {
-	reply, err := agentclient.Call(ctx, env, n, agentapi.Request{Volumes: &agentapi.ListVolumes{Roots: Roots()}})
+	reply, err := agentclient.Call(ctx, env, n, agentapi.StepVolumes.With(agentapi.ListVolumes{Roots: Roots()}))
 	return Dirs(reply.Volumes), err
 }
 

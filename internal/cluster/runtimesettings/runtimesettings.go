@@ -32,7 +32,7 @@ func Describe(source string, keys []string) string {
 // ReportUnused warns of the settings that kluster overrides or the runtime ignores, and returns those of each node.
 func ReportUnused(ctx context.Context, env *cluster.Env, nodes []provider.Node) [][]agentapi.UnusedSetting {
 	unused := xslices.ParallelMap(nodes, func(n provider.Node) []agentapi.UnusedSetting {
-		reply, err := agentclient.Try(ctx, env, n, agentapi.Request{UnusedSettings: true})
+		reply, err := agentclient.Try(ctx, env, n, agentapi.StepUnusedSettings)
 		if err != nil && !agentclient.IsOutdated(err) && ctx.Err() == nil {
 			env.Reporter.Note("warning: cannot check the runtime settings of %s: %v", n.Name, err)
 		}

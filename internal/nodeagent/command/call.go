@@ -16,7 +16,7 @@ import (
 
 var errOtherVersion = errors.New("this agent answers only requests of version " + agentapi.Version)
 
-// runCall answers one request. A failed operation is part of the reply, and does not fail the command.
+// runCall answers one request. A failed step is part of the reply, and does not fail the command.
 func runCall(ctx context.Context, _ *slog.Logger, args []string) error {
 	if !slices.Equal(args, []string{agentapi.Version}) {
 		return errOtherVersion

@@ -100,7 +100,7 @@ func (c configFiles) inspect() agentapi.Config {
 	return config
 }
 
-func (c configFiles) save(id string) error {
+func (c configFiles) save(_ context.Context, id string) error {
 	if err := os.MkdirAll(c.copyOf(id), 0o700); err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (c configFiles) save(id string) error {
 	return os.WriteFile(c.path(storeDir, id, completeFile), nil, 0o600)
 }
 
-func (c configFiles) keep(paths []string) error {
+func (c configFiles) keep(_ context.Context, paths []string) error {
 	for _, id := range c.savedIDs() {
 		if err := mirror(c.Root, c.copyOf(id), paths...); err != nil {
 			return err

@@ -15,7 +15,7 @@ func TestOnlyKlustersFilesAreCompared(t *testing.T) {
 	for _, file := range []string{manifestsDir + "/etcd.yaml", "/etc/containerd/config.toml", "/var/lib/kubelet/config.yaml", unit} {
 		n.write(file, "")
 	}
-	n.do(agentapi.Request{SaveConfig: "saved"})
+	n.do(agentapi.StepSaveConfig.With("saved"))
 
 	for _, file := range []string{
 		"/var/lib/kubelet/config.yaml", "/etc/cni/net.d/00 mine.conf", "/etc/kubernetes/pki/ca.crt", manifestsDir + "/etcd.yaml",
@@ -26,7 +26,7 @@ func TestOnlyKlustersFilesAreCompared(t *testing.T) {
 	n.must(os.Remove(n.path("/etc/containerd/config.toml")))
 	n.must(os.Remove(n.path(unit)))
 	n.must(os.Symlink("/dev/null", n.path(unit)))
-	config := n.do(agentapi.Request{KeepConfig: []string{manifestsDir + "/etcd.yaml"}, Config: true}).Config
+	config := n.do(agentapi.StepKeepConfig.With([]string{manifestsDir + "/etcd.yaml"}), agentapi.StepConfig).Config
 
 	expect(t, "changes", config.Changed("saved"), []agentapi.File{
 		{Path: "/etc/cni/net.d/00 mine.conf", Exists: true},

@@ -111,7 +111,7 @@ func clearDir(dir string) error {
 }
 
 // findLostData returns the directories whose pods have not written all of their saved files again.
-func (n *Node) findLostData(volumes []agentapi.NewVolume) ([]string, error) {
+func (n *Node) findLostData(_ context.Context, volumes []agentapi.NewVolume) ([]string, error) {
 	var lost []string
 	for _, v := range volumes {
 		isBack, err := allEntries(n.path(v.Archive), func(entry *tar.Header, saved io.Reader) bool {

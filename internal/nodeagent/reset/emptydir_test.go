@@ -102,7 +102,7 @@ func TestFindLostData(t *testing.T) {
 				Dir: dataDir, Archive: "/archive", OldAddresses: []string{"10.0.0.1"}, NewAddresses: []string{"10.0.0.2"},
 			}
 
-			reply := n.do(agentapi.Request{FindLostData: []agentapi.NewVolume{volume}})
+			reply := n.do(agentapi.StepFindLostData.With([]agentapi.NewVolume{volume}))
 
 			expect(t, "lost", reply.LostData, tt.want)
 		})
@@ -114,11 +114,11 @@ func TestAHoldBlocksOnlyAContainerThatHasNotStarted(t *testing.T) {
 	n := newFakeNode(t)
 	n.write(logs+"/started/0.log", "line")
 	seeds := []agentapi.Seed{{Pod: podA, Namespace: "ns", Name: "p", Held: []string{"started", "main"}}}
-	n.do(agentapi.Request{Hold: seeds})
+	n.do(agentapi.StepHold.With(seeds))
 	if err := os.MkdirAll(n.path(logs, "main"), 0o755); err == nil {
 		t.Error("the kubelet can create the log directory of a held container, want an error")
 	}
-	n.do(agentapi.Request{Unhold: seeds})
+	n.do(agentapi.StepUnhold.With(seeds))
 	n.must(os.MkdirAll(n.path(logs, "main"), 0o755))
 	expect(t, "log", n.text(logs, "started/0.log"), "line")
 }

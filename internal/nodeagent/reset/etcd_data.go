@@ -75,7 +75,7 @@ func (c controlPlane) stageEtcd(ctx context.Context, r agentapi.StageEtcd) error
 }
 
 // swapEtcd restarts the kubelet too, so that it starts the containers without a back-off.
-func (c controlPlane) swapEtcd(ctx context.Context, after string) (err error) {
+func (c controlPlane) swapEtcd(ctx context.Context, r agentapi.SwapEtcd) (err error) {
 	ctx = context.WithoutCancel(ctx) // never leave the kubelet stopped
 	dir, lock, err := c.lockData()
 	if err != nil {
@@ -95,10 +95,10 @@ func (c controlPlane) swapEtcd(ctx context.Context, after string) (err error) {
 	if err := os.Rename(c.path(dir, stagedDir, "member"), c.path(dir, "member")); err != nil {
 		return err
 	}
-	if after != "" { // the order only saves time
+	if r.After != "" { // the order only saves time
 		bounded, cancel := context.WithTimeout(ctx, 30*time.Second)
 		defer cancel()
-		_, _ = c.Run(bounded, nodespec.NodeBinary, "await", "tls", after)
+		_, _ = c.Run(bounded, nodespec.NodeBinary, "await", "tls", r.After)
 	}
 	return os.RemoveAll(c.path(dir, stagedDir))
 }

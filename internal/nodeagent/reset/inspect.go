@@ -96,7 +96,7 @@ func crashedPods(journal string) []types.UID {
 }
 
 // clearHistory marks the time first. From then on, the recorder keeps no log that is older.
-func (n *Node) clearHistory() error {
+func (n *Node) clearHistory(context.Context) error {
 	if err := os.MkdirAll(n.path(history.Dir), 0o700); err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func (n *fakeNode) start(pid int, name, cgroup string) {
 	n.write(fmt.Sprintf("/proc/%d/cgroup", pid), "0::"+cgroup)
 }
 
-func (n *fakeNode) do(request agentapi.Request) agentapi.Reply {
+func (n *fakeNode) do(request ...agentapi.Step) agentapi.Reply {
 	n.t.Helper()
 	reply := n.Handle(n.t.Context(), request)
 	if reply.Error != "" {
@@ -80,7 +80,7 @@ func (n *fakeNode) do(request agentapi.Request) agentapi.Reply {
 
 func (n *fakeNode) state() agentapi.Node {
 	n.t.Helper()
-	return n.do(agentapi.Request{Inspect: &agentapi.Inspect{}}).Node
+	return n.do(agentapi.StepInspect.With(agentapi.Inspect{})).Node
 }
 
 func cgroupOf(pod types.UID) string { return "/kubelet/kubepods/pod" + string(pod) }

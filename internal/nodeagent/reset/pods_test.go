@@ -50,24 +50,24 @@ func TestASuspendedPodHasNoExitUntilItIsKilled(t *testing.T) {
 	limit := "/sys/fs/cgroup" + cgroupOf(podA) + "/pids.max"
 	n.write(limit, "max")
 
-	n.do(agentapi.Request{Suspend: &agentapi.Suspend{Pods: []types.UID{podA}, Components: []string{agentapi.Scheduler}}})
+	n.do(agentapi.StepSuspend.With(agentapi.Suspend{Pods: []types.UID{podA}, Components: []string{agentapi.Scheduler}}))
 	expect(t, "the limit", n.text(limit), "0")
 	n.write(limit, "max") // as systemd may do
 	expect(t, "suspended", n.state().Suspended, []types.UID{podA})
 	expect(t, "with processes", n.state().Pods, []types.UID{podA, podB})
 	expect(t, "active", n.state().Active, []types.UID{podB})
 
-	n.do(agentapi.Request{Kill: []types.UID{podA}})
+	n.do(agentapi.StepKill.With([]types.UID{podA}))
 	expect(t, "with processes after the kill", n.state().Pods, []types.UID{podB})
 	n.must(os.RemoveAll(n.path("/sys")))
-	n.do(agentapi.Request{Release: &agentapi.Release{Pods: []types.UID{podA}}})
+	n.do(agentapi.StepRelease.With(agentapi.Release{Pods: []types.UID{podA}}))
 	expect(t, "suspended after the release", n.state().Suspended, nil)
 }
 
 func TestForgetRestartsTheKubeletAndWaitsForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newFakeNode(t)
-		reply := n.Handle(t.Context(), agentapi.Request{Forget: &agentapi.Forget{BackOff: true}, ClearHistory: true})
+		reply := n.Handle(t.Context(), agentapi.Request{agentapi.StepForget.With(agentapi.Forget{BackOff: true}), agentapi.StepClearHistory})
 		expect(t, "commands", n.commands, []string{"restart kubelet"})
 		expect(t, "error", reply.Error, "the kubelet did not clean up its pods within a minute")
 		expect(t, "a later operation ran", n.exists(history.Dir), false)
@@ -141,7 +141,7 @@ func TestClearHistoryLeavesOnlyTheMarks(t *testing.T) {
 	} {
 		n.write(history.Dir+"/"+name, "")
 	}
-	n.do(agentapi.Request{ClearHistory: true})
+	n.do(agentapi.StepClearHistory)
 	expect(t, "left", n.names(history.Dir), []string{history.RecordingFile, history.ResetFile})
 }
 
@@ -150,13 +150,13 @@ func TestEtcdDataIsReplacedOnlyByStagedData(t *testing.T) {
 	n.write(manifestsDir+"/etcd.yaml", "- --data-dir=/run/etcd\n")
 	n.write("/run/etcd/member/db", "live")
 	n.start(2, "etcd", "/kubelet/kubepods/pod"+strings.Repeat("a", 32))
-	swap := agentapi.Request{SwapEtcd: &agentapi.SwapEtcd{}}
+	swap := agentapi.Request{agentapi.StepSwapEtcd.With(agentapi.SwapEtcd{})}
 
 	expect(t, "error", n.Handle(t.Context(), swap).Error, "no etcd data is staged")
 	expect(t, "data", n.text("/run/etcd/member/db"), "live")
 
 	n.write("/run/etcd/restored/member/db", "saved")
-	n.do(swap)
+	n.do(swap...)
 	expect(t, "data", n.text("/run/etcd/member/db"), "saved")
 	expect(t, "processes", len(n.processes()), 0)
 	expect(t, "commands", n.commands, []string{"kill --signal KILL kubelet", "stop kubelet", "start kubelet"})

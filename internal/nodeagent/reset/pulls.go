@@ -35,7 +35,7 @@ var nodeLogins = []string{"/var/lib/kubelet/config.json", "/root/.docker/config.
 var rateLimit = regexp.MustCompile(`(?i)too ?many ?requests|rate ?limit|rate exceeded`)
 
 // pullSetup returns the same digest in nodes whose runtimes pull in the same way.
-func (n *Node) pullSetup() (string, error) {
+func (n *Node) pullSetup(context.Context) (string, error) {
 	runtime, err := cri.Get(n.Conf.Runtime)
 	if err != nil {
 		return "", err

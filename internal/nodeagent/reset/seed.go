@@ -36,7 +36,7 @@ func (s seeder) barriers(seed agentapi.Seed) []string {
 }
 
 // hold leaves a log directory alone if the kubelet has already created it.
-func (s seeder) hold(seeds []agentapi.Seed) error {
+func (s seeder) hold(_ context.Context, seeds []agentapi.Seed) error {
 	for _, seed := range seeds {
 		for _, barrier := range s.barriers(seed) {
 			if err := os.MkdirAll(filepath.Dir(barrier), 0o755); err != nil {
@@ -56,7 +56,7 @@ func (s seeder) hold(seeds []agentapi.Seed) error {
 
 func (s seeder) fill(ctx context.Context, seeds []agentapi.Seed) ([]agentapi.Filled, error) {
 	// The kubelet removes the log directories of pods that it does not know yet once a minute.
-	if err := s.hold(seeds); err != nil {
+	if err := s.hold(ctx, seeds); err != nil {
 		return nil, err
 	}
 	var filled []agentapi.Filled

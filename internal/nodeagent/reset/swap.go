@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
-func (n *Node) saveEdits() (agentapi.Edits, error) {
+func (n *Node) saveEdits(context.Context) (agentapi.Edits, error) {
 	generated := edits.Generated(n.Root)
 	err := edits.Save(n.Root, generated)
 	return agentapi.Edits{Generated: generated, AnySaved: edits.AnySaved(n.Root)}, err
@@ -183,4 +183,11 @@ func (o origins) isPulled(name string, image *runtimeapi.Image) bool {
 func isInRepository(name string, repository reference.Named) bool {
 	named, err := reference.ParseNormalizedNamed(name)
 	return err == nil && named.Name() == repository.Name()
+}
+
+func (n *Node) followSwap(ctx context.Context, r agentapi.FollowSwap) error {
+	if err := (configFiles{n}).followSwap(r); err != nil {
+		return err
+	}
+	return n.followImages(ctx, r.Images)
 }

@@ -24,9 +24,9 @@ func (n *fakeNode) generate(text string) {
 
 func (n *fakeNode) swapTo(runtime string) {
 	n.t.Helper()
-	before := n.do(agentapi.Request{SaveEdits: true, Config: true})
+	before := n.do(agentapi.StepSaveEdits, agentapi.StepConfig)
 	n.generate(runtime)
-	n.do(agentapi.Request{RestoreEdits: true})
+	n.do(agentapi.StepRestoreEdits)
 
 	change := agentapi.FollowSwap{Before: before.Config.Current, Generated: before.Edits.Generated}
 	change.To = agentapi.RuntimesOf(runtime, "")
@@ -36,7 +36,7 @@ func (n *fakeNode) swapTo(runtime string) {
 // changeVersion generates another text, and keeps an edited file.
 func (n *fakeNode) changeVersion() {
 	n.t.Helper()
-	before := n.do(agentapi.Request{SaveEdits: true, Config: true})
+	before := n.do(agentapi.StepSaveEdits, agentapi.StepConfig)
 	runtimes := agentapi.RuntimesOf("containerd", "")
 	n.must(edits.Regenerate(n.Root, edits.Setup{Runtimes: runtimes, Version: "newer"}, runtimes, func() error {
 		n.generate("newer")
@@ -50,7 +50,7 @@ func (n *fakeNode) changeVersion() {
 
 func (n *fakeNode) resetConfig() {
 	n.t.Helper()
-	changed := n.do(agentapi.Request{Config: true}).Config.Changed("saved")
+	changed := n.do(agentapi.StepConfig).Config.Changed("saved")
 	paths := xslices.Map(changed, func(f agentapi.File) string { return f.Path })
 	n.must(mirror(configFiles{n.Node}.copyOf("saved"), n.Root, paths...))
 }
@@ -58,7 +58,7 @@ func (n *fakeNode) resetConfig() {
 func TestEditsAcrossSwapsAndResets(t *testing.T) {
 	steps := map[string]func(*fakeNode){
 		"edit":       func(n *fakeNode) { n.write(configTOML, n.text(configTOML)+" edit") },
-		"checkpoint": func(n *fakeNode) { n.do(agentapi.Request{SaveConfig: "saved"}) },
+		"checkpoint": func(n *fakeNode) { n.do(agentapi.StepSaveConfig.With("saved")) },
 		"away":       func(n *fakeNode) { n.swapTo("cri-dockerd") },
 		"back":       func(n *fakeNode) { n.swapTo("containerd") },
 		"version":    (*fakeNode).changeVersion,

@@ -27,7 +27,7 @@ const todoDir = "/var/lib/kubelet/kluster-reset"
 // notVolumes are the other directories that a provisioner's root can have.
 var notVolumes = []string{"lost+found", ".kluster-restore"}
 
-func (n *Node) volumes(r agentapi.ListVolumes) ([]agentapi.Volume, error) {
+func (n *Node) volumes(_ context.Context, r agentapi.ListVolumes) ([]agentapi.Volume, error) {
 	var all []agentapi.Volume
 	for _, root := range r.Roots {
 		entries, err := os.ReadDir(n.path(root))
@@ -101,12 +101,17 @@ func (n *Node) removeDirs(ctx context.Context, dirs ...string) error {
 	return err
 }
 
-func (n *Node) editTodo(add, drop []string) error {
+func (n *Node) addTodo(_ context.Context, names []string) error {
 	var errs []error
-	for _, name := range add {
+	for _, name := range names {
 		errs = append(errs, files.Write(n.path(todoDir, name), nil, 0o600))
 	}
-	for _, name := range drop {
+	return errors.Join(errs...)
+}
+
+func (n *Node) dropTodo(_ context.Context, names []string) error {
+	var errs []error
+	for _, name := range names {
 		errs = append(errs, files.Remove(n.path(todoDir, name)))
 	}
 	return errors.Join(errs...)

@@ -27,9 +27,9 @@ func TestAFingerprintChangesWithEveryWrite(t *testing.T) {
 			n := newFakeNode(t)
 			n.write(file, "1")
 			n.write("/volumes/lost+found/file", "")
-			n.do(agentapi.Request{Record: &agentapi.Record{ID: "ID", Pristine: []string{dir}}})
+			n.do(agentapi.StepRecord.With(agentapi.Record{ID: "ID", Pristine: []string{dir}}))
 			c.use(n)
-			listed := n.do(agentapi.Request{Volumes: &agentapi.ListVolumes{Roots: []string{"/volumes", "/none"}, Measure: true}})
+			listed := n.do(agentapi.StepVolumes.With(agentapi.ListVolumes{Roots: []string{"/volumes", "/none"}, Measure: true}))
 			now, proof := listed.Volumes[0], n.state().Proofs["ID"]
 			expect(t, "changed", now.Fingerprint != proof.Pristine[dir], c.want)
 			expect(t, "changed apart from logs", now.WithoutLogs != proof.WithoutLogs[dir], c.want && !c.isLog)

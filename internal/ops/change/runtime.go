@@ -51,7 +51,7 @@ func (s Software) runtimes() agentapi.Runtimes { return agentapi.RuntimesOf(s.Ru
 
 // finishSwap updates the checkpoints unless the killed command has, because that cannot be repeated.
 func (c *Cluster) finishSwap(ctx context.Context, n *drain.Node, change *NodeChange) {
-	reply, err := agentclient.Call(ctx, c.Env, n.Machine, agentapi.Request{Config: true})
+	reply, err := agentclient.Call(ctx, c.Env, n.Machine, agentapi.StepConfig)
 	if err != nil {
 		c.warnOfCheckpoints(err)
 	} else if CountFollowed(reply.Config) == change.Swap.Followed {
@@ -70,11 +70,11 @@ func CountFollowed(config agentapi.Config) int {
 
 // FollowSwap updates a node's checkpoints, so that a reset keeps its new runtime.
 func (c *Cluster) FollowSwap(ctx context.Context, n *drain.Node, change *NodeChange) {
-	follow := &agentapi.FollowSwap{
+	follow := agentapi.FollowSwap{
 		Swap:   agentapi.Swap{From: change.From.runtimes(), To: change.To.runtimes()},
 		Before: change.Swap.Config, Generated: change.Swap.Generated, Images: change.Swap.Images,
 	}
-	if err := agentclient.Do(ctx, c.Env, n.Machine, agentapi.Request{FollowSwap: follow}); err != nil {
+	if err := agentclient.Do(ctx, c.Env, n.Machine, agentapi.StepFollowSwap.With(follow)); err != nil {
 		c.warnOfCheckpoints(err)
 	}
 }

@@ -34,9 +34,9 @@ func (r *reset) stageEtcd(ctx context.Context) error {
 	}
 	members := xslices.Map(r.target.controlPlanes(), func(n apiservers.Member) string { return n.Name + "=https://" + peerOf(n) })
 	// A random etcd cluster token keeps the restored members from talking to the old ones.
-	stage := &agentapi.StageEtcd{Snapshot: data, Members: strings.Join(members, ","), Token: rand.Text()}
+	stage := agentapi.StageEtcd{Snapshot: data, Members: strings.Join(members, ","), Token: rand.Text()}
 	return xslices.Parallel(ctx, r.target.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
-		return r.target.onNode(ctx, n, agentapi.Request{StageEtcd: stage})
+		return r.target.onNode(ctx, n, agentapi.StepStageEtcd.With(stage))
 	})
 }
 
@@ -69,11 +69,11 @@ func (r *reset) swapEtcd(ctx context.Context) error {
 	r.stopped.components.Delete(controllerManager, scheduler) // they restart with the rest
 	all := r.target.controlPlanes()
 	return xslices.Parallel(ctx, all, func(_ context.Context, n apiservers.Member) error {
-		swap := &agentapi.SwapEtcd{}
+		swap := agentapi.SwapEtcd{}
 		if i := slices.IndexFunc(all, func(m apiservers.Member) bool { return m.ID == n.ID }); i > 0 {
 			swap.After = peerOf(all[i-1])
 		}
-		return r.target.onNode(ctx, n, agentapi.Request{SwapEtcd: swap})
+		return r.target.onNode(ctx, n, agentapi.StepSwapEtcd.With(swap))
 	})
 }
 
@@ -81,7 +81,7 @@ func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
 	return xslices.Parallel(ctx, r.target.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
 		var last error
 		isUp := func(ctx context.Context) bool {
-			last = r.target.onNode(ctx, n, agentapi.Request{CheckControlPlane: true})
+			last = r.target.onNode(ctx, n, agentapi.StepCheckControlPlane)
 			return last == nil
 		}
 		if err := apicall.Until(ctx, isUp, nil); err != nil {

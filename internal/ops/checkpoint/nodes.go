@@ -14,19 +14,19 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
-func (t *target) onNode(ctx context.Context, n apiservers.Member, request agentapi.Request) error {
-	return agentclient.Do(ctx, t.Env, n.Node, request)
+func (t *target) onNode(ctx context.Context, n apiservers.Member, step agentapi.Step) error {
+	return agentclient.Do(ctx, t.Env, n.Node, step)
 }
 
 // onNodes is like callNodes, for requests that have no result.
-func (t *target) onNodes(ctx context.Context, requestFor func(apiservers.Member) *agentapi.Request) error {
+func (t *target) onNodes(ctx context.Context, requestFor func(apiservers.Member) agentapi.Request) error {
 	_, err := t.callNodes(ctx, requestFor)
 	return err
 }
 
 // callNodes sends a request to each node for which requestFor returns one, and returns their replies.
-func (t *target) callNodes(ctx context.Context, requestFor func(apiservers.Member) *agentapi.Request) ([]agentapi.Reply, error) {
-	requests := map[string]*agentapi.Request{}
+func (t *target) callNodes(ctx context.Context, requestFor func(apiservers.Member) agentapi.Request) ([]agentapi.Reply, error) {
+	requests := map[string]agentapi.Request{}
 	for _, n := range t.nodes { // in turn, because objects are decoded on first use
 		requests[n.Name] = requestFor(n)
 	}
@@ -36,7 +36,7 @@ func (t *target) callNodes(ctx context.Context, requestFor func(apiservers.Membe
 		if requests[n.Name] == nil {
 			return nil
 		}
-		reply, err := agentclient.Call(ctx, t.Env, n.Node, *requests[n.Name])
+		reply, err := agentclient.Call(ctx, t.Env, n.Node, requests[n.Name]...)
 		mu.Lock()
 		defer mu.Unlock()
 		replies = append(replies, reply)
@@ -82,17 +82,26 @@ type view struct {
 	saveConfigAs                 string
 }
 
+func (v view) request(withObjects bool) agentapi.Request {
+	var request agentapi.Request
+	if v.saveConfigAs != "" {
+		request = append(request, agentapi.StepSaveConfig.With(v.saveConfigAs))
+	}
+	v.Objects = withObjects
+	volumes := agentapi.ListVolumes{Roots: localvolume.Roots(), Measure: v.measureVolumes}
+	request = append(request, agentapi.StepInspect.With(v.Inspect), agentapi.StepConfig, agentapi.StepVolumes.With(volumes))
+	if v.clearHistory {
+		request = append(request, agentapi.StepClearHistory)
+	}
+	return request
+}
+
 // look observes the cluster, with one request to each node.
 func (t *target) look(ctx context.Context, v view) (*observation, error) {
 	seen := &observation{at: time.Now(), nodes: map[string]nodeState{}}
 	var mu sync.Mutex
 	err := xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
-		inspect := v.Inspect
-		inspect.Objects = n.ID == t.nodes[0].ID
-		reply, err := agentclient.Call(ctx, t.Env, n.Node, agentapi.Request{
-			SaveConfig: v.saveConfigAs, Inspect: &inspect, Config: true, ClearHistory: v.clearHistory,
-			Volumes: &agentapi.ListVolumes{Roots: localvolume.Roots(), Measure: v.measureVolumes},
-		})
+		reply, err := agentclient.Call(ctx, t.Env, n.Node, v.request(n.ID == t.nodes[0].ID)...)
 		mu.Lock()
 		defer mu.Unlock()
 		seen.nodes[n.Name] = nodeState{reply.Node, reply.Config, reply.Volumes, localvolume.Dirs(reply.Volumes)}

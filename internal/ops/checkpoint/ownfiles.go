@@ -75,12 +75,12 @@ func (r *reset) checkPods(ctx context.Context) error {
 }
 
 func (r *reset) compareFiles(ctx context.Context) error {
-	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) agentapi.Request {
 		compare := r.goal.filesToCompare(n.Name, r.seen, r.plan)
 		if compare == nil {
 			return nil
 		}
-		return &agentapi.Request{CompareFiles: compare}
+		return agentapi.Request{agentapi.StepCompareFiles.With(*compare)}
 	})
 	if err != nil {
 		return err

@@ -78,11 +78,11 @@ func hasImage(ids map[string]string, id string) bool {
 }
 
 func (r *reset) restorePulls(ctx context.Context) error {
-	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+	return r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
 		request := r.goal.pullsToRestore(r.seen.nodes[n.Name], r.plan)
 		if request == nil {
 			return nil
 		}
-		return &agentapi.Request{RestorePulls: request}
+		return agentapi.Request{agentapi.StepRestorePulls.With(*request)}
 	})
 }

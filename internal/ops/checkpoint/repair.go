@@ -51,7 +51,7 @@ func (r *reset) repairNodes(ctx context.Context) error {
 			return nil
 		}
 		paths := xslices.Map(r.goal.changedFiles(found), func(f agentapi.File) string { return f.Path })
-		return r.target.onNode(ctx, n, agentapi.Request{RepairConfig: &agentapi.RepairConfig{ID: r.goal.id, Paths: paths}})
+		return r.target.onNode(ctx, n, agentapi.StepRepairConfig.With(agentapi.RepairConfig{ID: r.goal.id, Paths: paths}))
 	})
 	if err != nil {
 		return failure.With(fmt.Errorf("cannot repair node %w", err), logsHint(r.target.name))

@@ -185,7 +185,7 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 	case opt.pooled:
 		err = r.compareFiles(ctx)
 	default:
-		err = r.target.onNodes(ctx, func(apiservers.Member) *agentapi.Request { return &agentapi.Request{ClearHistory: true} })
+		err = r.target.onNodes(ctx, func(apiservers.Member) agentapi.Request { return agentapi.Request{agentapi.StepClearHistory} })
 	}
 	if err != nil {
 		return nil, err
@@ -389,13 +389,13 @@ func (r *reset) apply(ctx context.Context) error {
 		nodehistory.NoteCommand(ctx, r.target.Provider, r.target.name, "reset", began)
 		return errors.Join(err, r.abandonSeeds(ctx))
 	}
-	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
-		request := &agentapi.Request{ClearHistory: true}
-		if r.goal.id != "" && !r.replacesCheckpoint() {
-			request.Record = r.goal.record(n.Name, r.seen)
-			request.Record.Started = r.goal.startedVolumes(n.Name, r.seen, r.plan)
+	return r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
+		if r.goal.id == "" || r.replacesCheckpoint() {
+			return agentapi.Request{agentapi.StepClearHistory}
 		}
-		return request
+		record := r.goal.record(n.Name, r.seen)
+		record.Started = r.goal.startedVolumes(n.Name, r.seen, r.plan)
+		return agentapi.Request{agentapi.StepRecord.With(*record), agentapi.StepClearHistory}
 	})
 }
 

@@ -36,18 +36,18 @@ func (r *reset) startPodsAndComponents(ctx context.Context, p plan) error {
 func (r *reset) restartPods(ctx context.Context, p plan) error {
 	waves := r.goal.saved.waves(p)
 	for i, wave := range waves {
-		err := r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
-			request := &agentapi.Request{Hold: r.seeding.begin(r.goal, n.Name, r.seen, wave)}
-			forget := &agentapi.Forget{Pods: uidsOn(n.Name, wave)}
-			if i == 0 {
-				request.Kill = r.stopped.pods[n.Name]
-				hasNewKubelet := p.path == hardPath && cluster.IsControlPlane(n.Node)
-				forget.BackOff = slices.Contains(p.backsOff, n.Name) && !hasNewKubelet
+		err := r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
+			var request agentapi.Request
+			if suspended := r.stopped.pods[n.Name]; i == 0 && len(suspended) > 0 {
+				request = append(request, agentapi.StepKill.With(suspended))
 			}
-			if len(forget.Pods) > 0 || forget.BackOff {
-				request.Forget = forget
-			} else if len(request.Kill) == 0 {
-				return nil
+			hasNewKubelet := p.path == hardPath && cluster.IsControlPlane(n.Node)
+			backOff := i == 0 && slices.Contains(p.backsOff, n.Name) && !hasNewKubelet
+			if pods := uidsOn(n.Name, wave); len(pods) > 0 || backOff {
+				request = append(request, agentapi.StepForget.With(agentapi.Forget{Pods: pods, BackOff: backOff}))
+			}
+			if seeds := r.seeding.begin(r.goal, n.Name, r.seen, wave); len(seeds) > 0 {
+				request = append(request, agentapi.StepHold.With(seeds))
 			}
 			return request
 		})
@@ -79,12 +79,12 @@ func (r *reset) restoreVolumes(ctx context.Context, p plan) error {
 			}
 		}
 		if r.goal.id != "" {
-			record := &agentapi.Record{ID: r.goal.id, Pristine: dirs}
-			if err := r.target.onNode(ctx, n, agentapi.Request{Record: record}); err != nil {
+			record := agentapi.Record{ID: r.goal.id, Pristine: dirs}
+			if err := r.target.onNode(ctx, n, agentapi.StepRecord.With(record)); err != nil {
 				return err
 			}
 		}
-		return r.target.onNode(ctx, r.target.nodes[0], agentapi.Request{DropTodo: xslices.Map(dirs, volumeOf)})
+		return r.target.onNode(ctx, r.target.nodes[0], agentapi.StepDropTodo.With(xslices.Map(dirs, volumeOf)))
 	})
 }
 
@@ -102,12 +102,12 @@ func (r *reset) revive(ctx context.Context, keys sets.Set[string]) error {
 		r.stopped.pods[node] = append(r.stopped.pods[node], pod.UID)
 		p.backsOff = append(p.backsOff, node)
 	}
-	err := r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
-		suspend := &agentapi.Suspend{Pods: r.stopped.pods[n.Name]}
+	err := r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
+		suspend := agentapi.Suspend{Pods: r.stopped.pods[n.Name]}
 		if cluster.IsControlPlane(n.Node) {
 			suspend.Components = sets.List(r.stopped.components)
 		}
-		return &agentapi.Request{Suspend: suspend}
+		return agentapi.Request{agentapi.StepSuspend.With(suspend)}
 	})
 	if err != nil {
 		return err

@@ -205,11 +205,11 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 			return v.ArchiveInNode(ctx, t.Env, archiveOf(info.ID, v))
 		},
 		Finish: func(ctx context.Context, copied []localvolume.Volume) error {
-			return t.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+			return t.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
 				record := goal{saved: running, id: info.ID}.record(n.Name, seen)
 				record.IsNew, record.Pods = true, uidsOn(n.Name, running.userPods())
 				record.Pristine = slices.Concat(t.record(n, copied).Volumes, running.emptyDirsOn(n.Name))
-				return &agentapi.Request{Record: record}
+				return agentapi.Request{agentapi.StepRecord.With(*record)}
 			})
 		},
 	}.Run(ctx, t.Env)

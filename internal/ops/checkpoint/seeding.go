@@ -76,9 +76,9 @@ func (s seeding) pending(node string) []agentapi.Seed {
 
 // fillSeeds restores the data of the pods that are ready for it.
 func (r *reset) fillSeeds(ctx context.Context) error {
-	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) agentapi.Request {
 		if seeds := r.seeding.pending(n.Name); len(seeds) > 0 {
-			return &agentapi.Request{Fill: seeds}
+			return agentapi.Request{agentapi.StepFill.With(seeds)}
 		}
 		return nil
 	})
@@ -97,9 +97,9 @@ func (r *reset) fillSeeds(ctx context.Context) error {
 func (r *reset) abandonSeeds(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
 	defer cancel()
-	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+	return r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
 		if seeds := r.seeding.pending(n.Name); len(seeds) > 0 {
-			return &agentapi.Request{Unhold: seeds}
+			return agentapi.Request{agentapi.StepUnhold.With(seeds)}
 		}
 		return nil
 	})
@@ -170,9 +170,9 @@ func (s seeding) leftNew(node string) []agentapi.NewVolume {
 
 // findLostData notes which of the volumes that were left new lack saved files, now that their pods run.
 func (r *reset) findLostData(ctx context.Context) error {
-	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) agentapi.Request {
 		if volumes := r.seeding.leftNew(n.Name); len(volumes) > 0 {
-			return &agentapi.Request{FindLostData: volumes}
+			return agentapi.Request{agentapi.StepFindLostData.With(volumes)}
 		}
 		return nil
 	})

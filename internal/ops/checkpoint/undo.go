@@ -119,8 +119,8 @@ func (r *reset) stopProcesses(ctx context.Context) (bool, error) {
 	components := r.plan.components().Difference(r.stopped.components)
 	r.stopped.components = r.stopped.components.Union(components)
 	stopsAny := false
-	err := r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
-		suspend := &agentapi.Suspend{}
+	err := r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
+		suspend := agentapi.Suspend{}
 		for _, pod := range r.goal.toKill(n.Name, r.seen, r.plan) {
 			// The kubelet may have been starting a container of a pod that is already suspended.
 			if !slices.Contains(r.stopped.pods[n.Name], pod) || slices.Contains(r.seen.nodes[n.Name].Active, pod) {
@@ -135,7 +135,7 @@ func (r *reset) stopProcesses(ctx context.Context) (bool, error) {
 			return nil
 		}
 		stopsAny = true
-		return &agentapi.Request{Suspend: suspend}
+		return agentapi.Request{agentapi.StepSuspend.With(suspend)}
 	})
 	return stopsAny, err
 }
@@ -169,7 +169,7 @@ func (r *reset) recordRestores(ctx context.Context) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return r.target.onNode(ctx, r.target.nodes[0], agentapi.Request{AddTodo: names})
+	return r.target.onNode(ctx, r.target.nodes[0], agentapi.StepAddTodo.With(names))
 }
 
 // startWriters starts the checkpoint's pods and the controllers again, and removes the new volumes.
@@ -179,13 +179,13 @@ func (r *reset) startWriters(ctx context.Context) error {
 	}
 	// The kubelet releases the test's pods while the rest starts.
 	restarted := uidsOf(r.goal.saved.restarted(r.plan))
-	err := r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+	err := r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
 		gone := slices.DeleteFunc(slices.Clone(r.stopped.pods[n.Name]), restarted.Has)
 		dirs := r.goal.newVolumes(n.Name, r.seen)
 		if len(gone)+len(dirs) == 0 {
 			return nil
 		}
-		return &agentapi.Request{Release: &agentapi.Release{Pods: gone, Dirs: dirs}}
+		return agentapi.Request{agentapi.StepRelease.With(agentapi.Release{Pods: gone, Dirs: dirs})}
 	})
 	r.result.Volumes = append(r.result.Volumes, r.goal.volumeActions(r.seen, r.plan)...)
 	return err
@@ -198,10 +198,10 @@ func (r *reset) startComponents(ctx context.Context, names ...string) error {
 	defer cancel()
 	names = xslices.Filter(names, r.stopped.components.Has)
 	r.stopped.components.Delete(names...)
-	return r.target.onNodes(ctx, func(n apiservers.Member) *agentapi.Request {
+	return r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
 		if len(names) == 0 || !cluster.IsControlPlane(n.Node) {
 			return nil
 		}
-		return &agentapi.Request{Restart: names}
+		return agentapi.Request{agentapi.StepRestart.With(names)}
 	})
 }

@@ -223,7 +223,7 @@ func (j *job) updateCheckpoints(ctx context.Context) error {
 	if len(paths) == 0 {
 		return nil
 	}
-	return agentclient.Do(ctx, j.env, j.Node, agentapi.Request{KeepConfig: paths})
+	return agentclient.Do(ctx, j.env, j.Node, agentapi.StepKeepConfig.With(paths))
 }
 
 // rollBack restores the previous binaries and waits until they are healthy.

@@ -182,7 +182,9 @@ func (g *growing) nodeObjects(a ktesting.Action) (bool, runtime.Object, error) {
 
 // handle simulates a command that runs on a node.
 func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	answer := func(r agentapi.Request) agentapi.Reply { return g.answerEtcd(ctx, n, r.Etcd) }
+	answer := func(r agentapi.Request) agentapi.Reply {
+		return g.answerEtcd(ctx, n, clustertest.ArgsOf(r, agentapi.StepEtcd))
+	}
 	if clustertest.AnswerAgent(cmd, answer) || clustertest.AnswerQuery(n, cmd) {
 		return 0
 	}

@@ -34,14 +34,14 @@ func (a *registryAgent) answer(node, runtime string, request agentapi.Request) (
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case request.InspectRuntime != nil:
+	case clustertest.ArgsOf(request, agentapi.StepInspectRuntime) != nil:
 		reply.Runtime.Images = map[string]agentapi.Image{shopImage: {IsPulled: true}}
 		reply.Runtime.LostPulls = a.lost
-	case request.RecordPulls != nil:
-		a.lost = request.RecordPulls.Lost
-	case request.PullSetup && node == a.odd:
+	case clustertest.ArgsOf(request, agentapi.StepRecordPulls) != nil:
+		a.lost = clustertest.ArgsOf(request, agentapi.StepRecordPulls).Lost
+	case len(request) == 1 && request[0].Kind == agentapi.StepPullSetup.Kind && node == a.odd:
 		reply.PullSetup = "odd"
-	case request.TryPulls != nil:
+	case clustertest.ArgsOf(request, agentapi.StepTryPulls) != nil:
 		a.pulls++
 		answers := a.outcomes[runtime]
 		reply.Pulls = map[string]agentapi.PullResult{shopImage: {Outcome: answers[0], Error: "it says no"}}

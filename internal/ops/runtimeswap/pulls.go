@@ -130,7 +130,7 @@ func (r *run) pullOn(ctx context.Context, swaps []*swap, title string) map[*swap
 
 // pullSetup is the same for nodes with the same software and configuration.
 func (s *swap) pullSetup(ctx context.Context) string {
-	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{PullSetup: true})
+	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepPullSetup)
 	if err != nil {
 		return s.node.Machine.Name
 	}
@@ -150,11 +150,11 @@ func (s *swap) tryTwice(ctx context.Context, pulls map[string]*pull) pullResults
 }
 
 func (s *swap) try(ctx context.Context, pulls map[string]*pull) pullResults {
-	request := &agentapi.TryPulls{Pulls: map[string]agentapi.ImagePull{}, Timeout: s.cluster.Timeout}
+	request := agentapi.TryPulls{Pulls: map[string]agentapi.ImagePull{}, Timeout: s.cluster.Timeout}
 	for key, p := range pulls {
 		request.Pulls[key] = p.ImagePull
 	}
-	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{TryPulls: request})
+	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepTryPulls.With(request))
 
 	results := pullResults{}
 	maps.Copy(results, reply.Pulls)
@@ -170,8 +170,8 @@ func (s *swap) recordPulls(ctx context.Context, lost []string) {
 	if len(s.pulled) == 0 {
 		return
 	}
-	record := &agentapi.RecordPulls{Images: s.pulled, Lost: lost}
-	if err := agentclient.Do(ctx, s.node.Env, s.node.Machine, agentapi.Request{RecordPulls: record}); err != nil && ctx.Err() == nil {
+	record := agentapi.RecordPulls{Images: s.pulled, Lost: lost}
+	if err := agentclient.Do(ctx, s.node.Env, s.node.Machine, agentapi.StepRecordPulls.With(record)); err != nil && ctx.Err() == nil {
 		s.node.Reporter.Note("warning: the next swap may not check the registries: %v", err)
 	}
 }

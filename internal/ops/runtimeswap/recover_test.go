@@ -77,8 +77,8 @@ func (m *migration) must(err error) {
 }
 
 func (m *migration) answer(r agentapi.Request) agentapi.Reply {
-	if r.FollowSwap != nil {
-		m.followed = append(m.followed, r.FollowSwap.Swap)
+	if follow := clustertest.ArgsOf(r, agentapi.StepFollowSwap); follow != nil {
+		m.followed = append(m.followed, follow.Swap)
 	}
 	return agentapi.Reply{Config: agentapi.Config{Saved: map[string]agentapi.SavedConfig{"created": {Swaps: m.followed}}}}
 }

@@ -37,7 +37,7 @@ func (s *swap) configure(ctx context.Context) error {
 	if err := s.act(ctx, "use", s.to); err != nil {
 		return err
 	}
-	if err := s.keepEdits(ctx, agentapi.Request{RestoreEdits: true}); err != nil || s.to.runtime.StateDirConfig == nil {
+	if err := s.keepEdits(ctx, agentapi.StepRestoreEdits); err != nil || s.to.runtime.StateDirConfig == nil {
 		return err
 	}
 
@@ -48,13 +48,13 @@ func (s *swap) configure(ctx context.Context) error {
 	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.runtime.StateDirConfig(strings.TrimSpace(out)))
 }
 
-// keepEdits sends a request to save or restore the user's edits, if there are any. The "runtime" commands
+// keepEdits sends a step to save or restore the user's edits, if there are any. The "runtime" commands
 // do that themselves, except in a node from an earlier release.
-func (s *swap) keepEdits(ctx context.Context, request agentapi.Request) error {
+func (s *swap) keepEdits(ctx context.Context, step agentapi.Step) error {
 	if !s.edits.AnySaved {
 		return nil
 	}
-	return agentclient.Do(ctx, s.node.Env, s.node.Machine, request)
+	return agentclient.Do(ctx, s.node.Env, s.node.Machine, step)
 }
 
 func (s *swap) startRuntime(ctx context.Context) error {
@@ -64,7 +64,7 @@ func (s *swap) startRuntime(ctx context.Context) error {
 
 // noteNode records the images and the configuration files that the node has with its old runtime.
 func (s *swap) noteNode(ctx context.Context) error {
-	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.Request{SaveEdits: true, Config: true, Images: true})
+	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepSaveEdits, agentapi.StepConfig, agentapi.StepImages)
 	s.edits = reply.Edits
 	s.before = change.SwapDetails{
 		Config: reply.Config.Current, Generated: reply.Edits.Generated, Images: reply.Images,
@@ -100,11 +100,11 @@ func (s *swap) restore(ctx context.Context) error {
 		_ = s.node.StopContainers(ctx, s.to.runtime) // the next command kills what is left
 	}
 
-	saveErr := s.keepEdits(ctx, agentapi.Request{SaveEdits: true}) // it must not prevent the rollback
+	saveErr := s.keepEdits(ctx, agentapi.StepSaveEdits) // it must not prevent the rollback
 	if err := s.cluster.RestoreRuntime(ctx, s.node, status.Discard); err != nil {
 		return err
 	}
-	if err := errors.Join(saveErr, s.keepEdits(ctx, agentapi.Request{RestoreEdits: true})); err != nil {
+	if err := errors.Join(saveErr, s.keepEdits(ctx, agentapi.StepRestoreEdits)); err != nil {
 		s.node.Reporter.Note("warning: your edits of the runtime's configuration may only be in .bak files: %v", err)
 	}
 	return nil

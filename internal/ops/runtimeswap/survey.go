@@ -56,7 +56,7 @@ func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swa
 }
 
 func (v *survey) inspectNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node, images []string) {
-	request := agentapi.Request{InspectRuntime: &agentapi.InspectRuntime{Images: images}}
+	request := agentapi.StepInspectRuntime.With(agentapi.InspectRuntime{Images: images})
 	infos := xslices.ParallelMap(nodes, func(n provider.Node) agentapi.RuntimeInfo {
 		reply, err := agentclient.Call(ctx, env, n, request)
 		if err != nil && ctx.Err() == nil { // a broken node can still be swapped

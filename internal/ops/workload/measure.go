@@ -99,7 +99,7 @@ func (c *Check) measure(ctx context.Context, pods []*corev1.Pod) map[types.UID]m
 }
 
 func (c *Check) ask(ctx context.Context, n provider.Node, pods []*corev1.Pod) (agentapi.Measured, error) {
-	request := &agentapi.Measure{Probes: map[string]agentapi.Probe{}}
+	request := agentapi.Measure{Probes: map[string]agentapi.Probe{}}
 	for _, pod := range pods {
 		request.Pods = append(request.Pods, pod.UID)
 		for _, c := range containersOf(pod) {
@@ -113,7 +113,7 @@ func (c *Check) ask(ctx context.Context, n provider.Node, pods []*corev1.Pod) (a
 	if c.opt.Trial {
 		call = agentclient.Call
 	}
-	reply, err := call(ctx, c.env, n, agentapi.Request{Measure: request})
+	reply, err := call(ctx, c.env, n, agentapi.StepMeasure.With(request))
 	return reply.Measured, err
 }
 

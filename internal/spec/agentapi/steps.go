@@ -1,0 +1,88 @@
+package agentapi
+
+import (
+	"encoding/json"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
+)
+
+// Request lists steps, which the agent runs in order until one fails. They are sent together because
+// starting a process in a node takes longer than most of them. A kind with a result may occur only once.
+type Request []Step
+
+// Step is one thing for the agent to do.
+type Step struct {
+	Kind string
+	Args json.RawMessage `json:",omitzero"`
+}
+
+// Kind is a kind of step, with the type of its arguments.
+type Kind[Args any] string
+
+// With returns a step of this kind.
+func (k Kind[Args]) With(args Args) Step { return Step{Kind: string(k), Args: encode.JSON(args)} }
+
+// The steps that have arguments.
+const (
+	// StepSaveConfig copies the node's configuration files for the checkpoint with an ID.
+	StepSaveConfig Kind[string] = "SaveConfig"
+	// StepKeepConfig puts the current version of some files into all saved copies.
+	StepKeepConfig   Kind[[]string]     = "KeepConfig"
+	StepRepairConfig Kind[RepairConfig] = "RepairConfig"
+	StepFollowSwap   Kind[FollowSwap]   = "FollowSwap"
+
+	StepEtcd      Kind[Etcd]      = "Etcd"
+	StepStageEtcd Kind[StageEtcd] = "StageEtcd"
+	StepSwapEtcd  Kind[SwapEtcd]  = "SwapEtcd"
+
+	StepSuspend Kind[Suspend] = "Suspend"
+	// StepRestart replaces suspended components.
+	StepRestart Kind[[]string] = "Restart"
+	// StepKill ends the processes of suspended pods.
+	StepKill    Kind[[]types.UID] = "Kill"
+	StepForget  Kind[Forget]      = "Forget"
+	StepRelease Kind[Release]     = "Release"
+
+	// StepAddTodo and StepDropTodo edit the list of the volumes that a reset has yet to restore.
+	StepAddTodo  Kind[[]string] = "AddTodo"
+	StepDropTodo Kind[[]string] = "DropTodo"
+	// StepHold keeps the containers of forgotten pods from starting. StepFill restores the data of those
+	// pods that are ready for it within a second, and lets them start. StepUnhold only does the latter.
+	StepHold   Kind[[]Seed] = "Hold"
+	StepFill   Kind[[]Seed] = "Fill"
+	StepUnhold Kind[[]Seed] = "Unhold"
+	// StepFindLostData compares volumes with their saved copies, once their pods have started.
+	StepFindLostData Kind[[]NewVolume]  = "FindLostData"
+	StepRecord       Kind[Record]       = "Record"
+	StepCompareFiles Kind[CompareFiles] = "CompareFiles"
+
+	StepTryPulls     Kind[TryPulls]     = "TryPulls"
+	StepRecordPulls  Kind[RecordPulls]  = "RecordPulls"
+	StepRestorePulls Kind[RestorePulls] = "RestorePulls"
+
+	StepInspect        Kind[Inspect]        = "Inspect"
+	StepInspectRuntime Kind[InspectRuntime] = "InspectRuntime"
+	StepMeasure        Kind[Measure]        = "Measure"
+	StepVolumes        Kind[ListVolumes]    = "Volumes"
+)
+
+// The steps that have no arguments.
+var (
+	// StepSaveEdits and StepRestoreEdits keep the user's edits of generated files across a swap, for nodes
+	// whose own agent does not. StepRestoreEdits restarts a running runtime if it changes a file.
+	StepSaveEdits    = Step{Kind: "SaveEdits"}
+	StepRestoreEdits = Step{Kind: "RestoreEdits"}
+	// StepCheckControlPlane fails unless the node's control plane components are healthy.
+	StepCheckControlPlane = Step{Kind: "CheckControlPlane"}
+	// StepClearHistory drops the kept logs, exits and deleted objects.
+	StepClearHistory = Step{Kind: "ClearHistory"}
+	StepConfig       = Step{Kind: "Config"}
+	// StepImages works like Node.Images, but also while the kubelet is stopped.
+	StepImages = Step{Kind: "Images"}
+	// StepUnusedSettings asks for the user's settings that have no effect.
+	StepUnusedSettings = Step{Kind: "UnusedSettings"}
+	// StepPullSetup asks for a digest of the files that affect pulls.
+	StepPullSetup = Step{Kind: "PullSetup"}
+)
