@@ -135,8 +135,8 @@ func (x *Resolver) chooseRuntimes() (cri.Versions, error) {
 		return nil, err
 	}
 	for _, name := range names {
-		runtime, _ := cri.Get(name) // ParseAll has accepted it
-		if err := runtime.CheckKubelet(x.K.Version, full); err != nil {
+		choice, _ := cri.Choose(name, "", full) // ParseAll has accepted it
+		if err := choice.CheckKubelet(x.K.Version); err != nil {
 			return nil, err
 		}
 	}

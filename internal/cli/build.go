@@ -135,7 +135,7 @@ func (o *buildNodeImageOptions) request() (request command.ImageBuild, err error
 
 func (o *buildNodeImageOptions) check() error {
 	for _, runtime := range o.runtimes {
-		if _, _, err := cri.Parse(runtime); err != nil {
+		if _, err := cri.Parse(runtime, ""); err != nil {
 			return command.BadInput("invalid --runtime: %w", err)
 		}
 	}
@@ -154,17 +154,20 @@ func (o *buildNodeImageOptions) check() error {
 }
 
 // checkOCIRuntime checks that at least one of the container runtimes supports the OCI runtime.
-func checkOCIRuntime(runtimes []string, text string) error {
-	oci, _, err := cri.ParseOCI(text)
-	if err != nil || len(runtimes) == 0 {
-		return err
+func checkOCIRuntime(runtimes []string, oci string) (unsupported error) {
+	if len(runtimes) == 0 {
+		runtimes = []string{cri.Default}
 	}
 	for _, runtime := range runtimes {
-		if err = cri.Together(cri.NameOf(runtime), oci.Name); err == nil {
-			return nil
+		choice, err := cri.Parse(runtime, oci)
+		if err != nil {
+			return err
+		}
+		if unsupported = choice.CheckOCI(); unsupported == nil {
+			break
 		}
 	}
-	return err
+	return unsupported
 }
 
 // parseComponents parses NAME=PATH pairs and checks that each path is a regular file.

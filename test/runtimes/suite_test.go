@@ -87,7 +87,7 @@ func on(n corev1.Node) cri.Runtime {
 	GinkgoHelper()
 	runtime, ok := cri.Reported(n.Status.NodeInfo.ContainerRuntimeVersion)
 	Expect(ok).To(BeTrue(), "no runtime reports %s", n.Status.NodeInfo.ContainerRuntimeVersion)
-	return runtime
+	return runtime.Runtime
 }
 
 // eachNode calls a function for every node, and logs the node's name and runtime as a Ginkgo step.

@@ -271,8 +271,8 @@ func plannedOf(c e2erun.Combination, known cri.KnownVersions) plannedCombination
 		p.Runtime, p.Cluster, p.Nodes = c.Cluster.RuntimeText(), c.Cluster.Name, len(c.Cluster.Nodes)
 		versions, _ = known.Resolve(c.Cluster.Versions) // the configuration is valid
 	}
-	if runtime, err := cri.Get(c.Runtime); err == nil {
-		p.Limits = runtime.At(versions).Limitations
+	if choice, err := cri.Choose(c.Runtime, "", versions); err == nil {
+		p.Limits = choice.Features().Limitations
 	}
 	return p
 }

@@ -41,25 +41,21 @@ type fieldFlag struct {
 var fieldFlags = map[string]fieldFlag{
 	"runtime": {
 		"runtime", func(f *clusterconfig.Flags) *string { return &f.Runtime },
-		func(text string) error { return checkRuntime(cri.Parse(text)) },
+		func(text string) error { return checkRuntime(text, "") },
 	},
 	"ociRuntime": {
 		"oci-runtime", func(f *clusterconfig.Flags) *string { return &f.OCIRuntime },
-		func(text string) error { return checkRuntime(cri.ParseOCI(text)) },
+		func(text string) error { return checkRuntime("", text) },
 	},
 	"kubernetesVersion": {"kubernetes-version", func(f *clusterconfig.Flags) *string { return &f.KubernetesVersion }, nil},
 }
 
-// checkRuntime takes the results of cri.Parse or cri.ParseOCI, and also rejects an unknown minor version.
-func checkRuntime[R any](_ R, versions cri.Versions, err error) error {
-	if err != nil || versions == nil {
-		return err
-	}
+func checkRuntime(runtime, oci string) error {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
 		return err
 	}
-	_, err = catalog.KnownRuntimes().Resolve(versions)
+	_, err = catalog.KnownRuntimes().Parse(runtime, oci)
 	return err
 }
 

@@ -15,8 +15,8 @@ import (
 
 // Runs describes the container and OCI runtimes available on a node.
 type Runs struct {
-	// Runtime is the container runtime that the node uses, at the version in its image.
-	Runtime cri.Runtime
+	// Choice has the runtimes that the node uses, at the versions in its image.
+	Choice cri.Choice
 	// Held names all container runtimes in the node's image.
 	Held []string
 	// OCI names the OCI runtimes in the image.
@@ -31,10 +31,11 @@ func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 		return r, fmt.Errorf("the image has %s but not container runtime %s; to build an image with it, run: kluster build node-image --runtime %s",
 			strings.Join(r.Held, ", "), n.Runtime, n.RuntimeText())
 	}
-	oci, err := cri.GetOCI(n.OCIRuntime)
+	choice, err := cri.Choose(n.Runtime, n.OCIRuntime, VersionsOf(m))
 	if err != nil {
 		return r, err
 	}
+	oci := choice.OCI
 	if n.OCIRuntime != "" && !slices.Contains(r.OCI, oci.Name) {
 		return r, fmt.Errorf("the image has %s but not OCI runtime %s; to build an image with it, run: kluster build node-image --oci-runtime %s",
 			strings.Join(r.OCI, ", "), oci.Name, oci.Name)
@@ -46,12 +47,8 @@ func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 		return r, fmt.Errorf("the image has %s %s, not %s; to build an image with it, run: %s",
 			product, has, n.Versions[product], build)
 	}
-	runtime, err := cri.Get(n.Runtime)
-	if err != nil {
-		return r, err
-	}
-	r.Runtime = runtime.At(VersionsOf(m))
-	return r, cri.Together(n.Runtime, n.OCIRuntime)
+	r.Choice = choice
+	return r, choice.CheckOCI()
 }
 
 // Suits is like RunsOf for an image that the user did not name. Such an image must also have the default
@@ -61,19 +58,14 @@ func Suits(n clusterconfig.Node, m nodespec.Manifest) error {
 	if err != nil {
 		return err
 	}
-	if other := Differing(m, n.Versions, slices.Concat(runs.Runtime.Products, cri.OCIProducts())...); len(other) > 0 {
+	if other := Differing(m, n.Versions, slices.Concat(runs.Choice.Products, cri.OCIProducts())...); len(other) > 0 {
 		return fmt.Errorf("the image has %s %s, not the default version", other[0], m.ChosenVersions[other[0]])
 	}
 	return nil
 }
 
 // Classes returns the OCI runtimes that pods on the node can select by RuntimeClass.
-func (r Runs) Classes() []string {
-	if !r.Runtime.SupportsRuntimeClasses {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(r.OCI), func(name string) bool { return cri.Together(r.Runtime.Name, name) != nil })
-}
+func (r Runs) Classes() []string { return r.Choice.Classes(r.OCI) }
 
 // OCIOf returns the names of the OCI runtimes in an image.
 func OCIOf(m nodespec.Manifest) []string {

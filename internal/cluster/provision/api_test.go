@@ -36,8 +36,8 @@ func TestClassesOfSomeNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.Runs["a"] = nodeimages.Runs{Runtime: docker, OCI: []string{"runc", "crun"}}
-	b.Runs["b"] = nodeimages.Runs{Runtime: docker, OCI: []string{"runc"}}
+	b.Runs["a"] = nodeimages.Runs{Choice: cri.Choice{Runtime: docker}, OCI: []string{"runc", "crun"}}
+	b.Runs["b"] = nodeimages.Runs{Choice: cri.Choice{Runtime: docker}, OCI: []string{"runc"}}
 	if got := b.Classes(); len(got) != 0 {
 		t.Errorf("classes that no node can run: %v", got)
 	}
@@ -45,7 +45,7 @@ func TestClassesOfSomeNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.Runs["b"] = nodeimages.Runs{Runtime: crio, OCI: []string{"runc"}}
+	b.Runs["b"] = nodeimages.Runs{Choice: cri.Choice{Runtime: crio}, OCI: []string{"runc"}}
 	if diff := cmp.Diff([]string{"runc"}, b.Classes()); diff != "" {
 		t.Error(diff)
 	}

@@ -188,7 +188,7 @@ func serviceEnv(env map[string]string) []nodespec.File {
 
 // KubeadmRuntime returns the kubeadm settings for a node's container runtime.
 func (b *Batch) KubeadmRuntime(n clusterconfig.Node) (kubeadm.Runtime, error) {
-	runtime, err := cri.Get(n.Runtime)
+	runtime, err := n.Choice()
 	if err != nil {
 		return kubeadm.Runtime{}, fmt.Errorf("node %s: %w", n.Name, err)
 	}

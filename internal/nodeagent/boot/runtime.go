@@ -42,7 +42,7 @@ func reconfigureRuntime(ctx context.Context, m *Machine, recorded agentapi.Runti
 		return err
 	}
 
-	if err := setUnitLimits(m, runtime.At(versions)); err != nil {
+	if err := setUnitLimits(m, cri.Choice{Runtime: runtime, Versions: versions}); err != nil {
 		return err
 	}
 	if err := linkExtraBinaries(m, runtime.Supervisor, versions); err != nil {

@@ -59,10 +59,11 @@ func orderUnit(m *Machine, unit, need string, after []string) error {
 
 // setUnitLimits gives the runtime's unit the limits of its version in upstream's unit. The drop-in's name
 // sorts first, so that the user's drop-ins override it.
-func setUnitLimits(m *Machine, runtime cri.Runtime) error {
+func setUnitLimits(m *Machine, runtime cri.Choice) error {
 	dropIn := unitDir + runtime.Supervisor.Unit + ".d/00-upstream-limits.conf"
-	if runtime.Defaults.OpenFiles == "" {
+	limit := runtime.Features().OpenFiles
+	if limit == "" {
 		return m.remove(dropIn)
 	}
-	return m.write(dropIn, "[Service]\nLimitNOFILE="+runtime.Defaults.OpenFiles+"\n", 0o644)
+	return m.write(dropIn, "[Service]\nLimitNOFILE="+limit+"\n", 0o644)
 }

@@ -25,9 +25,14 @@ func runCall(ctx context.Context, _ *slog.Logger, args []string) error {
 	if err != nil {
 		return err
 	}
+	node, err := reset.New(conf)
+	if err != nil {
+		return err
+	}
+
 	var request agentapi.Request
 	if err := json.NewDecoder(os.Stdin).Decode(&request); err != nil {
 		return fmt.Errorf("reading the request: %w", err)
 	}
-	return json.NewEncoder(os.Stdout).Encode(reset.New(conf).Handle(ctx, request))
+	return json.NewEncoder(os.Stdout).Encode(node.Handle(ctx, request))
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
-	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/spec/pki"
 )
@@ -84,7 +83,7 @@ func (c controlPlane) restart(ctx context.Context, components []string) error {
 		}
 		// The kubelet backs off if it sees an exited container, but not if the container has vanished. So it
 		// is suspended meanwhile, unless it serves the CRI itself.
-		if runtime, _ := cri.Get(c.Conf.Runtime); !runtime.InKubelet() {
+		if !c.Runtime.InKubelet() {
 			isKubelet := func(p process) bool { return p.isComponent("kubelet") }
 			c.signal(syscall.SIGSTOP, isKubelet)
 			defer c.signal(syscall.SIGCONT, isKubelet)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 const (
@@ -33,7 +34,7 @@ type fakeNode struct {
 
 func newFakeNode(t *testing.T) *fakeNode {
 	t.Helper()
-	n := &fakeNode{Node: &Node{Root: t.TempDir()}, t: t}
+	n := &fakeNode{Node: &Node{Root: t.TempDir(), Runtime: cri.All()[0]}, t: t}
 	n.Signal = func(pid int, signal syscall.Signal) error {
 		stat := fmt.Sprintf("/proc/%d/stat", pid)
 		state := map[syscall.Signal]string{syscall.SIGSTOP: "T", syscall.SIGCONT: "S", syscall.SIGKILL: "Z"}[signal]

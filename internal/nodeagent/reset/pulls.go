@@ -20,7 +20,6 @@ import (
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
-	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/spec/pullsecret"
 )
@@ -36,14 +35,9 @@ var rateLimit = regexp.MustCompile(`(?i)too ?many ?requests|rate ?limit|rate exc
 
 // pullSetup returns the same digest in nodes whose runtimes pull in the same way.
 func (n *Node) pullSetup(context.Context) (string, error) {
-	runtime, err := cri.Get(n.Conf.Runtime)
-	if err != nil {
-		return "", err
-	}
-
 	sum := sha256.New()
 	others := []string{nodespec.MirrorsDir, "/etc/ssl/certs/ca-certificates.crt", "/etc/systemd/system.conf.d"}
-	for _, top := range slices.Concat(runtime.SettingPaths(), nodeLogins, others) {
+	for _, top := range slices.Concat(n.Runtime.SettingPaths(), nodeLogins, others) {
 		_ = filepath.WalkDir(n.path(top), func(file string, _ fs.DirEntry, _ error) error {
 			if text, err := os.ReadFile(file); err == nil { // most paths do not exist
 				fmt.Fprintf(sum, "%s %d %s", strings.TrimPrefix(file, n.Root), len(text), text)
@@ -58,7 +52,6 @@ func (n *Node) pullSetup(context.Context) (string, error) {
 type puller struct {
 	*Node
 	client  criClient
-	runtime cri.Runtime
 	timeout time.Duration
 
 	mu      sync.Mutex
@@ -67,13 +60,8 @@ type puller struct {
 }
 
 func (n *Node) tryPulls(ctx context.Context, r agentapi.TryPulls) (map[string]agentapi.PullResult, error) {
-	runtime, err := cri.Get(n.Conf.Runtime)
-	if err != nil {
-		return nil, err
-	}
-
-	p := &puller{Node: n, runtime: runtime, timeout: r.Timeout, results: map[string]agentapi.PullResult{}}
-	err = n.connect(ctx, func(ctx context.Context, c criClient) error {
+	p := &puller{Node: n, timeout: r.Timeout, results: map[string]agentapi.PullResult{}}
+	err := n.connect(ctx, func(ctx context.Context, c criClient) error {
 		p.client = c
 		before, err := c.images(ctx)
 		if err != nil {
@@ -148,7 +136,7 @@ func (p *puller) try(ctx context.Context, name string, pull agentapi.ImagePull) 
 
 // tag also waits until CRI reports the change, because containerd updates it in the background.
 func (p *puller) tag(ctx context.Context, id, name string) error {
-	if _, err := p.Run(ctx, slices.Concat(p.runtime.TagCommand, []string{id, name})...); err != nil {
+	if _, err := p.Run(ctx, slices.Concat(p.Runtime.TagCommand, []string{id, name})...); err != nil {
 		return err
 	}
 	isTagged := await(ctx, runtimeTimeout, func() bool {

@@ -15,12 +15,14 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // Node is the node that the agent runs in. Tests replace its parts.
 type Node struct {
-	Conf nodespec.Node
+	Conf    nodespec.Node
+	Runtime cri.Runtime
 	// Root is prepended to all paths.
 	Root   string
 	Signal func(pid int, signal syscall.Signal) error
@@ -29,8 +31,9 @@ type Node struct {
 }
 
 // New returns the real node.
-func New(conf nodespec.Node) *Node {
-	return &Node{Conf: conf, Signal: syscall.Kill, Run: run}
+func New(conf nodespec.Node) (*Node, error) {
+	runtime, err := cri.Get(conf.Runtime)
+	return &Node{Conf: conf, Runtime: runtime, Signal: syscall.Kill, Run: run}, err
 }
 
 func run(ctx context.Context, args ...string) (string, error) {

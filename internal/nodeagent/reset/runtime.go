@@ -16,7 +16,6 @@ import (
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
-	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 const (
@@ -40,11 +39,7 @@ func (n *Node) withRuntime(ctx context.Context, use func(context.Context, criCli
 
 // connect is like withRuntime, without a time limit.
 func (n *Node) connect(ctx context.Context, use func(context.Context, criClient) error) error {
-	runtime, err := cri.Get(n.Conf.Runtime)
-	if err != nil {
-		return err
-	}
-	conn, err := grpc.NewClient("unix://"+n.path(strings.TrimPrefix(runtime.Socket, "unix://")),
+	conn, err := grpc.NewClient("unix://"+n.path(strings.TrimPrefix(n.Runtime.Socket, "unix://")),
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithUnaryInterceptor(withOldCRI),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageSize)))
 	if err != nil {
@@ -52,7 +47,7 @@ func (n *Node) connect(ctx context.Context, use func(context.Context, criClient)
 	}
 	defer conn.Close()
 	if err := use(ctx, criClient{runtimeapi.NewRuntimeServiceClient(conn), runtimeapi.NewImageServiceClient(conn)}); err != nil {
-		return fmt.Errorf("%s: %w", runtime.Name, err)
+		return fmt.Errorf("%s: %w", n.Runtime.Name, err)
 	}
 	return nil
 }

@@ -16,22 +16,22 @@ import (
 )
 
 // sources returns all of the user's settings, and those that containerd reads as its own configuration.
-func (n *Node) sources(runtime cri.Runtime) (all, containerds []edits.Source) {
-	if runtime.Needs == nil {
-		return edits.Sources(n.Root, n.Conf, runtime, nil), nil
+func (n *Node) sources() (all, containerds []edits.Source) {
+	if n.Runtime.Needs == nil {
+		return edits.Sources(n.Root, n.Conf, n.Runtime, nil), nil
 	}
 
 	loaded, _ := containerdconf.Load(n.Root) // a broken runtime can still be swapped
 	paths := xslices.Map(loaded, func(f containerdconf.File) string { return f.Path })
-	all = edits.Sources(n.Root, n.Conf, runtime, paths)
+	all = edits.Sources(n.Root, n.Conf, n.Runtime, paths)
 	return all, xslices.Filter(all, func(s edits.Source) bool {
-		return s.Name == runtime.Patchable.Field || slices.Contains(paths, s.Name)
+		return s.Name == n.Runtime.Patchable.Field || slices.Contains(paths, s.Name)
 	})
 }
 
 // userSettings leaves out the settings that repeat containerd's defaults, as most of a stock config.toml does.
-func (n *Node) userSettings(ctx context.Context, runtime cri.Runtime) []agentapi.Setting {
-	all, containerds := n.sources(runtime)
+func (n *Node) userSettings(ctx context.Context) []agentapi.Setting {
+	all, containerds := n.sources()
 	var defaults containerdconf.Dump
 	if len(containerds) > 0 {
 		defaults, _ = n.dumpConfig(ctx, "default") // without it, more settings are listed
@@ -60,13 +60,9 @@ func (n *Node) dumpConfig(ctx context.Context, command string) (containerdconf.D
 
 // unusedSettings returns the user's settings that kluster overrides, and those that the runtime ignores.
 func (n *Node) unusedSettings(ctx context.Context) ([]agentapi.UnusedSetting, error) {
-	runtime, err := cri.Get(n.Conf.Runtime)
-	if err != nil {
-		return nil, err
-	}
-	all, sources := n.sources(runtime)
-	if runtime.Name == cri.CRIO {
-		return n.ignoredByCRIO(ctx, runtime, all)
+	all, sources := n.sources()
+	if n.Runtime.Name == cri.CRIO {
+		return n.ignoredByCRIO(ctx, all)
 	}
 	if len(sources) == 0 {
 		return nil, nil
@@ -97,7 +93,7 @@ func (n *Node) unusedSettings(ctx context.Context) ([]agentapi.UnusedSetting, er
 			add(source, o.Why, func(key tomlkeys.Key) bool { return containerdconf.Means(key, o.Key) })
 		}
 		add(source, "", func(key tomlkeys.Key) bool {
-			if source.Name == runtime.Patchable.Field {
+			if source.Name == n.Runtime.Patchable.Field {
 				return dump.Lacks(key, config.Needs.IsContainerd1) && !containerdconf.IsConverted(key)
 			}
 			return dump.Ignores(key, config.Needs.IsContainerd1)

@@ -16,7 +16,7 @@ import (
 )
 
 // ignoredByCRIO returns the user's keys that the running CRI-O does not have. It drops them without a message.
-func (n *Node) ignoredByCRIO(ctx context.Context, runtime cri.Runtime, sources []edits.Source) ([]agentapi.UnusedSetting, error) {
+func (n *Node) ignoredByCRIO(ctx context.Context, sources []edits.Source) ([]agentapi.UnusedSetting, error) {
 	sources = xslices.Filter(sources, func(s edits.Source) bool {
 		return s.Name == cri.CRIOConfig.Field || strings.HasPrefix(s.Name, cri.CRIOConfig.File) // the file or a drop-in
 	})
@@ -25,7 +25,7 @@ func (n *Node) ignoredByCRIO(ctx context.Context, runtime cri.Runtime, sources [
 	}
 
 	// "crio status config" would mix its log into the output.
-	output, err := n.Run(ctx, "curl", "-fsS", "--noproxy", "*", "--unix-socket", strings.TrimPrefix(runtime.Socket, "unix://"), "http://localhost/config")
+	output, err := n.Run(ctx, "curl", "-fsS", "--noproxy", "*", "--unix-socket", strings.TrimPrefix(n.Runtime.Socket, "unix://"), "http://localhost/config")
 	if err != nil {
 		return nil, err
 	}

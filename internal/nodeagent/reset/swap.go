@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
-	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -31,11 +30,7 @@ func (n *Node) restoreEdits(ctx context.Context) error {
 		return err
 	}
 
-	runtime, err := cri.Get(n.Conf.Runtime)
-	if err != nil {
-		return err
-	}
-	return n.systemctl(ctx, append([]string{"try-restart"}, runtime.Units...)...)
+	return n.systemctl(ctx, append([]string{"try-restart"}, n.Runtime.Units...)...)
 }
 
 // swapPullsFile holds a swapPulls.
@@ -78,14 +73,9 @@ func (n *Node) imageStatuses(ctx context.Context, names []string) map[string]*ru
 }
 
 func (n *Node) inspectRuntime(ctx context.Context, r agentapi.InspectRuntime) (agentapi.RuntimeInfo, error) {
-	runtime, err := cri.Get(n.Conf.Runtime)
-	if err != nil {
-		return agentapi.RuntimeInfo{}, err
-	}
-
 	origins := n.readOrigins()
-	if runtime.PulledCommand != nil && len(r.Images) > 0 {
-		names, _ := n.Run(ctx, runtime.PulledCommand...) // a broken runtime can still be swapped
+	if n.Runtime.PulledCommand != nil && len(r.Images) > 0 {
+		names, _ := n.Run(ctx, n.Runtime.PulledCommand...) // a broken runtime can still be swapped
 		origins.byRuntime = strings.Fields(names)
 	}
 
@@ -99,7 +89,7 @@ func (n *Node) inspectRuntime(ctx context.Context, r agentapi.InspectRuntime) (a
 	}
 
 	lost := slices.Sorted(maps.Keys(origins.swapped.LostAccess))
-	return agentapi.RuntimeInfo{Settings: n.userSettings(ctx, runtime), Images: images, LostPulls: lost}, nil
+	return agentapi.RuntimeInfo{Settings: n.userSettings(ctx), Images: images, LostPulls: lost}, nil
 }
 
 // declaredVolumes reads the verbose status of an image. CRI does not define it, but the runtimes agree.

@@ -69,14 +69,11 @@ func sortRuntimes(texts []string, known cri.KnownVersions) ([]string, error) {
 	}
 	var sorted []string
 	for _, text := range texts {
-		runtime, versions, err := cri.Parse(text)
-		if err == nil {
-			_, err = known.Resolve(versions)
-		}
+		choice, err := known.Parse(text, "")
 		if err != nil {
 			return nil, err
 		}
-		sorted = append(sorted, cri.Text(runtime.Name, versions))
+		sorted = append(sorted, cri.Text(choice.Name, choice.Versions))
 	}
 
 	rank := func(text string) int { return slices.Index(cri.Known(), cri.NameOf(text)) }

@@ -143,7 +143,7 @@ func (c *Cluster) LabelRuntime(ctx context.Context, n *drain.Node, runtime cri.R
 		return err
 	}
 	installed := nodeimages.OCIOf(holds)
-	supported := nodeimages.Runs{Runtime: runtime, OCI: installed}.Classes()
+	supported := runtime.Classes(installed)
 	labels := map[string]any{}
 	for _, name := range installed {
 		labels[addonspec.OCILabel+name] = nil

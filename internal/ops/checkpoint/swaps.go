@@ -73,7 +73,7 @@ func (s *source) followSwaps(members []apiservers.Member, live state) error {
 		if err != nil {
 			return err
 		}
-		s.swapped[nodes+n.Name] = withRuntime(saved[nodes+n.Name], nodeimages.Runs{Runtime: runtime, OCI: nodeimages.OCIOf(manifest)})
+		s.swapped[nodes+n.Name] = withRuntime(saved[nodes+n.Name], runtime, nodeimages.OCIOf(manifest))
 		for _, oci := range cri.AllOCI() {
 			if key := runtimeClasses + oci.Class(); saved[key] == nil && live[key] != nil {
 				s.swapped[key] = live[key].stored
@@ -84,16 +84,16 @@ func (s *source) followSwaps(members []apiservers.Member, live state) error {
 }
 
 // withRuntime returns a Node with the labels and the annotation that describe a runtime.
-func withRuntime(saved *object, runs nodeimages.Runs) []byte {
+func withRuntime(saved *object, runtime cri.Runtime, installed []string) []byte {
 	edited := saved.fields().DeepCopy()
-	for _, name := range runs.OCI {
+	for _, name := range installed {
 		unstructured.RemoveNestedField(edited.Object, "metadata", "labels", addonspec.OCILabel+name)
 	}
-	for _, name := range runs.Classes() {
+	for _, name := range runtime.Classes(installed) {
 		_ = unstructured.SetNestedField(edited.Object, "true", "metadata", "labels", addonspec.OCILabel+name) // these are maps
 	}
 	if annotations := edited.GetAnnotations(); annotations[cri.SocketAnnotation] != "" {
-		annotations[cri.SocketAnnotation] = runs.Runtime.Socket
+		annotations[cri.SocketAnnotation] = runtime.Socket
 		edited.SetAnnotations(annotations)
 	}
 	return saved.edited(edited)

@@ -12,7 +12,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/devices"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
-	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -44,8 +43,8 @@ func checkDevices(host provider.Host, n clusterconfig.Node) error {
 		return cluster.PreconditionError(fmt.Errorf("cannot look up device %s: kluster does not run on the container engine's host", n.Devices[0]),
 			"run kluster on that host, or use --privileged and a hostPath volume")
 	}
-	runtime, err := cri.Get(n.Runtime)
-	if err == nil && !runtime.At(n.Versions).SupportsCDI && slices.ContainsFunc(n.Devices, devices.IsCDI) {
+	choice, err := n.Choice()
+	if err == nil && !choice.Features().CDI && slices.ContainsFunc(n.Devices, devices.IsCDI) {
 		return cluster.PreconditionError(fmt.Errorf("node %s cannot use CDI devices with the runtime %s", n.Name, n.RuntimeText()),
 			"use containerd 2 or cri-o, or list device paths")
 	}

@@ -53,17 +53,13 @@ func rehearse(ctx context.Context, b *provision.Batch, site *site, from *snapsho
 // renderRuntime renders a node's container runtime config, to catch invalid patches before boot.
 func (p *blueprint) renderRuntime(n clusterconfig.Node) error {
 	conf := p.nodeConf(n)
-	runtime, err := cri.Get(n.Runtime)
+	runtime, err := n.Choice()
 	if err != nil || !runtime.Patchable.IsPatched(conf) {
-		return err
-	}
-	oci, err := cri.GetOCI(n.OCIRuntime)
-	if err != nil {
 		return err
 	}
 	merges, operations := runtime.Patchable.Of(conf)
 	_, err = runtime.Configure(cri.Settings{
-		CgroupVersion: p.site.host.CgroupVersion, OCI: []cri.OCI{oci}, Untuned: p.batch.Cfg.KubeadmDefaults,
+		CgroupVersion: p.site.host.CgroupVersion, OCI: []cri.OCI{runtime.OCI}, Untuned: p.batch.Cfg.KubeadmDefaults,
 		// Use placeholder values so that the generated configuration has these keys. A patch may
 		// need to replace them.
 		PauseImage: "pause", BaseSpec: "spec.json",

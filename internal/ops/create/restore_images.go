@@ -178,16 +178,13 @@ func writeLayout(ctx context.Context, w io.Writer, from *snapshotfmt.Snapshot, a
 }
 
 // loadImages loads the snapshot's images into the nodes, which must have booted.
-func loadImages(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, step status.Step) error {
+func loadImages(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot, step status.Step) error {
 	nodes := map[string][]provider.Node{}
 	for _, n := range b.Cfg.Nodes {
 		nodes[n.Runtime] = append(nodes[n.Runtime], b.Nodes[n.Name])
 	}
-	for name, targets := range nodes {
-		runtime, err := cri.Get(name)
-		if err != nil {
-			return err
-		}
+	for _, targets := range nodes {
+runtime := b.Runs[targets[0].Name].Choice.Runtime
 		all, err := savedImages(ctx, from, runtime, step)
 		if err != nil {
 			return err

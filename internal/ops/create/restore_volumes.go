@@ -46,16 +46,16 @@ func checkVolumes(cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot, saved 
 
 // restoreData copies the snapshot's volume data to the nodes, and its images unless they mount them. It
 // then writes a marker file that etcd's startup waits for, so that no pod runs before that is complete.
-func restoreData(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot, saved relocated, step status.Step) error {
-	if err := xslices.Parallel(ctx, b.Cfg.Nodes, func(ctx context.Context, n clusterconfig.Node) error { return fillVolumes(ctx, b, from, saved, n) }); err != nil {
+func restoreData(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot, saved relocated, step status.Step) error {
+	if err := xslices.Parallel(ctx, b.Cfg.Nodes, func(ctx context.Context, n clusterconfig.Node) error { return fillVolumes(ctx, b.Batch, from, saved, n) }); err != nil {
 		return err
 	}
-	if loadsImages(b, from) {
+	if loadsImages(b.Batch, from) {
 		if err := loadImages(ctx, b, from, step); err != nil {
 			return err
 		}
 	}
-	return eachNode(ctx, b, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
+	return eachNode(ctx, b.Batch, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
 		return innode.PutFiles(ctx, b.Provider, n, nodespec.File{Path: kubeadm.VolumesRestoredFile, Mode: 0o644})
 	})
 }

@@ -31,7 +31,7 @@ func noteRuntimes(b *provision.Imaged) {
 		}
 	}
 	for _, n := range b.Cfg.Nodes {
-		limitations := b.Runs[n.Name].Runtime.Limitations
+		limitations := b.Runs[n.Name].Choice.Features().Limitations
 		note := "limitations of " + n.RuntimeText() + ": " + strings.Join(limitations, "; ")
 		if len(limitations) > 0 && !slices.Contains(b.Notes, note) {
 			b.Note(note)
@@ -45,7 +45,7 @@ func noteRuntimes(b *provision.Imaged) {
 func noteIgnoredPatches(b *provision.Imaged, config cri.Patchable) {
 	var others []string
 	for _, n := range b.Cfg.Nodes {
-		runtime := b.Runs[n.Name].Runtime
+		runtime := b.Runs[n.Name].Choice
 		isPatched := config.IsPatched(b.Cfg.WithRuntimePatches(nodespec.Node{}, n))
 		if isPatched && runtime.Patchable.Field != config.Field && !slices.Contains(others, runtime.Name) {
 			others = append(others, runtime.Name)

@@ -42,7 +42,7 @@ func (c *creation) startCluster(ctx context.Context, plan *blueprint, network *a
 		controlPlane := c.awaitControlPlane(group, plan.site)
 		if restoresData(b.Batch, plan.from) {
 			c.start(group, "saved volumes", "Restoring the snapshot's data", func(ctx context.Context, step status.Step) error {
-				return restoreData(ctx, b.Batch, plan.from, plan.saved, step)
+				return restoreData(ctx, b.Imaged, plan.from, plan.saved, step)
 			})
 		}
 		if len(plan.kubelets) > 0 {

@@ -154,7 +154,7 @@ func (r *run) prepareNode(ctx, connections context.Context, i int) (err error) {
 		return err
 	}
 
-	if t.args, err = t.node.PrepareNodeSuite(ctx, runtime, r.opt.Create[i]); err != nil {
+	if t.args, err = t.node.PrepareNodeSuite(ctx, runtime.Runtime, r.opt.Create[i]); err != nil {
 		return err
 	}
 	t.config = t.node.API(connections)

@@ -146,14 +146,8 @@ func (o AddOptions) validate() error {
 	if o.Count < 1 || o.Count > clusterconfig.MaxNodes {
 		errs = append(errs, fmt.Errorf("invalid node count %d: must be from 1 to %d", o.Count, clusterconfig.MaxNodes))
 	}
-	if o.Runtime != "" {
-		_, _, err := cri.Parse(o.Runtime)
-		errs = append(errs, err, cri.Together(cri.NameOf(o.Runtime), cri.NameOf(o.OCIRuntime)))
-	}
-	if o.OCIRuntime != "" {
-		_, _, err := cri.ParseOCI(o.OCIRuntime)
-		errs = append(errs, err)
-	}
+	choice, err := cri.Parse(o.Runtime, o.OCIRuntime)
+	errs = append(errs, err, choice.CheckOCI())
 	if err := errors.Join(errs...); err != nil {
 		return &cluster.InputError{Err: err}
 	}

@@ -28,9 +28,8 @@ func (o AddOptions) runtimes(like nodespec.Node, holds nodespec.Manifest) cluste
 		ociText = cri.Text(like.OCIRuntime, inherited)
 	}
 
-	_, versions, _ := cri.Parse(runtimeText) // validate has accepted both
-	_, ociVersions, _ := cri.ParseOCI(ociText)
-	return clusterconfig.Node{Runtime: cri.NameOf(runtimeText), OCIRuntime: cri.NameOf(ociText), Versions: versions.With(ociVersions)}
+	choice, _ := cri.Parse(runtimeText, ociText) // validate has accepted both
+	return clusterconfig.Node{Runtime: choice.Name, OCIRuntime: cri.NameOf(ociText), Versions: choice.Versions}
 }
 
 // ensureImage finds or builds a node image if none of the cluster's images has the requested
@@ -51,7 +50,7 @@ func ensureImage(ctx context.Context, env *cluster.Env, opt AddOptions, machines
 
 	want := opt.runtimes(conf, holds)
 	hasImage := slices.ContainsFunc(machines, func(n provider.Node) bool { return nodeimages.NodeHas(n, want, holds.Kubernetes) })
-	if hasImage || cri.Together(want.Runtime, want.OCIRuntime) != nil {
+	if choice, _ := want.Choice(); hasImage || choice.CheckOCI() != nil {
 		return "", nil
 	}
 	spec := nodeimages.Options{Kubernetes: holds.Kubernetes, Runtimes: []string{want.RuntimeText()}, Extra: []string{want.OCIText()}}

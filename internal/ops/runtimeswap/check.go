@@ -36,7 +36,7 @@ func (s *swap) preflight(ctx context.Context) error {
 // checkNotBuiltIn rejects a swap to or from a runtime that is built into the kubelet. A swap has to
 // control the runtime while the kubelet is stopped.
 func (s *swap) checkNotBuiltIn(context.Context) error {
-	for _, r := range []cri.Runtime{s.from.runtime, s.to.runtime} {
+	for _, r := range []cri.Runtime{s.from.Runtime, s.to.Runtime} {
 		if r.InKubelet() {
 			return &cluster.InputError{Err: failure.With(fmt.Errorf("%s is built into the kubelet and cannot be swapped", r.Name),
 				failure.Hint("add a node with another runtime: kluster node add --runtime containerd"))}
@@ -48,8 +48,8 @@ func (s *swap) checkNotBuiltIn(context.Context) error {
 // checkAdded rejects the swap if the new runtime cannot use an OCI runtime or shim that the user
 // added to the node.
 func (s *swap) checkAdded(ctx context.Context) error {
-	return cluster.RefuseReplaced(ctx, s.node.Provider, s.node.Machine, "a swap to "+s.to.runtime.Name, func(r nodespec.Replacement) bool {
-		return r.Handler != "" && !s.to.runtime.Selects(cri.AddedOCI(r.Name, r.Handler))
+	return cluster.RefuseReplaced(ctx, s.node.Provider, s.node.Machine, "a swap to "+s.to.Name, func(r nodespec.Replacement) bool {
+		return r.Handler != "" && !s.to.Selects(cri.AddedOCI(r.Name, r.Handler))
 	})
 }
 
@@ -61,7 +61,7 @@ func (s *swap) checkCustomBinaries(context.Context) error {
 		return err
 	}
 	err = fmt.Errorf("image %q contains custom binaries (%s), which would be lost by switching to %s",
-		s.node.Machine.Image, strings.Join(own, ", "), s.to.runtime.Name)
+		s.node.Machine.Image, strings.Join(own, ", "), s.to.Name)
 	runtimes := strings.Join(append(slices.Clone(s.image.Runtimes), s.to.runtimeText()), ",")
 	hint := failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", runtimes)
 	return &cluster.InputError{Err: failure.With(err, hint)}
@@ -70,10 +70,10 @@ func (s *swap) checkCustomBinaries(context.Context) error {
 // checkOCI checks that the target OCI runtime is installed on the node and works with the target
 // container runtime.
 func (s *swap) checkOCI(context.Context) error {
-	if want := ociName(s.to.oci); !slices.Contains(s.classes, want) {
+	if want := s.to.OCI.Name; !slices.Contains(s.classes, want) {
 		return &cluster.InputError{Err: fmt.Errorf("image %q does not contain the OCI runtime %s (available: %s)", s.node.Machine.Image, want, strings.Join(s.classes, ", "))}
 	}
-	if err := cri.Together(s.to.runtime.Name, s.to.oci); err != nil {
+	if err := s.to.CheckOCI(); err != nil {
 		return &cluster.InputError{Err: failure.With(err, failure.Hint("choose another OCI runtime with --oci-runtime"))}
 	}
 	return nil
@@ -81,7 +81,7 @@ func (s *swap) checkOCI(context.Context) error {
 
 // checkKubelet rejects a version of the runtime that the node's kubelet cannot use.
 func (s *swap) checkKubelet(context.Context) error {
-	if err := s.to.runtime.CheckKubelet(cluster.KubeletOf(s.holds), s.to.versions); err != nil {
+	if err := s.to.CheckKubelet(cluster.KubeletOf(s.holds)); err != nil {
 		return &cluster.InputError{Err: err}
 	}
 	return nil

@@ -16,47 +16,42 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// target is the parsed form of Options.Runtime and Options.OCIRuntime.
+// target is the parsed form of Options.Runtime and Options.OCIRuntime, with the versions as the user wrote them.
 type target struct {
-	runtime cri.Runtime
-	oci     string // "" keeps each node's
-	// products lists the software whose version the swap sets. wanted has the versions as the user
-	// wrote them, and full their complete forms. The other products get their defaults.
-	products     []string
-	wanted, full cri.Versions
-	catalog      *nodeimage.Catalog
+	cri.Choice
+	setsOCI bool // otherwise each node keeps its own
+	// products lists the software whose version the swap sets. full has the complete forms of the user's
+	// versions. The other products get their defaults.
+	products []string
+	full     cri.Versions
+	catalog  *nodeimage.Catalog
 }
 
 func (o Options) target() (t target, err error) {
-	if _, err := cri.Get(cri.NameOf(o.Runtime)); err != nil { // its error also lists dockershim, which a swap cannot use
+	if !slices.Contains(cri.Known(), cri.NameOf(cmp.Or(o.Runtime, cri.Default))) { // Parse would also list dockershim, which a swap cannot use
 		return t, fmt.Errorf("unknown container runtime %q (known: %s)", o.Runtime, strings.Join(cri.Names(), ", "))
 	}
-	if t.runtime, t.wanted, err = cri.Parse(o.Runtime); err != nil {
+	if t.Choice, err = cri.Parse(o.Runtime, o.OCIRuntime); err != nil {
 		return t, err
 	}
-	t.products = t.runtime.Products
-
-	if o.OCIRuntime != "" {
-		oci, versions, err := cri.ParseOCI(o.OCIRuntime)
-		if err != nil {
-			return t, err
-		}
-		t.oci, t.wanted, t.products = oci.Name, t.wanted.With(versions), slices.Concat(t.products, oci.Products())
+	t.products = t.Products
+	t.setsOCI = o.OCIRuntime != ""
+	if t.setsOCI {
+		t.products = slices.Concat(t.Products, t.OCI.Products())
 	}
 
 	if t.catalog, err = nodeimage.LoadCatalog(); err != nil {
 		return t, err
 	}
-	t.full, err = t.catalog.KnownRuntimes().Resolve(t.wanted)
+	t.full, err = t.catalog.KnownRuntimes().Resolve(t.Versions)
 	return t, err
 }
 
-// choice is a combination of container runtime and OCI runtime.
+// choice is a node's runtimes before or after the swap, with all full versions that are known.
 type choice struct {
-	runtime cri.Runtime // at versions
-	oci     string      // as in the node's configuration, where "" means the default
-	// versions has the full versions that are known, and shown those that messages name.
-	versions, shown cri.Versions
+	cri.Choice
+	// shown has the versions that messages name.
+	shown cri.Versions
 }
 
 func (c choice) String() string { return describe(c.software()) }
@@ -70,10 +65,8 @@ func ociText(s change.Software) string { return cri.Text(ociName(s.OCIRuntime), 
 func (c choice) runtimeText() string { return runtimeText(c.software()) }
 
 func (c choice) software() change.Software {
-	return change.Software{Runtime: c.runtime.Name, OCIRuntime: c.oci, Versions: c.shown}
+	return change.Software{Runtime: c.Name, OCIRuntime: c.OCI.Name, Versions: c.shown}
 }
-
-func (c choice) allowsTun() bool { return c.versions.AllowsTun(ociName(c.oci)) }
 
 // ociName returns the name of an OCI runtime, resolving "" to the default.
 func ociName(name string) string { return cmp.Or(name, cri.Runc) }
@@ -84,49 +77,49 @@ func (s *swap) choose(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	current, err := cri.Get(nodeConf.Runtime)
-	if err != nil {
-		return err
-	}
 	if s.image, err = nodeimages.ManifestOf(provider.Image{Labels: s.node.Machine.Labels}); err != nil {
 		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", s.node.Machine.Image, err)}
 	}
 	if s.holds, err = imageparts.Manifest(ctx, s.node.Env, s.node.Machine); err != nil {
 		return err
 	}
+	current, err := cri.Choose(nodeConf.Runtime, nodeConf.OCIRuntime, nodeimages.VersionsOf(s.holds))
+	if err != nil {
+		return err
+	}
 
 	s.pause, s.classes = nodeConf.PauseImage, nodeimages.OCIOf(s.holds)
-	s.setChoices(current, nodeConf.OCIRuntime)
+	s.setChoices(current)
 	return nil
 }
 
 // setChoices compares the node's software with the target.
-func (s *swap) setChoices(current cri.Runtime, oci string) {
+func (s *swap) setChoices(current cri.Choice) {
 	s.replaced = s.productsToReplace()
-	has, chosen := nodeimages.VersionsOf(s.holds), cri.Versions(s.holds.ChosenVersions)
-	s.from = choice{runtime: current.At(has), oci: oci, versions: has, shown: chosen.With(has.Only(s.replaced...))}
+	chosenBefore := cri.Versions(s.holds.ChosenVersions)
+	s.from = choice{current, chosenBefore.With(current.Versions.Only(s.replaced...))}
 
 	kept := slices.DeleteFunc(cri.Products(), func(product string) bool { return slices.Contains(s.replaced, product) })
-	given := s.target.full.Only(s.replaced...)
-	versions := has.Only(kept...).With(given)
-	s.to = choice{
-		runtime: s.target.runtime.At(versions), oci: cmp.Or(s.target.oci, oci),
-		versions: versions, shown: chosen.Only(kept...).With(given),
+	replacements := s.target.full.Only(s.replaced...)
+	s.to = choice{s.target.Choice, chosenBefore.Only(kept...).With(replacements)}
+	s.to.Versions = current.Versions.Only(kept...).With(replacements)
+	if !s.target.setsOCI {
+		s.to.OCI = current.OCI
 	}
 }
 
 // learnVersions completes the target with the donor's versions, because a default depends on its source.
 func (s *swap) learnVersions(donor cri.Versions) {
 	given := donor.Only(s.replaced...)
-	s.to.versions = donor.With(s.to.versions).With(given)
-	s.to.runtime, s.to.shown = s.target.runtime.At(s.to.versions), s.to.shown.With(given)
+	s.to.Versions = donor.With(s.to.Versions).With(given)
+	s.to.shown = s.to.shown.With(given)
 }
 
 // productsToReplace returns the products whose binaries the swap replaces. Those of a container runtime are
 // replaced together, because they share image layers.
 func (s *swap) productsToReplace() []string {
-	replaced := nodeimages.Differing(s.holds, s.target.wanted, s.target.products...)
-	own := s.target.runtime.Products
+	replaced := nodeimages.Differing(s.holds, s.target.Versions, s.target.products...)
+	own := s.target.Products
 	if slices.ContainsFunc(replaced, func(product string) bool { return slices.Contains(own, product) }) {
 		replaced = append(replaced, own...)
 	}
@@ -135,7 +128,7 @@ func (s *swap) productsToReplace() []string {
 }
 
 func (s *swap) isDue() bool {
-	return s.changesRuntime() || ociName(s.from.oci) != ociName(s.to.oci) || s.changesVersions()
+	return s.changesRuntime() || s.from.OCI.Name != s.to.OCI.Name || s.changesVersions()
 }
 
 func (s *swap) changesVersions() bool { return len(s.replaced) > 0 }

@@ -18,7 +18,7 @@ type Deprecation struct {
 // readDeprecations asks the node's containerd for its warnings. It ignores errors, because releases before
 // 1.7.9 lack the command, and a broken node can still be swapped.
 func (s *swap) readDeprecations(ctx context.Context) []Deprecation {
-	if !slices.Contains(s.from.runtime.Products, cri.Containerd) {
+	if !slices.Contains(s.from.Products, cri.Containerd) {
 		return nil
 	}
 	out, _ := innode.Output(ctx, s.node.Provider, s.node.Machine, "ctr", "deprecations", "list", "--format", "json")

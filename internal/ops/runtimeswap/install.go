@@ -32,7 +32,7 @@ func (d donors) close() {
 
 // needsInstall reports whether the target runtime is missing from the node.
 func (s *swap) needsInstall() bool {
-	return s.isDue() && !slices.Contains(s.holds.Runtimes, s.to.runtime.Name)
+	return s.isDue() && !slices.Contains(s.holds.Runtimes, s.to.Name)
 }
 
 func (s *swap) needsDonor() bool { return s.needsInstall() || s.changesVersions() }
@@ -50,11 +50,11 @@ func (s *swap) needsAgent() bool {
 func (s *swap) donor() nodeimages.Options {
 	spec := nodeimages.Options{Kubernetes: s.holds.Kubernetes}
 	if len(s.replaced)+len(s.holds.ChosenVersions) == 0 {
-		spec.Runtimes = append(slices.Clone(s.image.Runtimes), s.to.runtime.Name)
+		spec.Runtimes = append(slices.Clone(s.image.Runtimes), s.to.Name)
 		return spec
 	}
-	wanted := s.target.wanted.Only(s.replaced...)
-	spec.Runtimes = []string{cri.Text(s.to.runtime.Name, wanted)}
+	wanted := s.target.Versions.Only(s.replaced...)
+	spec.Runtimes = []string{cri.Text(s.to.Name, wanted)}
 	spec.Extra = wanted.OCITexts()
 	return spec
 }
@@ -65,11 +65,11 @@ func (s *swap) addedDirs() []string {
 	if !s.needsInstall() {
 		return nil
 	}
-	dirs := s.target.catalog.FoldersOf(s.to.runtime.Name)
-	if s.to.runtime.Store.AdoptCommand == nil {
+	dirs := s.target.catalog.FoldersOf(s.to.Name)
+	if s.to.Store.AdoptCommand == nil {
 		return dirs
 	}
-	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == nodeimage.StoreFolder(s.to.runtime.Name) })
+	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == nodeimage.StoreFolder(s.to.Name) })
 }
 
 func (s *swap) replacedDirs() []string { return s.target.catalog.ProductFolders(s.replaced...) }
@@ -97,7 +97,7 @@ func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, e
 
 func (s *swap) openDonor(ctx context.Context, env *cluster.Env, step status.Step) (*nodeimages.Parts, error) {
 	dirs := xslices.Distinct(slices.Concat(s.addedDirs(), s.replacedDirs()))
-	store := nodeimage.StoreFolder(s.to.runtime.Name)
+	store := nodeimage.StoreFolder(s.to.Name)
 	spec := s.donor()
 	if !slices.Contains(dirs, store) {
 		spec.OnlyFolders = dirs
@@ -165,11 +165,11 @@ func installFrom(ctx context.Context, env *cluster.Env, donor *nodeimages.Parts,
 
 	var to []imageparts.Target
 	for _, s := range swaps {
-		s.holds = withRuntime(s.holds, donor.Manifest, s.to.runtime)
-		to = append(to, imageparts.Target{Node: s.node.Machine, Volumes: s.to.runtime.Volumes, Holds: s.holds})
+		s.holds = withRuntime(s.holds, donor.Manifest, s.to.Runtime)
+		to = append(to, imageparts.Target{Node: s.node.Machine, Volumes: s.to.Volumes, Holds: s.holds})
 	}
-	added := donor.Only(first.target.catalog.FoldersOf(first.to.runtime.Name)...)
-	return imageparts.Install(ctx, env, first.to.runtime.Name, added, to...)
+	added := donor.Only(first.target.catalog.FoldersOf(first.to.Name)...)
+	return imageparts.Install(ctx, env, first.to.Name, added, to...)
 }
 
 // replaceAgent gives the node kluster's agent, which stays if the swap is rolled back.
@@ -187,14 +187,14 @@ func (s *swap) replaceAgent(ctx context.Context) error {
 
 // shareStock gives a runtime that came without preloaded images those of the node.
 func (s *swap) shareStock(ctx context.Context) error {
-	isInImage := slices.Contains(s.image.Runtimes, s.to.runtime.Name)
-	if isInImage || !s.changesRuntime() || s.to.runtime.Store.AdoptCommand == nil {
+	isInImage := slices.Contains(s.image.Runtimes, s.to.Name)
+	if isInImage || !s.changesRuntime() || s.to.Store.AdoptCommand == nil {
 		return nil
 	}
 
-	store := runtimestore.Store{Provider: s.node.Provider, Node: s.node.Machine, Runtime: s.from.runtime}
-	if err := store.ShareStock(ctx, s.to.runtime, s.target.catalog); err != nil {
-		return fmt.Errorf("sharing the preloaded images of %s with %s: %w", s.node.Machine.Name, s.to.runtime.Name, err)
+	store := runtimestore.Store{Provider: s.node.Provider, Node: s.node.Machine, Runtime: s.from.Runtime}
+	if err := store.ShareStock(ctx, s.to.Runtime, s.target.catalog); err != nil {
+		return fmt.Errorf("sharing the preloaded images of %s with %s: %w", s.node.Machine.Name, s.to.Name, err)
 	}
 	return nil
 }

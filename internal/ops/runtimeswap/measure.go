@@ -91,8 +91,8 @@ func (m measurements) differences(ctx context.Context, b workload.Broken, swappe
 		return containerenv.Differences{Fitting: []string{fmt.Sprintf("cannot measure the settings of container %s: %v", failing.Name, err)}}
 	}
 	unseen := containerenv.Unseen{
-		LosesIOUring: s.from.runtime.Defaults.IOUring && !s.to.runtime.Defaults.IOUring,
-		LosesTun:     s.from.allowsTun() && !s.to.allowsTun(),
+		LosesIOUring: s.from.Features().IOUring && !s.to.Features().IOUring,
+		LosesTun:     s.from.Features().Tun && !s.to.Features().Tun,
 	}
 	return containerenv.Compare(before, after, unseen, b.Cause+"\n"+b.Line)
 }

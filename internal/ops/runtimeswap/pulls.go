@@ -134,7 +134,7 @@ func (s *swap) pullSetup(ctx context.Context) string {
 	if err != nil {
 		return s.node.Machine.Name
 	}
-	return fmt.Sprint(s.from.versions, s.to.versions, reply.PullSetup)
+	return fmt.Sprint(s.from.Versions, s.to.Versions, reply.PullSetup)
 }
 
 // tryTwice repeats the pulls that fail, so that one lost connection does not decide.

@@ -49,8 +49,8 @@ type removals struct {
 
 // entersContainerd2 reports whether a swap goes from containerd 1 to a later version, such as the default.
 func (s *swap) entersContainerd2() bool {
-	isVersion1 := func(c choice) bool { return semver.Major(c.versions[cri.Containerd]) == "v1" }
-	keepsContainerd := s.from.runtime.Name == cri.Containerd && !s.changesRuntime()
+	isVersion1 := func(c choice) bool { return semver.Major(c.Versions[cri.Containerd]) == "v1" }
+	keepsContainerd := s.from.Name == cri.Containerd && !s.changesRuntime()
 	return keepsContainerd && isVersion1(s.from) && !isVersion1(s.to)
 }
 
@@ -101,7 +101,7 @@ func (s *swap) readShims(ctx context.Context) map[string]string {
 			}
 		}
 	}
-	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, s.from.runtime.Crictl("info")...)
+	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, s.from.Crictl("info")...)
 	if err == nil {
 		err = json.Unmarshal([]byte(out), &info)
 	}

@@ -29,15 +29,12 @@ type Risk struct {
 // move is a pod that goes from one runtime to another.
 type move struct {
 	pod      *corev1.Pod
-	from, to cri.Runtime
+	from, to choice
 	images   map[string]agentapi.Image
-	// shown has the versions to name in messages.
-	shown cri.Versions
 	// removed is empty unless the pod goes from containerd 1 to 2.
 	removed removals
 }
 
-func (m move) target() string { return cri.Text(m.to.Name, m.shown) }
 
 // riskRules return the reasons why a pod may not survive a swap.
 var riskRules = []func(move) []string{
@@ -50,7 +47,7 @@ func (v *survey) risksOn(s *swap) []Risk {
 		if !subject.isOn(s.node.Machine.Name) {
 			continue
 		}
-		m := move{pod: subject.pod, from: s.from.runtime, to: s.to.runtime, images: v.images, shown: s.to.shown}
+		m := move{pod: subject.pod, from: s.from, to: s.to, images: v.images}
 		if s.entersContainerd2() {
 			m.removed = v.removed
 		}
@@ -104,7 +101,7 @@ func belongsTo(hostPath string, runtime cri.Runtime) bool {
 func hostPathRisks(m move) []string {
 	var reasons []string
 	for _, hostPath := range hostPaths(m.pod) {
-		if belongsTo(hostPath, m.from) && !belongsTo(hostPath, m.to) {
+		if belongsTo(hostPath, m.from.Runtime) && !belongsTo(hostPath, m.to.Runtime) {
 			reasons = append(reasons, fmt.Sprintf("mounts %s, which belongs to %s", hostPath, m.from.Name))
 		}
 	}
@@ -122,9 +119,9 @@ func socketRisks(m move) []string {
 	var reasons []string
 	for _, socket := range m.from.MountableSockets {
 		dir, isMounted := xslices.Find(hostPaths(m.pod), func(dir string) bool {
-			return !belongsTo(dir, m.from) && innode.Within(socket, strings.TrimSuffix(resolved(dir), "/"))
+			return !belongsTo(dir, m.from.Runtime) && innode.Within(socket, strings.TrimSuffix(resolved(dir), "/"))
 		})
-		if isMounted && !belongsTo(socket, m.to) && strings.Contains(text, "/"+path.Base(socket)) {
+		if isMounted && !belongsTo(socket, m.to.Runtime) && strings.Contains(text, "/"+path.Base(socket)) {
 			reasons = append(reasons, fmt.Sprintf("mounts %s and names %s, which belongs to %s", dir, socket, m.from.Name))
 		}
 	}
@@ -132,7 +129,7 @@ func socketRisks(m move) []string {
 }
 
 func logRisks(m move) []string {
-	was, now := m.from.Defaults.LogFormat, m.to.Defaults.LogFormat
+	was, now := m.from.Features().LogFormat, m.to.Features().LogFormat
 	dir, readsLogs := xslices.Find(hostPaths(m.pod), func(dir string) bool {
 		dir = path.Clean(dir)
 		return dir == "/var/log" || innode.Within(dir, "/var/log/pods") || innode.Within(dir, "/var/log/containers") ||
@@ -145,7 +142,7 @@ func logRisks(m move) []string {
 }
 
 func declaredVolumeRisks(m move) []string {
-	if !m.from.Defaults.DeclaredVolumes || m.to.Defaults.DeclaredVolumes {
+	if !m.from.Features().DeclaredVolumes || m.to.Features().DeclaredVolumes {
 		return nil
 	}
 
@@ -158,7 +155,7 @@ func declaredVolumeRisks(m move) []string {
 			covers := func(mount corev1.VolumeMount) bool { return innode.Within(resolved(dir), resolved(mount.MountPath)) }
 			if !slices.ContainsFunc(c.VolumeMounts, covers) {
 				reasons = append(reasons, fmt.Sprintf(
-					"has a read-only root and no volume at %s, a VOLUME of its image that %s does not mount", dir, m.target()))
+					"has a read-only root and no volume at %s, a VOLUME of its image that %s does not mount", dir, m.to.runtimeText()))
 			}
 		}
 	}
@@ -170,7 +167,7 @@ const lowPortSysctl = "net.ipv4.ip_unprivileged_port_start"
 func lowPortRisks(m move) []string {
 	podContext := ptr.Deref(m.pod.Spec.SecurityContext, corev1.PodSecurityContext{})
 	setsSysctl := slices.ContainsFunc(podContext.Sysctls, func(s corev1.Sysctl) bool { return s.Name == lowPortSysctl })
-	if !m.from.Defaults.LowPorts || m.to.Defaults.LowPorts || m.pod.Spec.HostNetwork || setsSysctl {
+	if !m.from.Features().LowPorts || m.to.Features().LowPorts || m.pod.Spec.HostNetwork || setsSysctl {
 		return nil
 	}
 
@@ -179,7 +176,7 @@ func lowPortRisks(m move) []string {
 		port, isLow := xslices.Find(c.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort < 1024 })
 		if isLow && !m.mayBindLowPorts(c, podContext.RunAsUser) {
 			reasons = append(reasons, fmt.Sprintf(
-				"declares port %d, which needs root and NET_BIND_SERVICE with %s", port.ContainerPort, m.target()))
+				"declares port %d, which needs root and NET_BIND_SERVICE with %s", port.ContainerPort, m.to.runtimeText()))
 		}
 	}
 	return reasons
@@ -208,15 +205,15 @@ func (m move) mayBindLowPorts(c corev1.Container, podUser *int64) bool {
 func featureRisks(m move) []string {
 	var reasons []string
 	for _, v := range m.pod.Spec.Volumes {
-		if v.Image != nil && !m.to.SupportsImageVolumes {
-			reasons = append(reasons, fmt.Sprintf("has the image volume %q, which %s does not support", v.Name, m.target()))
+		if v.Image != nil && !m.to.Features().ImageVolumes {
+			reasons = append(reasons, fmt.Sprintf("has the image volume %q, which %s does not support", v.Name, m.to.runtimeText()))
 		}
 	}
-	if class := m.pod.Spec.RuntimeClassName; class != nil && m.changesRuntime() && !offersClass(m.to, *class) {
-		reasons = append(reasons, fmt.Sprintf("uses the RuntimeClass %q, which %s does not support", *class, m.target()))
+	if class := m.pod.Spec.RuntimeClassName; class != nil && m.changesRuntime() && !offersClass(m.to.Runtime, *class) {
+		reasons = append(reasons, fmt.Sprintf("uses the RuntimeClass %q, which %s does not support", *class, m.to.runtimeText()))
 	}
-	if hostUsers := m.pod.Spec.HostUsers; hostUsers != nil && !*hostUsers && !m.to.SupportsUserNamespaces {
-		reasons = append(reasons, fmt.Sprintf("uses a user namespace, which %s does not support", m.target()))
+	if hostUsers := m.pod.Spec.HostUsers; hostUsers != nil && !*hostUsers && !m.to.Features().UserNamespaces {
+		reasons = append(reasons, fmt.Sprintf("uses a user namespace, which %s does not support", m.to.runtimeText()))
 	}
 	if metav1.GetControllerOf(m.pod) == nil && drain.Evicts(m.pod) {
 		reasons = append(reasons, "has no controller, so the swap deletes it and requires --force")
@@ -236,7 +233,7 @@ func digestRisks(m move) []string {
 	var reasons []string
 	for _, c := range containersOf(m.pod) {
 		if strings.Contains(c.Image, "@") {
-			reasons = append(reasons, fmt.Sprintf("names %s by digest, so %s must pull it", c.Image, m.target()))
+			reasons = append(reasons, fmt.Sprintf("names %s by digest, so %s must pull it", c.Image, m.to.runtimeText()))
 		}
 	}
 	return reasons

@@ -31,13 +31,13 @@ func specOf(t *testing.T, text string) corev1.PodSpec {
 	return spec
 }
 
-func runtimeNamed(t *testing.T, name string) cri.Runtime {
+func choiceOf(t *testing.T, runtime, oci string) choice {
 	t.Helper()
-	runtime, err := cri.Get(name)
+	parsed, err := cri.Parse(runtime, oci)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return runtime
+	return choice{Choice: parsed}
 }
 
 func TestRiskRules(t *testing.T) {
@@ -91,7 +91,7 @@ func TestRiskRules(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			pod := clustertest.Pod("web", "c-2", "ReplicaSet")
 			pod.Spec = specOf(t, tt.spec)
-			m := move{pod: pod, from: runtimeNamed(t, tt.from), to: runtimeNamed(t, tt.to), images: images}
+			m := move{pod: pod, from: choiceOf(t, tt.from, ""), to: choiceOf(t, tt.to, ""), images: images}
 
 			got := strings.Join(m.risks(), "; ")
 

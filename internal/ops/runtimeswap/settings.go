@@ -35,17 +35,17 @@ func lostSettings(settings []agentapi.Setting, from, to choice) []LostSetting {
 }
 
 func stillApplies(setting agentapi.Setting, from, to choice) bool {
-	if setting.Source == from.runtime.Patchable.Field {
-		return setting.Source == to.runtime.Patchable.Field
+	if setting.Source == from.Patchable.Field {
+		return setting.Source == to.Patchable.Field
 	}
 
 	// A change of version keeps all files. kluster never replaces one that it did not generate.
-	if from.runtime.Name == to.runtime.Name && (!setting.IsEdit || ociName(from.oci) == ociName(to.oci)) {
+	if from.Name == to.Name && (!setting.IsEdit || from.OCI.Name == to.OCI.Name) {
 		return true
 	}
 
 	contains := func(dir string) bool { return innode.Within(setting.Source, dir) }
-	if !slices.ContainsFunc(to.runtime.SettingPaths(), contains) {
+	if !slices.ContainsFunc(to.SettingPaths(), contains) {
 		return false
 	}
 	return bytes.Equal(from.generates(setting.Source), to.generates(setting.Source))
@@ -53,11 +53,11 @@ func stillApplies(setting agentapi.Setting, from, to choice) bool {
 
 // generates returns kluster's text for a file, without the parts that depend on the node.
 func (c choice) generates(path string) []byte {
-	oci, _ := cri.GetOCI(c.oci) // the preflight checks have accepted it
-	if oci.Sandbox != nil {     // a sandbox is never the default
+	oci := c.OCI
+	if oci.Sandbox != nil { // a sandbox is never the default
 		oci = cri.AllOCI()[0]
 	}
-	files, _ := c.runtime.Configure(cri.Settings{Versions: c.versions, OCI: []cri.OCI{oci}}) // only patches can fail
+	files, _ := c.Configure(cri.Settings{Versions: c.Versions, OCI: []cri.OCI{oci}}) // only patches can fail
 	file, _ := xslices.Find(files, func(f nodespec.File) bool { return f.Path == path })
 	return file.Data
 }
@@ -71,7 +71,8 @@ func checkSettings(ctx context.Context, env *cluster.Env, swaps []*swap) {
 }
 
 // lostDefaults describes what containers got from one runtime, and do not get from another.
-func lostDefaults(from, to cri.Defaults) []string {
+func lostDefaults(before, after choice) []string {
+	from, to := before.Features(), after.Features()
 	capabilities := xslices.Filter(from.Capabilities, func(c string) bool { return !slices.Contains(to.Capabilities, c) })
 	changes := []struct {
 		isLost bool
@@ -83,7 +84,7 @@ func lostDefaults(from, to cri.Defaults) []string {
 		{from.LowPorts && !to.LowPorts, "ports below 1024, except for root with NET_BIND_SERVICE"},
 		{from.Ping && !to.Ping, "ping, except for root with NET_RAW"},
 		{from.DeclaredVolumes && !to.DeclaredVolumes, "a writable mount for each VOLUME of the image"},
-		{from.Marker != "" && from.Marker != to.Marker, "the file " + from.Marker},
+		{before.Marker != "" && before.Marker != after.Marker, "the file " + before.Marker},
 		{from.LogFormat != to.LogFormat, "log files in " + from.LogFormat},
 		{from.ShortNames && !to.ShortNames, "short image names, on a host with several search registries (kluster's nodes have one)"},
 	}

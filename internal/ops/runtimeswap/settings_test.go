@@ -9,9 +9,9 @@ import (
 )
 
 func TestStillApplies(t *testing.T) {
-	containerd, crio := choice{runtime: runtimeNamed(t, "containerd")}, choice{runtime: runtimeNamed(t, "cri-o")}
-	docker, withCrun := choice{runtime: runtimeNamed(t, "cri-dockerd")}, choice{runtime: containerd.runtime, oci: "crun"}
-	older := choice{runtime: containerd.runtime, versions: map[string]string{"containerd": "v1.7.36"}}
+	containerd, crio := choiceOf(t, "containerd", ""), choiceOf(t, "cri-o", "")
+	docker, withCrun := choiceOf(t, "cri-dockerd", ""), choiceOf(t, "containerd", "crun")
+	older := choiceOf(t, "containerd@1.7.36", "")
 	edit := func(file string) agentapi.Setting { return agentapi.Setting{Source: file, IsEdit: true} }
 	added := func(file string) agentapi.Setting { return agentapi.Setting{Source: file} }
 
@@ -32,7 +32,7 @@ func TestStillApplies(t *testing.T) {
 		{"patches", added("patches.containerd"), containerd, docker, false},
 		{"patches and another OCI runtime", added("patches.containerd"), containerd, withCrun, true},
 		{"Docker's patches", added("patches.docker"), docker, crio, false},
-		{"Docker's patches and another OCI runtime", added("patches.docker"), docker, choice{runtime: docker.runtime, oci: "crun"}, true},
+		{"Docker's patches and another OCI runtime", added("patches.docker"), docker, choiceOf(t, "cri-dockerd", "crun"), true},
 		{"CRI-O's patches", added("patches.crio"), crio, containerd, false},
 		{"a drop-in of CRI-O", added("/etc/crio/crio.conf.d/50-mine.conf"), crio, containerd, false},
 		{"Docker's CAs, which CRI-O reads", added("/etc/docker/certs.d/reg/ca.crt"), docker, crio, true},
@@ -50,7 +50,7 @@ func TestStillApplies(t *testing.T) {
 
 func TestWarningsGroupNodes(t *testing.T) {
 	daemon := LostSetting{Source: "/etc/docker/daemon.json", Keys: []string{"a", "b"}}
-	defaults := lostDefaults(runtimeNamed(t, "cri-dockerd").Defaults, runtimeNamed(t, "containerd").Defaults)
+	defaults := lostDefaults(choiceOf(t, "cri-dockerd", ""), choiceOf(t, "containerd", ""))
 
 	got := Warnings([]Swapped{
 		{Node: "c-1", LostSettings: []LostSetting{daemon}, LostDefaults: defaults},

@@ -15,7 +15,7 @@ import (
 
 // act runs a "kluster-node runtime" subcommand in the node.
 func (s *swap) act(ctx context.Context, name string, c choice) error {
-	return s.node.Do(ctx, "kluster-node", "runtime", name, c.runtime.Name, c.oci)
+	return s.node.Do(ctx, "kluster-node", "runtime", name, c.Name, c.OCI.Name)
 }
 
 func (s *swap) stopKubelet(ctx context.Context) error {
@@ -23,7 +23,7 @@ func (s *swap) stopKubelet(ctx context.Context) error {
 }
 
 func (s *swap) stopRuntime(ctx context.Context) error {
-	if err := s.node.StopContainers(ctx, s.from.runtime); err != nil {
+	if err := s.node.StopContainers(ctx, s.from.Runtime); err != nil {
 		return err
 	}
 	if err := s.act(ctx, "stop", s.from); err != nil {
@@ -37,15 +37,15 @@ func (s *swap) configure(ctx context.Context) error {
 	if err := s.act(ctx, "use", s.to); err != nil {
 		return err
 	}
-	if err := s.keepEdits(ctx, agentapi.StepRestoreEdits); err != nil || s.to.runtime.StateDirConfig == nil {
+	if err := s.keepEdits(ctx, agentapi.StepRestoreEdits); err != nil || s.to.StateDirConfig == nil {
 		return err
 	}
 
-	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, "readlink", "-f", s.to.runtime.StateDir)
+	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, "readlink", "-f", s.to.StateDir)
 	if err != nil {
 		return err
 	}
-	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.runtime.StateDirConfig(strings.TrimSpace(out)))
+	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.StateDirConfig(strings.TrimSpace(out)))
 }
 
 // keepEdits sends a step to save or restore the user's edits, if there are any. The "runtime" commands
@@ -73,14 +73,14 @@ func (s *swap) noteNode(ctx context.Context) error {
 	if err != nil || !s.changesRuntime() {
 		return err
 	}
-	return s.images.Keep(ctx, s.node.Machine, s.from.runtime, s.to.runtime)
+	return s.images.Keep(ctx, s.node.Machine, s.from.Runtime, s.to.Runtime)
 }
 
 // changesRuntime is false if only versions or the OCI runtime change. The images then stay where they are.
-func (s *swap) changesRuntime() bool { return s.from.runtime.Name != s.to.runtime.Name }
+func (s *swap) changesRuntime() bool { return s.from.Name != s.to.Name }
 
 func (s *swap) copyImages(ctx context.Context, step status.Step) (err error) {
-	s.lostImages, err = s.images.Supply(ctx, s.node.Machine, s.to.runtime, step)
+	s.lostImages, err = s.images.Supply(ctx, s.node.Machine, s.to.Runtime, step)
 	return err
 }
 
@@ -97,7 +97,7 @@ func (s *swap) startKubelet(ctx context.Context) error {
 // restore rolls back all changes inside the node.
 func (s *swap) restore(ctx context.Context) error {
 	if !s.started.IsZero() && s.node.Do(ctx, "systemctl", "stop", "kubelet") == nil {
-		_ = s.node.StopContainers(ctx, s.to.runtime) // the next command kills what is left
+		_ = s.node.StopContainers(ctx, s.to.Runtime) // the next command kills what is left
 	}
 
 	saveErr := s.keepEdits(ctx, agentapi.StepSaveEdits) // it must not prevent the rollback
@@ -111,11 +111,11 @@ func (s *swap) restore(ctx context.Context) error {
 }
 
 func (s *swap) waitNew(ctx context.Context, step status.Step) error {
-	return change.AwaitRuntime(ctx, s.node, s.to.runtime, s.started, step)
+	return change.AwaitRuntime(ctx, s.node, s.to.Runtime, s.started, step)
 }
 
 func (s *swap) label(ctx context.Context) error {
-	return s.cluster.LabelRuntime(ctx, s.node, s.to.runtime)
+	return s.cluster.LabelRuntime(ctx, s.node, s.to.Runtime)
 }
 
 // record first stores what another command needs to finish the swap.

@@ -271,22 +271,22 @@ func (s *swap) result() Swapped {
 		Deprecations: s.deprecations, UnusedSettings: s.unusedSettings, Notes: s.packagingNotes(),
 	}
 	if s.isDue() {
-		result.LostDefaults = lostDefaults(s.from.runtime.Defaults, s.to.runtime.Defaults)
+		result.LostDefaults = lostDefaults(s.from, s.to)
 	}
 	if s.changesRuntime() || s.changesVersions() {
-		result.Limits = s.to.runtime.Limitations
+		result.Limits = s.to.Features().Limitations
 	}
 	return result
 }
 
 // packagingNotes says nothing if the user has chosen the OCI runtime.
 func (s *swap) packagingNotes() []string {
-	packaged, kept := s.to.runtime.PackagedOCI, ociName(s.to.oci)
+	packaged, kept := s.to.PackagedOCI, s.to.OCI.Name
 	if !s.changesRuntime() || s.opt.OCIRuntime != "" || packaged == "" || packaged == kept {
 		return nil
 	}
 	const text = "the packages of %s default to %s, but this swap keeps %s; to test %[2]s, add --oci-runtime %[2]s"
-	return []string{fmt.Sprintf(text, s.to.runtime.Name, packaged, kept)}
+	return []string{fmt.Sprintf(text, s.to.Name, packaged, kept)}
 }
 
 func planSwaps(ctx context.Context, c *change.Cluster, opt Options, to target) ([]*swap, error) {

@@ -89,7 +89,7 @@ func TestSwapOfANode(t *testing.T) {
 		"c-lb: /usr/local/bin/kluster-node balancer",
 		"c-2: systemctl stop kubelet",
 		"c-2: crictl --runtime-endpoint unix:///run/containerd/containerd.sock --timeout=2m stop --timeout 1 abc",
-		"c-2: kluster-node runtime stop containerd", "c-2: kluster-node runtime use cri-o crun",
+		"c-2: kluster-node runtime stop containerd runc", "c-2: kluster-node runtime use cri-o crun",
 		"c-2: readlink -f /var/lib/containers/storage",
 		"c-2: rmdir /run/containerd/containerd.sock /run/nri/nri.sock /run/docker.sock /run/cri-dockerd.sock /run/crio/crio.sock",
 		"c-2: kluster-node runtime start cri-o crun", "c-2: systemctl start kubelet",

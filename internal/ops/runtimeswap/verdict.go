@@ -64,7 +64,7 @@ func (r *run) observe(ctx context.Context, c *change.Cluster) error {
 // noteSkew reports a new runtime whose version does not match the kubelets'.
 func (r *run) noteSkew(to status.Reporter) {
 	notes := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string {
-		return nodeimages.SkewNote(s.to.runtime.Name, s.to.versions, cluster.KubeletOf(s.holds))
+		return nodeimages.SkewNote(s.to.Name, s.to.Versions, cluster.KubeletOf(s.holds))
 	})
 	for _, note := range xslices.Distinct(notes) {
 		if note != "" {

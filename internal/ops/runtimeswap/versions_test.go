@@ -14,6 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -68,7 +69,9 @@ func TestWhatASwapReplaces(t *testing.T) {
 			}
 			s := &swap{target: to, holds: tt.holds}
 
-			s.setChoices(runtimeNamed(t, cri.Containerd), "")
+			current := choiceOf(t, cri.Containerd, "").Choice
+			current.Versions = nodeimages.VersionsOf(s.holds)
+			s.setChoices(current)
 
 			got, want := fmt.Sprint(s.replaced, s.from, " to ", s.to), fmt.Sprint(tt.wantReplaced, " ", tt.wantFrom, " to ", tt.wantTo)
 			if got != want {

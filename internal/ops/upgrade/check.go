@@ -123,7 +123,7 @@ func (n *node) checkRuntime(ctx context.Context) error {
 		return err
 	}
 	versions := nodeimages.VersionsOf(n.holds)
-	if err := runtime.CheckKubelet(n.opt.To, versions); err != nil {
+	if err := (cri.Choice{Runtime: runtime, Versions: versions}).CheckKubelet(n.opt.To); err != nil {
 		return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Machine.Name, err),
 			failure.Hint("swap the runtime first: kluster runtime swap --cluster %s --to %s --all", n.opt.Cluster, cri.Default))}
 	}

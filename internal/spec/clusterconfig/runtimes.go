@@ -15,6 +15,9 @@ func (c *Cluster) RuntimeText() string { return cri.Text(c.Runtime, c.Versions) 
 // OCIText returns the default OCI runtime with its version.
 func (c *Cluster) OCIText() string { return cri.Text(c.OCIRuntime, c.Versions) }
 
+// Choice returns the node's runtimes, at the versions that the user wrote.
+func (n Node) Choice() (cri.Choice, error) { return cri.Choose(n.Runtime, n.OCIRuntime, n.Versions) }
+
 // RuntimeText returns the node's container runtime with its versions.
 func (n Node) RuntimeText() string { return cri.Text(n.Runtime, n.Versions) }
 
@@ -63,7 +66,8 @@ func resolveNodeRuntimes(n *Node, spec v1alpha1.Node, c *Cluster, field string, 
 	}
 	n.Versions = versions.With(ociVersions)
 
-	if err := cri.Together(n.Runtime, n.OCIRuntime); err != nil {
+	choice, unknown := n.Choice() // an unknown name is already reported
+	if err := choice.CheckOCI(); unknown == nil && err != nil {
 		if spec.OCIRuntime == "" {
 			field = ""
 		}
@@ -76,9 +80,7 @@ func (o Options) containerRuntime(text, field string, p *problems) (string, cri.
 	if text == cri.NameOf(text) || !slices.Contains(o.Runtimes, name) {
 		return name, nil
 	}
-	_, versions, err := cri.Parse(text)
-	o.checkVersions(versions, err, field, p)
-	return name, versions
+	return name, o.parseVersions(text, "", field, p)
 }
 
 func (o Options) ociRuntime(text, field string, p *problems) (string, cri.Versions) {
@@ -86,9 +88,7 @@ func (o Options) ociRuntime(text, field string, p *problems) (string, cri.Versio
 	if text == cri.NameOf(text) || !slices.Contains(o.OCIRuntimes, name) {
 		return name, nil
 	}
-	_, versions, err := cri.ParseOCI(text)
-	o.checkVersions(versions, err, field, p)
-	return name, versions
+	return name, o.parseVersions("", text, field, p)
 }
 
 // runtimeName is like oneOf for a runtime with an optional version, which a suggestion keeps.
@@ -102,14 +102,12 @@ func runtimeName(what, text string, known []string, field string, p *problems) s
 	return name
 }
 
-// checkVersions reports the error of parsing versions, or else a version that is unknown.
-func (o Options) checkVersions(versions cri.Versions, err error, field string, p *problems) {
-	if err == nil {
-		_, err = o.RuntimeVersions.Resolve(versions)
-	}
+func (o Options) parseVersions(runtime, oci, field string, p *problems) cri.Versions {
+	choice, err := o.RuntimeVersions.Parse(runtime, oci)
 	if err != nil {
 		p.add(field, "kluster get versions --runtimes lists the known versions", "%v", err)
 	}
+	return choice.Versions
 }
 
 // oneOf checks that name is one of the known values. The default is known[0].

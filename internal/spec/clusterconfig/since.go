@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"golang.org/x/mod/semver"
-
-	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // since lists the settings that require a minimum Kubernetes version.
@@ -76,12 +74,12 @@ func (c *Cluster) Lacking() []Problem {
 		}
 	}
 	for _, n := range c.Nodes {
-		runtime, unknown := cri.Get(n.Runtime)
+		choice, unknown := n.Choice()
 		version := cmp.Or(n.KubernetesVersion, c.KubernetesVersion)
 		if unknown != nil || version == "" { // checked elsewhere
 			continue
 		}
-		if err := runtime.CheckKubelet(version, n.Versions); err != nil {
+		if err := choice.CheckKubelet(version); err != nil {
 			list = append(list, Problem{Field: "runtime", Message: err.Error()})
 			break
 		}

@@ -51,16 +51,13 @@ var containerd = Runtime{
 		Copied: []string{"io.containerd.snapshotter.v1.overlayfs/metadata.db", "io.containerd.metadata.v1.bolt/meta.db"},
 	},
 	SupportsRuntimeClasses: true,
-	SupportsCDI:            true,
-	SupportsNRI:            true,
 	SupportsSandboxes:      true,
 	AcceptsDigestNames:     true,
-	SupportsImageVolumes:   true,
-	SupportsUserNamespaces: true,
 	MountableSockets:       []string{"/run/containerd/containerd.sock", "/run/nri/nri.sock"},
 	MountableDirs:          []string{"/run/containerd", "/run/nri", "/var/lib/containerd", "/etc/containerd"},
 	ConfigLocations:        []string{"/etc/containerd"},
-	Defaults: Defaults{
+	features: Features{
+		CDI: true, NRI: true, ImageVolumes: true, UserNamespaces: true,
 		Capabilities: dockerCapabilities, LowPorts: true, Ping: true, DeclaredVolumes: true, ShortNames: true,
 		LogFormat: criLogFormat,
 	},

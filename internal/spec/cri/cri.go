@@ -25,7 +25,7 @@ const SocketAnnotation = "kubeadm.alpha.kubernetes.io/cri-socket"
 // NRISocket is the path at which NRI plugins connect.
 const NRISocket = "/var/run/nri/nri.sock"
 
-// Runtime describes a container runtime at its default version. See At for other versions.
+// Runtime describes what all versions of a container runtime have in common. See Choice for the rest.
 type Runtime struct {
 	// Name identifies the runtime in configuration files and in node.json.
 	Name string
@@ -90,23 +90,18 @@ type Runtime struct {
 	// SupportsRuntimeClasses is true if a pod can choose its OCI runtime through a RuntimeClass, whose
 	// handler is the OCI runtime's name. Otherwise, all pods use the node's default.
 	SupportsRuntimeClasses bool
-	// SupportsCDI is true if the runtime injects CDI devices into containers.
-	SupportsCDI bool
-	// SupportsNRI is true if NRI plugins can connect to NRISocket.
-	SupportsNRI bool
 	// SupportsSandboxes is true if the runtime can use sandboxed OCI runtimes (see OCI.Sandbox).
 	SupportsSandboxes bool
-	// SupportsImageVolumes and SupportsUserNamespaces are true if pods can use those features.
-	SupportsImageVolumes, SupportsUserNamespaces bool
 	// MountableSockets and MountableDirs are the paths through which a pod can use the runtime.
 	MountableSockets, MountableDirs []string
 	// ConfigLocations lists the files and directories from which the runtime reads its settings.
 	ConfigLocations []string
-	Defaults        Defaults
+	// Marker is a file by which a process can tell that it is in a container, or "".
+	Marker string
+	// features are those of the default version.
+	features Features
 	// PackagedOCI is the default OCI runtime of the runtime's packages, if that is not kluster's default.
 	PackagedOCI string
-	// Limitations is text to show to users.
-	Limitations []string
 	// KubeletArgs holds the kubelet flags that enable dockershim. It is nil for other runtimes.
 	// dockershim is part of the kubelet, so its socket works only while the kubelet runs.
 	KubeletArgs map[string]string
@@ -203,13 +198,13 @@ func Get(name string) (Runtime, error) {
 }
 
 // Reported describes the runtime at a Node's containerRuntimeVersion, such as "docker://28.5.2".
-func Reported(version string) (Runtime, bool) {
+func Reported(version string) (Choice, bool) {
 	name, _, _ := strings.Cut(version, "://")
 	i := slices.IndexFunc(table, func(r Runtime) bool { return r.ReportedName == name })
 	if i < 0 {
-		return Runtime{}, false
+		return Choice{}, false
 	}
-	return table[i].At(Versions{name: FindVersion(version)}), true
+	return Choice{table[i], runc, Versions{name: FindVersion(version)}}, true
 }
 
 // Names returns the names of the runtimes that current Kubernetes versions support, the default

@@ -23,7 +23,7 @@ func TestGet(t *testing.T) {
 			"way to fill a store":    r.Store.Fill == "" || len(r.Store.Parts) == 0 || len(r.Store.Copied) == 0,
 			"volume for its state":   !slices.ContainsFunc(r.Volumes, func(v string) bool { return strings.HasPrefix(r.StateDir+"/", v+"/") }),
 			"volumes of its name":    len(Volumes(r.Name)) != len(r.Volumes),
-			"limits, but no classes": len(r.Limitations) == 0 && !r.SupportsRuntimeClasses,
+			"limits, but no classes": len(r.features.Limitations) == 0 && !r.SupportsRuntimeClasses,
 		} {
 			if empty {
 				t.Errorf("runtime %q has no %s", r.Name, what)

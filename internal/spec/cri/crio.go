@@ -41,17 +41,17 @@ var crio = Runtime{
 		AdoptCommand: []string{"kluster-images", "adopt"},
 	},
 	SupportsRuntimeClasses: true,
-	SupportsCDI:            true,
-	SupportsNRI:            true,
-	SupportsImageVolumes:   true,
-	SupportsUserNamespaces: true,
 	MountableSockets:       []string{"/run/crio/crio.sock", "/run/nri/nri.sock"},
 	MountableDirs:          []string{"/run/crio", "/run/containers", "/run/nri", "/var/lib/containers", "/etc/crio"},
 	ConfigLocations:        []string{"/etc/crio", "/etc/containers", "/etc/docker/certs.d"},
-	// The release archive, the deb and the rpm take their unit from cri-o/packaging, not from CRI-O's contrib.
-	Defaults:    Defaults{OpenFiles: "1048576", Marker: "/run/.containerenv", LogFormat: criLogFormat},
-	PackagedOCI: Crun,
-	Limitations: []string{"a pod's volume of type image cannot use a preloaded image (containers/storage#1864)"},
+	Marker:                 "/run/.containerenv",
+	PackagedOCI:            Crun,
+	features: Features{
+		CDI: true, NRI: true, ImageVolumes: true, UserNamespaces: true,
+		// The release archive, the deb and the rpm take their unit from cri-o/packaging, not from CRI-O's contrib.
+		OpenFiles: "1048576", LogFormat: criLogFormat,
+		Limitations: []string{"a pod's volume of type image cannot use a preloaded image (containers/storage#1864)"},
+	},
 }
 
 const (

@@ -61,15 +61,16 @@ var dockerd = Runtime{
 	MountableSockets: []string{"/run/docker.sock", "/run/cri-dockerd.sock"},
 	MountableDirs:    []string{"/run/docker", "/var/lib/docker", "/etc/docker"},
 	ConfigLocations:  []string{"/etc/docker", "/etc/default/cri-docker", containerdConfig},
-	Defaults: Defaults{
+	Marker:           "/.dockerenv",
+	features: Features{
 		Capabilities: dockerCapabilities, LowPorts: true, Ping: true, DeclaredVolumes: true, ShortNames: true,
-		Marker: "/.dockerenv", LogFormat: "Docker's JSON format",
-	},
-	Limitations: []string{
-		"all pods on a node use the same OCI runtime, regardless of RuntimeClass",
-		"no image volumes, user namespaces, pod-level statistics or container events",
-		"containers see the host's product name and UUID",
-		"cAdvisor's metrics name no container",
+		LogFormat: "Docker's JSON format",
+		Limitations: []string{
+			"all pods on a node use the same OCI runtime, regardless of RuntimeClass",
+			"no image volumes, user namespaces, pod-level statistics or container events",
+			"containers see the host's product name and UUID",
+			"cAdvisor's metrics name no container",
+		},
 	},
 }
 

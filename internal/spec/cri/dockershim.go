@@ -23,10 +23,10 @@ var dockershim = Runtime{
 	StateDir:         dockerd.StateDir,
 	Volumes:          dockerd.Volumes,
 	Store:            dockerd.Store,
-	Limitations: append([]string{
+	features: Features{Limitations: append([]string{
 		"exported logs have no container list, because crictl does not support this CRI version",
 		"a node's runtime cannot be swapped, so use kluster node add to add nodes with another runtime",
-	}, dockerd.Limitations...),
+	}, dockerd.features.Limitations...)},
 	LastKubernetes: "v1.23",
 	KubeletArgs:    map[string]string{"container-runtime": "docker", "network-plugin": "cni"},
 }

@@ -57,8 +57,6 @@ var ociTable = []OCI{
 	}},
 }
 
-// ShimPrefix is the path prefix of kluster's OCI runtime wrappers. The runtime's name is appended.
-const ShimPrefix = wrapper.Prefix
 
 // AddedOCI describes a runtime that "kluster component add" installed.
 func AddedOCI(name string, kind nodespec.Handler) OCI {
@@ -108,21 +106,15 @@ func (r Runtime) Runs(o OCI) bool { return o.Sandbox == nil || r.SupportsSandbox
 // Selects reports whether pods can select an OCI runtime through a RuntimeClass.
 func (r Runtime) Selects(o OCI) bool { return r.SupportsRuntimeClasses && r.Runs(o) }
 
-// Together checks that a container runtime and an OCI runtime work together. It returns nil if
-// either name is unknown.
-func Together(runtime, oci string) error {
-	r, unknown := Get(runtime)
-	o, unknownOCI := GetOCI(oci)
-	if unknown != nil || unknownOCI != nil || r.Runs(o) {
-		return nil
-	}
-	var supported []string
-	for _, other := range table {
-		if other.Runs(o) {
-			supported = append(supported, other.Name)
+// Classes returns those of a node's OCI runtimes that pods can select.
+func (r Runtime) Classes(installed []string) []string {
+	var names []string
+	for _, o := range ociTable {
+		if r.Selects(o) && slices.Contains(installed, o.Name) {
+			names = append(names, o.Name)
 		}
 	}
-	return fmt.Errorf("OCI runtime %s requires %s and does not work with %s", o.Name, strings.Join(supported, ", "), r.Name)
+	return names
 }
 
 // allOCI returns the node's OCI runtimes, defaulting to runc.

@@ -1,8 +1,6 @@
 package cri
 
 import (
-	"cmp"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -64,18 +62,18 @@ var allSeries = []series{
 
 // feature is something that the default version of a runtime has, or has turned on.
 type feature struct {
-	field func(*Runtime) *bool
+	field func(*Features) *bool
 	// limitation is the text for a version without the feature. It is empty for a default that pods can override.
 	limitation string
 }
 
 var (
-	lowPorts       = feature{field: func(r *Runtime) *bool { return &r.Defaults.LowPorts }}
-	ping           = feature{field: func(r *Runtime) *bool { return &r.Defaults.Ping }}
-	cdi            = feature{func(r *Runtime) *bool { return &r.SupportsCDI }, "CDI is off"}
-	nri            = feature{func(r *Runtime) *bool { return &r.SupportsNRI }, "NRI is off"}
-	imageVolumes   = feature{func(r *Runtime) *bool { return &r.SupportsImageVolumes }, "no image volumes"}
-	userNamespaces = feature{func(r *Runtime) *bool { return &r.SupportsUserNamespaces }, "no user namespaces"}
+	lowPorts       = feature{field: func(f *Features) *bool { return &f.LowPorts }}
+	ping           = feature{field: func(f *Features) *bool { return &f.Ping }}
+	cdi            = feature{func(f *Features) *bool { return &f.CDI }, "CDI is off"}
+	nri            = feature{func(f *Features) *bool { return &f.NRI }, "NRI is off"}
+	imageVolumes   = feature{func(f *Features) *bool { return &f.ImageVolumes }, "no image volumes"}
+	userNamespaces = feature{func(f *Features) *bool { return &f.UserNamespaces }, "no user namespaces"}
 )
 
 // Products returns all products whose version can be chosen.
@@ -108,9 +106,6 @@ func (v Versions) seriesOf(product string) series {
 	return found
 }
 
-// AllowsTun reports whether an OCI runtime lets a container open /dev/net/tun by default.
-func (v Versions) AllowsTun(oci string) bool { return !v.seriesOf(oci).deniesTun }
-
 // ExtraBinaries returns the binaries that a product's packages have, and those of its default version lack.
 func (v Versions) ExtraBinaries(product string) []string { return v.seriesOf(product).extraBinaries }
 
@@ -123,32 +118,6 @@ func AllExtraBinaries(product string) []string {
 		}
 	}
 	return names
-}
-
-// At describes the runtime at the given full versions, including runc's.
-func (r Runtime) At(v Versions) Runtime {
-	own := v.seriesOf(r.Name)
-	for _, lacking := range slices.Concat(own.lacks, v.seriesOf(Runc).lacks) {
-		has := lacking.field(&r)
-		if *has && lacking.limitation != "" {
-			r.Limitations = append(slices.Clip(r.Limitations), lacking.limitation)
-		}
-		*has = false
-	}
-	r.Defaults.IOUring = own.allowsIOUring
-	r.Defaults.OpenFiles = cmp.Or(v.seriesOf(r.Supervisor.Product).openFiles, r.Defaults.OpenFiles)
-	return r
-}
-
-// CheckKubelet returns an error if a Kubernetes version cannot use the runtime at the given full versions.
-func (r Runtime) CheckKubelet(kubernetes string, v Versions) error {
-	if r.LastKubernetes != "" && semver.Compare(semver.MajorMinor(kubernetes), r.LastKubernetes) > 0 {
-		return fmt.Errorf("%s is not available in Kubernetes %s: it was removed after %s", r.Name, kubernetes, r.LastKubernetes)
-	}
-	if s := v.seriesOf(r.Name); s.unusableFrom != "" && semver.Compare(kubernetes, s.unusableFrom) >= 0 {
-		return fmt.Errorf("%s %s does not work with Kubernetes %s: %s", r.Name, v[r.Name][1:], kubernetes, s.reason)
-	}
-	return nil
 }
 
 // Supervisor is the daemon that starts a runtime's containers, which inherit its resource limits.

@@ -29,9 +29,9 @@ func TestRuntimeAtAVersion(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			r := tt.runtime.At(tt.versions)
+			r := Choice{Runtime: tt.runtime, Versions: tt.versions}.Features()
 			got := traits{
-				r.Defaults.OpenFiles, r.Defaults.IOUring, r.Defaults.LowPorts, r.SupportsImageVolumes, r.SupportsUserNamespaces, r.SupportsCDI,
+				r.OpenFiles, r.IOUring, r.LowPorts, r.ImageVolumes, r.UserNamespaces, r.CDI,
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
@@ -55,7 +55,7 @@ func TestCheckKubelet(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			expectError(t, tt.runtime.CheckKubelet(tt.kubernetes, Versions{Containerd: tt.containerd}), tt.wantErr)
+			expectError(t, Choice{tt.runtime, runc, Versions{Containerd: tt.containerd}}.CheckKubelet(tt.kubernetes), tt.wantErr)
 		})
 	}
 }

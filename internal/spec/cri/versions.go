@@ -23,27 +23,6 @@ const (
 // listed has its default version.
 type Versions map[string]string
 
-// Parse reads the name of a container runtime with optional versions, such as "containerd",
-// "containerd@1.7" or "cri-dockerd@0.3+docker@27".
-func Parse(text string) (Runtime, Versions, error) {
-	runtime, err := Get(NameOf(text))
-	if err != nil {
-		return Runtime{}, nil, withSuggestion(err, text, Known())
-	}
-	versions, err := parseVersions(text, runtime.Products)
-	return runtime, versions, err
-}
-
-// ParseOCI is like Parse for an OCI runtime, such as "runc@1.2.6".
-func ParseOCI(text string) (OCI, Versions, error) {
-	oci, err := GetOCI(NameOf(text))
-	if err != nil {
-		return OCI{}, nil, withSuggestion(err, text, OCINames())
-	}
-	versions, err := parseVersions(text, oci.Products())
-	return oci, versions, err
-}
-
 // NameOf returns the name of a runtime without its versions.
 func NameOf(text string) string {
 	if i := strings.IndexAny(text, "@+"); i > 0 {
@@ -87,7 +66,7 @@ func Matches(wanted, version string) bool {
 }
 
 // Text returns the name of a container runtime or an OCI runtime with the versions of its products, in the
-// form that Parse or ParseOCI reads.
+// form that Parse reads.
 func Text(name string, v Versions) string {
 	products := OCI{Name: name}.Products()
 	if runtime, err := Get(name); err == nil && name != "" {
@@ -118,7 +97,7 @@ func (o OCI) Products() []string {
 // OCIProducts lists the OCI runtimes whose version can be chosen. Every node has them.
 func OCIProducts() []string { return []string{Runc, Crun} }
 
-// OCITexts returns the OCI runtimes that have a version, in the form that ParseOCI reads.
+// OCITexts returns the OCI runtimes that have a version, in the form that Parse reads.
 func (v Versions) OCITexts() []string {
 	var texts []string
 	for _, product := range OCIProducts() {
@@ -160,15 +139,15 @@ func ParseAll(runtimes, extra []string) ([]string, Versions, error) {
 	var all Versions
 	texts := map[string]string{}
 	for _, text := range runtimes {
-		runtime, versions, err := Parse(text)
+		c, err := Parse(text, "")
 		if err != nil {
 			return nil, nil, err
 		}
-		if other := texts[runtime.Name]; other != "" && other != Text(runtime.Name, versions) {
+		if other := texts[c.Name]; other != "" && other != Text(c.Name, c.Versions) {
 			return nil, nil, fmt.Errorf("one node image cannot hold both %s and %s", other, text)
 		}
-		texts[runtime.Name] = Text(runtime.Name, versions)
-		if all, err = all.join(versions); err != nil {
+		texts[c.Name] = Text(c.Name, c.Versions)
+		if all, err = all.join(c.Versions); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -177,11 +156,11 @@ func ParseAll(runtimes, extra []string) ([]string, Versions, error) {
 		if text == NameOf(text) {
 			continue
 		}
-		_, versions, err := ParseOCI(text)
+		c, err := Parse("", text)
 		if err != nil {
 			return nil, nil, err
 		}
-		if all, err = all.join(versions); err != nil {
+		if all, err = all.join(c.Versions); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -205,6 +184,16 @@ func (v Versions) join(other Versions) (Versions, error) {
 // KnownVersions maps each product to the full versions that kluster knows: the default, then the others
 // from newest to oldest.
 type KnownVersions map[string][]string
+
+// Parse is like the function Parse, but also rejects a partial version that is unknown.
+func (k KnownVersions) Parse(runtimeText, ociText string) (Choice, error) {
+	c, err := Parse(runtimeText, ociText)
+	if err != nil {
+		return Choice{}, err
+	}
+	_, err = k.Resolve(c.Versions)
+	return c, err
+}
 
 // Resolve completes partial versions. Full versions need not be known.
 func (k KnownVersions) Resolve(wanted Versions) (Versions, error) {

@@ -39,15 +39,15 @@ func TestParse(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			runtime, got, err := Parse(tt.text)
+			got, err := Parse(tt.text, "")
 			if tt.wantErr != "" || err != nil {
 				expectError(t, err, tt.wantErr)
 				return
 			}
-			if diff := cmp.Diff(tt.want, got); diff != "" {
+			if diff := cmp.Diff(tt.want, got.Versions); diff != "" {
 				t.Errorf("versions (-want +got):\n%s", diff)
 			}
-			if text := Text(runtime.Name, got); text != tt.wantText {
+			if text := Text(got.Name, got.Versions); text != tt.wantText {
 				t.Errorf("got the text %q, want %q", text, tt.wantText)
 			}
 		})

@@ -75,12 +75,12 @@ func (n *Node) stopKubernetes(ctx context.Context, runtime cri.Runtime) error {
 }
 
 // PrepareCRITest leaves only the container runtime running, and returns the flags for critest.
-func (n *Node) PrepareCRITest(ctx context.Context, runtime cri.Runtime) ([]string, error) {
+func (n *Node) PrepareCRITest(ctx context.Context, runtime cri.Choice) ([]string, error) {
 	args := []string{"--runtime-endpoint=" + runtime.Socket, "--image-endpoint=" + runtime.Socket}
-	if runtime.SupportsNRI {
+	if runtime.Features().NRI {
 		args = append(args, "--nri-socket="+cri.NRISocket)
 	}
-	return args, n.stopKubernetes(ctx, runtime)
+	return args, n.stopKubernetes(ctx, runtime.Runtime)
 }
 
 // Run runs a test binary in Dir.

@@ -72,7 +72,7 @@ func TestInstall(t *testing.T) {
 
 func TestPrepareCRITest(t *testing.T) {
 	node, fake, runtime := newNode(t)
-	args, err := node.PrepareCRITest(t.Context(), runtime)
+	args, err := node.PrepareCRITest(t.Context(), cri.Choice{Runtime: runtime})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestPrepareCRITest(t *testing.T) {
 	}
 
 	fake.fail = "rmp"
-	_, err = node.PrepareCRITest(t.Context(), runtime)
+	_, err = node.PrepareCRITest(t.Context(), cri.Choice{Runtime: runtime})
 	if want := "removing the pods in node n: exit status 1 (it will not)"; err == nil || err.Error() != want {
 		t.Errorf("got the error %v, want %s", err, want)
 	}

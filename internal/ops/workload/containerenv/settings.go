@@ -56,7 +56,7 @@ var (
 
 // markerFiles returns the marker files of all runtimes.
 func markerFiles() []string {
-	return xslices.Distinct(xslices.Map(cri.All(), func(r cri.Runtime) string { return r.Defaults.Marker }))
+	return xslices.Distinct(xslices.Map(cri.All(), func(r cri.Runtime) string { return r.Marker }))
 }
 
 // parse reads lines of the form "FILE:LINE" from /proc, and the paths of markers below /proc/PID/root. It

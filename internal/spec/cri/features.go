@@ -2,8 +2,14 @@ package cri
 
 import "slices"
 
-// Defaults describes what a runtime gives a container that does not ask for it, where runtimes differ.
-type Defaults struct {
+// Features describes what a runtime gives a container, where runtimes or their versions differ.
+type Features struct {
+	// CDI is true if the runtime injects CDI devices, and NRI if plugins can connect to NRISocket.
+	CDI, NRI bool
+	// ImageVolumes and UserNamespaces are true if pods can use those features.
+	ImageVolumes, UserNamespaces bool
+	// Limitations is text to show to users.
+	Limitations []string
 	// Capabilities lists those beyond the ones that all runtimes give.
 	Capabilities []string
 	// LowPorts is true if a process needs no capability to listen on a port below 1024.
@@ -18,8 +24,8 @@ type Defaults struct {
 	OpenFiles string
 	// IOUring is true if the RuntimeDefault seccomp profile permits io_uring.
 	IOUring bool
-	// Marker is a file by which a process can tell that it is in a container, or "".
-	Marker string
+	// Tun is true if a container can open /dev/net/tun.
+	Tun bool
 	// LogFormat is the format of the files in /var/log/pods, as text to show to users.
 	LogFormat string
 }

@@ -1,0 +1,85 @@
+package cri
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+)
+
+// Choice is a container runtime and an OCI runtime, at certain versions. Only a Choice has features,
+// because they depend on the versions. Public and stored types keep the names as text.
+type Choice struct {
+	Runtime
+	OCI      OCI
+	Versions Versions
+}
+
+// Parse reads a container runtime and an OCI runtime with optional versions, such as "containerd@1.7" or
+// "cri-dockerd@0.3+docker@27", and "runc@1.2.6". An empty text means the default.
+func Parse(runtimeText, ociText string) (Choice, error) {
+	runtime, err := Get(NameOf(runtimeText))
+	if err != nil {
+		return Choice{}, withSuggestion(err, runtimeText, Known())
+	}
+	versions, err := parseVersions(runtimeText, runtime.Products)
+	if err != nil {
+		return Choice{}, err
+	}
+
+	oci, err := GetOCI(NameOf(ociText))
+	if err != nil {
+		return Choice{}, withSuggestion(err, ociText, OCINames())
+	}
+	ociVersions, err := parseVersions(ociText, oci.Products())
+	return Choice{runtime, oci, versions.With(ociVersions)}, err
+}
+
+// Choose is like Parse, for stored names whose versions are known.
+func Choose(runtime, oci string, versions Versions) (Choice, error) {
+	c, err := Parse(runtime, oci)
+	c.Versions = versions
+	return c, err
+}
+
+// Features returns what pods can use.
+func (c Choice) Features() Features {
+	f := c.features
+	own := c.Versions.seriesOf(c.Name)
+	for _, lacking := range slices.Concat(own.lacks, c.Versions.seriesOf(Runc).lacks) {
+		has := lacking.field(&f)
+		if *has && lacking.limitation != "" {
+			f.Limitations = append(slices.Clip(f.Limitations), lacking.limitation)
+		}
+		*has = false
+	}
+
+	f.IOUring = own.allowsIOUring
+	f.Tun = !c.Versions.seriesOf(c.OCI.Name).deniesTun
+	f.OpenFiles = cmp.Or(c.Versions.seriesOf(c.Supervisor.Product).openFiles, f.OpenFiles)
+	return f
+}
+
+// CheckKubelet returns an error if a Kubernetes version cannot use the container runtime.
+func (c Choice) CheckKubelet(kubernetes string) error {
+	if c.LastKubernetes != "" && semver.Compare(semver.MajorMinor(kubernetes), c.LastKubernetes) > 0 {
+		return fmt.Errorf("%s is not available in Kubernetes %s: it was removed after %s", c.Name, kubernetes, c.LastKubernetes)
+	}
+	if s := c.Versions.seriesOf(c.Name); s.unusableFrom != "" && semver.Compare(kubernetes, s.unusableFrom) >= 0 {
+		return fmt.Errorf("%s %s does not work with Kubernetes %s: %s", c.Name, c.Versions[c.Name][1:], kubernetes, s.reason)
+	}
+	return nil
+}
+
+// CheckOCI returns an error unless the two runtimes work together.
+func (c Choice) CheckOCI() error {
+	if c.Runs(c.OCI) {
+		return nil
+	}
+	able := namesOf(xslices.Filter(table, func(r Runtime) bool { return r.Runs(c.OCI) }))
+	return fmt.Errorf("OCI runtime %s requires %s and does not work with %s", c.OCI.Name, strings.Join(able, ", "), c.Name)
+}
