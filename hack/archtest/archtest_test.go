@@ -8,7 +8,6 @@ import (
 	"go/parser"
 	"go/token"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -70,103 +69,6 @@ func withinAny(path string, dirs []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return within(path, dir) })
 }
 
-// layer is a group of directories.
-type layer struct {
-	name string
-	dirs []string
-}
-
-// layers lists the layers from the bottom up. A package imports only from its own and lower layers.
-var layers = []layer{
-	{"base", []string{
-		"configs", "internal/base", "internal/spec/naming", "internal/spec/nodespec", "internal/spec/kubeversion", "internal/spec/pki",
-		"internal/spec/imagestream", "internal/base/splice", "internal/base/collect", "internal/evidence/inventory", "internal/evidence/journal",
-		"internal/spec/history",
-		"internal/testutil/golden", "internal/testutil/testbed", "internal/testutil/testport",
-	}},
-	{"specifications", []string{
-		"internal/spec/clusterconfig", "internal/kube", "internal/spec/addonspec", "internal/spec/faultspec",
-		"internal/spec/agentapi", "internal/evidence/diagnose", "internal/spec/changespec",
-	}},
-	{"providers, images and suites", []string{"provider", "node-image", "e2e", "internal/nodeagent", "internal/evidence/logdump", "internal/evidence/nodehistory"}},
-	{"formats", []string{
-		"internal/store/bundlefmt", "internal/store/registryserver", "internal/setup/doctor",
-		"internal/store/etcddb", "internal/store/relocate", "internal/store/snapshotfmt",
-	}},
-	{"cluster", []string{"internal/cluster"}},
-	{"operations", []string{
-		"internal/ops/change",
-		"internal/ops/addon", "internal/ops/bundle", "internal/ops/checkpoint", "internal/ops/cleanup", "internal/ops/imageparts", "internal/ops/component",
-		"internal/ops/create", "internal/ops/e2erun", "internal/ops/fault", "internal/ops/hostport", "internal/ops/lifecycle", "internal/ops/load", "internal/ops/logs", "internal/ops/node",
-		"internal/ops/pool", "internal/ops/prepare", "internal/ops/registry", "internal/ops/snapshot", "internal/testutil", "internal/ops/upgrade", "internal/ops/workload",
-		"internal/ops/usercheck",
-	}},
-	{"setup", []string{"internal/setup"}},
-	{"user interfaces", []string{"internal/cli", "", "klustertest"}}, // the command and the public packages
-	{"binaries and tests", []string{"cmd", "hack", "test"}},
-}
-
-// layerOf returns the index of the layer that lists a package or its nearest parent, or -1.
-func layerOf(pkg string) int {
-	if pkg == "internal" { // it embeds source files and imports nothing
-		return 0
-	}
-	for dir := pkg; dir != "."; dir = path.Dir(dir) {
-		if i := slices.IndexFunc(layers, func(l layer) bool { return slices.Contains(l.dirs, dir) }); i >= 0 {
-			return i
-		}
-	}
-	return -1
-}
-
-// TestLayers checks that no package imports from a higher layer.
-func TestLayers(t *testing.T) {
-	for path, p := range packages(t) {
-		at := layerOf(path)
-		if at < 0 {
-			t.Errorf("%s is in no layer: give it one in layers", path)
-			continue
-		}
-		for _, imported := range p.Imports {
-			to, ours := strings.CutPrefix(imported+"/", module+"/")
-			to = strings.TrimSuffix(to, "/")
-			if ours && layerOf(to) > at {
-				t.Errorf("%s (%s) imports %s (%s), which is above it", path, layers[at].name, to, layers[layerOf(to)].name)
-			}
-		}
-	}
-}
-
-// TestClusterImportsNoFeature keeps internal/cluster the base of all operations. The layers alone
-// would let it import the specifications and formats of features such as faults and logs.
-func TestClusterImportsNoFeature(t *testing.T) {
-	allowed := []string{"internal/base", "internal/cluster", "internal/spec/clusterconfig", "internal/kube", "provider"}
-	for _, imported := range packages(t)["internal/cluster"].Imports {
-		if to, ours := strings.CutPrefix(imported, module+"/"); ours && !withinAny(to, allowed) {
-			t.Errorf("internal/cluster imports %s", to)
-		}
-	}
-}
-
-// TestSiblings checks that providers, image builds and e2e runs never import each other. They
-// share internal/spec/nodespec.
-func TestSiblings(t *testing.T) {
-	siblings := []string{"provider", "node-image", "e2e"}
-	for path, p := range packages(t) {
-		for _, imported := range p.Imports {
-			to := strings.TrimPrefix(imported, module+"/")
-			if withinAny(path, siblings) && withinAny(to, siblings) && !sameFamily(path, to) {
-				t.Errorf("%s imports %s", path, to)
-			}
-		}
-	}
-}
-
-func sameFamily(a, b string) bool {
-	first, _, _ := strings.Cut(a, "/")
-	return within(b, first)
-}
-
 // bans lists the imports that only a few packages may use, and what other packages should use
 // instead. Tests are exempt.
 var bans = []struct {
@@ -223,7 +125,7 @@ var engineWords = regexp.MustCompile(`\bdocker [a-z]|\bDOCKER_|\bdocker\.(servic
 // literal that matches engineWords.
 func TestEngineWords(t *testing.T) {
 	for path, p := range packages(t) {
-		if at := layerOf(path); at <= layerOf("provider") || at == layerOf("cmd") {
+		if at := layerOf(path); at <= layerOf("node-image") || at >= layerOf("cmd") {
 			continue
 		}
 		for _, name := range p.GoFiles {
