@@ -111,7 +111,7 @@ release-tag: ## tag HEAD as a release of kluster and its other Go modules (TAG=v
 	@hack/release/tag.sh '$(TAG)'
 
 .PHONY: release
-release: ## build release archives and packages for HEAD's tag in dist/ (see docs/releasing.md)
+release: ## build release archives and packages for HEAD's tag in dist/ (see docs/testing.md)
 	hack/need.sh jq=jq
 	hack/release/release.sh
 
@@ -171,7 +171,7 @@ bench: $(TEST_TOOLS) ## benchmark create, delete, reset and swap (BENCH=limits S
 	KLUSTER=$(KLUSTER) SHAPES='$(SHAPES)' ROUNDS=$(ROUNDS) BEFORE='$(BEFORE)' KIND='$(KIND)' KIND_IMAGE='$(KIND_IMAGE)' NAME='$(NAME)' hack/bench/run.sh $(BENCH)
 
 .PHONY: docs
-docs: ## regenerate docs/cli and the table in docs/states.md
+docs: ## regenerate docs/cli
 	go test ./internal/cli -run TestDocs -update
 
 .PHONY: docs-site

@@ -16,5 +16,5 @@
 //
 // The kluster binary must be installed, because the package runs it to undo expired faults and to
 // forward ports; see the Program field of [Options]. For a complete example test suite, see
-// docs/go-api.md.
+// docs/operators.md.
 package kluster

@@ -38,53 +38,32 @@ nav:
   - Install: install.md
   - Quick start: quick-start.md
   - Switch from kind: kind.md
-  - Podman: podman.md
-  - Examples: examples.md
-  - Troubleshooting: troubleshooting.md
-  - Upgrade kluster: upgrading.md
-- Guides:
-  - Local development: local-development.md
   - CI: ci.md
-  - Private registries: private-registries.md
-  - Rehearse a runtime migration: migration.md
-  - Compare container runtimes: compare-runtimes.md
-  - Run your own components: components.md
-  - Debugging: debugging.md
-  - Evidence of a failed test: evidence.md
-- Go tests:
-  - Test an operator: operators.md
-  - Cluster pools: pool.md
-  - Go API: go-api.md
-- Features:
+  - Troubleshooting: troubleshooting.md
+- Test:
+  - Conformance and e2e: e2e.md
+  - Container runtimes: runtimes.md
+  - Rehearse a migration: migration.md
+  - Your own components: components.md
+  - Resets, pools and snapshots: reset.md
+  - Go tests: operators.md
+  - Faults: faults.md
+- Clusters:
   - Clusters and nodes: clusters.md
   - Networking: networking.md
+  - Storage and add-ons: addons.md
   - Images and registries: images.md
-  - Add-ons: addons.md
-  - Prepared clusters: prepare.md
-  - Reset a cluster: reset.md
-  - Snapshots: snapshots.md
-  - Fault injection: faults.md
-  - Container runtimes: runtimes.md
-  - The verdict on workloads: verdict.md
-  - Host devices and GPUs: devices.md
-  - e2e tests: e2e.md
-  - Node images: node-image.md
-  - Nodes as pods: host-cluster.md
-  - Scale testing: scale.md
+  - Node images and downloads: node-image.md
+  - Prepare a cluster: prepare.md
+  - Large clusters: host-cluster.md
 - Reference:
   - Commands: cli/ # hack/docs_site.py lists the pages in this directory
   - Command-line conventions: command-line.md
   - Configuration file: configuration.md
-  - Cluster states: states.md
-  - Downloads: downloads.md
-  - Supported platforms: engines.md
-  - Differences from kubeadm: differences.md
   - Security: security.md
-  - Performance tuning: performance.md
+  - Differences from kubeadm: differences.md
   - Benchmarks: figures.md
-  - Limitations: limits.md
-- Contribute:
+- Development:
   - Architecture: architecture.md
-  - Stored formats: formats.md
-  - Testing: testing.md
-  - Releasing: releasing.md
+  - Terms: terms.md
+  - Testing and releasing: testing.md

@@ -51,7 +51,7 @@ func (e *Engine) Lease(ctx context.Context, opt CreateOptions, size int) (*Lease
 // LeaseFrom returns a clean cluster from a pool. If all clusters are leased, it waits. opt must not set
 // Name, From, Kubeconfig or Retain.
 //
-// In a test, use package klustertest/v2 instead. See docs/pool.md.
+// In a test, use package klustertest/v2 instead. See docs/reset.md.
 func (e *Engine) LeaseFrom(ctx context.Context, from PoolOptions, opt CreateOptions) (*Lease, error) {
 	if opt.Name != "" || opt.From != "" || opt.Kubeconfig != "" || opt.Retain {
 		return nil, errors.New("cannot set Name, From, Kubeconfig or Retain when leasing a cluster from a pool")

@@ -6,7 +6,7 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/workload"
 )
 
-// Verdict says what a swap or a removal of nodes has shown about the workloads; see docs/verdict.md.
+// Verdict says what a swap or a removal of nodes has shown about the workloads; see docs/runtimes.md.
 type Verdict struct {
 	// Broken lists the workloads that worked before the change, and no longer do.
 	Broken []BrokenWorkload

@@ -5,7 +5,7 @@
 # defaults to the graph's first module, and the last element of "path" may be a glob. If the
 # module is not served, a file has a "url" and a "sha256" instead. "patches" apply RFC 6902
 # operations to objects by kind and name; a patch that matches no object is an error.
-# Patches are templates too. docs/architecture.md lists the template values.
+# Patches are templates too. doc.go lists the template values.
 #
 # "images" lists the add-on's container images by the last element of their repository. An image
 # marked "onDemand" in components.yaml is loaded onto the nodes when needed. "requires" lists

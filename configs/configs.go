@@ -1,8 +1,3 @@
-// Package configs embeds kluster's data files. They define the node image components (including
-// their versions and Go dependencies), add-ons, test suites and fault scenarios. The package also
-// holds the configuration file's schema and examples.
-//
-// This package is not meant for use outside kluster, although its released names keep compiling.
 package configs
 
 import (

@@ -10,7 +10,7 @@
 //	}
 //
 // Clusters come from a pool that tests, packages and runs with the same configuration share. Only the
-// first lease creates a cluster; later ones reset it. See docs/pool.md.
+// first lease creates a cluster; later ones reset it. See docs/reset.md.
 package klustertest
 
 import (

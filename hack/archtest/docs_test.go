@@ -129,9 +129,27 @@ func TestDocsArchitectureMatchesTheTree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	picture := readPage(t, repository, "docs/images/architecture.svg")
 	for _, entry := range entries {
+		if entry.IsDir() && !strings.Contains(picture, ">internal/"+entry.Name()+"<") {
+			t.Errorf("the picture lacks internal/%s", entry.Name())
+		}
 		if entry.IsDir() && !strings.Contains(page, "\n| `internal/"+entry.Name()+"` |") {
 			t.Errorf("%s has no row for internal/%s", name, entry.Name())
+		}
+	}
+}
+
+func TestPagesThatTheSourceNamesExist(t *testing.T) {
+	mention := regexp.MustCompile(`\bdocs/[a-z0-9-]+\.md`)
+	for dir, p := range packages(t) {
+		for _, file := range p.GoFiles {
+			name := path.Join(dir, file)
+			for _, page := range mention.FindAllString(readPage(t, repository, name), -1) {
+				if _, err := fs.Stat(repository, page); err != nil {
+					t.Errorf("%s mentions %s, which does not exist", name, page)
+				}
+			}
 		}
 	}
 }

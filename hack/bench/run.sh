@@ -1,5 +1,16 @@
 #!/usr/bin/env bash
-# run.sh BENCHMARK... runs benchmarks for "make bench". docs/testing.md describes them.
+# run.sh BENCHMARK... runs benchmarks for "make bench".
+#
+# Benchmarks need a local Docker daemon and an otherwise idle host. Counting processes also needs root and
+# /sys/kernel/tracing.
+#
+#   - "create", "reset", "swap", "pool", "components": Measure those figures. For the first three, "BEFORE"
+#     names another kluster binary to compare with. "KIND" and KIND_IMAGE compare creates with kind.
+#   - "limits": Runs the specs that have time limits, and fails if one is exceeded. All of them take hours;
+#     "NAME" selects suites.
+#   - "record": Writes the last result of "create" to hack/bench/recorded.json and the benchmarks page.
+#   - "check": Measures one and three control plane nodes, and fails if CPU time or process count exceeds the
+#     recorded value by more than 10%. On different hardware, record first.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 

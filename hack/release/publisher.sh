@@ -7,7 +7,7 @@ repository=$(tr '[:upper:]' '[:lower:]' <<<"$1") # image names have no capital l
 module=$(sed -n 's/^module //p' go.mod)
 if [[ $module != "github.com/$repository" ]]; then
 	echo "error: the release is published by $1, but go.mod names $module" >&2
-	echo "hint: rename the module and the images as in docs/releasing.md" >&2
+	echo "hint: rename the module and the images as in docs/testing.md" >&2
 	exit 1
 fi
 echo "ghcr.io/${repository%/*}/node"

@@ -1,4 +1,3 @@
-// Package release builds a release from a temporary clone and tests it the way users would use it.
 package release
 
 import (

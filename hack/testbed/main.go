@@ -1,9 +1,3 @@
-// Command testbed runs a local fake of the servers that kluster downloads from, until interrupted.
-// It serves binaries and images that were compiled from source:
-//
-//	go run ./hack/testbed [-listen ADDRESS] [-arch GOARCH] [-fault KIND:COUNT:REGEXP]... [PART...]
-//
-// It prints the environment variables that point kluster at it. See docs/testing.md.
 package main
 
 import (

@@ -61,7 +61,7 @@ func TestAffectedSuites(t *testing.T) {
 		{"", ""},
 		{"CHANGELOG.md docs/reset.md", ""},
 		{"README.md", "docs"},
-		{"docs/examples.md", "docs"},
+		{"docs/images.md", "docs"},
 		{"internal/ops/checkpoint/store.sh internal/ops/pool/key.go", "hostcluster klustertest pool reset sequences"},
 		{"internal/ops/node/add.go", "nodes sequences"},
 		{"internal/ops/runtimeswap/swap.go", "runtimes sequences"},

@@ -1,5 +1,3 @@
-// Command testrun runs kluster's own tests for the Makefile, and records how long they take. It
-// must run in the repository's root. See docs/testing.md.
 package main
 
 import (

@@ -5,4 +5,4 @@ set -euo pipefail
 cd /mnt/test/docs
 # Debian 13 keeps /tmp in memory.
 TMPDIR=/var/tmp KLUSTER_INTEGRATION=1 KLUSTER_BIN=/usr/local/bin/kluster ./docs.test -ginkgo.v -ginkgo.silence-skips \
-	-ginkgo.focus 'in this order|create --name script' -node-archive /mnt/node.tar
+	-ginkgo.focus 'create --name script' -node-archive /mnt/node.tar

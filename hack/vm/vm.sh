@@ -1,8 +1,42 @@
 #!/usr/bin/env bash
 # vm.sh KIND... boots a Debian VM and creates, uses and deletes a cluster there, once for each kind.
-# docs/testing.md describes the kinds. The VM's disk stays in bin/vm, so that node images are loaded
-# once. NODES is the number of nodes for use.sh, and STEPS selects steps of newest.sh, migration.sh and arm64.sh.
+# The VM's disk stays in bin/vm, so that node images are loaded once.
+# NODES is the number of nodes for use.sh, and STEPS selects steps of newest.sh, migration.sh and arm64.sh.
 # KLUSTER is the kluster binary. ICOUNT=1 prevents timeouts on a busy host (see run.sh).
+#
+#   - "root", "user": As root or as a member of the "docker" group: creates a cluster, loads an image,
+#     connects to a Service, then restarts and deletes the cluster.
+#   - "privileged": Runs a pod on a node with --privileged, on rootful Docker.
+#   - "desktop": Imitates Docker Desktop and Colima. The VM has 2 GiB, and its clock is two hours behind.
+#     kluster runs outside it, with only Docker's socket and the published ports: it refuses three control
+#     plane nodes, and uses one for a load, a host port, a reset, "export logs", a stop and start, and a
+#     lease.
+#   - "rootless", "userns": The same steps with rootless Docker or userns-remap.
+#   - "podman", podman-rootless: The provider contract test, and then the same steps, on Podman.
+#   - podman-features: On rootless Podman: a bundle, both kinds of reset, the registry, a host port, a
+#     snapshot and its restore, every fault, growth to three control plane nodes, and the loss of one.
+#   - "leases": Takes six leases of the "pool" suite's application on cgroup v2.
+#   - "docs": Runs the "docs" suite's spec of one create, on a private Docker daemon beside systemd.
+#   - "newest": With Docker 29 from hack/tools/docker, the containerd image store and no Go: assembles the
+#     node image from the test bed, then runs a pod with "hostUsers: false", a reset with pods, "component
+#     set", a snapshot with its restore, and a runtime swap. "STEPS='swap delete'" repeats steps on the
+#     cluster that a failed run left.
+#   - "migration": From the test bed: creates a cluster with containerd 1.7, and swaps it to 2.4 and to CRI-O.
+#     Each swap must name the one workload that it breaks.
+#   - node-suite: Specs of the node suite, including those about cgroups, with the test binary from the test
+#     bed's archive.
+#   - "kvm": With nested virtualization: a pod boots a kernel through the node's /dev/kvm, which is the device
+#     that Kata uses. Kata itself does not run.
+#   - arm64: In an arm64 VM: assembles the node image from a cross-compiled test bed, creates a cluster, loads
+#     an image and connects through a host port.
+#   - "pods": Creates a node that runs as a pod of another cluster.
+#   - "ha": Creates three control plane nodes, runs the smoke suite, kills one node, deploys a workload and
+#     starts the node again.
+#
+# Without KVM, a create takes about three minutes and a run up to an hour, and "ha" and podman-features use
+# QEMU's -icount. The VM's clock then advances one nanosecond per instruction, so etcd's default timeouts work
+# however slow the emulator is. Reported times follow that clock. On a busy host, set ICOUNT=1 to use it for
+# every run.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 kluster=${KLUSTER:-bin/kluster}

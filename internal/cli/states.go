@@ -44,7 +44,7 @@ func withChanges(states map[string][]clusterstate.State) map[string][]clustersta
 }
 
 // accepted maps each command to the cluster states in which it may run. command.App rejects any
-// other state before the command changes anything. docs/states.md shows the same table to users.
+// other state before the command changes anything.
 var accepted = withChanges(map[string][]clusterstate.State{
 	"addon list":       usesAPI,
 	"build node-image": anyState,

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/netip"
 	"os"
 	"slices"
@@ -169,34 +168,4 @@ var nextStep = map[clusterstate.State]string{
 	clusterstate.Creating: fmt.Sprint("being created by process ", os.Getpid()), clusterstate.Locked: fmt.Sprint("by process ", os.Getpid()),
 	clusterstate.Incomplete: "kluster delete c", clusterstate.Paused: "kluster resume c",
 	clusterstate.Unreachable: "kluster start c", clusterstate.Stopping: "kluster start c", clusterstate.Stopped: "kluster start c",
-}
-
-// TestDocsOfStates checks that the table at the end of docs/states.md is up to date.
-func TestDocsOfStates(t *testing.T) {
-	const file, head = "../../docs/states.md", "| commands | refused in these states |\n|---|---|\n"
-	rows := map[string][]string{}
-	all := leaves()
-	for _, path := range slices.Sorted(maps.Keys(accepted)) {
-		if refused := clusterstate.AllBut(accepted[path]...); len(refused) > 0 && (all[path] == nil || !all[path].Hidden) {
-			key := strings.ReplaceAll(strings.Trim(fmt.Sprint(refused), "[]"), " ", ", ")
-			rows[key] = append(rows[key], "`"+path+"`")
-		}
-	}
-	old, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, _, _ := strings.Cut(string(old), head)
-	text += head
-	for _, key := range slices.Sorted(maps.Keys(rows)) {
-		text += "| " + strings.Join(rows[key], ", ") + " | " + key + " |\n"
-	}
-	if *update {
-		err = os.WriteFile(file, []byte(text), 0o644)
-	} else if text != string(old) {
-		err = errors.New("the table is out of date: run make docs")
-	}
-	if err != nil {
-		t.Errorf("%s: %v", file, err)
-	}
 }

@@ -13,4 +13,9 @@
 // first lease creates a cluster. When a test ends, its cluster is reset for the next one.
 //
 // The guide is at https://github.com/kluster-project/kluster/blob/main/docs/operators.md.
+//
+// A Go tool in a separate module file pins kluster's version without changing your requirements:
+//
+//	go mod init -modfile=kluster.mod tools
+//	go get -modfile=kluster.mod -tool github.com/kluster-project/kluster/cmd/kluster
 package klustertest

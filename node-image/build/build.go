@@ -1,11 +1,3 @@
-// Package build builds node images from pinned inputs (a nodeimage.Recipe). Each layer is cached
-// by a hash of its inputs, and the image's labels list what it contains. The package also builds
-// the files that Kubernetes e2e suites and add-ons need.
-//
-// It never calls a container engine directly: commands that need a container run in a Sandbox that
-// the caller provides.
-//
-// This package is not meant for use outside kluster, although its released names keep compiling.
 package build
 
 import (

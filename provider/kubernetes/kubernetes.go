@@ -1,11 +1,3 @@
-// Package kubernetes implements provider.Provider with pods as nodes. The pods run in an existing
-// Kubernetes cluster, called the host cluster, where each kluster cluster has its own namespace.
-//
-// A node consists of a single-replica StatefulSet, a PVC for its disk, a Secret for its files and a
-// ConfigMap (the "record") for its state. The load balancer is a Service. Inside the pod,
-// internal/nodeagent/podagent takes the place of a container engine.
-//
-// This package is not meant for use outside kluster, although its released names keep compiling.
 package kubernetes
 
 import (

@@ -1,13 +1,3 @@
-// Package chaos_test injects faults into a cluster of three control planes, one table row at a
-// time, while clients read and write through the load balancer and each API server. The recorded
-// history must be linearizable; timings go into the report (docs/testing.md). A second cluster runs
-// alongside and must not be affected.
-//
-// Environment variables, in addition to those of package harness:
-//
-//	KLUSTER_CHAOS_STEADY    how long clients run before and after each fault; 30s by default
-//	KLUSTER_CHAOS_RUNTIME   the container runtime of the nodes
-//	KLUSTER_CHAOS_BALANCER  the API load balancer
 package chaos_test
 
 import (

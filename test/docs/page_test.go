@@ -17,12 +17,12 @@ func page(name string) string {
 	return string(data)
 }
 
-// section returns the text under a second-level heading of a page.
+// section returns the text from a heading of a page to the next one.
 func section(name, heading string) string {
 	GinkgoHelper()
-	_, text, found := strings.Cut(page(name), "\n## "+heading+"\n")
+	_, text, found := strings.Cut(page(name), "## "+heading+"\n")
 	Expect(found).To(BeTrue(), "%s has no section %q", name, heading)
-	text, _, _ = strings.Cut(text, "\n## ")
+	text, _, _ = strings.Cut(text, "\n##")
 	return text
 }
 

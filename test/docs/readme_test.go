@@ -12,9 +12,12 @@ import (
 
 var _ = It("README.md creates a cluster, runs conformance specs and swaps the runtime", func(ctx SpecContext) {
 	sh, name := newTrial(ctx)
-	all := steps(regexp.MustCompile(`\bdev\b`).ReplaceAllString(page("../README.md"), name))
-	Expect(all).To(HaveLen(3))
-	create, conformance, swap := all[0], all[1], all[2]
+	all := steps(regexp.MustCompile(`\bdemo\b`).ReplaceAllString(page("../README.md"), name))
+	Expect(all).To(HaveLen(4))
+	create, remove, conformance, swap := all[0], all[1], all[2], all[3]
+	times := regexp.MustCompile(`\b\d[\d.]*s\b`)
+	create.output = times.ReplaceAllString(create.output, "...")
+	remove.output = times.ReplaceAllString(remove.output, "...")
 
 	// The whole suite takes half an hour, so this runs a few specs, which changes the numbers.
 	conformance.command += " --focus '[sig-node] PodTemplates' --name " + harness.Name("readme")
@@ -29,5 +32,5 @@ var _ = It("README.md creates a cluster, runs conformance specs and swaps the ru
 		}
 		sh.follow(ctx, deploy)
 	}
-	sh.follow(ctx, swap)
+	sh.follow(ctx, swap, remove)
 }, SpecTimeout(limit))

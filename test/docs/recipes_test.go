@@ -28,7 +28,7 @@ func (s shell) write(name, text string) string {
 	return file
 }
 
-var _ = DescribeTable("docs/private-registries.md", func(ctx SpecContext, heading string, hasTLS, hasLogin bool) {
+var _ = DescribeTable("docs/images.md", func(ctx SpecContext, heading string, hasTLS, hasLogin bool) {
 	sh, name := newShell()
 	ca, cert := servers.PrivateCA()
 	if !hasTLS {
@@ -39,7 +39,7 @@ var _ = DescribeTable("docs/private-registries.md", func(ctx SpecContext, headin
 	caFile := sh.write("ca.pem", string(ca.Certificate()))
 
 	ours := strings.NewReplacer("registry.example", registry.Addr, "/etc/company/ca.pem", caFile)
-	config := ours.Replace(onlyBlock(section("private-registries.md", heading), "yaml")) + nodeOfEachRuntime
+	config := ours.Replace(onlyBlock(section("images.md", heading), "yaml")) + nodeOfEachRuntime
 	if hasLogin {
 		// This is what "docker login" stores. A real registry would have a certificate from a public CA.
 		sh.write("config.json", fmt.Sprintf(`{"auths": {%q: {"auth": %q}}}`, registry.Addr, servers.BasicAuth()))

@@ -1,4 +1,3 @@
-// Package ecosystem_test runs unmodified third-party software on three-node clusters.
 package ecosystem_test
 
 import (

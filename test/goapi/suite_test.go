@@ -1,4 +1,4 @@
-// Package goapi_test runs the example suite that docs/go-api.md links to. It uses only the public
+// Package goapi_test runs the example suite that docs/operators.md links to. It uses only the public
 // package.
 package goapi_test
 

@@ -1,5 +1,3 @@
-// Package sequences_test takes one application through sequences of kluster commands. After each, the
-// application must answer its first request with the build and the data that package sequence expects.
 package sequences_test
 
 import (

@@ -1,5 +1,3 @@
-// Package limit protects against small inputs that expand to use excessive memory or time.
-// docs/limits.md lists all limits.
 package limit
 
 import (

@@ -1,5 +1,9 @@
 // Package kindcmd implements a kind-compatible CLI on top of kluster. It has the same commands,
 // flags, environment variables, output and exit codes, so scripts written for kind run unchanged.
+//
+//   - Nodes have kind's provider IDs, such as kind://docker/kind/kind-worker.
+//   - Before v0.32, the library rejects containerd's configuration version 4. In these nodes, "containerd
+//     config dump" therefore prints "version = 3". For the unchanged output, run /usr/local/bin/containerd.
 package kindcmd
 
 import (

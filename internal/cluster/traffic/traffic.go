@@ -1,6 +1,9 @@
 // Package traffic waits until requests reach a cluster's ready pods. A ready pod receives none until its
 // EndpointSlice, each node's kube-proxy, MetalLB and the host ports have followed it. After an outage of
 // the API, each of them can be half a minute behind without knowing it, so this package checks their results.
+//
+// It skips a port that NetworkPolicies do not open to the whole node subnet. If another LoadBalancer address
+// drops three connections, it assumes that the address is blocked on purpose.
 package traffic
 
 import (

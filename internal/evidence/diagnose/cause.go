@@ -1,8 +1,3 @@
-// Package diagnose finds the likely causes of a failure, the crashes and the timeline in what was
-// collected from a cluster. It reads nothing itself.
-//
-// A healthy cluster has no causes. So only what happened since Facts.Since counts, and three kinds of
-// noise do not: what a deletion brought about, what has recovered, and what kluster itself disrupted.
 package diagnose
 
 import (

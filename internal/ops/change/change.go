@@ -1,6 +1,3 @@
-// Package change is the one way in which commands change a running cluster. Run checks the cluster's state,
-// locks it, recovers from unfinished commands and gives the verdict on the workloads. Roll takes nodes out of
-// service one at a time, and keeps a record of that. The table in changespec says what each command disturbs.
 package change
 
 import (

@@ -16,7 +16,7 @@ import (
 )
 
 // This file keeps documents on all control plane nodes, because the API may be down during a change.
-// Resets, diffs and snapshots do not see them. docs/formats.md describes the files.
+// Resets, diffs and snapshots do not see them. doc.go describes the files.
 
 const (
 	recordFile   = "/var/lib/kubelet/kluster/change.json"

@@ -1,9 +1,3 @@
-// Package checkpoint records the state of a running cluster, compares the cluster with that state,
-// and returns the cluster to it.
-//
-// A reset writes to etcd directly. Objects therefore keep their UIDs, finalizers and webhooks cannot
-// interfere, and API clients still receive a watch event for every change. It runs in a straight line:
-// repair the nodes, stop whatever writes, restore the objects once, start the writers, and verify.
 package checkpoint
 
 import (

@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/store/relocate"
 )
 
-// This file defines when a cluster equals a checkpoint. docs/reset.md states the same rules.
+// This file defines when a cluster equals a checkpoint.
 
 var (
 	// heartbeats are the etcd key prefixes of component liveness objects, which a reset ignores.

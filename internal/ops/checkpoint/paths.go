@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file chooses how much a reset restarts. docs/reset.md states the same rules.
+// This file chooses how much a reset restarts.
 
 // resetPath is one of the ways to reset a cluster. A greater one is slower, and undoes more.
 type resetPath int

@@ -1,5 +1,9 @@
 // Package component replaces binaries in running nodes with local builds, and attaches a debugger
 // to them.
+//
+// "kluster component set" sends local binaries as package imageparts does. A script in the node then backs up
+// the files, switches them, and waits for the word "commit" on its stdin. If stdin closes or stays silent for
+// a minute, the script restores the files. "kluster component debug" uses the same script and never commits.
 package component
 
 import (

@@ -1,5 +1,3 @@
-// Package create creates clusters in named steps. If a create fails or is
-// interrupted, everything it created is removed.
 package create
 
 import (

@@ -16,7 +16,7 @@ import (
 // runs, the kind command and the Go API create clusters too.
 const memoryCheckVariable = "KLUSTER_MEMORY_CHECK"
 
-// roleMemory maps each role to the bytes that an idle node uses. docs/engines.md lists them.
+// roleMemory maps each role to the bytes that an idle node uses. docs/install.md lists them.
 var roleMemory = map[nodespec.Role]int64{nodespec.RoleControlPlane: 600e6, nodespec.RoleWorker: 150e6}
 
 const (

@@ -1,6 +1,3 @@
-// Package e2erun runs test suites on clusters. It builds the test binaries, creates the clusters, runs
-// preflight checks and specs, and writes the reports. The packages in the top-level e2e directory
-// do not depend on how clusters are created; this package connects them to kluster's clusters.
 package e2erun
 
 import (

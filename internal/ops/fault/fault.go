@@ -1,4 +1,3 @@
-// Package fault injects faults into a cluster's nodes, load balancers and pods, and undoes them.
 package fault
 
 import (

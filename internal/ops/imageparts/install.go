@@ -1,7 +1,3 @@
-// Package imageparts copies parts of a node image, such as a container runtime, into running nodes
-// that were created from another image. It unpacks the image's layers next to the node's own files
-// and creates symlinks to the new files. Running processes are not affected, and the installed
-// parts survive restarts.
 package imageparts
 
 import (

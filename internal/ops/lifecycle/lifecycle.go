@@ -1,4 +1,15 @@
 // Package lifecycle stops, starts, restarts and pauses clusters and their nodes.
+//
+// Running nodes have the restart policy "always". unless-stopped is not enough: after Docker is killed
+// without live-restore, it stops its containers at the next start and treats them as stopped by the user
+// (moby#53415 at https://github.com/moby/moby/pull/53415).
+//
+// "kluster stop" sets unless-stopped until the next "kluster start". kluster preserves a policy that you set
+// with "docker update --restart".
+//
+// Clocks keep running during a pause. So that no Lease or heartbeat expires, "pause" first freezes the pods
+// and renews them all. A leader that compares its Lease with the wall clock, unlike client-go, can still lose
+// it. "resume" waits up to a minute for the leaders, and then for the workloads.
 package lifecycle
 
 import (

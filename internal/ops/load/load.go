@@ -1,4 +1,14 @@
 // Package load loads container images into the nodes of a cluster.
+//
+// Each node reports the layers that it has, and receives a stream with the missing ones. The image's name
+// comes last in the stream, so an interrupted load never tags an incomplete image. containerd and CRI-O
+// unpack the layers as they arrive. Docker Engine loads an archive whose layers are named pipes.
+//
+// When you run as root on the Docker host, kluster reads layers directly from Docker's storage. Otherwise it
+// uses "docker save", which is slower for large images.
+//
+// /var/lib/kubelet/kluster/missed-loads has a JSON file, version 1, for each load that happened while the
+// node was down. Its "names" are the images that the next start copies.
 package load
 
 import (

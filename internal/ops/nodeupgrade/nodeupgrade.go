@@ -25,7 +25,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Plan describes the upgrade of a node. It is part of the record of a change; see docs/formats.md.
+// Plan describes the upgrade of a node. It is part of the record of a change; see package change.
 type Plan struct {
 	// From is the version of the node's kubelet. A worker's may be older than the cluster's.
 	From string `json:"from"`

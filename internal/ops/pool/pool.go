@@ -1,10 +1,3 @@
-// Package pool leases clean clusters to tests. A pool has a bounded number of clusters, which are
-// reset when their leases end. A pool with a name is shared by all clients of a provider. Any other
-// is private to one host and cache directory, and has the clusters of one configuration.
-//
-// There is no daemon. The provider holds a record for each cluster, and a process must reserve the
-// cluster in that record before using it. A background process resets and pauses clusters, and exits
-// when none is left to look after.
 package pool
 
 import (

@@ -1,4 +1,3 @@
-// Package runtimeswap replaces the container runtime of running nodes, one node at a time.
 package runtimeswap
 
 import (

@@ -1,5 +1,3 @@
-// Package workload measures a cluster's workloads before a change, and says afterwards which of them work,
-// are broken or were not tested. docs/verdict.md has the rules.
 package workload
 
 import (

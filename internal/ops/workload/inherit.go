@@ -14,7 +14,7 @@ import (
 
 // This file hands expectations from one command to the next.
 
-// Baseline is what a command expects of the workloads. It is part of stored formats; see docs/formats.md.
+// Baseline is what a command expects of the workloads. It is part of stored formats; see package change.
 type Baseline struct {
 	Workloads []storedWorkload `json:"workloads"`
 	// Progress is the last time at which a node or a pod came back, on the nodes' clock.

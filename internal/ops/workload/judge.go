@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/condition"
 )
 
-// This file decides from a State which workloads are back. docs/verdict.md states the same rules.
+// This file decides from a State which workloads are back.
 
 const (
 	// DefaultWatch is how long a pod must keep working after a swap or an upgrade.

@@ -1,4 +1,14 @@
 // Package addrplan chooses the subnets of clusters, and divides them among nodes and Services.
+//
+// # Shared networks
+//
+// Docker assigns addresses from the lower end of the subnet. Each cluster gets a range in the third quarter
+// for its nodes and LoadBalancer Services, and the last quarter is left to the user.
+//
+// Docker rejects static addresses on a network whose subnet it chose itself, as with "docker network create
+// kind". On such a network, each node has two addresses: the one from Docker, which "docker inspect" shows,
+// and a static one, which Kubernetes uses. The API server certificate covers the static address and the node
+// name, but not the address from Docker.
 package addrplan
 
 import (

@@ -1,6 +1,3 @@
-// Package history defines what a node remembers since the last reset: the logs of containers that
-// are gone, container exits, deleted API objects, and kluster's own disruptions. The node agent
-// writes the history, and "kluster export logs" reads it. docs/formats.md describes the format.
 package history
 
 import (

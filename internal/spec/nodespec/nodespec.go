@@ -1,6 +1,3 @@
-// Package nodespec defines the contract between kluster and the node image: labels, paths, ports,
-// the configuration that a node reads at boot, and the image manifest. It contains no logic beyond
-// encoding.
 package nodespec
 
 import (

@@ -1,5 +1,18 @@
 // Package snapshotfmt defines the snapshot format, and reads and writes snapshots in files and
 // registries. A snapshot is an OCI artifact. Its config is a [Content] describing each layer.
+//
+// A version 1 snapshot is an OCI image manifest. A snapshot file is an OCI layout in a tar archive.
+//
+// The config blob has the media type application/vnd.kluster.snapshot.config.v1+json and names each layer. It
+// matches the output of "snapshot inspect -o json", without "bytes" and "addresses". All layers are
+// compressed with gzip. The "etcd" layer has the format of "etcdctl snapshot save".
+//
+// Each node's "data" field is "saved", or "missing" if the node was not running, in which case a restore
+// prints a warning. The field is optional. Without it, "snapshot restore" deletes volumes only on the nodes
+// of which the snapshot has a volume.
+//
+// The "setup" layer holds the configuration and the keys. Its optional list "ports" has the "hostPort",
+// "port" and "service" of each port from "kluster port add".
 package snapshotfmt
 
 import (

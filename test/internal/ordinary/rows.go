@@ -1,5 +1,3 @@
-// Package ordinary is the table of small, ordinary workloads that the suites share. Each row has a habit of
-// popular Helm charts, and an answer that its user sees. docs/testing.md lists the rows.
 package ordinary
 
 import (

@@ -15,13 +15,13 @@ func TestNamedAddsWhatARowNeeds(t *testing.T) {
 }
 
 func TestDocsListEveryRow(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/testing.md")
+	page, err := os.ReadFile("doc.go")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range Names(AllWithBreaking()) {
-		if !strings.Contains(string(page), "\n| `"+name+"` |") {
-			t.Errorf("docs/testing.md does not list the workload %s", name)
+		if !strings.Contains(string(page), "- "+name+": ") {
+			t.Errorf("doc.go does not list the workload %s", name)
 		}
 	}
 }

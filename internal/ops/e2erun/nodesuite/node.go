@@ -1,4 +1,9 @@
 // Package nodesuite runs test binaries inside a temporary node, in place of the node's own Kubernetes.
+//
+//   - The kubelet has the node's configuration, with upstream's test settings on top. Feature gates and
+//     "runtimeConfig" apply. For standalone mode or the CRI proxy, pass the binary's own flags after --.
+//   - The suite's system check skips the kernel's build options, which a node cannot read on Debian or
+//     Ubuntu.
 package nodesuite
 
 import (

@@ -1,0 +1,60 @@
+// Package change is the one way in which commands change a running cluster. Run checks the cluster's state,
+// locks it, recovers from unfinished commands and gives the verdict on the workloads. Roll takes nodes out of
+// service one at a time, and keeps a record of that. The table in changespec says what each command disturbs.
+//
+// change.Run checks the cluster's state, and calls the command's Prepare hook, so that an image build does
+// not hold the lock. It then takes the lock, recovers from an unfinished command and calls the command.
+// Before its first change, the command calls Begin, which checks etcd's quorum, runs --check and measures the
+// workloads; Run fails a command that does not. Run then notes the disruption in the nodes' history, waits
+// for the workloads and their Services, and gives the verdict.
+//
+// Swaps, upgrades and removals call change.Roll. For each node, it checks the PodDisruptionBudgets, cordons
+// the node, checks etcd's quorum again while it drains the node, takes it out of the load balancer, runs the
+// command's steps, and puts the node back. If a step fails, the runner in internal/base/steps undoes the
+// earlier steps. Roll writes each node's state to the record of the change before it acts. If the undo fails
+// too, or kluster is killed, that record tells the next command what to finish or undo.
+//
+// Checkpoints, resets and host ports take the same lock themselves, because they also run during a create.
+// They call change.Recover first.
+//
+// The container NAME-lock, which never runs, is the cluster's lock. Its labels identify the holder, and a
+// file in it stores its expiry time.
+//
+// Container labels are immutable, so a node's current configuration is stored in /etc/kluster/node.json.
+// Operations write this file last.
+//
+// A command that drains nodes keeps a record until its verdict. The next command that changes the cluster,
+// including "reset" and "checkpoint", first acts on that record. "start" does so once the nodes run, and
+// "stop" and "pause" leave it for later. A pool replaces a cluster that has a record. A repeated swap or
+// upgrade gives the verdict of an uninterrupted one.
+//
+// # Stored formats
+//
+// /var/lib/kubelet/kluster/change.json, version 1, is on each control plane node. The copy that was "written"
+// last counts. A record without "command" and "nodes" stands for none, so that an older copy on a stopped
+// node cannot come back. If a write was cut off, change.json.copy counts instead. workloads.json has such a
+// copy too.
+//
+//   - "command": "swap", "upgrade" or "remove" until its verdict, or "stop" until the next start.
+//   - "baseline": The "workloads", "progress" and "check", as in workloads.json.
+//   - "nodes": Each node's "name", "command" and "state": "pending", "draining", "changing", "done" or
+//     "undone".
+//   - nodes[].from, nodes[].to: Its "kubernetes" version, or its "runtime", "ociRuntime" and "versions".
+//   - nodes[].swap: Written just before a swap becomes permanent: the checksums of the old "config" and
+//     "generated" files, the IDs of the "images", and how many swaps the checkpoints had "followed".
+//   - nodes[].upgrade: "from", "to", whether the node is the "first", the diff IDs of the unpacked "layers",
+//     the "images" to pin and the node's new "manifest".
+//
+// Earlier releases marked a swap with /etc/kluster/changing and before-swap instead. kluster rolls such a
+// node back.
+//
+// /var/lib/kubelet/kluster/workloads.json on each control plane node holds the baselines that the next swap
+// or upgrade compares with. It has a "version", and the time at which it was "written"; the newest copy
+// counts. Each of its "workloads" has a "kind", "namespace" and "name", an "identity" from its UID and pod
+// spec, the time "since" which it is expected, and its number of "ready" pods. The optional fields are the
+// times at which nodes were "restarted", "startup" in nanoseconds, "static", "crashes", "restarts" by pod UID
+// and container, "broken", its "behavior" ("listeners", "declared" ports and "alive" containers), and hashes
+// of the "complaints" in its logs. The file's optional fields are the time of the last "progress", the
+// SHA-256 of a "check" that passed before an unfinished change, and the "nodes" that a killed change had
+// finished, as in its record.
+package change

@@ -1,0 +1,45 @@
+// Package workload measures a cluster's workloads before a change, and says afterwards which of them work,
+// are broken or were not tested. docs/runtimes.md says what that promises.
+//
+// # When a pod has failed
+//
+//   - A repeated crash: At its third crash, or its fifth if it crashed now and then before. A Job has failed
+//     at its second failed run, or at its first if it does not retry.
+//   - A lasting error, such as "FailedMount", "ImagePullBackOff" or "Unschedulable": After 20 seconds, or up
+//     to two minutes if Kubernetes is backing off.
+//   - A running container lacks its port or fails its probe: A minute after its own start, plus twice the
+//     time that it needed before.
+//
+// A client may be waiting for its database, so these times start again whenever a node or another pod comes
+// back, and only a later crash counts.
+//
+// # Limits
+//
+//   - Ports from 32768 to 60999 count only if a container or Service names them. Another unnamed port that is
+//     missing causes a warning if the pod still has any. A port that is newly bound to loopback counts as
+//     missing.
+//   - Ports and liveness probes are not compared for the system workloads, for gRPC probes, or if kluster
+//     could not measure first: after Docker has restarted the nodes, in a cluster that is created from a
+//     snapshot, or on a node from an older release whose agent no command has updated.
+//   - After a swap or an upgrade, a Ready container gets a warning if it keeps repeating an error that is not
+//     in the first 64 KiB or the last 500 lines of its earlier log. kluster reads the logs of two pods per
+//     workload.
+//
+// If the PodDisruptionBudget of a workload blocks the next drain until the workload has failed or the time is
+// up, the command stops there with the verdict. It exits with status 4, or 3 with --exit-code.
+//
+// A cluster that is created from a snapshot gives its pods until --timeout, and then fails. A pod that is
+// missing, cannot be scheduled or has failed for good only causes a warning.
+//
+// # From one command to the next
+//
+// If a swap or an upgrade is killed, the next one continues with its baseline, and gives the verdict that the
+// first would have given. It does not list the container settings that changed on nodes that were already
+// swapped. "start" uses the baseline that "stop" has stored. Without one, it expects only the pods that are
+// older than their node's boot.
+//
+// A swap or an upgrade also stores the baseline of each workload that is broken, has a warning or was not
+// tested. The next one compares with that baseline, even if it changes no node. So a workload stays broken
+// until it works, and is then listed as "working again". kluster forgets the baseline when you delete the
+// workload or edit the spec of its pods. A reset keeps it, and a snapshot does not.
+package workload
