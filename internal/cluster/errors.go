@@ -52,6 +52,16 @@ func PreconditionError(err error, hint string, args ...any) error {
 	return failure.With(err, failure.Exit(failure.CodeHost), failure.Hint(hint, args...))
 }
 
+// RequireRunning refuses a command if one of the machines is stopped or paused.
+func RequireRunning(machines ...provider.Node) error {
+	for _, n := range machines {
+		if !IsRunning(n) {
+			return PreconditionError(fmt.Errorf("node %s is %s", n.Name, n.State), "start it: kluster node start %s", n.Name)
+		}
+	}
+	return nil
+}
+
 // NotFoundError reports that a cluster, node or other named object does not exist.
 type NotFoundError struct {
 	Kind, Name string

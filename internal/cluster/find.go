@@ -58,6 +58,9 @@ func Exec(ctx context.Context, p provider.Provider, cluster, node string, cmd pr
 	if err != nil {
 		return err
 	}
+	if err := RequireRunning(n); err != nil {
+		return err
+	}
 	return p.Exec(ctx, n.ID, cmd)
 }
 

@@ -115,6 +115,12 @@ func prepareWords(ctx SpecContext, c *harness.Cluster) *strings.Replacer {
 	scenario := "name: wait\nsteps:\n- wait: {for: 1s}\n"
 	Expect(os.WriteFile(filepath.Join(dir, "scenario.yaml"), []byte(scenario), 0o644)).To(Succeed())
 
+	login := `{"auths": {"degraded.example": {"auth": "dXNlcjpwYXNz"}}}`
+	Expect(os.WriteFile(filepath.Join(dir, "config.json"), []byte(login), 0o600)).To(Succeed())
+	c.Env = append(c.Env, "DOCKER_CONFIG="+dir)
+	c.Must(ctx, "checkpoint", "save", "older")
+	c.Must(ctx, "snapshot", "save", "saved", "--to", filepath.Join(dir, "saved.kluster"))
+
 	versions := c.Must(ctx, "get", "versions", "-o", "name").Lines()
 	return strings.NewReplacer(
 		"DOWN", down, "UP", up, "CLUSTER", c.Name, "DIR", dir, "IMAGE", archiveOf(ctx, "image"), "BINARY", filepath.Join(dir, "binary"),

@@ -107,3 +107,11 @@ func TestClockOfAVM(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryNodeKnowsTheTimeOfTheCheckpoint(t *testing.T) {
+	n, saved := newNode(t), time.Unix(1767323045, 0)
+	n.write(filepath.Join(n.checkpoints, "config/ID/index"), "", saved)
+	if got := n.read().Began; !got.Equal(saved) {
+		t.Errorf("got a history since %v, want %v", got, saved)
+	}
+}

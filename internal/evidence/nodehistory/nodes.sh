@@ -18,7 +18,8 @@ read_deleted() {
 read_history() {
 	local began reset recording=false
 	cat "$HISTORY"/journal.jsonl{.1,} 2>/dev/null
-	began=$(stat -c %.6Y "$HISTORY/reset" "$CHECKPOINTS"/*.checkpoint 2>/dev/null | sort -n | tail -n 1)
+	# Only one node has the checkpoints themselves, and it may be down.
+	began=$(stat -c %.6Y "$HISTORY/reset" "$CHECKPOINTS"/{*.checkpoint,config/*/index} 2>/dev/null | sort -n | tail -n 1)
 	reset=$(stat -c %.6Y "$HISTORY/reset" 2>/dev/null)
 	[ ! -f "$HISTORY/recording" ] || recording=true
 	printf '\n{"now":%s,"began":%s,"reset":%s,"recording":%s}\n' "$EPOCHREALTIME" "${began:-0}" "${reset:-0}" $recording

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
@@ -113,7 +114,9 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 		return nil, err
 	}
 	lacking := testimages.MissingImages(j.Refs, held)
-	j.Nodes = testimages.NodesMissingImages(nodes, lacking)
+	// A node that is down gets the images when it starts.
+	down := xslices.Filter(nodes, func(n provider.Node) bool { return !cluster.IsRunning(n) && !cluster.IsLoadBalancer(n) })
+	j.Nodes = append(testimages.NodesMissingImages(nodes, lacking), down...)
 	defer j.Close()
 	if err := j.Prepare(ctx, testimages.MissingAnywhere(lacking), step); err != nil {
 		return nil, err

@@ -3,12 +3,14 @@ package checkpoint
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 )
 
 // Values of Change.Type.
@@ -111,6 +113,9 @@ func Diff(ctx context.Context, env *cluster.Env, clusterName, name string) ([]Ch
 	t, err := open(ctx, env, clusterName)
 	if err != nil {
 		return nil, err
+	}
+	if err := cluster.RequireRunning(apiservers.MachinesIn(t.nodes)...); err != nil {
+		return nil, fmt.Errorf("cannot compare the cluster: %w", err)
 	}
 	s, err := t.load(ctx, name)
 	if err != nil {

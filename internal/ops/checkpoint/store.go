@@ -55,6 +55,9 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := cluster.RequireRunning(t.nodes[0].Node); err != nil {
+		return nil, fmt.Errorf("cannot read the checkpoints: %w", err)
+	}
 	return t.list(ctx)
 }
 
@@ -207,6 +210,9 @@ func Delete(ctx context.Context, env *cluster.Env, clusterName, name string) err
 	t, err := open(ctx, env, clusterName)
 	if err != nil {
 		return err
+	}
+	if err := cluster.RequireRunning(t.nodes[0].Node); err != nil {
+		return fmt.Errorf("cannot read the checkpoints: %w", err)
 	}
 	ctx, unlock, err := t.lock(ctx, changespec.Checkpoint)
 	if err != nil {

@@ -132,7 +132,7 @@ func checkTargets(info faultspec.Info, targets []provider.Node) error {
 		case n.Service != "":
 			errs = append(errs, cluster.ServiceError(n))
 		case n.State != provider.StateRunning:
-			errs = append(errs, failure.New(fmt.Sprintf("%s is %s; nothing was changed", n.Name, n.State), failure.Exit(failure.CodeHost)))
+			errs = append(errs, fmt.Errorf("%w; nothing was changed", cluster.RequireRunning(n)))
 		}
 	}
 	return errors.Join(errs...)

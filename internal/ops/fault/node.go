@@ -183,7 +183,7 @@ func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error
 			continue
 		}
 		if n.State != provider.StateRunning {
-			return nil, failure.New(fmt.Sprintf("%s is %s; nothing was changed", n.Name, n.State), failure.Exit(failure.CodeHost))
+			return nil, fmt.Errorf("%w; nothing was changed", cluster.RequireRunning(n))
 		}
 		orders = append(orders, faultspec.Order{Active: h.Active, Node: n.Name, Peers: peers[n.Name]})
 	}

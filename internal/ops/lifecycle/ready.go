@@ -31,6 +31,7 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		return err
 	}
 	l.findLeaving(ctx)
+	l.noteStopped()
 	if err := l.cluster.Recover(ctx); err != nil {
 		return cmp.Or(l.checkMachines(ctx), err)
 	}
@@ -44,7 +45,7 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		return fmt.Errorf("%w: %s", err, strings.Join(why, "; "))
 	}
 	step.Detail("API servers")
-	for _, n := range xslices.Filter(l.batch, isControlPlaneMachine) {
+	for _, n := range xslices.Filter(xslices.Filter(l.batch, isUp), isControlPlaneMachine) {
 		if err := apiservers.WaitOwnAPI(ctx, l.env.Provider, n.Node, l.checkMachines); err != nil {
 			return err
 		}
@@ -65,6 +66,15 @@ func (l *operation) findLeaving(ctx context.Context) {
 		}
 		return nil
 	})
+}
+
+// noteStopped names the nodes that stay down, because "kluster resume" starts none.
+func (l *operation) noteStopped() {
+	for _, n := range l.batch {
+		if isNode(n) && isDown(n) && !n.leaving {
+			l.env.Reporter.Note("warning: %s is %s; start it: kluster node start %[1]s", n.Name, n.State)
+		}
+	}
 }
 
 // connect creates the API client, which requires a running load balancer.

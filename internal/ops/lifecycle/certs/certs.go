@@ -95,8 +95,8 @@ func (r *renewal) check(ctx context.Context) (err error) {
 		return err
 	}
 	for _, n := range r.nodes {
-		if n.State != provider.StateRunning {
-			return cluster.PreconditionError(fmt.Errorf("node %s is %s", n.Name, n.State), "start it: kluster node start %s", n.Name)
+		if err := cluster.RequireRunning(n.Node); err != nil {
+			return err
 		}
 		switch at, err := innode.MountedAt(ctx, r.Provider, n.Node, rewritten); {
 		case err != nil:
