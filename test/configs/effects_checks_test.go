@@ -59,9 +59,25 @@ func runsWith(node, oci string) check {
 	return nodePrints(node, `find /run -maxdepth 5 -regex '.*/[0-9a-f]+/\(state.json\|status\)' -printf '%f\n' | sort -u`, Equal(files[oci]+"\n"))
 }
 
-var privileged = check{"a privileged node", func(ctx SpecContext, c *made) {
-	Expect(c.container(ctx, first).HostConfig.Privileged).To(BeTrue())
-}}
+// privileged needs a cluster of its own, because an engine that lacks a capability must refuse it.
+func privileged(flag string) check {
+	return check{"a privileged node, or a refusal", func(ctx SpecContext, c *made) {
+		k, name := harness.New(), harness.Name("privileged")
+		DeferCleanup(k.Delete, name)
+		image := c.container(ctx, first).Config.Image
+		probe := (&harness.Kluster{Bin: "docker"}).Run(ctx, "run", "--rm", "--privileged", "--entrypoint", "true", image)
+		if probe.Code == 0 {
+			own := &made{Cluster: k.Create(ctx, name, flag)}
+			Expect(own.container(ctx, first).HostConfig.Privileged).To(BeTrue())
+			return
+		}
+
+		refused := k.Run(ctx, "create", name, flag)
+		Expect(refused.Code).To(Equal(4), refused.Stderr)
+		Expect(refused.Stderr).To(ContainSubstring("CAP_"))
+		Expect(engine(ctx).Leftovers(ctx, name)).To(BeEmpty())
+	}}
+}
 
 var compiled = check{"a compiled kubelet", func(ctx SpecContext, c *made) {
 	Expect(c.container(ctx, first).Config.Labels).To(ContainElement(ContainSubstring(`"module k8s.io/kubernetes`)))

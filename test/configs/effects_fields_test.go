@@ -3,6 +3,7 @@ package configs_test
 import (
 	"fmt"
 	"net/netip"
+	"os"
 	"path/filepath"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -17,13 +18,12 @@ const first = "control-plane-1"
 var ofClusterFields = trial{
 	name: "fields of the cluster",
 	setUp: func(ctx SpecContext, f *fixtures) (string, []string) {
-		DeferCleanup(func(ctx SpecContext) error { return engine(ctx).API.NetworkRemove(ctx, f.name+"-shared") })
+		DeferCleanup(engine(ctx).API.NetworkRemove, f.name+"-shared")
 		return fmt.Sprintf(`name: %[1]s
 runtime: cri-o
 ociRuntime: crun
 imageFrom: source
 ephemeral: true
-privileged: true
 featureGates: {ContextualLogging: false}
 runtimeConfig: {batch/v1/cronjobs: "false"}
 addons: [metrics-server]
@@ -54,7 +54,7 @@ nodes:
 			{"ociRuntime", runsWith(first, "crun")},
 			{"imageFrom", compiled},
 			{"ephemeral", flag("etcd", "unsafe-no-fsync", "true")},
-			{"privileged", privileged},
+			{"privileged", privileged("--set=privileged=true")},
 			{"featureGates", all(flag(apiserver, "feature-gates", "ContextualLogging=false"), kubelet(first, false, "featureGates", "ContextualLogging"))},
 			{"runtimeConfig", kubectlPrints("api-resources --api-group batch -o name", Equal("jobs.batch"))},
 			{"addons", fieldIs("apiservice/v1beta1.metrics.k8s.io", "{.status.conditions[0].status}", Equal("True"))},
@@ -88,7 +88,7 @@ var ofNodeFields = trial{
 	setUp: func(ctx SpecContext, f *fixtures) (string, []string) {
 		shared := filepath.Join(f.dir, "shared")
 		Expect(sharedFolder(shared)(ctx, f.Kluster)).To(BeEmpty())
-		f.write("shared/file", "from the host")
+		DeferCleanup(os.Remove, f.write("shared/file", "from the host"))
 		f.values["image"] = taggedImage(ctx, f, "cluster")
 		f.values["node image"] = taggedImage(ctx, f, "node", "--runtime", "cri-o")
 		return fmt.Sprintf(`name: %s

@@ -30,7 +30,7 @@ var ofFlags = trial{
 		f.values["local"] = local.Address
 		f.values["version"] = f.Must(ctx, "get", "versions", "-o", "name").Lines()[0]
 		DeferCleanup(func(ctx SpecContext) { f.Must(ctx, "registry", "delete", f.name+".example", "--force") })
-		DeferCleanup(func(ctx SpecContext) error { return engine(ctx).API.NetworkRemove(ctx, f.name+"-shared") })
+		DeferCleanup(engine(ctx).API.NetworkRemove, f.name+"-shared")
 		archive, err := harness.ProgramImage(ctx, f.dir, "kluster.test/loaded:v1", "package main\n\nfunc main() { print(\"loaded\") }\n")
 		Expect(err).NotTo(HaveOccurred())
 
@@ -38,7 +38,7 @@ var ofFlags = trial{
 		return overruled, []string{
 			"--name", f.name, "--kubeconfig", f.Kubeconfig, "--control-planes", "1", "--workers", "1",
 			"--kubernetes-version", f.values["version"], "--image-from", "source", "--runtime", "cri-o", "--oci-runtime", "crun",
-			"--ephemeral", "--privileged", "--simulated-nodes", "2", "--addon", "metrics-server",
+			"--ephemeral", "--simulated-nodes", "2", "--addon", "metrics-server",
 			"--cni", "default", "--api-balancer", "nginx", "--network", f.name + "-shared", "--set", "networking.kubeProxyMode=nftables",
 			"--port", f.port("web") + ":80", "--registry", "--cache", f.name + ".example=" + upstream.URL,
 			"--registry-mirror", "mirrored.example=" + upstream.URL,
@@ -57,7 +57,7 @@ var ofFlags = trial{
 			{"--runtime", fieldIs("nodes -l type!=kwok", "{..containerRuntimeVersion}", MatchRegexp(`^cri-o\S+ cri-o\S+$`))},
 			{"--oci-runtime", runsWith(first, "crun")},
 			{"--ephemeral", flag("etcd", "unsafe-no-fsync", "true")},
-			{"--privileged", privileged},
+			{"--privileged", privileged("--privileged")},
 			{"--addon", fieldIs("apiservice/v1beta1.metrics.k8s.io", "{.status.conditions[0].status}", Equal("True"))},
 			{"--cni", podPrints("worker-1", "ip -o link show eth0 | wc -l", "1")},
 			{"--api-balancer", balancesWith("nginx")},
