@@ -9,6 +9,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/naming"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -70,7 +71,8 @@ func KubernetesVersion(ctx context.Context, p provider.Provider, cluster string)
 	return f.Kubernetes, err
 }
 
-// ControlPlane returns the name of a running control plane of the cluster.
+// ControlPlane returns the name of a running control plane of the cluster. It prefers one whose API server
+// is ready, because a partitioned node would give outdated answers or none.
 func ControlPlane(ctx context.Context, p provider.Provider, cluster string) (string, error) {
 	nodes, err := p.Nodes(ctx, provider.Selector{
 		nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleControlPlane),
@@ -78,10 +80,19 @@ func ControlPlane(ctx context.Context, p provider.Provider, cluster string) (str
 	if err != nil {
 		return "", err
 	}
-	if n, ok := xslices.Find(nodes, IsRunning); ok {
-		return n.Name, nil
+	running := xslices.Filter(nodes, IsRunning)
+	if len(running) == 0 {
+		return "", PreconditionError(fmt.Errorf("no control plane of cluster %q is running", cluster), "start one: kluster start %s", cluster)
 	}
-	return "", PreconditionError(fmt.Errorf("no control plane of cluster %q is running", cluster), "start one: kluster start %s", cluster)
+
+	// curl starts much faster than kubectl.
+	probe := []string{"curl", "-fsk", "--noproxy", "*", "--max-time", "2", "https://127.0.0.1:6443/readyz"}
+	for _, n := range running {
+		if len(running) == 1 || innode.Run(ctx, p, n, probe...) == nil {
+			return n.Name, nil
+		}
+	}
+	return running[0].Name, nil
 }
 
 // Machine returns the cluster's machine with the given name.

@@ -1,13 +1,16 @@
 package degraded_test
 
 // row is a command line and what it must do while one node is down. Its text may use these words: DOWN and UP for
-// nodes, CLUSTER, DIR for a temporary directory, IMAGE for an image archive, BINARY, a free PORT, and the NEXT version.
+// nodes, CLUSTER, DIR for a temporary directory, IMAGE for an image archive, a copy of RUNC,
+// a free PORT, and the NEXT version.
 type row struct {
 	command, args string
 	// status is the exit status if the node is stopped or paused, and isolated if it is partitioned.
 	status, isolated int
-	// namesNode requires that the output names the node, unless that is only partitioned.
+	// namesNode requires that the output names a stopped or paused node. An error must always name it.
 	namesNode bool
+	// waitsForNode is set if a partition makes the command fail at its --timeout.
+	waitsForNode bool
 	// changesNodes is set if the command may bring the node back, or take another one down.
 	changesNodes bool
 }
@@ -31,13 +34,13 @@ var rows = []row{
 	{command: "kubectl", args: "-- get nodes"},
 	{command: "kind", args: "get nodes --name CLUSTER"},
 	{command: "exec", args: "UP -- true"},
-	{command: "exec", args: "DOWN -- true", status: refused, namesNode: true},
+	{command: "exec", args: "DOWN -- true", status: refused},
 	{command: "logs", args: "UP --tail 1"},
-	{command: "logs", args: "DOWN --tail 1", status: failed, namesNode: true},
+	{command: "logs", args: "DOWN --tail 1", status: failed},
 	{command: "top", args: "--once"},
 	{command: "crashes"},
 	{command: "load", args: "IMAGE", namesNode: true},
-	{command: "load", args: "IMAGE --node DOWN", status: refused, namesNode: true},
+	{command: "load", args: "IMAGE --node DOWN", status: refused},
 	{command: "addon list"},
 	{command: "addon install", args: "metrics-server", namesNode: true},
 	{command: "addon uninstall", args: "metrics-server"},
@@ -46,36 +49,36 @@ var rows = []row{
 	{command: "port remove", args: "PORT"},
 	{command: "registry connect"},
 	{command: "registry credentials", args: "degraded.example"},
-	{command: "registry disconnect", status: refused, namesNode: true},
+	{command: "registry disconnect", status: refused},
 	{command: "runtime list"},
 	{command: "runtime swap", args: "--to cri-o --all", status: refused, isolated: refused},
 	{command: "upgrade", args: "--to NEXT", status: refused, isolated: refused},
 	{command: "component list"},
-	{command: "component add", args: "extra=BINARY", status: refused, isolated: refused},
-	{command: "component set", args: "runc=BINARY", status: refused, isolated: refused},
+	{command: "component add", args: "extra=RUNC", status: refused},
+	{command: "component set", args: "runc=RUNC", status: refused},
 	{command: "component debug", args: "kubelet --node DOWN", status: refused, isolated: refused},
-	{command: "component reset", status: refused, namesNode: true},
+	{command: "component reset", status: refused},
 	{command: "certs renew", status: refused, isolated: refused},
-	{command: "checkpoint list", status: refused, namesNode: true},
-	{command: "checkpoint save", args: "degraded", status: refused, isolated: refused},
-	{command: "checkpoint delete", args: "older", status: refused, namesNode: true},
-	{command: "diff", status: refused, namesNode: true},
-	{command: "snapshot save", args: "degraded --to DIR/degraded.kluster", status: refused, isolated: refused},
+	{command: "checkpoint list", status: refused},
+	{command: "checkpoint save", args: "degraded", status: refused, isolated: failed},
+	{command: "checkpoint delete", args: "older", status: refused},
+	{command: "diff", status: refused, isolated: failed},
+	{command: "snapshot save", args: "degraded --to DIR/degraded.kluster", status: refused},
 	{command: "e2e run", args: "--report-dir DIR/report", status: refused, isolated: refused},
 
 	{command: "fault list"},
-	{command: "fault bandwidth", args: "DOWN --for 1s", status: refused, namesNode: true},
-	{command: "fault cpu", args: "DOWN --for 1s", status: refused, namesNode: true},
-	{command: "fault disk-full", args: "DOWN --for 20s", status: refused, namesNode: true},
-	{command: "fault kill-process", args: "DOWN --process kubelet --for 1s", status: refused, namesNode: true},
-	{command: "fault latency", args: "DOWN --for 1s", status: refused, namesNode: true},
-	{command: "fault loss", args: "DOWN --for 1s", status: refused, namesNode: true},
-	{command: "fault memory", args: "DOWN --size 64Mi --for 1s", status: refused, namesNode: true},
+	{command: "fault bandwidth", args: "DOWN --for 1s", status: refused},
+	{command: "fault cpu", args: "DOWN --for 1s", status: refused},
+	{command: "fault disk-full", args: "DOWN --for 20s", status: refused},
+	{command: "fault kill-process", args: "DOWN --process kubelet --for 1s", status: refused},
+	{command: "fault latency", args: "DOWN --for 1s", status: refused},
+	{command: "fault loss", args: "DOWN --for 1s", status: refused},
+	{command: "fault memory", args: "DOWN --size 64Mi --for 1s", status: refused},
 	{command: "fault partition", args: "UP --for 1s"},
-	{command: "fault pause", args: "DOWN --for 1s", status: refused, namesNode: true},
+	{command: "fault pause", args: "DOWN --for 1s", status: refused},
 	{command: "fault run", args: "DIR/scenario.yaml"},
 	{command: "fault clear", args: "--all"},
-	{command: "fault kill", args: "DOWN --for 1s", status: refused, namesNode: true, changesNodes: true},
+	{command: "fault kill", args: "DOWN --for 1s", status: refused, changesNodes: true},
 
 	{command: "node stop", args: "UP", status: refused, isolated: refused},
 	{command: "node restart", args: "UP", status: refused, isolated: refused},
@@ -83,12 +86,12 @@ var rows = []row{
 	{command: "node remove", args: "UP", status: refused, isolated: refused},
 	{command: "node add"},
 	{command: "node remove", args: "worker-1"},
-	{command: "node start", args: "DOWN --timeout 30s", isolated: failed, changesNodes: true},
-	{command: "start", args: "--timeout 30s", isolated: failed, changesNodes: true},
-	{command: "reset", changesNodes: true},
-	{command: "snapshot restore", args: "DIR/saved.kluster", changesNodes: true},
+	{command: "node start", args: "DOWN", isolated: failed, waitsForNode: true, changesNodes: true},
+	{command: "start", isolated: failed, waitsForNode: true, changesNodes: true},
+	{command: "reset", isolated: failed, waitsForNode: true, changesNodes: true},
+	{command: "snapshot restore", args: "DIR/saved.kluster", isolated: failed, waitsForNode: true, changesNodes: true},
 	{command: "pause", changesNodes: true},
-	{command: "resume", args: "--timeout 30s", isolated: failed, changesNodes: true},
+	{command: "resume", namesNode: true, isolated: failed, waitsForNode: true, changesNodes: true},
 	{command: "restart", changesNodes: true},
 	{command: "stop", changesNodes: true},
 	{command: "delete"},

@@ -72,7 +72,7 @@ func (o outage) takeDown(ctx SpecContext, c *harness.Cluster) {
 const hang = 4 * time.Minute
 
 // scriptText matches what only kluster's shell scripts contain.
-const scriptText = `\$\(|"\$[@1]"|; (then|do) |set -e`
+const scriptText = `\$\(|"\$[@1]"|; (then|do) |set -e|\$SCRIPT`
 
 var _ = Describe("With one of three nodes", harness.Long, func() {
 	for _, o := range []outage{stopped, paused, partitioned} {
@@ -82,6 +82,11 @@ var _ = Describe("With one of three nodes", harness.Long, func() {
 			BeforeAll(func(ctx SpecContext) {
 				c = create(ctx)
 				words = prepareWords(ctx, c)
+
+				// Until the node is NotReady, the scheduler still gives it pods, which then never start.
+				o.takeDown(ctx, c)
+				c.MustExec(ctx, up, "kubectl", "--kubeconfig=/etc/kubernetes/admin.conf", "wait", "node/"+c.Name+"-"+down,
+					"--for=condition=Ready=Unknown", "--timeout=5m")
 			}, NodeTimeout(harness.CreateTimeout+30*time.Minute)) // it may compile
 
 			for _, r := range rows {
@@ -90,7 +95,7 @@ var _ = Describe("With one of three nodes", harness.Long, func() {
 						DeferCleanup(func(ctx SpecContext) { repair(ctx, c) }, NodeTimeout(harness.CreateTimeout))
 					}
 					o.takeDown(ctx, c)
-					r.check(o, c.Run(ctx, r.line(c, words)...))
+					r.check(o, c.Run(ctx, r.line(o, c, words)...))
 				}, NodeTimeout(hang))
 			}
 		})
@@ -109,9 +114,8 @@ func create(ctx SpecContext) *harness.Cluster {
 func prepareWords(ctx SpecContext, c *harness.Cluster) *strings.Replacer {
 	GinkgoHelper()
 	dir := GinkgoT().TempDir()
-	binary, err := harness.Compile(ctx, dir, prints("binary"))
-	Expect(err).NotTo(HaveOccurred())
-	Expect(os.WriteFile(filepath.Join(dir, "binary"), binary, 0o755)).To(Succeed())
+	runc := c.MustExec(ctx, up, "cat", "/usr/local/sbin/runc")
+	Expect(os.WriteFile(filepath.Join(dir, "runc"), []byte(runc), 0o755)).To(Succeed())
 	scenario := "name: wait\nsteps:\n- wait: {for: 1s}\n"
 	Expect(os.WriteFile(filepath.Join(dir, "scenario.yaml"), []byte(scenario), 0o644)).To(Succeed())
 
@@ -123,7 +127,7 @@ func prepareWords(ctx SpecContext, c *harness.Cluster) *strings.Replacer {
 
 	versions := c.Must(ctx, "get", "versions", "-o", "name").Lines()
 	return strings.NewReplacer(
-		"DOWN", down, "UP", up, "CLUSTER", c.Name, "DIR", dir, "IMAGE", archiveOf(ctx, "image"), "BINARY", filepath.Join(dir, "binary"),
+		"DOWN", down, "UP", up, "CLUSTER", c.Name, "DIR", dir, "IMAGE", archiveOf(ctx, "image"), "RUNC", filepath.Join(dir, "runc"),
 		"PORT", fmt.Sprint(harness.FreePort()), "NEXT", slices.Max(versions),
 	)
 }
@@ -142,10 +146,13 @@ func archiveOf(ctx SpecContext, text string) string {
 }
 
 // line returns the arguments. The cluster is that of the kubeconfig's current context, which only delete ignores.
-func (r row) line(c *harness.Cluster, words *strings.Replacer) []string {
+func (r row) line(o outage, c *harness.Cluster, words *strings.Replacer) []string {
 	args := strings.Fields(r.command + " " + words.Replace(r.args))
 	if r.command == "delete" {
 		return append(args, c.Name)
+	}
+	if r.waitsForNode && o.name == partitioned.name {
+		return append(args, "--timeout=40s")
 	}
 	return args
 }
@@ -156,7 +163,7 @@ func (r row) check(o outage, got harness.Result) {
 	output := got.Stdout + got.Stderr
 	Expect(output).NotTo(MatchRegexp(scriptText))
 	if got.Code != 0 {
-		Expect(got.Stderr).To(ContainSubstring("hint: "))
+		Expect(got.Stderr).To(And(ContainSubstring("hint: "), ContainSubstring(down)))
 	}
 
 	if o.name == partitioned.name {
