@@ -90,13 +90,7 @@ func onNetwork(suffix string) check {
 	}}
 }
 
-func balancesWith(process string) check {
-	return check{process + " in the load balancer", func(ctx SpecContext, c *made) {
-		top, err := engine(ctx).API.ContainerTop(ctx, c.node("lb"), nil)
-		Expect(err).NotTo(HaveOccurred())
-		Expect(top.Processes).To(ContainElement(ContainElement(ContainSubstring(process))))
-	}}
-}
+var runsKeepalived = nodePrints(first, "systemctl is-active keepalived", Equal("active\n"))
 
 // forwardsToService checks that a host address reaches the first LoadBalancer Service with port 80.
 func forwardsToService(address string) check {

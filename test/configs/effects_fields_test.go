@@ -30,10 +30,9 @@ addons: [metrics-server]
 networking:
   podSubnet: 10.77.0.0/16
   serviceSubnet: 10.78.0.0/16
-  nodeSubnet: 10.213.9.0/24
   network: %[1]s-shared
   kubeProxyMode: nftables
-  apiBalancer: nginx
+  apiBalancer: keepalived
   loadBalancerPorts: [{containerPort: 80, hostPort: %[2]s, listenAddress: 127.0.0.2, protocol: TCP}]
   apiServerAddress: 127.0.0.3
   apiServerPort: %[3]s
@@ -60,13 +59,9 @@ nodes:
 			{"addons", fieldIs("apiservice/v1beta1.metrics.k8s.io", "{.status.conditions[0].status}", Equal("True"))},
 			{"networking.podSubnet", podSubnets("10.77.0.0/16")},
 			{"networking.serviceSubnet", serviceSubnets("10.78.0.0/16")},
-			{"networking.nodeSubnet", check{run: func(ctx SpecContext, c *made) {
-				address := harness.InternalIP(*c.object(ctx, first))
-				Expect(within(netip.MustParseAddr(address), "10.213.9.0/24")).To(BeTrue(), address)
-			}}},
 			{"networking.network", onNetwork("shared")},
 			{"networking.kubeProxyMode", nodePrints(first, "nft list tables", ContainSubstring("kube-proxy"))},
-			{"networking.apiBalancer", balancesWith("nginx")},
+			{"networking.apiBalancer", runsKeepalived},
 			{
 				"networking.loadBalancerPorts.containerPort networking.loadBalancerPorts.hostPort " +
 					"networking.loadBalancerPorts.listenAddress networking.loadBalancerPorts.protocol",
@@ -94,7 +89,7 @@ var ofNodeFields = trial{
 		return fmt.Sprintf(`name: %s
 image: %s
 kubeadmDefaults: true
-networking: {loadBalancer: none}
+networking: {loadBalancer: none, nodeSubnet: 10.213.9.0/24}
 patches: {containerd: ['plugins."io.containerd.cri.v1.images".max_concurrent_downloads = 7']}
 nodes:
 - role: control-plane
@@ -123,6 +118,10 @@ nodes:
 			{"image", later(func() check { return hasImage(first, f.values["image"]) })},
 			{"kubeadmDefaults", noFlag(manager, "kube-api-qps")},
 			{"networking.loadBalancer", kubectlPrints("get crds,deployments -A -o name", Not(ContainSubstring("metallb")))},
+			{"networking.nodeSubnet", check{run: func(ctx SpecContext, c *made) {
+				address := harness.InternalIP(*c.object(ctx, first))
+				Expect(within(netip.MustParseAddr(address), "10.213.9.0/24")).To(BeTrue(), address)
+			}}},
 			{"patches.containerd", containerd(first, 7, "plugins", criImages, "max_concurrent_downloads")},
 			{"nodes.role nodes.count", kubectlPrints("get nodes -l !node-role.kubernetes.io/control-plane -o name", MatchRegexp(`^\S+worker-1\n\S+worker-2$`))},
 			{"nodes.image", later(func() check { return hasImage("worker-2", f.values["node image"]) })},

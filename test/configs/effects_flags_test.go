@@ -17,7 +17,7 @@ runtime: containerd
 kubernetesVersion: v1.25
 ephemeral: false
 networking: {cni: none, apiBalancer: haproxy, kubeProxyMode: iptables}
-nodes: [{role: control-plane, runtime: containerd, ociRuntime: runc}]
+ociRuntime: runc
 `
 
 var ofFlags = trial{
@@ -39,7 +39,7 @@ var ofFlags = trial{
 			"--name", f.name, "--kubeconfig", f.Kubeconfig, "--control-planes", "1", "--workers", "1",
 			"--kubernetes-version", f.values["version"], "--image-from", "source", "--runtime", "cri-o", "--oci-runtime", "crun",
 			"--ephemeral", "--simulated-nodes", "2", "--addon", "metrics-server",
-			"--cni", "default", "--api-balancer", "nginx", "--network", f.name + "-shared", "--set", "networking.kubeProxyMode=nftables",
+			"--cni", "default", "--api-balancer", "keepalived", "--network", f.name + "-shared", "--set", "networking.kubeProxyMode=nftables",
 			"--port", f.port("web") + ":80", "--registry", "--cache", f.name + ".example=" + upstream.URL,
 			"--registry-mirror", "mirrored.example=" + upstream.URL,
 			"--load", archive, "--manifest", f.write("map.yaml", configMap("from-flag")),
@@ -60,7 +60,7 @@ var ofFlags = trial{
 			{"--privileged", privileged("--privileged")},
 			{"--addon", fieldIs("apiservice/v1beta1.metrics.k8s.io", "{.status.conditions[0].status}", Equal("True"))},
 			{"--cni", podPrints("worker-1", "ip -o link show eth0 | wc -l", "1")},
-			{"--api-balancer", balancesWith("nginx")},
+			{"--api-balancer", runsKeepalived},
 			{"--network", onNetwork("shared")},
 			{"--set", nodePrints(first, "nft list tables", ContainSubstring("kube-proxy"))},
 			{"--port", later(func() check { return forwardsToService("127.0.0.1:" + f.port("web")) })},
