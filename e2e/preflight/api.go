@@ -15,7 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 // unreachable converts the error of the first API request into a Problem.
@@ -118,7 +118,7 @@ func podProblem(pod *corev1.Pod) string {
 		}
 		return "failed: " + pod.Status.Reason
 	}
-	if condition.PodReady(pod) {
+	if readiness.PodReady(pod) {
 		return ""
 	}
 	for _, c := range pod.Status.ContainerStatuses {

@@ -137,9 +137,8 @@ var directories = map[string]string{
 	"internal/evidence/...": "cluster evidence kind",
 
 	"internal/kube/apicall/...":   core,
-	"internal/kube/condition/...": core,
 	"internal/kube/ownership/...": "evidence reset runtimes",
-	"internal/kube/readiness/...": "cluster prepare reset",
+	"internal/kube/readiness/...": core + " prepare",
 
 	"internal/nodeagent/apiproxy/...":     "cluster ha nodes",
 	"internal/nodeagent/boot/...":         "cluster configs ha kind nodeimage snapshots",

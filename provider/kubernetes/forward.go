@@ -21,7 +21,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -115,7 +115,7 @@ func (f *forwarder) ready(ctx context.Context) ([]string, error) {
 	for _, pod := range list.Items {
 		switch {
 		case !isRunning(&pod):
-		case !condition.PodReady(&pod):
+		case !readiness.PodReady(&pod):
 			slow = append(slow, pod.Name)
 		case f.last.Load() == pod.Name:
 			pods = slices.Insert(pods, 0, pod.Name)

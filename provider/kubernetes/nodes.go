@@ -12,7 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -154,7 +154,7 @@ func isRunning(pod *corev1.Pod) bool {
 	if c := containerOf(pod); c.State.Running == nil || c.Started == nil || !*c.Started || pod.DeletionTimestamp != nil {
 		return false
 	}
-	return condition.PodReady(pod) || !condition.PodHas(pod, corev1.ContainersReady)
+	return readiness.PodReady(pod) || !readiness.PodHas(pod, corev1.ContainersReady)
 }
 
 // containerOf returns the status of the node's container, ignoring any containers that webhooks

@@ -1,6 +1,6 @@
 // Package limit protects against small inputs that expand to use excessive memory or time.
 //
-// These are the limits of all of kluster's inputs:
+// These are the limits of all inputs:
 //
 //   - Configuration or scenario file: 1 MiB.
 //   - YAML in such a file, including patches, with aliases resolved: 100,000 YAML nodes, 8 MiB, 100 nesting

@@ -15,7 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -132,7 +132,7 @@ func (s service) checkEndpoints(now *objects) error {
 	selector := labels.SelectorFromSet(s.Spec.Selector)
 	for _, pod := range now.pods[s.Namespace] {
 		addresses := xslices.Map(pod.Status.PodIPs, func(ip corev1.PodIP) string { return ip.IP })
-		serves := condition.PodReady(pod) && pod.DeletionTimestamp == nil
+		serves := readiness.PodReady(pod) && pod.DeletionTimestamp == nil
 		if serves || s.Spec.PublishNotReadyAddresses {
 			stale.Delete(addresses...)
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/collect"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/history"
 )
 
@@ -70,7 +70,7 @@ func (e *export) readLog(ctx context.Context, l apiLog, w io.Writer) error {
 func apiLogsOf(pods []corev1.Pod, isUsers func(namespace, pod string) bool) []apiLog {
 	rank := func(pod corev1.Pod) int {
 		switch {
-		case !condition.PodReady(&pod):
+		case !readiness.PodReady(&pod):
 			return 0
 		case !isUsers(pod.Namespace, pod.Name):
 			return 2

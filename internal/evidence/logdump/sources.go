@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
-	"github.com/kluster-project/kluster/internal/evidence/journal"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -57,7 +56,7 @@ const klogSince = `/^[IWEF][0-9][0-9][0-9][0-9] / && substr($0, 2, 13) >= since 
 func (n *nodeExport) sources() []source {
 	runtime := n.Runtime
 	began := slices.MaxFunc([]time.Time{n.since, n.history.Began}, time.Time.Compare)
-	units := func(names ...string) []string { return journal.Query{Units: names, Since: n.since}.Args() }
+	units := func(names ...string) []string { return JournalQuery{Units: names, Since: n.since}.Args() }
 	states := append([]string{"systemctl", "show", "--property=" + unitProperties}, runtime.Units...) // units that must be running
 	kubelet := []string{"awk", "-v", "since=" + n.since.UTC().Format("0102 15:04:05"), klogSince, n.KubeletLog}
 	if n.KubeletLog == "" {

@@ -21,7 +21,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 )
@@ -217,7 +216,7 @@ func unreadyPods(ctx context.Context, client dynamic.Interface, o *unstructured.
 }
 
 func readyOrSucceeded(pod *corev1.Pod) bool {
-	return pod.Status.Phase == corev1.PodSucceeded || condition.PodReady(pod)
+	return pod.Status.Phase == corev1.PodSucceeded || readiness.PodReady(pod)
 }
 
 // resource returns the dynamic client for r's kind and namespace.

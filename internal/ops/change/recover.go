@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/nodeupgrade"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/provider"
@@ -244,5 +244,5 @@ func isStarting(pod corev1.Pod) bool {
 	isLooping := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
 		return c.State.Waiting != nil && c.State.Waiting.Reason == "CrashLoopBackOff"
 	})
-	return !hasEnded && !isLooping && !condition.PodReady(&pod)
+	return !hasEnded && !isLooping && !readiness.PodReady(&pod)
 }

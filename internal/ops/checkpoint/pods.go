@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 func nameOf(pod *corev1.Pod) string { return pod.Namespace + "/" + pod.Name }
@@ -87,7 +87,7 @@ func statusesOf(pod *corev1.Pod) []corev1.ContainerStatus {
 
 // wasCrashing reports whether a pod that was not Ready had failed before.
 func wasCrashing(saved *corev1.Pod) bool {
-	return !condition.PodReady(saved) && slices.ContainsFunc(statusesOf(saved), func(c corev1.ContainerStatus) bool {
+	return !readiness.PodReady(saved) && slices.ContainsFunc(statusesOf(saved), func(c corev1.ContainerStatus) bool {
 		return c.RestartCount > 0 || c.State.Terminated != nil && c.State.Terminated.ExitCode != 0
 	})
 }

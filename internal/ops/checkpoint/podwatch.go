@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
@@ -104,7 +104,7 @@ func isCrashing(c corev1.ContainerStatus) bool {
 // starting describes what a restarted pod had at the checkpoint and lacks now, or returns "".
 func (w *podWatch) starting(saved, now *corev1.Pod, seen *observation) string {
 	name := "Pod " + nameOf(saved)
-	if condition.PodReady(saved) && !condition.PodReady(now) {
+	if readiness.PodReady(saved) && !readiness.PodReady(now) {
 		return name + ": not ready"
 	}
 	n, isReal := seen.nodes[saved.Spec.NodeName]
@@ -144,7 +144,7 @@ func (w *podWatch) lacksPorts(saved *corev1.Pod, n nodeState) bool {
 // isUnprobed reports whether a pod can be Ready, or can have started, before it serves requests.
 func isUnprobed(saved *corev1.Pod) bool {
 	lacksProbe := func(c corev1.Container) bool { return c.ReadinessProbe == nil }
-	return !condition.PodReady(saved) || slices.ContainsFunc(saved.Spec.Containers, lacksProbe)
+	return !readiness.PodReady(saved) || slices.ContainsFunc(saved.Spec.Containers, lacksProbe)
 }
 
 // unprobed returns the restarted pods whose ports an observation must have.
@@ -176,13 +176,13 @@ func (w *podWatch) checkCrashLoops(live state, othersAreBack bool) error {
 // pod may be unready merely because it needs them.
 func (w *podWatch) failedKeptPods(seen *observation, othersAreDown bool) sets.Set[string] {
 	isKept := func(saved, now *corev1.Pod) bool {
-		return !w.plan.restarts.Has(keyOf(saved)) && now != nil && condition.PodReady(saved)
+		return !w.plan.restarts.Has(keyOf(saved)) && now != nil && readiness.PodReady(saved)
 	}
 	exited := w.goal.saved.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
 		return isKept(saved, now) && !w.goal.runsSavedContainers(saved, seen)
 	})
 	unready := w.goal.saved.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
-		return isKept(saved, now) && !condition.PodReady(now)
+		return isKept(saved, now) && !readiness.PodReady(now)
 	})
 	if othersAreDown || len(exited) > 0 || len(unready) == 0 {
 		w.keptReady = seen.at

@@ -7,7 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
@@ -32,7 +32,7 @@ func (g goal) runsSavedContainers(saved *corev1.Pod, seen *observation) bool {
 	if slices.Contains(n.Suspended, saved.UID) {
 		return false
 	}
-	if !condition.PodReady(saved) {
+	if !readiness.PodReady(saved) {
 		// It was starting, and may have more containers by now. If it was crashing, it has no state to prove.
 		return wasCrashing(saved) || !n.hasExits(saved) && n.missingContainer(saved) == ""
 	}
@@ -100,7 +100,7 @@ func isAsReady(saved, now *corev1.Pod, n nodeState) bool {
 		return false
 	}
 	failsProbe := func(c agentapi.Container) bool { return slices.Contains(n.Unready, c.ID) }
-	return !condition.PodReady(saved) || condition.PodReady(now) && !slices.ContainsFunc(n.containersOf(saved), failsProbe)
+	return !readiness.PodReady(saved) || readiness.PodReady(now) && !slices.ContainsFunc(n.containersOf(saved), failsProbe)
 }
 
 // usesObjects reports whether a pod may depend on one of the differences: its own spec, a ConfigMap or
@@ -194,7 +194,7 @@ func (g goal) record(node string, seen *observation) *agentapi.Record {
 		for _, c := range n.containersOf(pod) {
 			switch {
 			case !c.Running:
-			case g.saved.isApplication(pod) && condition.PodReady(pod):
+			case g.saved.isApplication(pod) && readiness.PodReady(pod):
 				record.Containers[c.ID] = agentapi.ReadinessProbe(pod, c.Name)
 			default:
 				record.Containers[c.ID] = nil

@@ -12,7 +12,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
@@ -41,7 +40,7 @@ func (b *baseline) unreadyNode(live state) string {
 
 func (b *baseline) unreadyPod(live state) string {
 	notReady := b.podsWhere(live, func(saved, now *corev1.Pod) bool {
-		return now != nil && !hasFinished(now) && condition.PodReady(saved) && !condition.PodReady(now)
+		return now != nil && !hasFinished(now) && readiness.PodReady(saved) && !readiness.PodReady(now)
 	})
 	if len(notReady) == 0 {
 		return ""

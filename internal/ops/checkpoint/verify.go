@@ -17,7 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
@@ -214,7 +214,7 @@ func (r *reset) awaitEqual(ctx context.Context, step status.Step) error {
 
 // awaitPods watches the restarted pods for a moment, because polling etcd would slow down their start.
 func (t *target) awaitPods(ctx context.Context, restarted []*corev1.Pod) {
-	expected := xslices.Filter(restarted, condition.PodReady)
+	expected := xslices.Filter(restarted, readiness.PodReady)
 	if len(expected) == 0 {
 		return
 	}
@@ -226,7 +226,7 @@ func (t *target) awaitPods(ctx context.Context, restarted []*corev1.Pod) {
 	}
 	api := provision.API{Batch: t.batch(), Client: client}
 	_ = api.FollowPods(ctx, metav1.NamespaceAll, metav1.ListOptions{}, func(now map[string]*corev1.Pod) (bool, error) {
-		isStarting := func(pod *corev1.Pod) bool { return now[nameOf(pod)] != nil && !condition.PodReady(now[nameOf(pod)]) }
+		isStarting := func(pod *corev1.Pod) bool { return now[nameOf(pod)] != nil && !readiness.PodReady(now[nameOf(pod)]) }
 		return !slices.ContainsFunc(expected, isStarting), nil
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/suggest"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/evidence/journal"
+	"github.com/kluster-project/kluster/internal/evidence/logdump"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -47,7 +47,7 @@ func Show(ctx context.Context, env *cluster.Env, name, node string, opt LogOptio
 	if n.State != provider.StateRunning {
 		return cluster.StoppedError(n)
 	}
-	query := journal.Query{Units: opt.Units, Since: opt.Since}
+	query := logdump.JournalQuery{Units: opt.Units, Since: opt.Since}
 	if len(opt.Units) == 0 {
 		query.Units = cri.LogUnits(cluster.DescribeLive(ctx, env.Provider, []provider.Node{n})[0].LogRuntime())
 	} else if err := checkUnits(ctx, env, n, opt.Units); err != nil {

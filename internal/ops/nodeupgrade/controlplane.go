@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 // awaitControlPlane waits until the node's control plane pods are Ready. A kubelet of another minor
@@ -48,7 +48,7 @@ func (n *Node) checkControlPlane(ctx context.Context) error {
 		return errors.New("the kubelet has not loaded its static pods")
 	}
 	for _, p := range pods {
-		if !condition.PodReady(&p) {
+		if !readiness.PodReady(&p) {
 			return fmt.Errorf("pod %s is not Ready", p.Name)
 		}
 	}

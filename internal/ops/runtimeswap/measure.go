@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/ops/workload/containerenv"
 	"github.com/kluster-project/kluster/internal/spec/history"
@@ -30,7 +30,7 @@ func measureAll(ctx context.Context, now *workload.State, swaps []*swap) measure
 	for _, ref := range now.Workloads() {
 		for _, pod := range now.Pods(ref) {
 			s, isSwapped := swapOf(pod, swaps)
-			if !isSwapped || !condition.PodReady(pod) || now.IsSystem(ref) || all[ref] != nil {
+			if !isSwapped || !readiness.PodReady(pod) || now.IsSystem(ref) || all[ref] != nil {
 				continue
 			}
 			containers := map[string]*containerenv.Settings{}

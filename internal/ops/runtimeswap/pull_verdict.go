@@ -10,7 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
@@ -112,7 +112,7 @@ func (s *swap) blame(verdict *workload.Verdict, f failedPull, subjects []subject
 			markNotChecked(verdict, workload.Warning{Ref: ref, Text: "the pull of " + f.Image + ": " + f.excuse, Line: f.message})
 			continue
 		}
-		ready := xslices.Filter(pods, func(other subject) bool { return condition.PodReady(other.pod) })
+		ready := xslices.Filter(pods, func(other subject) bool { return readiness.PodReady(other.pod) })
 		markBroken(verdict, workload.Broken{
 			Ref: ref, ReadyPods: len(ready), WantedPods: len(pods), Line: f.message,
 			Cause: fmt.Sprintf("%s cannot pull its image from %s, so a new node could not run it", s.to.runtimeText(), registryOf(f.name)),

@@ -18,7 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 )
@@ -171,7 +171,7 @@ func findOldCRIClients(ctx context.Context, swaps []*swap, verdict *workload.Ver
 			continue
 		}
 		markBroken(verdict, workload.Broken{
-			Ref: suspect.Ref, ReadyPods: len(xslices.Filter(pods, condition.PodReady)), WantedPods: len(pods),
+			Ref: suspect.Ref, ReadyPods: len(xslices.Filter(pods, readiness.PodReady)), WantedPods: len(pods),
 			Cause: "its calls of CRI v1alpha2 fail", Line: line,
 		})
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 // This file decides what to expect of each workload. It has no side effects.
@@ -72,7 +72,7 @@ func restartsKey(pod *corev1.Pod, c container) string { return string(pod.UID) +
 // startupOf is limited, because a pod that lost its readiness for a while has become Ready long after its start.
 func startupOf(pod *corev1.Pod) time.Duration {
 	const longest = 5 * time.Minute
-	if !condition.PodReady(pod) {
+	if !readiness.PodReady(pod) {
 		return 0
 	}
 	return min(readySince(pod).Sub(lastStart(pod)), longest)
@@ -91,7 +91,7 @@ func (c crash) mayBeShutdown() bool {
 
 // works reports whether a pod is Ready, and not just between two crashes.
 func (s *State) works(pod *corev1.Pod, isTrial bool) bool {
-	return condition.PodReady(pod) && !slices.ContainsFunc(containersOf(pod), func(c container) bool {
+	return readiness.PodReady(pod) && !slices.ContainsFunc(containersOf(pod), func(c container) bool {
 		return c.isRunning() && c.uptime(s.at) < c.uptimeBefore(isTrial)
 	})
 }
@@ -114,7 +114,7 @@ func (c container) uptimeBefore(isTrial bool) time.Duration {
 // hasNewContainers reports whether a Ready pod has yet to show that it keeps running.
 func (s *State) hasNewContainers() bool {
 	for ref, pods := range s.pods {
-		isNew := func(pod *corev1.Pod) bool { return condition.PodReady(pod) && !s.works(pod, true) }
+		isNew := func(pod *corev1.Pod) bool { return readiness.PodReady(pod) && !s.works(pod, true) }
 		if !ref.isBatch() && slices.ContainsFunc(pods, isNew) {
 			return true
 		}

@@ -212,15 +212,15 @@ func failingProbe() corev1.ContainerStatus {
 // readyAfter lets a container have needed some time to become ready.
 func readyAfter(d time.Duration) podEdit {
 	return func(pod *corev1.Pod) {
-		pod.Status.Conditions = readiness(corev1.ConditionTrue, metav1.NewTime(lastStart(pod).Add(d)))
+		pod.Status.Conditions = readinessOf(corev1.ConditionTrue, metav1.NewTime(lastStart(pod).Add(d)))
 	}
 }
 
 func unreadyFor(d time.Duration) podEdit {
-	return func(pod *corev1.Pod) { pod.Status.Conditions = readiness(corev1.ConditionFalse, ago(d)) }
+	return func(pod *corev1.Pod) { pod.Status.Conditions = readinessOf(corev1.ConditionFalse, ago(d)) }
 }
 
-func readiness(is corev1.ConditionStatus, since metav1.Time) []corev1.PodCondition {
+func readinessOf(is corev1.ConditionStatus, since metav1.Time) []corev1.PodCondition {
 	return []corev1.PodCondition{
 		{Type: corev1.PodReady, Status: is, LastTransitionTime: since},
 		{Type: corev1.ContainersReady, Status: is, LastTransitionTime: since},
@@ -234,9 +234,9 @@ func podOf(name string, c corev1.ContainerStatus, edits ...podEdit) *corev1.Pod 
 	c.Name, c.ContainerID = name, "fake://"+name
 	pod.Status.PodIPs = []corev1.PodIP{{IP: "10.244.0.9"}}
 	pod.Status.ContainerStatuses = []corev1.ContainerStatus{c}
-	pod.Status.Conditions = readiness(corev1.ConditionFalse, ago(0))
+	pod.Status.Conditions = readinessOf(corev1.ConditionFalse, ago(0))
 	if c.Ready {
-		pod.Status.Conditions = readiness(corev1.ConditionTrue, c.State.Running.StartedAt)
+		pod.Status.Conditions = readinessOf(corev1.ConditionTrue, c.State.Running.StartedAt)
 	}
 	for _, edit := range edits {
 		edit(pod)

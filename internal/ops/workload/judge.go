@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 // This file decides from a State which workloads are back.
@@ -79,7 +79,7 @@ func (j *judge) isCurrent(pod *corev1.Pod) bool {
 	return !lastStart(pod).Before(j.restarted[pod.Spec.NodeName])
 }
 
-func (j *judge) isReady(pod *corev1.Pod) bool { return j.isCurrent(pod) && condition.PodReady(pod) }
+func (j *judge) isReady(pod *corev1.Pod) bool { return j.isCurrent(pod) && readiness.PodReady(pod) }
 
 // standing sorts the pods of a workload that is not a Job or CronJob.
 type standing struct {
@@ -179,7 +179,7 @@ func (j *judge) watchOf(c container, e *expectation) time.Duration {
 
 // workingSince returns when a pod first ran its current containers, was Ready and had its ports.
 func (j *judge) workingSince(pod *corev1.Pod) time.Time {
-	if j.firstReady[pod.UID].Before(lastStart(pod)) && condition.PodReady(pod) {
+	if j.firstReady[pod.UID].Before(lastStart(pod)) && readiness.PodReady(pod) {
 		j.firstReady[pod.UID] = readySince(pod)
 	}
 	return later(lastStart(pod), later(j.firstReady[pod.UID], j.compared[pod.UID].recovered))

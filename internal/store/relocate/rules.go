@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -131,7 +131,7 @@ func (m *Move) pod(p *corev1.Pod) bool {
 	case gone && p.DeletionTimestamp == nil:
 		p.Spec.NodeName = ""
 	}
-	if condition.PodReady(p) {
+	if readiness.PodReady(p) {
 		m.Ready = append(m.Ready, *p.DeepCopy())
 	}
 	ClearStatus(p)

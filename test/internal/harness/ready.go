@@ -11,12 +11,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 // PodReady reports whether a pod is Ready and not terminating.
 func PodReady(p *corev1.Pod) bool {
-	return p.DeletionTimestamp == nil && condition.PodReady(p)
+	return p.DeletionTimestamp == nil && readiness.PodReady(p)
 }
 
 // NodeReady returns a node's Ready condition, or the zero value if it has none yet.

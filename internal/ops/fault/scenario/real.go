@@ -22,7 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/collect"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
-	"github.com/kluster-project/kluster/internal/kube/condition"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/fault"
 	"github.com/kluster-project/kluster/internal/spec/faultspec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -231,7 +231,7 @@ func (r *Real) PodsReady(ctx context.Context, pods Pods) error {
 	}
 	var errs []error
 	for _, p := range list.Items {
-		if !condition.PodReady(&p) {
+		if !readiness.PodReady(&p) {
 			errs = append(errs, fmt.Errorf("pod %s on %s is not Ready (%s)", p.Name, p.Spec.NodeName, p.Status.Phase))
 		}
 	}

@@ -23,8 +23,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/condition"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -142,7 +142,7 @@ func (m Meter) measureStandIn(ctx context.Context, pod *corev1.Pod, spec corev1.
 		_ = pods.Delete(ctx, standIn.Name, *metav1.NewDeleteOptions(0)) // otherwise its deadline ends it
 	}()
 	now, err := pods.Create(ctx, standIn, metav1.CreateOptions{})
-	for err == nil && !condition.PodReady(now) {
+	for err == nil && !readiness.PodReady(now) {
 		if !wait.For(ctx, 2*apicall.PollEvery) {
 			return nil, fmt.Errorf("a pod with the same settings is %s", apicall.PodState(now))
 		}

@@ -1,4 +1,4 @@
-package journal
+package logdump
 
 import (
 	"strings"
@@ -8,7 +8,7 @@ import (
 
 func TestArgs(t *testing.T) {
 	at := time.Unix(1767323045, 600)
-	for want, query := range map[string]Query{
+	for want, query := range map[string]JournalQuery{
 		"":                                       {},
 		"--since=@1767323045 --unit=a":           {Since: at, Units: []string{"a"}},
 		"--follow --no-tail --unit=a --unit=b":   {Follow: true, Units: []string{"a", "b"}},

@@ -1,5 +1,4 @@
-// Package condition reads the status conditions of pods.
-package condition
+package readiness
 
 import (
 	"slices"

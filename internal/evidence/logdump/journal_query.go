@@ -1,5 +1,4 @@
-// Package journal builds journalctl commands that read a node's systemd journal.
-package journal
+package logdump
 
 import (
 	"fmt"
@@ -7,8 +6,8 @@ import (
 	"time"
 )
 
-// Query selects entries from a node's journal.
-type Query struct {
+// JournalQuery selects entries from a node's journal.
+type JournalQuery struct {
 	// Units limits the entries to these systemd units. Empty means all units.
 	Units []string
 	// Since omits older entries. The zero value means no limit.
@@ -21,7 +20,7 @@ type Query struct {
 }
 
 // Args returns the journalctl command, which prints one line per entry with a UTC timestamp.
-func (q Query) Args() []string {
+func (q JournalQuery) Args() []string {
 	argv := []string{"journalctl", "--no-pager", "--quiet", "--utc", "--output=short-precise"}
 	if !q.Since.IsZero() {
 		seconds := float64(q.Since.UnixMicro()) / 1e6
