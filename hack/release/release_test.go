@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -39,9 +40,18 @@ func TestRelease(t *testing.T) {
 			env.Setenv("PAGE", page.URL)
 			return linkAction(env)
 		},
-		Condition: func(string) (bool, error) { return os.Geteuid() == 0, nil }, // [root]
+		Condition: condition,
 		Cmds:      map[string]func(*testscript.TestScript, bool, []string){"action": action},
 	})
+}
+
+// condition answers [root], and whether the release has a target such as [darwin/arm64].
+func condition(name string) (bool, error) {
+	if name == "root" {
+		return os.Geteuid() == 0, nil
+	}
+	targets := strings.Fields(os.Getenv("TARGETS"))
+	return len(targets) == 0 || slices.Contains(targets, name), nil
 }
 
 // reproducible checks that the output does not depend on the directory, time zone or umask.
