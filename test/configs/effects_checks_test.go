@@ -96,9 +96,9 @@ var runsKeepalived = nodePrints(first, "systemctl is-active keepalived", Equal("
 func forwardsToService(address string) check {
 	return check{address + " forwards to a Service", func(ctx SpecContext, c *made) {
 		ns := c.Namespace(ctx)
-		c.Deploy(ctx, ns, harness.Deployment("web", 1, harness.Web(c.Image(ctx, "agnhost"))))
+		c.RunPod(ctx, ns, harness.Pod("web", c.node(first), harness.Web(c.Image(ctx, "agnhost")))) // not on a simulated node
 		c.Expose(ctx, ns, harness.Service("web", "web", corev1.ServiceTypeLoadBalancer))
-		harness.Answers(ctx, "http://"+address+"/hostname", HavePrefix("web-"))
+		harness.Answers(ctx, "http://"+address+"/hostname", Equal("web"))
 	}}
 }
 

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"filippo.io/age"
+	dockernetwork "github.com/docker/docker/api/types/network"
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
@@ -30,7 +31,7 @@ var ofFlags = trial{
 		f.values["local"] = local.Address
 		f.values["version"] = f.Must(ctx, "get", "versions", "-o", "name").Lines()[0]
 		DeferCleanup(func(ctx SpecContext) { f.Must(ctx, "registry", "delete", f.name+".example", "--force") })
-		DeferCleanup(engine(ctx).API.NetworkRemove, f.name+"-shared")
+		DeferCleanup(removeNetwork, engine(ctx), f.name+"-shared")
 		archive, err := harness.ProgramImage(ctx, f.dir, "kluster.test/loaded:v1", "package main\n\nfunc main() { print(\"loaded\") }\n")
 		Expect(err).NotTo(HaveOccurred())
 
@@ -41,7 +42,7 @@ var ofFlags = trial{
 			"--ephemeral", "--simulated-nodes", "2", "--addon", "metrics-server",
 			"--cni", "default", "--api-balancer", "keepalived", "--network", f.name + "-shared", "--set", "networking.kubeProxyMode=nftables",
 			"--port", f.port("web") + ":80", "--registry", "--cache", f.name + ".example=" + upstream.URL,
-			"--registry-mirror", "mirrored.example=" + upstream.URL,
+			"--registry-mirror", "mirrored.example=http://registry.kluster.internal:5000",
 			"--load", archive, "--manifest", f.write("map.yaml", configMap("from-flag")),
 			"--trace", f.write("trace.json", "old"), "--force",
 		}
@@ -66,7 +67,7 @@ var ofFlags = trial{
 			{"--port", later(func() check { return forwardsToService("127.0.0.1:" + f.port("web")) })},
 			{"--registry", check{run: func(ctx SpecContext, c *made) { pulls(ctx, c, f.values["local"]+"/"+f.name+":v1", "from the host") }}},
 			{"--cache", check{run: func(ctx SpecContext, c *made) { pulls(ctx, c, f.name+".example/team/app:v1", "from upstream") }}},
-			{"--registry-mirror", check{run: func(ctx SpecContext, c *made) { pulls(ctx, c, "mirrored.example/team/app:v1", "from upstream") }}},
+			{"--registry-mirror", check{run: func(ctx SpecContext, c *made) { pulls(ctx, c, "mirrored.example/"+f.name+":v1", "from the host") }}},
 			{"--load", runsLoaded("kluster.test/loaded:v1")},
 			{"--manifest", fieldIs("configmap/from-flag", "{.kind}", Equal("ConfigMap"))},
 			{"--trace --force", check{run: func(SpecContext, *made) {
@@ -82,6 +83,16 @@ var ofFlags = trial{
 			{"--identity", check{run: func(ctx SpecContext, c *made) { decrypts(ctx, f, c) }}},
 		}
 	},
+}
+
+// removeNetwork first disconnects the registries, which stay on a shared network for its other clusters.
+func removeNetwork(ctx SpecContext, e *harness.Engine, name string) {
+	found, err := e.API.NetworkInspect(ctx, name, dockernetwork.InspectOptions{})
+	Expect(err).NotTo(HaveOccurred())
+	for id := range found.Containers {
+		Expect(e.API.NetworkDisconnect(ctx, name, id, false)).To(Succeed())
+	}
+	Expect(e.API.NetworkRemove(ctx, name)).To(Succeed())
 }
 
 func configMap(name string) string {
@@ -101,8 +112,8 @@ func timesOut(ctx SpecContext, f *fixtures, c *made) {
 	image := c.container(ctx, first).Config.Image
 	DeferCleanup(f.Delete, late.Name)
 	r := f.Run(ctx, "create", late.Name, "--image", image, "--runtime", "cri-o", "--timeout", "1s", "--retain")
-	Expect(r.Code).To(Equal(1), r.String())
-	Expect(r.Stderr).To(ContainSubstring("after 1s"))
+	Expect(r.Code).To(BeElementOf(1, 4), r.String()) // 4 if the time ends during a call to the engine
+	Expect(r.Stderr).To(ContainSubstring("within 1s"))
 	hasImage(first, image).run(ctx, late)
 }
 
