@@ -69,7 +69,7 @@ var rows = []row{
 	{command: "fault list"},
 	{command: "fault bandwidth", args: "DOWN --for 1s", status: refused},
 	{command: "fault cpu", args: "DOWN --for 1s", status: refused},
-	{command: "fault disk-full", args: "DOWN --for 20s", status: refused},
+	{command: "fault disk-full", args: "DOWN --for 20s", status: refused, isolated: failed},
 	{command: "fault kill-process", args: "DOWN --process kubelet --for 1s", status: refused},
 	{command: "fault latency", args: "DOWN --for 1s", status: refused},
 	{command: "fault loss", args: "DOWN --for 1s", status: refused},

@@ -90,6 +90,9 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 	}
 	if err := apply(ctx); err != nil {
 		noteEnd(ctx, env, h.Active)
+		if failure.Code(err) == failure.CodeFailed {
+			err = failure.With(err, failure.Hint("check the health of the nodes: kluster top"))
+		}
 		return nil, fmt.Errorf("fault %s: %w", h, err)
 	}
 	return &h.Active, nil

@@ -10,6 +10,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	k8sruntime "k8s.io/apimachinery/pkg/runtime"
 	ktesting "k8s.io/client-go/testing"
 
@@ -120,6 +121,18 @@ func TestReadiness(t *testing.T) {
 		{
 			name: "an image that cannot be pulled", after: func(f *fixture) { f.setPod("web", waiting("ImagePullBackOff")) },
 			want: "web=broken", wantWait: errorPatience,
+		},
+		{
+			name: "a node that is lost meanwhile",
+			after: func(f *fixture) {
+				lost := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "lost"}}
+				lost.Status.Conditions = []corev1.NodeCondition{
+					{Type: corev1.NodeReady, Status: corev1.ConditionUnknown, LastTransitionTime: ago(0)},
+				}
+				f.must(f.Client.Tracker().Add(lost))
+				f.setPod("web", runningFor(time.Hour), on("lost"), unreadyFor(0))
+			},
+			want: "web=broken", wantText: []string{"is on lost, which does not respond"}, wantWait: errorPatience,
 		},
 		{
 			name: "a pod that has waited for a slow node",

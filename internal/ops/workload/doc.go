@@ -5,8 +5,8 @@
 //
 //   - A repeated crash: At its third crash, or its fifth if it crashed now and then before. A Job has failed
 //     at its second failed run, or at its first if it does not retry.
-//   - A lasting error, such as "FailedMount", "ImagePullBackOff" or "Unschedulable": After 20 seconds, or up
-//     to two minutes if Kubernetes is backing off.
+//   - A lasting error, such as "FailedMount", "ImagePullBackOff", "Unschedulable" or a node that does not
+//     respond: After 20 seconds, or up to two minutes if Kubernetes is backing off.
 //   - A running container lacks its port or fails its probe: A minute after its own start, plus twice the
 //     time that it needed before.
 //

@@ -50,6 +50,9 @@ func (c *Check) explain(ctx context.Context, v *Verdict, l look) {
 func (c *Check) withCause(ctx context.Context, b Broken, now *State) Broken {
 	facts := diagnose.Facts{Since: c.judge.expected[b.Ref].Since, Now: now.at, Events: now.eventsOf(b)}
 	switch {
+	case b.Pod != nil && !now.silent[b.Pod.Spec.NodeName].IsZero():
+		b.Cause = fmt.Sprintf("pod %s is on %s, which does not respond", b.Pod.Name, b.Pod.Spec.NodeName)
+		return b
 	case b.Pod != nil:
 		facts.Pods, facts.Logs = []corev1.Pod{*b.Pod}, c.logsOf(ctx, b.Pod)
 		if cause, container := c.judge.hiddenCause(b); cause != "" {

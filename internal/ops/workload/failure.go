@@ -54,6 +54,10 @@ func (j *judge) isLost(s standing, now *State) bool {
 }
 
 func (j *judge) hasFailed(pod *corev1.Pod, ref Ref, now *State) bool {
+	if since, isSilent := now.silent[pod.Spec.NodeName]; isSilent {
+		return j.hasLasted(since, now.at)
+	}
+
 	e := j.expected[ref]
 	for _, c := range containersOf(pod) {
 		last, crashed := j.crashOf(pod, c, e)

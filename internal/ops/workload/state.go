@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // Ref identifies a workload: the controller of some pods, or a pod without one.
@@ -74,6 +75,8 @@ type State struct {
 	namespaces sets.Set[string]
 	// events is sorted, oldest first. It is read only while a workload is not ready.
 	events []corev1.Event
+	// silent holds since when each node that does not report has been marked so. It is read with the events.
+	silent map[string]time.Time
 }
 
 // Read returns the current workloads.
@@ -214,6 +217,25 @@ func (s *State) readEvents(ctx context.Context, client kubernetes.Interface) err
 	slices.SortStableFunc(s.events, func(a, b corev1.Event) int {
 		return inventory.EventTime(&a).Compare(inventory.EventTime(&b))
 	})
+	return nil
+}
+
+func (s *State) readSilentNodes(ctx context.Context, client kubernetes.Interface) error {
+	list, err := apicall.Fetch(ctx, "listing nodes", func(ctx context.Context) (*corev1.NodeList, error) {
+		return client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+	})
+	if err != nil {
+		return err
+	}
+
+	s.silent = map[string]time.Time{}
+	for _, n := range list.Items {
+		for _, c := range n.Status.Conditions {
+			if c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown {
+				s.silent[n.Name] = c.LastTransitionTime.Time
+			}
+		}
+	}
 	return nil
 }
 

@@ -43,6 +43,9 @@ func (c *Check) readAll(ctx context.Context) (*State, error) {
 	if c.now().Sub(c.judge.progress) <= errorPatience/2 { // no rule needs events yet
 		return now, nil
 	}
+	if err := now.readSilentNodes(ctx, c.opt.Client); err != nil {
+		return nil, err
+	}
 	return now, now.readEvents(ctx, c.opt.Client)
 }
 
