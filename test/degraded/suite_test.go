@@ -20,6 +20,9 @@ func TestDegraded(t *testing.T) { harness.RunSuite(t, "kluster: a degraded clust
 
 const down, up = "control-plane-1", "control-plane-2"
 
+// engine is opened with each cluster, because a cleanup function cannot open one.
+var engine *harness.Engine
+
 // outage is a way in which a node is down. kluster does not cause it, so it has no record of it.
 type outage struct {
 	name string
@@ -30,12 +33,12 @@ type outage struct {
 var (
 	stopped = outage{"stopped", func(ctx SpecContext, c *harness.Cluster) {
 		if stateOf(ctx, c) == "running" {
-			Expect(harness.SpecEngine(ctx).Kill(ctx, c.Name+"-"+down)).To(Succeed())
+			Expect(engine.Kill(ctx, c.Name+"-"+down)).To(Succeed())
 		}
 	}}
 	paused = outage{"paused", func(ctx SpecContext, c *harness.Cluster) {
 		if stateOf(ctx, c) == "running" {
-			Expect(harness.SpecEngine(ctx).API.ContainerPause(ctx, c.Name+"-"+down)).To(Succeed())
+			Expect(engine.API.ContainerPause(ctx, c.Name+"-"+down)).To(Succeed())
 		}
 	}}
 	partitioned = outage{"partitioned", func(ctx SpecContext, c *harness.Cluster) {
@@ -47,7 +50,7 @@ const dropRule = "PREROUTING -i eth0 -j DROP"
 
 func stateOf(ctx SpecContext, c *harness.Cluster) string {
 	GinkgoHelper()
-	found, err := harness.SpecEngine(ctx).API.ContainerInspect(ctx, c.Name+"-"+down)
+	found, err := engine.API.ContainerInspect(ctx, c.Name+"-"+down)
 	Expect(err).NotTo(HaveOccurred())
 	return found.State.Status
 }
@@ -55,7 +58,14 @@ func stateOf(ctx SpecContext, c *harness.Cluster) string {
 // repair ends any outage.
 func repair(ctx SpecContext, c *harness.Cluster) harness.Result {
 	GinkgoHelper()
+	isPaused := stateOf(ctx, c) == "paused"
+	if isPaused { // only for the next command
+		Expect(engine.API.ContainerUnpause(ctx, c.Name+"-"+down)).To(Succeed())
+	}
 	c.Exec(ctx, down, "sh", "-c", "iptables -t raw -D "+dropRule) // fails unless the node is partitioned
+	if isPaused {
+		paused.begin(ctx, c)
+	}
 	return c.Must(ctx, "start", c.Name)
 }
 
@@ -105,6 +115,7 @@ var _ = Describe("With one of three nodes", harness.Long, func() {
 func create(ctx SpecContext) *harness.Cluster {
 	GinkgoHelper()
 	k, name := harness.New(), harness.Name("degraded")
+	engine = harness.SpecEngine(ctx)
 	k.LocalRegistry(ctx)
 	DeferCleanup(k.Delete, name)
 	return k.Create(ctx, name, "--nodes", "3")

@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -13,10 +14,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/store/etcddb"
+	"github.com/kluster-project/kluster/provider"
 )
 
 func peerOf(n apiservers.Member) string {
@@ -86,6 +89,27 @@ func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
 		}
 		if err := apicall.Until(ctx, isUp, nil); err != nil {
 			return fmt.Errorf("%w: %w", err, last)
+		}
+		return nil
+	})
+}
+
+// timedOut is the exit status of timeout(1). A refused connection has another one.
+const timedOut = 124
+
+// checkPeers refuses to repair a control plane whose nodes are cut off from each other. A hard reset would
+// take the healthy members down, and then wait for the isolated one until the timeout.
+func (r *reset) checkPeers(ctx context.Context) error {
+	if r.seen.broken == "" {
+		return nil
+	}
+	all := r.target.controlPlanes()
+	return xslices.Parallel(ctx, all[1:], func(ctx context.Context, peer apiservers.Member) error {
+		connect := fmt.Sprintf(": </dev/tcp/%s/%d", peer.Addrs[0], kubeadm.EtcdPeerPort)
+		err := innode.Run(ctx, r.target.Provider, all[0].Node, "timeout", "5", "bash", "-c", connect)
+		if exit, ok := errors.AsType[*provider.ExecError](err); ok && exit.Code == timedOut {
+			return cluster.PreconditionError(fmt.Errorf("%s cannot reach %s", all[0].Name, peer.Name),
+				"undo your changes to their network, or run: kluster restart %s", r.target.name)
 		}
 		return nil
 	})

@@ -383,6 +383,9 @@ func (r *reset) apply(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := r.checkPeers(ctx); err != nil {
+		return err
+	}
 	r.noteChanges()
 	began := time.Now()
 	if err := r.undo(ctx); err != nil { // the history stays, and must not blame the pods that the reset has killed
