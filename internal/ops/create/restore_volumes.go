@@ -47,7 +47,9 @@ func checkVolumes(cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot, saved 
 // restoreData copies the snapshot's volume data to the nodes, and its images unless they mount them. It
 // then writes a marker file that etcd's startup waits for, so that no pod runs before that is complete.
 func restoreData(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot, saved relocated, step status.Step) error {
-	if err := xslices.Parallel(ctx, b.Cfg.Nodes, func(ctx context.Context, n clusterconfig.Node) error { return fillVolumes(ctx, b.Batch, from, saved, n) }); err != nil {
+	if err := xslices.Parallel(ctx, b.Cfg.Nodes, func(ctx context.Context, n clusterconfig.Node) error {
+		return fillVolumes(ctx, b.Batch, from, saved, n)
+	}); err != nil {
 		return err
 	}
 	if loadsImages(b.Batch, from) {

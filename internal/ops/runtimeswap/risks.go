@@ -35,7 +35,6 @@ type move struct {
 	removed removals
 }
 
-
 // riskRules return the reasons why a pod may not survive a swap.
 var riskRules = []func(move) []string{
 	hostPathRisks, socketRisks, logRisks, declaredVolumeRisks, lowPortRisks, featureRisks, digestRisks, removalRisks,

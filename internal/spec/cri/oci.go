@@ -57,7 +57,6 @@ var ociTable = []OCI{
 	}},
 }
 
-
 // AddedOCI describes a runtime that "kluster component add" installed.
 func AddedOCI(name string, kind nodespec.Handler) OCI {
 	o := wrapped(wrapper.Added(name))
