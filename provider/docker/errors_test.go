@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -63,6 +64,10 @@ func TestExplainByType(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(failure.ErrInterrupted)
 	_, interrupted := api.Info(ctx)
+	timeout := &steps.TimeoutError{Goal: "ready", Advice: "allow more time"}
+	expired, stop := context.WithTimeoutCause(t.Context(), 0, timeout)
+	defer stop()
+	_, late := api.Info(expired)
 	for _, test := range []struct {
 		name string
 		err  error
@@ -73,6 +78,7 @@ func TestExplainByType(t *testing.T) {
 		{"no engine", noEngine, provider.ErrUnavailable, hintStart(runtime.GOOS)},
 		{"no permission", unreachable(errors.New("dial unix /var/run/docker.sock: connect: permission denied")), provider.ErrUnavailable, hintGroup},
 		{"signal", interrupted, failure.ErrInterrupted, ""},
+		{"the command's timeout", late, timeout, timeout.Advice},
 		{"interrupt", fmt.Errorf("x: %w", context.Canceled), context.Canceled, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {

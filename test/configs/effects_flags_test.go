@@ -112,7 +112,7 @@ func timesOut(ctx SpecContext, f *fixtures, c *made) {
 	image := c.container(ctx, first).Config.Image
 	DeferCleanup(f.Delete, late.Name)
 	r := f.Run(ctx, "create", late.Name, "--image", image, "--runtime", "cri-o", "--timeout", "1s", "--retain")
-	Expect(r.Code).To(BeElementOf(1, 4), r.String()) // 4 if the time ends during a call to the engine
+	Expect(r.Code).To(Equal(1), r.String())
 	Expect(r.Stderr).To(ContainSubstring("within 1s"))
 	hasImage(first, image).run(ctx, late)
 }

@@ -86,6 +86,10 @@ type TimeoutError struct {
 
 func (e *TimeoutError) Error() string { return fmt.Sprintf("not %s within %v", e.Goal, e.After) }
 
+// Is matches context.DeadlineExceeded. net/http returns a context's cause as a request's error, which
+// would otherwise look like a failure of the server.
+func (e *TimeoutError) Is(target error) bool { return target == context.DeadlineExceeded }
+
 // Hint returns e.Advice.
 func (e *TimeoutError) Hint() string { return e.Advice }
 
