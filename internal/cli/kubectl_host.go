@@ -8,13 +8,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
+	"slices"
 	"syscall"
 	"time"
 
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
@@ -27,19 +28,16 @@ type hostKubectl struct{ path, version string }
 // hostKubectls returns the host's kubectl binaries and their versions. It is slow, so the caller
 // runs it in parallel with the lookup of the cluster's version.
 func hostKubectls(ctx context.Context) []hostKubectl {
-	var found []hostKubectl
+	var paths []string
 	if self, err := os.Executable(); err == nil {
-		found = append(found, hostKubectl{path: filepath.Join(filepath.Dir(self), "kubectl")})
+		paths = append(paths, filepath.Join(filepath.Dir(self), "kubectl"))
 	}
-	if path, err := exec.LookPath("kubectl"); err == nil && (len(found) == 0 || path != found[0].path) {
-		found = append(found, hostKubectl{path: path})
+	if path, err := exec.LookPath("kubectl"); err == nil {
+		paths = append(paths, path)
 	}
-	var group sync.WaitGroup
-	for i := range found {
-		group.Go(func() { found[i].version = clientVersion(ctx, found[i].path) })
-	}
-	group.Wait()
-	return found
+	return xslices.ParallelMap(slices.Compact(paths), func(path string) hostKubectl {
+		return hostKubectl{path: path, version: clientVersion(ctx, path)}
+	})
 }
 
 // clientVersion returns the version of a kubectl binary, or "" on error.

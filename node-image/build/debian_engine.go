@@ -15,9 +15,9 @@ import (
 	"sync"
 
 	"github.com/opencontainers/go-digest"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -129,17 +129,13 @@ func (d *fetcher) downloadPackages(ctx context.Context, plan string) (map[string
 	var mu sync.Mutex
 	files := map[string]string{}
 	end := d.transfers.hold()
-	g, ctx := errgroup.WithContext(ctx)
-	for _, m := range planned {
-		g.Go(func() error {
-			file, err := d.downloadDigest(ctx, debianHost+m[1], digest.NewDigestFromEncoded(digest.SHA256, m[3]))
-			mu.Lock()
-			defer mu.Unlock()
-			files[m[2]] = file
-			return err
-		})
-	}
-	err := g.Wait()
+	err := xslices.Parallel(ctx, planned, func(ctx context.Context, m []string) error {
+		file, err := d.downloadDigest(ctx, debianHost+m[1], digest.NewDigestFromEncoded(digest.SHA256, m[3]))
+		mu.Lock()
+		defer mu.Unlock()
+		files[m[2]] = file
+		return err
+	})
 	end(err)
 	return files, err
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -108,18 +109,12 @@ func Blobs(ctx context.Context, ref string, blobs []v1.Descriptor, opts Options)
 	if err != nil {
 		return nil, err
 	}
-	files := make([]string, len(blobs))
 	end := b.fetcher.transfers.hold()
-	g, ctx := errgroup.WithContext(ctx)
-	for i, blob := range blobs {
-		g.Go(func() (err error) {
-			files[i], err = b.fetcher.downloadOnce(ctx, cache.OutputName("download-blob", blob.Digest), blob.Size, func(to string, progress download.Progress) error {
-				return b.opts.Downloads.Blob(ctx, ref, blob, to, progress)
-			})
-			return err
+	files, err := xslices.Collect(ctx, blobs, func(ctx context.Context, blob v1.Descriptor) (string, error) {
+		return b.fetcher.downloadOnce(ctx, cache.OutputName("download-blob", blob.Digest), blob.Size, func(to string, progress download.Progress) error {
+			return b.opts.Downloads.Blob(ctx, ref, blob, to, progress)
 		})
-	}
-	err = g.Wait()
+	})
 	end(err)
 	return files, err
 }

@@ -15,6 +15,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/limit"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -111,27 +112,14 @@ func (p *Provider) send(ctx context.Context, a *archive, skip int, progress func
 		pw.CloseWithError(err)
 		written <- err
 	}()
-	err = p.load(ctx, contextReader{ctx, pr})
+	// A canceled request keeps sending briefly, which could be enough to finish loading a small image.
+	err = p.load(ctx, limit.UntilDone(ctx, pr))
 	// Unblock the writer in case Docker stopped reading early.
 	pr.CloseWithError(io.ErrClosedPipe)
 	if writeErr := <-written; writeErr != nil && !errors.Is(writeErr, io.ErrClosedPipe) {
 		return writeErr
 	}
 	return err
-}
-
-// contextReader is a reader that fails once its context is done. Without it, a canceled request
-// would keep sending briefly, which could be enough to finish loading a small image.
-type contextReader struct {
-	ctx context.Context
-	r   io.Reader
-}
-
-func (u contextReader) Read(b []byte) (int, error) {
-	if u.ctx.Err() != nil {
-		return 0, context.Cause(u.ctx)
-	}
-	return u.r.Read(b)
 }
 
 // load posts an archive and reads the whole response, because Docker reports errors in the body of

@@ -2,6 +2,7 @@ package limit
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"regexp"
@@ -68,4 +69,19 @@ func Patch(doc, patch []byte) ([]byte, error) {
 		}
 	}
 	return doc, err
+}
+
+// UntilDone returns a reader that fails once ctx is done.
+func UntilDone(ctx context.Context, r io.Reader) io.Reader { return contextReader{ctx, r} }
+
+type contextReader struct {
+	ctx context.Context //nolint:containedctx // Read takes no context
+	r   io.Reader
+}
+
+func (c contextReader) Read(p []byte) (int, error) {
+	if c.ctx.Err() != nil {
+		return 0, context.Cause(c.ctx)
+	}
+	return c.r.Read(p)
 }

@@ -60,6 +60,19 @@ func Parallel[E any](ctx context.Context, s []E, f func(context.Context, E) erro
 	return group.Wait()
 }
 
+// Collect is like Parallel, and returns the results in the order of s.
+func Collect[E, R any](ctx context.Context, s []E, f func(context.Context, E) (R, error)) ([]R, error) {
+	results := make([]R, len(s))
+	group, ctx := errgroup.WithContext(ctx)
+	for i, e := range s {
+		group.Go(func() (err error) {
+			results[i], err = f(ctx, e)
+			return err
+		})
+	}
+	return results, group.Wait()
+}
+
 // ParallelMap is like Map, but calls f for all elements concurrently.
 func ParallelMap[E, R any](s []E, f func(E) R) []R {
 	results := make([]R, len(s))

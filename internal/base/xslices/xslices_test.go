@@ -62,3 +62,32 @@ func TestEmptyResultsAreNil(t *testing.T) {
 		}
 	}
 }
+
+func TestCollectKeepsTheOrder(t *testing.T) {
+	second := make(chan struct{})
+	got, err := Collect(t.Context(), []int{1, 2}, func(_ context.Context, n int) (string, error) {
+		if isEven(n) {
+			defer close(second)
+		} else {
+			<-second
+		}
+		return strconv.Itoa(n), nil
+	})
+	if want := []string{"1", "2"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestCollectCancelsAfterAnError(t *testing.T) {
+	broken := errors.New("broken")
+	_, err := Collect(t.Context(), []int{1, 2}, func(ctx context.Context, n int) (int, error) {
+		if isEven(n) {
+			return 0, broken
+		}
+		<-ctx.Done()
+		return 0, ctx.Err()
+	})
+	if !errors.Is(err, broken) {
+		t.Errorf("got %v, want %v", err, broken)
+	}
+}

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -32,20 +30,14 @@ type Member struct {
 // node's addresses are in the order of the cluster's IP families.
 func Members(ctx context.Context, p provider.Provider, machines []provider.Node) ([]Member, error) {
 	nodes := slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer)
-	all := make([]Member, len(nodes))
-	group, ctx := errgroup.WithContext(ctx)
-	for i, n := range nodes {
-		group.Go(func() error {
-			nodeConf, err := cluster.NodeConf(ctx, p, n)
-			if err != nil {
-				return err
-			}
-			n.Addrs = nodeConf.Addrs
-			all[i] = Member{n, nodeConf}
-			return nil
-		})
-	}
-	return all, group.Wait()
+	return xslices.Collect(ctx, nodes, func(ctx context.Context, n provider.Node) (Member, error) {
+		nodeConf, err := cluster.NodeConf(ctx, p, n)
+		if err != nil {
+			return Member{}, err
+		}
+		n.Addrs = nodeConf.Addrs
+		return Member{n, nodeConf}, nil
+	})
 }
 
 // MachinesIn returns the provider.Node of each member.

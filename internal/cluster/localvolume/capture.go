@@ -81,16 +81,11 @@ func (c Capture) copyVolumes(ctx context.Context, all []Volume) error {
 }
 
 func listAll(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]Volume, error) {
-	byNode := make([][]Volume, len(nodes))
-	group, ctx := errgroup.WithContext(ctx)
-	for i, n := range nodes {
-		group.Go(func() error {
-			dirs, err := List(ctx, env, n)
-			byNode[i] = xslices.Map(dirs, func(dir string) Volume { return Volume{Node: n, Dir: dir} })
-			return err
-		})
-	}
-	if err := group.Wait(); err != nil {
+	byNode, err := xslices.Collect(ctx, nodes, func(ctx context.Context, n provider.Node) ([]Volume, error) {
+		dirs, err := List(ctx, env, n)
+		return xslices.Map(dirs, func(dir string) Volume { return Volume{Node: n, Dir: dir} }), err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return slices.Concat(byNode...), nil

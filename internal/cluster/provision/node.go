@@ -10,8 +10,6 @@ import (
 	"path"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -28,12 +26,8 @@ import (
 
 // CreateNodes creates all nodes in parallel, since nodes boot independently of each other.
 func (b *Batch) CreateNodes(ctx context.Context, node func(context.Context, clusterconfig.Node) (provider.Node, error)) error {
-	g, ctx := errgroup.WithContext(ctx)
-	made := make([]provider.Node, len(b.Cfg.Nodes))
-	for i, n := range b.Cfg.Nodes {
-		g.Go(func() (err error) { made[i], err = node(ctx, n); return err })
-	}
-	if err := g.Wait(); err != nil {
+	made, err := xslices.Collect(ctx, b.Cfg.Nodes, node)
+	if err != nil {
 		return err
 	}
 	for _, n := range made {

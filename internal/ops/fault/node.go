@@ -62,14 +62,11 @@ func checkExitCode(err error) int {
 
 // sendOrders sends the fault requests to their nodes in parallel.
 func (h *injection) sendOrders(ctx context.Context, act string, orders []faultspec.Order) error {
-	errs := make([]error, len(orders))
-	var group sync.WaitGroup
 	ahead := provider.ClockAhead(ctx, h.env.Provider)
-	for i, o := range orders {
+	errs := xslices.ParallelMap(orders, func(o faultspec.Order) error {
 		o.Active = shifted(o.Active, ahead)
-		group.Go(func() { errs[i] = runAgent(ctx, h.env, h.node(o.Node), encode.JSON(o), nil, act) })
-	}
-	group.Wait()
+		return runAgent(ctx, h.env, h.node(o.Node), encode.JSON(o), nil, act)
+	})
 	return errors.Join(errs...)
 }
 

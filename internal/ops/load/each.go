@@ -1,28 +1,22 @@
 package load
 
 import (
+	"cmp"
 	"context"
-	"sync"
 
 	"github.com/kluster-project/kluster/internal/base/splice"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 )
 
 // sendEach reads the layer files separately for each node, so that no node waits for another. It
 // leaves digest checks to the nodes. Read errors are returned; import errors go in target.err.
 func (l *loader) sendEach(ctx context.Context, targets []*target) error {
-	read := make([]error, len(targets))
-	var all sync.WaitGroup
-	for i, t := range targets {
-		all.Go(func() { t.err, read[i] = l.sendOne(ctx, t) })
-	}
-	all.Wait()
-	for _, err := range read {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	readErrs := xslices.ParallelMap(targets, func(t *target) (readErr error) {
+		t.err, readErr = l.sendOne(ctx, t)
+		return readErr
+	})
+	return cmp.Or(readErrs...)
 }
 
 // sendOne sends a node its missing layers. It returns import errors and read errors separately.

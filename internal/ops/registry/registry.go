@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
@@ -45,16 +45,13 @@ func Create(ctx context.Context, env *cluster.Env, opt Options) ([]registryserve
 		wanted.Local = &clusterconfig.LocalRegistry{HostPort: *opt.Local}
 	}
 	specs := Specs(wanted)
-	group, groupCtx := errgroup.WithContext(ctx)
-	for _, s := range specs {
-		group.Go(func() error {
-			step := env.Reporter.Step(s.Name(), 0)
-			err := Servers(env).Ensure(groupCtx, s, ServerImage(env, "", step))
-			step.End(err)
-			return err
-		})
-	}
-	if err := group.Wait(); err != nil {
+	err := xslices.Parallel(ctx, specs, func(ctx context.Context, s registryserver.Spec) error {
+		step := env.Reporter.Step(s.Name(), 0)
+		err := Servers(env).Ensure(ctx, s, ServerImage(env, "", step))
+		step.End(err)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	all, err := List(ctx, env)
@@ -184,10 +181,8 @@ func deleteHostingConfigMap(ctx context.Context, env *cluster.Env, name string) 
 // closeRegistrySockets removes the local registry's localhost port from each node. It fails if a
 // node is stopped, because that node would reopen the port at boot.
 func closeRegistrySockets(ctx context.Context, env *cluster.Env, s registryserver.Spec, nodes []provider.Node) error {
-	for _, n := range nodes {
-		if !cluster.IsLoadBalancer(n) && n.State != provider.StateRunning {
-			return failure.With(fmt.Errorf("node %s is not running", n.Name), failure.Hint("start it first: kluster node start %s", n.Name), failure.Exit(failure.CodeHost))
-		}
+	if err := cluster.RequireRunning(slices.DeleteFunc(slices.Clone(nodes), cluster.IsLoadBalancer)...); err != nil {
+		return err
 	}
 	return eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
 		return inNode(ctx, env, n,

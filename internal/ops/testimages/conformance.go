@@ -62,29 +62,26 @@ func conformanceOf(ctx context.Context, env *cluster.Env, clusterName string) (c
 func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node) (map[string][]imagestream.Listed, error) {
 	var mu sync.Mutex
 	held := map[string][]imagestream.Listed{}
-	g, ctx := errgroup.WithContext(ctx)
-	for _, n := range xslices.Filter(nodes, cluster.RunsContainers) {
-		g.Go(func() error {
-			runtime, err := cluster.RuntimeOf(ctx, env.Provider, n)
-			if err != nil {
-				return err
-			}
-			var out strings.Builder
-			args := append(slices.Clone(runtime.CrictlCommand), "images", "--output", "json")
-			if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: &out}); err != nil {
-				return fmt.Errorf("listing images on node %s: %w", n.Name, err)
-			}
-			list, err := imagestream.ParseImages(out.String())
-			if err != nil {
-				return fmt.Errorf("listing images on node %s: %w", n.Name, err)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			held[n.Name] = list
-			return nil
-		})
-	}
-	return held, g.Wait()
+	err := xslices.Parallel(ctx, xslices.Filter(nodes, cluster.RunsContainers), func(ctx context.Context, n provider.Node) error {
+		runtime, err := cluster.RuntimeOf(ctx, env.Provider, n)
+		if err != nil {
+			return err
+		}
+		var out strings.Builder
+		args := append(slices.Clone(runtime.CrictlCommand), "images", "--output", "json")
+		if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: &out}); err != nil {
+			return fmt.Errorf("listing images on node %s: %w", n.Name, err)
+		}
+		list, err := imagestream.ParseImages(out.String())
+		if err != nil {
+			return fmt.Errorf("listing images on node %s: %w", n.Name, err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		held[n.Name] = list
+		return nil
+	})
+	return held, err
 }
 
 // load loads the wanted images that the running nodes lack, or have only as copies. Node images built

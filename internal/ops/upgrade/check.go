@@ -22,7 +22,6 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // planNodes returns the cluster's nodes, control planes first, or an error if they cannot be
@@ -68,9 +67,8 @@ func isUpgraded(r nodespec.Replacement) bool {
 // inspect returns the cluster's nodes with their current versions, control planes first.
 func inspect(ctx context.Context, c *change.Cluster, opt Options) (nodes []*node, err error) {
 	machines := c.Machines
-	if i := slices.IndexFunc(machines, func(n provider.Node) bool { return n.State != provider.StateRunning }); i >= 0 {
-		return nil, cluster.PreconditionError(fmt.Errorf("%s is %s, but all nodes must be running for an upgrade", machines[i].Name, machines[i].State),
-			"start it first: kluster node start %s --cluster %s", machines[i].Name, opt.Cluster)
+	if err := cluster.RequireRunning(machines...); err != nil {
+		return nil, fmt.Errorf("%w, but all nodes must be running for an upgrade", err)
 	}
 	if err := c.Connect(ctx); err != nil {
 		return nil, err

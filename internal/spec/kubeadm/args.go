@@ -119,8 +119,8 @@ func setArg(component object, name, value string) {
 	component["extraArgs"] = argList(override(args, []arg{{name, value}}))
 }
 
-// joinPairs formats a map as "a=1,b=2", sorted by key.
-func joinPairs[V any](m map[string]V) string {
+// JoinPairs formats a map as "a=1,b=2", sorted by key.
+func JoinPairs[V any](m map[string]V) string {
 	var pairs []string
 	for _, k := range slices.Sorted(maps.Keys(m)) {
 		pairs = append(pairs, fmt.Sprintf("%s=%v", k, m[k]))

@@ -52,7 +52,7 @@ func (r *renderer) clusterConfiguration() object {
 		}
 		ensure(doc, name)["extraArgs"] = argList(args)
 		if len(c.FeatureGates) > 0 {
-			setArg(child(doc, name), featureGates, joinPairs(c.FeatureGates))
+			setArg(child(doc, name), featureGates, JoinPairs(c.FeatureGates))
 		}
 	}
 	if c.Ephemeral {
@@ -60,7 +60,7 @@ func (r *renderer) clusterConfiguration() object {
 	}
 	child(doc, "apiServer")["certSANs"] = r.sans()
 	if len(c.RuntimeConfig) > 0 {
-		setArg(child(doc, "apiServer"), "runtime-config", joinPairs(c.RuntimeConfig))
+		setArg(child(doc, "apiServer"), "runtime-config", JoinPairs(c.RuntimeConfig))
 	}
 	if c.Networking.KubeProxyMode == "none" {
 		// kubeadm stores this setting in the cluster, so upgrades also leave kube-proxy disabled.

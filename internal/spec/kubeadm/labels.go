@@ -30,7 +30,7 @@ func takeRestrictedLabels(registration object, wanted map[string]string) map[str
 		}
 	}
 	if len(all) > 0 {
-		args = append(args, arg{"node-labels", joinPairs(all)})
+		args = append(args, arg{"node-labels", JoinPairs(all)})
 	}
 	registration["kubeletExtraArgs"] = argList(args)
 	return restricted

@@ -222,7 +222,7 @@ func (o Output) unpack(ctx context.Context, root *os.Root, f file, progress func
 	if err := out.Chmod(f.mode); err != nil { // override the umask
 		return err
 	}
-	z, err := zstd.NewReader(contextReader{ctx, r}, zstd.WithDecoderMaxWindow(limit.ZstdWindow))
+	z, err := zstd.NewReader(limit.UntilDone(ctx, r), zstd.WithDecoderMaxWindow(limit.ZstdWindow))
 	if err != nil {
 		return err
 	}

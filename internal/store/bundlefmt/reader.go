@@ -150,7 +150,7 @@ func (b *Bundle) Verify(ctx context.Context, progress func(done, total int64)) e
 			return err
 		}
 		h := sha256.New()
-		_, err = io.Copy(h, WithProgress(contextReader{ctx, r}, func(n int64) {
+		_, err = io.Copy(h, WithProgress(limit.UntilDone(ctx, r), func(n int64) {
 			if done += n; progress != nil {
 				progress(done, total)
 			}
@@ -191,17 +191,4 @@ func (b *Bundle) sums() (map[string]string, error) {
 		}
 	}
 	return sums, nil
-}
-
-// contextReader is a reader that fails once its context is done.
-type contextReader struct {
-	ctx context.Context //nolint:containedctx // Read takes no context
-	r   io.Reader
-}
-
-func (d contextReader) Read(p []byte) (int, error) {
-	if d.ctx.Err() != nil {
-		return 0, context.Cause(d.ctx)
-	}
-	return d.r.Read(p)
 }

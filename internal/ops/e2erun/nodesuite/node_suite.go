@@ -8,9 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
-	"slices"
 	"strings"
 
 	"k8s.io/client-go/rest"
@@ -19,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -95,18 +94,9 @@ func (n *Node) PrepareNodeSuite(ctx context.Context, runtime cri.Runtime, cfg *c
 		"--system-spec-file=" + systemSpecFile,
 		"--kubelet-config-file=" + kubeletConfig, "--kubelet-flags=--runtime-cgroups=" + cgroup,
 		"--container-runtime-endpoint=" + runtime.Socket, "--container-runtime-process-name=" + process, "--container-runtime-pid-file=",
-		"--dns-domain=" + dnsDomain, "--runtime-config=" + pairs(cfg.RuntimeConfig),
-		"--feature-gates=" + pairs(cfg.FeatureGates), "--service-feature-gates=" + pairs(cfg.FeatureGates),
+		"--dns-domain=" + dnsDomain, "--runtime-config=" + kubeadm.JoinPairs(cfg.RuntimeConfig),
+		"--feature-gates=" + kubeadm.JoinPairs(cfg.FeatureGates), "--service-feature-gates=" + kubeadm.JoinPairs(cfg.FeatureGates),
 	}, nil
-}
-
-// pairs formats a map as the value of a Kubernetes flag.
-func pairs[V string | bool](values map[string]V) string {
-	var list []string
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		list = append(list, fmt.Sprintf("%s=%v", key, values[key]))
-	}
-	return strings.Join(list, ",")
 }
 
 // writeKubeletConfig starts from the node's configuration, which has the user's settings and those for this

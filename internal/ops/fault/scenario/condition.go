@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // until polls c until it is true or the time limit expires. It checks at least once.
@@ -109,16 +109,12 @@ func (r *run) each(ctx context.Context, selectors []string, ask func(context.Con
 	if err != nil {
 		return err
 	}
-	errs := make([]error, len(machines))
-	var all sync.WaitGroup
-	for i, m := range machines {
-		all.Go(func() {
-			if err := ask(ctx, m); err != nil {
-				errs[i] = fmt.Errorf("API request to %s: %w", m.Name, err)
-			}
-		})
-	}
-	all.Wait()
+	errs := xslices.ParallelMap(machines, func(m Machine) error {
+		if err := ask(ctx, m); err != nil {
+			return fmt.Errorf("API request to %s: %w", m.Name, err)
+		}
+		return nil
+	})
 	return errors.Join(errs...)
 }
 

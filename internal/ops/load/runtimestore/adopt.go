@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"path"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -79,20 +77,14 @@ func (s Store) ShareStock(ctx context.Context, with cri.Runtime, catalog *nodeim
 }
 
 func (s Store) openAll(ctx context.Context, images []imagestream.Listed) ([]AdoptedImage, error) {
-	adopted := make([]AdoptedImage, len(images))
-	group, ctx := errgroup.WithContext(ctx)
-	for i, image := range images {
-		group.Go(func() error {
-			content, err := s.Open(ctx, image.ID)
-			if err != nil {
-				return fmt.Errorf("image %s: %w", image.Tags[0], err)
-			}
-			dirs := xslices.Map(content.Layers, func(l Layer) string { return l.dir })
-			adopted[i] = AdoptedImage{Names: image.Tags, Config: content.text, Dirs: dirs}
-			return nil
-		})
-	}
-	return adopted, group.Wait()
+	return xslices.Collect(ctx, images, func(ctx context.Context, image imagestream.Listed) (AdoptedImage, error) {
+		content, err := s.Open(ctx, image.ID)
+		if err != nil {
+			return AdoptedImage{}, fmt.Errorf("image %s: %w", image.Tags[0], err)
+		}
+		dirs := xslices.Map(content.Layers, func(l Layer) string { return l.dir })
+		return AdoptedImage{Names: image.Tags, Config: content.text, Dirs: dirs}, nil
+	})
 }
 
 // stockImages returns the stock images with their stock tags. It leaves out the images that tests mount,
