@@ -13,7 +13,6 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/ownership"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 )
 
@@ -41,11 +40,9 @@ func readSubjects(ctx context.Context, client kubernetes.Interface, now *workloa
 		}
 	}
 
-	templates, err := apicall.Fetch(ctx, "listing pod templates", func(ctx context.Context) (templates, error) {
-		return readTemplates(ctx, client)
-	})
-	if err != nil || len(templates) == 0 {
-		return subjects, err
+	templates := now.Templates()
+	if len(templates) == 0 {
+		return subjects, nil
 	}
 
 	nodes, err := apicall.Fetch(ctx, "listing nodes", func(ctx context.Context) (*corev1.NodeList, error) {
@@ -56,10 +53,11 @@ func readSubjects(ctx context.Context, client kubernetes.Interface, now *workloa
 	}
 
 	for _, t := range templates {
-		if t.nodes = hosts[t.ref]; t.nodes == nil {
-			t.nodes = candidatesFor(t.pod, nodes.Items)
+		s := subject{ref: t.Ref, pod: t.Pod, nodes: hosts[t.Ref]}
+		if s.nodes == nil {
+			s.nodes = candidatesFor(t.Pod, nodes.Items)
 		}
-		subjects = append(subjects, t)
+		subjects = append(subjects, s)
 	}
 	return subjects, nil
 }
@@ -92,87 +90,6 @@ func candidatesFor(pod *corev1.Pod, nodes []corev1.Node) []string {
 		}
 	}
 	return names
-}
-
-type templates []subject
-
-// add skips a controller whose pods belong to the workload of its owner.
-func (all *templates) add(kind string, o metav1.Object, template corev1.PodTemplateSpec) {
-	owner := metav1.GetControllerOf(o)
-	isPart := owner != nil && (owner.Kind == "Deployment" || owner.Kind == "CronJob")
-	if isPart || !ownership.IsUsers(o) || o.GetDeletionTimestamp() != nil {
-		return
-	}
-
-	pod := &corev1.Pod{Spec: template.Spec}
-	pod.OwnerReferences = []metav1.OwnerReference{{Kind: kind, Name: o.GetName(), Controller: new(true)}}
-	*all = append(*all, subject{ref: workload.Ref{Kind: kind, Namespace: o.GetNamespace(), Name: o.GetName()}, pod: pod})
-}
-
-func readTemplates(ctx context.Context, client kubernetes.Interface) (templates, error) {
-	var all templates
-	if err := all.readApps(ctx, client); err != nil {
-		return nil, err
-	}
-	err := all.readJobs(ctx, client)
-	return all, err
-}
-
-func (all *templates) readApps(ctx context.Context, client kubernetes.Interface) error {
-	apps, options := client.AppsV1(), metav1.ListOptions{}
-
-	deployments, err := apps.Deployments(metav1.NamespaceAll).List(ctx, options)
-	if err != nil {
-		return err
-	}
-	for _, d := range deployments.Items {
-		all.add("Deployment", &d, d.Spec.Template)
-	}
-
-	replicaSets, err := apps.ReplicaSets(metav1.NamespaceAll).List(ctx, options)
-	if err != nil {
-		return err
-	}
-	for _, r := range replicaSets.Items {
-		all.add("ReplicaSet", &r, r.Spec.Template)
-	}
-
-	statefulSets, err := apps.StatefulSets(metav1.NamespaceAll).List(ctx, options)
-	if err != nil {
-		return err
-	}
-	for _, s := range statefulSets.Items {
-		all.add("StatefulSet", &s, s.Spec.Template)
-	}
-
-	daemonSets, err := apps.DaemonSets(metav1.NamespaceAll).List(ctx, options)
-	if err != nil {
-		return err
-	}
-	for _, d := range daemonSets.Items {
-		all.add("DaemonSet", &d, d.Spec.Template)
-	}
-	return nil
-}
-
-// readJobs includes finished Jobs: a migration or a Helm hook runs again with the next release.
-func (all *templates) readJobs(ctx context.Context, client kubernetes.Interface) error {
-	cronJobs, err := client.BatchV1().CronJobs(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return err
-	}
-	for _, c := range cronJobs.Items {
-		all.add("CronJob", &c, c.Spec.JobTemplate.Spec.Template)
-	}
-
-	jobs, err := client.BatchV1().Jobs(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return err
-	}
-	for _, j := range jobs.Items {
-		all.add("Job", &j, j.Spec.Template)
-	}
-	return nil
 }
 
 func containersOf(pod *corev1.Pod) []corev1.Container {

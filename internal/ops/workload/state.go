@@ -55,10 +55,11 @@ func (r Ref) isBatch() bool { return r.Kind == kindJob || r.Kind == kindCronJob 
 
 // controller is what matters of a built-in controller.
 type controller struct {
-	uid      types.UID
-	template *corev1.PodSpec
-	replicas int
-	isSystem bool
+	uid       types.UID
+	template  *corev1.PodSpec
+	replicas  int
+	isSystem  bool
+	isDeleted bool
 	// owner is the Deployment of a ReplicaSet, the CronJob of a Job, or zero.
 	owner Ref
 }
@@ -178,7 +179,8 @@ func (s *State) addController(kind string, o metav1.Object, template *corev1.Pod
 		return
 	}
 	c := controller{uid: o.GetUID(), template: &template.Spec, isSystem: !ownership.IsUsers(o)}
-	if replicas != nil && o.GetDeletionTimestamp() == nil {
+	c.isDeleted = o.GetDeletionTimestamp() != nil
+	if replicas != nil && !c.isDeleted {
 		c.replicas = int(*replicas)
 	}
 	if owner := metav1.GetControllerOf(o); owner != nil && (owner.Kind == kindDeployment || owner.Kind == kindCronJob) {
@@ -272,6 +274,28 @@ func (s *State) Pods(of Ref) []*corev1.Pod {
 	return xslices.Filter(s.pods[of], func(pod *corev1.Pod) bool {
 		return pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed
 	})
+}
+
+// Template is the pod that a workload would create next.
+type Template struct {
+	Ref Ref
+	Pod *corev1.Pod
+}
+
+// Templates returns the pod templates of the user's workloads, sorted. It includes finished Jobs: a migration
+// or a Helm hook runs again with the next release.
+func (s *State) Templates() []Template {
+	var templates []Template
+	for _, ref := range slices.SortedFunc(maps.Keys(s.controllers), compareRefs) {
+		c := s.controllers[ref]
+		if c.owner != (Ref{}) || c.isSystem || c.isDeleted {
+			continue
+		}
+		pod := &corev1.Pod{Spec: *c.template}
+		pod.OwnerReferences = []metav1.OwnerReference{{Kind: ref.Kind, Name: ref.Name, Controller: new(true)}}
+		templates = append(templates, Template{Ref: ref, Pod: pod})
+	}
+	return templates
 }
 
 // IsSystem reports whether kluster or kubeadm installed a workload.
