@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
@@ -146,7 +147,7 @@ func (e *checker) leftovers(ctx context.Context) []Problem {
 	}
 	names := xslices.Map(list.Items, func(ns corev1.Namespace) string { return ns.Name })
 	return []Problem{{
-		Warning, "found namespaces from an earlier run: " + firstFew(names),
+		Warning, "found namespaces from an earlier run: " + status.Few(names, 3),
 		"their workloads can break specs that count pods or node resources",
 		"kubectl delete namespaces -l " + runLabel,
 	}}
@@ -154,12 +155,3 @@ func (e *checker) leftovers(ctx context.Context) []Problem {
 
 // runLabel is set on every namespace that the Kubernetes e2e framework creates.
 const runLabel = "e2e-run"
-
-// firstFew joins the first few names and counts the rest.
-func firstFew(names []string) string {
-	const shown = 3
-	if len(names) <= shown {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-}

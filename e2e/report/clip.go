@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
 // escapes matches terminal escape sequences.
@@ -31,7 +33,7 @@ func clip(text string, most int) string {
 		return text
 	}
 	head, tail := strings.ToValidUTF8(text[:most/4], ""), strings.ToValidUTF8(text[len(text)-(most-most/4):], "")
-	return fmt.Sprintf("%s\n... %s omitted ...\n%s", head, size(int64(len(text)-len(head)-len(tail))), tail)
+	return fmt.Sprintf("%s\n... %s omitted ...\n%s", head, status.FileSize(int64(len(text)-len(head)-len(tail))), tail)
 }
 
 // firstLines returns the first n lines of text and reports whether more follow.
@@ -50,16 +52,4 @@ func oneLine(text string, n int) string {
 		return text
 	}
 	return strings.ToValidUTF8(text[:n], "") + " ..."
-}
-
-// size formats a byte count for display.
-func size(n int64) string {
-	switch {
-	case n < 1<<10:
-		return fmt.Sprintf("%d B", n)
-	case n < 1<<20:
-		return fmt.Sprintf("%.0f KiB", float64(n)/(1<<10))
-	default:
-		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
-	}
 }

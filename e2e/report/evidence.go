@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
@@ -82,7 +83,7 @@ func readFile(root fs.FS, dir, name string, budget *int64) evidenceFile {
 	if err != nil {
 		return f
 	}
-	f.Size = size(info.Size())
+	f.Size = status.FileSize(info.Size())
 	if info.Size() == 0 || info.Size() > min(pageEvidence, *budget) {
 		return f
 	}

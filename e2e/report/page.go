@@ -203,7 +203,7 @@ func (p *page) card(r row, s Spec, dir fs.FS, budget *int64) card {
 			Location:   a.Location,
 			Cause:      plain(a.Cause),
 			Output:     clipToBudget(output, pageOutput, budget),
-			OutputSize: size(int64(len(output))),
+			OutputSize: status.FileSize(int64(len(output))),
 			Evidence:   readEvidence(dir, a.Evidence, budget),
 		})
 	}

@@ -151,6 +151,6 @@ func printSummary(a *app, s *cluster.Summary, opts *createOptions) error {
 		a.Reporter().Note("%s", note)
 	}
 	a.Reporter().Note("cluster %q with %s is ready after %s; try: %s",
-		s.Name, plural(countNodes(s.Nodes), "node"), status.Short(s.Took), advice(s, opts.kubeconfig))
+		s.Name, status.Count(countNodes(s.Nodes), "node"), status.Short(s.Took), advice(s, opts.kubeconfig))
 	return a.Print(opts.output.Value, s, s.Name)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/create"
@@ -39,6 +40,6 @@ func describeConfig(cfg *clusterconfig.Cluster) string {
 	for _, n := range cfg.Nodes {
 		roles[n.Role]++
 	}
-	return fmt.Sprintf("cluster %q with %s and %s (%s, %s)", cfg.Name, plural(roles[nodespec.RoleControlPlane], "control plane node"),
-		plural(roles[nodespec.RoleWorker], "worker"), cmp.Or(cfg.Image, "Kubernetes "+cfg.KubernetesVersion), cfg.RuntimeText())
+	return fmt.Sprintf("cluster %q with %s and %s (%s, %s)", cfg.Name, status.Count(roles[nodespec.RoleControlPlane], "control plane node"),
+		status.Count(roles[nodespec.RoleWorker], "worker"), cmp.Or(cfg.Image, "Kubernetes "+cfg.KubernetesVersion), cfg.RuntimeText())
 }

@@ -89,7 +89,7 @@ func runNodeAdd(ctx context.Context, a *app, opts *nodeAddOptions) error {
 	for _, note := range added.Notes {
 		a.Reporter().Note("%s", note)
 	}
-	a.Reporter().Note("added %s to cluster %s in %s", plural(len(added.Nodes), "node"), opts.Cluster, status.Short(time.Since(began)))
+	a.Reporter().Note("added %s to cluster %s in %s", status.Count(len(added.Nodes), "node"), opts.Cluster, status.Short(time.Since(began)))
 	names := make([]string, 0, len(added.Nodes))
 	for _, n := range added.Nodes {
 		names = append(names, n.Name)

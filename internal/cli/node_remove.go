@@ -85,7 +85,7 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 	began := time.Now()
 	removed, verdict, err := node.Remove(ctx, env, opts.RemoveOptions)
 	if err == nil {
-		a.Reporter().Note("removed %s from cluster %s in %s", plural(len(removed), "node"), opts.Cluster, status.Short(time.Since(began)))
+		a.Reporter().Note("removed %s from cluster %s in %s", status.Count(len(removed), "node"), opts.Cluster, status.Short(time.Since(began)))
 	}
 	names := make([]string, 0, len(removed))
 	for _, n := range removed {

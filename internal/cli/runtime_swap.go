@@ -120,7 +120,7 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 		}
 	}
 	if err == nil {
-		a.Reporter().Note("swapped the runtime of %s in %s", plural(len(names), "node"), status.Short(time.Since(began)))
+		a.Reporter().Note("swapped the runtime of %s in %s", status.Count(len(names), "node"), status.Short(time.Since(began)))
 	}
 	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(done), names...))
 	return endWithVerdict(a, err, verdict, opts.verdict)

@@ -21,14 +21,6 @@ func countNodes(machines []cluster.NodeInfo) int {
 	return n
 }
 
-// plural returns a count such as "1 node" or "2 nodes".
-func plural(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
-}
-
 // advice returns a suggested command for listing the nodes of a new cluster. The command uses the
 // host's kubectl if one is installed. The kubeconfig parameter is the value of --kubeconfig, or ""
 // for the default file.

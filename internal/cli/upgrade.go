@@ -73,7 +73,7 @@ func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string
 		}
 	}
 	if err == nil {
-		a.Reporter().Note("upgraded %s in %s", plural(len(names), "node"), status.Short(time.Since(began)))
+		a.Reporter().Note("upgraded %s in %s", status.Count(len(names), "node"), status.Short(time.Since(began)))
 	}
 	err = errors.Join(err, a.Print(format, command.ListOf(done), names...))
 	return endWithVerdict(a, err, verdict, flags)

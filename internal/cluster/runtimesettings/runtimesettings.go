@@ -4,10 +4,9 @@ package runtimesettings
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
@@ -20,13 +19,10 @@ const mostKeys = 8
 
 // Describe names some keys of a file or a field.
 func Describe(source string, keys []string) string {
-	switch {
-	case len(keys) == 0:
+	if len(keys) == 0 {
 		return source
-	case len(keys) > mostKeys:
-		return fmt.Sprintf("%s (%s and %d more)", source, strings.Join(keys[:mostKeys], ", "), len(keys)-mostKeys)
 	}
-	return source + " (" + strings.Join(keys, ", ") + ")"
+	return source + " (" + status.Few(keys, mostKeys) + ")"
 }
 
 // ReportUnused warns of the settings that kluster overrides or the runtime ignores, and returns those of each node.

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kluster-project/kluster/internal/base/status"
 )
 
 // Request is an event of the API server's audit log.
@@ -99,14 +101,10 @@ func (r Request) describe(namespaces []string) string {
 }
 
 func listNamespaces(names []string) string {
-	const shown = 3
-	switch {
-	case len(names) == 1:
+	if len(names) == 1 {
 		return "namespace " + names[0]
-	case len(names) > shown:
-		return fmt.Sprintf("namespaces %s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 	}
-	return "namespaces " + strings.Join(names, ", ")
+	return "namespaces " + status.Few(names, 3)
 }
 
 // denied returns the requests of the test that were refused for good.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/collect"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 )
@@ -22,7 +23,7 @@ var (
 )
 
 var pageTemplate = template.Must(template.New("index").Funcs(template.FuncMap{
-	"size":   size,
+	"size":   func(bytes int) string { return status.FileSize(int64(bytes)) },
 	"script": func() template.JS { return template.JS(pageScript) },
 	// The page's Content-Security-Policy lets only this script run.
 	"scriptHash": func() string {
@@ -85,15 +86,4 @@ func (p *page) render(e *export) (string, error) {
 
 func below(files []collect.File, dir string) []collect.File {
 	return slices.DeleteFunc(slices.Clone(files), func(f collect.File) bool { return !strings.HasPrefix(f.Name, dir+"/") })
-}
-
-func size(bytes int) string {
-	switch {
-	case bytes < 1<<10:
-		return fmt.Sprintf("%d B", bytes)
-	case bytes < 1<<20:
-		return fmt.Sprintf("%d KiB", bytes>>10)
-	default:
-		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
-	}
 }

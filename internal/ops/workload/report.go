@@ -3,7 +3,6 @@ package workload
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -157,13 +156,7 @@ func reportByReason(to status.Reporter, label string, results []Result) {
 
 func refOf(r Result) Ref { return r.Ref }
 
-func names(refs []Ref) string {
-	text := strings.Join(xslices.Map(refs[:min(len(refs), mostNames)], Ref.String), ", ")
-	if len(refs) > mostNames {
-		text += fmt.Sprintf(" and %d more", len(refs)-mostNames)
-	}
-	return text
-}
+func names(refs []Ref) string { return status.Few(xslices.Map(refs, Ref.String), mostNames) }
 
 func (u *UserCheck) report(to status.Reporter) {
 	switch {
