@@ -115,6 +115,9 @@ func TestDryRunReadsPodsAndTemplates(t *testing.T) {
 		entry := metav1.ManagedFieldsEntry{Manager: manager, Operation: metav1.ManagedFieldsOperationApply}
 		return metav1.ObjectMeta{Namespace: "kube-system", Name: "app", ManagedFields: []metav1.ManagedFieldsEntry{entry}}
 	}
+	kubeSystem := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system"}}
+	deleted := meta
+	deleted.DeletionTimestamp = new(metav1.Now())
 	owned := meta
 	owned.OwnerReferences = []metav1.OwnerReference{{Kind: "Deployment", Name: "app", Controller: new(true)}}
 	pod := clustertest.Pod("app", "c-2", "StatefulSet")
@@ -138,12 +141,13 @@ func TestDryRunReadsPodsAndTemplates(t *testing.T) {
 			deployment(managedBy("argocd-controller"), template),
 		}, []string{"c-1: Deployment kube-system/app", "c-2: Deployment kube-system/app"}},
 		{"an add-on", []runtime.Object{deployment(managedBy("kluster"), template)}, nil},
+		{"a workload that is being deleted", []runtime.Object{deployment(deleted, template)}, nil},
 		{"an old revision", []runtime.Object{&appsv1.ReplicaSet{ObjectMeta: owned, Spec: appsv1.ReplicaSetSpec{Template: template}}}, nil},
 		{"a template for other nodes", []runtime.Object{deployment(meta, pinned)}, nil},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			s := newSwapping(t, clustertest.ThreeControlPlanes, append(tt.objects, namespace)...)
+			s := newSwapping(t, clustertest.ThreeControlPlanes, append(tt.objects, namespace, kubeSystem)...)
 			before := s.state(t)
 
 			planned, err := s.swap(t.Context(), Options{Runtime: "cri-o", Nodes: []string{"c-1", "c-2"}, DryRun: true})
