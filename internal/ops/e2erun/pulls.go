@@ -96,7 +96,7 @@ func pullFailure(image, message string) string {
 }
 
 // watchPulls makes a spec that cannot get one of the binary's images count as not run.
-func (r *run) watchPulls(part *runner.Options, t *target) {
+func (r *run) watchPulls(ctx context.Context, part *runner.Options, t *target) {
 	table := plan.Load()
 	images := xslices.Filter(r.images, func(ref string) bool { return !table.IsRefused(ref) && !r.serves(t, ref) })
 	isRedirected := redirection(r.opt.Args) != ""
@@ -106,6 +106,9 @@ func (r *run) watchPulls(part *runner.Options, t *target) {
 			return listed == ref || (isRedirected && path.Base(listed) == path.Base(ref))
 		})
 	})
+	if err := t.pulls.IgnoreExisting(ctx); err != nil {
+		r.runner.Reporter.Note("warning: the report may name test images that only other pods have used: %v", err)
+	}
 
 	monitor := part.Beside
 	part.Beside = func(ctx context.Context, tell func(report.Incident), lose func(error)) {

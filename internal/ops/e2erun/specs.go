@@ -160,8 +160,10 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 	default:
 		r.attachCluster(ctx, part, t)
 	}
-	if r.usesFramework() {
-		r.attachFramework(part, t)
+	if r.usesFramework() && !r.opt.KeepNamespaces {
+		part.CleanUp = func(ctx context.Context, e event.Event) error {
+			return deleteSpecNamespaces(ctx, t.client.CoreV1().Namespaces(), e.Namespaces)
+		}
 	}
 
 	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Again: func(spec string) []string { return rerunCommand(r.opt, spec) }}
@@ -199,16 +201,7 @@ func (r *run) attachCluster(ctx context.Context, part *runner.Options, t *target
 		r.runner.Reporter.Note("warning: %v; if it is not cluster.local, add: -- --dns-domain=DOMAIN", err)
 	}
 	part.Args = slices.Concat(part.Args, described, []string{"--kubeconfig=" + t.kubeconfig})
-}
-
-// attachFramework adds what only specs on the Kubernetes e2e framework need.
-func (r *run) attachFramework(part *runner.Options, t *target) {
-	if !r.opt.KeepNamespaces {
-		part.CleanUp = func(ctx context.Context, e event.Event) error {
-			return deleteSpecNamespaces(ctx, t.client.CoreV1().Namespaces(), e.Namespaces)
-		}
-	}
-	r.watchPulls(part, t)
+	r.watchPulls(ctx, part, t)
 }
 
 // rerunCommand returns the command line that reruns a single spec.

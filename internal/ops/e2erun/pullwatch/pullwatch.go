@@ -4,6 +4,7 @@ package pullwatch
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/kluster-project/kluster/e2e/evidence"
@@ -26,6 +28,7 @@ const maxAttempts = 3
 type Watcher struct {
 	client    typedcorev1.CoreV1Interface
 	isWatched func(image string) bool
+	ignored   sets.Set[types.UID]
 
 	mu      sync.Mutex
 	digests map[string]string // of the images that have run
@@ -46,7 +49,26 @@ type failedPull struct {
 // New returns a Watcher for the images that a function selects. It ignores all others, because specs also use names that
 // are meant to fail.
 func New(client typedcorev1.CoreV1Interface, isWatched func(image string) bool) *Watcher {
-	return &Watcher{client: client, isWatched: isWatched, digests: map[string]string{}, failing: map[container]*failedPull{}}
+	return &Watcher{
+		client: client, isWatched: isWatched, ignored: sets.New[types.UID](),
+		digests: map[string]string{}, failing: map[container]*failedPull{},
+	}
+}
+
+// IgnoreExisting excludes the pods that exist now, such as those of an earlier run that are still
+// terminating. Call it before Run, and before the specs start.
+func (w *Watcher) IgnoreExisting(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+
+	pods, err := w.client.Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return fmt.Errorf("listing pods: %w", err)
+	}
+	for _, pod := range pods.Items {
+		w.ignored.Insert(pod.UID)
+	}
+	return nil
 }
 
 // Run follows the pods until ctx is done.
@@ -72,6 +94,10 @@ func (w *Watcher) follow(ctx context.Context) {
 
 // Observe records a pod's state, and ends the pod if it cannot get an image.
 func (w *Watcher) Observe(ctx context.Context, pod *corev1.Pod) {
+	if w.ignored.Has(pod.UID) {
+		return
+	}
+
 	statuses := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
 	for _, spec := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		at := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == spec.Name })

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 
@@ -23,18 +24,24 @@ const (
 	running = ""
 )
 
-// newWatcher returns a Watcher for an API server on which only the namespace "spec" belongs to a spec.
+// newWatcher returns a Watcher for an API server on which only the namespace "spec" belongs to a spec,
+// and only the namespace "earlier" already has its pod.
 func newWatcher(t *testing.T, patches *atomic.Int32) *Watcher {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPatch {
 			patches.Add(1)
 		}
+		w.Header().Set("Content-Type", "application/json")
+		if strings.HasSuffix(r.URL.Path, "/pods") {
+			_ = json.NewEncoder(w).Encode(corev1.PodList{Items: []corev1.Pod{*podIn("earlier", listed, running)}})
+			return
+		}
+
 		var namespace corev1.Namespace
 		if strings.HasSuffix(r.URL.Path, "/spec") {
 			namespace.Labels = map[string]string{evidence.RunLabel: "1"}
 		}
-		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(namespace)
 	}))
 	t.Cleanup(server.Close)
@@ -48,7 +55,7 @@ func podIn(namespace, image, reason string) *corev1.Pod {
 		status.State.Waiting = &corev1.ContainerStateWaiting{Reason: reason, Message: "no such host"}
 	}
 	return &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "p", UID: "1"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "p", UID: types.UID(namespace)},
 		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: image}}},
 		Status:     corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{status}},
 	}
@@ -68,11 +75,15 @@ func TestWatcher(t *testing.T) {
 		{name: "a pull that recovers", namespace: "spec", image: listed, states: []string{failed, backOff, running}, wantDigest: "sha256:1"},
 		{name: "an image that is meant to fail", namespace: "spec", image: "webserver:404", states: threeAttempts},
 		{name: "a user's pod", namespace: "shop", image: listed, states: threeAttempts},
+		{name: "a pod of an earlier run", namespace: "earlier", image: listed, states: []string{running}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var patches atomic.Int32
 			w := newWatcher(t, &patches)
+			if err := w.IgnoreExisting(t.Context()); err != nil {
+				t.Fatal(err)
+			}
 			for _, state := range tt.states {
 				w.Observe(t.Context(), podIn(tt.namespace, tt.image, state))
 			}
