@@ -20,8 +20,10 @@ func TestDegraded(t *testing.T) { harness.RunSuite(t, "kluster: a degraded clust
 
 const down, up = "control-plane-1", "control-plane-2"
 
-// engine is opened with each cluster, because a cleanup function cannot open one.
+// engine is opened once, because a cleanup function cannot open one.
 var engine *harness.Engine
+
+var _ = BeforeSuite(func(ctx SpecContext) { engine = harness.SpecEngine(ctx) })
 
 // outage is a way in which a node is down. kluster does not cause it, so it has no record of it.
 type outage struct {
@@ -115,7 +117,6 @@ var _ = Describe("With one of three nodes", harness.Long, func() {
 func create(ctx SpecContext) *harness.Cluster {
 	GinkgoHelper()
 	k, name := harness.New(), harness.Name("degraded")
-	engine = harness.SpecEngine(ctx)
 	k.LocalRegistry(ctx)
 	DeferCleanup(k.Delete, name)
 	return k.Create(ctx, name, "--nodes", "3")
