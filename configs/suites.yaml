@@ -7,6 +7,7 @@
 # nodes     the number of nodes that must accept a pod without tolerations
 # cluster   default flags for a cluster that is created for the run
 # images    the images that the specs use in addition to pause (default: all conformance images)
+# unusedImages  conformance images that are not loaded, because no version's specs use them
 # estimate  the run time with 2 CPUs and 8 processes; recorded timings override it
 
 suites:
@@ -43,6 +44,7 @@ suites:
   - "[sig-storage] EmptyDir volumes should support (non-root,0644,default) [LinuxOnly] [NodeConformance] [Conformance]"
   - "[sig-storage] Projected combined should project all components that make up the projection API [Projection] [NodeConformance] [Conformance]"
   images: [agnhost, busybox, glibc-dns-testing]
+  unusedImages: [sample-apiserver] # which takes long to compile
   nodes: 1
   estimate: 1m
 - name: pull-request
@@ -74,7 +76,7 @@ suites:
 - name: kluster
   description: kluster's own specs, which create their own clusters
   program: package
-  labels: "!long"
+  labels: gate || change
   packages: [test/cluster, test/ha, test/lifecycle, test/configs, test/kubeadm, test/e2erun]
   environment: {KLUSTER_INTEGRATION: "1"}
   makesClusters: true

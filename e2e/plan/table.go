@@ -75,6 +75,8 @@ type Suite struct {
 	// Images lists the images that the specs need, without registry or tag. The pause image is
 	// implied. An empty list means all conformance images.
 	Images []string `yaml:"images"`
+	// UnusedImages lists conformance images, named in the same way, that a run does not load.
+	UnusedImages []string `yaml:"unusedImages"`
 	// Nodes is the minimum number of nodes that must be schedulable for pods with no tolerations.
 	Nodes int `yaml:"nodes"`
 	// Complete is true if a run must include every spec in the Kubernetes conformance list.

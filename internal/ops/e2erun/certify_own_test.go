@@ -31,7 +31,7 @@ type holding struct {
 func (holding) BuildOptions(context.Context, status.Step) (build.Options, error) {
 	return build.Options{Downloads: &download.Client{}}, nil
 }
-func (holding) PrepareConformance(context.Context, string) error { return nil }
+func (holding) PrepareConformance(context.Context, string, []string) error { return nil }
 func (h holding) ConformanceImages(context.Context, string) ([]testimages.Placed, error) {
 	return h.placed, nil
 }

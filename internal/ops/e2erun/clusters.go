@@ -51,8 +51,8 @@ type Clusters interface {
 // TestImages gives the nodes of a cluster the images that specs need.
 type TestImages interface {
 	// PrepareConformance loads the conformance images into a cluster and starts a registry for the
-	// images that specs pull.
-	PrepareConformance(ctx context.Context, name string) error
+	// images that specs pull. It leaves out the unused images.
+	PrepareConformance(ctx context.Context, name string, unused []string) error
 	// ConformanceImages lists the conformance images on a cluster's nodes.
 	ConformanceImages(ctx context.Context, name string) ([]testimages.Placed, error)
 	// LoadTestImages loads more test images into a cluster, and returns them.
@@ -127,8 +127,8 @@ func (c envClusters) FindImage(ctx context.Context, spec nodeimage.Spec, from st
 	return nodeimages.Find(ctx, c.Env, spec, from, step)
 }
 
-func (c envClusters) PrepareConformance(ctx context.Context, name string) error {
-	return testimages.PrepareConformance(ctx, c.Env, name)
+func (c envClusters) PrepareConformance(ctx context.Context, name string, unused []string) error {
+	return testimages.PrepareConformance(ctx, c.Env, name, unused)
 }
 
 func (c envClusters) ConformanceImages(ctx context.Context, name string) ([]testimages.Placed, error) {

@@ -149,7 +149,7 @@ func loadImagesInto(ctx context.Context, runs *Runner, suite plan.Suite, cluster
 	if suite.Program == plan.CRI {
 		return runs.Clusters.PrepareCRI(ctx, cluster)
 	}
-	if err := runs.Clusters.PrepareConformance(ctx, cluster); err != nil {
+	if err := runs.Clusters.PrepareConformance(ctx, cluster, suite.UnusedImages); err != nil {
 		return nil, err
 	}
 	return runs.Clusters.ConformanceImages(ctx, cluster)

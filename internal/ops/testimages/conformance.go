@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -25,18 +26,30 @@ import (
 )
 
 // PrepareConformance loads the conformance images into a cluster and starts a registry for the
-// images that tests pull.
-func PrepareConformance(ctx context.Context, env *cluster.Env, cluster string) error {
+// images that tests pull. It leaves out the unused images, which are named without registry or tag.
+func PrepareConformance(ctx context.Context, env *cluster.Env, cluster string, unused []string) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		c, err := conformanceOf(ctx, env, cluster)
 		if err != nil {
 			return err
 		}
+		c.wanted = withoutNames(c.wanted, unused)
 		return c.load(ctx, env, "Loading conformance images")
 	})
 	g.Go(func() error { return registry.EnsureRegistry(ctx, env, cluster) })
 	return g.Wait()
+}
+
+func withoutNames(images []nodeimage.ConformanceImage, names []string) []nodeimage.ConformanceImage {
+	var kept []nodeimage.ConformanceImage
+	for _, image := range images {
+		name, _, _ := strings.Cut(path.Base(image.Ref), ":")
+		if !slices.Contains(names, name) {
+			kept = append(kept, image)
+		}
+	}
+	return kept
 }
 
 // conformance holds two sets of images: those the conformance tests need, and those on the nodes.

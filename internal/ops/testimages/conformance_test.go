@@ -3,11 +3,13 @@ package testimages
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -79,6 +81,24 @@ func TestLackingImages(t *testing.T) {
 	want := map[string][]string{"some": {a}, "none": {a, c}}
 	if diff := cmp.Diff(want, MissingImages(wanted, held)); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestSmokeSuiteLoadsNoSampleAPIServer(t *testing.T) {
+	all, err := nodeimage.ConformanceImages("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	smoke, err := plan.Load().Find("smoke")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	loaded := withoutNames(all, smoke.UnusedImages)
+
+	isSample := func(image nodeimage.ConformanceImage) bool { return strings.Contains(image.Ref, "sample-apiserver") }
+	if len(loaded) != len(all)-1 || slices.ContainsFunc(loaded, isSample) {
+		t.Errorf("got %v, want all of %v but the sample API server", loaded, all)
 	}
 }
 
