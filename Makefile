@@ -11,7 +11,7 @@ export CGO_ENABLED := 0
 GOFLAGS += -vet=off
 # "make test" downloads what "make cluster" would. The other tests never contact upstream servers: they
 # build from source or download from a local test server.
-test-all test-affected suite vm bench: export KLUSTER_UPSTREAM ?= off
+test-change test-release suite vm bench: export KLUSTER_UPSTREAM ?= off
 VERSION := $(shell git describe --tags --match 'v*' --always --dirty 2>/dev/null || echo devel)
 COMMIT := $(shell git rev-parse HEAD 2>/dev/null)
 CLI := github.com/kluster-project/kluster/internal/cli
@@ -19,16 +19,19 @@ KLUSTER := bin/kluster
 # The Go modules that have source files.
 MODULES := . klustertest/v2 e2e/framework hack/release
 
-# For "make suite": one or more suites, and flags for their test binaries. NAME ignores the
-# environment, because WSL sets it to the host name.
+# For "make suite" and the levels: one or more suites, and flags for their test binaries. NAME ignores
+# the environment, because WSL sets it to the host name.
 NAME :=
 ARGS ?=
-# Ginkgo label filter for "make suite", "make test-all" and "make test-affected".
+# A Ginkgo label filter that the specs must also match.
 LABELS ?=
-# The part of the suites that "make test-all" runs.
+# The part of a level to run.
 SHARD ?= 1/1
-# The commit that "make test-affected" compares with (default: origin/main, or HEAD without it).
-BASE ?=
+# The number that samples the tests' matrices. MATRIX=all runs every case instead.
+SEED ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 1)
+MATRIX ?=
+# If set, a level only lists its shards and their minutes.
+DRY_RUN ?=
 # Go compiler flags for "make build". For a debugger: GCFLAGS='all=-N -l'.
 GCFLAGS ?= all=-dwarf=false
 # Go linker flags and output directory for "make build".
@@ -59,8 +62,8 @@ VULNDB ?= https://vuln.go.dev
 
 # Builds node images, tests and linters with a faster compiler (KLUSTER_STOCK_COMPILER=1 disables it).
 QUICKGO := bin/quickgo
-TEST_TOOLS := build $(QUICKGO) bin/testrun bin/gotestsum
-TESTRUN = $(QUICKGO) bin/testrun -labels '$(LABELS)'
+TEST_TOOLS := $(QUICKGO) bin/testrun $(if $(DRY_RUN),,build bin/gotestsum)
+TESTRUN = $(QUICKGO) bin/testrun -name '$(NAME)' -labels '$(LABELS)' -shard '$(SHARD)' -seed '$(SEED)' -matrix '$(MATRIX)' $(if $(DRY_RUN),-dry-run)
 # Checks for Docker, and installs and starts it if run as root on Debian or Ubuntu.
 ENGINE := KLUSTER=$(KLUSTER) hack/engine.sh
 
@@ -79,21 +82,31 @@ cluster: build $(QUICKGO) ## create a three-node cluster (needs Go, git, and eit
 unit: $(QUICKGO) bin/testrun bin/gotestsum ## run the unit tests (needs neither Docker nor root)
 	$(QUICKGO) bin/testrun unit
 
+.PHONY: coverage
+coverage: $(QUICKGO) bin/testrun bin/gotestsum ## report which statements the unit tests cover
+	$(QUICKGO) bin/testrun coverage
+
 .PHONY: test
-test: $(TEST_TOOLS) ## run the linters, the unit tests and the main specs on real clusters
-	$(QUICKGO) bin/testrun gate
+test: $(TEST_TOOLS) ## run the gate: the linters, the unit tests and the main specs on real clusters
+	$(TESTRUN) gate $(ARGS)
 
-.PHONY: test-affected
-test-affected: $(TEST_TOOLS) ## run the linters, the unit tests and the suites that your changes affect (BASE=origin/main)
-	$(TESTRUN) -base '$(BASE)' affected
+.PHONY: test-change test-affected
+test-change: $(TEST_TOOLS) ## run the change level: the gate, and one journey through every feature
+	$(TESTRUN) change $(ARGS)
+test-affected: test-change
 
-.PHONY: test-all
-test-all: $(TEST_TOOLS) ## run everything except the long specs (SHARD=2/4)
-	$(TESTRUN) -shard '$(SHARD)' all
+.PHONY: test-release test-all
+test-release: $(TEST_TOOLS) ## run the release level: every behavior, and conformance (DRY_RUN=1 SHARD=2/7)
+	$(TESTRUN) release $(ARGS)
+test-all: test-release
+
+.PHONY: record-minutes
+record-minutes: bin/testrun ## store the minutes of the level that ran last, which the shards follow
+	bin/testrun record
 
 .PHONY: suite
-suite: $(TEST_TOOLS) ## run a suite, including its long specs (NAME=snapshots LABELS='!long' ARGS='-ginkgo.focus fork')
-	$(TESTRUN) -name '$(NAME)' suite $(ARGS)
+suite: $(TEST_TOOLS) ## run all specs of a suite (NAME=snapshots ARGS='-ginkgo.focus fork' SEED=1 MATRIX=all)
+	$(TESTRUN) suite $(ARGS)
 
 .PHONY: build
 build: ## build bin/kluster

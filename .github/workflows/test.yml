@@ -5,9 +5,9 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 4 * * 1" # the long specs; also, upstream's servers and the vulnerability database change without a commit
+    - cron: "17 4 * * 1" # the release level and the tests outside it; also, upstream's servers and the vulnerability database change without a commit
   workflow_dispatch:
-  workflow_call: # from the release workflow
+  workflow_call: # from the release workflow, for a tag
 
 permissions:
   contents: read
@@ -28,49 +28,33 @@ jobs:
         with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
       - run: make --keep-going unit lint
 
-  # Compiles Kubernetes once for all the jobs below, and only when its inputs have changed.
-  binaries:
+  # It also fills the cache for later runs, when the binaries' inputs have changed.
+  change-level:
     needs: quick
     strategy:
       fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
-        with: {persist-credentials: false}
+        with: {persist-credentials: false, fetch-depth: 0} # with the previous release
       - uses: ./.github/actions/setup
         id: setup
-      - if: steps.setup.outputs.cache-hit != 'true'
-        run: |
-          sudo env "PATH=$PATH" KLUSTER_CACHE=/var/cache/kluster make suite NAME=smoke
-          sudo tar -C /var/cache/kluster -cf /tmp/kluster-cache.tar steps
-      - if: steps.setup.outputs.cache-hit != 'true'
+      - run: sudo env "PATH=$PATH" KLUSTER_CACHE=/var/cache/kluster .ci/run test-change
+      - if: ${{ !cancelled() && steps.setup.outputs.cache-hit != 'true' }}
+        run: sudo tar -C /var/cache/kluster -cf /tmp/kluster-cache.tar steps
+      - if: ${{ !cancelled() && steps.setup.outputs.cache-hit != 'true' }}
         uses: actions/cache/save@8b402f58fbc84540c8b491a91e594a4576fec3d7 # v5.0.2
         with:
           path: /tmp/kluster-cache.tar
           key: ${{ steps.setup.outputs.cache-key }}
-
-  test-all:
-    needs: binaries
-    strategy:
-      fail-fast: false
-      matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm]
-        shard: [1, 2, 3, 4]
-    runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
-        with: {persist-credentials: false}
-      - uses: ./.github/actions/setup
-      - run: sudo env "PATH=$PATH" KLUSTER_CACHE=/var/cache/kluster .ci/run test-all SHARD=${{ matrix.shard }}/4
       - if: always()
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
-          name: times-${{ matrix.runner }}-${{ matrix.shard }}
-          path: bin/test-results/times.tsv
+          name: times-${{ matrix.runner }}
+          path: bin/test-results/*.tsv
 
   # The README's two commands, as an ordinary user without caches.
   readme:
@@ -101,37 +85,62 @@ jobs:
       - run: hack/client-test.sh
         shell: bash
 
-  long-suites:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+  plan:
+    if: github.ref_type == 'tag' || github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     outputs:
-      names: ${{ steps.list.outputs.names }}
+      shards: ${{ steps.list.outputs.shards }}
+      by-name: ${{ steps.list.outputs.by-name }}
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with: {persist-credentials: false}
       - uses: actions/setup-go@4a3601121dd01d1626a1e23e37211e3254c1c06c # v6.4.0
         with: {go-version: "1.26", check-latest: true, cache: false}
       - id: list
-        run: echo "names=$(go run ./hack/testrun list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        shell: bash
+        run: |
+          for list in shards by-name; do
+            go run ./hack/testrun "$list" | jq -Rnr --arg list "$list" '"\($list)=\([inputs])"' >>"$GITHUB_OUTPUT"
+          done
 
-  long:
-    needs: [binaries, long-suites]
+  release-level:
+    needs: [change-level, plan]
     strategy:
       fail-fast: false
       matrix:
-        suite: ${{ fromJSON(needs.long-suites.outputs.names) }}
+        shard: ${{ fromJSON(needs.plan.outputs.shards) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with: {persist-credentials: false, fetch-depth: 0} # with the previous release
+      - uses: ./.github/actions/setup
+      - run: sudo env "PATH=$PATH" KLUSTER_CACHE=/var/cache/kluster .ci/run test-release "SHARD=$PART"
+        env:
+          PART: ${{ matrix.shard }}
+      - if: always()
+        uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+        with:
+          name: times-release-${{ strategy.job-index }}
+          path: bin/test-results/*.tsv
+
+  by-name:
+    if: github.ref_type != 'tag'
+    needs: [change-level, plan]
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.plan.outputs.by-name) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
-        with: {persist-credentials: false, fetch-depth: 0}
+        with: {persist-credentials: false, fetch-depth: 0} # with the previous release
       - uses: ./.github/actions/setup
-      - run: sudo env "PATH=$PATH" KLUSTER_CACHE=/var/cache/kluster .ci/run suite "NAME=$SUITE" "ARGS=$ARGS"
+      - run: sudo env "PATH=$PATH" KLUSTER_CACHE=/var/cache/kluster .ci/run suite "NAME=$SUITE"
         env:
           SUITE: ${{ matrix.suite }}
-          # The whole crash matrix takes longer than a job may run.
-          ARGS: ${{ matrix.suite == 'crashes' && '-every 5' || '' }}
 
   upstream:
     needs: quick

@@ -11,20 +11,23 @@ import (
 
 const usage = `usage: testrun [FLAGS] COMMAND [TEST FLAGS]
 
-  unit       run the unit tests, without the race detector
-  gate       run the linters, the unit tests and the specs labeled "gate"
-  all        run every suite
-  affected   run the linters, the unit tests and the suites that the changes since -base affect
-  suite      run the suites in -name
-  limits     enforce the time limits of the specs labeled "timed", in all suites or those in -name
-  list       print the names of the suites that have long tests
+  gate, change, release   run a level, or its suites in -name
+  unit                    run the unit tests, without the race detector
+  coverage                like unit, and report the statements that they cover
+  suite                   run the suites in -name, with the specs of all levels and of none
+  limits                  enforce the time limits of the specs labeled "timed", in all suites or those in -name
+  record                  store the minutes of the last run of a level
+  shards                  print the shards of the release level
+  by-name                 print the suites that have tests outside the levels
 `
 
 var (
 	nameFlag   = flag.String("name", "", "suite `names`, separated by spaces or commas")
-	labelsFlag = flag.String("labels", "", "Ginkgo label `filter` (default: !long for all and affected, !bench for suite)")
-	baseFlag   = flag.String("base", "", "the `commit` that affected compares with (default: origin/main, or HEAD without it)")
-	shardFlag  = flag.String("shard", "1/1", "run only this `part` of the suites")
+	labelsFlag = flag.String("labels", "", "Ginkgo label `filter` that the specs must also match")
+	shardFlag  = flag.String("shard", "1/1", "run only this `part` of a level")
+	seedFlag   = flag.Uint64("seed", 1, "`number` that samples the matrices")
+	matrixFlag = flag.String("matrix", "", `"all" runs every case of the matrices`)
+	dryRunFlag = flag.Bool("dry-run", false, "list a level's shards and their minutes, and run nothing")
 )
 
 func main() {
@@ -51,38 +54,42 @@ func main() {
 }
 
 func execute(ctx context.Context, command string, testFlags []string) error {
-	if command == "list" {
-		return listLong()
+	switch command {
+	case "record":
+		return recordMinutes(measuredFile, storedFile)
+	case "shards":
+		return listShards()
+	case "by-name":
+		return listByName()
 	}
-	p, err := planOf(ctx, command)
+	if *matrixFlag != "" && *matrixFlag != "all" {
+		return fmt.Errorf(`invalid MATRIX %q: must be "all" or empty`, *matrixFlag)
+	}
+
+	p, err := planOf(command)
 	if err != nil {
 		return err
 	}
-	if *labelsFlag != "" {
-		p.labels = *labelsFlag
-	}
-	p.testFlags = testFlags
-	p.suites, err = shard(p.suites, *shardFlag)
-	if err != nil {
-		return err
+	p.selection = selection{labels: *labelsFlag, seed: *seedFlag, matrix: *matrixFlag, testFlags: testFlags}
+	if *dryRunFlag {
+		return p.describe(os.Stdout)
 	}
 	return p.run(ctx)
 }
 
-func planOf(ctx context.Context, command string) (plan, error) {
+func planOf(command string) (plan, error) {
+	for _, l := range levels {
+		if l.name == command {
+			return levelPlan(l, *nameFlag, *shardFlag)
+		}
+	}
 	switch command {
 	case "unit":
-		return unitPlan()
-	case "gate":
-		return gatePlan()
-	case "all":
-		return allPlan(), nil
-	case "affected":
-		changed, err := changedFiles(ctx, *baseFlag)
-		if err != nil {
-			return plan{}, err
-		}
-		return affectedPlan(changed)
+		return unitPlan(), nil
+	case "coverage":
+		p := unitPlan()
+		p.reportsCoverage = true
+		return p, nil
 	case "suite":
 		return suitePlan(*nameFlag)
 	case "limits":
@@ -91,14 +98,27 @@ func planOf(ctx context.Context, command string) (plan, error) {
 	return plan{}, errors.New("unknown command " + command + "\n" + usage)
 }
 
-// listLong prints the matrix of the scheduled workflow.
-func listLong() error {
+// listShards prints the matrix of the workflow's release level.
+func listShards() error {
+	p, err := levelPlan(release, "", "1/1")
+	if err != nil {
+		return err
+	}
+	count := len(p.fittingShards())
+	for i := range count {
+		fmt.Printf("%d/%d\n", i+1, count)
+	}
+	return nil
+}
+
+// listByName prints the matrix of the scheduled workflow.
+func listByName() error {
 	for _, s := range suites {
-		labeled, err := s.hasLabel("Long")
+		labeled, err := s.hasLabel("ByName")
 		if err != nil {
 			return err
 		}
-		if labeled || s.byNameOnly {
+		if labeled || s.level == nil {
 			fmt.Println(s.name)
 		}
 	}

@@ -2,66 +2,46 @@ package main
 
 import (
 	"fmt"
-	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 )
 
 // plan says what to run.
 type plan struct {
 	suites []suite
-	// labels is a Ginkgo label filter.
-	labels string
-	// raceEverywhere runs all unit tests with the race detector, not only those of concurrent code.
-	raceEverywhere bool
-	// compileOnce leaves out what compiles the source again: the race detector, and other operating systems.
-	compileOnce bool
+	selection
+	// target is the make command that runs a named suite in the same way.
+	target string
+	// levelLabels is the command's own Ginkgo label filter.
+	levelLabels string
+
+	// level is nil unless the plan runs a level, or a part of one.
+	level   *level
+	isShard bool
+	stored  minutesTable
+
+	// isThorough adds what compiles the source again: the race detector, and other operating systems.
+	isThorough      bool
+	reportsCoverage bool
 	// enforceLimits fails the specs that exceed a time limit.
 	enforceLimits bool
 	// verbose prints each spec as it runs.
 	verbose bool
+}
+
+// selection is what the user has chosen within the suites.
+type selection struct {
+	labels string
+	seed   uint64
+	matrix string
 	// testFlags is passed to each test binary.
 	testFlags []string
 }
 
-func unitPlan() (plan, error) {
-	selected, err := named(unit)
-	return plan{suites: selected, compileOnce: true}, err
-}
+func (s selection) isFiltered() bool { return s.labels != "" || len(s.testFlags) > 0 }
 
-func gatePlan() (plan, error) {
-	always, err := named(lint, unit)
-	if err != nil {
-		return plan{}, err
-	}
-	labeled, err := withLabel(suites, "Gate")
-	return plan{suites: append(always, labeled...), labels: "gate", compileOnce: true}, err
-}
-
-func allPlan() plan {
-	return plan{suites: withoutByNameOnly(suites), labels: "!long", raceEverywhere: true}
-}
-
-func affectedPlan(changed []string) (plan, error) {
-	names, err := affectedSuites(changed)
-	if err != nil {
-		return plan{}, err
-	}
-	affected, err := named(append(names, lint, unit)...)
-	if err != nil {
-		return plan{}, err
-	}
-	for _, s := range affected {
-		long, err := s.hasLabel("Long")
-		if err != nil {
-			return plan{}, err
-		}
-		if long || s.byNameOnly {
-			fmt.Printf("note: to run the long tests that are also affected: make suite NAME=%s\n", s.name)
-		}
-	}
-	return plan{suites: withoutByNameOnly(affected), labels: "!long"}, nil
-}
+func unitPlan() plan { return plan{suites: []suite{{name: unit}}, target: "unit"} }
 
 func suitePlan(names string) (plan, error) {
 	selected, err := named(splitNames(names)...)
@@ -71,7 +51,7 @@ func suitePlan(names string) (plan, error) {
 	if len(selected) == 0 {
 		return plan{}, fmt.Errorf("no suite is named; set NAME to one or more of: %s", choices())
 	}
-	return plan{suites: selected, labels: "!bench", verbose: true}, nil
+	return plan{suites: selected, target: "suite", isThorough: true, verbose: true}, nil
 }
 
 func limitsPlan(names string) (plan, error) {
@@ -89,28 +69,41 @@ func limitsPlan(names string) (plan, error) {
 	if len(timed) == 0 {
 		return plan{}, fmt.Errorf("no spec in %s has a time limit", names)
 	}
-	return plan{suites: timed, labels: "timed", enforceLimits: true, verbose: true}, nil
+	return plan{suites: timed, target: "bench BENCH=limits", levelLabels: "timed", enforceLimits: true, verbose: true}, nil
 }
 
 func splitNames(names string) []string {
 	return strings.Fields(strings.ReplaceAll(names, ",", " "))
 }
 
-func withoutByNameOnly(list []suite) []suite {
-	return slices.DeleteFunc(slices.Clone(list), func(s suite) bool { return s.byNameOnly })
+// labelFilter selects a suite's specs. Benchmarks run only if the user gives a filter.
+func (p plan) labelFilter(s suite) string {
+	var terms []string
+	for _, term := range []string{p.levelLabels, p.labels} {
+		if term != "" {
+			terms = append(terms, "("+term+")")
+		}
+	}
+	if len(terms) == 0 {
+		terms = append(terms, "!bench")
+	}
+	if s.labels != "" {
+		terms = append(terms, s.labels)
+	}
+	return strings.Join(terms, " && ")
 }
 
-// shard returns a part of the suites. The part "2/4" is every fourth suite, starting with the second.
-func shard(list []suite, part string) ([]suite, error) {
-	indexText, countText, _ := strings.Cut(part, "/")
-	index, indexErr := strconv.Atoi(indexText)
-	count, countErr := strconv.Atoi(countText)
-	if indexErr != nil || countErr != nil || index < 1 || index > count {
-		return nil, fmt.Errorf("invalid shard %q: must be I/N with I from 1 to N, such as 2/4", part)
+// repeatCommand returns the command that runs one suite of the plan again, with the same cases.
+func (p plan) repeatCommand(s suite) string {
+	command := fmt.Sprintf("make %s NAME=%s SEED=%d", p.target, s.name, p.seed)
+	if p.matrix != "" {
+		command += " MATRIX=" + p.matrix
 	}
-	var selected []suite
-	for i := index - 1; i < len(list); i += count {
-		selected = append(selected, list[i])
+	if p.labels != "" {
+		command += " LABELS=" + shellquote.Quote(p.labels)
 	}
-	return selected, nil
+	if len(p.testFlags) > 0 {
+		command += " ARGS=" + shellquote.Quote(shellquote.Join(p.testFlags))
+	}
+	return command
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -26,11 +25,11 @@ func TestEverySpecPackageIsASuite(t *testing.T) {
 	}
 	for _, s := range suites {
 		if s.hasSpecs() {
-			got = append(got, s.name)
+			got = append(got, path.Base(s.specDir()))
 		}
 	}
 	slices.Sort(got)
-	if diff := cmp.Diff(want, got); diff != "" {
+	if diff := cmp.Diff(want, slices.Compact(got)); diff != "" {
 		t.Errorf("suites (-directories +table):\n%s", diff)
 	}
 }
@@ -38,16 +37,16 @@ func TestEverySpecPackageIsASuite(t *testing.T) {
 // Nothing would run a test with the build tag "integration" in any other package.
 func TestEveryIntegrationTestIsInASuite(t *testing.T) {
 	inRepository(t)
-	out, err := output(t.Context(), "git", "grep", "-zl", "--untracked", "^//go:build.*integration", "--", "*_test.go")
+	out, err := output(t.Context(), "git", "grep", "-l", "--untracked", "^//go:build.*integration", "--", "*_test.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range splitNUL(out) {
+	for file := range strings.FieldsSeq(string(out)) {
 		runsIt := func(s suite) bool {
 			return s.module == path.Dir(file) || slices.Contains(s.packages, "./"+path.Dir(file))
 		}
-		if !slices.ContainsFunc(allPlan().suites, runsIt) {
-			t.Errorf("no suite in make test-all runs %s", file)
+		if !slices.ContainsFunc(suites, runsIt) {
+			t.Errorf("no suite runs %s", file)
 		}
 	}
 }
@@ -65,44 +64,40 @@ func TestEverySuiteIsDocumented(t *testing.T) {
 	}
 }
 
-func TestLabelsSelectSuites(t *testing.T) {
+func TestLimitsSelectTimedSpecs(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFile(t, "test/ha/a_test.go", `It("a", harness.Timed)`)
 	writeFile(t, "test/kind/a_test.go", `It("a")`)
-	writeFile(t, "test/pool/b_test.go", `It("b", harness.Gate)`)
-
-	gate, err := gatePlan()
-	if got := namesOf(gate.suites); err != nil || !slices.Equal(got, []string{lint, unit, "pool"}) {
-		t.Errorf("the gate has %q, %v", got, err)
-	}
+	writeFile(t, "test/goapi/a_test.go", `It("a", Label("timed"))`)
 	limits, err := limitsPlan("")
-	if got := namesOf(limits.suites); err != nil || !slices.Equal(got, []string{"ha"}) {
-		t.Errorf("the suites with limits are %q, %v", got, err)
+	if got, want := namesOf(limits.suites), []string{"ha", "goapi"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got the suites %q, %v, want %q", got, err, want)
 	}
-	const enforced = "KLUSTER_TEST_LIMITS=1"
-	ha := suite{name: "ha"}
-	if s := gate.specStep(ha, paths{}); !slices.Contains(s.command, "-ginkgo.label-filter=gate") || slices.Contains(s.env, enforced) {
-		t.Errorf("the gate runs %+v", s)
+	if s := limits.specStep(suite{name: "ha"}, paths{}); !slices.Contains(s.env, "KLUSTER_TEST_LIMITS=1") {
+		t.Errorf("got the environment %q, want one that enforces the limits", s.env)
 	}
-	if s := limits.specStep(ha, paths{}); !slices.Contains(s.command, "-ginkgo.label-filter=timed") || !slices.Contains(s.env, enforced) {
-		t.Errorf("the benchmark runs %+v", s)
+}
+
+func TestLabelFilter(t *testing.T) {
+	tests := []struct{ name, level, user, suite, want string }{
+		{name: "a suite by name", want: "!bench"},
+		{name: "a benchmark", user: "bench", want: "(bench)"},
+		{name: "a level", level: change.labels, want: "(gate || change)"},
+		{name: "a part of each", level: "a || b", user: "c || d", suite: "!e", want: "(a || b) && (c || d) && !e"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			p := plan{levelLabels: test.level, selection: selection{labels: test.user}}
+			if got := p.labelFilter(suite{labels: test.suite}); got != test.want {
+				t.Errorf("got %q, want %q", got, test.want)
+			}
+		})
 	}
 }
 
 func TestUnitPlanNeedsNoDocker(t *testing.T) {
-	p, err := unitPlan()
-	if got, want := namesOf(p.suites), []string{unit}; err != nil || !slices.Equal(got, want) {
-		t.Fatalf("got suites %q, %v, want %q", got, err, want)
-	}
-	if got := p.setupSteps(paths{}); len(got) != 1 || got[0].name != "test tools" {
+	if got := unitPlan().setupSteps(paths{}); len(got) != 1 || got[0].name != "test tools" {
 		t.Errorf("got setup steps %+v, want only the test tools", got)
-	}
-}
-
-func TestAffectedPlan(t *testing.T) {
-	p, err := affectedPlan([]string{"klustertest/klustertest.go", "action/action.sh"})
-	if got := namesOf(p.suites); err != nil || !slices.Equal(got, []string{lint, unit, "pool"}) {
-		t.Errorf("got %q, %v", got, err)
 	}
 }
 
@@ -118,75 +113,33 @@ func TestSuitePlan(t *testing.T) {
 	}
 }
 
-func TestShardsRunEachSuiteOnce(t *testing.T) {
-	want := slices.Sorted(slices.Values(namesOf(suites)))
-	for _, count := range []int{1, 4, 100} {
-		var got []string
-		for i := range count {
-			part, err := shard(suites, fmt.Sprintf("%d/%d", i+1, count))
-			if err != nil {
-				t.Fatal(err)
-			}
-			got = append(got, namesOf(part)...)
-		}
-		slices.Sort(got)
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%d shards (-want +got):\n%s", count, diff)
-		}
-	}
-	for _, part := range []string{"", "2", "0/4", "5/4", "1/0", "a/b"} {
-		if _, err := shard(suites, part); err == nil {
-			t.Errorf("shard %q was accepted", part)
-		}
-	}
-}
-
-func TestRaceDetectorRunsOnConcurrentPackages(t *testing.T) {
+func TestUnitTestsIncludeThePlainTestsOfSuites(t *testing.T) {
 	t.Chdir(t.TempDir())
-	writeFile(t, "go.mod", "module m\n")
-	for dir, body := range map[string]string{
-		"statement": "go f()", "group": "g.Go(f)", "plain": "_ = env.Go", "test/ha": "", "test/internal/harness": "",
-	} {
-		writeFile(t, filepath.Join(dir, "p.go"), "package p\nfunc f() { "+body+" }\n")
-		writeFile(t, filepath.Join(dir, "p_test.go"), "package p\n")
-	}
+	const test = "\nfunc TestA() {}\n"
+	writeFile(t, "go.mod", "module "+strings.TrimSuffix(modulePath, "/")+"\n")
+	writeFile(t, "tested/p_test.go", "package p"+test)
 	writeFile(t, "untested/p.go", "package p\n")
+	writeFile(t, "test/specs/p_test.go", "package p"+test)
+	writeFile(t, "test/both/p_test.go", "package p"+test+test)
 
-	for everywhere, want := range map[bool][]string{
-		false: {"m/plain m/test/internal/harness", "-race m/group m/statement", "-race", klustertestModule},
-		true:  {"-race m/group m/statement m/plain m/test/internal/harness", "-race " + klustertestModule},
-	} {
-		steps, err := plan{raceEverywhere: everywhere}.unitSteps(t.Context(), paths{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		var got []string
-		for _, s := range steps {
-			args := slices.DeleteFunc(s.command, func(arg string) bool { return arg != "-race" && !strings.HasPrefix(arg, "m/") })
-			got = append(got, strings.TrimSpace(strings.Join(append(args, s.dir), " ")))
-		}
-		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("race everywhere %t (-want +got):\n%s", everywhere, diff)
-		}
+	got, err := unitPackages(t.Context())
+
+	if want := []string{modulePath + "test/both", modulePath + "tested"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v, want %q", got, err, want)
 	}
 }
 
-func TestRaceSampleNamesExistingTests(t *testing.T) {
-	inRepository(t)
-	for dir, tests := range slowWithRace {
-		for _, name := range tests {
-			if _, err := output(t.Context(), "git", "grep", "-q", "^func "+name+"(", "--", dir+"/*_test.go"); err != nil {
-				t.Errorf("%s has no %s", dir, name)
-			}
-		}
-	}
+func inRepository(t *testing.T) {
+	t.Helper()
+	t.Chdir("../..")
 }
 
-func TestALiteralLabelSelectsASuite(t *testing.T) {
-	t.Chdir(t.TempDir())
-	writeFile(t, "test/goapi/a_test.go", `It("a", Label("long"))`)
-	got, err := withLabel(suites, "Long")
-	if want := []string{"goapi"}; err != nil || !slices.Equal(namesOf(got), want) {
-		t.Errorf("got %v and error %v, want %v", namesOf(got), err, want)
+func writeFile(t *testing.T, file, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, []byte(text), 0o755); err != nil {
+		t.Fatal(err)
 	}
 }

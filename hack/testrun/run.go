@@ -19,18 +19,29 @@ func (p plan) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, deletePool(ctx, at)) }()
 
-	steps, err := p.testSteps(ctx, at)
-	if err != nil {
-		return err
-	}
-	fmt.Println("suites:", strings.Join(namesOf(p.suites), " "))
+	fmt.Printf("suites: %s\nseed: %d\n", strings.Join(namesOf(p.suites), " "), p.seed)
+	began := time.Now()
 	for _, s := range p.setupSteps(at) {
 		if err := s.run(ctx); err != nil {
 			return fmt.Errorf("preparing %s: %w", s.name, err)
 		}
 	}
-	results, runErr := runSteps(ctx, steps)
-	return errors.Join(runErr, results.report(os.Stdout, filepath.Join(at.results, "times.tsv")))
+	all, runErr := p.runSuites(ctx, func(s suite) ([]step, error) { return p.stepsOf(ctx, s, at) })
+	return errors.Join(p.report(ctx, all, time.Since(began), at), runErr)
+}
+
+func (p plan) report(ctx context.Context, all results, took time.Duration, at paths) error {
+	if err := all.report(os.Stdout, filepath.Join(at.results, "times.tsv")); err != nil {
+		return err
+	}
+	if p.reportsCoverage {
+		return reportCoverage(ctx, at)
+	}
+	if p.level == nil || p.isFiltered() || p.matrix != "" {
+		return nil
+	}
+	p.reportBudget(os.Stdout, took.Minutes())
+	return all.measured(p.level).write(measuredFile)
 }
 
 func createPaths() (paths, error) {
@@ -49,27 +60,42 @@ func createPaths() (paths, error) {
 	return paths{bin: bin, results: results, pool: pool}, err
 }
 
-// runSteps runs the steps one at a time, because the suites share the local registry and some check
-// all of Docker's containers.
-func runSteps(ctx context.Context, steps []step) (results, error) {
+// runSuites runs one suite at a time, because they share the local registry and some check all of
+// Docker's containers.
+func (p plan) runSuites(ctx context.Context, stepsOf func(suite) ([]step, error)) (results, error) {
 	var all results
 	var failures []error
-	for _, s := range steps {
+	for _, s := range p.suites {
 		if ctx.Err() != nil {
 			break
 		}
+		steps, err := stepsOf(s)
+		if err != nil {
+			return all, err
+		}
+
 		fmt.Printf("\n=== %s\n", s.name)
 		began := time.Now()
-		runErr := s.run(ctx)
-		if runErr == nil { // after a failure, Ginkgo skips the specs that depend on it
-			runErr = checkSkips(s, os.Geteuid() == 0)
+		earlierTests := len(all.tests)
+		for _, st := range steps {
+			err = errors.Join(err, st.runTests(ctx), all.addTests(st))
 		}
-		readErr := all.add(s, time.Since(began), runErr == nil)
-		if err := errors.Join(runErr, readErr); err != nil {
-			failures = append(failures, fmt.Errorf("%s failed: %w", s.name, err))
+		if err == nil && p.level == change && !p.isFiltered() {
+			err = checkJourneys(s.name, all.tests[earlierTests:])
+		}
+		all.addSuite(s, time.Since(began), err)
+		if err != nil {
+			failures = append(failures, fmt.Errorf("%s failed: %w\nto repeat it: %s", s.name, err, p.repeatCommand(s)))
 		}
 	}
 	return all, errors.Join(failures...)
+}
+
+func (s step) runTests(ctx context.Context) error {
+	if err := s.run(ctx); err != nil {
+		return err // Ginkgo then skips the specs that depend on the failed one
+	}
+	return checkSkips(s, os.Geteuid() == 0)
 }
 
 // run runs the step to its end. The command gets Ctrl-C from the terminal and cleans up, and a second

@@ -14,21 +14,43 @@ func shell(name, script string) step {
 	return step{name: name, command: []string{"sh", "-c", script}}
 }
 
-func TestFailedStepFailsTheRunButDoesNotStopIt(t *testing.T) {
-	got, err := runSteps(t.Context(), []step{shell("first", "exit 3"), shell("second", "true")})
-	if err == nil || err.Error() != "first failed: exit status 3" {
-		t.Errorf("got error %v", err)
+// scripted gives each suite one step, whose script is the suite's name.
+func scripted(s suite) ([]step, error) { return []step{shell(s.name, s.name)}, nil }
+
+func TestFailedSuiteFailsTheRunButDoesNotStopIt(t *testing.T) {
+	p := plan{suites: []suite{{name: "false"}, {name: "true"}}, target: "suite"}
+	p.selection = selection{seed: 7, matrix: "all", labels: "!gate", testFlags: []string{"-ginkgo.focus", "fork"}}
+
+	got, err := p.runSuites(t.Context(), scripted)
+
+	const want = "false failed: exit status 1\n" +
+		"to repeat it: make suite NAME=false SEED=7 MATRIX=all LABELS='!gate' ARGS='-ginkgo.focus fork'"
+	if err == nil || err.Error() != want {
+		t.Errorf("got the error %q, want %q", err, want)
 	}
-	if len(got.steps) != 2 || got.steps[0].Action != "fail" || got.steps[1].Action != "pass" {
-		t.Errorf("got steps %+v", got.steps)
+	if measured := got.measured(gate); len(measured) != 1 || measured[minutesKey{"gate", "true"}].source != "measured" {
+		t.Errorf("got the minutes %v, want only those of the suite that passed", measured)
 	}
 }
 
-func TestInterruptedRunStartsNoStep(t *testing.T) {
+func TestInterruptedRunStartsNoSuite(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if got, _ := runSteps(ctx, []step{shell("first", "true")}); len(got.steps) > 0 {
-		t.Errorf("got steps %+v", got.steps)
+	if got, _ := (plan{suites: []suite{{name: "true"}}}).runSuites(ctx, scripted); len(got.suites) > 0 {
+		t.Errorf("got the suites %+v, want none", got.suites)
+	}
+}
+
+func TestChangeLevelFailsIfAJourneyDidNotRun(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFile(t, journeysPage, "| A | `ha` | \"recovers\" |\n| B | `ha` | \"restarts\" |\n| C | `kind` | \"loads\" |\n")
+	writeFile(t, "ha.json", event("pass", "ha", "[It] A node recovers", 1))
+	steps := func(suite) ([]step, error) { return []step{{command: []string{"true"}, events: "ha.json"}}, nil }
+
+	_, err := plan{level: change, suites: []suite{{name: "ha"}}}.runSuites(t.Context(), steps)
+
+	if err == nil || strings.Count(err.Error(), "did not run") != 1 || !strings.Contains(err.Error(), `"restarts"`) {
+		t.Errorf("got %v, want an error about the journey that is missing", err)
 	}
 }
 
@@ -41,7 +63,7 @@ func reportOf(t *testing.T, steps ...step) (printed, recorded string) {
 	t.Helper()
 	var all results
 	for _, s := range steps {
-		if err := all.add(s, 0, true); err != nil {
+		if err := all.addTests(s); err != nil {
 			t.Fatal(err)
 		}
 	}

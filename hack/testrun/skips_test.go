@@ -43,10 +43,8 @@ func TestUnlistedSkipFailsTheRun(t *testing.T) {
 	s := shell("unit", "go test -vet=off -json . >unit.json")
 	s.events = "unit.json"
 
-	got, err := runSteps(t.Context(), []step{s})
-
-	if err == nil || !strings.Contains(err.Error(), "TestPlanted") || got.steps[0].Action != "fail" {
-		t.Errorf("got %v and steps %+v", err, got.steps)
+	if err := s.runTests(t.Context()); err == nil || !strings.Contains(err.Error(), "TestPlanted") {
+		t.Errorf("got %v, want an error that names the test", err)
 	}
 }
 
@@ -66,7 +64,7 @@ func runSkippingSuite(t *testing.T, node, message string) {
 		ginkgo.BeforeAll(skipIn("BeforeAll"))
 		ginkgo.It("comes first", skipIn("It"))
 		ginkgo.It("comes second", func() {})
-		ginkgo.It("is filtered out", ginkgo.Label("long"), func() {})
+		ginkgo.It("is filtered out", ginkgo.Label("bench"), func() {})
 	})
 	ginkgo.RunSpecs(t, "skips")
 }
@@ -86,7 +84,7 @@ func TestSkipsOfGinkgo(t *testing.T) {
 	writeFile(t, "a.go", "package configs\n")
 	for _, node := range []string{"BeforeSuite", "BeforeAll", "It"} {
 		for message, allowed := range map[string]bool{"the kernel has no SCTP": true, "later": false} {
-			suite := exec.CommandContext(t.Context(), binary, "-test.run="+t.Name(), "-ginkgo.label-filter=!long", "-ginkgo.gojson-report=specs.json")
+			suite := exec.CommandContext(t.Context(), binary, "-test.run="+t.Name(), "-ginkgo.label-filter=!bench", "-ginkgo.gojson-report=specs.json")
 			suite.Env = append(os.Environ(), "SKIP_NODE="+node, "SKIP_MESSAGE="+message)
 			if out, err := suite.CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -12,7 +11,13 @@ import (
 	"golang.org/x/term"
 )
 
-const defaultTimeout = "2h"
+// timeout limits one suite, with what it compiles. The whole crash matrix takes about 20 hours.
+func (p plan) timeout() string {
+	if p.matrix != "" {
+		return "48h"
+	}
+	return "3h"
+}
 
 // step is one command of a run.
 type step struct {
@@ -43,7 +48,7 @@ func (p plan) setupSteps(at paths) []step {
 		return steps
 	}
 	tools := []string{"hack/need.sh", "docker=docker-cli|docker.io"}
-	if p.labels != "gate" {
+	if p.level != gate {
 		for _, s := range p.suites {
 			tools = append(tools, s.tools...)
 		}
@@ -55,59 +60,43 @@ func (p plan) setupSteps(at paths) []step {
 	)
 }
 
-func (p plan) testSteps(ctx context.Context, at paths) ([]step, error) {
-	var steps []step
-	for _, s := range p.suites {
-		switch {
-		case s.name == lint:
-			target := "lint"
-			if p.compileOnce {
-				target = "lint-source"
-			}
-			steps = append(steps, step{name: lint, command: []string{"make", "--no-print-directory", target}})
-		case s.name == unit:
-			units, err := p.unitSteps(ctx, at)
-			if err != nil {
-				return nil, err
-			}
-			steps = append(steps, units...)
-		case s.hasSpecs():
-			steps = append(steps, p.specStep(s, at))
-		default:
-			steps = append(steps, p.packageStep(s, at))
+func (p plan) stepsOf(ctx context.Context, s suite, at paths) ([]step, error) {
+	switch {
+	case s.name == lint:
+		target := "lint-source"
+		if p.isThorough {
+			target = "lint"
 		}
+		return []step{{name: lint, command: []string{"make", "--no-print-directory", target}}}, nil
+	case s.name == unit:
+		return p.unitSteps(ctx, at)
+	case s.hasSpecs():
+		return []step{p.specStep(s, at)}, nil
+	default:
+		return []step{p.packageStep(s, at)}, nil
 	}
-	return steps, nil
 }
 
 func (p plan) unitSteps(ctx context.Context, at paths) ([]step, error) {
-	concurrent, sequential, err := unitPackages(ctx)
+	args, err := unitPackages(ctx)
 	if err != nil {
 		return nil, err
 	}
-	klustertest := p.unitStep("unit-klustertest", at, p.raceEverywhere, []string{"./..."})
+	if p.reportsCoverage {
+		args = append(args, "-coverprofile="+filepath.Join(at.results, coverageFile))
+	}
+	klustertest := p.unitStep("unit-klustertest", at, []string{"./..."})
 	klustertest.dir = klustertestModule
-	if p.compileOnce {
-		return []step{p.unitStep("unit", at, false, append(sequential, concurrent...)), klustertest}, nil
-	}
-	if p.raceEverywhere {
-		return []step{p.unitStep("unit-race", at, true, append(concurrent, sequential...)), klustertest}, nil
-	}
-	return []step{
-		p.unitStep("unit", at, false, sequential),
-		p.unitStep("unit-race", at, true, concurrent),
-		p.unitStep("unit-race-sample", at, true, raceSample()),
-		klustertest,
-	}, nil
+	return []step{p.unitStep(unit, at, args), klustertest}, nil
 }
 
-func (p plan) unitStep(name string, at paths, race bool, packages []string) step {
+func (p plan) unitStep(name string, at paths, packages []string) step {
 	s := gotestsum(name, at, "--format=pkgname")
 	// A unit test that uses Docker or upstream's servers must fail on every host.
-	s.env = []string{"DOCKER_HOST=unix:///unit-tests-have-no-docker", "KLUSTER_UPSTREAM=off", "KLUSTER_PINS="}
+	s.env = []string{"DOCKER_HOST=unix:///unit-tests-have-no-docker", "KLUSTER_UPSTREAM=off", "KLUSTER_PINS=", "KLUSTER_INTEGRATION="}
 	// The tests have small heaps and allocate much, so collecting less often saves a fifth of their CPU time.
 	s.env = append(s.env, "GOGC=400", "GOMEMLIMIT=1GiB")
-	if race {
+	if p.isThorough {
 		s.command = append(s.command, "-race")
 		s.env = append(s.env, raceEnv...)
 	}
@@ -120,11 +109,11 @@ func (p plan) unitStep(name string, at paths, race bool, packages []string) step
 func (p plan) packageStep(s suite, at paths) step {
 	st := gotestsum(s.name, at, "--format=testname")
 	st.dir = s.module
-	if s.module == "" { // the other modules only run the kluster binary
+	if p.isThorough && s.module == "" { // the other modules only run the kluster binary
 		st.command = append(st.command, "-race")
 		st.env = raceEnv
 	}
-	flags := []string{"-tags=integration", "-count=1", "-timeout=" + cmp.Or(s.timeout, defaultTimeout)}
+	flags := []string{"-tags=integration", "-count=1", "-timeout=" + p.timeout()}
 	st.command = slices.Concat(st.command, flags, s.packages, p.testFlags)
 	return s.withEnvironment(st, at)
 }
@@ -135,19 +124,23 @@ func (p plan) specStep(s suite, at paths) step {
 	st.specEvents = filepath.Join(at.results, s.name+".specs.json")
 	// Ginkgo's timeout replaces Go's, because it lets the specs clean up.
 	st.command = append(st.command, "-count=1", "-timeout=0", "./"+s.specDir(),
-		"-ginkgo.timeout="+cmp.Or(s.timeout, defaultTimeout),
+		"-ginkgo.timeout="+p.timeout(),
 		"-ginkgo.fail-on-pending",
-		"-ginkgo.label-filter="+p.labels,
+		"-ginkgo.label-filter="+p.labelFilter(s),
 		"-ginkgo.gojson-report="+st.specEvents,
 	)
 	if !term.IsTerminal(int(os.Stdout.Fd())) {
 		st.command = append(st.command, "-ginkgo.no-color")
+	}
+	if !p.isFiltered() || len(p.suites) == 1 {
+		st.command = append(st.command, "-ginkgo.fail-on-empty")
 	}
 	if p.verbose {
 		st.command = append(st.command, "-ginkgo.v", "-ginkgo.silence-skips")
 	}
 	st.command = append(st.command, p.testFlags...)
 	st.env = []string{"KLUSTER_INTEGRATION=1", "KLUSTER_TEST_POOL=" + at.pool}
+	st.env = append(st.env, fmt.Sprint("KLUSTER_TEST_SEED=", p.seed), "KLUSTER_TEST_MATRIX="+p.matrix)
 	if p.enforceLimits {
 		st.env = append(st.env, "KLUSTER_TEST_LIMITS=1")
 	}

@@ -2,10 +2,9 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -14,6 +13,10 @@ import (
 // package test/NAME.
 type suite struct {
 	name string
+	// level is the first level that runs some of its tests. If it is nil, the suite runs only by name.
+	level *level
+	// dir and labels divide a package that is too long for one shard into several suites.
+	dir, labels string
 	// packages makes it a suite of plain Go tests, including those with the build tag "integration".
 	packages []string
 	// module is the directory of the packages' Go module, if that is not the main one.
@@ -22,10 +25,6 @@ type suite struct {
 	wrapper string
 	// tools holds arguments for hack/need.sh.
 	tools []string
-	// timeout replaces defaultTimeout.
-	timeout string
-	// byNameOnly excludes the suite from "make test-all" and "make test-affected".
-	byNameOnly bool
 }
 
 // The linters and the unit tests have their own commands, and need no Docker.
@@ -40,61 +39,64 @@ var podmanTools = []string{"mmdebstrap=mmdebstrap", "patchelf=patchelf", "runc=r
 
 // suites lists all suites in the order in which they run.
 var suites = []suite{
-	{name: lint},
-	{name: unit},
+	{name: lint, level: gate},
+	{name: unit, level: gate},
 
 	// Suites that lease the same cluster are adjacent, so that the pool does not pause it in between.
 	// First three control planes,
-	{name: "cluster"},
-	{name: "smoke"},
-	{name: "ha"},
-	{name: "runtimes"},
+	{name: "cluster", level: gate},
+	{name: "smoke", level: gate},
+	{name: "ha", level: gate},
+	{name: "runtimes", level: gate, labels: "!verdict"},
 	// and then one node.
-	{name: "reset", timeout: "4h"},
-	{name: "components", tools: []string{"pkg-config=pkg-config", "/usr/include/seccomp.h=libseccomp-dev"}},
-	{name: "nodes"},
-	{name: "snapshots"},
+	{name: "reset", level: gate},
+	{name: "components", level: change, tools: []string{"pkg-config=pkg-config", "/usr/include/seccomp.h=libseccomp-dev"}},
+	{name: "nodes", level: release},
+	{name: "snapshots", level: release},
 
-	{name: "chaos"},
-	{name: "configs"},
-	{name: "crashes", timeout: "24h"},
-	{name: "degraded", timeout: "3h"},
-	{name: "devices"},
-	{name: "docs"},
-	{name: "downloads"},
-	{name: "e2erun"},
+	{name: "chaos", level: release},
+	{name: "configs", level: change},
+	{name: "conformance", level: release},
+	{name: "crashes", level: change},
+	{name: "degraded", level: release},
+	{name: "devices", level: change},
+	{name: "docs", level: change},
+	{name: "downloads", level: change},
+	{name: "e2erun", level: change},
 	{name: "ecosystem"},
-	{name: "environments"},
-	{name: "evidence"},
-	{name: "faults"},
-	{name: "goapi"},
-	{name: "hardened"},
-	{name: "hostcluster"},
-	{name: "hostfailures"},
-	{name: "kind"},
-	{name: "kubeadm"},
-	{name: "lifecycle"},
-	{name: "nodeimage"},
-	{name: "nodesuite"},
-	{name: "offline"},
-	{name: "pool"},
-	{name: "prepare"},
-	{name: "pulls"},
-	{name: "sequences"},
-	{name: "services"},
-	{name: "upgrade"},
+	{name: "environments", level: change},
+	{name: "evidence", level: change},
+	{name: "faults", level: change},
+	{name: "goapi", level: change},
+	{name: "hardened", level: change},
+	{name: "hostcluster", level: change},
+	{name: "hostfailures", level: release},
+	{name: "kind", level: change},
+	{name: "kubeadm", level: change},
+	{name: "lifecycle", level: release},
+	{name: "nodeimage", level: change},
+	{name: "nodesuite", level: change},
+	{name: "offline", level: change},
+	{name: "pool", level: change},
+	{name: "prepare", level: change},
+	{name: "previous", level: change},
+	{name: "pulls", level: change},
+	{name: "sequences", level: change},
+	{name: "services", level: change},
+	{name: "upgrade", level: release},
+	{name: "verdicts", level: change, dir: "runtimes", labels: "verdict"},
 	{name: "versions"},
-	{name: "windows", tools: []string{"mmdebstrap=mmdebstrap"}, byNameOnly: true},
-	{name: "podman", wrapper: "hack/podman.sh", tools: podmanTools, byNameOnly: true},
+	{name: "windows", tools: []string{"mmdebstrap=mmdebstrap"}},
+	{name: "podman", level: change, wrapper: "hack/podman.sh", tools: podmanTools},
 
-	{name: "docker-provider", packages: []string{"./provider/docker"}},
-	{name: "podman-provider", packages: []string{"./provider/docker"}, wrapper: "hack/podman.sh", tools: podmanTools, byNameOnly: true},
-	{name: "e2e-runner", packages: []string{"./e2e/runner", "./internal/ops/e2erun"}},
-	{name: "node-binaries", packages: []string{"./node-image"}},
-	{name: "klustertest", module: klustertestModule, packages: []string{"./..."}},
-	{name: "framework", module: "e2e/framework", packages: []string{"./..."}},
+	{name: "docker-provider", level: release, packages: []string{"./provider/docker"}},
+	{name: "podman-provider", level: release, packages: []string{"./provider/docker"}, wrapper: "hack/podman.sh", tools: podmanTools},
+	{name: "e2e-runner", level: release, packages: []string{"./e2e/runner", "./internal/ops/e2erun"}},
+	{name: "node-binaries", level: release, packages: []string{"./node-image"}},
+	{name: "klustertest", level: change, module: klustertestModule, packages: []string{"./..."}},
+	{name: "framework", level: change, module: "e2e/framework", packages: []string{"./..."}},
 	{
-		name: "release", module: "hack/release", packages: []string{"./..."}, byNameOnly: true,
+		name: "release", module: "hack/release", packages: []string{"./..."},
 		tools: []string{"mmdebstrap=mmdebstrap", "/usr/share/keyrings/debian-archive-keyring.gpg=debian-archive-keyring"},
 	},
 }
@@ -103,27 +105,15 @@ func (s suite) needsDocker() bool { return s.name != lint && s.name != unit }
 
 func (s suite) hasSpecs() bool { return s.needsDocker() && s.packages == nil }
 
-func (s suite) specDir() string { return path.Join("test", s.name) }
+func (s suite) specDir() string { return path.Join("test", cmp.Or(s.dir, s.name)) }
 
 // hasLabel reports whether the suite's source uses a label of package harness, such as "Gate". It
 // reads the source, because linking a suite to ask it takes seconds.
 func (s suite) hasLabel(label string) (bool, error) {
-	files, err := filepath.Glob(filepath.Join(s.specDir(), "*_test.go"))
-	if err != nil {
-		return false, err
-	}
+	source, err := testSource(s.specDir())
 	// An example for users cannot import the harness.
 	literal := fmt.Appendf(nil, "Label(%q)", strings.ToLower(label))
-	for _, file := range files {
-		source, err := os.ReadFile(file)
-		if err != nil {
-			return false, err
-		}
-		if bytes.Contains(source, []byte("harness."+label)) || bytes.Contains(source, literal) {
-			return true, nil
-		}
-	}
-	return false, nil
+	return bytes.Contains(source, []byte("harness."+label)) || bytes.Contains(source, literal), err
 }
 
 func withLabel(from []suite, label string) ([]suite, error) {

@@ -20,7 +20,7 @@ const (
 	slowestShown = 10
 )
 
-// timing is the outcome of a step, a package or a test. Its fields are those of "go test -json".
+// timing is the outcome of a suite, a package or a test. Its fields are those of "go test -json".
 type timing struct {
 	Action, Package, Test string
 	Elapsed               float64
@@ -32,20 +32,22 @@ type testEvent struct {
 	Output string
 }
 
-// results holds the timings of a run. The time of a step includes compiling, and that of a package
+// results holds the timings of a run. The time of a suite includes compiling, and that of a package
 // does not.
 type results struct {
-	steps, packages, tests []timing
+	suites, packages, tests []timing
 }
 
-// add adds a finished step, and the packages and tests in its event files.
-func (r *results) add(s step, took time.Duration, passed bool) error {
-	action := "fail"
-	if passed {
-		action = "pass"
+func (r *results) addSuite(s suite, took time.Duration, failure error) {
+	action := "pass"
+	if failure != nil {
+		action = "fail"
 	}
-	r.steps = append(r.steps, timing{Action: action, Package: s.name, Elapsed: took.Seconds()})
+	r.suites = append(r.suites, timing{Action: action, Package: s.name, Elapsed: took.Seconds()})
+}
 
+// addTests adds the packages and tests in the event files of a finished step.
+func (r *results) addTests(s step) error {
 	packages, tests, err := readTimings(s.events)
 	if err != nil {
 		return err
@@ -115,12 +117,12 @@ func withoutParents(tests []timing) []timing {
 	})
 }
 
-// report prints the steps and the slowest packages and tests, and writes all times to a file.
+// report prints the suites and the slowest packages and tests, and writes all times to a file.
 func (r results) report(out io.Writer, file string) error {
 	packages, tests := slowestFirst(r.packages), slowestFirst(r.tests)
 	printTimings(out, "Slowest packages", packages[:min(len(packages), slowestShown)])
 	printTimings(out, "Slowest tests and specs", tests[:min(len(tests), slowestShown)])
-	printTimings(out, "Suites, including compilation", r.steps)
+	printTimings(out, "Suites, including compilation", r.suites)
 	count := map[string]int{}
 	for _, t := range tests {
 		count[t.Action]++

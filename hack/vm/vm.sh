@@ -134,7 +134,7 @@ pack() {
 	if [[ $1 == leases ]]; then
 		CGO_ENABLED=0 go test -c -o "$vm/tools/pool.test" ./test/pool
 		KLUSTER_INTEGRATION=1 KLUSTER_BIN=$(realpath "$kluster") env -C test/pool "$vm/tools/pool.test" \
-			-test.run TestPool -ginkgo.focus 'its seed on containerd' -leases 0 -app-dir "$vm/tools"
+			-test.run TestPool -ginkgo.focus 'its seed on containerd' -app-dir "$vm/tools"
 	fi
 	[[ $1 != kvm ]] || pack_guest
 	if [[ $1 == docs ]]; then

@@ -54,9 +54,9 @@ func controlPlanes() []string {
 
 func loadBalancer() string { return c.Name + "-lb" }
 
-var _ = Describe("A cluster under faults", Serial, harness.Long, harness.Timed, func() {
+var _ = Describe("A cluster under faults", Serial, harness.Timed, func() {
 	harness.GatherOnFailure()
-	for _, r := range rows {
+	for _, r := range harness.Sample("faults", 4, rows) {
 		It(r.name, func(ctx SpecContext) { r.run(ctx) }, NodeTimeout(rowLimit))
 	}
 })

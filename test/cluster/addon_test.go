@@ -31,7 +31,7 @@ var _ = Describe("kluster addon", Ordered, func() {
 		Expect(r.Stderr).To(ContainSubstring("is not installed"))
 	})
 
-	It("installs metrics-server, which reports node metrics", func(ctx SpecContext) {
+	It("installs metrics-server, which reports node metrics", harness.Change, func(ctx SpecContext) {
 		Expect(c.Must(ctx, "addon", "install", "metrics-server", "--cluster", c.Name).Stdout).To(Equal("metrics-server\n"))
 		Expect(ofAddon(ctx, "metrics-server")).To(ContainElements(
 			"deployment.apps/metrics-server", "apiservice.apiregistration.k8s.io/v1beta1.metrics.k8s.io", "configmap/kluster-addon-metrics-server"))
@@ -62,7 +62,7 @@ var _ = Describe("kluster addon", Ordered, func() {
 		Expect(ofAddon(ctx, "metrics-server")).To(ConsistOf(before))
 	})
 
-	It("removes all of the add-on's objects on uninstall", func(ctx SpecContext) {
+	It("removes all of the add-on's objects on uninstall", harness.Change, func(ctx SpecContext) {
 		c.Must(ctx, "addon", "uninstall", "metrics-server", "--cluster", c.Name)
 		Expect(ofAddon(ctx, "metrics-server")).To(BeEmpty())
 		Expect(c.Pods(ctx, metav1.NamespaceSystem, "metrics-server")).To(BeEmpty())

@@ -101,3 +101,9 @@ var _ = Describe("kluster kubectl", harness.Gate, func() {
 		Expect(r.Code).To(Equal(1), r.String())
 	})
 })
+
+var _ = It("kluster top, status and doctor describe a healthy cluster", harness.Change, func(ctx SpecContext) {
+	Expect(c.Must(ctx, "top", "--once", "--cluster", c.Name).Stdout).To(ContainSubstring(controlPlane(nodes)))
+	Expect(c.Must(ctx, "status", c.Name).Stdout).To(ContainSubstring("running"))
+	Expect(c.Must(ctx, "doctor").Stdout).To(MatchRegexp(`subnets +ok`))
+})

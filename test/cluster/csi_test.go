@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
+var _ = Describe("The storage driver csi-local", Ordered, func() {
 	const name = "csi-local" // name of the add-on and its classes
 	const expanded = "3Gi"
 	var ns, busybox string
@@ -50,7 +50,7 @@ var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 	}
 	var home string // the node that has the data
 
-	It("keeps a volume's data on its node, from one pod to the next", func(ctx SpecContext) {
+	It("keeps a volume's data on its node, from one pod to the next", harness.Change, func(ctx SpecContext) {
 		claim(ctx, "data", nil)
 		_, home = run(ctx, "data", "echo before >/data/file")
 		out, node := run(ctx, "data", "cat /data/file")
@@ -72,7 +72,7 @@ var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 		c.DeletePod(ctx, ns, "holder")
 	})
 
-	It("restores a snapshot, and clones a volume, on the node that has them", func(ctx SpecContext) {
+	It("restores a snapshot, and clones a volume, on the node that has them", harness.Change, func(ctx SpecContext) {
 		snapshot := fmt.Sprintf(`{"apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshot", "metadata": {"name": "snapshot", "namespace": %q},
 			"spec": {"source": {"persistentVolumeClaimName": "data"}}}`, ns)
 		r := c.RunIn(ctx, strings.NewReader(snapshot), "kubectl", "--cluster", c.Name, "--", "create", "-f", "-")
@@ -97,7 +97,7 @@ var _ = Describe("The storage driver csi-local", harness.Long, Ordered, func() {
 		Expect(out).To(Equal("before\n"))
 	})
 
-	It("removes the data of deleted PVCs and snapshots", func(ctx SpecContext) {
+	It("removes the data of deleted PVCs and snapshots", harness.Change, func(ctx SpecContext) {
 		c.Must(ctx, "kubectl", "--cluster", c.Name, "--", "delete", "-n", ns, "volumesnapshot,pvc", "--all", "--timeout=2m")
 		Eventually(ctx, func(ctx context.Context) string {
 			return c.MustExec(ctx, home, "find", "/var/lib/csi-local", "-mindepth", "2")

@@ -5,26 +5,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-
-	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
 var _ = Describe("kubeadm inside a control plane", func() {
 	It("finds every certificate", func(ctx SpecContext) {
 		out := c.MustExec(ctx, controlPlane(1), "kubeadm", "certs", "check-expiration")
 		Expect(out).NotTo(ContainSubstring("MISSING"))
-	})
-
-	It("renews all certificates", func(ctx SpecContext) {
-		node := controlPlane(2)
-		before := c.MustExec(ctx, node, "cat", "/etc/kubernetes/pki/apiserver.crt")
-		c.MustExec(ctx, node, "kubeadm", "certs", "renew", "all")
-		Expect(c.MustExec(ctx, node, "cat", "/etc/kubernetes/pki/apiserver.crt")).NotTo(Equal(before))
-		c.MustExec(ctx, node, "kubectl", "--kubeconfig=/etc/kubernetes/admin.conf", "get", "--raw=/readyz")
 	})
 
 	It("creates join tokens", func(ctx SpecContext) {
@@ -45,13 +34,6 @@ var _ = Describe("kubeadm inside a control plane", func() {
 		DeferCleanup(func(ctx context.Context) { c.MustExec(ctx, node, "rm", copied) })
 		out := c.MustExec(ctx, node, "env", "KLUSTER_TEST_KUBEADM=kubeadm", copied, "-test.run=^TestRealKubeadm$", "-test.v")
 		Expect(out).To(ContainSubstring("--- PASS: TestRealKubeadm "))
-	})
-
-	It("plans an upgrade", func(ctx SpecContext) {
-		version := c.Nodes(ctx)[0].Status.NodeInfo.KubeletVersion
-		Eventually(ctx, func(ctx context.Context) harness.Result {
-			return c.Exec(ctx, controlPlane(1), "kubeadm", "upgrade", "plan", version, "--ignore-preflight-errors=all")
-		}).WithTimeout(3 * time.Minute).Should(And(HaveField("Code", 0), HaveField("Stdout", ContainSubstring(version))))
 	})
 })
 

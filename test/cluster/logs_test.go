@@ -94,7 +94,7 @@ func seen(dir string, texts ...string) ([]string, error) {
 }
 
 var _ = Describe("kluster export logs", Serial, func() {
-	It("reports failure causes and leaks no secrets", func(ctx SpecContext) {
+	It("reports failure causes and leaks no secrets", harness.Change, func(ctx SpecContext) {
 		ns, stopped := c.Namespace(ctx), controlPlane(nodes)
 		plant(ctx, ns, c.Image(ctx, "busybox"))
 		Eventually(ctx, lastEnd(ns, "crash")).WithTimeout(harness.PodTimeout).Should(HaveField("ExitCode", Equal(int32(7))))
@@ -136,7 +136,7 @@ var _ = Describe("kluster export logs", Serial, func() {
 })
 
 var _ = Describe("kluster logs", func() {
-	It("prints the logs of the kubelet and the runtime, and follows them until it is interrupted", func(ctx SpecContext) {
+	It("prints the logs of the kubelet and the runtime, and follows them until it is interrupted", harness.Change, func(ctx SpecContext) {
 		said := c.Must(ctx, "logs", "--cluster", c.Name, "control-plane-1").Stdout
 		Expect(said).To(And(ContainSubstring(" kubelet["), ContainSubstring(" containerd[")))
 		follow := exec.CommandContext(ctx, c.Bin, "logs", "--cluster", c.Name, "control-plane-1", "-f", "--unit", "kubelet")

@@ -129,4 +129,4 @@ var _ = Describe("The network", Ordered, ContinueOnFailure, func() {
 	})
 })
 
-var _ = It("nodes and pods reach the host by name", func(ctx SpecContext) { harness.ExpectHostByName(ctx, c) })
+var _ = It("nodes and pods reach the host by name", harness.Change, func(ctx SpecContext) { harness.ExpectHostByName(ctx, c) })

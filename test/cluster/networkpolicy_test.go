@@ -77,7 +77,7 @@ var _ = Describe("A NetworkPolicy", Ordered, func() {
 		friend, stranger = made[0], made[1]
 	})
 
-	It("blocks disallowed clients on every node, but not kubelet probes", func(ctx SpecContext) {
+	It("blocks disallowed clients on every node, but not kubelet probes", harness.Change, func(ctx SpecContext) {
 		reaches(ctx, stranger, 0)
 		policy(ctx, "deny", "web", func(*networkingv1.NetworkPolicySpec) {})
 		port := intstr.FromInt32(harness.WebPort)

@@ -25,7 +25,7 @@ var _ = Describe("kluster registry", func() {
 		Expect(told.Data).To(HaveKeyWithValue("localRegistryHosting.v1", ContainSubstring("host: "+local.Address)))
 	})
 
-	It("serves a cached image to other nodes after the upstream registry is removed", func(ctx SpecContext) {
+	It("serves a cached image to other nodes after the upstream registry is removed", harness.Change, func(ctx SpecContext) {
 		e := engine(ctx)
 		upstream := c.Name + ".example"
 		u := e.StartUpstream(ctx, c.Name+"-upstream", c.LocalRegistry(ctx).Image)

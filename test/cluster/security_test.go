@@ -233,7 +233,7 @@ var _ = Describe("kluster kubectl --save", func() {
 })
 
 var _ = Describe("kluster get kubeconfig --user", func() {
-	It("creates a user with only the permissions that RBAC grants", func(ctx SpecContext) {
+	It("creates a user with only the permissions that RBAC grants", harness.Change, func(ctx SpecContext) {
 		ns, file := c.Namespace(ctx), filepath.Join(GinkgoT().TempDir(), "dev.conf")
 		c.Must(ctx, "get", "kubeconfig", "--cluster", c.Name, "--user", "dev", "--group", "readers", "--group", "testers", "--expires", "1h", "--out", file)
 		info, err := os.Stat(file)

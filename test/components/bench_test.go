@@ -15,7 +15,7 @@ func median(times []time.Duration) float64 {
 }
 
 // This spec only reports: "make bench BENCH=components" prints its table.
-var _ = It("benchmarks component set against create", harness.Long, Label("bench"), func(ctx SpecContext) {
+var _ = It("benchmarks component set against create", harness.Bench, func(ctx SpecContext) {
 	const times = 5
 	var creates []time.Duration
 	for range times {

@@ -88,7 +88,7 @@ for i in 1 2 3 4 5 6 7 8; do
   git add .; git commit -qm "change $i"
 done`
 
-var _ = Describe("the guide, in a runc checkout,", harness.Long, Ordered, ContinueOnFailure, func() {
+var _ = Describe("the guide, in a runc checkout,", Ordered, ContinueOnFailure, func() {
 	var t terminal
 	BeforeAll(func(ctx SpecContext) {
 		l := create(ctx, "--nodes", "1")
@@ -192,7 +192,7 @@ const (
 	inAPIServer = "k8s.io/apiserver/pkg/registry/generic/registry.(*Store).Update"
 )
 
-var _ = Describe("the guide, in a Kubernetes checkout,", harness.Long, Ordered, ContinueOnFailure, func() {
+var _ = Describe("the guide, in a Kubernetes checkout,", harness.ByName, Ordered, ContinueOnFailure, func() {
 	var t terminal
 	BeforeAll(func(ctx SpecContext) {
 		l := create(ctx, "--nodes", "1")

@@ -38,7 +38,7 @@ func (l *lab) use(ctx context.Context) {
 	l.works(ctx)
 }
 
-var _ = DescribeTable("a marked build runs, survives a restart, and is reset", harness.Long, func(ctx SpecContext, runtime string, processes, wrapped []string) {
+var _ = DescribeTable("a marked build runs, survives a restart, and is reset", func(ctx SpecContext, runtime string, processes, wrapped []string) {
 	l := create(ctx, "--nodes", "1", "--runtime", runtime)
 	wrap := l.compiled(ctx, "wrapper", wrapper("ran"))
 	for _, name := range processes {
@@ -73,8 +73,10 @@ var _ = DescribeTable("a marked build runs, survives a restart, and is reset", h
 	Entry("on containerd", "containerd",
 		[]string{"containerd", shim, "kubelet", "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kube-proxy"},
 		[]string{"runc", "crun", "bridge", "host-local", "loopback", "portmap", "ptp"}, createLimit),
-	Entry("on CRI-O", "cri-o", []string{"crio", "kube-scheduler"}, []string{"runc", "crun"}, createLimit),
-	Entry("on Docker Engine", "cri-dockerd", []string{"containerd", "dockerd", "cri-dockerd", "kube-scheduler"}, []string{"runc"}, createLimit),
+	harness.Sample("runtimes", 1, []TableEntry{
+		Entry("on CRI-O", "cri-o", []string{"crio", "kube-scheduler"}, []string{"runc", "crun"}, createLimit),
+		Entry("on Docker Engine", "cri-dockerd", []string{"containerd", "dockerd", "cri-dockerd", "kube-scheduler"}, []string{"runc"}, createLimit),
+	}),
 )
 
 const shim = "containerd-shim-runc-v2"
@@ -108,7 +110,7 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 	BeforeAll(func(ctx SpecContext) { l = newLab(ctx, harness.Lease(ctx, 1)) }, createLimit)
 	AfterEach(func(ctx SpecContext) { l.isTidy(ctx) })
 
-	It("replacing runc, the kubelet and containerd restarts no pod", func(ctx SpecContext) {
+	It("replacing runc, the kubelet and containerd restarts no pod", harness.Change, func(ctx SpecContext) {
 		containers := func() string { return l.sh(ctx, "crictl ps --quiet | sort").Stdout }
 		before := containers()
 		Expect(before).NotTo(BeEmpty())
@@ -130,18 +132,20 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 		Expect(l.replaced(ctx)).To(BeEmpty())
 		l.works(ctx)
 	},
-		Entry("a kubelet that exits", "kubelet", exits),
-		Entry("a kubelet that hangs", harness.Long, "kubelet", hangs),
-		Entry("a containerd that hangs", harness.Long, "containerd", hangs),
-		Entry("a runc that exits", "runc", exits),
-		Entry("a runc that hangs", harness.Long, "runc", hangs),
-		Entry("a CNI plugin that exits", harness.Long, "ptp", exits),
-		Entry("an API server that exits", harness.Long, "kube-apiserver", exits),
-		Entry("an API server that hangs", harness.Long, "kube-apiserver", hangs),
-		Entry("an etcd that exits", harness.Long, "etcd", exits),
-		Entry("a kube-proxy that exits", harness.Long, "kube-proxy", exits),
-		Entry("a CNI plugin that only knows its version", harness.Long, "ptp", onlyVersion),
-		Entry("a kube-proxy that writes no rules", harness.Long, "kube-proxy", onlyHealthz),
+		Entry("a kubelet that exits", harness.Change, "kubelet", exits),
+		harness.Sample("rollbacks", 3, []TableEntry{
+			Entry("a kubelet that hangs", "kubelet", hangs),
+			Entry("a containerd that hangs", "containerd", hangs),
+			Entry("a runc that exits", "runc", exits),
+			Entry("a runc that hangs", "runc", hangs),
+			Entry("a CNI plugin that exits", "ptp", exits),
+			Entry("an API server that exits", "kube-apiserver", exits),
+			Entry("an API server that hangs", "kube-apiserver", hangs),
+			Entry("an etcd that exits", "etcd", exits),
+			Entry("a kube-proxy that exits", "kube-proxy", exits),
+			Entry("a CNI plugin that only knows its version", "ptp", onlyVersion),
+			Entry("a kube-proxy that writes no rules", "kube-proxy", onlyHealthz),
+		}),
 	)
 
 	DescribeTable("the node rolls back by itself when kluster is killed", func(ctx SpecContext, name, step string) {
@@ -152,12 +156,14 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 		l.works(ctx)
 		Expect(l.replaced(ctx)).To(BeEmpty())
 	},
-		Entry("before the restart", harness.Long, "containerd", "restart"),
-		Entry("with a hanging kubelet", harness.Long, "kubelet", "commit"),
-		Entry("with a hanging API server", harness.Long, "kube-apiserver", "commit"),
+		harness.Sample("kills", 1, []TableEntry{
+			Entry("before the restart", "containerd", "restart"),
+			Entry("with a hanging kubelet", "kubelet", "commit"),
+			Entry("with a hanging API server", "kube-apiserver", "commit"),
+		}),
 	)
 
-	It("a node that restarts during a change rolls back", harness.Long, func(ctx SpecContext) {
+	It("a node that restarts during a change rolls back", func(ctx SpecContext) {
 		held := filepath.Join(l.dir, "held")
 		set, err := l.HeldAt("restart", held).Start(ctx, nil, l.args("set", "kubelet="+l.compiled(ctx, "bad", exits))...)
 		Expect(err).NotTo(HaveOccurred())
@@ -171,7 +177,7 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 		l.works(ctx)
 	})
 
-	It("--no-rollback keeps a failing etcd until it is reset", harness.Long, func(ctx SpecContext) {
+	It("--no-rollback keeps a failing etcd until it is reset", func(ctx SpecContext) {
 		r := l.Run(ctx, l.args("set", "etcd="+l.compiled(ctx, "bad", exits), "--no-rollback")...)
 		Expect(r.Code).To(Equal(1), "%s", r)
 		Expect(r.Stderr).To(ContainSubstring("kluster component reset"))
@@ -180,7 +186,7 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 		l.works(ctx)
 	})
 
-	It("a missing shared library is refused beforehand", harness.Long, func(ctx SpecContext) {
+	It("a missing shared library is refused beforehand", func(ctx SpecContext) {
 		cc, library := harness.Kluster{Bin: "cc"}, filepath.Join(l.dir, "libplanted.so")
 		cc.Must(ctx, "-shared", "-o", library, l.save("lib.c", "int f(void) { return 0; }"))
 		cc.Must(ctx, "-o", filepath.Join(l.dir, "dynamic"), l.save("main.c", "int f(void); int main(void) { return f(); }"), "-L"+l.dir, "-lplanted")
@@ -191,14 +197,14 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 		Expect(l.pid(ctx, "kubelet")).To(Equal(before))
 	})
 
-	It("--race builds with the race detector", harness.Long, func(ctx SpecContext) {
+	It("--race builds with the race detector", func(ctx SpecContext) {
 		l.component(ctx, "set", "ptp="+l.module("wrapper", wrapper("ran")), "--race")
 		Expect(l.sh(ctx, "grep -ac 'WARNING: DATA RACE' /opt/cni/bin/ptp").Code).To(BeZero())
 		l.works(ctx)
 		l.component(ctx, "reset")
 	})
 
-	It("logs, snapshots and resets account for local builds", harness.Long, func(ctx SpecContext) {
+	It("logs, snapshots and resets account for local builds", func(ctx SpecContext) {
 		l.Must(ctx, "checkpoint", "stock", "--cluster", l.Name)
 		l.component(ctx, "set", l.marked(ctx, "kube-scheduler"))
 		l.Must(ctx, "reset", "stock", "--cluster", l.Name)
@@ -218,7 +224,7 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 	})
 })
 
-var _ = DescribeTable("an added runtime runs the pods of its RuntimeClass", harness.Long, func(ctx SpecContext, runtime, stock, file string) {
+var _ = DescribeTable("an added runtime runs the pods of its RuntimeClass", func(ctx SpecContext, runtime, stock, file string) {
 	l := create(ctx, "--control-planes", "1", "--workers", "1", "--runtime", runtime)
 	worker := l.Name + "-worker-1"
 	binary := l.save(file, l.MustExec(ctx, l.node, "cat", stock)+mark)
@@ -251,12 +257,14 @@ var _ = DescribeTable("an added runtime runs the pods of its RuntimeClass", harn
 	Expect(l.Exec(ctx, worker, "grep", "-rsw", "mine", "/etc/containerd/config.toml", "/etc/crio/crio.conf").Stdout).To(BeEmpty())
 	l.works(ctx)
 },
-	Entry("an OCI runtime on containerd", "containerd", "/usr/local/sbin/runc", "youki", createLimit),
-	Entry("an OCI runtime on CRI-O", "cri-o", "/usr/local/sbin/runc", "youki", createLimit),
-	Entry("a shim", "containerd", "/usr/local/bin/"+shim, "containerd-shim-mine-v1", createLimit),
+	Entry("an OCI runtime on containerd", harness.Change, "containerd", "/usr/local/sbin/runc", "youki", createLimit),
+	harness.Sample("added runtimes", 1, []TableEntry{
+		Entry("an OCI runtime on CRI-O", "cri-o", "/usr/local/sbin/runc", "youki", createLimit),
+		Entry("a shim", "containerd", "/usr/local/bin/"+shim, "containerd-shim-mine-v1", createLimit),
+	}),
 )
 
-var _ = It("replacing the API servers and etcd of three control planes loses no write", harness.Timed, harness.Long, func(ctx SpecContext) {
+var _ = It("replacing the API servers and etcd of three control planes loses no write", harness.Timed, func(ctx SpecContext) {
 	l := create(ctx, "--nodes", "3")
 	counter := harness.StartCounter(ctx, l.Cluster)
 	for _, args := range [][]string{{"set", l.marked(ctx, "kube-apiserver")}, {"set", l.marked(ctx, "etcd")}, {"reset"}} {

@@ -79,9 +79,9 @@ func all(checks ...check) check {
 
 var trials = []trial{ofClusterFields, ofNodeFields, ofFlags, ofPrepare, ofOlderWorker}
 
-var _ = Describe("Every input has its effect:", harness.Long, func() {
+var _ = Describe("Every input has its effect:", func() {
 	for _, t := range trials {
-		Describe(t.name, Ordered, ContinueOnFailure, func() {
+		Describe(t.name, harness.ChangeIf(t.name == ofFlags.name || t.name == ofClusterFields.name), Ordered, ContinueOnFailure, func() {
 			f := &fixtures{ports: map[string]int{}, values: map[string]string{}}
 			var c *made
 			BeforeAll(func(ctx SpecContext) { c = t.create(ctx, f) }, NodeTimeout(harness.CreateTimeout+30*time.Minute)) // it may compile

@@ -11,17 +11,17 @@ import (
 
 const examplesDir = "../../configs/examples"
 
-// entries returns one Ginkgo table entry per row, named after the row's file.
-func entries(rows map[string]row) []TableEntry {
+// entries returns Ginkgo table entries for a sample of the rows, named after their files.
+func entries(rows map[string]row, count int) []TableEntry {
 	var out []TableEntry
-	for _, file := range slices.Sorted(maps.Keys(rows)) {
+	for _, file := range harness.Sample("files", count, slices.Sorted(maps.Keys(rows))) {
 		out = append(out, Entry(file, limit, file))
 	}
 	return out
 }
 
-var _ = DescribeTable("A cluster matches its example config:", harness.Long,
-	func(ctx SpecContext, file string) { exampleRows[file].expect(ctx, examplesDir, file) }, entries(exampleRows))
+var _ = DescribeTable("A cluster matches its example config:",
+	func(ctx SpecContext, file string) { exampleRows[file].expect(ctx, examplesDir, file) }, entries(exampleRows, 1))
 
 var exampleRows = map[string]row{
 	"dual-stack.yaml": {nodes: pairNodes, needs: []need{ipv6}, checks: []check{

@@ -2,15 +2,13 @@ package configs_test
 
 import (
 	. "github.com/onsi/ginkgo/v2"
-
-	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
 // kindDir holds sample kind configuration files. Their relative host paths are resolved against it.
 const kindDir = "../../internal/spec/clusterconfig/testdata/kind"
 
-var _ = DescribeTable("A cluster matches its kind config:", harness.Long,
-	func(ctx SpecContext, file string) { kindRows[file].expect(ctx, kindDir, file) }, entries(kindRows))
+var _ = DescribeTable("A cluster matches its kind config:",
+	func(ctx SpecContext, file string) { kindRows[file].expect(ctx, kindDir, file) }, entries(kindRows, 3))
 
 // Names of control plane components and of tables in containerd's configuration.
 const (

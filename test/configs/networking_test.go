@@ -21,12 +21,12 @@ var (
 	pairNodes = []string{"control-plane-1", "worker-1"}
 )
 
-var _ = DescribeTable("A control plane and a worker", harness.Long,
+var _ = DescribeTable("A control plane and a worker",
 	func(ctx SpecContext, a asks) {
 		a.skipUnfit(ctx, harness.New())
 		a.check(ctx, createText(ctx, pair+a.text))
 	},
-	Entry("with dual-stack networking", limit, asks{"networking: {ipFamily: dual}\n", row{
+	Entry("with dual-stack networking", harness.Change, limit, asks{"networking: {ipFamily: dual}\n", row{
 		nodes: pairNodes, needs: []need{ipv6}, checks: []check{addressed(v4, v6), carries(v4, v6)},
 	}}),
 	Entry("with IPv6 only", limit, asks{"networking: {ipFamily: ipv6}\n", row{

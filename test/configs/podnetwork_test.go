@@ -14,12 +14,12 @@ import (
 // ofNetwork is the timeout for a spec that may have to compile its pod network add-on first.
 var ofNetwork = NodeTimeout(harness.CreateTimeout + 20*time.Minute)
 
-var _ = DescribeTable("A CNI add-on", harness.Long,
+var _ = DescribeTable("A CNI add-on",
 	func(ctx SpecContext, a asks) {
 		a.skipUnfit(ctx, harness.New())
 		a.check(ctx, createText(ctx, pair+a.text))
 	},
-	Entry("Flannel", ofNetwork, asks{"networking: {cni: flannel}\n", row{
+	Entry("Flannel", harness.Change, ofNetwork, asks{"networking: {cni: flannel}\n", row{
 		nodes: pairNodes, checks: []check{hasNetwork("flannel"), carries(v4), reachesHost, grows, carries(v4), keepsNetwork("flannel")},
 	}}),
 	Entry("Flannel, dual-stack", ofNetwork, asks{"networking: {cni: flannel, ipFamily: dual}\n", row{

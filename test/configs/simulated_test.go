@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("Simulated nodes", harness.Long, func() {
+var _ = Describe("Simulated nodes", func() {
 	It("run only pods that opt in, and do not break stop, start or node commands", func(ctx SpecContext) {
 		c := createText(ctx, "simulatedNodes: 300\n") // more nodes than the pod subnet has CIDRs for
 		kubectl := func(args string) []string {

@@ -61,7 +61,7 @@ func expireAll(ctx context.Context, c *harness.Cluster) {
 	Expect(os.WriteFile(c.Kubeconfig, []byte(e.expire(string(must(os.ReadFile(c.Kubeconfig))))), 0o600)).To(Succeed())
 }
 
-var _ = DescribeTable("Certificates that have expired are renewed", harness.Long, func(ctx SpecContext, args ...string) {
+var _ = DescribeTable("Certificates that have expired are renewed", func(ctx SpecContext, args ...string) {
 	k := harness.New()
 	c := create(ctx, k, args...)
 	expireAll(ctx, c)

@@ -46,7 +46,7 @@ func hold(ctx context.Context, k *harness.Kluster, step string, args ...string) 
 // renewed is long enough for a lease to expire unless it is renewed.
 const renewed = clusterlock.LeaseTime + 10*time.Second
 
-var _ = Describe("Two hosts that share a container engine", Ordered, harness.Long, func() {
+var _ = Describe("Two hosts that share a container engine", Ordered, func() {
 	var k *harness.Kluster
 	var name, holder string
 	BeforeAll(func(ctx SpecContext) {

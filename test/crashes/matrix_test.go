@@ -2,9 +2,7 @@ package crashes_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -17,11 +15,6 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/kluster-project/kluster/test/internal/harness"
-)
-
-var (
-	every  = flag.Int("every", 1, "run only every Nth case of each command; N should not be a multiple of 2 or 3")
-	passed = flag.String("passed", os.DevNull, "record passed cases in this `file` and skip those that it already lists")
 )
 
 // plan describes a command to crash. In its command lines, C stands for the cluster name and DIR
@@ -95,13 +88,15 @@ func (p plan) steps(ctx context.Context) []string {
 	file := filepath.Join(GinkgoT().TempDir(), "steps")
 	t.Recording(file).Must(ctx, t.args(p.run)...)
 	t.finish(ctx)
-	var all []string
-	for step := range strings.Lines(string(must(os.ReadFile(file)))) {
-		if step = strings.TrimSpace(step); !slices.Contains(all, step) {
-			all = append(all, step)
-		}
-	}
-	return all
+	return recordedSteps(file)
+}
+
+// recordedSteps sorts the steps, because parallel ones start in any order and a seed must draw the same.
+func recordedSteps(file string) []string {
+	GinkgoHelper()
+	steps := strings.Split(strings.TrimSpace(string(must(os.ReadFile(file)))), "\n")
+	slices.Sort(steps)
+	return slices.Compact(steps)
 }
 
 // follow runs the next command after a crash. That command must either succeed or fail with a hint.
@@ -141,48 +136,42 @@ func (t *trial) deleteSnapshot(ctx context.Context) {
 	}
 }
 
-var _ = Describe("A command that crashes before each step recovers or refuses", harness.Long, func() {
+// crash is a case of the matrix: where and how a command ends, and the command that follows it.
+type crash struct {
+	step   string
+	killed bool
+	next   string
+}
+
+func (p plan) crashes(ctx context.Context) []crash {
+	GinkgoHelper()
+	var all []crash
+	for _, step := range p.steps(ctx) {
+		for _, next := range []string{p.run, p.other, "delete C"} {
+			all = append(all, crash{step: step, next: next}, crash{step: step, killed: true, next: next})
+		}
+	}
+	return all
+}
+
+// The unit tests run the whole matrix on a fake engine, so one real case of each command is enough.
+var _ = Describe("A command that crashes before a step recovers or refuses:", func() {
 	for _, name := range slices.Sorted(maps.Keys(plans)) {
-		It(name, func(ctx SpecContext) {
-			p, cases, ran := plans[name], 0, 0
+		It(name, harness.ChangeIf(name == "add a worker"), func(ctx SpecContext) {
+			p := plans[name]
 			var kept *trial
-			for _, step := range p.steps(ctx) {
-				for _, killed := range []bool{false, true} {
-					for _, next := range []string{p.run, p.other, "delete C"} {
-						if cases++; (cases-4)%*every != 0 { // case 4 is the first that kills the command
-							continue
-						}
-						// Parallel steps start in any order, so a case's number does not identify it.
-						id := fmt.Sprintf("%s at %q, killed: %v, then %q", name, step, killed, next)
-						unlessPassed(id, func() {
-							By(id)
-							t := p.prepare(ctx, kept)
-							p.crash(ctx, t, step, killed, next)
-							kept = p.keepOrFinish(ctx, t)
-							ran++
-						})
-					}
-				}
+			for _, c := range harness.Sample(name, 1, p.crashes(ctx)) {
+				By(fmt.Sprintf("%+v", c))
+				t := p.prepare(ctx, kept)
+				p.crash(ctx, t, c.step, c.killed, c.next)
+				kept = p.keepOrFinish(ctx, t)
 			}
 			if kept != nil {
 				kept.finish(ctx)
 			}
-			AddReportEntry("cases", fmt.Sprintf("%d of %d", ran, cases))
 		})
 	}
 })
-
-// unlessPassed runs and records a case that -passed does not list yet. The matrix takes hours, so
-// it must be possible to resume it.
-func unlessPassed(id string, run func()) {
-	GinkgoHelper()
-	file := must(os.OpenFile(*passed, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600))
-	defer file.Close()
-	if !slices.Contains(strings.Split(string(must(io.ReadAll(file))), "\n"), id) {
-		run()
-		must(fmt.Fprintln(file, id))
-	}
-}
 
 func (p plan) crash(ctx context.Context, t *trial, step string, killed bool, next string) {
 	GinkgoHelper()

@@ -2,12 +2,9 @@ package crashes_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -19,16 +16,12 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var killAt = flag.String("kill-at", "", "kill a repeated change only before these comma-separated `steps`")
-
 // migration is a change that breaks one of two servers.
 type migration struct {
 	name        string
 	create, run []string
 	// oldOnly is a shell condition that holds only on the old software.
 	oldOnly string
-	// steps is a sample. If it is nil, the change is killed before each step.
-	steps []string
 }
 
 const manyFiles = "[ $(ulimit -n) -gt 1024 ]"
@@ -39,11 +32,11 @@ var migrations = []migration{
 	{name: "a swap between versions", create: []string{"--runtime", "containerd@1.7"}, run: toContainerd2, oldOnly: manyFiles},
 	{
 		name: "a swap of three control planes", create: []string{"--runtime", "containerd@1.7", "--nodes", "3"},
-		run: toContainerd2, oldOnly: manyFiles, steps: []string{"checkpoints", "readiness", "verdict"},
+		run: toContainerd2, oldOnly: manyFiles,
 	},
 	{
 		name: "an upgrade", create: []string{"--kubernetes-version", oldVersion}, run: []string{"upgrade", "--to", newVersion},
-		oldOnly: "grep -q " + oldVersion + " /manifests/kube-apiserver.yaml", steps: []string{"kubeadm", "kubelet", "verdict"},
+		oldOnly: "grep -q " + oldVersion + " /manifests/kube-apiserver.yaml",
 	},
 }
 
@@ -132,37 +125,25 @@ func (m migration) reference(ctx context.Context) (outcome, []string) {
 	file := filepath.Join(GinkgoT().TempDir(), "steps")
 	want := m.finish(ctx, c.Recording(file), c)
 
-	switch {
-	case *killAt != "":
-		return want, strings.Split(*killAt, ",")
-	case m.steps != nil:
-		return want, m.steps
-	}
-	return want, xslices.Distinct(strings.Split(strings.TrimSpace(string(must(os.ReadFile(file)))), "\n"))
+	return want, recordedSteps(file)
 }
 
-var _ = Describe("A killed change that is repeated equals an uninterrupted one", harness.Long, func() {
+var _ = Describe("A killed change that is repeated equals an uninterrupted one", func() {
 	for _, m := range migrations {
 		It(m.name, func(ctx SpecContext) {
 			want, steps := m.reference(ctx)
 			Expect(want.Code).To(Equal(3))
 			Expect(want.Statuses).To(Equal([]string{"breaking is broken", "healthy is working"}))
 
-			for i, step := range steps {
-				if i%*every != 0 {
-					continue
-				}
-				meanwhile := interludes[i%len(interludes)]
-				id := fmt.Sprintf("%s killed at %q, then %s", m.name, step, meanwhile.name)
-				unlessPassed(id, func() {
-					By(id)
-					c := m.prepare(ctx)
-					killed := c.KilledAt(step).Run(ctx, m.args(c)...)
-					Expect(killed.Code).To(Equal(-1), "%s", killed)
-					meanwhile.do(ctx, c)
-
-					Expect(m.finish(ctx, c.Kluster, c)).To(Equal(want))
-				})
+			random := harness.Random("interludes of " + m.name)
+			for _, step := range harness.Sample(m.name, 1, steps) {
+				meanwhile := interludes[random.IntN(len(interludes))]
+				By(fmt.Sprintf("killed at %q, then %s", step, meanwhile.name))
+				c := m.prepare(ctx)
+				killed := c.KilledAt(step).Run(ctx, m.args(c)...)
+				Expect(killed.Code).To(Equal(-1), "%s", killed)
+				meanwhile.do(ctx, c)
+				Expect(m.finish(ctx, c.Kluster, c)).To(Equal(want))
 			}
 		})
 	}

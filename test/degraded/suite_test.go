@@ -86,8 +86,8 @@ const hang = 4 * time.Minute
 // scriptText matches what only kluster's shell scripts contain.
 const scriptText = `\$\(|"\$[@1]"|; (then|do) |set -e|\$SCRIPT`
 
-var _ = Describe("With one of three nodes", harness.Long, func() {
-	for _, o := range []outage{stopped, paused, partitioned} {
+var _ = Describe("With one of three nodes", func() {
+	for _, o := range harness.Sample("outages", 1, []outage{stopped, paused, partitioned}) {
 		Describe(o.name, Ordered, ContinueOnFailure, func() {
 			var c *harness.Cluster
 			var words *strings.Replacer

@@ -79,8 +79,8 @@ var _ = DescribeTable("a pod opens the devices that it requests", func(ctx SpecC
 	c.AwaitNode(ctx, name+"-control-plane-1", began, harness.PodTimeout)
 	useWidget()
 },
-	Entry("on containerd", "containerd", mayBuild),
-	Entry("on CRI-O", harness.Long, "cri-o", mayBuild),
+	Entry("on containerd", harness.Change, "containerd", mayBuild),
+	Entry("on CRI-O", "cri-o", mayBuild),
 )
 
 var _ = DescribeTable("an unusable device is refused before anything is created", func(ctx SpecContext, code int, message string, args ...string) {

@@ -84,7 +84,7 @@ func measureDefaults(ctx SpecContext, c *harness.Cluster) []string {
 	return strings.Split(output+format, "\n")
 }
 
-var _ = It("docs/migration.md has the defaults that a pod measures on each runtime", harness.Long, func(ctx SpecContext) {
+var _ = It("docs/migration.md has the defaults that a pod measures on each runtime", func(ctx SpecContext) {
 	sh, name := newShell()
 	runtimes := columns(guideSection("Defaults that differ", name))[1:]
 	Expect(runtimes).NotTo(BeEmpty())

@@ -2,8 +2,6 @@ package docs_test
 
 import (
 	. "github.com/onsi/ginkgo/v2"
-
-	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
 // example is a common command, together with a check of its result.
@@ -12,8 +10,6 @@ type example struct {
 	// "given" is a script that creates the files the command needs. "seen" is a script that
 	// succeeds if the command worked.
 	given, seen string
-	// long marks an example that takes more than a minute once the node image exists.
-	long bool
 }
 
 // examples run in order.
@@ -36,7 +32,7 @@ var examples = []example{
 	},
 	{line: "kluster port add 8080:80", seen: `curl -fsS --retry 10 --retry-all-errors http://localhost:8080/ | grep -q "my app"`},
 	{
-		line: "kluster addon install metrics-server", long: true,
+		line: "kluster addon install metrics-server",
 		seen: `kubectl -n kube-system rollout status --timeout=3m deployment/metrics-server`,
 	},
 	{line: "kluster top", seen: `kluster top | grep -c control-plane-3`},
@@ -48,14 +44,14 @@ var examples = []example{
 	{line: "kluster delete kluster", seen: `[ -z "$(kluster get clusters -o name)" ]`},
 
 	{line: "kluster create --name ci --control-planes 1 --workers 2 --ephemeral", seen: `[ "$(kubectl get nodes -o name | grep -c /ci-)" = 3 ]`},
-	{line: "kluster e2e run --suite smoke --report-dir before", long: true, seen: `ls before/report.html before/junit.xml`},
-	{line: "kluster e2e compare before after", long: true, given: `cp -r before after`},
+	{line: "kluster e2e run --suite smoke --report-dir before", seen: `ls before/report.html before/junit.xml`},
+	{line: "kluster e2e compare before after", given: `cp -r before after`},
 	{line: "kluster delete ci"},
 
 	{line: "kluster create --config cluster.yaml", seen: `[ "$(kubectl get nodes -l tier=web -o name)" = node/mine-worker-1 ]`},
 	{line: "kluster delete mine", seen: `[ -z "$(kluster get clusters -o name)" ]`},
-	{line: "kluster create --name web --nodes 1 --registry --cache docker.io", long: true, seen: `curl -fsS http://localhost:5001/v2/`},
-	{line: "kluster create --name edge --nodes 1 --port 8081:80 --addon traefik", long: true},
+	{line: "kluster create --name web --nodes 1 --registry --cache docker.io", seen: `curl -fsS http://localhost:5001/v2/`},
+	{line: "kluster create --name edge --nodes 1 --port 8081:80 --addon traefik"},
 	{line: "kluster create --name script --nodes 1 -o json | jq -r .server"},
 	{line: "kluster delete --all", seen: `[ -z "$(kluster get clusters -o name)" ]`},
 
@@ -64,7 +60,7 @@ var examples = []example{
 		given: `docker run --rm --entrypoint cat "$(docker images -q kluster/node | head -1)" /opt/kluster/programs/kubelet/kubelet > kubelet; chmod +x kubelet`,
 	},
 	{line: "kluster get images -o json", seen: `kluster get images -o json | jq -e '.[0].manifest.components'`},
-	{line: "kluster bundle save kluster.tar", long: true, seen: `tar -tf kluster.tar kluster`},
+	{line: "kluster bundle save kluster.tar", seen: `tar -tf kluster.tar kluster`},
 	{line: "kluster prune --dry-run"},
 	{line: "kluster doctor"},
 }
@@ -88,16 +84,12 @@ var _ = Describe("The common commands", Ordered, ContinueOnFailure, func() {
 
 	// Build up front, because the private engine has no network access and builds are much slower
 	// while clusters run.
-	It("builds what the long examples need", harness.Long, func(ctx SpecContext) {
+	It("builds what the examples need", func(ctx SpecContext) {
 		a.must(ctx, "add-ons and specs", "kluster bundle save - --addon metrics-server,traefik > /dev/null", outside)
 	}, NodeTimeout(limit))
 
 	for _, e := range examples {
-		var label Labels
-		if e.long {
-			label = harness.Long
-		}
-		It(e.line, label, func(ctx SpecContext) {
+		It(e.line, func(ctx SpecContext) {
 			a.must(ctx, "setup", e.given, inside)
 			a.must(ctx, "the example", e.line, inside)
 			a.must(ctx, "check", e.seen, inside)

@@ -52,7 +52,7 @@ func (s shell) follow(ctx SpecContext, all ...step) {
 	}
 }
 
-var _ = Describe("docs/migration.md", harness.Long, func() {
+var _ = Describe("docs/migration.md", func() {
 	DescribeTable("finds what breaks", func(ctx SpecContext, heading, file string) {
 		sh, name := newShell()
 		text := guideSection(heading, name)

@@ -41,7 +41,7 @@ func (s shell) must(ctx context.Context, command string) string {
 }
 
 var _ = Describe("docs/quick-start.md", func() {
-	It("serves the reader's image through a Service, and cleans up", func(ctx SpecContext) {
+	It("serves the reader's image through a Service, and cleans up", harness.Change, func(ctx SpecContext) {
 		// The container engine is shared, so the cluster, the image and the port must be unique.
 		name := harness.Name("quickstart")
 		image := name + ":v1"

@@ -14,7 +14,7 @@ import (
 )
 
 var _ = Describe("a release binary without a toolchain", Serial, func() {
-	It("creates a cluster from downloads despite transient faults, and the next one from its cache", func(ctx SpecContext) {
+	It("creates a cluster from downloads despite transient faults, and the next one from its cache", harness.Change, func(ctx SpecContext) {
 		h := newHost(ctx)
 		h.inject("503:1:^/token", "429:1:/manifests/", "truncate:1:/kubelet$", "truncate:1:^/storage/", "redirect:1:/kubeadm$", `503:1:\.deb$`)
 		c := h.create(ctx)
@@ -32,7 +32,7 @@ var _ = Describe("a release binary without a toolchain", Serial, func() {
 
 var everything = []string{"--nodes", "3", "--registry", "--addon", "metrics-server"}
 
-var _ = Describe("a container with only kluster and the Docker socket", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("a container with only kluster and the Docker socket", Ordered, ContinueOnFailure, Serial, func() {
 	var (
 		h *host
 		c *harness.Cluster
@@ -80,7 +80,7 @@ func expectMetrics(ctx SpecContext, c *harness.Cluster, nodes int) {
 	}).WithTimeout(harness.PodTimeout).Should(Equal(nodes))
 }
 
-var _ = Describe("a container with only kluster and DOCKER_HOST=tcp://", Serial, harness.Long, func() {
+var _ = Describe("a container with only kluster and DOCKER_HOST=tcp://", Serial, func() {
 	It("creates a cluster with a registry and an add-on", func(ctx SpecContext) {
 		const address = "tcp://127.0.0.1:2375" // in the isolated host's network namespace
 		h := newHost(ctx, "registry", "metrics-server")
@@ -94,7 +94,7 @@ var _ = Describe("a container with only kluster and DOCKER_HOST=tcp://", Serial,
 	}, fillTimeout)
 })
 
-var _ = Describe("a patch release that is not in the version table", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("a patch release that is not in the version table", Ordered, ContinueOnFailure, Serial, func() {
 	var h *host
 
 	BeforeAll(func(ctx SpecContext) { h = newHost(ctx, "patch") }, fillTimeout)
@@ -106,13 +106,15 @@ var _ = Describe("a patch release that is not in the version table", Ordered, Co
 		Expect(h.bed.Requests()).To(ContainElement(And(ContainSubstring(h.bed.Patch), HaveSuffix("/kubelet.sha256"))))
 		h.delete(ctx, c)
 	},
-		Entry("by version", commandTimeout, "--kubernetes-version", "PATCH"),
-		Entry("by kind's image", commandTimeout, "--image", "kindest/node:PATCH"),
-		Entry("by version marker", commandTimeout, "--kubernetes-version", "stable"),
+		harness.Sample("selections", 1, []TableEntry{
+			Entry("by version", commandTimeout, "--kubernetes-version", "PATCH"),
+			Entry("by kind's image", commandTimeout, "--image", "kindest/node:PATCH"),
+			Entry("by version marker", commandTimeout, "--kubernetes-version", "stable"),
+		}),
 	)
 })
 
-var _ = Describe("a persistent download fault", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("a persistent download fault", Ordered, ContinueOnFailure, Serial, func() {
 	var h *host
 
 	BeforeAll(func(ctx SpecContext) { h = newHost(ctx) }, fillTimeout)

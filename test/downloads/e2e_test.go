@@ -50,7 +50,7 @@ func readReport(dir string) report.Report {
 	return r
 }
 
-var _ = Describe("the downloaded e2e suite", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("the downloaded e2e suite", Ordered, ContinueOnFailure, Serial, func() {
 	var (
 		h *host
 		c *harness.Cluster

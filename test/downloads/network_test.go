@@ -32,7 +32,7 @@ func newProxiedHost(ctx context.Context) *host {
 	return h
 }
 
-var _ = Describe("a host whose only route is Docker's proxy", Ordered, Serial, harness.Long, func() {
+var _ = Describe("a host whose only route is Docker's proxy", Ordered, Serial, func() {
 	var h *host
 
 	BeforeAll(func(ctx SpecContext) { h = newProxiedHost(ctx) }, fillTimeout)

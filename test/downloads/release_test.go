@@ -16,10 +16,9 @@ import (
 	. "github.com/onsi/gomega"
 
 	nodeimage "github.com/kluster-project/kluster/node-image"
-	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("the release job for node images", Ordered, Serial, harness.Long, func() {
+var _ = Describe("the release job for node images", Ordered, Serial, func() {
 	var (
 		h          *host
 		repository string

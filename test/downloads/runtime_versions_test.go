@@ -140,7 +140,7 @@ func (h *host) expectRefused(ctx context.Context, code int, message string, flag
 }
 
 // The specs that must not find a file in the cache come before those that download it.
-var _ = Describe("runtime versions without a pinned checksum", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("runtime versions without a pinned checksum", Ordered, ContinueOnFailure, Serial, func() {
 	var (
 		h        *host
 		signer   *testbed.Signer

@@ -11,8 +11,6 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-
-	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
 // diskUsage returns the bytes that the engine and the cache take.
@@ -55,7 +53,7 @@ func measureSwaps(ctx context.Context, binary string) swapCost {
 }
 
 // BEFORE may name a release binary to compare with.
-var _ = It("A first swap to CRI-O fetches only CRI-O", Serial, harness.Long, func(ctx SpecContext) {
+var _ = It("A first swap to CRI-O fetches only CRI-O", Serial, func(ctx SpecContext) {
 	cost := measureSwaps(ctx, release)
 
 	Expect(cost.requests).NotTo(ContainElement(Or(ContainSubstring("registry.k8s.io"), ContainSubstring("dl.k8s.io"))))

@@ -37,7 +37,7 @@ func expectCounted(r *run, result harness.Result) {
 }
 
 var _ = Describe("A run on a cluster that breaks", func() {
-	It("ends and names the node when a node is killed", harness.Long, func(ctx SpecContext) {
+	It("ends and names the node when a node is killed", func(ctx SpecContext) {
 		e, victim := engine(ctx), c.Name+"-worker-2"
 		r := start(ctx)
 		r.awaitSpecs(ctx)
@@ -56,7 +56,7 @@ var _ = Describe("A run on a cluster that breaks", func() {
 		r.expectNothingLeft()
 	}, NodeTimeout(startTimeout+lostTimeout))
 
-	It("survives and reports an API server restart", harness.Long, func(ctx SpecContext) {
+	It("survives and reports an API server restart", func(ctx SpecContext) {
 		e := engine(ctx)
 		r := start(ctx)
 		r.awaitSpecs(ctx)
@@ -68,7 +68,7 @@ var _ = Describe("A run on a cluster that breaks", func() {
 		r.expectNothingLeft()
 	}, NodeTimeout(backTimeout))
 
-	It("ends when the API server does not come back", harness.Long, func(ctx SpecContext) {
+	It("ends when the API server does not come back", func(ctx SpecContext) {
 		e, controlPlane := engine(ctx), c.Name+"-control-plane-1"
 		r := start(ctx, "--focus", many)
 		r.awaitSpecs(ctx)

@@ -90,7 +90,7 @@ func expectPlantedFailure(ctx context.Context, flags ...string) *report.Report {
 	return got
 }
 
-var _ = Describe("A failing spec of the user's is reported with its line and cause", harness.Long, func() {
+var _ = Describe("A failing spec of the user's is reported with its line and cause", func() {
 	It("in a suite on upstream's framework", func(ctx SpecContext) {
 		own, _ := versions()
 		expectPlantedFailure(ctx, newProject(own))
@@ -104,7 +104,7 @@ var _ = Describe("A failing spec of the user's is reported with its line and cau
 		expectPlantedFailure(ctx, "--suite", "all", "--test-binary", binary)
 	}, NodeTimeout(buildTimeout))
 
-	It("in a checkout", func(ctx SpecContext) {
+	It("in a checkout", harness.ByName, func(ctx SpecContext) {
 		own, _ := versions()
 		dir := newCheckout(ctx, own)
 		plantSpec(filepath.Join(dir, "test", "e2e"))

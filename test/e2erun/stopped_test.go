@@ -39,7 +39,7 @@ func (r *run) resume(ctx SpecContext) {
 }
 
 var _ = Describe("A run that is stopped", func() {
-	It("leaves no process when it is killed, and can be resumed", harness.Long, func(ctx SpecContext) {
+	It("leaves no process when it is killed, and can be resumed", func(ctx SpecContext) {
 		r := start(ctx)
 		r.awaitSpecs(ctx)
 		Expect(r.processes()).NotTo(BeEmpty())
@@ -49,7 +49,7 @@ var _ = Describe("A run that is stopped", func() {
 		r.resume(ctx)
 	}, NodeTimeout(startTimeout+graceTimeout+backTimeout))
 
-	It("writes a partial report at the first Ctrl-C, and can be resumed", func(ctx SpecContext) {
+	It("writes a partial report at the first Ctrl-C, and can be resumed", harness.Change, func(ctx SpecContext) {
 		r := start(ctx)
 		r.awaitSpecs(ctx)
 		Expect(r.Signal(syscall.SIGINT)).To(Succeed())
@@ -72,7 +72,7 @@ var _ = Describe("A run that is stopped", func() {
 		r.expectNothingLeft()
 	}, NodeTimeout(startTimeout+graceTimeout+backTimeout))
 
-	It("exits immediately on the second Ctrl-C and names its leftover cluster", harness.Timed, harness.Long, func(ctx SpecContext) {
+	It("exits immediately on the second Ctrl-C and names its leftover cluster", harness.Timed, func(ctx SpecContext) {
 		name := harness.Name("runs")
 		DeferCleanup(c.Kluster.Delete, name)
 		r := start(ctx, "--create", "--name", name)

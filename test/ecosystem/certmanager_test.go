@@ -65,7 +65,7 @@ func (c cluster) issue(ctx context.Context, name string, ca *x509.Certificate) *
 	return cert
 }
 
-var _ = Describe("cert-manager", harness.Long, func() {
+var _ = Describe("cert-manager", func() {
 	It("issues a certificate, also after a snapshot restore", limit, func(ctx SpecContext) {
 		helm := harness.Helm(ctx)
 		install := []string{

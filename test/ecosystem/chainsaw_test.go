@@ -27,7 +27,7 @@ func buildChainsaw(ctx context.Context) string {
 	return binary
 }
 
-var _ = Describe("Chainsaw", harness.Long, func() {
+var _ = Describe("Chainsaw", func() {
 	// Without cleanup, the second run passes only on a clean cluster.
 	It("runs its tests through kluster pool run, twice", limit, func(ctx SpecContext) {
 		p := newProject(ctx)

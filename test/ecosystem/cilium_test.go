@@ -107,7 +107,7 @@ spec:
   ingress: [{fromEndpoints: [{matchLabels: {app: allowed}}]}]
 `
 
-var _ = Describe("Cilium", harness.Long, func() {
+var _ = Describe("Cilium", func() {
 	It("passes smoke, is reset, and enforces a policy in the example's cluster", limit, func(ctx SpecContext) {
 		c := createCilium(ctx)
 		Expect(c.NotReady(ctx)).To(BeEmpty())

@@ -45,7 +45,7 @@ func (c cluster) loadServer(ctx context.Context, version string) string {
 	return ref
 }
 
-var _ = Describe("Helm", harness.Long, func() {
+var _ = Describe("Helm", func() {
 	It("installs, upgrades and rolls back a chart", limit, func(ctx SpecContext) {
 		binary := harness.Helm(ctx)
 		c := newCluster(ctx)

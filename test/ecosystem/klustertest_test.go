@@ -7,8 +7,6 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	"k8s.io/apimachinery/pkg/util/sets"
-
-	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
 const userCode = `package app
@@ -72,7 +70,7 @@ var _ = It("works with Ginkgo", func() {
 })
 `
 
-var _ = Describe("A module that imports klustertest/v2", harness.Long, Ordered, ContinueOnFailure, func() {
+var _ = Describe("A module that imports klustertest/v2", Ordered, ContinueOnFailure, func() {
 	var p *project
 	BeforeAll(func(ctx SpecContext) { p = newProject(ctx) }, limit)
 

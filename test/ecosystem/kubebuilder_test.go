@@ -33,7 +33,7 @@ metadata: {name: curl}
 spec: {policyName: curl}
 `
 
-var _ = Describe("An operator scaffolded by Kubebuilder", harness.Long, func() {
+var _ = Describe("An operator scaffolded by Kubebuilder", func() {
 	It("passes its own e2e test through kind", limit, func(ctx SpecContext) {
 		kubebuilder := kubebuilderModule.Build(ctx, ".")
 		k, name, project, tools := harness.SuiteKluster(), harness.Name("operator"), GinkgoT().TempDir(), GinkgoT().TempDir()

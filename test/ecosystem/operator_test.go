@@ -49,7 +49,7 @@ func certManagerRelease(ctx context.Context) (file string, images []string) {
 	return file, images
 }
 
-var _ = Describe("docs/operators.md", harness.Long, func() {
+var _ = Describe("docs/operators.md", func() {
 	It("works from a new Kubebuilder project to a rebuilt image", limit, func(ctx SpecContext) {
 		release, images := certManagerRelease(ctx)
 		tag := harness.Name("guide")

@@ -55,7 +55,7 @@ func (c cluster) instances(ctx context.Context, pod, query string) ([]string, er
 	return names, nil
 }
 
-var _ = Describe("Prometheus", harness.Long, func() {
+var _ = Describe("Prometheus", func() {
 	It("scrapes the control plane and the kubelets", limit, func(ctx SpecContext) {
 		prometheus := binaryImage(prometheusModule.Build(ctx, "cmd/prometheus"))
 		prometheus.files["/etc/prometheus.yml"] = testdata("prometheus.yml")

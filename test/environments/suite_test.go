@@ -133,14 +133,14 @@ var _ = Describe("kluster", func() {
 		here.kluster(ctx, "delete", name)
 		Expect(e.Leftovers(ctx, name)).To(BeEmpty())
 	},
-		Entry("from a container with the Docker socket", limit, func(ctx SpecContext, e *harness.Engine) place {
+		Entry("from a container with the Docker socket", harness.Change, limit, func(ctx SpecContext, e *harness.Engine) place {
 			return open(ctx, e, nil, e.Socket()+":/var/run/docker.sock")
 		}, `https://NAME-lb:\d+`),
 		Entry("as a non-root user", limit, newUser, `https://127.0.0.1:\d+`),
-		Entry("with a remote DOCKER_HOST", harness.Long, limit, func(ctx SpecContext, e *harness.Engine) place {
+		Entry("with a remote DOCKER_HOST", limit, func(ctx SpecContext, e *harness.Engine) place {
 			return open(ctx, e, []string{"DOCKER_HOST=" + elsewhere(ctx, e)})
 		}, `https://[\d.]+:\d+`),
-		Entry("with Docker over SSH", harness.Long, limit, overSSH, `https://[\d.]+:\d+`),
+		Entry("with Docker over SSH", limit, overSSH, `https://[\d.]+:\d+`),
 	)
 
 	It("finds free subnets behind a VPN", limit, func(ctx SpecContext) {

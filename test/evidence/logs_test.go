@@ -110,7 +110,7 @@ var _ = Describe("Container logs with each runtime", Ordered, ContinueOnFailure,
 		Expect(e.Causes).To(BeEmpty())
 	})
 
-	It("stay within the limit if a pod logs 1 GB", harness.Long, func(ctx SpecContext) {
+	It("stay within the limit if a pod logs 1 GB", func(ctx SpecContext) {
 		runEverywhere(ctx, "quiet", "echo needle")
 		awaitAll(ctx, "quiet", HaveField("Phase", corev1.PodSucceeded))
 		Expect(c.Client.CoreV1().Namespaces().Delete(ctx, "quiet", metav1.DeleteOptions{})).To(Succeed())
@@ -131,7 +131,7 @@ var _ = Describe("Container logs with each runtime", Ordered, ContinueOnFailure,
 		}
 	})
 
-	It("stay within the limit if 500 pods come and go", harness.Long, func(ctx SpecContext) {
+	It("stay within the limit if 500 pods come and go", func(ctx SpecContext) {
 		const pods = 500
 		node := c.Nodes(ctx)[0].Name
 		c.Must(ctx, "reset", "--cluster", c.Name)

@@ -101,17 +101,19 @@ var _ = Describe("The evidence of an operator's suite", Ordered, ContinueOnFailu
 		Expect(isNamed).To(BeTrue(), "%q", e.Causes)
 		Expect(found.LineNumber).To(BeNumerically(">", 0))
 	},
-		Entry("a missing RBAC rule", "rbac", `^denied: RBAC has forbidden .*:operator to create services`),
-		Entry("a missing Secret", "secret", `^container-start: .*secret "credential" not found`),
-		Entry("a panic", "panic", `operator.*assignment to entry in nil map`),
-		Entry("a memory limit", harness.Long, "memory", `^oom: .*/app was OOMKilled`),
-		Entry("a webhook that denies", harness.Long, "webhook", `^denied: .*denied the request: size must be set`),
-		Entry("a missing volume", harness.Long, "volume", `^waiting: .*configmap "setting" not found`),
-		Entry("a wrong image", harness.Long, "image", `^image-pull: .*widget:v2`),
-		Entry("an invalid Service", harness.Long, "service", `Invalid value: "HTTP"`),
-		Entry("a wrong probe", harness.Long, "probe", `^waiting: .*Readiness probe failed.*8081`),
-		Entry("a wrong node selector", harness.Long, "selector", `^unschedulable: .*node affinity/selector`),
-		Entry("a finalizer that stays", harness.Long, "finalizer", `^waiting: .*finalizer example.com/cleanup`),
+		harness.Sample("bugs", 3, []TableEntry{
+			Entry("a missing RBAC rule", "rbac", `^denied: RBAC has forbidden .*:operator to create services`),
+			Entry("a missing Secret", "secret", `^container-start: .*secret "credential" not found`),
+			Entry("a panic", "panic", `operator.*assignment to entry in nil map`),
+			Entry("a memory limit", "memory", `^oom: .*/app was OOMKilled`),
+			Entry("a webhook that denies", "webhook", `^denied: .*denied the request: size must be set`),
+			Entry("a missing volume", "volume", `^waiting: .*configmap "setting" not found`),
+			Entry("a wrong image", "image", `^image-pull: .*widget:v2`),
+			Entry("an invalid Service", "service", `Invalid value: "HTTP"`),
+			Entry("a wrong probe", "probe", `^waiting: .*Readiness probe failed.*8081`),
+			Entry("a wrong node selector", "selector", `^unschedulable: .*node affinity/selector`),
+			Entry("a finalizer that stays", "finalizer", `^waiting: .*finalizer example.com/cleanup`),
+		}),
 	)
 
 	It("names silent faults, and has no value of a Secret", func(ctx SpecContext) {
@@ -139,7 +141,7 @@ var _ = Describe("The evidence of an operator's suite", Ordered, ContinueOnFailu
 		Expect(e.text("api/pods.yaml")).To(And(ContainSubstring("echo (redacted)"), Not(ContainSubstring(value))))
 	})
 
-	It("is saved by a failed pool run, which says where", func(ctx SpecContext) {
+	It("is saved by a failed pool run, which says where", harness.Change, func(ctx SpecContext) {
 		temp := GinkgoT().TempDir()
 		r := pool.run(ctx, []string{"TMPDIR=" + temp, "KLUSTER_ARTIFACTS="}, "--", "sh", "-c",
 			`"$0" kubectl -- create configmap leaked; exit 5`, pool.k.Bin)
@@ -166,7 +168,7 @@ var _ = Describe("The evidence of an operator's suite", Ordered, ContinueOnFailu
 		})
 	})
 
-	It("shows a crash of a command that has succeeded", func(ctx SpecContext) {
+	It("shows a crash of a command that has succeeded", harness.Change, func(ctx SpecContext) {
 		crash := []string{"--", "sh", "-c", `"$0" exec control-plane-1 -- pkill -KILL -x program`, pool.k.Bin}
 		env := []string{"KLUSTER_ARTIFACTS=" + GinkgoT().TempDir()}
 		r := pool.run(ctx, env, append([]string{"--fail-on-crash"}, crash...)...)
@@ -176,7 +178,7 @@ var _ = Describe("The evidence of an operator's suite", Ordered, ContinueOnFailu
 		Expect(pool.run(ctx, env, crash...)).To(HaveField("Code", 0), "without the flag")
 	})
 
-	It("does not count faults, restarts and resets as crashes", harness.Long, func(ctx SpecContext) {
+	It("does not count faults, restarts and resets as crashes", func(ctx SpecContext) {
 		pool.fail(ctx, func(c *harness.Cluster) {
 			for _, args := range [][]string{
 				{"fault", "kill-process", "control-plane-1", "--process", "etcd"},

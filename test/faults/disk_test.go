@@ -15,7 +15,7 @@ import (
 // ha is a cluster of three control planes.
 var ha *harness.Cluster
 
-var _ = Describe("Three control planes", Ordered, Serial, harness.Long, func() {
+var _ = Describe("Three control planes", Ordered, Serial, func() {
 	BeforeAll(func(ctx SpecContext) {
 		k := &harness.Kluster{Bin: c.Bin, Kubeconfig: c.Kubeconfig}
 		ha = k.Create(ctx, harness.Name("faults-ha"), "--control-planes", "3")

@@ -38,7 +38,7 @@ var _ = Describe("A fault with a guard process", Serial, func() {
 		nothingLeft(ctx)
 	})
 
-	It("is undone on expiry when kluster is killed at any moment", harness.Long, func(ctx SpecContext) {
+	It("is undone on expiry when kluster is killed at any moment", func(ctx SpecContext) {
 		for _, after := range []time.Duration{50, 150, 300, 400, 500, 600, 700, 800, 1000, 1500} {
 			p, err := c.Start(ctx, nil, "fault", "pause", "worker-1", "worker-2", "--cluster", c.Name, "--for", "3s")
 			Expect(err).NotTo(HaveOccurred())
@@ -84,7 +84,7 @@ var _ = Describe("A fault with a guard process", Serial, func() {
 		nothingLeft(ctx)
 	})
 
-	It("leaves no guard process or fault record when its cluster is deleted", harness.Long, func(ctx SpecContext) {
+	It("leaves no guard process or fault record when its cluster is deleted", func(ctx SpecContext) {
 		k := &harness.Kluster{Bin: c.Bin, Kubeconfig: c.Kubeconfig}
 		other := k.Create(ctx, harness.Name("faults"), "--nodes", "1")
 		DeferCleanup(other.Delete)
@@ -99,7 +99,7 @@ var _ = Describe("A fault with a guard process", Serial, func() {
 	}, NodeTimeout(harness.CreateTimeout))
 })
 
-var _ = Describe("The check for expired faults", harness.Long, Serial, func() {
+var _ = Describe("The check for expired faults", harness.Bench, Serial, func() {
 	It("is benchmarked", func(ctx SpecContext) {
 		began := time.Now()
 		for range 20 {

@@ -9,8 +9,6 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-
-	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
 // mainPID returns the PID of a systemd unit's main process in a node.
@@ -39,7 +37,7 @@ var _ = Describe("A process that is killed", Serial, func() {
 	for process, program := range map[string]string{
 		"etcd": "etcd", "apiserver": "kube-apiserver", "scheduler": "kube-scheduler", "controller-manager": "kube-controller",
 	} {
-		It("restarts: "+process, harness.Long, func(ctx SpecContext) {
+		It("restarts: "+process, func(ctx SpecContext) {
 			before := pidOf(ctx, controlPlane(), program)
 			Expect(before).NotTo(BeEmpty())
 			killed := time.Now()
@@ -51,14 +49,14 @@ var _ = Describe("A process that is killed", Serial, func() {
 		})
 	}
 
-	It("restarts: haproxy", harness.Long, func(ctx SpecContext) {
+	It("restarts: haproxy", func(ctx SpecContext) {
 		before := pidOf(ctx, loadBalancer(), "haproxy")
 		c.Must(ctx, "fault", "kill-process", "lb", "--process", "haproxy", "--cluster", c.Name)
 		Eventually(ctx, pidOf).WithArguments(loadBalancer(), "haproxy").WithTimeout(late).ShouldNot(Or(Equal(before), BeEmpty()))
 		Eventually(ctx, askAPI).WithTimeout(late).Should(Succeed())
 	})
 
-	It("is killed repeatedly until the fault expires, then recovers", harness.Long, func(ctx SpecContext) {
+	It("is killed repeatedly until the fault expires, then recovers", func(ctx SpecContext) {
 		a := begin(ctx, "kill-process", "worker-1", "--process", "runtime", "--for", "1m")
 		died := map[string]bool{}
 		Eventually(ctx, func(ctx context.Context) int {
@@ -78,7 +76,7 @@ var _ = Describe("A process that is killed", Serial, func() {
 	})
 })
 
-var _ = Describe("Resource pressure", Serial, harness.Long, func() {
+var _ = Describe("Resource pressure", Serial, func() {
 	It("on CPUs", func(ctx SpecContext) {
 		before := cpuTime(ctx, worker(1))
 		a := begin(ctx, "cpu", "worker-1", "--cpus", "1", "--for", "15s")

@@ -43,8 +43,8 @@ func hurt(ctx SpecContext, args []string, file string) {
 }
 
 // Only network faults depend on the cluster's configuration.
-var _ = Describe("Network faults", Serial, harness.Long, func() {
-	for _, kind := range kinds {
+var _ = Describe("Network faults", Serial, func() {
+	for _, kind := range harness.Sample("kinds", 1, kinds) {
 		It("work in a cluster "+kind.name, func(ctx SpecContext) {
 			hurt(ctx, kind.args, kind.file)
 			canTalk(ctx, worker(1), worker(2), true)
@@ -103,4 +103,4 @@ var _ = DescribeTable("Partitions of pods cut both IP families", Serial, func(ct
 	}
 	clearAll(ctx)
 	Expect(answers(ctx, worker(1))).To(Equal(2))
-}, Entry("with the default pod network", "default"), Entry("with Flannel", "flannel", harness.Long))
+}, Entry("with the default pod network", "default"), Entry("with Flannel", "flannel"))

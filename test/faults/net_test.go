@@ -75,7 +75,7 @@ func losesPackets(ctx SpecContext) {
 }
 
 var _ = Describe("A slow network", Serial, func() {
-	It("latency: delays round trips only between the named nodes", func(ctx SpecContext) {
+	It("latency: delays round trips only between the named nodes", harness.Change, func(ctx SpecContext) {
 		before, _ := ping(ctx, worker(1), worker(2), 10)
 		begin(ctx, "latency", "worker-1", "--from", "worker-2", "--delay", "80ms", "--for", "5m")
 		there, _ := ping(ctx, worker(1), worker(2), 20)
@@ -93,7 +93,7 @@ var _ = Describe("A slow network", Serial, func() {
 		nothingLeft(ctx)
 	})
 
-	It("latency: packets pass when the delaying process is killed", harness.Long, func(ctx SpecContext) {
+	It("latency: packets pass when the delaying process is killed", func(ctx SpecContext) {
 		begin(ctx, "latency", "worker-1", "--delay", "200ms", "--for", "5m")
 		slow, _ := ping(ctx, worker(1), worker(2), 5)
 		Expect(slow).To(BeNumerically(">=", 200*time.Millisecond))
@@ -106,12 +106,12 @@ var _ = Describe("A slow network", Serial, func() {
 		nothingLeft(ctx)
 	})
 
-	It("loss: some packets are lost, each way", harness.Long, func(ctx SpecContext) {
+	It("loss: some packets are lost, each way", func(ctx SpecContext) {
 		losesPackets(ctx)
 		nothingLeft(ctx)
 	})
 
-	It("bandwidth: limits traffic between nodes in each direction", harness.Long, func(ctx SpecContext) {
+	It("bandwidth: limits traffic between nodes in each direction", func(ctx SpecContext) {
 		url := serving(ctx, worker(2))
 		Eventually(ctx, download).WithArguments(worker(1), url).WithTimeout(time.Minute).Should(BeNumerically(">", 100e6))
 		begin(ctx, "bandwidth", "worker-1", "--rate", "10mbit", "--for", "5m")

@@ -22,7 +22,7 @@ func canTalk(ctx context.Context, a, b string, want bool) {
 }
 
 var _ = Describe("A partition", Serial, func() {
-	It("cuts a node off from all others", func(ctx SpecContext) {
+	It("cuts a node off from all others", harness.Change, func(ctx SpecContext) {
 		canTalk(ctx, worker(1), worker(2), true)
 		a := begin(ctx, "partition", "worker-1", "--for", "10m")
 		Expect(list(ctx)).To(ConsistOf(HaveField("ID", a.ID)))
@@ -46,7 +46,7 @@ var _ = Describe("A partition", Serial, func() {
 	})
 
 	for direction, cut := range map[string][2]string{"in": {"saddr", "arrival"}, "out": {"daddr", "leaving"}} {
-		It("blocks one direction: "+direction, harness.Long, func(ctx SpecContext) {
+		It("blocks one direction: "+direction, func(ctx SpecContext) {
 			began := dropped(ctx, worker(1))
 			Expect(began).To(BeZero())
 			begin(ctx, "partition", "worker-1", "--from", "worker-2", "--direction", direction, "--for", "5m")
@@ -61,7 +61,7 @@ var _ = Describe("A partition", Serial, func() {
 		})
 	}
 
-	It("also blocks pod traffic and established connections", harness.Long, func(ctx SpecContext) {
+	It("also blocks pod traffic and established connections", func(ctx SpecContext) {
 		ns := c.Namespace(ctx)
 		pods := c.DeployEverywhere(ctx, ns, harness.DaemonSet("web", harness.Web(c.Image(ctx, "agnhost"))))
 		asks := func(ctx context.Context) bool {
@@ -88,7 +88,7 @@ var _ = Describe("A partition", Serial, func() {
 		Eventually(ctx, count).WithTimeout(late).ShouldNot(Equal(then), "the connection resumes")
 	})
 
-	It("cuts the load balancer off", harness.Long, func(ctx SpecContext) {
+	It("cuts the load balancer off", func(ctx SpecContext) {
 		begin(ctx, "partition", "lb", "--for", "5m")
 		Eventually(ctx, askAPI).WithTimeout(time.Minute).ShouldNot(Succeed(), "no API from the host")
 		canTalk(ctx, worker(1), controlPlane(), true)
@@ -96,7 +96,7 @@ var _ = Describe("A partition", Serial, func() {
 		Eventually(ctx, askAPI).WithTimeout(time.Minute).Should(Succeed())
 	})
 
-	It("ends when the node restarts", harness.Long, func(ctx SpecContext) {
+	It("ends when the node restarts", func(ctx SpecContext) {
 		begin(ctx, "partition", "worker-1", "--for", "5m")
 		canTalk(ctx, worker(1), worker(2), false)
 		Expect(engine(ctx).Restart(ctx, worker(1))).To(Succeed())

@@ -72,7 +72,7 @@ var _ = Describe("A network fault of pods", Ordered, Serial, func() {
 		}
 	})
 
-	It("cuts pods off from the API server, on its node and on others", func(ctx SpecContext) {
+	It("cuts pods off from the API server, on its node and on others", harness.Change, func(ctx SpecContext) {
 		a := begin(ctx, "partition", "--pods", ns+"/app in (local,remote)", "--from", "apiserver", "--for", "5m")
 		Expect(a.Nodes).To(ConsistOf(controlPlane(), worker(1)))
 		Expect(reaches(ctx, "local", api)).To(BeFalse())

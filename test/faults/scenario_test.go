@@ -26,7 +26,8 @@ type scenarioReport struct {
 
 // scenarioSpecs runs the built-in scenarios that need three control planes.
 func scenarioSpecs() {
-	for _, name := range []string{"lose-leader", "split-brain", "rolling-kills", "slow-network", "disk-full"} {
+	names := []string{"lose-leader", "split-brain", "rolling-kills", "slow-network", "disk-full"}
+	for _, name := range harness.Sample("scenarios", 2, names) {
 		It("scenario "+name, func(ctx SpecContext) { passesScenario(ctx, ha, name) }, SpecTimeout(15*time.Minute))
 	}
 }
@@ -47,7 +48,7 @@ func passesScenario(ctx SpecContext, on *harness.Cluster, name string) {
 	Expect(on.Must(ctx, "fault", "list", "--cluster", on.Name, "-o", "name").Lines()).To(BeEmpty())
 }
 
-var _ = It("scenario lose-worker", Serial, harness.Long, func(ctx SpecContext) {
+var _ = It("scenario lose-worker", Serial, func(ctx SpecContext) {
 	passesScenario(ctx, c, "lose-worker")
 }, SpecTimeout(15*time.Minute))
 
@@ -60,7 +61,7 @@ func scenarioFile(text string) string {
 }
 
 var _ = Describe("A scenario", Serial, func() {
-	It("exits with status 1 when a check fails, and undoes its faults", func(ctx SpecContext) {
+	It("exits with status 1 when a check fails, and undoes its faults", harness.Change, func(ctx SpecContext) {
 		file := scenarioFile(`name: s
 steps:
 - parallel:

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster"
 )
 
-var _ = Describe("A controller", Label("long"), Ordered, func() {
+var _ = Describe("A controller", Label("change"), Ordered, func() {
 	const name, worker = "it-goapi", "it-goapi-worker-1"
 	var cluster *kluster.Cluster
 	var client kubernetes.Interface

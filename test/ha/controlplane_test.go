@@ -30,7 +30,7 @@ var _ = Describe("A control plane that is killed", Serial, harness.Gate, harness
 	})
 })
 
-var _ = Describe("Two control planes that are killed", Serial, harness.Long, func() {
+var _ = Describe("Two control planes that are killed", Serial, func() {
 	It("block writes, lose no acknowledged write, and recover", func(ctx SpecContext) {
 		e := engine(ctx)
 		w := harness.StartCounter(ctx, c)
@@ -52,7 +52,7 @@ var _ = Describe("Two control planes that are killed", Serial, harness.Long, fun
 	})
 })
 
-var _ = Describe("A control plane that crashes", Serial, harness.Long, func() {
+var _ = Describe("A control plane that crashes", Serial, func() {
 	It("restarts automatically", harness.Timed, func(ctx SpecContext) {
 		e := engine(ctx)
 		w := harness.StartCounter(ctx, c)

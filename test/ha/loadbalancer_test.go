@@ -27,7 +27,7 @@ var _ = Describe("The load balancer", Serial, func() {
 		verifyNoOutage(ctx, w)
 	})
 
-	It("is not needed by the nodes", harness.Long, func(ctx SpecContext) {
+	It("is not needed by the nodes", func(ctx SpecContext) {
 		e := engine(ctx)
 		port := portOf(ctx, e)
 		Expect(e.Stop(ctx, loadBalancer())).To(Succeed())

@@ -44,7 +44,7 @@ var _ = Describe("kluster node", Serial, func() {
 	})
 
 	for _, verb := range []string{"restart", "reboot"} {
-		It(verb+"s all control planes one after the other, and writes continue", harness.Timed, harness.Long, func(ctx SpecContext) {
+		It(verb+"s all control planes one after the other, and writes continue", harness.Timed, func(ctx SpecContext) {
 			e := engine(ctx)
 			before, boots := started(ctx, e), bootsOf(ctx)
 			w := harness.StartCounter(ctx, c)
@@ -66,7 +66,7 @@ var _ = Describe("kluster node", Serial, func() {
 		})
 	}
 
-	It("exits with status 130 and valid JSON when interrupted", harness.Long, func(ctx SpecContext) {
+	It("exits with status 130 and valid JSON when interrupted", func(ctx SpecContext) {
 		e := engine(ctx)
 		r := c.InterruptedAt("readiness").Run(ctx, "node", "restart", controlPlane(3), "-o", "json")
 		Expect(r.Code).To(Equal(130), r.String())

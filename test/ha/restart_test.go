@@ -14,40 +14,42 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
+// shutdown is a way in which all machines go down.
+type shutdown struct {
+	how   string
+	there func(ctx SpecContext, e *harness.Engine) // takes the cluster down and starts its recovery
+}
+
 var _ = Describe("A cluster that goes down completely", Serial, func() {
-	for _, away := range []struct {
-		how    string
-		labels Labels
-		there  func(ctx SpecContext, e *harness.Engine) // takes the cluster down and starts its recovery
-	}{
-		{"restarted by Docker, all containers at once", nil, func(ctx SpecContext, e *harness.Engine) {
+	for _, away := range harness.Sample("shutdowns", 3, []shutdown{
+		{"restarted by Docker, all containers at once", func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, e.Restart)
 		}},
-		{"stopped and started", nil, func(ctx SpecContext, _ *harness.Engine) {
+		{"stopped and started", func(ctx SpecContext, _ *harness.Engine) {
 			c.Must(ctx, "stop", c.Name)
 			Expect(statusOf(ctx)).To(Equal("stopped"))
 			c.Must(ctx, "start", c.Name)
 		}},
-		{"restarted", harness.Long, func(ctx SpecContext, _ *harness.Engine) { c.Must(ctx, "restart", c.Name) }},
-		{"stopped by Docker, and started", harness.Long, func(ctx SpecContext, e *harness.Engine) {
+		{"restarted", func(ctx SpecContext, _ *harness.Engine) { c.Must(ctx, "restart", c.Name) }},
+		{"stopped by Docker, and started", func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, e.Stop)
 			c.Must(ctx, "start", c.Name)
 		}},
-		{"killed (SIGKILL), and started", harness.Long, func(ctx SpecContext, e *harness.Engine) {
+		{"killed (SIGKILL), and started", func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, e.Kill)
 			Expect(statusOf(ctx)).To(Equal("stopped"))
 			c.Must(ctx, "start", c.Name)
 		}},
-		{"crashed by killing PID 1 in all containers at once", harness.Long, func(ctx SpecContext, e *harness.Engine) {
+		{"crashed by killing PID 1 in all containers at once", func(ctx SpecContext, e *harness.Engine) {
 			eachMachine(ctx, e, func(ctx context.Context, name string) error { return crash(ctx, e, name) })
 		}},
-		{"paused, and stopped and started", harness.Long, func(ctx SpecContext, _ *harness.Engine) {
+		{"paused, and stopped and started", func(ctx SpecContext, _ *harness.Engine) {
 			c.Must(ctx, "pause", c.Name)
 			c.Must(ctx, "stop", c.Name)
 			c.Must(ctx, "start", c.Name)
 		}},
-	} {
-		It("keeps its data, addresses and ports after it is "+away.how, away.labels, func(ctx SpecContext) {
+	}) {
+		It("keeps its data, addresses and ports after it is "+away.how, func(ctx SpecContext) {
 			e := engine(ctx)
 			ns := c.Namespace(ctx)
 			c.Deploy(ctx, ns, harness.Deployment("web", nodes, harness.Web(c.Image(ctx, "agnhost"))))
@@ -68,7 +70,7 @@ var _ = Describe("A cluster that goes down completely", Serial, func() {
 	}
 })
 
-var _ = Describe("A cluster that is paused", Serial, harness.Long, func() {
+var _ = Describe("A cluster that is paused", Serial, func() {
 	It("continues where it left off", func(ctx SpecContext) {
 		e := engine(ctx)
 		ns := c.Namespace(ctx)

@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("A Service of type LoadBalancer", Serial, harness.Long, func() {
+var _ = Describe("A Service of type LoadBalancer", Serial, func() {
 	It("survives the death of the node that serves it", harness.Timed, func(ctx SpecContext) {
 		e, ns := engine(ctx), c.Namespace(ctx)
 		c.Deploy(ctx, ns, harness.Deployment("web", nodes, harness.Web(c.Image(ctx, "agnhost"))))

@@ -46,7 +46,7 @@ func anonymously(ctx context.Context, c *harness.Cluster, path string) int {
 	return resp.StatusCode
 }
 
-var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long, func() {
+var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, func() {
 	var c *harness.Cluster
 	var e *harness.Engine
 	var ns string
@@ -56,7 +56,7 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 		ns = c.Namespace(ctx)
 	}, createLimit)
 
-	It("keeps Secrets encrypted in etcd", func(ctx SpecContext) {
+	It("keeps Secrets encrypted in etcd", harness.Change, func(ctx SpecContext) {
 		meta := metav1.ObjectMeta{Name: "hidden"}
 		_, err := c.Client.CoreV1().Secrets(ns).Create(ctx, &corev1.Secret{ObjectMeta: meta, StringData: map[string]string{"k": hidden}}, metav1.CreateOptions{})
 		Expect(err).NotTo(HaveOccurred())
@@ -77,7 +77,7 @@ var _ = Describe("A hardened cluster", Ordered, ContinueOnFailure, harness.Long,
 		Expect(harness.Seen(secrets, harness.Places(ctx, c, e, filepath.Join(GinkgoT().TempDir(), "bundle")))).To(BeEmpty())
 	})
 
-	It("rejects privileged pods unless the namespace's labels allow them", func(ctx SpecContext) {
+	It("rejects privileged pods unless the namespace's labels allow them", harness.Change, func(ctx SpecContext) {
 		yes := true
 		pod := harness.Pod("privileged", "", harness.Idle(c.Image(ctx, "busybox")))
 		pod.Spec.Containers[0].SecurityContext = &corev1.SecurityContext{Privileged: &yes}

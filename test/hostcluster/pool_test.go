@@ -21,7 +21,7 @@ func (b *bed) runner() *harness.Kluster {
 	return &harness.Kluster{Bin: b.Bin, Kubeconfig: b.Kubeconfig, Env: append(slices.Clone(b.pods.Env), "KLUSTER_CACHE="+dir, "DOCKER_HOST=unix://"+dir+"/none")}
 }
 
-var _ = Describe("a host cluster of two workers", Ordered, harness.Long, func() {
+var _ = Describe("a host cluster of two workers", Ordered, func() {
 	b := &bed{}
 	var name string
 	var clusters []string

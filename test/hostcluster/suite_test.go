@@ -134,7 +134,7 @@ var _ = Describe("a host cluster of one node without a registry", Ordered, func(
 		Expect(b.leftovers(ctx)).To(BeEmpty())
 	})
 
-	It("creates, stops, starts and fully deletes a nested cluster with the same name", limit, func(ctx SpecContext) {
+	It("creates, stops, starts and fully deletes a nested cluster with the same name", harness.Change, limit, func(ctx SpecContext) {
 		b.Must(ctx, "load", "--cluster", b.Name, b.Summary.Nodes[0].Image)
 		c := b.nest(ctx, b.Name, "--image", b.Summary.Nodes[0].Image)
 		b.refuses(ctx, "cannot be paused", "pause")
@@ -154,7 +154,7 @@ var _ = Describe("a host cluster of one node without a registry", Ordered, func(
 	})
 })
 
-var _ = Describe("a host cluster of three workers", Ordered, ContinueOnFailure, harness.Long, func() {
+var _ = Describe("a host cluster of three workers", Ordered, ContinueOnFailure, func() {
 	b := &bed{}
 	BeforeAll(func(ctx SpecContext) {
 		harness.SuiteKluster().LocalRegistry(ctx)

@@ -20,7 +20,7 @@ func full(says string) types.GomegaMatcher {
 		MatchRegexp("[Nn]o space left on device|the container engine's disk is full"), MatchRegexp(says))))
 }
 
-var _ = Describe("A full disk", Serial, harness.Long, func() {
+var _ = Describe("A full disk", Serial, func() {
 	It("in the container engine fails an image load and leaves no partial image", func(ctx SpecContext) {
 		room := harness.NewSmallRoom(ctx, 600<<20)
 		k := kluster(room)

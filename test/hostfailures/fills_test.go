@@ -29,7 +29,7 @@ var moments = []struct {
 	}},
 }
 
-var _ = Describe("A disk that fills in the middle of a create", harness.Timed, Ordered, Serial, harness.Long, func() {
+var _ = Describe("A disk that fills in the middle of a create", harness.Timed, Ordered, Serial, func() {
 	var (
 		room *harness.Room
 		k    *harness.Kluster

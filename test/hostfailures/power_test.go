@@ -11,10 +11,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-// powerCuts is the number of simulated power failures.
-const powerCuts = 3
-
-var _ = Describe("A cluster whose host loses power", harness.Timed, Serial, harness.Long, func() {
+var _ = Describe("A cluster whose host loses power", harness.Timed, Serial, func() {
 	It("recovers automatically with every acknowledged write", func(ctx SpecContext) {
 		room := harness.NewSmallRoom(ctx, 16<<30)
 		k := kluster(room)
@@ -24,7 +21,7 @@ var _ = Describe("A cluster whose host loses power", harness.Timed, Serial, harn
 		syncDisk(room) // as if the host had been running for 30 seconds
 
 		var took seconds
-		for range powerCuts {
+		for range harness.Repetitions(1, 3) {
 			c, err := room.Connect(k, "races")
 			Expect(err).NotTo(HaveOccurred())
 			var names []string

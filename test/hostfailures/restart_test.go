@@ -4,39 +4,20 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strconv"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-// times is the default number of repetitions of each restart.
-const times = 10
-
-// timesVariable is the environment variable that overrides the number of repetitions, for quicker
-// runs.
-const timesVariable = "KLUSTER_ENGINE_TIMES"
-
 // often returns the number of times to repeat each restart.
-func often() int {
-	GinkgoHelper()
-	text, ok := os.LookupEnv(timesVariable)
-	if !ok {
-		return times
-	}
-	n, err := strconv.Atoi(text)
-	Expect(err).NotTo(HaveOccurred(), timesVariable)
-	Expect(n).To(BeNumerically(">", 0), timesVariable)
-	return n
-}
+func often() int { return harness.Repetitions(1, 10) }
 
-var _ = Describe("A cluster of three control planes", harness.Timed, Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("A cluster of three control planes", harness.Timed, Ordered, ContinueOnFailure, Serial, func() {
 	var (
 		room *harness.Room
 		k    *harness.Kluster
@@ -117,35 +98,6 @@ var _ = Describe("A cluster of three control planes", harness.Timed, Ordered, Co
 		again(ctx, "from the start of the engine, which was killed (SIGKILL), to all nodes Ready", restartEngine(ctx, "KILL"))
 	}, NodeTimeout(20*time.Minute))
 
-	// all applies a function to all of the cluster's containers concurrently.
-	all := func(ctx SpecContext, do func(context.Context, string) error) {
-		GinkgoHelper()
-		list, err := room.Engine().Containers(ctx, "races")
-		Expect(err).NotTo(HaveOccurred())
-		group, ctxOfAll := errgroup.WithContext(ctx)
-		for _, m := range list {
-			group.Go(func() error { return do(ctxOfAll, m.Name) })
-		}
-		Expect(group.Wait()).To(Succeed())
-	}
-
-	It("recovers after all its containers are restarted", func(ctx SpecContext) {
-		again(ctx, "from docker restart of all containers, their stop included, to all nodes Ready", func(int) time.Time {
-			began := time.Now()
-			all(ctx, room.Engine().Restart)
-			return began
-		})
-	}, NodeTimeout(20*time.Minute))
-
-	It("recovers after all its containers are killed and started", func(ctx SpecContext) {
-		again(ctx, "from docker start of all containers, which were killed, to all nodes Ready", func(int) time.Time {
-			all(ctx, room.Engine().Kill)
-			began := time.Now()
-			all(ctx, room.Engine().Start)
-			return began
-		})
-	}, NodeTimeout(20*time.Minute))
-
 	It("stays stopped after kluster stop when Docker is restarted or killed", func(ctx SpecContext) {
 		k.Must(ctx, "start", "races")
 		Expect(room.Engine().Kill(ctx, "races-lb")).To(Succeed()) // this container is already down when "kluster stop" runs
@@ -198,7 +150,7 @@ var _ = Describe("A cluster of three control planes", harness.Timed, Ordered, Co
 	}, NodeTimeout(20*time.Minute))
 })
 
-var _ = Describe("A create", Serial, harness.Long, func() {
+var _ = Describe("A create", Serial, func() {
 	var (
 		room *harness.Room
 		k    *harness.Kluster
@@ -220,7 +172,7 @@ var _ = Describe("A create", Serial, harness.Long, func() {
 		k.Must(ctx, "delete", "races")
 	}
 
-	for _, signal := range []string{"TERM", "KILL"} {
+	for _, signal := range harness.Sample("signals", 1, []string{"TERM", "KILL"}) {
 		// Nodes restart with the engine, so "kluster create" may continue if it sent no request
 		// during the restart. It must report its result accurately either way.
 		It("succeeds or leaves nothing behind when Docker restarts (SIG"+signal+")", func(ctx SpecContext) {

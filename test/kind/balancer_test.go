@@ -15,7 +15,7 @@ func (k *kind) output(ctx context.Context, args ...string) AsyncAssertion {
 	return Eventually(ctx, func(ctx context.Context) (string, error) { return k.kubectl(ctx, args...) }).WithTimeout(harness.BalancerTimeout)
 }
 
-var _ = Describe("MetalLB", harness.Long, func() {
+var _ = Describe("MetalLB", func() {
 	It("gives way to cloud-provider-kind", limit, func(ctx SpecContext) {
 		k := newKind(ctx)
 		k.Must(ctx, "create", "cluster")

@@ -96,7 +96,7 @@ func (k *kind) survivesRestarts(ctx SpecContext) {
 }
 
 var _ = Describe("A script that was written for kind", func() {
-	It("finds kind's names, output and file paths", limit, func(ctx SpecContext) {
+	It("finds kind's names, output and file paths", harness.Change, limit, func(ctx SpecContext) {
 		k := newKind(ctx)
 		r := k.Must(ctx, "create", "cluster", "--wait", "5m", "--verbosity=0")
 		Expect(r.Stdout).To(BeEmpty())
@@ -127,7 +127,7 @@ var _ = Describe("A script that was written for kind", func() {
 		k.survivesRestarts(ctx)
 	})
 
-	It("has several control planes that survive a restart", harness.Long, limit, func(ctx SpecContext) {
+	It("has several control planes that survive a restart", limit, func(ctx SpecContext) {
 		k := newKind(ctx)
 		const file = "kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4\nnodes: [{role: control-plane}, {role: control-plane}, {role: control-plane}]\n"
 		r := k.RunIn(ctx, strings.NewReader(file), "create", "cluster", "--config", "-")

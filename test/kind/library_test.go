@@ -115,7 +115,7 @@ func (k *kind) runsKoImage(ctx context.Context) {
 	k.output(ctx, "logs", "hello").Should(Equal("hello\n"))
 }
 
-var _ = It("works with tools that use kind's Go library, also on an added node", harness.Long, limit, func(ctx SpecContext) {
+var _ = It("works with tools that use kind's Go library, also on an added node", limit, func(ctx SpecContext) {
 	k := newKind(ctx)
 	k.Must(ctx, "create", "cluster")
 	harness.New().Must(ctx, "node", "add", "--cluster", k.cluster)

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("A kluster cluster", Ordered, ContinueOnFailure, harness.Long, func() {
+var _ = Describe("A kluster cluster", Ordered, ContinueOnFailure, func() {
 	var kubeadms snapshot
 	BeforeAll(func(ctx SpecContext) {
 		e := engine(ctx)
@@ -36,7 +36,7 @@ var _ = Describe("A kluster cluster", Ordered, ContinueOnFailure, harness.Long, 
 		}
 	}
 
-	It("differs from kubeadm's only as documented", func(ctx SpecContext) { expectDocumented(ctx, c, true) })
+	It("differs from kubeadm's only as documented", harness.Change, func(ctx SpecContext) { expectDocumented(ctx, c, true) })
 
 	It("has none of the tuning with --kubeadm-defaults", func(ctx SpecContext) {
 		plain := c.Create(ctx, harness.Name("plain"), append([]string{"--kubeadm-defaults"}, shape...)...)

@@ -51,7 +51,7 @@ func whole(file string) (stop func()) {
 // keySums prints the checksum of every certificate and key on a node.
 const keySums = "find /etc/kubernetes/pki /var/lib/kubelet/pki -type f -exec sha256sum {} +"
 
-var _ = Describe("Four concurrent clusters", harness.Long, func() {
+var _ = Describe("Four concurrent clusters", func() {
 	It("are created in parallel, share no keys or addresses, and are deleted independently", func(ctx SpecContext) {
 		k, e := harness.New(), engine(ctx)
 		DeferCleanup(whole(k.Kubeconfig))
@@ -142,7 +142,7 @@ var _ = Describe("A delete during another command", func() {
 		expectNothingLeft(ctx, k, name)
 	})
 
-	It("succeeds alongside a second delete, and does not damage a concurrent create", harness.Long, func(ctx SpecContext) {
+	It("succeeds alongside a second delete, and does not damage a concurrent create", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "race")
 		k.Create(ctx, name, "--nodes", "1")
@@ -159,7 +159,7 @@ var _ = Describe("A delete during another command", func() {
 		Expect(c.NotReady(ctx)).To(BeEmpty())
 	})
 
-	It("removes the cluster despite a concurrent start", harness.Timed, harness.Long, func(ctx SpecContext) {
+	It("removes the cluster despite a concurrent start", harness.Timed, func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "race")
 		k.Create(ctx, name, "--nodes", "1")

@@ -85,7 +85,7 @@ var _ = Describe("kluster create --ephemeral", func() {
 		Expect(logLimitsOf(ctx, c, node)).To(Equal(logLimits{"10Mi", 5}))
 	})
 
-	It("loses nothing when its node is killed", harness.Long, func(ctx SpecContext) {
+	It("loses nothing when its node is killed", func(ctx SpecContext) {
 		k, e := harness.New(), engine(ctx)
 		name := named(k, "ephemeral-killed")
 		c, node := k.Create(ctx, name, "--nodes", "1", "--ephemeral"), name+"-control-plane-1"

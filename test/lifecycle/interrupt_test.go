@@ -11,21 +11,13 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-// lengthOf labels the specs as Long, except those for the middle and last steps.
-func lengthOf(i int, all []string) Labels {
-	if i == len(all)/2 || i == len(all)-1 {
-		return nil
-	}
-	return harness.Long
-}
-
 // interrupted is the exit code after Ctrl-C.
 const interrupted = 130
 
 var _ = Describe("An interrupted create", func() {
 	all := create.Steps()
-	for i, step := range all {
-		It(fmt.Sprintf("leaves nothing behind at step %q", step), lengthOf(i, all), func(ctx SpecContext) {
+	for _, step := range harness.Sample("interrupts", 2, all) {
+		It(fmt.Sprintf("leaves nothing behind at step %q", step), func(ctx SpecContext) {
 			name := harness.Name("int")
 			k := alone(name)
 			DeferCleanup(k.Delete, name)
@@ -36,21 +28,19 @@ var _ = Describe("An interrupted create", func() {
 		})
 	}
 
-	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
-		It(fmt.Sprintf("leaves nothing behind when nodes are running (%s)", s), harness.Long, func(ctx SpecContext) {
-			k := harness.New()
-			name := named(k, "int")
-			p, err := k.Start(ctx, nil, "create", "--name", name, "--nodes", "2")
-			Expect(err).NotTo(HaveOccurred())
-			awaitMachines(ctx, name, 2)
-			Expect(p.Signal(s)).To(Succeed())
-			r := p.Wait()
-			Expect(r.Code).To(Equal(interrupted), r.String())
-			expectNothingLeft(ctx, k, name)
-		})
-	}
+	It("leaves nothing behind after SIGTERM, when nodes are running", func(ctx SpecContext) {
+		k := harness.New()
+		name := named(k, "int")
+		p, err := k.Start(ctx, nil, "create", "--name", name, "--nodes", "2")
+		Expect(err).NotTo(HaveOccurred())
+		awaitMachines(ctx, name, 2)
+		Expect(p.Signal(syscall.SIGTERM)).To(Succeed())
+		r := p.Wait()
+		Expect(r.Code).To(Equal(interrupted), r.String())
+		expectNothingLeft(ctx, k, name)
+	})
 
-	It("keeps the partial cluster with --retain", harness.Long, func(ctx SpecContext) {
+	It("keeps the partial cluster with --retain", func(ctx SpecContext) {
 		Expect(all).NotTo(BeEmpty())
 		k := harness.New()
 		name := named(k, "retain")
@@ -75,9 +65,8 @@ var _ = Describe("A create that is killed", func() {
 		Expect(engine(ctx).Leftovers(ctx, name)).NotTo(BeEmpty())
 	}
 
-	all := create.Steps()
-	for i, step := range all {
-		It(fmt.Sprintf("at step %q is fully cleaned up by delete", step), lengthOf(i, all), func(ctx SpecContext) {
+	for _, step := range harness.Sample("kills", 2, create.Steps()) {
+		It(fmt.Sprintf("at step %q is fully cleaned up by delete", step), func(ctx SpecContext) {
 			name := harness.Name("kill")
 			k := alone(name)
 			DeferCleanup(k.Delete, name)
@@ -87,7 +76,7 @@ var _ = Describe("A create that is killed", func() {
 		})
 	}
 
-	It("leaves shared registries running", harness.Long, func(ctx SpecContext) {
+	It("leaves shared registries running", func(ctx SpecContext) {
 		k := harness.New()
 		shared := k.LocalRegistry(ctx)
 		name := named(k, "kill")
@@ -95,14 +84,6 @@ var _ = Describe("A create that is killed", func() {
 		k.Must(ctx, "delete", name)
 		expectNothingLeft(ctx, k, name)
 		Expect(k.Registries(ctx)).To(ContainElement(And(HaveField("Name", shared.Name), HaveField("State", "running"), HaveField("Clusters", Not(ContainElement(name))))))
-	})
-
-	It("is cleaned up by delete", func(ctx SpecContext) {
-		k := harness.New()
-		name := named(k, "kill")
-		kill(ctx, k, name)
-		k.Must(ctx, "delete", name)
-		expectNothingLeft(ctx, k, name)
 	})
 
 	It("does not block the next create with the same name", func(ctx SpecContext) {

@@ -22,7 +22,7 @@ func askKind(cluster string) []string {
 	return []string{"kubectl", "--cluster", cluster, "--", "--namespace", "kube-system", "exec", "daemonset/kube-proxy", "--", "iptables", "--version"}
 }
 
-var _ = Describe("kube-proxy", harness.Long, func() {
+var _ = Describe("kube-proxy", func() {
 	It("uses the same iptables mode as its node", func(ctx SpecContext) {
 		k := harness.New()
 		name := named(k, "iptables")

@@ -77,7 +77,7 @@ var _ = DescribeTable("A node image built from source has upstream's main packag
 		Expect(strings.Join(problems, "\n")).To(BeEmpty())
 	},
 	Entry("with containerd", "containerd", []string{"crio", "dockerd", "docker-proxy", "docker", "cri-dockerd"}),
-	Entry("with all runtimes", harness.Long, "containerd,cri-dockerd,cri-o", nil),
+	Entry("with all runtimes", "containerd,cri-dockerd,cri-o", nil),
 )
 
 // compare lists the differences between a binary and upstream's that the binary's manifest record

@@ -83,7 +83,7 @@ func expectGreeter(ctx context.Context, c *harness.Cluster, node, app string) {
 }
 
 var _ = Describe("A node image with a tag and a preloaded application", func() {
-	It("is pushed, and runs from its digest on an engine without images", func(ctx SpecContext) {
+	It("is pushed, and runs from its digest on an engine without images", harness.Change, func(ctx SpecContext) {
 		dir, app := GinkgoT().TempDir(), loadGreeter(ctx)
 		handler, logIn := privateRegistry(dir)
 		here := httptest.NewServer(handler)
@@ -118,7 +118,7 @@ var _ = Describe("A node image with a tag and a preloaded application", func() {
 		Expect(other.Must(ctx, "get", "images", "-o", "name").Lines()).To(ConsistOf(pinned))
 	}, NodeTimeout(buildTimeout))
 
-	It("gives the application to every runtime and new node", harness.Long, func(ctx SpecContext) {
+	It("gives the application to every runtime and new node", func(ctx SpecContext) {
 		k, name, app := harness.New(), harness.Name("preload"), loadGreeter(ctx)
 		image := k.Must(ctx, "build", "node-image", "--preload", app, "--runtime", "containerd,cri-o").Lines()[0]
 		DeferCleanup(removeImage, image)

@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = It("names the checkpoints that are lost with a node, and keeps the others", harness.Long, func(ctx SpecContext) {
+var _ = It("names the checkpoints that are lost with a node, and keeps the others", func(ctx SpecContext) {
 	k, name := harness.New(), harness.Name("nodes")
 	DeferCleanup(k.Delete, name)
 	k.Create(ctx, name)

@@ -29,8 +29,8 @@ var kinds = []struct {
 }
 
 // Each spec adds and removes a worker and a control plane.
-var _ = Describe("Adding nodes to a cluster", harness.Long, func() {
-	for _, kind := range kinds {
+var _ = Describe("Adding nodes to a cluster", func() {
+	for _, kind := range harness.Sample("kinds", 1, kinds) {
 		It(kind.name, func(ctx SpecContext) {
 			args := kind.args
 			if kind.file != "" {

@@ -27,7 +27,7 @@ var _ = Describe("A cluster of one node", func() {
 	}, limit)
 })
 
-var _ = Describe("A cluster that grows from one node", harness.Timed, Ordered, harness.Long, func() {
+var _ = Describe("A cluster that grows from one node", harness.Timed, Ordered, func() {
 	m := &made{}
 	var w *harness.Counter
 	var tokens []string

@@ -13,7 +13,7 @@ import (
 // upgradeLimit is the timeout for upgrading all nodes, including building the node image.
 const upgradeLimit = NodeTimeout(time.Hour)
 
-var _ = Describe("Three control planes that are upgraded", Ordered, harness.Long, func() {
+var _ = Describe("Three control planes that are upgraded", Ordered, func() {
 	const old, next = "v1.36.8", "v1.37.3"
 	m := &made{}
 	var w *harness.Counter

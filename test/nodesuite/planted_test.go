@@ -14,7 +14,7 @@ import (
 
 var containerd = harness.Module{Path: "github.com/containerd/containerd/v2", Version: "v2.4.3", Sum: "h1:5JQkoBtUy2fZ0STEQaGAh7OkdlbyF6YqXK+Mf9bpUNg="}
 
-var _ = Describe("A containerd that leaves the submounts of a recursive read-only mount writable", harness.Long, Ordered, ContinueOnFailure, func() {
+var _ = Describe("A containerd that leaves the submounts of a recursive read-only mount writable", Ordered, ContinueOnFailure, func() {
 	var mainPackage string
 	BeforeAll(func(ctx SpecContext) {
 		checkout := GinkgoT().TempDir()

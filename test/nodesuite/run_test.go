@@ -44,7 +44,15 @@ func hostState() []string {
 	return state
 }
 
-var _ = Describe("The node suite", harness.Long, func() {
+var _ = Describe("The node suite", func() {
+	It("passes in each cell of a matrix", harness.Change, func(ctx SpecContext) {
+		j := newJob()
+		j.Must(ctx, j.args("matrix", "--over", "oci-runtime=runc,crun", "--suite", "node", "--focus", "should launch init container serially")...)
+		for _, cell := range []string{"runc", "crun"} {
+			Expect(load(filepath.Join(j.dir, cell)).Specs).To(HaveExactElements(HaveField("State", report.Passed)), cell)
+		}
+	}, limit)
+
 	It("runs Serial specs on several nodes, and leaves the host as it was", Serial, func(ctx SpecContext) {
 		before := hostState()
 
@@ -83,8 +91,8 @@ var _ = Describe("The node suite", harness.Long, func() {
 	}, limit)
 })
 
-var _ = Describe("critest", harness.Long, func() {
-	It("runs in the same kind of node", func(ctx SpecContext) {
+var _ = Describe("critest", func() {
+	It("runs in the same kind of node", harness.Change, func(ctx SpecContext) {
 		got := newJob().pass(ctx, "--suite", "cri", "--focus", "basic operations on PodSandbox")
 		Expect(got.Summarize().Passed).To(BeNumerically(">=", 3))
 	}, limit)

@@ -20,7 +20,7 @@ const (
 	runTimeout  = 30 * time.Minute
 )
 
-var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
+var _ = Describe("a bundle", Ordered, Serial, func() {
 	var (
 		file string
 		m    *machine
@@ -59,7 +59,7 @@ var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
 		Entry("been truncated", NodeTimeout(loadTimeout), cut),
 	)
 
-	It("can be loaded again when a load was interrupted", func(ctx SpecContext) {
+	It("can be loaded again when a load was interrupted", harness.Change, func(ctx SpecContext) {
 		p, err := m.kluster.Start(ctx, nil, "bundle", "load", file)
 		Expect(err).NotTo(HaveOccurred())
 		Eventually(ctx, func(ctx context.Context) []string { return m.images(ctx) }).
@@ -73,7 +73,7 @@ var _ = Describe("a bundle", Ordered, Serial, harness.Long, func() {
 		Expect(m.images(ctx)).To(HaveLen(3), "the default, conformance and registry images")
 	}, NodeTimeout(loadTimeout))
 
-	It("creates a cluster", func(ctx SpecContext) {
+	It("creates a cluster", harness.Change, func(ctx SpecContext) {
 		name := harness.Name("offline")
 		DeferCleanup(m.kluster.Delete, name)
 		r := m.kluster.Must(ctx, "create", "--name", name, "--nodes", "2")

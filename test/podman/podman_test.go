@@ -168,7 +168,7 @@ var _ = It("restores a snapshot from Docker, and saves it again", func(ctx SpecC
 	restore(name)
 }, mayBuild)
 
-var _ = It("stands in for kind", func(ctx SpecContext) {
+var _ = It("stands in for kind", harness.Change, func(ctx SpecContext) {
 	k, name := harness.New(), harness.Name("podman")
 	DeferCleanup(k.Delete, name)
 	kind := &harness.Kluster{Bin: filepath.Join(GinkgoT().TempDir(), "kind"), Kubeconfig: k.Kubeconfig, Env: []string{"KLUSTER_PROVIDER=", "KIND_EXPERIMENTAL_PROVIDER=podman"}}

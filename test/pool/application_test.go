@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"time"
@@ -17,10 +16,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var (
-	leases = flag.Int("leases", 10, "leases of the application on each runtime")
-	appDir = flag.String("app-dir", "", "directory that keeps the application's images, for a host without Go")
-)
+var appDir = flag.String("app-dir", "", "directory that keeps the application's images, for a host without Go")
 
 // application has Redis on a PVC and on an emptyDir, and a client that exits when it loses one.
 var application = harness.App{Databases: []string{"db", "scratch"}, Replicas: 1, ExitOnLoss: true}
@@ -71,10 +67,10 @@ var _ = DescribeTable("Every lease of an application starts with its seed", func
 	dir := applicationFiles(ctx)
 	p := newCommandPool(harness.New(), "  runtime: "+runtime, prepareBuild(dir, "one"))
 	p.flags = []string{"--timeout", "30m"} // for an emulated VM
-	random := rand.New(rand.NewPCG(uint64(GinkgoRandomSeed()), uint64(len(runtime))))
+	random := harness.Random("uses on " + runtime)
 	var order []int
 	last := "the create"
-	for range *leases {
+	for range harness.Repetitions(4, 2*len(uses)) {
 		c, r := p.lease(ctx)
 		Expect(c.AskApp(ctx, "/")).To(Equal(application.Seeded("one")), "after %s: %s", last, r.Stderr)
 		Expect(r.Stderr).NotTo(ContainSubstring("replacing cluster"), "after %s", last)
@@ -90,6 +86,8 @@ var _ = DescribeTable("Every lease of an application starts with its seed", func
 	}
 },
 	Entry("on containerd", SpecTimeout(time.Hour), "containerd"),
-	Entry("on CRI-O", SpecTimeout(time.Hour), harness.Long, "cri-o"),
-	Entry("on cri-dockerd", SpecTimeout(time.Hour), harness.Long, "cri-dockerd"),
+	harness.Sample("other runtimes", 1, []TableEntry{
+		Entry("on CRI-O", SpecTimeout(time.Hour), "cri-o"),
+		Entry("on cri-dockerd", SpecTimeout(time.Hour), "cri-dockerd"),
+	}),
 )

@@ -72,12 +72,9 @@ var _ = Describe("The background reset", Ordered, func() {
 	}, SpecTimeout(10*time.Minute))
 
 	// A deleted Deployment makes the reset run every step.
-	for _, step := range []string{"stop", "restore", "stage etcd", "swap etcd", "control plane", "start", "compare", "services"} {
-		var labels Labels
-		if !slices.Contains([]string{"restore", "compare"}, step) {
-			labels = harness.Long
-		}
-		It("never hands out a dirty cluster if it is killed at "+step, labels, func(ctx SpecContext) {
+	steps := []string{"stop", "restore", "stage etcd", "swap etcd", "control plane", "start", "compare", "services"}
+	for _, step := range harness.Sample("steps of the reset", 2, steps) {
+		It("never hands out a dirty cluster if it is killed at "+step, func(ctx SpecContext) {
 			c, _ := p.lease(ctx)
 			dirty(ctx, c)
 			Expect(c.Client.AppsV1().Deployments("kube-system").Delete(ctx, "coredns", metav1.DeleteOptions{})).To(Succeed())

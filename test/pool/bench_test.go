@@ -29,7 +29,7 @@ func (p *commandPool) leaseAgain(ctx context.Context) time.Duration {
 
 // This spec only reports: "make bench BENCH=pool" prints its table. BEFORE names another binary, whose
 // leases alternate with those of the one under test.
-var _ = It("benchmarks leases against a create", harness.Long, Label("bench"), func(ctx SpecContext) {
+var _ = It("benchmarks leases against a create", harness.Bench, func(ctx SpecContext) {
 	const times = 5
 	k := harness.New()
 	var creates, leases, earlier, resets, reloads []time.Duration

@@ -105,8 +105,8 @@ var _ = Describe("A rebuilt image", func() {
 		Expect(r.Stderr).To(MatchRegexp(`replacing cluster .* pod default/migrate-\w+ must run again`))
 	},
 		Entry("and is gone", SpecTimeout(10*time.Minute), "0"),
-		Entry("and has a TTL", SpecTimeout(10*time.Minute), harness.Long, "3600"),
-		Entry("and stays", SpecTimeout(10*time.Minute), harness.Long, "null"),
+		Entry("and has a TTL", SpecTimeout(10*time.Minute), "3600"),
+		Entry("and stays", SpecTimeout(10*time.Minute), "null"),
 	)
 
 	It("replaces the checkpoint of any cluster with reset --load", func(ctx SpecContext) {

@@ -20,8 +20,8 @@ import (
 // TestParallel uses klustertest without Ginkgo. Each subtest creates the same ConfigMap, so it fails if
 // its cluster is shared or dirty.
 func TestParallel(t *testing.T) {
-	if !harness.Enabled() || !harness.Long.MatchesLabelFilter(ginkgo.GinkgoLabelFilter()) {
-		t.Skip("this is a long integration test")
+	if !harness.Enabled() || !ginkgo.Label().MatchesLabelFilter(ginkgo.GinkgoLabelFilter()) {
+		t.Skip("only the release level runs this test")
 	}
 	options := klustertest.Options{ConfigFile: filepath.Join(t.TempDir(), "cluster.yaml"), Size: 2}
 	if err := os.WriteFile(options.ConfigFile, []byte(privateConfig()), 0o600); err != nil {

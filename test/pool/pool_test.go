@@ -79,7 +79,7 @@ var _ = Describe("A pool", Ordered, func() {
 		k.Must(ctx, "pool", "release", name)
 	}, NodeTimeout(10*time.Minute))
 
-	It("leases the same cluster again, clean", func(ctx SpecContext) {
+	It("leases the same cluster again, clean", harness.Change, func(ctx SpecContext) {
 		e, c := lease(ctx)
 		Expect(e.PID).To(Equal(os.Getpid()))
 		dirty(ctx, c)
@@ -161,14 +161,14 @@ var _ = Describe("A pool", Ordered, func() {
 		Expect(list(ctx)).To(ConsistOf(HaveField("PID", 0)))
 	}, SpecTimeout(5*time.Minute))
 
-	It("pauses the idle cluster, and resumes it for the next lease", harness.Long, func(ctx SpecContext) {
+	It("pauses the idle cluster, and resumes it for the next lease", func(ctx SpecContext) {
 		Eventually(ctx, list).WithPolling(time.Second).Should(ConsistOf(HaveField("State", "paused")))
 		Expect(k.Must(ctx, "status", name).Stdout).To(ContainSubstring("paused"))
 		l := klustertest.Cluster(GinkgoT(), options)
 		expectSameAndClean(ctx, connect(k, l.Name(), l.Config))
 	}, SpecTimeout(5*time.Minute))
 
-	It("replaces a cluster whose first checkpoint was replaced", harness.Long, func(ctx SpecContext) {
+	It("replaces a cluster whose first checkpoint was replaced", func(ctx SpecContext) {
 		_, c := lease(ctx)
 		dirty(ctx, c)
 		k.Must(ctx, "checkpoint", "created", "--force", "--cluster", name)
@@ -179,7 +179,7 @@ var _ = Describe("A pool", Ordered, func() {
 		k.Must(ctx, "pool", "release", name)
 	}, SpecTimeout(5*time.Minute))
 
-	It("replaces a cluster that has a local build", harness.Long, func(ctx SpecContext) {
+	It("replaces a cluster that has a local build", func(ctx SpecContext) {
 		_, c := lease(ctx)
 		ptp := filepath.Join(GinkgoT().TempDir(), "ptp")
 		Expect(os.WriteFile(ptp, []byte(c.MustExec(ctx, name+"-control-plane-1", "cat", "/opt/cni/bin/ptp")), 0o644)).To(Succeed())

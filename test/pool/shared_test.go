@@ -31,8 +31,8 @@ var _ = Describe("A named pool", Ordered, func() {
 		Expect(clusters).To(ContainElement(klustertest.Cluster(GinkgoT(), options).Name()))
 	}, SpecTimeout(5*time.Minute))
 
-	It("never hands out a cluster twice or dirty, although jobs are killed", harness.Long, func(ctx SpecContext) {
-		(&harness.Team{Kluster: k, Args: []string{"--pool", name}}).Work(ctx, 40, 5)
+	It("never hands out a cluster twice or dirty, although jobs are killed", func(ctx SpecContext) {
+		(&harness.Team{Kluster: k, Args: []string{"--pool", name}}).Work(ctx, harness.Repetitions(10, 40), 5)
 	}, SpecTimeout(45*time.Minute))
 
 	It("leaves nothing behind", func(ctx SpecContext) {

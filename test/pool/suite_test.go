@@ -115,3 +115,15 @@ func dirty(ctx context.Context, c *harness.Cluster) {
 	GinkgoHelper()
 	must(c.Client.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: named("dirty")}, create))
 }
+
+const ns = metav1.NamespaceDefault
+
+var create = metav1.CreateOptions{}
+
+func must[T any](value T, err error) T {
+	GinkgoHelper()
+	Expect(err).NotTo(HaveOccurred())
+	return value
+}
+
+func named(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Name: name} }

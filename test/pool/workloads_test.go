@@ -2,7 +2,6 @@ package pool_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -19,11 +18,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/test/internal/harness"
 	"github.com/kluster-project/kluster/test/internal/ordinary"
-)
-
-var (
-	referenceLeases  = flag.Int("reference-leases", 20, "leases of the workload table after random tests")
-	referenceRuntime = flag.String("reference-runtime", "containerd", "container runtime for those leases")
 )
 
 // poolOf returns a pool whose clusters have the rows.
@@ -147,9 +141,16 @@ func (h holder) run(ctx context.Context, test randomTest) string {
 
 var replacement = regexp.MustCompile(`replacing cluster .*`)
 
-var _ = It("A new cluster is the reference", harness.Long, func(ctx SpecContext) {
-	p, set := poolOf(ctx, ordinary.All(), "--runtime", *referenceRuntime)
-	h := holder{set: set, random: rand.New(rand.NewPCG(uint64(GinkgoRandomSeed()), 0))}
+var _ = Describe("A new cluster is the reference", func() {
+	for _, runtime := range harness.Sample("runtimes", 1, []string{"containerd", "cri-o"}) {
+		It("on "+runtime, func(ctx SpecContext) { compareWithNewCluster(ctx, runtime) }, SpecTimeout(2*time.Hour))
+	}
+})
+
+func compareWithNewCluster(ctx SpecContext, runtime string) {
+	leases := harness.Repetitions(5, 20)
+	p, set := poolOf(ctx, ordinary.All(), "--runtime", runtime)
+	h := holder{set: set, random: harness.Random("tests")}
 	h.Cluster, _ = p.lease(ctx)
 	reference := set.Ask(ctx, h.Cluster)
 	Expect(reference).To(Equal(set.Wanted()), "the answers of the new cluster")
@@ -157,10 +158,10 @@ var _ = It("A new cluster is the reference", harness.Long, func(ctx SpecContext)
 	// One wrong lease must not hide the later ones.
 	var replaced, problems []string
 	DeferCleanup(func() {
-		summary := fmt.Sprintf("%d of %d on %s", len(replaced), *referenceLeases, *referenceRuntime)
+		summary := fmt.Sprintf("%d of %d on %s", len(replaced), leases, runtime)
 		AddReportEntry("Leases that replaced their cluster", summary+"\n"+strings.Join(replaced, "\n"))
 	})
-	for i, test := range deal(h.random, *referenceLeases) {
+	for i, test := range deal(h.random, leases) {
 		identity := identityOf(ctx, h.Cluster)
 		title := fmt.Sprintf("lease %d, after a test that %s", i+1, h.run(ctx, test))
 		reference["latest"] = set.Want(ordinary.Get("latest")) // a new cluster would pull the last push
@@ -190,7 +191,7 @@ var _ = It("A new cluster is the reference", harness.Long, func(ctx SpecContext)
 	if len(problems) > 0 {
 		Fail(strings.Join(problems, "\n"))
 	}
-}, SpecTimeout(2*time.Hour))
+}
 
 var _ = Describe("A pool of ordinary workloads", func() {
 	It("restores volumes between leases, and keeps an untouched database that has none", func(ctx SpecContext) {

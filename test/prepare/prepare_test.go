@@ -39,7 +39,7 @@ var _ = Describe("kluster create", func() {
 		return k.Must(ctx, "kubectl", "--cluster", name, "--", "get", object, "-o", "jsonpath={"+field+"}", "-n", "shop").Stdout
 	}
 
-	It("returns when the images, manifests and kustomizations are ready", limit, func(ctx SpecContext) {
+	It("returns when the images, manifests and kustomizations are ready", harness.Change, limit, func(ctx SpecContext) {
 		archive, err := harness.ProgramImage(ctx, GinkgoT().TempDir(), "kluster.test/prepared:v1", app)
 		Expect(err).NotTo(HaveOccurred())
 		k.Create(ctx, name, "--config", "testdata/cluster.yaml", "--load", archive)

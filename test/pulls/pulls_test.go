@@ -126,11 +126,11 @@ func (w *world) refused(ctx context.Context, node, image string) string {
 // wordForms returns the password in plain text and in its basic auth encoding.
 func wordForms() []string { return []string{servers.Password, servers.BasicAuth()} }
 
-var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, harness.Long, func() {
+var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, func() {
 	w := &world{}
 	BeforeAll(func(ctx SpecContext) { w = newWorld(ctx) }, NodeTimeout(harness.CreateTimeout+30*time.Minute))
 
-	It("uses the mirror of a nonexistent registry", func(ctx SpecContext) {
+	It("uses the mirror of a nonexistent registry", harness.Change, func(ctx SpecContext) {
 		w.runs(ctx, w.image(ctx, w.mirror, "nowhere.example", ""))
 	})
 
@@ -138,11 +138,11 @@ var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, harness.
 		w.runs(ctx, w.image(ctx, w.mirror, "prefixed.example:5000", "hub/"))
 	})
 
-	It("trusts a private CA", func(ctx SpecContext) {
+	It("trusts a private CA", harness.Change, func(ctx SpecContext) {
 		w.runs(ctx, w.image(ctx, w.private, w.private.Addr, ""))
 	})
 
-	It("uses credentials from the user's Docker config and from a credential helper", func(ctx SpecContext) {
+	It("uses credentials from the user's Docker config and from a credential helper", harness.Change, func(ctx SpecContext) {
 		w.runs(ctx, w.image(ctx, w.inFile, w.inFile.Addr, ""))
 		w.runs(ctx, w.image(ctx, w.inHelper, w.inHelper.Addr, ""))
 	})
@@ -155,7 +155,7 @@ var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, harness.
 		}
 	})
 
-	It("uses the proxy, except for cluster addresses and excluded hosts", func(ctx SpecContext) {
+	It("uses the proxy, except for cluster addresses and excluded hosts", harness.Change, func(ctx SpecContext) {
 		var asked []string
 		for _, line := range w.proxy.Requests() {
 			what, _, _ := strings.Cut(line, from)
@@ -220,7 +220,7 @@ var _ = Describe("An image pull on a node", Ordered, ContinueOnFailure, harness.
 // after failed pulls.
 const kubeletsMemory = 5*time.Minute + 3*time.Minute
 
-var _ = Describe("An existing cluster", harness.Long, func() {
+var _ = Describe("An existing cluster", func() {
 	It("pulls with the user's credentials soon after they are added", func(ctx SpecContext) {
 		authority, cert := servers.PrivateCA()
 		r := servers.NewRegistry(cert, true)

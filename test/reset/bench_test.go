@@ -59,7 +59,7 @@ var benchRows = []struct {
 
 // This spec only reports: "make bench BENCH=reset" prints its table. BEFORE names another binary,
 // which takes turns on a cluster of its own.
-var _ = It("benchmarks resets against a create", harness.Long, Label("bench"), func(ctx SpecContext) {
+var _ = It("benchmarks resets against a create", harness.Bench, func(ctx SpecContext) {
 	const times = 5
 	var creates []time.Duration
 	for range times {

@@ -2,7 +2,6 @@ package reset_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -11,20 +10,21 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = It("resets a cluster after any sequence of changes", harness.Long, func(ctx SpecContext) {
-	s := lease(ctx)
+var _ = It("resets a cluster after any sequence of changes", func(ctx SpecContext) {
+	random := harness.Random("changes")
+	nodes := 1 + 2*random.IntN(2)
+	s := newSubject(ctx, harness.Lease(ctx, nodes))
 	s.prepare(ctx)
 	s.startController(ctx)
 	s.checkpoint(ctx)
 	want := s.nodeState(ctx)
-	random := rand.New(rand.NewPCG(uint64(GinkgoRandomSeed()), 0))
 	paths := map[string]int{}
 	DeferCleanup(func() {
-		AddReportEntry(fmt.Sprintf("rounds by path, seed %d", GinkgoRandomSeed()), fmt.Sprint(paths))
+		AddReportEntry(fmt.Sprintf("rounds by path, on %d nodes", nodes), fmt.Sprint(paths))
 	})
 	// The first change of each round walks through all changes, so that a short run covers most.
 	order := random.Perm(len(changes))
-	for round := range *rounds {
+	for round := range harness.Repetitions(15, 200) {
 		var accepted []string
 		for _, i := range append([]int{order[round%len(order)]}, random.Perm(len(changes))[:random.IntN(3)]...) {
 			// An earlier change may have made the API reject this one.

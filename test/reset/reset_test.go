@@ -270,7 +270,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 	}, inTime)
 })
 
-var _ = Describe("A reset", Ordered, ContinueOnFailure, harness.Long, func() {
+var _ = Describe("A reset", Ordered, ContinueOnFailure, func() {
 	var s *subject
 	BeforeAll(func(ctx SpecContext) {
 		s = lease(ctx)

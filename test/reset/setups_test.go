@@ -35,7 +35,7 @@ func (s *subject) expectSavedData(ctx context.Context) {
 
 var mayBuild = NodeTimeout(time.Hour)
 
-var _ = DescribeTable("All paths work", harness.Long, func(ctx SpecContext, args ...string) {
+var _ = DescribeTable("All paths work", func(ctx SpecContext, args ...string) {
 	s := withDatabase(ctx, "standard", args...)
 	server := s.containers(ctx)["kube-apiserver-"+s.firstNode()]
 	s.kubectl(ctx, "-n base exec db-0 -- mv /data/saved /data/moved")
@@ -61,7 +61,7 @@ var _ = DescribeTable("All paths work", harness.Long, func(ctx SpecContext, args
 	Entry("on cri-dockerd", mayBuild, "--runtime", "cri-dockerd"),
 )
 
-var _ = It("resets a CSI driver together with a pod that uses it", harness.Long, func(ctx SpecContext) {
+var _ = It("resets a CSI driver together with a pod that uses it", func(ctx SpecContext) {
 	s := withDatabase(ctx, "csi-local", "--addon", "csi-local")
 	s.kubectl(ctx, "-n base exec db-0 -- mv /data/saved /data/moved")
 	s.kubectl(ctx, "-n csi-local delete pods --all --wait=false")
@@ -69,7 +69,7 @@ var _ = It("resets a CSI driver together with a pod that uses it", harness.Long,
 	s.expectSavedData(ctx)
 }, mayBuild)
 
-var _ = It("refuses a checkpoint of a node that was replaced", harness.Long, func(ctx SpecContext) {
+var _ = It("refuses a checkpoint of a node that was replaced", func(ctx SpecContext) {
 	s := create(ctx, "--workers", "1")
 	s.run(ctx, "node", "remove", "worker-1")
 	s.run(ctx, "node", "add")
@@ -85,7 +85,7 @@ var _ = It("does not start a stopped node if it refuses the reset", func(ctx Spe
 	s.reset(ctx, "reset")
 }, inTime)
 
-var _ = It("installs MetalLB again after a reset that was killed", harness.Long, func(ctx SpecContext) {
+var _ = It("installs MetalLB again after a reset that was killed", func(ctx SpecContext) {
 	s := create(ctx)
 	s.want = s.objects(ctx)
 	service := harness.Service("web", "web", corev1.ServiceTypeLoadBalancer)

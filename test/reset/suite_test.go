@@ -4,7 +4,6 @@ package reset_test
 import (
 	"context"
 	_ "embed"
-	"flag"
 	"fmt"
 	"path"
 	"regexp"
@@ -23,11 +22,6 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kluster-project/kluster/test/internal/harness"
-)
-
-var (
-	rounds = flag.Int("rounds", 200, "rounds of the property test")
-	nodes  = flag.Int("nodes", 1, "nodes of the cluster")
 )
 
 func TestReset(t *testing.T) { harness.RunSuite(t, "kluster: checkpoint and reset") }
@@ -55,10 +49,10 @@ func create(ctx context.Context, args ...string) *subject {
 	return newSubject(ctx, k.Create(ctx, name, args...))
 }
 
-// lease leases a cluster of the size that the -nodes flag selects.
+// lease leases a cluster of one node.
 func lease(ctx context.Context) *subject {
 	GinkgoHelper()
-	return newSubject(ctx, harness.Lease(ctx, *nodes))
+	return newSubject(ctx, harness.Lease(ctx, 1))
 }
 
 func newSubject(ctx context.Context, c *harness.Cluster) *subject {

@@ -3,11 +3,9 @@ package reset_test
 import (
 	"context"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -18,14 +16,10 @@ import (
 	"github.com/kluster-project/kluster/test/internal/ordinary"
 )
 
-var (
-	resetTimeout = flag.Duration("reset-timeout", 5*time.Minute, "--timeout for the resets of the workload table")
-	without      = flag.String("without", "", "comma-separated rows to leave out of the workload table")
-)
-
 // disturbance is what a test does to some rows, and the reset that follows it.
 type disturbance struct {
 	name    string
+	labels  Labels
 	touches func(ordinary.Row) bool
 	// do returns the flags of the reset.
 	do func(ctx context.Context, t *table, touched []ordinary.Row) []string
@@ -59,6 +53,7 @@ var disturbances = []disturbance{
 	},
 	{
 		name:    "deleted pods with data in volumes",
+		labels:  harness.Change,
 		touches: func(r ordinary.Row) bool { return r.Data > ordinary.InContainer },
 		do:      deletePods,
 	},
@@ -148,7 +143,7 @@ func (t *table) undergo(ctx context.Context, d disturbance) outcome {
 		o.mustKeep[row.Name] = !d.touches(row) && !restartedAnyway(row, touched, flags)
 	}
 
-	args := []string{"reset", "--cluster", t.Name, "-o", "json", "--timeout", resetTimeout.String()}
+	args := []string{"reset", "--cluster", t.Name, "-o", "json", "--timeout", "5m"}
 	o.reset = t.Run(ctx, append(args, flags...)...)
 	o.answers = t.set.Ask(ctx, t.Cluster)
 	o.after = t.containers(ctx)
@@ -199,8 +194,7 @@ func (o outcome) judge(set *ordinary.Set, row ordinary.Row) {
 }
 
 var _ = Describe("The workload table", Ordered, ContinueOnFailure, func() {
-	isLeftOut := isAnyOf(strings.Split(*without, ",")...)
-	rows := slices.DeleteFunc(ordinary.All(), isLeftOut)
+	rows := ordinary.All()
 	t := &table{}
 	BeforeAll(func(ctx SpecContext) {
 		t.set = ordinary.New(ctx, harness.New(), rows)
@@ -210,7 +204,7 @@ var _ = Describe("The workload table", Ordered, ContinueOnFailure, func() {
 	}, mayBuild)
 
 	for _, d := range disturbances {
-		Context("after "+d.name+":", func() {
+		Context("after "+d.name+":", d.labels, func() {
 			var o outcome
 			BeforeAll(func(ctx SpecContext) {
 				t.repair(ctx)

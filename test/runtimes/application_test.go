@@ -54,7 +54,7 @@ func randomImage(ref string, layers int64) string {
 	return archive
 }
 
-var _ = Describe("An application on one node", Ordered, harness.Long, func() {
+var _ = Describe("An application on one node", Ordered, func() {
 	const seeded, large = "one seed-of-one", "kluster.test/large:1"
 	app := harness.App{Databases: []string{"db"}, Replicas: 2, ExitOnLoss: true}
 	var m *made

@@ -17,7 +17,7 @@ import (
 )
 
 // These specs only report: "make bench BENCH=swap" prints their rows. BEFORE names another binary.
-var _ = Describe("The swap benchmark", Ordered, harness.Long, Label("bench"), func() {
+var _ = Describe("The swap benchmark", Ordered, harness.Bench, func() {
 	var totals []time.Duration
 	binaries := []struct{ title, file string }{{"this binary", ""}}
 	if before := os.Getenv("BEFORE"); before != "" {

@@ -3,7 +3,6 @@ package runtimes_test
 import (
 	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -21,8 +20,6 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
-
-var breakageRuns = flag.Int("breakage-runs", 1, "how often to swap each migration of the breakage table")
 
 const breakageImage = "kluster.test/breakage:1"
 
@@ -90,41 +87,50 @@ func mentions(result runtimeswap.Swapped) map[string]string {
 	return all
 }
 
-var _ = Describe("The breakage table", harness.Long, func() {
-	for _, plan := range migrations {
-		breaking := xslices.Filter(plan.rows, func(row breakage) bool { return row.breaks })
-		healthy := xslices.Filter(plan.rows, func(row breakage) bool { return !row.breaks })
+func (plan migration) split() (breaking, healthy []breakage) {
+	for _, row := range plan.rows {
+		if row.breaks {
+			breaking = append(breaking, row)
+		} else {
+			healthy = append(healthy, row)
+		}
+	}
+	return breaking, healthy
+}
 
+var _ = Describe("The breakage table", ofVerdicts, func() {
+	// What breaks on a new cluster changes only with the runtimes' versions.
+	for _, plan := range harness.Sample("new clusters", 1, migrations) {
 		It("agrees with a new cluster: "+plan.title, func(ctx SpecContext) {
+			breaking, healthy := plan.split()
 			m := create(ctx, "", "--runtime", plan.to.to, "--oci-runtime", cmp.Or(plan.to.oci, "runc"))
 			for _, d := range m.prepare(ctx, plan) {
 				_, err := m.Client.AppsV1().Deployments(m.ns).Create(ctx, d, metav1.CreateOptions{})
 				Expect(err).NotTo(HaveOccurred())
 			}
-
 			Eventually(ctx, m.working).WithArguments(healthy).WithTimeout(2 * reach).Should(ConsistOf(namesOf(healthy)))
 			Consistently(ctx, m.working).WithArguments(breaking).WithTimeout(reach / 2).WithPolling(time.Second).Should(BeEmpty())
 		}, createLimit)
+	}
 
-		for run := range *breakageRuns {
-			It(fmt.Sprintf("agrees with swap %d: %s", run+1, plan.title), func(ctx SpecContext) {
-				m := create(ctx, "", "--runtime", plan.from)
-				m.deployRows(ctx, plan)
+	for _, plan := range migrations {
+		It("agrees with a swap: "+plan.title, MustPassRepeatedly(harness.Repetitions(1, 3)), func(ctx SpecContext) {
+			breaking, _ := plan.split()
+			m := create(ctx, "", "--runtime", plan.from)
+			m.deployRows(ctx, plan)
+			r := m.Run(ctx, plan.to.swap(m.Name, "--all", "-o", "json")...)
+			GinkgoWriter.Print(r.Stderr)
+			Expect(r.Code).To(BeZero(), r.String())
+			var nodes []runtimeswap.Swapped
+			r.Decode(&nodes)
 
-				r := m.Run(ctx, plan.to.swap(m.Name, "--all", "-o", "json")...)
-
-				GinkgoWriter.Print(r.Stderr)
-				Expect(r.Code).To(BeZero(), r.String())
-				var nodes []runtimeswap.Swapped
-				r.Decode(&nodes)
-				said := mentions(nodes[0])
-				Expect(slices.Collect(maps.Keys(said))).To(ConsistOf(namesOf(breaking)))
-				for _, row := range breaking {
-					Expect(said[row.name]).To(ContainSubstring(row.explanation), "%s, from %s", row.name, row.source)
-				}
-				reportShares(plan.title, breaking, nodes[0].Risks)
-			}, createLimit)
-		}
+			said := mentions(nodes[0])
+			Expect(slices.Collect(maps.Keys(said))).To(ConsistOf(namesOf(breaking)))
+			for _, row := range breaking {
+				Expect(said[row.name]).To(ContainSubstring(row.explanation), "%s, from %s", row.name, row.source)
+			}
+			reportShares(plan.title, breaking, nodes[0].Risks)
+		}, createLimit)
 	}
 })
 

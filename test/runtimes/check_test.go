@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("A swap with --check", Ordered, harness.Long, func() {
+var _ = Describe("A swap with --check", ofVerdicts, Ordered, func() {
 	var m *made
 	var artifacts, reachesWeb string
 	toCrun, toRunc := way{"containerd", "crun"}, way{"containerd", "runc"}
@@ -32,7 +32,7 @@ var _ = Describe("A swap with --check", Ordered, harness.Long, func() {
 		Expect(os.ReadDir(artifacts)).To(BeEmpty())
 	}, swapLimit)
 
-	It("exits with status 3 and saves the evidence if the check fails after", func(ctx SpecContext) {
+	It("exits with status 3 and saves the evidence if the check fails after", harness.Change, func(ctx SpecContext) {
 		needsRunc := shellquote.Quote(m.Bin) + ` runtime list -o json | grep '"ociRuntime": "runc"'`
 		r := m.Run(ctx, toCrun.swap(m.Name, "--all", "-o", "json", "--check", reachesWeb+" && "+needsRunc)...)
 

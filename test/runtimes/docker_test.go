@@ -42,7 +42,7 @@ func (m *made) lostInSwap(ctx context.Context, to string) []runtimeswap.LostSett
 	return nodes[0].LostSettings
 }
 
-var _ = Describe("Docker Engine in a node", Ordered, harness.Long, func() {
+var _ = Describe("Docker Engine in a node", Ordered, func() {
 	const networkState = "ip -o link; iptables-save"
 	var m *made
 	var node, service, balancer string
@@ -130,7 +130,7 @@ var _ = Describe("Docker Engine in a node", Ordered, harness.Long, func() {
 	}, swapLimit)
 })
 
-var _ = Describe("Patches of CRI-O", Ordered, harness.Long, func() {
+var _ = Describe("Patches of CRI-O", Ordered, func() {
 	var m *made
 	BeforeAll(func(ctx SpecContext) { m = create(ctx, patchedRuntimes, "--runtime", "cri-o") }, createLimit)
 

@@ -10,8 +10,8 @@ import (
 )
 
 // A pod can detect gVisor from the kernel log, which begins with "Starting gVisor...".
-var _ = Describe("A cluster with gVisor", harness.Long, func() {
-	It("sandboxes only pods with its RuntimeClass, and routes a Service to them", func(ctx SpecContext) {
+var _ = Describe("A cluster with gVisor", func() {
+	It("sandboxes only pods with its RuntimeClass, and routes a Service to them", harness.Change, func(ctx SpecContext) {
 		m := create(ctx, "", "--nodes", "1", "--oci-runtime", "runsc")
 		node := m.Nodes(ctx)[0].Name
 		ordinary := m.RunPod(ctx, m.ns, harness.Pod("ordinary", node, harness.Idle(m.busybox)))

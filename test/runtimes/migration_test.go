@@ -113,7 +113,7 @@ func (m *made) swapOnlyNode(ctx context.Context, to string, code int) (runtimesw
 	return nodes[0], r.Stderr
 }
 
-var _ = Describe("What a real migration would hit", Ordered, harness.Long, func() {
+var _ = Describe("What a real migration would hit", harness.Change, ofVerdicts, Ordered, func() {
 	const socket = "/run/containerd/containerd.sock"
 	var m *made
 	var node, registry, edited string

@@ -45,7 +45,7 @@ func notCheckedIn(result runtimeswap.Swapped) []string {
 	return xslices.Map(result.Verdict.NotChecked, func(w workload.Warning) string { return w.Name })
 }
 
-var _ = Describe("A swap pulls the real images", Ordered, harness.Long, func() {
+var _ = Describe("A swap pulls the real images", ofVerdicts, Ordered, func() {
 	var m *made
 	var c *company
 	var node string
@@ -93,7 +93,7 @@ var _ = Describe("A swap pulls the real images", Ordered, harness.Long, func() {
 		}, swapLimit)
 	}
 
-	It("with CRI-O, which lacks the mirror and meets a rate limit", func(ctx SpecContext) {
+	It("with CRI-O, which lacks the mirror and meets a rate limit", harness.Change, func(ctx SpecContext) {
 		c.isLimited.Store(true)
 
 		result, stderr := m.swapOnlyNode(ctx, "cri-o", 3)
@@ -101,10 +101,12 @@ var _ = Describe("A swap pulls the real images", Ordered, harness.Long, func() {
 		Expect(brokenIn(result)).To(HaveExactElements("mirrored"))
 		Expect(notCheckedIn(result)).To(HaveExactElements("limited"))
 		Expect(stderr).To(ContainSubstring("--oci-runtime crun"))
+		sharedLayers := m.MustExec(ctx, node, "find", "/var/lib/kubelet/kluster/stores/cri-o", "-name", "diff", "-type", "l")
+		Expect(sharedLayers).NotTo(BeEmpty(), "CRI-O should adopt the preloaded layers")
 		expectFirstBuild(ctx)
 	}, swapLimit)
 
-	It("and its copy of a private image needs the pull secret, also after a reset", func(ctx SpecContext) {
+	It("and its copy of a private image needs the pull secret, also after a reset", harness.Change, func(ctx SpecContext) {
 		m.expectRefusal(ctx, node, c.address+"/private:1")
 		m.Must(ctx, "reset", "--cluster", m.Name, "deployed")
 		m.expectRefusal(ctx, node, c.address+"/private:1")
@@ -132,7 +134,7 @@ var _ = Describe("A swap pulls the real images", Ordered, harness.Long, func() {
 	}, createLimit)
 })
 
-var _ = It("Swaps of a cluster that has lost its network blame no workload", harness.Long, func(ctx SpecContext) {
+var _ = It("Swaps of a cluster that has lost its network blame no workload", ofVerdicts, func(ctx SpecContext) {
 	m := create(ctx, "", "--runtime", "containerd@1.7")
 	c := m.startCompany(ctx)
 	m.configureNodes(ctx, c, trustForContainerd)

@@ -12,7 +12,7 @@ import (
 
 // Registries outlive clusters. On every runtime, a second cluster can pull the images that the
 // first one pulled, even after the upstream registry is gone.
-var _ = Describe("Shared registries", harness.Long, func() {
+var _ = Describe("Shared registries", func() {
 	It("serve every runtime, and a second cluster without the upstream", createLimit, func(ctx SpecContext) {
 		k, e := harness.New(), harness.SpecEngine(ctx)
 		local := k.LocalRegistry(ctx)

@@ -16,8 +16,9 @@ import (
 )
 
 var _ = func() bool {
-	for _, tc := range cases {
-		Describe("A cluster on "+tc.name, Ordered, ContinueOnFailure, harness.Long, func() {
+	mixedCase, others := cases[len(cases)-1], cases[:len(cases)-1]
+	for _, tc := range append(harness.Sample("clusters", 1, others), mixedCase) {
+		Describe("A cluster on "+tc.name, Ordered, ContinueOnFailure, func() {
 			m := &made{}
 			BeforeAll(func(ctx SpecContext) { *m = *create(ctx, tc.file, tc.args...) }, createLimit)
 			It("has nodes with that runtime", func(ctx SpecContext) { m.reports(ctx, tc.runtimes) })

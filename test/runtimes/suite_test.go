@@ -24,6 +24,9 @@ func init() { harness.GatherOnFailure() }
 // createLimit is the timeout for creating a cluster, including building its node image.
 var createLimit = NodeTimeout(harness.CreateTimeout + 30*time.Minute)
 
+// ofVerdicts puts specs into the suite "verdicts", because this package is too long for one shard.
+var ofVerdicts = Label("verdict")
+
 // reach is the timeout for a change to take effect on all nodes.
 const reach = time.Minute
 

@@ -25,7 +25,7 @@ imports = ["conf.d/*.toml"]
     no_pivot = false
 `
 
-var _ = Describe("The user's config.toml", Ordered, harness.Long, func() {
+var _ = Describe("The user's config.toml", ofVerdicts, Ordered, func() {
 	const criPlugin = `plugins."io.containerd.grpc.v1.cri".`
 	var m *made
 	var node string
@@ -52,7 +52,7 @@ var _ = Describe("The user's config.toml", Ordered, harness.Long, func() {
 		Expect(r.Stdout).NotTo(Or(ContainSubstring("stream_server_address"), ContainSubstring("test-handler")))
 	}, swapLimit)
 
-	It("reaches the next version, whose swap names the keys without effect", func(ctx SpecContext) {
+	It("reaches the next version, whose swap names the keys without effect", harness.Change, func(ctx SpecContext) {
 		result, _ := m.swapOnlyNode(ctx, "containerd@2.4", 0)
 
 		Expect(result.LostSettings).To(BeEmpty())
@@ -90,7 +90,7 @@ var _ = Describe("The user's config.toml", Ordered, harness.Long, func() {
 	}, swapLimit)
 })
 
-var _ = It("A mounted config.toml of version 1 needs none of kluster's settings", harness.Long, func(ctx SpecContext) {
+var _ = It("A mounted config.toml of version 1 needs none of kluster's settings", ofVerdicts, func(ctx SpecContext) {
 	file := filepath.Join(GinkgoT().TempDir(), "config.toml")
 	text := "[plugins.cri]\nmax_container_log_line_size = 4321\ndisable_apparmor = false\n"
 	Expect(os.WriteFile(file, []byte(text), 0o644)).To(Succeed())

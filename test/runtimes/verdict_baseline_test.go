@@ -81,7 +81,7 @@ func (m *made) healthyWorkloads() []*appsv1.Deployment {
 	}
 }
 
-var _ = Describe("A verdict compares with the baseline", Ordered, harness.Long, func() {
+var _ = Describe("A verdict compares with the baseline", ofVerdicts, Ordered, func() {
 	var m *made
 	healthy := []string{"client", "db", "noisy", "random-port", "retrying"}
 	BeforeAll(func(ctx SpecContext) {
@@ -153,7 +153,7 @@ var _ = Describe("A verdict compares with the baseline", Ordered, harness.Long, 
 	}, swapLimit)
 })
 
-var _ = Describe("A verdict on some nodes", Ordered, harness.Long, func() {
+var _ = Describe("A verdict on some nodes", ofVerdicts, Ordered, func() {
 	var m *made
 	BeforeAll(func(ctx SpecContext) { m = create(ctx, "") }, createLimit)
 
@@ -197,7 +197,7 @@ var _ = Describe("A verdict on some nodes", Ordered, harness.Long, func() {
 	}, swapLimit)
 })
 
-var _ = Describe("The table of ordinary workloads", Ordered, harness.Long, func() {
+var _ = Describe("The table of ordinary workloads", ofVerdicts, Ordered, func() {
 	var m *made
 	// servers names the rows that are Ready and keep running.
 	var servers []string

@@ -35,7 +35,7 @@ func broken(name, change string) OmegaMatcher {
 	return And(HaveField("Name", name), HaveField("Changes", ContainElement(ContainSubstring(change))))
 }
 
-var _ = Describe("Workloads that need Docker Engine", Ordered, harness.Long, func() {
+var _ = Describe("Workloads that need Docker Engine", ofVerdicts, Ordered, func() {
 	var m *made
 	var undo []string
 	BeforeAll(func(ctx SpecContext) {

@@ -54,7 +54,7 @@ func (m *made) servesItsData(ctx SpecContext) {
 	Expect(m.PodExec(ctx, m.ns, "shards-0", "wget", "-qO-", "http://127.0.0.1:8080/1999").Stdout).To(Equal("kept\n"))
 }
 
-var _ = Describe("Three nodes with containerd 1.7", Ordered, harness.Long, func() {
+var _ = Describe("Three nodes with containerd 1.7", Ordered, func() {
 	const loaded = "kluster.test/loaded:1"
 	var m *made
 	var undo []string
@@ -135,7 +135,7 @@ nodes:
 - {role: worker, runtime: containerd@2.1, ociRuntime: runc@1.1}
 `
 
-var _ = Describe("Nodes with different versions", Ordered, harness.Long, func() {
+var _ = Describe("Nodes with different versions", Ordered, func() {
 	var m *made
 	versionsOf := func(ctx SpecContext, node string) string {
 		GinkgoHelper()
@@ -177,7 +177,7 @@ var _ = Describe("Nodes with different versions", Ordered, harness.Long, func() 
 	}, createLimit)
 })
 
-var _ = It("An older Docker Engine on containerd 1.7 has its limit on open files", harness.Long, func(ctx SpecContext) {
+var _ = It("An older Docker Engine on containerd 1.7 has its limit on open files", func(ctx SpecContext) {
 	m := create(ctx, "", "--runtime", "cri-dockerd+docker@27+containerd@1.7")
 	Expect(m.Nodes(ctx)[0].Status.NodeInfo.ContainerRuntimeVersion).To(HavePrefix("docker://27."))
 
@@ -186,7 +186,7 @@ var _ = It("An older Docker Engine on containerd 1.7 has its limit on open files
 	Expect(limits[0]).To(Equal(limits[1]), "the soft limit is not the hard limit")
 }, createLimit)
 
-var _ = It("A matrix fails in the cells where a server cannot open 2,000 files", harness.Long, func(ctx SpecContext) {
+var _ = It("A matrix fails in the cells where a server cannot open 2,000 files", func(ctx SpecContext) {
 	k, dir := harness.New(), GinkgoT().TempDir()
 	manifest := filepath.Join(dir, "server.yaml")
 	images, err := nodeimage.ConformanceImages("")

@@ -14,7 +14,6 @@
 //   - After a swap, an upgrade, a node's removal, a fork, a return to a snapshot or to the start of a fork,
 //     the same applies, and "emptyDir" data is lost.
 //
-// The generator prefers pairs of commands that the sequence does not have yet. A failure prints the "make"
-// command that repeats it, and the kluster commands that led to it. To cover a new command, add a row to
-// test/internal/sequence/commands.go.
+// The generator prefers pairs of commands that the sequence does not have yet. A failure prints the kluster
+// commands that led to it. To cover a new command, add a row to test/internal/sequence/commands.go.
 package sequences_test

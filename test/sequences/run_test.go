@@ -38,12 +38,11 @@ type runner struct {
 	history []string
 }
 
-// run creates a cluster and runs the steps. again holds the arguments of make that select the same steps.
-func run(ctx SpecContext, steps []sequence.Step, rows []ordinary.Row, again string) {
+// run creates a cluster and runs the steps.
+func run(ctx SpecContext, steps []sequence.Step, rows []ordinary.Row) {
 	r := &runner{Cluster: &harness.Cluster{Kluster: harness.SuiteKluster()}, dir: GinkgoT().TempDir()}
 	DeferCleanup(func(ctx SpecContext) {
-		repeat := "make suite NAME=sequences " + again + "\n\n" + strings.Join(r.history, "\n")
-		AddReportEntry("To repeat", repeat, ReportEntryVisibilityFailureOrVerbose)
+		AddReportEntry("Commands", strings.Join(r.history, "\n"), ReportEntryVisibilityFailureOrVerbose)
 		r.Kluster.Delete(ctx, r.newest)
 	})
 	AddReportEntry("Workloads", strings.Join(ordinary.Names(rows), " "))

@@ -2,9 +2,6 @@ package sequences_test
 
 import (
 	"context"
-	"flag"
-	"fmt"
-	"strings"
 	"testing"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -14,17 +11,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/sequence"
 )
 
-var (
-	count       = flag.Int("steps", 40, "number of random steps; -ginkgo.seed selects them")
-	named       = flag.String("commands", "", "comma-separated commands to run instead of random ones")
-	rowCount    = flag.Int("rows", 4, "number of rows from the workload table; -ginkgo.seed selects them")
-	nodes       = flag.Int("nodes", 2, "number of nodes at the start")
-	nodeRuntime = flag.String("runtime", "containerd", "container runtime at the start")
-	upgradeFrom = flag.String("upgrade-from", "v1.36.8", "Kubernetes version at the start; if empty, there is no upgrade")
-)
-
-// shortRows is the number of workloads in the short sequence.
-const shortRows = 3
+const oldVersion = "v1.36.8"
 
 func TestSequences(t *testing.T) {
 	harness.GatherOnFailure()
@@ -32,33 +19,22 @@ func TestSequences(t *testing.T) {
 }
 
 var _ = Describe("An application answers its first request", func() {
-	It("after each command of a short sequence", func(ctx SpecContext) {
-		opt := sequence.Options{Seed: 1, Nodes: 1, Runtime: "containerd", Kubernetes: defaultVersion(ctx)}
+	It("after each command of a tour", harness.Change, func(ctx SpecContext) {
+		opt := sequence.Options{Seed: 1, Nodes: 1, Runtime: "containerd", Kubernetes: oldVersion, UpgradeTo: defaultVersion(ctx)}
 		steps, err := sequence.Named(opt, []string{
-			"load", "swap", "registry", "reset-hard", "add-worker", "remove-data", "restart-node", "remove-node",
-			"stop-start", "reset-volumes", "snapshot", "fork",
+			"upgrade", "checkpoint", "load", "registry", "port", "reset-hard", "add-worker", "remove-data", "restart-node",
+			"remove-node", "stop-start", "pause-resume", "certs", "reset-volumes", "snapshot", "restore", "fork",
 		})
 		Expect(err).NotTo(HaveOccurred())
-		run(ctx, steps, drawRows(opt.Seed, shortRows), "LABELS='!long'")
+		run(ctx, steps, drawRows(opt.Seed, 3))
 	})
 
-	It("after each command of a random sequence", harness.Long, func(ctx SpecContext) {
-		opt := sequence.Options{Seed: uint64(GinkgoRandomSeed()), Nodes: *nodes, Runtime: *nodeRuntime}
-		opt.Kubernetes = defaultVersion(ctx)
-		if *upgradeFrom != "" {
-			opt.UpgradeTo = opt.Kubernetes
-			opt.Kubernetes = *upgradeFrom
-		}
-		steps := sequence.Random(opt, *count)
-		if *named != "" {
-			var err error
-			steps, err = sequence.Named(opt, strings.Split(*named, ","))
-			Expect(err).NotTo(HaveOccurred())
-		}
-		again := fmt.Sprintf("-ginkgo.seed=%d -nodes=%d -runtime=%s -upgrade-from=%s -steps=%d -commands=%s -rows=%d",
-			opt.Seed, *nodes, *nodeRuntime, *upgradeFrom, *count, *named, *rowCount)
-		run(ctx, steps, drawRows(opt.Seed, *rowCount), "LABELS=long ARGS='"+again+"'")
-	})
+	for _, runtime := range harness.Sample("runtimes", 1, sequence.Runtimes) {
+		It("after each command of a random sequence that starts on "+runtime, func(ctx SpecContext) {
+			opt := sequence.Options{Seed: harness.Seed(), Nodes: 2, Runtime: runtime, Kubernetes: oldVersion, UpgradeTo: defaultVersion(ctx)}
+			run(ctx, sequence.Random(opt, harness.Repetitions(10, 40)), drawRows(opt.Seed, 4))
+		})
+	}
 })
 
 func defaultVersion(ctx context.Context) string {

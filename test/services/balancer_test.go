@@ -16,7 +16,7 @@ import (
 // addresses is the size of the LoadBalancer address pool in a /24.
 const addresses = 64
 
-var _ = Describe("Services of type LoadBalancer", Ordered, harness.Long, func() {
+var _ = Describe("Services of type LoadBalancer", Ordered, func() {
 	var ns string
 	var first *corev1.Service
 

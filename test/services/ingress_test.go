@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("Traefik", Ordered, harness.Long, func() {
+var _ = Describe("Traefik", harness.Change, Ordered, func() {
 	var ns, address string
 
 	BeforeAll(func(ctx SpecContext) {

@@ -42,9 +42,9 @@ func onOverlay2(ctx context.Context, bin string) *harness.Kluster {
 	return room.Kluster(bin, env...)
 }
 
-var _ = Describe("Upstream's suite", harness.Long, func() {
+var _ = Describe("Upstream's suite", func() {
 	for _, minor := range []string{"v1.33", "v1.30", "v1.25"} {
-		It("of "+minor+" passes the smoke specs, and reports a failure with its evidence", func(ctx SpecContext) {
+		It("of "+minor+" passes the smoke specs, and reports a failure with its evidence", harness.ByName, func(ctx SpecContext) {
 			k, name := harness.New(), harness.Name("old")
 			DeferCleanup(k.Delete, name)
 			k.Create(ctx, name, "--nodes", "3", "--kubernetes-version", minor, "--wait", "15m")

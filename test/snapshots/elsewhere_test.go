@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("a second Docker daemon without a network", Ordered, ContinueOnFailure, Serial, harness.Long, func() {
+var _ = Describe("a second Docker daemon without a network", Ordered, ContinueOnFailure, Serial, func() {
 	var (
 		room  *harness.Room
 		there *harness.Cluster

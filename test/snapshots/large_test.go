@@ -21,7 +21,7 @@ func largeStack(ctx context.Context) stack { return newStack(ctx, 20, 3, 500) }
 // mayBuild is the timeout for a spec that may build another node image.
 var mayBuild = NodeTimeout(time.Hour)
 
-var _ = Describe("three control planes with a large stack, saved and deleted,", Ordered, ContinueOnFailure, harness.Long, func() {
+var _ = Describe("three control planes with a large stack, saved and deleted,", Ordered, ContinueOnFailure, func() {
 	var (
 		c   *harness.Cluster
 		app stack
@@ -65,7 +65,7 @@ var _ = Describe("three control planes with a large stack, saved and deleted,", 
 	}, mayBuild)
 })
 
-var _ = It("concurrent forks share their images, including one referenced by digest", harness.Long, func(ctx SpecContext) {
+var _ = It("concurrent forks share their images, including one referenced by digest", func(ctx SpecContext) {
 	k, app, engine := harness.New(), newStack(ctx, 1, 1, 50), harness.SpecEngine(ctx)
 	c, pinned := create(ctx, k), "example.test/pinned@"+digest.FromString("any").String()
 	app.install(ctx, c)
@@ -90,7 +90,7 @@ var _ = It("concurrent forks share their images, including one referenced by dig
 	Expect(belongings(ctx, engine)).To(HaveLen(len(before) + 1))
 }, inTime)
 
-var _ = It("a snapshot in a registry is restored on other container runtimes", harness.Long, func(ctx SpecContext) {
+var _ = It("a snapshot in a registry is restored on other container runtimes", func(ctx SpecContext) {
 	k, app := harness.New(), newStack(ctx, 1, 1, 1)
 	c, registry := create(ctx, k), k.LocalRegistry(ctx)
 	app.install(ctx, c)
@@ -106,7 +106,7 @@ var _ = It("a snapshot in a registry is restored on other container runtimes", h
 	}
 }, mayBuild)
 
-var _ = It("a fork has the volumes of csi-local, on Flannel", harness.Long, func(ctx SpecContext) {
+var _ = It("a fork has the volumes of csi-local, on Flannel", func(ctx SpecContext) {
 	k := harness.New()
 	c := create(ctx, k, "--nodes", "2", "--cni", "flannel", "--addon", "csi-local")
 	claim, busybox := harness.Claim("data"), c.Image(ctx, "busybox")
@@ -121,7 +121,7 @@ var _ = It("a fork has the volumes of csi-local, on Flannel", harness.Long, func
 	Expect(kubectl(ctx, fork, "", "exec", "reader", "--", "cat", "/data/file")).To(HaveField("Stdout", "kept\n"))
 }, mayBuild)
 
-var _ = It("benchmarks restore against create, in alternating runs", harness.Long, func(ctx SpecContext) {
+var _ = It("benchmarks restore against create, in alternating runs", harness.Bench, func(ctx SpecContext) {
 	k, app, took := harness.New(), largeStack(ctx), map[string][]time.Duration{}
 	timed := func(what string, do func() *harness.Cluster) *harness.Cluster {
 		began := time.Now()

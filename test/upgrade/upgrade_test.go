@@ -32,7 +32,7 @@ const gap = 5 * time.Second
 // limit is the timeout for creating or upgrading a cluster, including building the node image.
 const limit = NodeTimeout(90 * time.Minute)
 
-var _ = Describe("A cluster that is upgraded to the next minor version", harness.Timed, Ordered, harness.Long, func() {
+var _ = Describe("A cluster that is upgraded to the next minor version", harness.Timed, Ordered, func() {
 	var c *harness.Cluster
 	var ns, from, to string
 	var nodes []corev1.Node

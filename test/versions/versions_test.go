@@ -18,7 +18,7 @@ func TestVersions(t *testing.T) { harness.RunSuite(t, "kluster: older Kubernetes
 
 func init() { harness.GatherOnFailure() }
 
-var _ = Describe("A cluster of Kubernetes", harness.Long, func() {
+var _ = Describe("A cluster of Kubernetes", func() {
 	for _, minor := range []string{"v1.30", "v1.29", "v1.28", "v1.27", "v1.26"} {
 		It(minor+" has three Ready nodes and serves a Deployment through its Service", func(ctx SpecContext) {
 			k, name := harness.SuiteKluster(), harness.Name("version")

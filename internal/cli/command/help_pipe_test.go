@@ -14,7 +14,7 @@ func TestHelpSucceedsIfItsReaderHasGone(t *testing.T) {
 		root := &cobra.Command{Use: "kluster", Short: "Runs clusters"}
 		WrapHelp(root)
 		root.HelpFunc()(root, nil)
-		return
+		os.Exit(0) // before the test binary itself prints anything
 	}
 	reader, writer, err := os.Pipe()
 	if err != nil {

@@ -33,9 +33,10 @@ type Room struct {
 	// time the engine starts.
 	Flags, Env []string
 
-	first  *exec.Cmd // PID 1 of the simulated host; all other processes die with it
-	daemon *daemon   // the most recently started daemon
-	Disk   string    // the disk image for the engine's data, if any
+	first   *exec.Cmd // PID 1 of the simulated host; all other processes die with it
+	daemon  *daemon   // the most recently started daemon
+	scripts int       // counts the calls of Kluster
+	Disk    string    // the disk image for the engine's data, if any
 }
 
 // daemon is a dockerd process.
@@ -211,7 +212,8 @@ func (r *Room) Kluster(bin string, env ...string) *Kluster {
 	words := []string{"nsenter", `--net=/proc/$(cat "` + r.Path("first") + `")/ns/net`, "--", "env", "-i", "DOCKER_HOST=unix://" + r.Path("sock"), `KUBECONFIG="$KUBECONFIG"`, "KLUSTER_UPSTREAM=off"}
 	words = append(append(words, env...), bin)
 	script := fmt.Appendf(nil, "#!/bin/sh\nexec %s \"$@\"\n", strings.Join(words, " "))
-	path := r.Path("kluster")
+	r.scripts++
+	path := r.Path(fmt.Sprint("kluster-", r.scripts))
 	gomega.Expect(os.WriteFile(path, script, 0o755)).To(gomega.Succeed())
 	return &Kluster{Bin: path, Kubeconfig: r.Path("kubeconfig")}
 }

@@ -44,6 +44,7 @@ func RunSuite(t *testing.T, name string) {
 	gomega.SetDefaultConsistentlyPollingInterval(500 * time.Millisecond)
 	suite, reporter := ginkgo.GinkgoConfiguration()
 	suite.Timeout = max(suite.Timeout, 2*time.Hour) // let "go test -timeout" set the limit
+	suite.RandomSeed = int64(Seed())
 	ginkgo.RunSpecs(t, name, suite, reporter)
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"slices"
@@ -41,7 +40,7 @@ type Team struct {
 func (t *Team) Work(ctx context.Context, leases, kills int) {
 	ginkgo.GinkgoHelper()
 	const runners = 4
-	random := rand.New(rand.NewPCG(uint64(ginkgo.GinkgoRandomSeed()), 0))
+	random := Random("team")
 	plan := make([]fate, leases+kills)
 	for i := range kills {
 		plan[i] = fate{killAfter: time.Duration(1 + random.Int64N(int64(4*time.Second))), fromLease: i%2 == 1}

@@ -1,3 +1,0 @@
-apiVersion: v2
-name: operator
-version: 0.1.0

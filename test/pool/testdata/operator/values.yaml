@@ -1,2 +1,0 @@
-image: ""
-replicas: 1
