@@ -12,6 +12,7 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/e2e/report"
@@ -40,6 +41,16 @@ func buildRelease(ctx context.Context) string {
 func kubectl(ctx context.Context, k *harness.Kluster, cluster string, args ...string) string {
 	GinkgoHelper()
 	return k.Must(ctx, append([]string{"kubectl", "--cluster", cluster, "--"}, args...)...).Stdout
+}
+
+// runStore starts a pod with a PVC.
+func runStore(ctx context.Context, c *harness.Cluster) {
+	GinkgoHelper()
+	_, err := c.Client.CoreV1().PersistentVolumeClaims("default").Create(ctx, harness.Claim("data"), metav1.CreateOptions{})
+	Expect(err).NotTo(HaveOccurred())
+	pod := harness.ClaimPod("store", "", "data", harness.Idle(c.Image(ctx, "busybox")))
+	pod.Spec.RestartPolicy = corev1.RestartPolicyAlways
+	c.RunPod(ctx, "default", pod)
 }
 
 // write replaces the text on the PVC of the pod "store", and read returns it.
@@ -78,8 +89,7 @@ var _ = Describe("What the previous release stored", harness.Change, Ordered, Co
 		old.Must(ctx, "create", cluster)
 		c, err := room.Connect(old, cluster)
 		Expect(err).NotTo(HaveOccurred())
-		Expect(c.Client.CoreV1().PersistentVolumeClaims("default").Create(ctx, harness.Claim("data"), metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
-		c.RunPod(ctx, "default", harness.ClaimPod("store", "", "data", harness.Idle(c.Image(ctx, "busybox"))))
+		runStore(ctx, c)
 		write(ctx, old, cluster, "in-checkpoint")
 		old.Must(ctx, "checkpoint", "saved", "--cluster", cluster)
 		write(ctx, old, cluster, "in-snapshot")
