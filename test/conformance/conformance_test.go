@@ -22,7 +22,6 @@ var _ = It("A default cluster passes every conformance spec", func(ctx SpecConte
 	evidence, err := harness.EvidenceDir("conformance") // kept if the spec fails
 	Expect(err).NotTo(HaveOccurred())
 	dir := filepath.Join(evidence, "report")
-	k.Must(ctx, "build", "node-image", "--conformance") // do not reuse an image from an older checkout
 
 	r := k.Must(ctx, "e2e", "run", "--suite", "conformance", "--create", "--name", name, "--report-dir", dir)
 

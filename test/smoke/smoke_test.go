@@ -56,7 +56,6 @@ var _ = Describe("The smoke suite", func() {
 	It("passes on a temporary cluster with a reserved node and another domain, which is deleted", func(ctx SpecContext) {
 		k, name := harness.New(), harness.Name("smoke")
 		DeferCleanup(k.Delete, name)
-		k.Must(ctx, "build", "node-image", "--conformance") // do not reuse an image from an older checkout
 		config := filepath.Join(GinkgoT().TempDir(), "cluster.yaml")
 		Expect(os.WriteFile(config, []byte(unusualCluster), 0o600)).To(Succeed())
 		expectSmokePasses(ctx, k, "--create", "--name", name, "--config", config)

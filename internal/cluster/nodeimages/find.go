@@ -244,12 +244,27 @@ func (r *request) findPublished(ctx context.Context) (*found, error) {
 	return nil, nil
 }
 
+// oldImagesVariable turns findCompatible off if it is "off". kluster's own tests would otherwise run the
+// node agent of an earlier build.
+const oldImagesVariable = "KLUSTER_OLD_IMAGES"
+
+func (r *request) acceptsOldImages() bool {
+	if r.LookupEnv == nil {
+		return true
+	}
+	setting, _ := r.LookupEnv(oldImagesVariable)
+	return setting != "off"
+}
+
 // findCompatible returns the newest image that has the requested components but was built by
 // another kluster release. It returns nil if the nodes run as pods, because an older image may not
 // support running as a pod.
 func (r *request) findCompatible(ctx context.Context) (*found, error) {
 	spec := r.spec
 	if spec.Source != nodeimage.SourceAuto || spec.Checkout != "" || len(spec.Overrides) > 0 || r.HostCluster() != nil {
+		return nil, nil
+	}
+	if !r.acceptsOldImages() {
 		return nil, nil
 	}
 	want, err := nodeimage.Resolve(ctx, spec, nodeimage.Env{})

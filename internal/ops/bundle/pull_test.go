@@ -77,6 +77,21 @@ func TestFindImage(t *testing.T) {
 	}
 }
 
+func TestOldImagesCanBeTurnedOff(t *testing.T) {
+	i := install(t)
+	old := nodespec.Manifest{Kubernetes: "v1.37.3", Arch: runtime.GOARCH, Runtimes: []string{"containerd"}}
+	clustertest.Hold(t, i.engine, nodespec.ImageRepository+":v1.37.3-0123456789ab", clustertest.Booted, old)
+	for setting, wantFound := range map[string]bool{"": true, "off": false} {
+		i.LookupEnv = func(name string) (string, bool) { return map[string]string{"KLUSTER_OLD_IMAGES": setting}[name], true }
+
+		got, err := nodeimages.Find(t.Context(), i.Env, nodeimages.Options{Kubernetes: old.Kubernetes}, "engine", status.Discard)
+
+		if (err == nil) != wantFound {
+			t.Errorf("with %q, got %q, %v, want an image: %t", setting, got, err, wantFound)
+		}
+	}
+}
+
 // TestImagesComeFromARegistry checks that a host can pull the images that another host pushed.
 func TestImagesComeFromARegistry(t *testing.T) {
 	server := httptest.NewServer(fakeregistry.New(fakeregistry.Logger(slog.NewLogLogger(slog.DiscardHandler, 0))))

@@ -38,6 +38,7 @@ func RunSuite(t *testing.T, name string) {
 	if err != nil {
 		t.Fatalf("KLUSTER_INTEGRATION=1 requires the kluster binary: %v", err)
 	}
+	t.Setenv("KLUSTER_OLD_IMAGES", "off") // so that every node has this build's agent
 	openPool(t, bin)
 	gomega.RegisterFailHandler(ginkgo.Fail)
 	gomega.SetDefaultEventuallyPollingInterval(250 * time.Millisecond)
