@@ -13,7 +13,8 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var _ = Describe("The nodes", harness.Gate, func() {
+// These specs describe a new cluster, so they run before others install add-ons.
+var _ = Describe("The nodes", harness.Gate, SpecPriority(1), func() {
 	It("are all Ready", func(ctx SpecContext) {
 		Expect(c.Nodes(ctx)).To(HaveLen(nodes))
 		Expect(c.NotReady(ctx)).To(BeEmpty())
