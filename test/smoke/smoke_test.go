@@ -51,6 +51,7 @@ var _ = Describe("The smoke suite", func() {
 		harness.New().Must(ctx, "e2e", "run", "--suite", "smoke", "--create", "--dry-run")
 		c := harness.Lease(ctx, 3)
 		expectSmokePasses(ctx, c.Kluster, "--cluster", c.Name)
+		Expect(c.MustExec(ctx, "control-plane-1", "crictl", "images")).NotTo(ContainSubstring("sample-apiserver"))
 	}, mayBuild)
 
 	It("passes on a temporary cluster with a reserved node and another domain, which is deleted", func(ctx SpecContext) {
