@@ -78,6 +78,28 @@ func TestLimitsSelectTimedSpecs(t *testing.T) {
 	}
 }
 
+func TestASuiteWithoutMatchingSpecs(t *testing.T) {
+	two := []suite{{name: "runtimes"}, {name: "verdicts"}}
+	tests := []struct {
+		name      string
+		plan      plan
+		wantFails bool
+	}{
+		{name: "in a level", plan: plan{level: change, suites: two}, wantFails: true},
+		{name: "as the only suite", plan: plan{suites: two[:1], selection: selection{labels: "typo"}}, wantFails: true},
+		{name: "under the user's filter", plan: plan{level: change, suites: two, selection: selection{labels: "gate"}}},
+		{name: "among the timed suites", plan: plan{levelLabels: "timed", suites: two}},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			command := test.plan.specStep(two[0], paths{}).command
+			if got := slices.Contains(command, "-ginkgo.fail-on-empty"); got != test.wantFails {
+				t.Errorf("got a failure: %t, want %t", got, test.wantFails)
+			}
+		})
+	}
+}
+
 func TestLabelFilter(t *testing.T) {
 	tests := []struct{ name, level, user, suite, want string }{
 		{name: "a suite by name", want: "!bench"},

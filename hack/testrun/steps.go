@@ -132,7 +132,8 @@ func (p plan) specStep(s suite, at paths) step {
 	if !term.IsTerminal(int(os.Stdout.Fd())) {
 		st.command = append(st.command, "-ginkgo.no-color")
 	}
-	if !p.isFiltered() || len(p.suites) == 1 {
+	isWholeLevel := p.level != nil && !p.isFiltered()
+	if isWholeLevel || len(p.suites) == 1 {
 		st.command = append(st.command, "-ginkgo.fail-on-empty")
 	}
 	if p.verbose {
