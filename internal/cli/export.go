@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
+	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/logs"
 )
 
@@ -119,6 +120,7 @@ func runExportLogs(ctx context.Context, a *app, opts *exportOptions) error {
 	if err != nil {
 		return err
 	}
+	change.WarnOfFailures(ctx, env, opts.cluster)
 	export := logs.ExportOptions{Cluster: opts.cluster, Dir: opts.dir, Since: ago(opts.since)}
 	if opts.output.Value == formatTar {
 		return exportTar(ctx, a, env, export)

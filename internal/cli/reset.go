@@ -121,8 +121,9 @@ var emptyDirMessages = map[checkpoint.VolumeAction]string{
 	checkpoint.VolumeRestored:      "restored emptyDir %q of pod %s",
 	checkpoint.VolumeRestoredEmpty: "warning: emptyDir %q of pod %s has lost its data, which was not saved",
 	checkpoint.VolumeEmptied:       "warning: emptyDir %q of pod %s starts empty, because the pod runs another build",
-	checkpoint.VolumeLeftNew:       "left emptyDir %q of pod %s new, because the pod has written its files again",
-	checkpoint.VolumeLost:          "warning: emptyDir %q of pod %s was left new for its init containers, and has lost its saved data",
+	checkpoint.VolumeLeftNew:       "left emptyDir %q of pod %s new, because it had only files of init containers, and the pod needs their new ones",
+	checkpoint.VolumeStale:         "warning: restored emptyDir %q of pod %s, which replaced a file with the pod's new IP address",
+	checkpoint.VolumeLost:          "warning: emptyDir %q of pod %s has lost its saved data, because a container started before the restore",
 	checkpoint.VolumeKept:          "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
 }
 

@@ -38,7 +38,7 @@ if needed.
 Nothing is changed if:
 
   - the runtime is not available
-  - a node is down
+  - a node is down, or its runtime rejects its configuration files
   - a PodDisruptionBudget blocks the drain
   - etcd would lose quorum, or pods without a controller would be deleted (see --force)
   - the command of --check fails

@@ -66,6 +66,7 @@ type Cluster struct {
 
 // allRuntimes is the manifest of an image with all container runtimes.
 var allRuntimes = nodespec.Manifest{
+	KeepsEdits: true,
 	Kubernetes: "v1.36.3", Runtimes: cri.Names(), Components: []nodespec.ComponentRecord{{Name: "runc"}, {Name: "crun"}},
 }
 

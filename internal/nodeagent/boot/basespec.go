@@ -36,7 +36,7 @@ func baseSpec(ctx context.Context, m *Machine, command, hook []string) (string, 
 	if text, err = adaptSpec(text, hook); err != nil {
 		return "", fmt.Errorf("parsing the default OCI spec: %w", err)
 	}
-	return baseSpecPath, m.writeChanged(baseSpecPath, text, 0o644)
+	return baseSpecPath, m.writeUnlessEdited(baseSpecPath, text, 0o644)
 }
 
 // adaptSpec adds the hook, if any, to an OCI spec. It also removes the limit of 1,024 open files,

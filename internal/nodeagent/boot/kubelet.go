@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -14,8 +15,10 @@ import (
 // kubeletFiles are the kubeadm-generated files that may contain the CRI socket, depending on the
 // kubeadm version.
 var kubeletFiles = []string{
-	"/var/lib/kubelet/instance-config.yaml", "/var/lib/kubelet/config.yaml", kubeletFlags,
+	"/var/lib/kubelet/instance-config.yaml", kubeletConfig, kubeletFlags,
 }
+
+const kubeletConfig = "/var/lib/kubelet/config.yaml"
 
 // kubeletFlags is the env file that holds the kubelet's flags in one quoted variable.
 const kubeletFlags = "/var/lib/kubelet/kubeadm-flags.env"
@@ -54,10 +57,39 @@ func PointKubeletAt(root, runtimeName string) error {
 			return err
 		}
 	}
+	if err := pointCrictlAt(m, runtime); err != nil {
+		return err
+	}
 	if !m.exists(nodespec.RuntimeDropIn) {
 		return nil
 	}
 	return enableDropIns(m)
+}
+
+// pointCrictlAt changes the socket in a crictl.yaml that the user has edited, because all runtimes share it.
+func pointCrictlAt(m *Machine, runtime cri.Runtime) error {
+	_, err := replaceSocket(m, cri.CrictlConfig, runtime)
+	return err
+}
+
+var (
+	driverFlag  = regexp.MustCompile(`--cgroup-driver=(\w+)`)
+	driverField = regexp.MustCompile(`(?m)^cgroupDriver: (\w+)`)
+)
+
+// cgroupDriver returns the kubelet's cgroup driver, which the container runtime must use too.
+func (m *Machine) cgroupDriver() string {
+	if m.cgroupVersion() == 1 { // nodes are set up only for it
+		return cri.Cgroupfs
+	}
+	flags, _ := os.ReadFile(m.path(kubeletFlags)) // both are missing until the kubelet is set up
+	config, _ := os.ReadFile(m.path(kubeletConfig))
+	for _, match := range [][][]byte{driverFlag.FindSubmatch(flags), driverField.FindSubmatch(config)} {
+		if match != nil {
+			return string(match[1])
+		}
+	}
+	return cri.Systemd
 }
 
 // replaceSocket edits a file so that it names the given runtime's socket instead of another
@@ -68,7 +100,7 @@ func replaceSocket(m *Machine, file string, runtime cri.Runtime) (bool, error) {
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("reading the kubelet's configuration: %w", err)
+		return false, fmt.Errorf("reading %s: %w", file, err)
 	}
 	var pairs []string
 	for _, other := range cri.All() {

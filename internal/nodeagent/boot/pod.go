@@ -17,8 +17,6 @@ import (
 // and survives "kubeadm upgrade".
 const kubeletDefaults = "/etc/default/kubelet"
 
-var cgroupDrivers = map[int]string{1: "cgroupfs", 2: "systemd"}
-
 func (m *Machine) inPod() bool { return m.exists(nodespec.PodFile) }
 
 // configureKubeletInPod sets the kubelet's cgroup and resource flags on a node that runs as a pod.
@@ -29,7 +27,7 @@ func configureKubeletInPod(_ context.Context, m *Machine) error {
 	if err := errors.Join(files.ReadJSON(m.path(nodespec.PodFile), &pod), unix.Sysinfo(&all)); err != nil {
 		return err
 	}
-	flags := "--runtime-cgroups=/runtime.slice --cgroup-driver=" + cgroupDrivers[m.cgroupVersion()]
+	flags := "--runtime-cgroups=/runtime.slice --cgroup-driver=" + m.cgroupDriver()
 	if rest := beyondLimits(pod, runtime.NumCPU(), int64(all.Totalram)); rest != "" {
 		flags += " --system-reserved=" + rest
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -16,29 +17,22 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/ocishim"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
 	"github.com/kluster-project/kluster/internal/nodeagent/userconf"
-	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // configureRuntime writes the container runtime's config and enables its systemd units.
 func configureRuntime(ctx context.Context, m *Machine) error {
-	return reconfigureRuntime(ctx, m, agentapi.RuntimesOf(m.Node.Runtime, m.Node.OCIRuntime))
-}
-
-// reconfigureRuntime is configureRuntime for a node whose record may name other runtimes than m.
-func reconfigureRuntime(ctx context.Context, m *Machine, recorded agentapi.Runtimes) error {
 	runtime, err := cri.Get(m.Node.Runtime)
 	if err != nil {
 		return err
 	}
 
 	versions := installedVersions(ctx, m, runtime.Supervisor)
-	setup := edits.Setup{
-		Runtimes: agentapi.RuntimesOf(runtime.Name, m.Node.OCIRuntime), Version: versions[runtime.Supervisor.Product],
+	if err := edits.Restore(m.Root, edits.Generated(m.Root)); err != nil {
+		return err
 	}
-	err = edits.Regenerate(m.Root, setup, recorded, func() error { return generateConfig(ctx, m, runtime, versions) })
-	if err != nil {
+	if err := generateConfig(ctx, m, runtime, versions); err != nil {
 		return err
 	}
 
@@ -78,11 +72,28 @@ func generateConfig(ctx context.Context, m *Machine, runtime cri.Runtime, versio
 		return err
 	}
 	for _, f := range rendered {
-		if err := m.writeChanged(f.Path, string(f.Data), os.FileMode(f.Mode)); err != nil {
+		if err := m.writeUnlessEdited(f.Path, string(f.Data), os.FileMode(f.Mode)); err != nil {
 			return err
 		}
 	}
+	if err := pointCrictlAt(m, runtime); err != nil {
+		return err
+	}
+	if err := writeDockerNeeds(m, runtime, settings); err != nil {
+		return err
+	}
 	return writeNeeds(m, runtime, settings)
+}
+
+// writeDockerNeeds makes Docker Engine's unit add kluster's settings to the user's.
+func writeDockerNeeds(m *Machine, runtime cri.Runtime, settings cri.Settings) error {
+	if !slices.Contains(runtime.Units, cri.DockerUnit) {
+		return nil
+	}
+	if err := m.write(userconf.DockerNeedsFile, string(encode.JSON(cri.NeedsOfDocker(settings))), 0o644); err != nil {
+		return err
+	}
+	return m.write(unitDir+cri.DockerUnit+".d/00-kluster-config.conf", userconf.DockerDropIn, 0o644)
 }
 
 // writeNeeds makes containerd's unit add kluster's settings to the user's. Docker Engine uses that unit too,
@@ -122,12 +133,13 @@ func runtimeSettings(ctx context.Context, m *Machine, runtime cri.Runtime) (cri.
 		return cri.Settings{}, fmt.Errorf("preloaded images need overlayfs, which does not work on the container engine's storage (%s): %w", runtime.StateDir, err)
 	}
 	settings := cri.Settings{
-		CgroupVersion: m.cgroupVersion(),
-		PauseImage:    m.Node.PauseImage,
-		RestrictOOM:   m.restricted(),
-		NoHugetlb:     !ocishim.HasHugetlb(m.Root),
-		LacksCaps:     m.lacksCapabilities(),
-		Untuned:       m.Node.KubeadmDefaults,
+		CgroupDriver: m.cgroupDriver(),
+		ForcesOCI:    cri.ForcesOCI(m.Node),
+		PauseImage:   m.Node.PauseImage,
+		RestrictOOM:  m.restricted(),
+		NoHugetlb:    !ocishim.HasHugetlb(m.Root),
+		LacksCaps:    m.lacksCapabilities(),
+		Untuned:      m.Node.KubeadmDefaults,
 	}
 	settings.Patches, settings.JSONPatches = runtime.Patchable.Of(m.Node)
 	var err error

@@ -50,24 +50,32 @@ func TestUnitsOfTheRuntime(t *testing.T) {
 	}
 }
 
-// A user's edit of the runtime config survives a node restart. Changing the OCI runtime still takes
-// effect, and the edited file is kept as a backup.
-func TestEditedConfiguration(t *testing.T) {
-	const file, edit = "/etc/containerd/config.toml", "# mine"
-	m, _ := newMachine(t, map[string]string{"/usr/bin/crun": "", "/usr/local/sbin/runc": ""})
-	mustStep(t, m, "runtime-configuration")
-	put(t, m.Root, file, m.text(t, file)+edit)
-	mustStep(t, m, "runtime-configuration")
-	if text := m.text(t, file); !strings.HasSuffix(text, edit) {
-		t.Fatalf("the edit is gone:\n%s", text)
+func TestTheCgroupDriverIsTheKubelets(t *testing.T) {
+	const v2 = cgroupDir + "/cgroup.controllers"
+	tests := []struct {
+		name  string
+		files map[string]string
+		want  string
+	}{
+		{name: "cgroup v1", files: map[string]string{kubeletConfig: "cgroupDriver: systemd\n"}, want: cri.Cgroupfs},
+		{name: "cgroup v2", files: map[string]string{v2: ""}, want: cri.Systemd},
+		{name: "a patch", files: map[string]string{v2: "", kubeletConfig: "kind: K\ncgroupDriver: cgroupfs\n"}, want: cri.Cgroupfs},
+		{
+			name: "a flag", want: cri.Cgroupfs,
+			files: map[string]string{v2: "", kubeletConfig: "cgroupDriver: systemd\n", kubeletFlags: `A="--cgroup-driver=cgroupfs"`},
+		},
 	}
-	m.Node.OCIRuntime = "crun"
-	mustStep(t, m, "runtime-configuration")
-	if text := m.text(t, file); !strings.Contains(text, "crun") || strings.Contains(text, edit) {
-		t.Errorf("crun is not the first OCI runtime:\n%s", text)
-	}
-	if text := m.text(t, file+".bak"); !strings.HasSuffix(text, edit) {
-		t.Errorf("kept: %q", text)
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			m, _ := newMachine(t, tt.files)
+			m.Node.Runtime = cri.CRIO
+
+			mustStep(t, m, "runtime-configuration")
+
+			if got := m.text(t, cri.CRIONeedsFile); !strings.Contains(got, "cgroup_manager = '"+tt.want) {
+				t.Errorf("got\n%s\nwant the driver %s", got, tt.want)
+			}
+		})
 	}
 }
 

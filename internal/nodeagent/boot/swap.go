@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
-	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -45,7 +44,7 @@ func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 func UseRuntime(ctx context.Context, m *Machine, runtime cri.Runtime, oci string) error {
 	next := *m
 	next.Node.Runtime, next.Node.OCIRuntime = runtime.Name, oci
-	if err := reconfigureRuntime(ctx, &next, agentapi.RuntimesOf(m.Node.Runtime, m.Node.OCIRuntime)); err != nil {
+	if err := configureRuntime(ctx, &next); err != nil {
 		return err
 	}
 	if err := m.remove(nodespec.RuntimeDropIn); err != nil {
@@ -79,8 +78,13 @@ func sharesState(runtime cri.Runtime) bool {
 
 // StartRuntime starts a runtime and checks that its socket responds. An error quotes the runtime's reason.
 func StartRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
+	return launchRuntime(ctx, m, "start", runtime)
+}
+
+// launchRuntime is StartRuntime for the systemctl command "start" or "restart".
+func launchRuntime(ctx context.Context, m *Machine, verb string, runtime cri.Runtime) error {
 	began := time.Now()
-	err := m.controlRuntime(ctx, "start", runtime)
+	err := m.controlRuntime(ctx, verb, runtime)
 	if err == nil {
 		if _, err = m.crictl(ctx, runtime, "version"); err != nil {
 			err = fmt.Errorf("getting the %s version: %w", runtime.Name, err)
@@ -145,7 +149,7 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 		return err
 	}
 	// Restart, because the runtime may be running with a different config.
-	if err := m.controlRuntime(ctx, "restart", recorded); err != nil {
+	if err := launchRuntime(ctx, m, "restart", recorded); err != nil {
 		return err
 	}
 	if err := m.systemctl(ctx, "start", kubeletUnit); err != nil {

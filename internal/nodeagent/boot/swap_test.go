@@ -1,9 +1,7 @@
 package boot
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -11,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -190,60 +189,91 @@ func TestRestoreAfterInterruptedSwap(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustPoint(t, m, former)
-	if got := kernel.calls[len(kernel.calls)-2:]; !slices.Equal(got, []string{"systemctl restart containerd.service", "systemctl start kubelet.service"}) {
-		t.Errorf("at last: %q", got)
+	want := []string{
+		"systemctl restart containerd.service", "crictl --runtime-endpoint " + former.Socket + " version", "systemctl start kubelet.service",
+	}
+	if got := kernel.calls[len(kernel.calls)-3:]; !slices.Equal(got, want) {
+		t.Errorf("got the last commands %q, want %q", got, want)
 	}
 	if i, j := slices.Index(kernel.calls, "systemctl stop kubelet.service"), slices.Index(kernel.calls, "systemctl daemon-reload"); i < 0 || j < i {
 		t.Errorf("the kubelet runs meanwhile: %q", kernel.calls)
 	}
 }
 
-func TestEditsComeBackWithTheirRuntime(t *testing.T) {
-	const file, edit = "/etc/containerd/config.toml", "# mine"
-	use := func(t *testing.T, m *Machine, runtime, oci string) {
-		t.Helper()
-		if err := UseRuntime(t.Context(), m, mustGet(t, runtime), oci); err != nil {
-			t.Fatal(err)
-		}
+func mustUse(t *testing.T, m *Machine, runtime, oci string) {
+	t.Helper()
+	if err := UseRuntime(t.Context(), m, mustGet(t, runtime), oci); err != nil {
+		t.Fatal(err)
 	}
-	swapBack := func(ctx context.Context, m *Machine) error { return UseRuntime(ctx, m, mustGet(t, "containerd"), "") }
-	restartAndSwapBack := func(ctx context.Context, m *Machine) error {
-		m.Node.Runtime = "cri-dockerd"
-		return errors.Join(configureRuntime(ctx, m), UseRuntime(ctx, m, mustGet(t, "cri-o"), ""), swapBack(ctx, m))
+}
+
+func TestAnEditedFileIsNeverReplaced(t *testing.T) {
+	const edit = "\n"
+	for _, start := range cri.All() {
+		t.Run(start.Name, func(t *testing.T) {
+			m, kernel, _ := swappable(t, start.Name)
+			file := start.Patchable.File
+			edited := m.text(t, file) + edit
+			put(t, m.Root, file, edited)
+			put(t, m.Root, cri.CrictlConfig, m.text(t, cri.CrictlConfig)+"debug: true\n")
+
+			for i, next := range slices.Concat(cri.All(), cri.All()) {
+				kernel.outputs["containerd --version"] = []string{"containerd v1.7.36", "containerd v2.4.3"}[i%2]
+				mustUse(t, m, next.Name, []string{"crun", "runc"}[i%2])
+
+				if got := m.text(t, file); got != edited {
+					t.Fatalf("got after a swap to %s:\n%s\nwant the edited file", next.Name, got)
+				}
+				if got := m.text(t, cri.CrictlConfig); !strings.Contains(got, next.Socket) || !strings.Contains(got, "debug") {
+					t.Fatalf("got the crictl.yaml %q, want the socket %s and the edit", got, next.Socket)
+				}
+			}
+		})
 	}
-	tests := []struct {
-		name, runtime, oci string
-		back               func(context.Context, *Machine) error
-	}{
-		{"a swap back", "cri-dockerd", "", swapBack},
-		{"a swap back from another OCI runtime", "containerd", "crun", swapBack},
-		{"a restart during the swap", "cri-dockerd", "", configureRuntime},
-		{"a rollback", "cri-dockerd", "", RestoreRuntime},
-		{"a restart and another runtime in between", "cri-dockerd", "", restartAndSwapBack},
+}
+
+func TestAFileThatTheUserPreparedForTheNextRuntimeStays(t *testing.T) {
+	const prepared = `{"mtu": 1400}`
+	m, _, _ := swappable(t, cri.Containerd)
+	put(t, m.Root, cri.DockerConfig.File, prepared)
+
+	mustUse(t, m, cri.CRIDockerd, "")
+
+	if got := m.text(t, cri.DockerConfig.File); got != prepared {
+		t.Errorf("got %s, want %s", got, prepared)
+	}
+}
+
+func TestADeletedFileIsGeneratedAgain(t *testing.T) {
+	m, _, runtime := swappable(t, cri.Containerd)
+	generated := m.text(t, runtime.Patchable.File)
+	if err := os.Remove(m.path(runtime.Patchable.File)); err != nil {
+		t.Fatal(err)
+	}
+
+	mustStep(t, m, "runtime-configuration")
+
+	if got := m.text(t, runtime.Patchable.File); got != generated {
+		t.Errorf("got\n%s\nwant the generated file", got)
+	}
+}
+
+func TestAnEditThatAnEarlierReleaseSavedComesBack(t *testing.T) {
+	const file = "/etc/containerd/config.toml"
+	tests := []struct{ name, newerEdit, wantAt string }{
+		{name: "over a generated file", wantAt: file},
+		{name: "next to a newer edit", newerEdit: "# newer", wantAt: file + ".DIGEST.bak"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			m, _, _ := swappable(t, "containerd")
-			generated := m.text(t, file)
-			put(t, m.Root, file, generated+edit)
+			m, _, _ := swappable(t, cri.CRIDockerd)
+			put(t, m.Root, edits.SavedDir+file+"/DIGEST", "# mine")
+			put(t, m.Root, file, m.text(t, file)+tt.newerEdit)
 
-			use(t, m, tt.runtime, tt.oci)
-			if got := m.text(t, file); strings.Contains(got, edit) {
-				t.Fatalf("got the old file after the swap, want a new one:\n%s", got)
-			}
+			mustUse(t, m, cri.Containerd, "")
 
-			if err := tt.back(t.Context(), m); err != nil {
-				t.Fatal(err)
-			}
-			if got := m.text(t, file); got != generated+edit {
-				t.Errorf("got\n%s\nwant the edited file", got)
-			}
-
-			put(t, m.Root, file, generated)
-			use(t, m, tt.runtime, tt.oci)
-			use(t, m, "containerd", "")
-			if got := m.text(t, file); got != generated {
-				t.Errorf("got\n%s\nwant no edit after the user removed it", got)
+			if got := m.text(t, tt.wantAt); got != "# mine" || !strings.HasSuffix(m.text(t, file), tt.newerEdit) {
+				t.Errorf("got %q in %s and %q in the file, want both edits", got, tt.wantAt, m.text(t, file))
 			}
 		})
 	}

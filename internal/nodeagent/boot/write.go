@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 // checkedDirs lists directories in which kluster may overwrite its files even if the user mounted
@@ -57,6 +58,22 @@ func (m *Machine) writeChanged(path, text string, mode os.FileMode) error {
 	}
 	if err := m.write(path, text, mode); err != nil {
 		return err
+	}
+	return m.write(edits.WrittenDir+path, text, mode)
+}
+
+// writeUnlessEdited writes a generated file of the container runtime, unless the user has edited or
+// created it.
+func (m *Machine) writeUnlessEdited(path, text string, mode os.FileMode) error {
+	if m.isMounted(path) {
+		return m.write(path, text, mode)
+	}
+	generated := edits.Generated(m.Root)
+	isFromImage := generated[path] == "" && generated[cri.CrictlConfig] == "" // no runtime has been configured yet
+	if isFromImage || !edits.IsEdited(m.Root, path, generated) {
+		if err := m.write(path, text, mode); err != nil {
+			return err
+		}
 	}
 	return m.write(edits.WrittenDir+path, text, mode)
 }

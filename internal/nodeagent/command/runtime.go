@@ -9,6 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/userconf"
 	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // runRuntime runs one phase of switching the node's container runtime. The "record" phase makes the
@@ -21,8 +22,12 @@ func runRuntime(ctx context.Context, log *slog.Logger, args []string) error {
 	if len(args) == 1 && args[0] == "restore" {
 		return boot.RestoreRuntime(ctx, machine)
 	}
+	machine.Node.IsOCIChosen = len(args) == 4 && args[3] == nodespec.ChosenOCIArg
+	if machine.Node.IsOCIChosen {
+		args = args[:3]
+	}
 	if len(args) < 2 || len(args) > 3 || !slices.Contains([]string{"stop", "use", "start", "record"}, args[0]) {
-		return errors.New("usage: kluster-node runtime stop R | use R [OCI] | start R | record R [OCI] | restore")
+		return errors.New("usage: kluster-node runtime stop R | use R [OCI [chosen]] | start R | record R [OCI [chosen]] | restore")
 	}
 	runtime, err := cri.Get(args[1])
 	if err != nil {
@@ -41,6 +46,14 @@ func runRuntime(ctx context.Context, log *slog.Logger, args []string) error {
 		return boot.StartRuntime(ctx, machine, runtime)
 	}
 	return boot.RecordRuntime(machine, runtime, oci)
+}
+
+func runDockerConfig(_ context.Context, log *slog.Logger) error {
+	overrides, err := userconf.PrepareDocker("")
+	for _, o := range overrides {
+		log.Warn("overriding a setting of Docker Engine", "key", o.Key.String(), "reason", o.Why)
+	}
+	return err
 }
 
 func runContainerdConfig(_ context.Context, log *slog.Logger) error {

@@ -22,9 +22,8 @@ import (
 
 // Source is a file or a field in which the user has configured a runtime.
 type Source struct {
-	// Name and IsEdit are as in agentapi.Setting.
-	Name   string
-	IsEdit bool
+	// Name is agentapi.Setting.Source.
+	Name string
 	// Settings is empty if the file has an unknown format. A setting that the user removed has no value.
 	Settings []tomlkeys.Setting
 }
@@ -38,7 +37,7 @@ func (s Source) Only(match func(tomlkeys.Setting) bool) (setting agentapi.Settin
 	matching = slices.Concat(xslices.Filter(matching, isSet), xslices.Filter(matching, tomlkeys.Setting.IsZero))
 
 	keys := xslices.Distinct(xslices.Map(matching, func(s tomlkeys.Setting) string { return s.Key.String() }))
-	return agentapi.Setting{Source: s.Name, IsEdit: s.IsEdit, Keys: keys}, len(keys) > 0
+	return agentapi.Setting{Source: s.Name, Keys: keys}, len(keys) > 0
 }
 
 // Sources returns what the user has added to the configuration of a node's runtime. The files are those in the
@@ -70,8 +69,8 @@ func sourceIn(root, file string) (source Source, found bool) {
 		return source, false
 	}
 
-	generated, err := os.ReadFile(root + WrittenDir + file)
-	source = Source{Name: file, IsEdit: err == nil}
+	generated, _ := os.ReadFile(root + WrittenDir + file) // missing for a file that the user added
+	source = Source{Name: file}
 	if bytes.Equal(text, generated) {
 		return source, false
 	}
@@ -82,7 +81,7 @@ func sourceIn(root, file string) (source Source, found bool) {
 		return source, true
 	}
 
-	before, _ := flatten(file, generated) // empty for a file that the user added
+	before, _ := flatten(file, generated)
 	source.Settings = changedSettings(before, now)
 	return source, len(source.Settings) > 0
 }

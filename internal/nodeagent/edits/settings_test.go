@@ -36,11 +36,11 @@ func TestSettings(t *testing.T) {
 			WrittenDir + daemonJSON: `{"bridge": "none", "iptables": false, "live-restore": true}`,
 			daemonJSON:              `{"bridge": "none", "iptables": true, "default-ulimits": {"nofile": {}}}`,
 		}, want: []agentapi.Setting{
-			{Source: daemonJSON, Keys: []string{"default-ulimits", "iptables", "live-restore"}, IsEdit: true},
+			{Source: daemonJSON, Keys: []string{"default-ulimits", "iptables", "live-restore"}},
 		}},
 		{name: "keys of config.toml", runtime: "containerd", files: map[string]string{
 			WrittenDir + configTOML: "[plugins.'a.b']\nx = 1\n", configTOML: "[plugins.'a.b']\nx = 1\npassword = 'secret'\n",
-		}, want: []agentapi.Setting{{Source: configTOML, Keys: []string{`plugins."a.b".password`}, IsEdit: true}}},
+		}, want: []agentapi.Setting{{Source: configTOML, Keys: []string{`plugins."a.b".password`}}}},
 		{name: "a comment", runtime: "containerd", files: map[string]string{
 			WrittenDir + configTOML: "x = 1\n", configTOML: "x = 1\n# mine\n",
 		}},

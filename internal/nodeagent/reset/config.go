@@ -151,39 +151,35 @@ func (c configFiles) followSwap(r agentapi.FollowSwap) error {
 // followFiles repeats a swap in a saved copy. The copy keeps its own edits, and gets none of the node's,
 // because a reset must undo those that are newer than the checkpoint.
 func (c configFiles) followFiles(copyRoot string, changed []agentapi.File, r agentapi.FollowSwap) error {
-	if err := edits.Save(copyRoot, r.Generated); err != nil {
+	if err := edits.Restore(copyRoot, r.Generated); err != nil {
 		return err
 	}
 
 	generated := edits.Generated(c.Root)
 	paths := xslices.Map(changed, func(f agentapi.File) string { return f.Path })
-	for path, digest := range r.Generated {
-		if generated[path] != digest { // the node's file is the same if it has kept an edit
+	for path, digest := range generated {
+		if r.Generated[path] != digest { // the node's file is the same if it has kept an edit
 			paths = append(paths, path)
 		}
 	}
 
-	for _, path := range paths {
+	for _, path := range xslices.Distinct(paths) {
 		// A swap only edits the kubelet's files, so they may also have changes that a reset must undo.
 		if filepath.Dir(path) == "/var/lib/kubelet" || strings.HasPrefix(path, edits.SavedDir) {
 			continue
 		}
 		from := c.Root
 		if generated[path] != "" {
+			if edits.IsEdited(copyRoot, path, r.Generated) {
+				continue
+			}
 			from += edits.WrittenDir
 		}
 		if err := mirror(from, copyRoot, path); err != nil {
 			return err
 		}
 	}
-
-	if r.From == r.To { // only a version has changed
-		if err := edits.Carry(copyRoot, r.Generated, generated); err != nil {
-			return err
-		}
-	}
-	_, err := edits.Restore(copyRoot, generated)
-	return err
+	return nil
 }
 
 // mirror makes files under one root equal to those under another, which includes removing them.

@@ -16,69 +16,97 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
-// An emptyDir volume gets all of its saved data, or none. A mix would be a state that never existed.
+// An emptyDir volume gets all of its saved data, unless only init containers had written it, and the pod
+// needs what they have written this time.
 
 // maxConfigFile is the size of the largest file that is searched for a pod's address.
 const maxConfigFile = 1 << 20
 
-// restoreEmptyDir replaces a volume's content with an archive, unless the pod needs what its init
-// containers have just written.
-func (n *Node) restoreEmptyDir(ctx context.Context, dir string, seed agentapi.Seed, addresses []string) (agentapi.Outcome, error) {
-	archive := n.path(seed.Archives[dir])
-	isGenerated, err := isUnchangedSince(archive, seed.InitEnded)
+// initOutput is an emptyDir volume whose pod has just run its init containers.
+type initOutput struct {
+	dir, archive string
+	// addressed holds the content of the files that have one of the pod's new addresses, by path.
+	addressed map[string][]byte
+	// isGenerated is true if the saved copy has the same files, and the init containers had written all of them.
+	isGenerated bool
+}
+
+func (n *Node) readInitOutput(dir string, seed agentapi.Seed, addresses []string) (initOutput, error) {
+	output := initOutput{dir: n.path(dir), archive: n.path(seed.Archives[dir]), addressed: map[string][]byte{}}
+	added := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return a == "" || slices.Contains(seed.Addresses, a) })
+
+	err := filepath.WalkDir(output.dir, func(file string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		content, _ := readSmall(file)
+		if slices.ContainsFunc(added, func(a string) bool { return addressPattern(a).Match(content) }) {
+			output.addressed[file] = content
+		}
+		return nil
+	})
 	if err != nil {
-		return "", err
+		return output, err
 	}
-	if isGenerated {
+
+	output.isGenerated, err = allEntries(output.archive, func(entry *tar.Header) bool {
+		_, err := os.Lstat(n.path("/", entry.Name))
+		return err == nil && (entry.Typeflag == tar.TypeDir || isFromInit(entry.ModTime, seed))
+	})
+	return output, err
+}
+
+// isFromInit is false for an older file too: a reset or a reboot runs the init containers over existing data.
+func isFromInit(modified time.Time, seed agentapi.Seed) bool {
+	earliest := seed.InitStarted.Unix() - 1 // a runtime notes the start when the process is already running
+	return !seed.InitStarted.IsZero() && modified.Unix() >= earliest && modified.Unix() <= seed.InitEnded.Unix()
+}
+
+// dependsOnPublication reports whether the volume stays new only if the init containers have changed API objects.
+func (o initOutput) dependsOnPublication() bool { return o.isGenerated && len(o.addressed) == 0 }
+
+// restoreEmptyDir replaces the output of the init containers with the saved data, unless the pod needs it.
+func (n *Node) restoreEmptyDir(ctx context.Context, o initOutput, seed agentapi.Seed, addresses []string) (agentapi.Outcome, error) {
+	isNeeded := len(o.addressed) > 0 || seed.Publication == agentapi.Published
+	if o.isGenerated && isNeeded {
 		return agentapi.Regenerated, nil
 	}
 
-	added := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return slices.Contains(seed.Addresses, a) })
-	hasAddress, err := containsAddress(n.path(dir), added)
+	if err := clearDir(o.dir); err != nil {
+		return "", err
+	}
+	_, err := n.Run(ctx,
+		"tar", "--extract", "--numeric-owner", "--same-owner", "--preserve-permissions", "--delay-directory-restore",
+		"--xattrs", "--xattrs-include=*", "--xattrs-exclude=security.selinux", "--warning=no-timestamp",
+		"-C", n.path("/"), "-f", o.archive)
 	if err != nil {
 		return "", err
 	}
-	if hasAddress {
-		return agentapi.LeftNew, nil
-	}
-
-	if err := clearDir(n.path(dir)); err != nil {
-		return "", err
-	}
-	_, err = n.Run(ctx,
-		"tar", "--extract", "--numeric-owner", "--same-owner", "--preserve-permissions", "--delay-directory-restore",
-		"--xattrs", "--xattrs-include=*", "--xattrs-exclude=security.selinux", "--warning=no-timestamp",
-		"-C", n.path("/"), "-f", archive)
-	return agentapi.Restored, err
+	return o.updateAddresses(seed.Addresses, addresses)
 }
 
-// isUnchangedSince is false for the zero time.
-func isUnchangedSince(archive string, since time.Time) (bool, error) {
-	if since.IsZero() {
-		return false, nil
+// updateAddresses puts back the new files that differ from the saved ones only in the pod's addresses.
+func (o initOutput) updateAddresses(old, current []string) (agentapi.Outcome, error) {
+	outcome := agentapi.Restored
+	for file, written := range o.addressed {
+		saved, _ := readSmall(file)
+		for i := range min(len(old), len(current)) {
+			saved = addressPattern(old[i]).ReplaceAllLiteral(saved, []byte(current[i]))
+		}
+		if !bytes.Equal(saved, written) {
+			outcome = agentapi.Stale
+			continue
+		}
+		if err := os.WriteFile(file, written, 0o600); err != nil { // it exists, and keeps its mode
+			return "", err
+		}
 	}
-	return allEntries(archive, func(entry *tar.Header, _ io.Reader) bool { return entry.ModTime.Unix() <= since.Unix() })
+	return outcome, nil
 }
 
 // addressPattern does not find 10.0.0.1 in 10.0.0.12.
 func addressPattern(address string) *regexp.Regexp {
 	return regexp.MustCompile(`\b` + regexp.QuoteMeta(address) + `\b`)
-}
-
-func containsAddress(dir string, addresses []string) (bool, error) {
-	found := false
-	err := filepath.WalkDir(dir, func(file string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
-			return err
-		}
-		content, _ := readSmall(file)
-		found = slices.ContainsFunc(addresses, func(a string) bool { return a != "" && addressPattern(a).Match(content) })
-		if found {
-			return fs.SkipAll
-		}
-		return nil
-	})
-	return found, err
 }
 
 // readSmall returns false if a file is missing, not a regular file or too large.
@@ -110,38 +138,8 @@ func clearDir(dir string) error {
 	return err
 }
 
-// findLostData returns the directories whose pods have not written all of their saved files again.
-func (n *Node) findLostData(_ context.Context, volumes []agentapi.NewVolume) ([]string, error) {
-	var lost []string
-	for _, v := range volumes {
-		isBack, err := allEntries(n.path(v.Archive), func(entry *tar.Header, saved io.Reader) bool {
-			return entry.Typeflag != tar.TypeReg || n.isWrittenAgain(v, entry.Name, saved)
-		})
-		if err != nil {
-			return nil, err
-		}
-		if !isBack {
-			lost = append(lost, v.Dir)
-		}
-	}
-	return lost, nil
-}
-
-// isWrittenAgain reports whether a file equals its saved copy, except for the pod's addresses.
-func (n *Node) isWrittenAgain(v agentapi.NewVolume, name string, saved io.Reader) bool {
-	current, isSmall := readSmall(n.path("/", name))
-	want, err := io.ReadAll(io.LimitReader(saved, maxConfigFile+1))
-	if !isSmall || err != nil {
-		return false
-	}
-	for i := range min(len(v.OldAddresses), len(v.NewAddresses)) {
-		want = addressPattern(v.OldAddresses[i]).ReplaceAllLiteral(want, []byte(v.NewAddresses[i]))
-	}
-	return bytes.Equal(current, want)
-}
-
 // allEntries reports whether every entry of a tar archive matches.
-func allEntries(archive string, match func(*tar.Header, io.Reader) bool) (bool, error) {
+func allEntries(archive string, match func(*tar.Header) bool) (bool, error) {
 	file, err := os.Open(archive)
 	if err != nil {
 		return false, err
@@ -157,7 +155,7 @@ func allEntries(archive string, match func(*tar.Header, io.Reader) bool) (bool, 
 		if err != nil {
 			return false, err
 		}
-		if !match(header, entries) {
+		if !match(header) {
 			return false, nil
 		}
 	}

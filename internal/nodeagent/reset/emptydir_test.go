@@ -30,81 +30,85 @@ func nodeWithVolume(t *testing.T, current, saved volumeFiles) *fakeNode {
 	return n
 }
 
-func TestAVolumeGetsAllOfItsDataOrNone(t *testing.T) {
+func TestAVolumeKeepsWhatItsContainersWrote(t *testing.T) {
+	now := time.Now()
+	// The saved files are from now, so these are when the init containers have run.
+	before, meanwhile, after := now.Add(-time.Hour), now.Add(-time.Minute), now.Add(time.Hour)
+	database, certificate := volumeFiles{"rows": "seed"}, volumeFiles{"tls.crt": "old"}
 	for _, tt := range []struct {
 		name          string
 		saved, ofInit volumeFiles
-		initEnded     time.Time
+		initStarted   time.Time
+		publication   agentapi.Publication
 		want          agentapi.Outcome
+		// wantFiles defaults to saved.
+		wantFiles volumeFiles
 	}{
 		{
-			name:  "the saved data replaces the init container's",
-			saved: volumeFiles{"rows": "seed", "index": "1"}, ofInit: volumeFiles{"rows": "empty", "deleted": "1"},
-			want: agentapi.Restored,
+			name: "data that is newer than the init container", saved: database, ofInit: volumeFiles{"rows": "", "deleted": "1"},
+			initStarted: before, publication: agentapi.Published, want: agentapi.Restored,
 		},
 		{
-			name:  "also in a pod that can write to the API",
-			saved: volumeFiles{"rows": "seed", "index": "1"}, ofInit: volumeFiles{"rows": "empty"},
-			initEnded: time.Now().Add(-time.Hour), want: agentapi.Restored,
+			name: "data that an earlier reset has restored", saved: database, ofInit: volumeFiles{"rows": ""},
+			initStarted: after, publication: agentapi.Published, want: agentapi.Restored,
 		},
 		{
-			name:  "a certificate that only the init container wrote, and may have published",
-			saved: volumeFiles{"tls.crt": "old"}, ofInit: volumeFiles{"tls.crt": "new"},
-			initEnded: time.Now().Add(time.Hour), want: agentapi.Regenerated,
+			name: "data that the init container touched after a reboot", saved: database, ofInit: volumeFiles{"rows": ""},
+			initStarted: meanwhile, want: agentapi.Restored,
 		},
 		{
-			name:  "a file with the new address",
-			saved: volumeFiles{"rows": "seed", "conf": "bind 10.0.0.1"}, ofInit: volumeFiles{"conf": "bind 10.0.0.2"},
-			want: agentapi.LeftNew,
+			name: "a file that the init container does not write again", saved: database, ofInit: volumeFiles{"tls.crt": "new"},
+			initStarted: meanwhile, publication: agentapi.Published, want: agentapi.Restored,
 		},
 		{
-			name:  "a file with a longer address",
-			saved: volumeFiles{"rows": "seed"}, ofInit: volumeFiles{"conf": "peer 10.0.0.21"},
-			want: agentapi.Restored,
+			name: "no times", saved: certificate, ofInit: volumeFiles{"tls.crt": "new"},
+			publication: agentapi.Published, want: agentapi.Restored,
+		},
+		{
+			name: "a published certificate", saved: certificate, ofInit: volumeFiles{"tls.crt": "new"},
+			initStarted: meanwhile, publication: agentapi.Published, want: agentapi.Regenerated, wantFiles: volumeFiles{"tls.crt": "new"},
+		},
+		{
+			name: "a certificate that may be published", saved: certificate, ofInit: volumeFiles{"tls.crt": "new"},
+			initStarted: meanwhile, publication: agentapi.MayPublish, wantFiles: volumeFiles{"tls.crt": "new"},
+		},
+		{
+			name: "only a configuration", saved: volumeFiles{"conf": "id 1 at 10.0.0.1"}, ofInit: volumeFiles{"conf": "id 2 at 10.0.0.2"},
+			initStarted: meanwhile, want: agentapi.Regenerated, wantFiles: volumeFiles{"conf": "id 2 at 10.0.0.2"},
+		},
+		{
+			name: "data next to the address", saved: volumeFiles{"rows": "seed", "conf": "bind 10.0.0.1"}, ofInit: volumeFiles{"conf": "bind 10.0.0.2"},
+			initStarted: before, want: agentapi.Restored, wantFiles: volumeFiles{"rows": "seed", "conf": "bind 10.0.0.2"},
+		},
+		{
+			name: "data in the file with the address", saved: volumeFiles{"conf": "bind 10.0.0.1 joined"}, ofInit: volumeFiles{"conf": "bind 10.0.0.2"},
+			initStarted: before, want: agentapi.Stale,
+		},
+		{
+			name: "a longer address", saved: volumeFiles{"conf": "old"}, ofInit: volumeFiles{"conf": "peer 10.0.0.21"},
+			initStarted: meanwhile, want: agentapi.Restored,
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			n := nodeWithVolume(t, tt.ofInit, tt.saved)
 			seed := agentapi.Seed{
-				Archives: map[string]string{dataDir: "/archive"}, Addresses: []string{"10.0.0.1"}, InitEnded: tt.initEnded,
+				Archives: map[string]string{dataDir: "/archive"}, Addresses: []string{"10.0.0.1"}, Publication: tt.publication,
+				InitStarted: tt.initStarted, InitEnded: tt.initStarted.Add(30 * time.Minute),
 			}
 
-			outcome, err := n.restoreEmptyDir(t.Context(), dataDir, seed, []string{"10.0.0.2"})
+			filled, err := seeder{n.Node}.restoreAll(t.Context(), seed, []string{"10.0.0.2"})
 			n.must(err)
 
-			got, want := volumeFiles{}, tt.ofInit
+			got, want := volumeFiles{}, tt.saved
 			for _, file := range n.names(dataDir + "/sub") {
 				got[file] = n.text(dataDir, "sub", file)
 			}
-			if tt.want == agentapi.Restored {
-				want = tt.saved
+			if tt.wantFiles != nil {
+				want = tt.wantFiles
 			}
-			expect(t, "outcome", outcome, tt.want)
+			expect(t, "outcome", filled.Outcomes[dataDir], tt.want)
+			expect(t, "is undecided", filled.IsUndecided, tt.want == "")
 			expect(t, "files", got, want)
-		})
-	}
-}
-
-func TestFindLostData(t *testing.T) {
-	saved := volumeFiles{"conf": "bind 10.0.0.1", "member": "joined"}
-	for _, tt := range []struct {
-		name    string
-		current volumeFiles
-		want    []string
-	}{
-		{name: "only the address differs", current: volumeFiles{"conf": "bind 10.0.0.2", "member": "joined"}},
-		{name: "a file is missing", current: volumeFiles{"conf": "bind 10.0.0.2"}, want: []string{dataDir}},
-		{name: "a file differs", current: volumeFiles{"conf": "bind 10.0.0.2", "member": "new"}, want: []string{dataDir}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			n := nodeWithVolume(t, tt.current, saved)
-			volume := agentapi.NewVolume{
-				Dir: dataDir, Archive: "/archive", OldAddresses: []string{"10.0.0.1"}, NewAddresses: []string{"10.0.0.2"},
-			}
-
-			reply := n.do(agentapi.StepFindLostData.With([]agentapi.NewVolume{volume}))
-
-			expect(t, "lost", reply.LostData, tt.want)
 		})
 	}
 }

@@ -3,6 +3,7 @@ package reset
 import (
 	"context"
 	"maps"
+	"net"
 	"os"
 	"regexp"
 	"slices"
@@ -18,6 +19,12 @@ import (
 
 func (n *Node) measurePods(ctx context.Context, want agentapi.Measure) (agentapi.Measured, error) {
 	measured := agentapi.Measured{Listeners: n.listeners(want.Pods)}
+	for _, socket := range want.Sockets {
+		if conn, err := new(net.Dialer).DialContext(ctx, "unix", n.path(socket)); err == nil {
+			conn.Close()
+			measured.Sockets = append(measured.Sockets, socket)
+		}
+	}
 	if len(want.Probes) == 0 {
 		return measured, nil
 	}

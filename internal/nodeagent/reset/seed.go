@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -91,19 +90,46 @@ func (s seeder) fillOne(ctx context.Context, c criClient, seed agentapi.Seed) (*
 		return nil, err
 	}
 
-	result := &agentapi.Filled{Pod: seed.Pod, Outcomes: map[string]agentapi.Outcome{}, Addresses: progress.addresses}
-	isHeld := !progress.hasStarted && !slices.ContainsFunc(s.barriers(seed), isDir)
-	for dir := range seed.Archives {
-		outcome := agentapi.LeftNew
-		if isHeld { // never replace the files of a running container
-			outcome, err = s.restoreEmptyDir(ctx, dir, seed, progress.addresses)
+	result := &agentapi.Filled{Pod: seed.Pod, Outcomes: map[string]agentapi.Outcome{}}
+	if progress.hasStarted || slices.ContainsFunc(s.barriers(seed), isDir) { // never replace the files of a running container
+		for dir := range seed.Archives {
+			result.Outcomes[dir] = agentapi.TooLate
 		}
+		return result, s.unhold(seed)
+	}
+
+	result, err = s.restoreAll(ctx, seed, progress.addresses)
+	if err != nil {
+		return nil, fmt.Errorf("restoring the emptyDir volumes of pod %s: %w", seed.Name, err)
+	}
+	if result.IsUndecided {
+		return result, nil
+	}
+	return result, s.unhold(seed)
+}
+
+func (s seeder) restoreAll(ctx context.Context, seed agentapi.Seed, addresses []string) (*agentapi.Filled, error) {
+	outputs := map[string]initOutput{}
+	for dir := range seed.Archives {
+		output, err := s.readInitOutput(dir, seed, addresses)
 		if err != nil {
-			return nil, fmt.Errorf("restoring emptyDir %q of pod %s: %w", path.Base(dir), seed.Name, err)
+			return nil, err
+		}
+		if output.dependsOnPublication() && seed.Publication == agentapi.MayPublish {
+			return &agentapi.Filled{Pod: seed.Pod, IsUndecided: true}, nil
+		}
+		outputs[dir] = output
+	}
+
+	result := &agentapi.Filled{Pod: seed.Pod, Outcomes: map[string]agentapi.Outcome{}}
+	for dir, output := range outputs {
+		outcome, err := s.restoreEmptyDir(ctx, output, seed, addresses)
+		if err != nil {
+			return nil, err
 		}
 		result.Outcomes[dir] = outcome
 	}
-	return result, s.unhold(seed)
+	return result, nil
 }
 
 func (s seeder) unhold(seeds ...agentapi.Seed) error {

@@ -62,7 +62,10 @@ func (n *Node) dumpConfig(ctx context.Context, command string) (containerdconf.D
 func (n *Node) unusedSettings(ctx context.Context) ([]agentapi.UnusedSetting, error) {
 	all, sources := n.sources()
 	if n.Runtime.Name == cri.CRIO {
-		return n.ignoredByCRIO(ctx, all)
+		return n.unusedByCRIO(ctx, all)
+	}
+	if slices.Contains(n.Runtime.Units, cri.DockerUnit) {
+		return n.unusedByDocker(all)
 	}
 	if len(sources) == 0 {
 		return nil, nil
@@ -100,4 +103,26 @@ func (n *Node) unusedSettings(ctx context.Context) ([]agentapi.UnusedSetting, er
 		})
 	}
 	return unused, nil
+}
+
+func (n *Node) unusedByDocker(sources []edits.Source) ([]agentapi.UnusedSetting, error) {
+	_, overrides, err := userconf.AmendedDaemon(n.Root)
+	if errors.Is(err, fs.ErrNotExist) { // the node is from an earlier release
+		return nil, nil
+	}
+
+	var unused []agentapi.UnusedSetting
+	for _, source := range sources {
+		for _, o := range overrides {
+			if setting, found := source.Only(func(s tomlkeys.Setting) bool { return s.Key.Within(o.Key) }); found {
+				unused = append(unused, agentapi.UnusedSetting{Source: setting.Source, Keys: setting.Keys, Override: o.Why})
+			}
+		}
+	}
+	return unused, err
+}
+
+func (n *Node) checkConfig(ctx context.Context) error {
+	_, err := n.Run(ctx, n.Runtime.CheckCommand...)
+	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/etcd"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
@@ -50,8 +51,6 @@ func (n *Node) actions(reply *agentapi.Reply) handlers {
 	handle(h, agentapi.StepKeepConfig, configFiles{n}.keep)
 	handle(h, agentapi.StepRepairConfig, configFiles{n}.repair)
 	handle(h, agentapi.StepFollowSwap, n.followSwap)
-	answerPlain(h, agentapi.StepSaveEdits, &reply.Edits, n.saveEdits)
-	handlePlain(h, agentapi.StepRestoreEdits, n.restoreEdits)
 
 	answer(h, agentapi.StepEtcd, &reply.Etcd, n.callEtcd)
 	handle(h, agentapi.StepStageEtcd, controlPlane{n}.stageEtcd)
@@ -70,12 +69,11 @@ func (n *Node) actions(reply *agentapi.Reply) handlers {
 	handle(h, agentapi.StepHold, seeder{n}.hold)
 	answer(h, agentapi.StepFill, &reply.Filled, seeder{n}.fill)
 	handle(h, agentapi.StepUnhold, func(_ context.Context, seeds []agentapi.Seed) error { return seeder{n}.unhold(seeds...) })
-	answer(h, agentapi.StepFindLostData, &reply.LostData, n.findLostData)
 	handle(h, agentapi.StepRecord, n.record)
 	answer(h, agentapi.StepCompareFiles, &reply.Files, ownFiles{n}.compare)
 
 	answer(h, agentapi.StepTryPulls, &reply.Pulls, n.tryPulls)
-	handle(h, agentapi.StepRecordPulls, n.recordPulls)
+	handle(h, agentapi.StepRecordLostPulls, n.recordLostPulls)
 	handle(h, agentapi.StepRestorePulls, n.restorePulls)
 	return h
 }
@@ -89,6 +87,12 @@ func (n *Node) queries(reply *agentapi.Reply) handlers {
 	answer(h, agentapi.StepVolumes, &reply.Volumes, n.volumes)
 	answerPlain(h, agentapi.StepUnusedSettings, &reply.UnusedSettings, n.unusedSettings)
 	answerPlain(h, agentapi.StepPullSetup, &reply.PullSetup, n.pullSetup)
+	answer(h, agentapi.StepDefaultOCI, &reply.DefaultOCI, n.defaultOCI)
+	handlePlain(h, agentapi.StepCheckConfig, n.checkConfig)
+	handlePlain(h, agentapi.StepGenerated, func(context.Context) error {
+		reply.Generated = edits.Generated(n.Root)
+		return nil
+	})
 	handlePlain(h, agentapi.StepConfig, func(context.Context) error {
 		reply.Config = configFiles{n}.inspect()
 		return nil

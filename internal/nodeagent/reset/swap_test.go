@@ -3,48 +3,34 @@
 package reset
 
 import (
+	"context"
 	"testing"
-
-	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 const configTOML = "/etc/containerd/config.toml"
 
-// generate replaces config.toml like the agent of an earlier release, which drops edits.
+// generate writes config.toml as the node's agent does.
 func (n *fakeNode) generate(text string) {
 	n.t.Helper()
-	n.write(configTOML, text)
+	n.must(edits.Restore(n.Root, edits.Generated(n.Root)))
+	if !edits.IsEdited(n.Root, configTOML, edits.Generated(n.Root)) {
+		n.write(configTOML, text)
+	}
 	n.write(edits.WrittenDir+configTOML, text)
 }
 
-func (n *fakeNode) swapTo(runtime string) {
+func (n *fakeNode) swapTo(runtime, generated string) {
 	n.t.Helper()
-	before := n.do(agentapi.StepSaveEdits, agentapi.StepConfig)
-	n.generate(runtime)
-	n.do(agentapi.StepRestoreEdits)
+	before := n.do(agentapi.StepGenerated, agentapi.StepConfig)
+	n.generate(generated)
 
-	change := agentapi.FollowSwap{Before: before.Config.Current, Generated: before.Edits.Generated}
+	change := agentapi.FollowSwap{Before: before.Config.Current, Generated: before.Generated}
 	change.To = agentapi.RuntimesOf(runtime, "")
-	n.must(configFiles{n.Node}.followSwap(change))
-}
-
-// changeVersion generates another text, and keeps an edited file.
-func (n *fakeNode) changeVersion() {
-	n.t.Helper()
-	before := n.do(agentapi.StepSaveEdits, agentapi.StepConfig)
-	runtimes := agentapi.RuntimesOf("containerd", "")
-	n.must(edits.Regenerate(n.Root, edits.Setup{Runtimes: runtimes, Version: "newer"}, runtimes, func() error {
-		n.generate("newer")
-		return nil
-	}))
-
-	change := agentapi.FollowSwap{Before: before.Config.Current, Generated: before.Edits.Generated}
-	change.Swap = agentapi.Swap{From: runtimes, To: runtimes}
 	n.must(configFiles{n.Node}.followSwap(change))
 }
 
@@ -59,9 +45,10 @@ func TestEditsAcrossSwapsAndResets(t *testing.T) {
 	steps := map[string]func(*fakeNode){
 		"edit":       func(n *fakeNode) { n.write(configTOML, n.text(configTOML)+" edit") },
 		"checkpoint": func(n *fakeNode) { n.do(agentapi.StepSaveConfig.With("saved")) },
-		"away":       func(n *fakeNode) { n.swapTo("cri-dockerd") },
-		"back":       func(n *fakeNode) { n.swapTo("containerd") },
-		"version":    (*fakeNode).changeVersion,
+		"away":       func(n *fakeNode) { n.swapTo("cri-dockerd", "cri-dockerd") },
+		"back":       func(n *fakeNode) { n.swapTo("containerd", "containerd") },
+		"version":    func(n *fakeNode) { n.swapTo("containerd", "newer") },
+		"old edit":   func(n *fakeNode) { n.write(edits.SavedDir+configTOML+"/DIGEST", "saved edit") },
 		"reset":      (*fakeNode).resetConfig,
 	}
 	tests := []struct {
@@ -78,6 +65,8 @@ func TestEditsAcrossSwapsAndResets(t *testing.T) {
 		{"another version", []string{"edit", "version"}, "containerd edit"},
 		{"an old edit, and another version", []string{"edit", "checkpoint", "version", "reset"}, "containerd edit"},
 		{"a new edit, and another version", []string{"checkpoint", "edit", "version", "reset"}, "newer"},
+		{"another version after another runtime", []string{"edit", "checkpoint", "away", "version", "reset"}, "containerd edit"},
+		{"an edit that an earlier release saved", []string{"away", "old edit", "checkpoint", "back", "reset"}, "saved edit"},
 		{"an old and a new edit", []string{"edit", "checkpoint", "edit", "away", "back", "reset"}, "containerd edit"},
 	}
 	for _, tt := range tests {
@@ -90,47 +79,6 @@ func TestEditsAcrossSwapsAndResets(t *testing.T) {
 			}
 
 			expect(t, configTOML, n.text(configTOML), tt.want)
-		})
-	}
-}
-
-func TestIsPulled(t *testing.T) {
-	const name, digest = "docker.io/team/app:1", "team/app@sha256:" + "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
-	const records = pullsDir + "/record"
-	recordOf := func(ref, repository string) string {
-		return `{"imageRef": "` + ref + `", "credentialMapping": {"` + repository + `": {"nodePodsAccessible": true}}}`
-	}
-	tests := []struct {
-		name    string
-		files   map[string]string
-		digests []string
-		want    bool
-	}{
-		{"the kubelet's record", map[string]string{records: recordOf("id", "team/app")}, nil, true},
-		{"a record by digest", map[string]string{records: recordOf(digest, "docker.io/team/app")}, []string{digest}, true},
-		{"loaded over a pulled build", map[string]string{records: recordOf("older", "team/app")}, []string{digest}, false},
-		{"pulled under another name", map[string]string{records: recordOf("id", "team/other")}, nil, false},
-		{"a mirror", map[string]string{
-			records: recordOf("id", "team/app"), nodespec.MirrorsDir + "/a.json": `[{"of": "docker.io"}]`,
-		}, nil, true},
-		{"the copy of a swap", map[string]string{swapPullsFile: `{"images": {"` + name + `": "id"}}`}, nil, true},
-		{"loaded over such a copy", map[string]string{swapPullsFile: `{"images": {"` + name + `": "older"}}`}, nil, false},
-		{"a digest and an old kubelet", nil, []string{digest}, true},
-		{"no digest and an old kubelet", nil, nil, false},
-		{"preloaded and an old kubelet", map[string]string{
-			nodespec.ManifestFile: `{"images": [{"ref": "` + name + `"}]}`,
-		}, []string{digest}, false},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			n := newFakeNode(t)
-			for file, text := range tt.files {
-				n.write(file, text)
-			}
-
-			got := n.readOrigins().isPulled(name, &runtimeapi.Image{Id: "id", RepoDigests: tt.digests})
-
-			expect(t, "is pulled", got, tt.want)
 		})
 	}
 }
@@ -163,4 +111,29 @@ func TestCheckpointsGetThePullRecordsOfCopies(t *testing.T) {
 	addCopiedPulls(saved, map[string]string{"a": original, "b": copied, "c": newer})
 
 	expect(t, "records", saved, map[string]string{"a": original, "b": copied})
+}
+
+func TestDefaultOCI(t *testing.T) {
+	tests := []struct{ name, runtime, output, want string }{
+		{
+			name: "kluster's wrapper", runtime: cri.CRIDockerd, want: cri.Crun,
+			output: `{"DefaultRuntime": "kluster-crun", "Runtimes": {"kluster-crun": {"path": "/usr/local/sbin/kluster-oci-crun"}}}`,
+		},
+		{
+			name: "an unknown binary", runtime: cri.CRIDockerd, want: "nvidia",
+			output: `{"DefaultRuntime": "nvidia", "Runtimes": {"nvidia": {"path": "/usr/bin/nvidia-container-runtime"}}}`,
+		},
+		{
+			name: "a handler that runs another binary", runtime: cri.CRIO, want: cri.Crun,
+			output: "[crio.runtime]\ndefault_runtime = 'runc'\nruntimes.runc.runtime_path = '/opt/crun'",
+		},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			n := newFakeNode(t)
+			n.Run = func(context.Context, ...string) (string, error) { return tt.output, nil }
+
+			expect(t, "OCI runtime", n.do(agentapi.StepDefaultOCI.With(tt.runtime)).DefaultOCI, tt.want)
+		})
+	}
 }

@@ -1,7 +1,11 @@
 package userconf
 
 import (
+	"errors"
+	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -13,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/spec/containerdconf"
 	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 const (
@@ -24,6 +29,14 @@ const (
 // prepare sets up a restricted node with the generated files and then the user's.
 func prepare(t *testing.T, version string, patches []string, users map[string]string) (root string, overridden []string) {
 	t.Helper()
+	return prepareWith(t, cri.Settings{
+		Versions: cri.Versions{cri.Containerd: version}, Patches: patches,
+		CgroupDriver: cri.Cgroupfs, RestrictOOM: true, LacksCaps: true, PauseImage: "pause:1",
+	}, users)
+}
+
+func prepareWith(t *testing.T, settings cri.Settings, users map[string]string) (root string, overridden []string) {
+	t.Helper()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -32,10 +45,6 @@ func prepare(t *testing.T, version string, patches []string, users map[string]st
 	}
 	runtime, err := cri.Get(cri.Containerd)
 	must(err)
-	settings := cri.Settings{
-		Versions: cri.Versions{cri.Containerd: version}, Patches: patches,
-		CgroupVersion: 1, RestrictOOM: true, LacksCaps: true, PauseImage: "pause:1",
-	}
 	generated, err := runtime.Configure(settings)
 	must(err)
 	needs, err := runtime.Needs(settings)
@@ -134,6 +143,11 @@ func TestOverlay(t *testing.T) {
 			},
 		},
 		{
+			name: "an old drop-in, which containerd 2.0 to 2.2 convert only if the last file is old too", version: "v2.1.4",
+			users: map[string]string{containerdconf.MainFile: "version = 3\nimports = ['conf.d/*.toml']", dropIn: "version = 2"},
+			want:  map[string]any{"version": int64(2), oldCRI + ".disable_apparmor": true},
+		},
+		{
 			name: "the user's own OCI runtime", version: "v2.4.3",
 			users: map[string]string{containerdconf.MainFile: "version = 2\n[" + oldCRI + "]\n" +
 				"containerd.runtimes.runc.options.BinaryName = '/usr/bin/gpu-runtime'"},
@@ -181,5 +195,92 @@ func TestKlustersFileIsImportedLast(t *testing.T) {
 	want := map[string]any{"version": int64(2), "oom_score": int64(1), "imports": []any{dropIn, nested, overlayFile}}
 	if diff := cmp.Diff(want, readSettings(t, root+mainFile)); diff != "" {
 		t.Errorf("main file (-want +got):\n%s", diff)
+	}
+}
+
+func TestTheNodeDecidesTheDriverAndAChosenOCIRuntime(t *testing.T) {
+	const driverKey, defaultKey = oldCRI + ".containerd.runtimes.runc.options.SystemdCgroup", oldCRI + ".containerd.default_runtime_name"
+	crun, _ := cri.GetOCI(cri.Crun)
+	tests := []struct {
+		name       string
+		settings   cri.Settings
+		key, value string
+		want       any
+	}{
+		{name: "a stock file on cgroup v2", settings: cri.Settings{CgroupDriver: cri.Systemd}, key: driverKey, value: "false", want: true},
+		{name: "systemd on cgroup v1", settings: cri.Settings{CgroupDriver: cri.Cgroupfs}, key: driverKey, value: "true", want: false},
+		{name: "crun is chosen", settings: cri.Settings{OCI: []cri.OCI{crun}, ForcesOCI: true}, key: defaultKey, value: "'runc'", want: "crun"},
+		{name: "runc is chosen", settings: cri.Settings{ForcesOCI: true}, key: defaultKey, value: "'nvidia'", want: "runc"},
+		{name: "none is chosen", key: defaultKey, value: "'nvidia'", want: "nvidia"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			tt.settings.Versions = cri.Versions{cri.Containerd: "v1.7.36"}
+			users := map[string]string{containerdconf.MainFile: "version = 2\n" + tt.key + " = " + tt.value}
+
+			root, overridden := prepareWith(t, tt.settings, users)
+
+			got := readSettings(t, root+overlayFile)[tt.key]
+			wantsOverride := strings.Trim(tt.value, "'") != fmt.Sprint(tt.want)
+			if got != tt.want || slices.Contains(overridden, tt.key) != wantsOverride {
+				t.Errorf("got %v and the overridden keys %q, want %v, overridden: %t", got, overridden, tt.want, wantsOverride)
+			}
+		})
+	}
+}
+
+func TestTheFileOfDockerEngineGetsTheCRIPlugin(t *testing.T) {
+	root, overridden := prepare(t, "v2.4.3", nil, map[string]string{containerdconf.MainFile: "disabled_plugins = ['cri', 'zfs']"})
+
+	got := readSettings(t, root+mainFile)["disabled_plugins"]
+	if !cmp.Equal(got, []any{"zfs"}) || !slices.Contains(overridden, "disabled_plugins") {
+		t.Errorf("got the disabled plugins %v and the overridden keys %q, want only zfs, and an override", got, overridden)
+	}
+}
+
+func TestPrepareDocker(t *testing.T) {
+	crun, _ := cri.GetOCI(cri.Crun)
+	settings := cri.Settings{CgroupDriver: cri.Systemd, OCI: []cri.OCI{crun}, ForcesOCI: true}
+	docker, _ := cri.Get(cri.CRIDockerd)
+	generated, _ := docker.Configure(settings)
+	own, _ := xslices.Find(generated, func(f nodespec.File) bool { return f.Path == cri.DockerConfig.File })
+	needed := []string{`"default-runtime":"kluster-crun"`, `"native.cgroupdriver=systemd"`, `"kluster-crun":{"path"`}
+	tests := []struct {
+		name, daemon string
+		// want has parts of the copy, which must not exist if there are none.
+		want       []string
+		overridden int
+	}{
+		{name: "the generated file", daemon: string(own.Data)},
+		{name: "an invalid file", daemon: "{"},
+		{name: "a file from scratch", daemon: `{"mtu": 9223372036854775807}`, want: append(needed, "9223372036854775807")},
+		{
+			name: "other values", overridden: 2, want: append(needed, `"nvidia":{}`, `"other"`),
+			daemon: `{"default-runtime": "nvidia", "runtimes": {"nvidia": {}}, "exec-opts": ["other", "native.cgroupdriver=cgroupfs"]}`,
+		},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			root := t.TempDir()
+			err := errors.Join(
+				files.Write(root+DockerNeedsFile, encode.JSON(cri.NeedsOfDocker(settings)), 0o644),
+				files.Write(root+cri.DockerConfig.File, []byte(tt.daemon), 0o644),
+			)
+
+			overrides, prepareErr := PrepareDocker(root)
+			if err := errors.Join(err, prepareErr); err != nil {
+				t.Fatal(err)
+			}
+
+			if hasCopy := files.Exists(root + dockerFlagsFile); hasCopy != (tt.want != nil) || len(overrides) != tt.overridden {
+				t.Fatalf("got a copy: %t, and the overrides %v; want %q and %d overrides", hasCopy, overrides, tt.want, tt.overridden)
+			}
+			text, _ := os.ReadFile(root + dockerFile)
+			for _, want := range tt.want {
+				if got := strings.Join(strings.Fields(string(text)), ""); !strings.Contains(got, want) {
+					t.Errorf("got %s, want it to contain %s", got, want)
+				}
+			}
+		})
 	}
 }

@@ -28,6 +28,10 @@
 // "stop" and "pause" leave it for later. A pool replaces a cluster that has a record. A repeated swap or
 // upgrade gives the verdict of an uninterrupted one.
 //
+// If a turn or its recovery fails and leaves the node out of service, the record has the cause. Each command
+// tries to undo such a swap again, but only "upgrade" continues such an upgrade. Meanwhile, swaps and upgrades
+// of anything else fail, and the other commands warn and continue.
+//
 // # Stored formats
 //
 // /var/lib/kubelet/kluster/change.json, version 1, is on each control plane node. The copy that was "written"
@@ -38,8 +42,9 @@
 //   - "command": "swap", "upgrade" or "remove" until its verdict, or "stop" until the next start.
 //   - "baseline": The "workloads", "progress" and "check", as in workloads.json.
 //   - "nodes": Each node's "name", "command" and "state": "pending", "draining", "changing", "done" or
-//     "undone".
-//   - nodes[].from, nodes[].to: Its "kubernetes" version, or its "runtime", "ociRuntime" and "versions".
+//     "undone". One that is "changing" may have a "failure".
+//   - nodes[].from, nodes[].to: Its "kubernetes" version, or its "runtime", "ociRuntime",
+//     "ociRuntimeChosen" and "versions".
 //   - nodes[].swap: Written just before a swap becomes permanent: the checksums of the old "config" and
 //     "generated" files, the IDs of the "images", and how many swaps the checkpoints had "followed".
 //   - nodes[].upgrade: "from", "to", whether the node is the "first", the diff IDs of the unpacked "layers",
@@ -52,8 +57,10 @@
 // or upgrade compares with. It has a "version", and the time at which it was "written"; the newest copy
 // counts. Each of its "workloads" has a "kind", "namespace" and "name", an "identity" from its UID and pod
 // spec, the time "since" which it is expected, and its number of "ready" pods. The optional fields are the
-// times at which nodes were "restarted", "startup" in nanoseconds, "static", "crashes", "restarts" by pod UID
-// and container, "broken", its "behavior" ("listeners", "declared" ports and "alive" containers), and hashes
+// times at which nodes were "restarted", "creation", "init" and "startup" in nanoseconds,
+// "static", "crashes", "restarts" by pod UID
+// and container, "broken", its "behavior" ("listeners", "declared" ports, "alive" containers and
+// the runtime's "socket"), and hashes
 // of the "complaints" in its logs. The file's optional fields are the time of the last "progress", the
 // SHA-256 of a "check" that passed before an unfinished change, and the "nodes" that a killed change had
 // finished, as in its record.

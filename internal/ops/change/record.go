@@ -70,6 +70,8 @@ type NodeChange struct {
 	// Swap is set just before a swap becomes permanent.
 	Swap    *SwapDetails      `json:"swap,omitempty"`
 	Upgrade *nodeupgrade.Plan `json:"upgrade,omitempty"`
+	// Failure is why an unfinished turn, or its last recovery, has failed. It is empty after an interrupt.
+	Failure string `json:"failure,omitempty"`
 }
 
 // isUnfinished is false for a node that is half removed. Only "kluster node remove" may delete its data.
@@ -85,6 +87,8 @@ type Software struct {
 	Kubernetes string `json:"kubernetes,omitempty"`
 	Runtime    string `json:"runtime,omitempty"`
 	OCIRuntime string `json:"ociRuntime,omitempty"`
+	// IsOCIChosen is as in nodespec.Node.
+	IsOCIChosen bool `json:"ociRuntimeChosen,omitempty"`
 	// Versions has the versions that the user chose, or that the command replaces.
 	Versions cri.Versions `json:"versions,omitempty"`
 }

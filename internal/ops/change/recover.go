@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
@@ -77,7 +76,8 @@ func (c *Cluster) lockAndRecover(ctx context.Context) error {
 }
 
 // Recover puts the running nodes back into service that an earlier command has left unfinished, and deletes
-// its record. The baseline of a swap or an upgrade remains for the next one. The cluster must be locked.
+// its record. The baseline of a swap or an upgrade remains for the next one. A node that cannot be recovered
+// stays in the record, and is an error only for a swap or an upgrade. The cluster must be locked.
 func (c *Cluster) Recover(ctx context.Context) error {
 	if err := c.Reread(ctx); err != nil {
 		return err
@@ -96,10 +96,12 @@ func (c *Cluster) Recover(ctx context.Context) error {
 	if err := c.handOver(ctx); err != nil {
 		return err
 	}
-	if c.keepsBaseline() {
-		return nil
+	if !c.keepsBaseline() {
+		if err := c.deleteRecord(ctx); err != nil {
+			return err
+		}
 	}
-	return c.deleteRecord(ctx)
+	return c.checkFailed()
 }
 
 // handOver stores what the next swap or upgrade needs of the record.
@@ -133,18 +135,19 @@ func (c *Cluster) recoverNodes(ctx context.Context) error {
 			n.State = Undone
 			continue
 		}
-		if !cluster.IsRunning(machine) || slices.Contains(c.Removing, n.Name) {
+		if !cluster.IsRunning(machine) || slices.Contains(c.Removing, n.Name) || n.isFailedUpgrade() {
 			continue
 		}
 
-		if err := c.recoverNode(ctx, machine, n); err != nil {
+		err := c.recoverNode(ctx, machine, n)
+		if err != nil && (ctx.Err() != nil || !n.hasFailed()) {
 			return err
 		}
 		c.record.Baseline.Progress = provider.NodeTime(ctx, c.Provider, time.Now())
 		if err := c.writeRecord(ctx); err != nil {
 			return err
 		}
-		hasRecovered = true
+		hasRecovered = hasRecovered || err == nil
 	}
 
 	if !hasRecovered || c.Kind.Recovers == changespec.AfterStart { // those commands wait for the pods anyway
@@ -161,12 +164,9 @@ func (c *Cluster) recoverNode(ctx context.Context, machine provider.Node, n *Nod
 	err := steps.Do(ctx, c.Reporter, "recover", title, func(ctx context.Context, step status.Step) error {
 		return c.returnToService(ctx, machine, n, step)
 	})
-	if err != nil {
-		const hint = "see why with kluster logs %[1]s --cluster %[2]s, or remove the node: kluster node remove %[1]s --cluster %[2]s"
-		return failure.With(err, failure.Hint(hint, n.Name, c.Cluster))
-	}
+	n.noteFailure(ctx, err)
 	c.etcd = nil
-	return nil
+	return err
 }
 
 func (c *Cluster) returnToService(ctx context.Context, machine provider.Node, n *NodeChange, step status.Step) error {

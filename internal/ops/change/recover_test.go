@@ -179,3 +179,30 @@ func TestTheRecordOfANewerReleaseIsRefused(t *testing.T) {
 		t.Errorf("got the error %v, want a refusal", err)
 	}
 }
+
+func TestAFailedRecoveryStopsOnlySwapsAndUpgrades(t *testing.T) {
+	for _, kind := range changespec.All {
+		if kind.Recovers != changespec.First {
+			continue
+		}
+		t.Run(kind.Name, func(t *testing.T) {
+			c := halfSwapped(t)
+			c.Broken = "runtime restore"
+
+			err := runIdle(t, c, kind)
+
+			if (err != nil) != kind.Trial || kind.Trial && len(failure.Hints(err)) == 0 {
+				t.Errorf("got the error %v, want one with hints: %t", err, kind.Trial)
+			}
+			if record, _ := c.Fake.ReadFile("c-1", recordFile); !strings.Contains(string(record), `"failure"`) {
+				t.Errorf("got the record %s, want it to have the failure", record)
+			}
+
+			c.Broken = ""
+			if err := runIdle(t, c, kind); err != nil {
+				t.Fatal(err)
+			}
+			expectRestored(t, c)
+		})
+	}
+}

@@ -36,8 +36,6 @@ type Turn[T any] struct {
 	State         T
 	// Back describes the rollback. Without Back.Undone, a failure leaves the node as it is.
 	Back steps.Back
-	// StuckHint says what to do if the rollback fails.
-	StuckHint string
 }
 
 // Node returns a node of the connected cluster for a Turn.
@@ -101,6 +99,12 @@ func (c *Cluster) addToRecord(n *drain.Node, change *NodeChange) *NodeChange {
 	change.Name = n.Machine.Name
 	change.Command = c.Kind.Name
 	change.State = Pending
+	for _, failed := range c.record.Nodes { // this turn takes its place
+		if failed.Name == change.Name && failed.isFailedUpgrade() {
+			failed.Upgrade, failed.From, failed.To = change.Upgrade, change.From, change.To
+			return failed
+		}
+	}
 	c.record.Nodes = append(c.record.Nodes, change)
 	return change
 }
@@ -116,8 +120,12 @@ func (t Turn[T]) take(ctx context.Context, c *Cluster) (err error) {
 	whole := c.Reporter.Step(t.Title, 0)
 	defer func() { whole.End(err) }()
 	err = steps.Run(ctx, t.State, whole, t.Back, t.plan(c))
-	if _, stuck := errors.AsType[*steps.UndoError](err); stuck && t.StuckHint != "" {
-		return failure.With(err, failure.Hint("%s", t.StuckHint))
+	t.Change.noteFailure(ctx, err)
+	if t.Change.hasFailed() {
+		return failure.With(err, t.Change.ways(c.Cluster)...)
+	}
+	if _, isStuck := errors.AsType[*steps.UndoError](err); isStuck {
+		return failure.With(err, failure.Hint("put the node back into service: kluster start %s", c.Cluster))
 	}
 	return err
 }
@@ -217,6 +225,9 @@ func (t Turn[T]) check(ctx context.Context, c *Cluster, step status.Step) error 
 }
 
 func (c *Cluster) cordon(ctx context.Context, n *drain.Node, change *NodeChange) error {
+	if change.hasFailed() { // it is cordoned, and half changed until this turn ends
+		return nil
+	}
 	if err := c.setState(ctx, change, Draining); err != nil {
 		return err
 	}
@@ -225,6 +236,7 @@ func (c *Cluster) cordon(ctx context.Context, n *drain.Node, change *NodeChange)
 
 // leave takes a node out of the load balancer.
 func (c *Cluster) leave(ctx context.Context, n *drain.Node, change *NodeChange) error {
+	change.Failure = ""
 	if err := c.setState(ctx, change, Changing); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // This file has the steps of a runtime swap that its recovery needs too.
@@ -97,7 +98,7 @@ func (c *Cluster) undoSwap(ctx context.Context, n *drain.Node, change *NodeChang
 
 // RecordRuntime sets the runtimes that a node starts when it boots or is restored.
 func RecordRuntime(ctx context.Context, n *drain.Node, s Software) error {
-	return n.Do(ctx, "kluster-node", "runtime", "record", s.Runtime, s.OCIRuntime)
+	return n.Do(ctx, nodespec.RuntimeCommand("record", s.Runtime, s.OCIRuntime, s.IsOCIChosen)...)
 }
 
 // RestoreRuntime starts the runtime that is recorded in a node's configuration, and waits for the node.

@@ -78,7 +78,7 @@ func (c *Cluster) storeBaseline(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	if !c.record.isEmpty() && c.record.Command != c.Kind.Name {
-		return nil
+		return c.checkFailed()
 	}
 
 	c.Workloads = workload.Begin(ctx, c.Env, c.workloadOptions(ctx, baseline{}))

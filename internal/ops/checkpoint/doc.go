@@ -53,12 +53,13 @@
 //
 //   - One of the pod's image tags names another build: The volume gets no saved data.
 //   - Only init containers can write to the volume: It is not saved, because they write it again.
-//   - An init container wrote the pod's new IP to it: It stays new. If the pod does not write the same files
-//     again, the reset warns of the lost data, and a pool replaces the cluster. Keep seed data in another
-//     volume. left-new, or "lost".
-//   - Only init containers had written it, and the pod can write to the API: It stays new, because the pod
-//     may publish what it generates, such as a webhook's CA. Keep such files in a volume of their own.
-//     left-new.
+//   - Only init containers had written it, and the pod needs their new files: It stays new. The first holds if
+//     each saved file exists again, and was last modified while the init containers ran. The second holds if
+//     a new file has the pod's new IP, or if an object that the pod may write has changed by the time that
+//     they end, such as a webhook's CA.
+//
+// In any other volume, a new file stays if it differs from the saved one only in the pod's IP. If it differs
+// in more, the saved one replaces it, the volume is "stale", and a pool replaces the cluster.
 //
 // # What is not compared
 //

@@ -167,19 +167,26 @@ func (g goal) seedOf(pod *corev1.Pod, n nodeState) (seed agentapi.Seed, exists b
 	for _, address := range pod.Status.PodIPs {
 		seed.Addresses = append(seed.Addresses, address.IP)
 	}
-	// Its init containers may publish what they generate, such as the CA of a webhook.
+	seed.InitStarted, seed.InitEnded = initTimes(pod, seed.After)
 	if len(g.saved.grantsOf(pod, writeVerbs)) > 0 {
-		seed.InitEnded = endOf(pod, seed.After)
+		seed.Publication = agentapi.MayPublish
 	}
 	return seed, true
 }
 
-// endOf returns when an init container has ended, or zero.
-func endOf(pod *corev1.Pod, initContainer string) time.Time {
+// initTimes returns when a pod's init containers have run, up to the named one. Both are zero if that is unknown.
+func initTimes(pod *corev1.Pod, last string) (started, ended time.Time) {
 	for _, c := range pod.Status.InitContainerStatuses {
-		if c.Name == initContainer && c.State.Terminated != nil {
-			return c.State.Terminated.FinishedAt.Time
+		run := c.State.Terminated
+		if run == nil {
+			continue
+		}
+		if started.IsZero() {
+			started = run.StartedAt.Time
+		}
+		if c.Name == last {
+			return started, run.FinishedAt.Time
 		}
 	}
-	return time.Time{}
+	return time.Time{}, time.Time{}
 }

@@ -65,14 +65,15 @@ func TestDataComesBackAfterTheInitContainersThatSeeIt(t *testing.T) {
 	}
 }
 
-func TestOnlyAPodThatMayPublishKeepsWhatItsInitContainerGenerates(t *testing.T) {
+func TestOnlyAPodThatCanWriteMayPublish(t *testing.T) {
 	const spec = "serviceAccountName: hook, containers: [{name: main}], initContainers: [{name: a, " + mountsScratch + "}]"
-	const status = "{initContainerStatuses: [{name: a, state: {terminated: {finishedAt: '2027-01-01T00:00:00Z'}}}]}"
+	const status = "{initContainerStatuses: [{name: a, state: {terminated: {" +
+		"startedAt: '2027-01-01T00:00:00Z', finishedAt: '2027-01-01T00:00:07Z'}}}]}"
 	for _, tt := range []struct {
 		name, rule string
-		want       time.Time
+		want       agentapi.Publication
 	}{
-		{name: "it can write", rule: everything, want: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)},
+		{name: "it can write", rule: everything, want: agentapi.MayPublish},
 		{name: "it can only read", rule: "{apiGroups: ['*'], resources: ['*'], verbs: [get]}"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -81,35 +82,36 @@ func TestOnlyAPodThatMayPublishKeepsWhatItsInitContainerGenerates(t *testing.T) 
 
 			seed, _ := w.goal.seedOf(podFrom(t, spec, status), nodeState{})
 
-			if !seed.InitEnded.Equal(tt.want) {
-				t.Errorf("got InitEnded %v, want %v", seed.InitEnded, tt.want)
+			if took := seed.InitEnded.Sub(seed.InitStarted); seed.Publication != tt.want || took != 7*time.Second {
+				t.Errorf("got %q and init containers that took %s, want %q and 7s", seed.Publication, took, tt.want)
 			}
 		})
 	}
 }
 
-func TestAPoolReplacesAClusterOnlyIfANewVolumeHasLostData(t *testing.T) {
+func TestAPoolReplacesAClusterOnlyIfAVolumeIsLostOrStale(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		outcome agentapi.Outcome
-		lost    []string
 		want    VolumeAction
 	}{
 		{name: "restored", outcome: agentapi.Restored, want: VolumeRestored},
-		{name: "written again", outcome: agentapi.LeftNew, want: VolumeLeftNew},
-		{name: "not written again", outcome: agentapi.LeftNew, lost: []string{scratchDir}, want: VolumeLost},
+		{name: "generated again", outcome: agentapi.Regenerated, want: VolumeLeftNew},
+		{name: "an old address", outcome: agentapi.Stale, want: VolumeStale},
+		{name: "too late", outcome: agentapi.TooLate, want: VolumeLost},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w, n := application(t)
 			w.seen.nodes["a"] = *n
 			filled := agentapi.Filled{Outcomes: map[string]agentapi.Outcome{scratchDir: tt.outcome}}
 			r := &reset{goal: w.goal, seen: w.seen, plan: plan{restarts: keysOf("db")}}
-			r.seeding = seeding{"db": {filled: filled, lost: tt.lost}}
+			r.seeding = seeding{"db": {filled: filled}}
 
 			results := r.emptyDirResults()
 
-			if err := checkRestored(results); results[0].Action != tt.want || (err != nil) != (tt.want == VolumeLost) {
-				t.Errorf("got %q and the error %v, want %q and an error only if data was lost", results[0].Action, err, tt.want)
+			wantErr := tt.want == VolumeLost || tt.want == VolumeStale
+			if err := checkRestored(results); results[0].Action != tt.want || (err != nil) != wantErr {
+				t.Errorf("got %q and the error %v, want %q, and an error: %t", results[0].Action, err, tt.want, wantErr)
 			}
 		})
 	}

@@ -63,9 +63,6 @@ func (r *reset) checksPods() bool { return r.opt.pooled || len(r.restartedUserPo
 
 // checkPods looks for what the reset could not restore.
 func (r *reset) checkPods(ctx context.Context) error {
-	if err := r.findLostData(ctx); err != nil {
-		return err
-	}
 	if r.opt.pooled {
 		if err := r.checkLikeNew(); err != nil {
 			return err

@@ -94,8 +94,8 @@ type VolumeAction string
 
 // A volume is kept if the saved state neither has it nor proves that it is new. It is restored empty
 // if it is missing and its data was not saved. An emptyDir volume is emptied if its pod runs another
-// build. It is left new if its pod needs what the init containers have just written, and lost if it then
-// lacks saved files.
+// build. It is left new if only init containers had written it and the pod needs their new files, stale if it
+// was restored over a file with the pod's new address, and lost if a container started before the restore.
 const (
 	VolumeDeleted       VolumeAction = "deleted"
 	VolumeRestored      VolumeAction = "restored"
@@ -103,6 +103,7 @@ const (
 	VolumeKept          VolumeAction = "kept"
 	VolumeEmptied       VolumeAction = "emptied"
 	VolumeLeftNew       VolumeAction = "left-new"
+	VolumeStale         VolumeAction = "stale"
 	VolumeLost          VolumeAction = "lost"
 )
 
@@ -125,7 +126,7 @@ type reset struct {
 	loadedTags []string
 	result     Result
 
-	hasFaults bool
+	hasFaults, hadUnfinishedChange bool
 }
 
 var resetSteps = []steps.Step[*reset]{
@@ -189,6 +190,11 @@ func run(ctx context.Context, env *cluster.Env, opt ResetOptions, loadSource loa
 	}
 	if err != nil {
 		return nil, err
+	}
+	if r.hadUnfinishedChange { // the reset may have removed what kept a node from recovering
+		if err := change.Recover(ctx, env, changespec.Reset, r.target.name); err != nil {
+			return nil, err
+		}
 	}
 	r.result.Pods = xslices.Map(r.restartedUserPods(), nameOf)
 	if r.result.Changes == nil {
@@ -280,6 +286,7 @@ func (r *reset) recoverChange(ctx context.Context) error {
 		return err
 	}
 
+	r.hadUnfinishedChange = true
 	var err error
 	r.target, err = find(ctx, t.Env, t.name)
 	return err

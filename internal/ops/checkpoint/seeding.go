@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"bytes"
 	"context"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -31,8 +30,6 @@ type seedState struct {
 	node              string
 	isFilled, isWoken bool
 	filled            agentapi.Filled
-	// lost lists the directories that were left new, and lack saved files.
-	lost []string
 }
 
 // begin returns the seeds of those pods that run on a node, and forgets their earlier starts.
@@ -85,7 +82,7 @@ func (r *reset) fillSeeds(ctx context.Context) error {
 	for _, reply := range replies {
 		for _, filled := range reply.Filled {
 			seed := r.seeding[filled.Pod]
-			seed.isFilled = true
+			seed.isFilled = !filled.IsUndecided
 			seed.filled = filled
 		}
 	}
@@ -115,7 +112,25 @@ func (r *reset) lookAndSeed(ctx context.Context, v view) error {
 		return err
 	}
 	r.seen = seen
+	r.seeding.findPublications(r.goal.saved, seen.live)
 	return r.target.write(ctx, r.seeding.wakes(seen))
+}
+
+// findPublications finds out whether the init containers of the undecided pods have changed an object, as one
+// does that publishes the CA of a webhook. The saved files would not match that object.
+func (s seeding) findPublications(saved *baseline, live state) {
+	for _, seed := range s {
+		if !seed.filled.IsUndecided || live == nil {
+			continue
+		}
+		changes := xslices.Filter(saved.reported(live), func(d difference) bool { return !d.changesOnly(isStatus) })
+		pod := as[corev1.Pod](saved.state[pods+seed.Namespace+"/"+seed.Name])
+
+		seed.Publication = agentapi.NotPublished
+		if saved.mayWrite(pod, changes) {
+			seed.Publication = agentapi.Published
+		}
+	}
 }
 
 // wakes returns the edits for the filled pods of which a held container does not exist yet.
@@ -153,35 +168,11 @@ func heldEvents(live state) []edit {
 	return edits
 }
 
-// leftNew returns the volumes on a node that did not get their saved data.
-func (s seeding) leftNew(node string) []agentapi.NewVolume {
-	var volumes []agentapi.NewVolume
-	for _, seed := range s {
-		for dir, outcome := range seed.filled.Outcomes {
-			if seed.node == node && outcome == agentapi.LeftNew {
-				volumes = append(volumes, agentapi.NewVolume{
-					Dir: dir, Archive: seed.Archives[dir], OldAddresses: seed.Addresses, NewAddresses: seed.filled.Addresses,
-				})
-			}
-		}
-	}
-	return volumes
-}
-
-// findLostData notes which of the volumes that were left new lack saved files, now that their pods run.
-func (r *reset) findLostData(ctx context.Context) error {
-	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) agentapi.Request {
-		if volumes := r.seeding.leftNew(n.Name); len(volumes) > 0 {
-			return agentapi.Request{agentapi.StepFindLostData.With(volumes)}
-		}
-		return nil
-	})
-
-	lost := xslices.FlatMap(replies, func(reply agentapi.Reply) []string { return reply.LostData })
-	for _, seed := range r.seeding {
-		seed.lost = xslices.Filter(lost, func(dir string) bool { return seed.Archives[dir] != "" })
-	}
-	return err
+var volumeActions = map[agentapi.Outcome]VolumeAction{
+	agentapi.Restored:    VolumeRestored,
+	agentapi.Stale:       VolumeStale,
+	agentapi.Regenerated: VolumeLeftNew,
+	agentapi.TooLate:     VolumeLost,
 }
 
 // emptyDirResults returns what the reset has done with the emptyDir volumes.
@@ -189,12 +180,8 @@ func (r *reset) emptyDirResults() []VolumeResult {
 	results := r.goal.emptyDirActions(r.seen, r.plan)
 	for _, seed := range r.seeding {
 		for i, result := range results {
-			outcome, isSeeded := seed.filled.Outcomes[result.Path]
-			switch {
-			case slices.Contains(seed.lost, result.Path):
-				results[i].Action = VolumeLost
-			case isSeeded && outcome != agentapi.Restored:
-				results[i].Action = VolumeLeftNew
+			if outcome, isSeeded := seed.filled.Outcomes[result.Path]; isSeeded {
+				results[i].Action = volumeActions[outcome]
 			}
 		}
 	}

@@ -55,23 +55,31 @@ func TestARestartedPodIsHeldUntilItHasItsData(t *testing.T) {
 	}
 }
 
-func TestAResetNamesTheDataThatANewVolumeLacks(t *testing.T) {
-	r := restartingDatabase(t, func(request agentapi.Request) agentapi.Reply {
-		if clustertest.ArgsOf(request, agentapi.StepFindLostData) == nil {
-			return agentapi.Reply{}
-		}
-		return agentapi.Reply{LostData: []string{scratchDir}}
-	})
-	r.seeding["db"] = &seedState{
-		Seed: agentapi.Seed{Archives: map[string]string{scratchDir: "saved.tar"}}, node: "a",
-		filled: agentapi.Filled{Outcomes: map[string]agentapi.Outcome{scratchDir: agentapi.LeftNew}},
-	}
+func TestAPublicationIsAChangeThatThePodMayHaveMade(t *testing.T) {
+	const config = configMaps + "ns/ca"
+	const leasesOnly = "{apiGroups: [coordination.k8s.io], resources: [leases], verbs: ['*']}"
+	changed := objects{config: "{apiVersion: v1, kind: ConfigMap, metadata: {name: ca, namespace: ns}, data: {ca: new}}"}
+	for _, tt := range []struct {
+		name, rule string
+		changes    objects
+		want       agentapi.Publication
+	}{
+		{name: "a new CA", rule: everything, changes: changed, want: agentapi.Published},
+		{name: "no change", rule: everything, want: agentapi.NotPublished},
+		{name: "a change by another pod", rule: leasesOnly, changes: changed, want: agentapi.NotPublished},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := newWorld(t, operator("hook", tt.rule), tt.changes)
+			seed := &seedState{
+				Seed:   agentapi.Seed{Namespace: "ns", Name: "hook", Publication: agentapi.MayPublish},
+				filled: agentapi.Filled{IsUndecided: true},
+			}
 
-	if err := r.checkPods(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+			seeding{"hook": seed}.findPublications(w.goal.saved, w.seen.live)
 
-	if got := r.emptyDirResults(); len(got) != 1 || got[0].Action != VolumeLost {
-		t.Errorf("got the volumes %+v, want one that is %q", got, VolumeLost)
+			if seed.Publication != tt.want {
+				t.Errorf("got %q, want %q", seed.Publication, tt.want)
+			}
+		})
 	}
 }

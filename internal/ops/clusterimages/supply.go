@@ -48,7 +48,7 @@ func (c *Images) Supply(ctx context.Context, n provider.Node, runtime cri.Runtim
 	}
 
 	if len(copies.images) > 0 {
-		if err := load.SendToRuntime(ctx, c.env, n, runtime, copies, step); err != nil {
+		if err := load.SendCopies(ctx, c.env, []provider.Node{n}, runtime, copies, step); err != nil {
 			return nil, err
 		}
 		if err := copyPullRecords(ctx, originals, copies.images, target); err != nil {

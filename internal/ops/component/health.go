@@ -49,7 +49,7 @@ func (n *node) runtimeComponent() component {
 
 // reconfigure returns the command that rewrites the container runtime's configuration.
 func (n *node) reconfigure() []string {
-	return []string{nodespec.NodeBinary, "runtime", "use", n.runtime.Name, n.NodeConf.OCIRuntime}
+	return nodespec.RuntimeCommand("use", n.runtime.Name, n.NodeConf.OCIRuntime, n.NodeConf.IsOCIChosen)
 }
 
 // restart restarts a component and waits until it is healthy. OCI runtimes, shims and CNI plugins

@@ -153,6 +153,9 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	endTurn()
 
 	warnOfUnusedSettings(ctx, c.batch)
+	if err := recordLoaded(ctx, c.batch, c.opt.From); err != nil {
+		return nil, err
+	}
 	if err := c.publish(ctx, site, api); err != nil {
 		return nil, err
 	}

@@ -25,6 +25,7 @@ func (p *blueprint) nodeConf(n clusterconfig.Node) nodespec.Node {
 	}
 	conf = p.batch.Cfg.WithRuntimePatches(conf, n)
 	conf.KubeadmDefaults, conf.SelfSignedKubelet = p.batch.Cfg.KubeadmDefaults, selfSignedKubelets(p.batch.Cfg)
+	conf.IsOCIChosen = n.IsOCIChosen
 	conf.HostAddr = hostAddr(p.site.host)
 	conf.BalancerYields = p.batch.Cfg.Naming == naming.Kind
 	if net.DNSSearch != nil {

@@ -59,7 +59,7 @@ func (p *blueprint) renderRuntime(n clusterconfig.Node) error {
 	}
 	merges, operations := runtime.Patchable.Of(conf)
 	_, err = runtime.Configure(cri.Settings{
-		CgroupVersion: p.site.host.CgroupVersion, OCI: []cri.OCI{runtime.OCI}, Untuned: p.batch.Cfg.KubeadmDefaults,
+		CgroupDriver: cri.Systemd, OCI: []cri.OCI{runtime.OCI}, Untuned: p.batch.Cfg.KubeadmDefaults,
 		// Use placeholder values so that the generated configuration has these keys. A patch may
 		// need to replace them.
 		PauseImage: "pause", BaseSpec: "spec.json",

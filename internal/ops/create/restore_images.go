@@ -24,6 +24,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/load"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -192,11 +193,20 @@ func loadImages(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snap
 		if len(all) == 0 {
 			continue
 		}
-		if err := load.Send(ctx, b.Env, targets, savedSource{from, all}, false, step); err != nil {
+		if err := load.SendCopies(ctx, b.Env, targets, runtime, savedSource{from, all}, step); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// recordLoaded tells the nodes which of a snapshot's images kluster had loaded.
+func recordLoaded(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) error {
+	if from == nil {
+		return nil
+	}
+	nodes := xslices.Map(b.Cfg.Nodes, func(n clusterconfig.Node) provider.Node { return b.Nodes[n.Name] })
+	return load.RecordLoaded(ctx, b.Provider, nodes, from.Content.Loaded)
 }
 
 // savedSource is an imagestream.Source for a snapshot's images.

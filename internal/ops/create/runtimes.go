@@ -56,17 +56,16 @@ func noteIgnoredPatches(b *provision.Imaged, config cri.Patchable) {
 	}
 }
 
-// warnOfUnusedSettings asks only the nodes that have the user's settings for containerd or CRI-O.
+// warnOfUnusedSettings asks only the nodes that have the user's settings for a runtime.
 func warnOfUnusedSettings(ctx context.Context, b *provision.Batch) {
-	isConfig := func(m clusterconfig.Mount) bool {
-		return innode.Within(m.ContainerPath, path.Dir(cri.ContainerdConfig.File)) || innode.Within(m.ContainerPath, path.Dir(cri.CRIOConfig.File))
-	}
-
 	var nodes []provider.Node
 	for _, n := range b.Cfg.Nodes {
 		patches := b.Cfg.WithRuntimePatches(nodespec.Node{}, n)
-		isPatched := cri.ContainerdConfig.IsPatched(patches) || cri.CRIOConfig.IsPatched(patches)
-		if isPatched || slices.ContainsFunc(n.Mounts, isConfig) {
+		isConfigured := func(config cri.Patchable) bool {
+			isMounted := func(m clusterconfig.Mount) bool { return innode.Within(m.ContainerPath, path.Dir(config.File)) }
+			return config.IsPatched(patches) || slices.ContainsFunc(n.Mounts, isMounted)
+		}
+		if slices.ContainsFunc(cri.Patchables(), isConfigured) {
 			nodes = append(nodes, b.Nodes[n.Name])
 		}
 	}

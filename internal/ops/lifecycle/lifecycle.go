@@ -105,6 +105,7 @@ type machine struct {
 	frozenAt time.Time
 	// leaving is true if a killed "kluster node add" or "kluster node remove" left this node
 	// incomplete. It may never become Ready, so the user is asked to remove it.
+	// A failed swap or upgrade also sets it, because that node may never become Ready either.
 	leaving bool
 	downs   int // number of readiness polls that found the machine stopped
 }

@@ -35,6 +35,10 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 	if err := l.cluster.Recover(ctx); err != nil {
 		return cmp.Or(l.checkMachines(ctx), err)
 	}
+	if l.skipFailed() {
+		return nil
+	}
+
 	var why []string
 	err := apicall.Until(ctx, func(ctx context.Context) bool {
 		why = l.unready(ctx)
@@ -52,6 +56,16 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		n.result.Seconds = time.Since(n.began).Seconds()
 	}
 	return nil
+}
+
+// skipFailed marks the nodes that a failed change has left out of service. It reports whether all nodes are.
+func (l *operation) skipFailed() bool {
+	nodes := xslices.Filter(l.batch, isNode)
+	failed := xslices.Filter(nodes, func(n *machine) bool { return l.cluster.HasFailed(n.Name) })
+	for _, n := range failed {
+		n.leaving = true
+	}
+	return len(failed) > 0 && len(failed) == len(nodes)
 }
 
 func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }

@@ -8,7 +8,8 @@
 // uses "docker save", which is slower for large images.
 //
 // /var/lib/kubelet/kluster/missed-loads has a JSON file, version 1, for each load that happened while the
-// node was down. Its "names" are the images that the next start copies.
+// node was down. Its "names" are the images that the next start copies. /var/lib/kubelet/kluster/loaded
+// has such a file for each load that the node has received, or that its snapshot had.
 package load
 
 import (
@@ -99,6 +100,9 @@ func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src im
 	if err := l.load(ctx, up, check); err != nil {
 		return err
 	}
+	if err := RecordLoaded(ctx, env.Provider, up, namesIn(src)); err != nil {
+		return err
+	}
 	return recordMissed(ctx, env, down, src)
 }
 
@@ -110,15 +114,18 @@ func SendToMembers(ctx context.Context, env *cluster.Env, members []apiservers.M
 	}
 	runtimeOf := func(_ context.Context, n provider.Node) (cri.Runtime, error) { return cri.Get(runtimes[n.Name]) }
 	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
-	return l.load(ctx, apiservers.MachinesIn(members), false)
+	if err := l.load(ctx, apiservers.MachinesIn(members), false); err != nil {
+		return err
+	}
+	return RecordLoaded(ctx, env.Provider, apiservers.MachinesIn(members), namesIn(src))
 }
 
-// SendToRuntime is like Send, but loads the images into the given container runtime instead of the
-// node's configured one. It is used while a node is switching runtimes.
-func SendToRuntime(ctx context.Context, env *cluster.Env, n provider.Node, runtime cri.Runtime, src imagestream.Source, reporter status.Reporter) error {
+// SendCopies is like Send for copies of a cluster's own images, which do not count as loaded. The running nodes
+// must use the given runtime, or be switching to it.
+func SendCopies(ctx context.Context, env *cluster.Env, nodes []provider.Node, runtime cri.Runtime, src imagestream.Source, reporter status.Reporter) error {
 	runtimeOf := func(context.Context, provider.Node) (cri.Runtime, error) { return runtime, nil }
 	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
-	return l.load(ctx, []provider.Node{n}, false)
+	return l.load(ctx, nodes, false)
 }
 
 func (l *loader) load(ctx context.Context, targets []provider.Node, check bool) (err error) {

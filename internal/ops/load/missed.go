@@ -2,15 +2,9 @@ package load
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"path"
-	"slices"
 
-	"github.com/opencontainers/go-digest"
-
-	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -21,14 +15,6 @@ import (
 
 // missedDir has a file for each load that a node missed, so that concurrent loads do not overwrite each other.
 const missedDir = "/var/lib/kubelet/kluster/missed-loads"
-
-// missedLoad is the content of a file in missedDir.
-type missedLoad struct {
-	Version int      `json:"version"`
-	Names   []string `json:"names"`
-}
-
-const missedVersion = 1
 
 func isDown(n provider.Node) bool { return n.State != provider.StateRunning }
 
@@ -61,9 +47,7 @@ func splitByState(ctx context.Context, p provider.Provider, nodes []provider.Nod
 
 // recordMissed leaves the names of the images in nodes that are down.
 func recordMissed(ctx context.Context, env *cluster.Env, nodes []provider.Node, src imagestream.Source) error {
-	names := xslices.FlatMap(src.Images(), func(img *imagestream.Image) []string { return img.Names })
-	data := encode.JSON(missedLoad{Version: missedVersion, Names: names})
-	file := nodespec.File{Path: path.Join(missedDir, digest.FromBytes(data).Encoded()+".json"), Mode: 0o644, Data: data}
+	file := recordOf(missedDir, namesIn(src))
 
 	var errs []error
 	for _, n := range nodes {
@@ -86,27 +70,8 @@ type Missed struct {
 
 // ReadMissed returns the loads that a node has missed. There are none if Names is empty.
 func ReadMissed(ctx context.Context, p provider.Provider, n provider.Node) (Missed, error) {
-	files, err := innode.ReadTree(ctx, p, n.ID, missedDir)
-	if errors.Is(err, provider.ErrNotFound) {
-		return Missed{}, nil
-	}
-	if err != nil {
-		return Missed{}, err
-	}
-
-	var missed Missed
-	for _, file := range files {
-		var one missedLoad
-		if err := json.Unmarshal(file.Data, &one); err != nil {
-			return Missed{}, fmt.Errorf("parsing %s: %w", file.Path, err)
-		}
-		if one.Version != missedVersion {
-			return Missed{}, fmt.Errorf("%s has version %d, which needs a newer kluster", file.Path, one.Version)
-		}
-		missed.Names = xslices.Distinct(slices.Concat(missed.Names, one.Names))
-		missed.files = append(missed.files, file.Path)
-	}
-	return missed, nil
+	names, files, err := readRecords(ctx, p, n, missedDir)
+	return Missed{Names: names, files: files}, err
 }
 
 // Forget removes the records from a running node.

@@ -29,7 +29,10 @@ func (o AddOptions) runtimes(like nodespec.Node, holds nodespec.Manifest) cluste
 	}
 
 	choice, _ := cri.Parse(runtimeText, ociText) // validate has accepted both
-	return clusterconfig.Node{Runtime: choice.Name, OCIRuntime: cri.NameOf(ociText), Versions: choice.Versions}
+	return clusterconfig.Node{
+		Runtime: choice.Name, OCIRuntime: cri.NameOf(ociText), Versions: choice.Versions,
+		IsOCIChosen: o.OCIRuntime != "" || ociText != "" && like.IsOCIChosen,
+	}
 }
 
 // ensureImage finds or builds a node image if none of the cluster's images has the requested

@@ -119,6 +119,7 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	conf := a.source.NodeConf
 	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.placed.Addrs[n.Name]
+	conf.IsOCIChosen = n.IsOCIChosen
 	conf.APIServers = apiservers.AddrsOf(apiservers.Backends(a.existing))
 	if n.Role == nodespec.RoleControlPlane {
 		conf.APIServers = append(conf.APIServers, netip.AddrPortFrom(conf.Addrs[0], nodespec.APIServerPort).String())

@@ -39,6 +39,9 @@ type Plan struct {
 	Manifest nodespec.Manifest `json:"manifest"`
 }
 
+// isWayBack reports whether the plan undoes an upgrade that has failed.
+func (p Plan) isWayBack() bool { return p.To == p.From }
+
 // Node holds the state of one node's upgrade.
 type Node struct {
 	drain     *drain.Node
@@ -86,7 +89,7 @@ func (n *Node) Finish(ctx context.Context, step status.Step) error {
 	if err != nil {
 		return err
 	}
-	if !IsDue(holds, n.plan.To) {
+	if !IsDue(holds, n.plan.To) && !n.plan.isWayBack() {
 		return nil
 	}
 	return steps.Run(ctx, n, step, steps.Back{}, slices.Concat(Steps(), Commit()))
@@ -123,7 +126,7 @@ func (n *Node) replace(ctx context.Context) error {
 }
 
 func (n *Node) upgrade(ctx context.Context) error {
-	return n.kubeadm(ctx, n.plan.To, false)
+	return n.kubeadm(ctx, n.plan.To, n.plan.isWayBack())
 }
 
 // kubeadm runs "kubeadm upgrade" in the node. It uses flock to wait for any kubeadm process that a

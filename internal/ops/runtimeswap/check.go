@@ -8,8 +8,11 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -31,6 +34,24 @@ func (s *swap) preflight(ctx context.Context) error {
 		return fmt.Errorf("node %s: %w", s.node.Machine.Name, steps.WithCause(ctx, err))
 	}
 	return nil
+}
+
+// checkConfig refuses a node whose runtime would not start again, because it could not be rolled back.
+func (s *swap) checkConfig(ctx context.Context) error {
+	if !s.isDue() {
+		return nil
+	}
+	err := agentclient.Do(ctx, s.node.Env, s.node.Machine, agentapi.StepCheckConfig)
+	if err == nil || ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	err = fmt.Errorf("cannot validate the configuration of %s: %w; nothing was changed", s.from.Name, err)
+	return cluster.PreconditionError(err, "correct the file, or undo your edits: kluster reset --cluster %s", s.opt.Cluster)
+}
+
+// checkConfigs checks all nodes at once.
+func checkConfigs(ctx context.Context, swaps []*swap) error {
+	return xslices.Parallel(ctx, swaps, func(ctx context.Context, s *swap) error { return s.checkConfig(ctx) })
 }
 
 // checkNotBuiltIn rejects a swap to or from a runtime that is built into the kubelet. A swap has to

@@ -8,9 +8,11 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
@@ -52,9 +54,26 @@ type choice struct {
 	cri.Choice
 	// shown has the versions that messages name.
 	shown cri.Versions
+	// isOCIChosen is as in nodespec.Node.
+	isOCIChosen bool
+	// reportedOCI is the default OCI runtime according to the running runtime, or "". The user's files may set it.
+	reportedOCI string
 }
 
-func (c choice) String() string { return describe(c.software()) }
+func (c choice) String() string {
+	software := c.software()
+	software.OCIRuntime = actualOCI(c.OCI.Name, c.reportedOCI)
+	return describe(software)
+}
+
+// actualOCI returns the OCI runtime that a node uses. A sandbox is never the default, so it is not reported.
+func actualOCI(configured, reported string) string {
+	oci, _ := cri.GetOCI(configured) // the node has booted with it
+	if oci.Sandbox != nil || reported == "" {
+		return ociName(configured)
+	}
+	return reported
+}
 
 func describe(s change.Software) string { return runtimeText(s) + " with " + ociText(s) }
 
@@ -65,7 +84,7 @@ func ociText(s change.Software) string { return cri.Text(ociName(s.OCIRuntime), 
 func (c choice) runtimeText() string { return runtimeText(c.software()) }
 
 func (c choice) software() change.Software {
-	return change.Software{Runtime: c.Name, OCIRuntime: c.OCI.Name, Versions: c.shown}
+	return change.Software{Runtime: c.Name, OCIRuntime: c.OCI.Name, IsOCIChosen: c.isOCIChosen, Versions: c.shown}
 }
 
 // ociName returns the name of an OCI runtime, resolving "" to the default.
@@ -90,6 +109,15 @@ func (s *swap) choose(ctx context.Context) error {
 
 	s.pause, s.classes = nodeConf.PauseImage, nodeimages.OCIOf(s.holds)
 	s.setChoices(current)
+	s.from.isOCIChosen = nodeConf.IsOCIChosen
+	s.to.isOCIChosen = nodeConf.IsOCIChosen || s.target.setsOCI
+
+	// A broken runtime can still be swapped, and a node from an earlier release has no answer.
+	reply, _ := agentclient.Try(ctx, s.node.Env, s.node.Machine, agentapi.StepDefaultOCI.With(current.Name))
+	s.from.reportedOCI = reply.DefaultOCI
+	if !s.isDue() {
+		s.to.reportedOCI = s.from.reportedOCI
+	}
 	return nil
 }
 
@@ -97,11 +125,11 @@ func (s *swap) choose(ctx context.Context) error {
 func (s *swap) setChoices(current cri.Choice) {
 	s.replaced = s.productsToReplace()
 	chosenBefore := cri.Versions(s.holds.ChosenVersions)
-	s.from = choice{current, chosenBefore.With(current.Versions.Only(s.replaced...))}
+	s.from = choice{Choice: current, shown: chosenBefore.With(current.Versions.Only(s.replaced...))}
 
 	kept := slices.DeleteFunc(cri.Products(), func(product string) bool { return slices.Contains(s.replaced, product) })
 	replacements := s.target.full.Only(s.replaced...)
-	s.to = choice{s.target.Choice, chosenBefore.Only(kept...).With(replacements)}
+	s.to = choice{Choice: s.target.Choice, shown: chosenBefore.Only(kept...).With(replacements)}
 	s.to.Versions = current.Versions.Only(kept...).With(replacements)
 	if !s.target.setsOCI {
 		s.to.OCI = current.OCI
@@ -128,7 +156,8 @@ func (s *swap) productsToReplace() []string {
 }
 
 func (s *swap) isDue() bool {
-	return s.changesRuntime() || s.from.OCI.Name != s.to.OCI.Name || s.changesVersions()
+	isOverridden := s.target.setsOCI && actualOCI(s.from.OCI.Name, s.from.reportedOCI) != s.to.OCI.Name
+	return s.changesRuntime() || s.from.OCI.Name != s.to.OCI.Name || s.changesVersions() || isOverridden
 }
 
 func (s *swap) changesVersions() bool { return len(s.replaced) > 0 }

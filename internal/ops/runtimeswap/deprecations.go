@@ -15,13 +15,18 @@ type Deprecation struct {
 	Message string `json:"message"`
 }
 
-// readDeprecations asks the node's containerd for its warnings. It ignores errors, because releases before
-// 1.7.9 lack the command, and a broken node can still be swapped.
+// hostDeprecation is about the host, which no swap changes.
+const hostDeprecation = "io.containerd.deprecation/cgroup-v1"
+
+// readDeprecations asks the node's containerd for its warnings. Releases before 1.7.9 lack the command.
 func (s *swap) readDeprecations(ctx context.Context) []Deprecation {
 	if !slices.Contains(s.from.Products, cri.Containerd) {
 		return nil
 	}
-	out, _ := innode.Output(ctx, s.node.Provider, s.node.Machine, "ctr", "deprecations", "list", "--format", "json")
+	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, "ctr", "deprecations", "list", "--format", "json")
+	if s.entersContainerd2() { // only then does a risk depend on them
+		s.warnOfUnread(ctx, "deprecations", err)
+	}
 	var all []Deprecation
 	_ = json.Unmarshal([]byte(out), &all) // it prints nothing if there are none
 	return all

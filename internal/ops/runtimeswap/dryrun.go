@@ -29,6 +29,9 @@ func dryRun(ctx context.Context, env *cluster.Env, how change.Options, opt Optio
 	}
 
 	refusal := checkSwaps(ctx, swaps)
+	if refusal == nil {
+		refusal = checkConfigs(ctx, swaps)
+	}
 	if refusal != nil && failure.Code(refusal) != failure.CodeHost {
 		return nil, refusal
 	}

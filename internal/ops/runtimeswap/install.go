@@ -37,14 +37,8 @@ func (s *swap) needsInstall() bool {
 
 func (s *swap) needsDonor() bool { return s.needsInstall() || s.changesVersions() }
 
-// needsAgent reports whether the node's agent would configure the new software as an earlier release did. One
-// that does not even know versions is replaced only if it must be.
-func (s *swap) needsAgent() bool {
-	if s.holds.KeepsUserConfig || !s.isDue() {
-		return false
-	}
-	return s.changesVersions() || s.holds.ConfiguresVersions
-}
+// needsAgent reports whether the node's agent would configure the new software as an earlier release did.
+func (s *swap) needsAgent() bool { return s.isDue() && !s.holds.KeepsEdits }
 
 // donor describes the node image to copy software from. It has the node's current Kubernetes version.
 func (s *swap) donor() nodeimages.Options {
@@ -182,6 +176,7 @@ func (s *swap) replaceAgent(ctx context.Context) error {
 	}
 	s.holds.ConfiguresVersions = true
 	s.holds.KeepsUserConfig = true
+	s.holds.KeepsEdits = true
 	return imageparts.Keep(ctx, s.node.Env, s.node.Machine, s.holds)
 }
 

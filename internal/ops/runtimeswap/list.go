@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
@@ -41,9 +43,14 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]NodeRuntime, er
 		if err != nil {
 			return nil, err
 		}
+		var reply agentapi.Reply
+		if cluster.RunsContainers(n) { // without an answer, the list shows what the node is configured with
+			reply, _ = agentclient.Try(ctx, env, n, agentapi.StepDefaultOCI.With(nodeConf.Runtime))
+		}
 		one := NodeRuntime{
-			Cluster: nodeConf.Cluster, Node: n.Name, Runtime: nodeConf.Runtime, OCIRuntime: ociName(nodeConf.OCIRuntime), Image: n.Image,
-			Runtimes: []string{nodeConf.Runtime}, OCIRuntimes: []string{},
+			Cluster: nodeConf.Cluster, Node: n.Name, Runtime: nodeConf.Runtime, Image: n.Image,
+			OCIRuntime: actualOCI(nodeConf.OCIRuntime, reply.DefaultOCI),
+			Runtimes:   []string{nodeConf.Runtime}, OCIRuntimes: []string{},
 		}
 		if manifest, err := imageparts.Manifest(ctx, env, n); err == nil {
 			one.Runtimes, one.OCIRuntimes = slices.Clone(manifest.Runtimes), nodeimages.OCIOf(manifest)

@@ -1,8 +1,8 @@
 package runtimeswap
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -19,10 +19,15 @@ import (
 const parallelMeasurements = 4
 
 // measurements holds the settings of each workload's containers before the swap, by container name.
-type measurements map[workload.Ref]map[string]*containerenv.Settings
+type measurements map[workload.Ref]map[string]measurement
 
-// measureAll measures one ready pod of each of the user's workloads. It leaves out the containers that
-// it cannot measure, because they only matter if they break.
+// measurement has an error that only matters if the container breaks.
+type measurement struct {
+	settings *containerenv.Settings
+	err      error
+}
+
+// measureAll measures one ready pod of each of the user's workloads.
 func measureAll(ctx context.Context, now *workload.State, swaps []*swap) measurements {
 	all := measurements{}
 	var group errgroup.Group
@@ -33,11 +38,12 @@ func measureAll(ctx context.Context, now *workload.State, swaps []*swap) measure
 			if !isSwapped || !readiness.PodReady(pod) || now.IsSystem(ref) || all[ref] != nil {
 				continue
 			}
-			containers := map[string]*containerenv.Settings{}
+			containers := map[string]measurement{}
 			all[ref] = containers
 			group.Go(func() error {
 				for _, c := range history.Statuses(pod) {
-					containers[c.Name], _ = s.meter().Measure(ctx, pod, c)
+					settings, err := s.meter().Measure(ctx, pod, c)
+					containers[c.Name] = measurement{settings, err}
 				}
 				return nil
 			})
@@ -70,29 +76,27 @@ func suspectIn(pod *corev1.Pod) (corev1.ContainerStatus, bool) {
 	return suspects[0], true
 }
 
-// differences returns the settings that differ for the failing container of a broken workload.
-func (m measurements) differences(ctx context.Context, b workload.Broken, swapped []*swap) containerenv.Differences {
+// differences returns the settings that differ for the failing container of a pod. line is from its log.
+func (m measurements) differences(ctx context.Context, ref workload.Ref, pod *corev1.Pod, line string, swapped []*swap) containerenv.Differences {
 	var none containerenv.Differences
-	if b.Pod == nil {
+	if pod == nil {
 		return none
 	}
-	s, isSwapped := swapOf(b.Pod, swapped)
-	failing, found := suspectIn(b.Pod)
-	if !isSwapped || !found {
-		return none
-	}
-	before := m[b.Ref][failing.Name]
-	if before == nil { // it was not running, like a CronJob or a workload that an earlier swap broke
+	s, isSwapped := swapOf(pod, swapped)
+	failing, found := suspectIn(pod)
+	before, wasRunning := m[ref][failing.Name] // unlike a CronJob, or a workload that an earlier swap broke
+	if !isSwapped || !found || !wasRunning {
 		return none
 	}
 
-	after, err := s.meter().Measure(ctx, b.Pod, failing)
-	if err != nil {
-		return containerenv.Differences{Fitting: []string{fmt.Sprintf("cannot measure the settings of container %s: %v", failing.Name, err)}}
+	after, err := s.meter().Measure(ctx, pod, failing)
+	if err := cmp.Or(before.err, err); err != nil {
+		s.node.Reporter.Note("warning: cannot compare the settings of container %s of %s: %v", failing.Name, ref, err)
+		return none
 	}
 	unseen := containerenv.Unseen{
 		LosesIOUring: s.from.Features().IOUring && !s.to.Features().IOUring,
 		LosesTun:     s.from.Features().Tun && !s.to.Features().Tun,
 	}
-	return containerenv.Compare(before, after, unseen, b.Cause+"\n"+b.Line)
+	return containerenv.Compare(before.settings, after, unseen, line)
 }

@@ -23,6 +23,25 @@ type LostRegistry struct {
 	Error string `json:"error"`
 }
 
+// ImageCheck says what a swap has found out about an image.
+type ImageCheck struct {
+	// Image is as the pods name it.
+	Image   string       `json:"image"`
+	Outcome ImageOutcome `json:"outcome"`
+	Reason  string       `json:"reason,omitempty"`
+}
+
+// ImageOutcome says whether a new node with the new runtime would get an image.
+type ImageOutcome string
+
+// The values of ImageOutcome, from the best to the worst.
+const (
+	ImageLoaded     ImageOutcome = "loaded"
+	ImagePulled     ImageOutcome = "pulled"
+	ImageNotChecked ImageOutcome = "not checked"
+	ImageLost       ImageOutcome = "lost"
+)
+
 // failedPull is a pull that did not work with the new runtime.
 type failedPull struct {
 	*pull
@@ -34,7 +53,7 @@ type failedPull struct {
 // pullAfter amends the verdict. It runs after the wait for the workloads, because a registry may be one of them.
 func (r *run) pullAfter(ctx context.Context, done []*swap, verdict *workload.Verdict) error {
 	results := r.pullOn(ctx, done, "Pulling images with the new runtime")
-	if len(results) == 0 || ctx.Err() != nil {
+	if len(done) == 0 || len(r.survey.subjects) == 0 || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 
@@ -46,13 +65,12 @@ func (r *run) pullAfter(ctx context.Context, done []*swap, verdict *workload.Ver
 	for _, s := range done {
 		failed := s.failedPulls(r.pulls, results[s])
 		s.lostRegistries = lostRegistries(failed)
-		s.recordPulls(ctx, s.stillLost(failed))
+		s.recordLostPulls(ctx, s.stillLost(failed))
+		failed = append(failed, r.survey.skippedPulls()...)
+		s.imageChecks = r.survey.checksOf(failed)
 		for _, f := range failed {
 			s.blame(verdict, f, subjects)
 		}
-	}
-	for _, line := range registryWarnings(done) {
-		r.env.Reporter.Note("%s", line)
 	}
 	return nil
 }
@@ -71,11 +89,52 @@ func (s *swap) failedPulls(pulls map[string]*pull, results pullResults) []failed
 		case outcome != agentapi.PullFailed:
 			f.excuse = "the pull did not finish"
 		case !slices.Contains(s.expectedPulls(), key):
-			f.excuse = "it could not be pulled before the swap either"
+			f.excuse = "it could not be pulled before the swap either, and kluster has not loaded it"
 		}
 		failed = append(failed, f)
 	}
 	return failed
+}
+
+// skippedPulls returns the images that kluster has neither loaded nor tried to pull.
+func (v *survey) skippedPulls() []failedPull {
+	var skipped []failedPull
+	for _, s := range v.subjects {
+		for _, use := range imageUses(s.pod) {
+			if v.needsPull(use) || v.isLoaded(use) {
+				continue
+			}
+			p := &pull{ImagePull: agentapi.ImagePull{Image: use.image}, name: use.name, workloads: []workload.Ref{s.ref}}
+			f := failedPull{pull: p, excuse: "its pull policy is Never, and kluster has not loaded it"}
+			if use.name == "" {
+				f.excuse = "its name is invalid"
+			}
+			skipped = append(skipped, f)
+		}
+	}
+	return skipped
+}
+
+// checksOf returns one outcome for each image. Pods may pull it in several ways, of which the worst counts.
+func (v *survey) checksOf(failed []failedPull) []ImageCheck {
+	checks := map[string]ImageCheck{}
+	for _, s := range v.subjects {
+		for _, use := range imageUses(s.pod) {
+			if v.needsPull(use) {
+				checks[use.image] = ImageCheck{Image: use.image, Outcome: ImagePulled}
+			} else if _, exists := checks[use.image]; !exists {
+				checks[use.image] = ImageCheck{Image: use.image, Outcome: ImageLoaded}
+			}
+		}
+	}
+	for _, f := range failed {
+		if f.excuse == "" {
+			checks[f.Image] = ImageCheck{Image: f.Image, Outcome: ImageLost, Reason: f.message}
+		} else if checks[f.Image].Outcome != ImageLost {
+			checks[f.Image] = ImageCheck{Image: f.Image, Outcome: ImageNotChecked, Reason: f.excuse}
+		}
+	}
+	return xslices.Map(slices.Sorted(maps.Keys(checks)), func(image string) ImageCheck { return checks[image] })
 }
 
 // expectedPulls returns the keys of the pulls that the node could do with the old runtime, or an earlier one.

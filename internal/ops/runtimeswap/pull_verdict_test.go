@@ -2,6 +2,7 @@ package runtimeswap
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/ops/load"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/provider"
@@ -28,6 +30,8 @@ type registryAgent struct {
 	odd   string
 	lost  []string
 	pulls int
+	// statusError is the answer to a query about the image.
+	statusError string
 }
 
 func (a *registryAgent) answer(node, runtime string, request agentapi.Request) (reply agentapi.Reply) {
@@ -35,10 +39,10 @@ func (a *registryAgent) answer(node, runtime string, request agentapi.Request) (
 	defer a.mu.Unlock()
 	switch {
 	case clustertest.ArgsOf(request, agentapi.StepInspectRuntime) != nil:
-		reply.Runtime.Images = map[string]agentapi.Image{shopImage: {IsPulled: true}}
+		reply.Runtime.Images = map[string]agentapi.Image{shopImage: {Error: a.statusError}}
 		reply.Runtime.LostPulls = a.lost
-	case clustertest.ArgsOf(request, agentapi.StepRecordPulls) != nil:
-		a.lost = clustertest.ArgsOf(request, agentapi.StepRecordPulls).Lost
+	case clustertest.ArgsOf(request, agentapi.StepRecordLostPulls) != nil:
+		a.lost = *clustertest.ArgsOf(request, agentapi.StepRecordLostPulls)
 	case len(request) == 1 && request[0].Kind == agentapi.StepPullSetup.Kind && node == a.odd:
 		reply.PullSetup = "odd"
 	case clustertest.ArgsOf(request, agentapi.StepTryPulls) != nil:
@@ -153,5 +157,47 @@ func TestALostRegistryBreaksWorkloadsUntilARuntimeReachesIt(t *testing.T) {
 		if diff := cmp.Diff(step.want, brokenIn(done[0])); diff != "" {
 			t.Errorf("broken after swapping %s to %s (-want +got):\n%s", step.node, step.to, diff)
 		}
+	}
+}
+
+func TestEveryImageHasOneOutcome(t *testing.T) {
+	pulled, failed := outcomes{agentapi.Pulled}, outcomes{agentapi.PullFailed}
+	tests := []struct {
+		name        string
+		isLoaded    bool
+		old, now    outcomes
+		statusError string
+		want        ImageOutcome
+		wantPass    bool
+	}{
+		{name: "loaded", isLoaded: true, want: ImageLoaded, wantPass: true},
+		{name: "pulled", old: pulled, now: pulled, want: ImagePulled, wantPass: true},
+		{name: "lost", old: pulled, now: failed, want: ImageLost},
+		{name: "of unknown origin", old: failed, now: failed, want: ImageNotChecked},
+		{name: "lost, and a query fails", old: pulled, now: failed, statusError: "no date", want: ImageLost},
+		{name: "pulled, and a query fails", old: pulled, now: pulled, statusError: "no date", want: ImagePulled},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			s := withShop(t, &registryAgent{outcomes: map[string]outcomes{"containerd": tt.old, "cri-o": tt.now}, statusError: tt.statusError})
+			if tt.isLoaded {
+				nodes, err := cluster.Machines(t.Context(), s.Env.Provider, "c")
+				if err := errors.Join(err, load.RecordLoaded(t.Context(), s.Env.Provider, nodes, []string{shopImage})); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			done, err := s.swap(t.Context(), Options{Runtime: "cri-o", Nodes: []string{"c-1"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			if got := done[0].Images; len(got) != 1 || got[0].Outcome != tt.want {
+				t.Errorf("got %+v, want the outcome %q", got, tt.want)
+			}
+			if v := done[0].Verdict; (len(v.Broken)+len(v.NotChecked) == 0) != tt.wantPass {
+				t.Errorf("got the verdict %+v, want a pass: %t", v, tt.wantPass)
+			}
+		})
 	}
 }

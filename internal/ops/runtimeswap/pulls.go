@@ -52,21 +52,14 @@ func (v *survey) findPulls(ctx context.Context, client kubernetes.Interface) (ma
 	return pulls, nil
 }
 
-// needsPull is also true for an image that no node has yet, like that of a nightly CronJob, if its
-// registry is in use.
+// needsPull is also true for an image that no node has yet, like that of a nightly CronJob.
 func (v *survey) needsPull(use imageUse) bool {
-	if use.policy == corev1.PullNever {
-		return false
-	}
-	if image, exists := v.images[use.name]; exists {
-		return image.IsPulled
-	}
-	for other, image := range v.images {
-		if image.IsPulled && registryOf(other) == registryOf(use.name) {
-			return true
-		}
-	}
-	return false
+	return use.name != "" && use.policy != corev1.PullNever && !v.isLoaded(use)
+}
+
+// isLoaded reports whether a pod uses the build that kluster has loaded.
+func (v *survey) isLoaded(use imageUse) bool {
+	return use.policy != corev1.PullAlways && v.loaded.Has(use.name)
 }
 
 // registryOf takes the fully qualified name of an image.
@@ -95,7 +88,6 @@ func (r *run) pullBefore(ctx context.Context) error {
 	for _, s := range r.swaps {
 		lost := r.survey.nodes[s.node.Machine.Name].LostPulls
 		for key, p := range r.pulls {
-			s.pulled = append(s.pulled, p.name)
 			if slices.Contains(lost, key) || slices.Contains(lost, repositoryOf(p.name)) {
 				s.lostBefore = append(s.lostBefore, key)
 			}
@@ -166,12 +158,12 @@ func (s *swap) try(ctx context.Context, pulls map[string]*pull) pullResults {
 	return results
 }
 
-func (s *swap) recordPulls(ctx context.Context, lost []string) {
-	if len(s.pulled) == 0 {
+func (s *swap) recordLostPulls(ctx context.Context, lost []string) {
+	if len(s.expectedPulls()) == 0 {
 		return
 	}
-	record := agentapi.RecordPulls{Images: s.pulled, Lost: lost}
-	if err := agentclient.Do(ctx, s.node.Env, s.node.Machine, agentapi.StepRecordPulls.With(record)); err != nil && ctx.Err() == nil {
+	err := agentclient.Do(ctx, s.node.Env, s.node.Machine, agentapi.StepRecordLostPulls.With(lost))
+	if err != nil && ctx.Err() == nil {
 		s.node.Reporter.Note("warning: the next swap may not check the registries: %v", err)
 	}
 }

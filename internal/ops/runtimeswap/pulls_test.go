@@ -7,10 +7,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/kluster-project/kluster/internal/ops/workload"
-	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 func TestFindPulls(t *testing.T) {
@@ -22,7 +22,6 @@ func TestFindPulls(t *testing.T) {
 			Data: map[string][]byte{corev1.DockerConfigJsonKey: []byte("{}")},
 		},
 	)
-	images := map[string]agentapi.Image{"r.test/app:1": {IsPulled: true}, "r.test/loaded:1": {}}
 	tests := []struct {
 		name string
 		spec corev1.PodSpec
@@ -32,8 +31,10 @@ func TestFindPulls(t *testing.T) {
 		{name: "a pulled image", use: corev1.Container{Image: "r.test/app:1"}, want: []string{"r.test/app:1"}},
 		{name: "a loaded image", use: corev1.Container{Image: "r.test/loaded:1"}},
 		{name: "the policy Never", use: corev1.Container{Image: "r.test/app:1", ImagePullPolicy: corev1.PullNever}},
-		{name: "a new image of a registry in use", use: corev1.Container{Image: "r.test/nightly"}, want: []string{"r.test/nightly"}},
-		{name: "a new image of another registry", use: corev1.Container{Image: "other.test/nightly"}},
+		{
+			name: "the policy Always", use: corev1.Container{Image: "r.test/loaded:1", ImagePullPolicy: corev1.PullAlways},
+			want: []string{"r.test/loaded:1"},
+		},
 		{
 			name: "the pod's secrets", spec: corev1.PodSpec{ImagePullSecrets: []corev1.LocalObjectReference{{Name: "gone"}, secret[0]}},
 			use: corev1.Container{Image: "r.test/app:1"}, want: []string{"r.test/app:1 x/login"},
@@ -46,7 +47,7 @@ func TestFindPulls(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.spec.Containers = []corev1.Container{tt.use}
-			v := &survey{images: images, subjects: []subject{{ref: workload.Ref{Namespace: "x"}, pod: &corev1.Pod{Spec: tt.spec}}}}
+			v := &survey{loaded: sets.New("r.test/loaded:1"), subjects: []subject{{ref: workload.Ref{Namespace: "x"}, pod: &corev1.Pod{Spec: tt.spec}}}}
 
 			pulls, err := v.findPulls(t.Context(), client)
 

@@ -30,7 +30,6 @@ const (
 	schema1Label      = "io.containerd.image/converted-docker-schema1"
 	containerdSocket  = "/run/containerd/containerd.sock"
 
-	oldCRIRisk = "mounts containerd's socket, on which a client has called CRI v1alpha2; containerd 2 has removed that API"
 	// oldCRIRefusal is in containerd 2's answer to such a call.
 	oldCRIRefusal = "unknown service runtime.v1alpha2"
 )
@@ -121,34 +120,36 @@ func (s *swap) warnOfUnread(ctx context.Context, what string, err error) {
 	}
 }
 
-func removalRisks(m move) []string {
+func schema1Risks(m move) []string {
 	var reasons []string
 	for _, image := range xslices.Distinct(imagesOf(m.pod)) {
 		if slices.Contains(m.removed.schema1Images, image) {
 			reasons = append(reasons, fmt.Sprintf("uses the schema 1 image %s, which containerd 2 cannot pull", image))
 		}
 	}
-	if m.removed.usesOldCRI && reachesSocket(m, containerdSocket) {
-		reasons = append(reasons, oldCRIRisk)
-	}
-	if class := m.pod.Spec.RuntimeClassName; class != nil && m.removed.oldShims[*class] != "" {
-		const text = "uses the RuntimeClass %q, whose shim %s is not part of containerd 2"
-		reasons = append(reasons, fmt.Sprintf(text, *class, m.removed.oldShims[*class]))
-	}
 	return reasons
 }
 
-// reachesSocket reports whether a pod mounts a socket, or any directory above it.
-func reachesSocket(m move, socket string) bool {
-	return slices.ContainsFunc(hostPaths(m.pod), func(hostPath string) bool {
-		return innode.Within(socket, strings.TrimSuffix(resolved(hostPath), "/"))
-	})
+func oldCRIRisks(m move) []string {
+	reachesSocket := func(hostPath string) bool { return workload.Reaches(hostPath, containerdSocket) }
+	if !m.removed.usesOldCRI || !slices.ContainsFunc(workload.HostPaths(m.pod), reachesSocket) {
+		return nil
+	}
+	return []string{"mounts containerd's socket, on which a client has called CRI v1alpha2; containerd 2 has removed that API"}
+}
+
+func oldShimRisks(m move) []string {
+	class := m.pod.Spec.RuntimeClassName
+	if class == nil || m.removed.oldShims[*class] == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("uses the RuntimeClass %q, whose shim %s is not part of containerd 2", *class, m.removed.oldShims[*class])}
 }
 
 // findOldCRIClients looks for the refusal in the logs of the suspects. An agent that polls may stay ready, and
 // log it too rarely for a warning.
 func findOldCRIClients(ctx context.Context, swaps []*swap, verdict *workload.Verdict) error {
-	isOldCRI := func(r Risk) bool { return r.Reason == oldCRIRisk }
+	isOldCRI := func(r Risk) bool { return r.kind == riskOfOldCRI }
 	suspects := xslices.Distinct(xslices.FlatMap(swaps, func(s *swap) []Risk { return xslices.Filter(s.risks, isOldCRI) }))
 	if len(suspects) == 0 {
 		return nil
@@ -160,7 +161,7 @@ func findOldCRIClients(ctx context.Context, swaps []*swap, verdict *workload.Ver
 		return err
 	}
 	for _, suspect := range suspects {
-		if slices.ContainsFunc(verdict.Broken, func(b workload.Broken) bool { return b.Ref == suspect.Ref }) {
+		if isBroken(verdict, suspect.Ref) {
 			continue
 		}
 

@@ -24,7 +24,20 @@ type Risk struct {
 	workload.Ref
 	// Reason completes a sentence that starts with the workload, such as "mounts /run/docker.sock ...".
 	Reason string `json:"reason"`
+
+	kind riskKind
 }
+
+// riskKind says how the verdict treats a risk of a workload that works.
+type riskKind int
+
+const (
+	// unconfirmed risks become warnings.
+	unconfirmed riskKind = iota
+	// The trial pull decides a riskOfPull, and the workload's log a riskOfOldCRI.
+	riskOfPull
+	riskOfOldCRI
+)
 
 // move is a pod that goes from one runtime to another.
 type move struct {
@@ -35,79 +48,74 @@ type move struct {
 	removed removals
 }
 
-// riskRules return the reasons why a pod may not survive a swap.
-var riskRules = []func(move) []string{
-	hostPathRisks, socketRisks, logRisks, declaredVolumeRisks, lowPortRisks, featureRisks, digestRisks, removalRisks,
+// riskRules lists the functions that return the reasons why a pod may not survive a swap.
+var riskRules = []struct {
+	reasons func(move) []string
+	kind    riskKind
+}{
+	{reasons: hostPathRisks},
+	{reasons: socketRisks},
+	{reasons: logRisks},
+	{reasons: declaredVolumeRisks},
+	{reasons: lowPortRisks},
+	{reasons: featureRisks},
+	{reasons: digestRisks, kind: riskOfPull},
+	{reasons: schema1Risks, kind: riskOfPull},
+	{reasons: oldCRIRisks, kind: riskOfOldCRI},
+	{reasons: oldShimRisks},
 }
 
-func (v *survey) risksOn(s *swap) []Risk {
+// risksOn returns the risks of the workloads on a node that had the runtime from.
+func (v *survey) risksOn(s *swap, from choice) []Risk {
 	var risks []Risk
 	for _, subject := range v.subjects {
 		if !subject.isOn(s.node.Machine.Name) {
 			continue
 		}
-		m := move{pod: subject.pod, from: s.from, to: s.to, images: v.images}
+		m := move{pod: subject.pod, from: from, to: s.to, images: v.images}
 		if s.entersContainerd2() {
 			m.removed = v.removed
 		}
-		for _, reason := range m.risks() {
-			risks = append(risks, Risk{subject.ref, reason})
-		}
+		risks = append(risks, m.risks(subject.ref)...)
 	}
 	return xslices.Distinct(risks)
 }
 
-func (m move) risks() []string {
-	return xslices.FlatMap(riskRules, func(rule func(move) []string) []string { return rule(m) })
+func (m move) risks(ref workload.Ref) []Risk {
+	var risks []Risk
+	for _, rule := range riskRules {
+		for _, reason := range rule.reasons(m) {
+			risks = append(risks, Risk{Ref: ref, Reason: reason, kind: rule.kind})
+		}
+	}
+	return risks
+}
+
+// dependsOnImages reports whether a risk of the swap depends on the volumes or the user of an image.
+func (s *swap) dependsOnImages() bool {
+	from, to := s.from.Features(), s.to.Features()
+	return from.DeclaredVolumes && !to.DeclaredVolumes || from.LowPorts && !to.LowPorts
 }
 
 func (m move) changesRuntime() bool { return m.from.Name != m.to.Name }
 
-// hostPaths returns the node's paths that a pod mounts, including those that it selects with subPath.
-func hostPaths(pod *corev1.Pod) []string {
-	mounts := xslices.FlatMap(containersOf(pod), func(c corev1.Container) []corev1.VolumeMount { return c.VolumeMounts })
-
-	var paths []string
-	for _, v := range pod.Spec.Volumes {
-		if v.HostPath == nil {
-			continue
-		}
-		uses := xslices.Filter(mounts, func(mount corev1.VolumeMount) bool { return mount.Name == v.Name })
-		for _, use := range uses {
-			paths = append(paths, path.Join(v.HostPath.Path, use.SubPath))
-		}
-		if len(uses) == 0 { // the kubelet still checks its type
-			paths = append(paths, v.HostPath.Path)
-		}
-	}
-	return paths
-}
-
-// resolved follows the symlink from /var/run to /run.
-func resolved(hostPath string) string {
-	hostPath = path.Clean(hostPath)
-	if innode.Within(hostPath, "/var/run") {
-		return strings.TrimPrefix(hostPath, "/var")
-	}
-	return hostPath
-}
-
 func belongsTo(hostPath string, runtime cri.Runtime) bool {
-	own := slices.Concat(runtime.MountableSockets, runtime.MountableDirs)
-	return slices.ContainsFunc(own, func(dir string) bool { return innode.Within(resolved(hostPath), dir) })
+	return runtime.Owns(workload.Resolved(hostPath))
 }
 
 func hostPathRisks(m move) []string {
 	var reasons []string
-	for _, hostPath := range hostPaths(m.pod) {
+	for _, hostPath := range workload.HostPaths(m.pod) {
 		if belongsTo(hostPath, m.from.Runtime) && !belongsTo(hostPath, m.to.Runtime) {
-			reasons = append(reasons, fmt.Sprintf("mounts %s, which belongs to %s", hostPath, m.from.Name))
+			reasons = append(reasons, fmt.Sprintf("mounts %s, which belongs to %s, and which %s does not use",
+				hostPath, m.from.Patchable.Owner, m.to.Patchable.Owner))
 		}
 	}
 	return reasons
 }
 
-// socketRisks finds the agents that mount a directory such as /var/run, and name a socket in it.
+// socketRisks finds the agents that mount a directory such as /var/run. Many that have no use for a runtime
+// mount the root directory, so that counts only if the pod names the socket.
 func socketRisks(m move) []string {
 	var words []string
 	for _, c := range containersOf(m.pod) {
@@ -115,26 +123,27 @@ func socketRisks(m move) []string {
 	}
 	text := strings.Join(words, " ")
 
-	var reasons []string
 	for _, socket := range m.from.MountableSockets {
-		dir, isMounted := xslices.Find(hostPaths(m.pod), func(dir string) bool {
-			return !belongsTo(dir, m.from.Runtime) && innode.Within(socket, strings.TrimSuffix(resolved(dir), "/"))
-		})
-		if isMounted && !belongsTo(socket, m.to.Runtime) && strings.Contains(text, "/"+path.Base(socket)) {
-			reasons = append(reasons, fmt.Sprintf("mounts %s and names %s, which belongs to %s", dir, socket, m.from.Name))
+		for _, dir := range workload.HostPaths(m.pod) {
+			isLost := workload.Reaches(dir, socket) && !belongsTo(dir, m.from.Runtime) && !belongsTo(socket, m.to.Runtime)
+			if isLost && (path.Clean(dir) != "/" || strings.Contains(text, "/"+path.Base(socket))) {
+				return []string{fmt.Sprintf("mounts %s, from which the socket %s disappears", dir, socket)}
+			}
 		}
 	}
-	return reasons
+	return nil
 }
 
 func logRisks(m move) []string {
+	const dockerLogs = "/var/lib/docker/containers"
 	was, now := m.from.Features().LogFormat, m.to.Features().LogFormat
-	dir, readsLogs := xslices.Find(hostPaths(m.pod), func(dir string) bool {
-		dir = path.Clean(dir)
+	paths := xslices.Map(workload.HostPaths(m.pod), path.Clean)
+	dir, readsLogs := xslices.Find(paths, func(dir string) bool {
 		return dir == "/var/log" || innode.Within(dir, "/var/log/pods") || innode.Within(dir, "/var/log/containers") ||
-			innode.Within(dir, "/var/lib/docker/containers")
+			innode.Within(dir, dockerLogs)
 	})
-	if !readsLogs || was == now {
+	expectsNewFormat := slices.ContainsFunc(paths, func(dir string) bool { return innode.Within(dir, dockerLogs) && m.to.Owns(dir) })
+	if !readsLogs || was == now || expectsNewFormat {
 		return nil
 	}
 	return []string{fmt.Sprintf("mounts %s, where the log format of containers changes from %s to %s", dir, was, now)}
@@ -151,7 +160,9 @@ func declaredVolumeRisks(m move) []string {
 			continue
 		}
 		for _, dir := range m.images[qualified(c.Image)].Volumes {
-			covers := func(mount corev1.VolumeMount) bool { return innode.Within(resolved(dir), resolved(mount.MountPath)) }
+			covers := func(mount corev1.VolumeMount) bool {
+				return innode.Within(workload.Resolved(dir), workload.Resolved(mount.MountPath))
+			}
 			if !slices.ContainsFunc(c.VolumeMounts, covers) {
 				reasons = append(reasons, fmt.Sprintf(
 					"has a read-only root and no volume at %s, a VOLUME of its image that %s does not mount", dir, m.to.runtimeText()))

@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 )
@@ -57,11 +58,13 @@ func TestRiskRules(t *testing.T) {
 		{"a socket of both runtimes", containerd, crio, hostPath("/var/run/nri"), ""},
 		{"another directory", containerd, crio, hostPath("/var/lib/containerd-backup"), ""},
 		{"a socket in a subPath", docker, crio, hostPath("/run") + container("volumeMounts: [{name: v, subPath: docker.sock}]"), "mounts /run/docker.sock"},
-		{"a named socket in a directory", docker, crio, hostPath("/var/run") + container("env: [{value: 'unix:///host/docker.sock'}]"), "names /run/docker.sock"},
-		{"a directory without a named socket", docker, crio, hostPath("/var/run") + container("args: [--verbose]"), ""},
+		{"a named socket in a directory", docker, crio, hostPath("/") + container("env: [{value: 'unix:///host/docker.sock'}]"), "/run/docker.sock disappears"},
+		{"a socket that a ConfigMap may name", docker, crio, hostPath("/var/run"), "/run/docker.sock disappears"},
+		{"the root directory", docker, crio, hostPath("/") + container("args: [--verbose]"), ""},
 
 		{"logs, leaving Docker", docker, containerd, hostPath("/var/log/"), "from Docker's JSON format to the CRI format"},
 		{"logs, going to Docker", crio, docker, hostPath("/var/log/pods"), "from the CRI format to Docker's JSON format"},
+		{"Docker's logs, going back", crio, docker, hostPath("/var/lib/docker/containers"), ""},
 		{"logs in the same format", containerd, crio, hostPath("/var/log"), ""},
 		{"other logs", docker, containerd, hostPath("/var/log/journal"), ""},
 
@@ -93,7 +96,7 @@ func TestRiskRules(t *testing.T) {
 			pod.Spec = specOf(t, tt.spec)
 			m := move{pod: pod, from: choiceOf(t, tt.from, ""), to: choiceOf(t, tt.to, ""), images: images}
 
-			got := strings.Join(m.risks(), "; ")
+			got := strings.Join(xslices.Map(m.risks(workload.Ref{}), func(r Risk) string { return r.Reason }), "; ")
 
 			if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
 				t.Errorf("got the risks %q, want %q", got, tt.want)

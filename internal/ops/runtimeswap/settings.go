@@ -1,7 +1,6 @@
 package runtimeswap
 
 import (
-	"bytes"
 	"context"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/runtimesettings"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -39,27 +37,13 @@ func stillApplies(setting agentapi.Setting, from, to choice) bool {
 		return setting.Source == to.Patchable.Field
 	}
 
-	// A change of version keeps all files. kluster never replaces one that it did not generate.
-	if from.Name == to.Name && (!setting.IsEdit || from.OCI.Name == to.OCI.Name) {
+	if from.Name == to.Name { // kluster never replaces a file that the user has edited
 		return true
 	}
-
-	contains := func(dir string) bool { return innode.Within(setting.Source, dir) }
-	if !slices.ContainsFunc(to.SettingPaths(), contains) {
+	if setting.Source == cri.ContainerdConfig.File && to.Name != cri.Containerd { // Docker Engine does not use CRI
 		return false
 	}
-	return bytes.Equal(from.generates(setting.Source), to.generates(setting.Source))
-}
-
-// generates returns kluster's text for a file, without the parts that depend on the node.
-func (c choice) generates(path string) []byte {
-	oci := c.OCI
-	if oci.Sandbox != nil { // a sandbox is never the default
-		oci = cri.AllOCI()[0]
-	}
-	files, _ := c.Configure(cri.Settings{Versions: c.Versions, OCI: []cri.OCI{oci}}) // only patches can fail
-	file, _ := xslices.Find(files, func(f nodespec.File) bool { return f.Path == path })
-	return file.Data
+	return slices.ContainsFunc(to.SettingPaths(), func(dir string) bool { return innode.Within(setting.Source, dir) })
 }
 
 // checkSettings reports the user's settings that have no effect with the new software.
@@ -85,6 +69,9 @@ func lostDefaults(before, after choice) []string {
 		{from.Ping && !to.Ping, "ping, except for root with NET_RAW"},
 		{from.DeclaredVolumes && !to.DeclaredVolumes, "a writable mount for each VOLUME of the image"},
 		{before.Marker != "" && before.Marker != after.Marker, "the file " + before.Marker},
+		{from.Mtab && !to.Mtab, "the file /etc/mtab, unless the image has one"},
+		{before.ReportedName != after.ReportedName, "the prefix " + before.ReportedName + ":// of container IDs in a pod's status"},
+		{from.KeepsImageNames && !to.KeepsImageNames, "short image names in a pod's status"},
 		{from.LogFormat != to.LogFormat, "log files in " + from.LogFormat},
 		{from.ShortNames && !to.ShortNames, "short image names, on a host with several search registries (kluster's nodes have one)"},
 	}

@@ -12,7 +12,6 @@ func TestStillApplies(t *testing.T) {
 	containerd, crio := choiceOf(t, "containerd", ""), choiceOf(t, "cri-o", "")
 	docker, withCrun := choiceOf(t, "cri-dockerd", ""), choiceOf(t, "containerd", "crun")
 	older := choiceOf(t, "containerd@1.7.36", "")
-	edit := func(file string) agentapi.Setting { return agentapi.Setting{Source: file, IsEdit: true} }
 	added := func(file string) agentapi.Setting { return agentapi.Setting{Source: file} }
 
 	tests := []struct {
@@ -21,12 +20,11 @@ func TestStillApplies(t *testing.T) {
 		from, to choice
 		want     bool
 	}{
-		{"daemon.json", edit("/etc/docker/daemon.json"), docker, containerd, false},
-		{"config.toml, which Docker replaces", edit("/etc/containerd/config.toml"), containerd, docker, false},
-		{"config.toml, which names the OCI runtime", edit("/etc/containerd/config.toml"), containerd, withCrun, false},
-		{"a mounted config.toml and another OCI runtime", added("/etc/containerd/config.toml"), containerd, withCrun, true},
-		{"the base spec and another OCI runtime", edit("/etc/containerd/cri-base.json"), containerd, withCrun, true},
-		{"config.toml and another version", edit("/etc/containerd/config.toml"), older, containerd, true},
+		{"daemon.json", added("/etc/docker/daemon.json"), docker, containerd, false},
+		{"config.toml, of which Docker ignores the CRI settings", added("/etc/containerd/config.toml"), containerd, docker, false},
+		{"config.toml and another OCI runtime", added("/etc/containerd/config.toml"), containerd, withCrun, true},
+		{"the base spec and another OCI runtime", added("/etc/containerd/cri-base.json"), containerd, withCrun, true},
+		{"config.toml and another version", added("/etc/containerd/config.toml"), older, containerd, true},
 		{"an imported file and another version", added("/opt/gpu/containerd.toml"), older, containerd, true},
 		{"hosts.toml", added("/etc/containerd/certs.d/reg/hosts.toml"), containerd, crio, false},
 		{"patches", added("patches.containerd"), containerd, docker, false},
@@ -53,7 +51,7 @@ func TestWarningsGroupNodes(t *testing.T) {
 	defaults := lostDefaults(choiceOf(t, "cri-dockerd", ""), choiceOf(t, "containerd", ""))
 
 	got := Warnings([]Swapped{
-		{Node: "c-1", LostSettings: []LostSetting{daemon}, LostDefaults: defaults},
+		{Node: "c-1", Deprecations: []Deprecation{{ID: hostDeprecation, Message: "cgroup v1"}}, LostSettings: []LostSetting{daemon}, LostDefaults: defaults},
 		{Node: "c-2", LostSettings: []LostSetting{daemon, {Source: "/etc/docker/ca.crt"}}, LostDefaults: defaults},
 	})
 
@@ -62,6 +60,9 @@ func TestWarningsGroupNodes(t *testing.T) {
 		"warning: your settings stop applying on c-2: /etc/docker/ca.crt",
 		"with the new runtime's defaults, containers lose:",
 		"  - the file /.dockerenv",
+		"  - the file /etc/mtab, unless the image has one",
+		"  - the prefix docker:// of container IDs in a pod's status",
+		"  - short image names in a pod's status",
 		"  - log files in Docker's JSON format",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

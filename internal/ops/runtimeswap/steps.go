@@ -2,20 +2,22 @@ package runtimeswap
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // act runs a "kluster-node runtime" subcommand in the node.
 func (s *swap) act(ctx context.Context, name string, c choice) error {
-	return s.node.Do(ctx, "kluster-node", "runtime", name, c.Name, c.OCI.Name)
+	return s.node.Do(ctx, nodespec.RuntimeCommand(name, c.Name, c.OCI.Name, c.isOCIChosen)...)
 }
 
 func (s *swap) stopKubelet(ctx context.Context) error {
@@ -37,8 +39,8 @@ func (s *swap) configure(ctx context.Context) error {
 	if err := s.act(ctx, "use", s.to); err != nil {
 		return err
 	}
-	if err := s.keepEdits(ctx, agentapi.StepRestoreEdits); err != nil || s.to.StateDirConfig == nil {
-		return err
+	if s.to.StateDirConfig == nil {
+		return nil
 	}
 
 	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, "readlink", "-f", s.to.StateDir)
@@ -48,26 +50,30 @@ func (s *swap) configure(ctx context.Context) error {
 	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.StateDirConfig(strings.TrimSpace(out)))
 }
 
-// keepEdits sends a step to save or restore the user's edits, if there are any. The "runtime" commands
-// do that themselves, except in a node from an earlier release.
-func (s *swap) keepEdits(ctx context.Context, step agentapi.Step) error {
-	if !s.edits.AnySaved {
-		return nil
-	}
-	return agentclient.Do(ctx, s.node.Env, s.node.Machine, step)
-}
-
 func (s *swap) startRuntime(ctx context.Context) error {
 	change.FreeSockets(ctx, s.node)
 	return s.act(ctx, "start", s.to)
 }
 
+// readOCI asks the new runtime for its default OCI runtime, which must be the chosen one.
+func (s *swap) readOCI(ctx context.Context) error {
+	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepDefaultOCI.With(s.to.Name))
+	if err != nil {
+		return err
+	}
+	s.to.reportedOCI = reply.DefaultOCI
+	if actual := actualOCI(s.to.OCI.Name, reply.DefaultOCI); s.target.setsOCI && actual != s.to.OCI.Name {
+		err := fmt.Errorf("%s runs containers with %s instead of %s", s.to.Name, actual, s.to.OCI.Name)
+		return failure.With(err, failure.Hint("check the handler %q in %s", s.to.OCI.Name, s.to.Patchable.File))
+	}
+	return nil
+}
+
 // noteNode records the images and the configuration files that the node has with its old runtime.
 func (s *swap) noteNode(ctx context.Context) error {
-	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepSaveEdits, agentapi.StepConfig, agentapi.StepImages)
-	s.edits = reply.Edits
+	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepGenerated, agentapi.StepConfig, agentapi.StepImages)
 	s.before = change.SwapDetails{
-		Config: reply.Config.Current, Generated: reply.Edits.Generated, Images: reply.Images,
+		Config: reply.Config.Current, Generated: reply.Generated, Images: reply.Images,
 		Followed: change.CountFollowed(reply.Config),
 	}
 	if err != nil || !s.changesRuntime() {
@@ -99,15 +105,7 @@ func (s *swap) restore(ctx context.Context) error {
 	if !s.started.IsZero() && s.node.Do(ctx, "systemctl", "stop", "kubelet") == nil {
 		_ = s.node.StopContainers(ctx, s.to.Runtime) // the next command kills what is left
 	}
-
-	saveErr := s.keepEdits(ctx, agentapi.StepSaveEdits) // it must not prevent the rollback
-	if err := s.cluster.RestoreRuntime(ctx, s.node, status.Discard); err != nil {
-		return err
-	}
-	if err := errors.Join(saveErr, s.keepEdits(ctx, agentapi.StepRestoreEdits)); err != nil {
-		s.node.Reporter.Note("warning: your edits of the runtime's configuration may only be in .bak files: %v", err)
-	}
-	return nil
+	return s.cluster.RestoreRuntime(ctx, s.node, status.Discard)
 }
 
 func (s *swap) waitNew(ctx context.Context, step status.Step) error {
@@ -124,7 +122,7 @@ func (s *swap) record(ctx context.Context) error {
 	if err := s.cluster.SaveRecord(ctx); err != nil {
 		return err
 	}
-	s.recordPulls(ctx, s.expectedPulls()) // they count as lost until they are tried, so that a repeated swap expects them
+	s.recordLostPulls(ctx, s.expectedPulls()) // until they are tried, so that a repeated swap expects them
 	return change.RecordRuntime(ctx, s.node, s.entry.To)
 }
 

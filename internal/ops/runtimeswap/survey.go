@@ -2,13 +2,16 @@ package runtimeswap
 
 import (
 	"context"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/ops/change"
+	"github.com/kluster-project/kluster/internal/ops/load"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
@@ -18,8 +21,10 @@ import (
 // survey is what the cluster shows before a swap about what the user's workloads depend on.
 type survey struct {
 	subjects []subject
-	// images is keyed by fully qualified name. An image counts as pulled if any node pulled it.
+	// images describes the images that a node has, if a risk depends on that. It is keyed by fully qualified name.
 	images map[string]agentapi.Image
+	// loaded names the images that kluster has loaded or preloaded.
+	loaded sets.Set[string]
 	// nodes is keyed by node name.
 	nodes   map[string]agentapi.RuntimeInfo
 	removed removals
@@ -34,10 +39,18 @@ func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swa
 	v := &survey{subjects: subjects, images: map[string]agentapi.Image{}, nodes: map[string]agentapi.RuntimeInfo{}}
 
 	due := xslices.Filter(swaps, (*swap).isDue)
-	names := xslices.Distinct(xslices.FlatMap(subjects, func(s subject) []string { return imagesOf(s.pod) }))
-	nodes := xslices.Map(due, func(s *swap) provider.Node { return s.node.Machine })
+	running := xslices.Filter(c.Nodes(), cluster.IsRunning)
+	if err := v.findLoaded(ctx, c.Provider, running, swaps); err != nil {
+		return nil, err
+	}
+
+	var names []string
+	if slices.ContainsFunc(due, (*swap).dependsOnImages) {
+		names = xslices.Distinct(xslices.FlatMap(subjects, func(s subject) []string { return imagesOf(s.pod) }))
+	}
+	nodes := xslices.Map(swaps, func(s *swap) provider.Node { return s.node.Machine })
 	if len(names) > 0 { // any node may be the only one that has an image
-		nodes = c.Nodes()
+		nodes = running
 	}
 	v.inspectNodes(ctx, c.Env, xslices.Filter(nodes, cluster.IsRunning), names)
 	deprecations := xslices.ParallelMap(due, func(s *swap) []Deprecation { return s.readDeprecations(ctx) })
@@ -49,10 +62,25 @@ func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swa
 	}
 
 	for _, s := range due {
-		s.risks = v.risksOn(s)
+		s.risks = v.risksOn(s, s.from)
 		s.lostSettings = lostSettings(v.nodes[s.node.Machine.Name].Settings, s.from, s.to)
 	}
 	return v, context.Cause(ctx)
+}
+
+func (v *survey) findLoaded(ctx context.Context, p provider.Provider, nodes []provider.Node, swaps []*swap) (err error) {
+	if len(v.subjects) == 0 {
+		return nil
+	}
+	if v.loaded, err = load.Loaded(ctx, p, nodes); err != nil {
+		return err
+	}
+	for _, s := range swaps {
+		for _, image := range slices.Concat(s.holds.Images, s.holds.UserImages) {
+			v.loaded.Insert(qualified(image.Ref))
+		}
+	}
+	return nil
 }
 
 func (v *survey) inspectNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node, images []string) {
@@ -61,6 +89,10 @@ func (v *survey) inspectNodes(ctx context.Context, env *cluster.Env, nodes []pro
 		reply, err := agentclient.Call(ctx, env, n, request)
 		if err != nil && ctx.Err() == nil { // a broken node can still be swapped
 			env.Reporter.Note("warning: cannot read the runtime settings and images of %s: %v", n.Name, err)
+			reply.Runtime.Images = map[string]agentapi.Image{}
+			for _, name := range images {
+				reply.Runtime.Images[name] = agentapi.Image{Error: err.Error()}
+			}
 		}
 		return reply.Runtime
 	})
@@ -68,7 +100,7 @@ func (v *survey) inspectNodes(ctx context.Context, env *cluster.Env, nodes []pro
 	for i, info := range infos {
 		v.nodes[nodes[i].Name] = info
 		for name, image := range info.Images {
-			if !v.images[name].IsPulled {
+			if known, exists := v.images[name]; !exists || known.Error != "" {
 				v.images[name] = image
 			}
 		}

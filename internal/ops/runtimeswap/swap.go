@@ -51,6 +51,8 @@ type Swapped struct {
 	// Risks lists what is known to break among the node's workloads, and Limits the new runtime's limitations.
 	Risks  []Risk   `json:"risks,omitempty"`
 	Limits []string `json:"limits,omitempty"`
+	// Images has the outcome for each image of the workloads.
+	Images []ImageCheck `json:"images,omitempty"`
 	// LostImages names the images that could not be copied to the new runtime.
 	LostImages []string `json:"lostImages,omitempty"`
 	// LostSettings lists the user's settings that stop applying, and LostDefaults what containers no longer get.
@@ -82,16 +84,15 @@ type swap struct {
 	pause    string             // the sandbox image
 	started  time.Time          // when the kubelet was last started
 	before   change.SwapDetails // the node before the swap
-	edits    agentapi.Edits     // likewise
 
-	// pulled names the images from registries. The others hold the keys of pulls: those that worked with the old
-	// runtime, and those that an earlier swap has lost.
-	pulled, pulledBefore, lostBefore []string
+	// These hold the keys of pulls: those that worked with the old runtime, and those that an earlier swap has lost.
+	pulledBefore, lostBefore []string
 
 	entry *change.NodeChange // in the record of the change
 
 	risks          []Risk
 	deprecations   []Deprecation
+	imageChecks    []ImageCheck
 	lostImages     []string
 	lostSettings   []LostSetting
 	lostRegistries []LostRegistry
@@ -124,6 +125,7 @@ func (s *swap) turn() change.Turn[*swap] {
 			{Name: "runtime start", Title: "Starting the new runtime", Run: steps.Quiet((*swap).startRuntime)},
 			{Name: "images", Title: "Copying images", Run: (*swap).copyImages},
 			{Name: "kubelet start", Run: steps.Quiet((*swap).startKubelet)},
+			{Name: "OCI runtime", Run: steps.Quiet((*swap).readOCI)},
 			{Name: "readiness", Title: "Waiting for the node", Run: (*swap).waitNew},
 		},
 		Commit: []steps.Step[*swap]{
@@ -136,7 +138,6 @@ func (s *swap) turn() change.Turn[*swap] {
 			Title: "Rolling back to " + s.from.String(), Time: rollbackTimeout,
 			Untouched: "the node was not changed", Undone: "the node was rolled back to " + s.from.String(),
 		},
-		StuckHint: fmt.Sprintf("switch the node back to %s by running: kluster start %s", s.from, s.opt.Cluster),
 	}
 }
 
@@ -231,6 +232,9 @@ func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
 	if err := checkSwaps(ctx, r.swaps); err != nil {
 		return err
 	}
+	if err := checkConfigs(ctx, r.swaps); err != nil {
+		return err
+	}
 
 	due := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string { return s.node.Machine.Name })
 	if err := c.Begin(ctx, due...); err != nil {
@@ -265,7 +269,7 @@ func (r *run) countOtherNodes(ctx context.Context, c *change.Cluster) {
 
 func (s *swap) result() Swapped {
 	result := Swapped{
-		Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Risks: s.risks,
+		Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Risks: s.risks, Images: s.imageChecks,
 		LostImages: s.lostImages, LostSettings: s.lostSettings, LostRegistries: s.lostRegistries,
 		Deprecations: s.deprecations, UnusedSettings: s.unusedSettings, Notes: s.packagingNotes(),
 	}

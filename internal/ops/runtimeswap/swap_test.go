@@ -77,7 +77,7 @@ func TestSwapOfANode(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []Swapped{{Node: "c-2", From: "containerd with runc", To: "cri-o with crun", Swapped: true}}
-	want[0].Verdict = &workload.Verdict{Ready: true, Broken: []workload.Broken{}, Trial: true}
+	want[0].Verdict = &workload.Verdict{Ready: true, Broken: []workload.Broken{}, Trial: true, Watch: workload.DefaultWatch}
 	got[0].Seconds, got[0].Limits, got[0].LostDefaults = 0, nil, nil
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
@@ -89,13 +89,13 @@ func TestSwapOfANode(t *testing.T) {
 		"c-lb: /usr/local/bin/kluster-node balancer",
 		"c-2: systemctl stop kubelet",
 		"c-2: crictl --runtime-endpoint unix:///run/containerd/containerd.sock --timeout=2m stop --timeout 1 abc",
-		"c-2: kluster-node runtime stop containerd runc", "c-2: kluster-node runtime use cri-o crun",
+		"c-2: kluster-node runtime stop containerd runc", "c-2: kluster-node runtime use cri-o crun chosen",
 		"c-2: readlink -f /var/lib/containers/storage",
 		"c-2: rmdir /run/containerd/containerd.sock /run/nri/nri.sock /run/docker.sock /run/cri-dockerd.sock /run/crio/crio.sock",
-		"c-2: kluster-node runtime start cri-o crun", "c-2: systemctl start kubelet",
+		"c-2: kluster-node runtime start cri-o crun chosen", "c-2: systemctl start kubelet",
 		"c-2: kubectl --kubeconfig /etc/kubernetes/admin.conf --server https://127.0.0.1:6443 get --raw /readyz",
 		"c-lb: /usr/local/bin/kluster-node balancer",
-		"c-2: kluster-node runtime record cri-o crun",
+		"c-2: kluster-node runtime record cri-o crun chosen",
 	}, s.Commands); diff != "" {
 		t.Error(diff)
 	}

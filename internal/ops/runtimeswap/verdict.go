@@ -17,15 +17,17 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/clusterimages"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/ops/workload/containerenv"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
-// inspect records the images, container settings and pulls before the first swap, and warns of the risks.
+// inspect records the images, container settings and pulls before the first swap.
 func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
 	if err := r.observe(ctx, c); err != nil {
 		return err
 	}
 
-	for _, line := range Warnings(xslices.Map(r.swaps, (*swap).result)) {
+	r.findRecoveredRisks()
+	for _, line := range runtimeNotes(xslices.Map(r.swaps, (*swap).result)) {
 		c.Reporter.Note("%s", line)
 	}
 	r.noteSkew(c.Reporter)
@@ -61,6 +63,19 @@ func (r *run) observe(ctx context.Context, c *change.Cluster) error {
 	return context.Cause(ctx)
 }
 
+// findRecoveredRisks gives the nodes that an interrupted run has swapped the risks that it had found.
+func (r *run) findRecoveredRisks() {
+	for _, s := range r.swaps {
+		earlier, isRecovered := xslices.Find(r.recovered, s.isDoneBy)
+		if !isRecovered {
+			continue
+		}
+		if from, err := cri.Choose(earlier.From.Runtime, earlier.From.OCIRuntime, s.from.Versions.With(earlier.From.Versions)); err == nil {
+			s.risks = r.survey.risksOn(s, choice{Choice: from})
+		}
+	}
+}
+
 // noteSkew reports a new runtime whose version does not match the kubelets'.
 func (r *run) noteSkew(to status.Reporter) {
 	notes := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string {
@@ -79,40 +94,84 @@ func (r *run) amend(ctx context.Context, verdict *workload.Verdict) {
 		return
 	}
 	done := r.swaps[:len(r.took)]
-	checkSettings(ctx, r.env, done)
-
-	if err := errors.Join(findOldCRIClients(ctx, done, verdict), r.pullAfter(ctx, done, verdict)); err != nil {
+	err := errors.Join(findOldCRIClients(ctx, done, verdict), r.pullAfter(ctx, done, verdict))
+	if err != nil {
 		verdict.Ready = false
 		verdict.Error = err.Error()
 	}
+	r.explain(ctx, verdict)
+	r.addRisks(done, verdict)
+
+	for _, line := range slices.Concat(settingWarnings(xslices.Map(done, (*swap).result)), registryWarnings(done)) {
+		r.env.Reporter.Note("%s", line)
+	}
+	checkSettings(ctx, r.env, done)
+
 	if len(verdict.Broken) > 0 {
-		r.explain(ctx, verdict)
+		swapped := xslices.Map(xslices.Filter(done, (*swap).isDue), func(s *swap) *change.NodeChange { return s.entry })
+		verdict.Undo = r.undoCommands(slices.Concat(r.recovered, swapped))
 	}
 }
 
-// explain adds what the swap has changed for the broken workloads, and how to go back.
-func (r *run) explain(ctx context.Context, verdict *workload.Verdict) {
-	swapped := xslices.Filter(r.swaps[:len(r.took)], (*swap).isDue)
-	step := r.env.Reporter.Step("Comparing the settings of containers", 0)
-	found := xslices.ParallelMap(verdict.Broken, func(b workload.Broken) containerenv.Differences {
-		if result, _ := xslices.Find(verdict.All, func(r workload.Result) bool { return r.Ref == b.Ref }); result.WasBroken {
-			// This swap's changes would mislead.
-			return containerenv.Differences{Fitting: []string{"an earlier swap or upgrade broke it"}}
+func isBroken(v *workload.Verdict, ref workload.Ref) bool {
+	return slices.ContainsFunc(v.Broken, func(b workload.Broken) bool { return b.Ref == ref })
+}
+
+// addRisks puts what a dry run knows under each workload. Nothing has confirmed the risks of one that works.
+func (r *run) addRisks(done []*swap, verdict *workload.Verdict) {
+	for i, b := range verdict.Broken {
+		verdict.Broken[i].Changes = append(risksOf(b.Ref, r.swaps), b.Changes...)
+	}
+	for _, risk := range xslices.Distinct(xslices.FlatMap(done, func(s *swap) []Risk { return s.risks })) {
+		if risk.kind == unconfirmed && !isBroken(verdict, risk.Ref) {
+			verdict.Warnings = append(verdict.Warnings, workload.Warning{Ref: risk.Ref, Text: "it " + risk.Reason})
 		}
-		return r.before.differences(ctx, b, swapped)
+	}
+
+	for _, s := range r.survey.subjects {
+		for _, name := range imagesOf(s.pod) {
+			if reason := r.survey.images[name].Error; reason != "" {
+				markNotChecked(verdict, workload.Warning{Ref: s.ref, Text: "the volumes and the user of " + name, Line: reason})
+			}
+		}
+	}
+}
+
+// explain adds what the swap has changed for the containers that are broken, or log a new error.
+func (r *run) explain(ctx context.Context, verdict *workload.Verdict) {
+	if len(verdict.Broken)+len(verdict.Warnings) == 0 {
+		return
+	}
+	swapped := xslices.Filter(r.swaps[:len(r.took)], (*swap).isDue)
+	wasBroken := func(ref workload.Ref) bool {
+		return slices.ContainsFunc(verdict.All, func(r workload.Result) bool { return r.Ref == ref && r.WasBroken })
+	}
+
+	step := r.env.Reporter.Step("Comparing the settings of containers", 0)
+	ofBroken := xslices.ParallelMap(verdict.Broken, func(b workload.Broken) containerenv.Differences {
+		if wasBroken(b.Ref) { // this swap's changes would mislead
+			return containerenv.Differences{}
+		}
+		return r.before.differences(ctx, b.Ref, b.Pod, b.Line, swapped)
+	})
+	ofWarnings := xslices.ParallelMap(verdict.Warnings, func(w workload.Warning) containerenv.Differences {
+		return r.before.differences(ctx, w.Ref, w.Pod, w.Line, swapped)
 	})
 	step.End(context.Cause(ctx))
 
-	for i, differences := range found {
+	for i, found := range ofBroken {
 		b := &verdict.Broken[i]
-		b.Changes = slices.Concat(b.Changes, risksOf(b.Ref, r.swaps), differences.Fitting)
-		verdict.Differences = xslices.Distinct(append(verdict.Differences, differences.Others...))
+		if wasBroken(b.Ref) {
+			b.Changes = append(b.Changes, "an earlier swap or upgrade broke it")
+		}
+		b.PossibleCauses = found.Possible
+		b.Changes = append(b.Changes, found.Possible...)
 	}
-	printed := xslices.FlatMap(verdict.Broken, func(b workload.Broken) []string { return b.Changes })
-	verdict.Differences = xslices.Filter(verdict.Differences, func(line string) bool { return !slices.Contains(printed, line) })
-
-	changes := slices.Concat(r.recovered, xslices.Map(swapped, func(s *swap) *change.NodeChange { return s.entry }))
-	verdict.Undo = r.undoCommands(changes)
+	for i, found := range ofWarnings {
+		verdict.Warnings[i].PossibleCauses = found.Possible
+	}
+	others := xslices.FlatMap(slices.Concat(ofBroken, ofWarnings), func(d containerenv.Differences) []string { return d.Others })
+	verdict.Differences = xslices.Distinct(others)
 }
 
 // undoCommands returns one command for each combination of runtimes that the nodes had.

@@ -129,6 +129,7 @@ func TestSwapOfAnEarlierReleasesNodeDownAndUp(t *testing.T) {
 		}
 		want := imageWith(step.want)
 		want.KeepsUserConfig = true
+		want.KeepsEdits = true
 		if diff := cmp.Diff(want, s.holds(t)); diff != "" {
 			t.Errorf("the node's software after the swap to %s (-want +got):\n%s", step.to, diff)
 		}

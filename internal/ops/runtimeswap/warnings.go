@@ -13,13 +13,23 @@ import (
 // Warnings returns the lines that describe what is known before a swap: the risks, containerd's
 // deprecations, the lost settings and defaults, and the new runtime's limitations.
 func Warnings(results []Swapped) []string {
-	var risks, defaults, limits []string
+	var risks []string
 	for _, result := range results {
 		for _, risk := range result.Risks {
 			risks = append(risks, fmt.Sprintf("warning: %s %s", risk.Ref, risk.Reason))
 		}
+	}
+	return xslices.Distinct(slices.Concat(risks, settingWarnings(results), runtimeNotes(results)))
+}
+
+// runtimeNotes returns the lines of Warnings that a swap prints first. The others stand beside the verdict.
+func runtimeNotes(results []Swapped) []string {
+	var deprecations, defaults, limits []string
+	for _, result := range results {
 		for _, deprecation := range result.Deprecations {
-			risks = append(risks, "containerd warns: "+deprecation.Message)
+			if deprecation.ID != hostDeprecation {
+				deprecations = append(deprecations, "containerd warns: "+deprecation.Message)
+			}
 		}
 		defaults = append(defaults, xslices.Map(result.LostDefaults, func(text string) string { return "  - " + text })...)
 		limits = append(limits, result.Notes...)
@@ -28,11 +38,10 @@ func Warnings(results []Swapped) []string {
 		}
 	}
 
-	lines := append(risks, settingWarnings(results)...)
 	if len(defaults) > 0 {
-		lines = append(lines, "with the new runtime's defaults, containers lose:")
+		defaults = slices.Insert(defaults, 0, "with the new runtime's defaults, containers lose:")
 	}
-	return xslices.Distinct(slices.Concat(lines, defaults, limits))
+	return xslices.Distinct(slices.Concat(deprecations, defaults, limits))
 }
 
 func settingWarnings(results []Swapped) []string {

@@ -4,9 +4,12 @@ import (
 	"context"
 	"fmt"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/ops/clusterimages"
+	"github.com/kluster-project/kluster/internal/ops/load"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 )
@@ -17,6 +20,12 @@ func (s *saver) saveImages(ctx context.Context, step status.Step) error {
 	if err != nil {
 		return err
 	}
+	loaded, err := load.Loaded(ctx, s.Provider, apiservers.MachinesIn(s.running))
+	if err != nil {
+		return err
+	}
+	s.content.Loaded = sets.List(loaded)
+
 	known := s.storedLayers()
 	for i, img := range all {
 		step.Detail(img.Names[0])

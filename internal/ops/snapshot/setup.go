@@ -103,9 +103,22 @@ func (s *saver) recordNodes(ctx context.Context) error {
 		}
 		s.content.Nodes = append(s.content.Nodes, saved)
 	}
+	s.omitDefaultOCI(is.Nodes)
 	is.Nodes[0].Patches = was.Nodes[0].Patches // the first node's patches apply to the whole cluster
 	is.Cluster.Runtime, is.Cluster.OCIRuntime = is.Nodes[0].Spec.Runtime, is.Nodes[0].Spec.OCIRuntime
 	return nil
+}
+
+// omitDefaultOCI keeps a copy from treating runc as the user's choice, which would override a mounted file.
+func (s *saver) omitDefaultOCI(nodes []clusterconfig.RecordedNode) {
+	for i, n := range nodes {
+		if n.Spec.OCIRuntime != cri.Runc || s.members[i].NodeConf.IsOCIChosen {
+			return
+		}
+	}
+	for i := range nodes {
+		nodes[i].Spec.OCIRuntime = ""
+	}
 }
 
 // dropRemovedMetadata deletes labels and taints from the snapshot's cluster configuration if the

@@ -75,7 +75,7 @@ func inspect(ctx context.Context, c *change.Cluster, opt Options) (nodes []*node
 	}
 	workers := slices.DeleteFunc(c.Nodes(), cluster.IsControlPlane)
 	for i, machine := range slices.Concat(xslices.Filter(machines, cluster.IsControlPlane), workers) {
-		n := &node{opt: opt, first: i == 0, drain: c.Node(machine)}
+		n := &node{opt: opt, first: i == 0, drain: c.Node(machine), hasFailed: c.HasFailed(machine.Name)}
 		if n.holds, err = imageparts.Manifest(ctx, c.Env, machine); err != nil {
 			return nil, err
 		}
@@ -136,10 +136,14 @@ func minor(version string) (n int) {
 	return n
 }
 
-// checkDrainable returns an error if a node cannot be drained. It stops checking at a node that an
-// earlier release has left half upgraded, because that node may be down and make the rest appear undrainable.
+// checkDrainable returns an error if a node cannot be drained. It stops checking at a node that is
+// half upgraded, because that node may be down and make the rest appear undrainable.
 func checkDrainable(ctx context.Context, c *change.Cluster, nodes []*node) (err error) {
 	for _, n := range nodes {
+		if n.hasFailed {
+			n.drain.HalfChanged = true
+			return nil
+		}
 		if n.drain.HalfChanged, err = n.drain.Left(ctx); err != nil {
 			return err
 		}

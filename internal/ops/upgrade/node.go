@@ -21,9 +21,11 @@ type node struct {
 	from  string // current kubelet version; a worker's may be older than the cluster's
 	first bool   // whether this node's kubeadm upgrades the cluster-wide configuration
 	parts *parts
+	// hasFailed is true if an upgrade has failed half way. An upgrade to from then takes the node back.
+	hasFailed bool
 }
 
-func (n *node) due() bool { return nodeupgrade.IsDue(n.holds, n.opt.To) }
+func (n *node) due() bool { return n.hasFailed || nodeupgrade.IsDue(n.holds, n.opt.To) }
 
 // rollbackTimeout limits a rollback. It is long because kubeadm waits for each static pod.
 const rollbackTimeout = 10 * time.Minute
@@ -49,7 +51,7 @@ func (n *node) turn(machines []provider.Node) change.Turn[*nodeupgrade.Node] {
 			From: change.Software{Kubernetes: n.from}, To: change.Software{Kubernetes: n.opt.To}, Upgrade: &plan,
 		},
 		Steps: nodeupgrade.Steps(), Commit: nodeupgrade.Commit(),
-		Back: back, StuckHint: "run the same command again to retry the upgrade",
+		Back: back,
 	}
 }
 

@@ -28,6 +28,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
@@ -420,6 +421,27 @@ func TestUpgradeResumes(t *testing.T) {
 	}
 	if diff := cmp.Diff(upgraded, a.state(t)); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestAFailedUpgradeIsLeftToTheNextUpgrade(t *testing.T) {
+	a := newAging(t)
+	a.broken = "c-2: systemctl restart"
+	_, err := a.upgrade(t, to)
+	if hints := strings.Join(failure.Hints(err), "\n"); !strings.Contains(hints, "export logs") || !strings.Contains(hints, "--to "+to) {
+		t.Fatalf("got the error %v with the hints %q, want the next steps", err, hints)
+	}
+	a.broken = ""
+	before := a.state(t)
+
+	if err := change.Recover(t.Context(), a.env, changespec.Reset, "c"); err != nil {
+		t.Errorf("got the error %v for a reset, want none", err)
+	}
+	if err := change.Recover(t.Context(), a.env, changespec.Swap, "c"); err == nil || !strings.Contains(err.Error(), "failed upgrade") {
+		t.Errorf("got the error %v for a swap, want the failure of the upgrade", err)
+	}
+	if got := a.state(t); got != before {
+		t.Errorf("got the nodes\n%s\nwant no other attempt:\n%s", got, before)
 	}
 }
 

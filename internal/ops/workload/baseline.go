@@ -21,7 +21,11 @@ type expectation struct {
 	Restarted map[string]time.Time `json:"restarted,omitzero"`
 	Ready     int                  `json:"ready"`
 	// Startup is the longest time that one of its pods took to become ready.
-	Startup  time.Duration `json:"startup,omitzero"`
+	Startup time.Duration `json:"startup,omitzero"`
+	// Creation and Init are like Startup, until a pod's first container and its first main container started.
+	// They are zero if they are unknown.
+	Creation time.Duration `json:"creation,omitzero"`
+	Init     time.Duration `json:"init,omitzero"`
 	IsStatic bool          `json:"static,omitzero"`
 	// Crashes is true if it already crashed now and then.
 	Crashes bool `json:"crashes,omitzero"`
@@ -37,6 +41,8 @@ type expectation struct {
 
 	// pods holds the pods that worked, unless the expectation is from an earlier command.
 	pods []*corev1.Pod
+	// unmeasured and unreadLogs say why Behavior and an entry of Complaints are missing.
+	unmeasured, unreadLogs error
 }
 
 // expectations returns one for each workload of which a pod worked, and for each Job and CronJob that may run.
@@ -57,6 +63,9 @@ func (e *expectation) learnFromPods() {
 	e.Restarts = map[string]int32{}
 	for _, pod := range e.pods {
 		e.Startup = max(e.Startup, startupOf(pod))
+		creation, initialization := preparationOf(pod)
+		e.Creation = max(e.Creation, creation)
+		e.Init = max(e.Init, initialization)
 		e.IsStatic = isStatic(pod)
 		for _, c := range containersOf(pod) {
 			e.Crashes = e.Crashes || crashesNowAndThen(c)
@@ -69,13 +78,28 @@ func (e *expectation) learnFromPods() {
 
 func restartsKey(pod *corev1.Pod, c container) string { return string(pod.UID) + "/" + c.Name }
 
-// startupOf is limited, because a pod that lost its readiness for a while has become Ready long after its start.
+// longestPhase limits the durations of a baseline. A pod that lost its readiness or restarted a container has
+// become Ready long after its start.
+const longestPhase = 5 * time.Minute
+
 func startupOf(pod *corev1.Pod) time.Duration {
-	const longest = 5 * time.Minute
 	if !readiness.PodReady(pod) {
 		return 0
 	}
-	return min(readySince(pod).Sub(lastStart(pod)), longest)
+	return min(readySince(pod).Sub(lastStart(pod)), longestPhase)
+}
+
+// preparationOf returns how long a Ready pod has waited for its first container, and then for its init containers.
+// It rounds up, because a status has whole seconds.
+func preparationOf(pod *corev1.Pod) (creation, initialization time.Duration) {
+	all := containersOf(pod)
+	if !readiness.PodReady(pod) || len(all) == 0 || all[0].started().Unix() <= 0 {
+		return 0, 0
+	}
+	first := all[0].started()
+	creation = max(first.Sub(pod.CreationTimestamp.Time), 0) + time.Second
+	initialization = max(lastStart(pod).Sub(first), 0) + time.Second
+	return min(creation, longestPhase), min(initialization, longestPhase)
 }
 
 func crashesNowAndThen(c container) bool {
@@ -111,15 +135,25 @@ func (c container) uptimeBefore(isTrial bool) time.Duration {
 	return 0
 }
 
-// hasNewContainers reports whether a Ready pod has yet to show that it keeps running.
-func (s *State) hasNewContainers() bool {
-	for ref, pods := range s.pods {
-		isNew := func(pod *corev1.Pod) bool { return readiness.PodReady(pod) && !s.works(pod, true) }
-		if !ref.isBatch() && slices.ContainsFunc(pods, isNew) {
-			return true
+// isProving reports whether a Ready pod has yet to show that it keeps running. One that has crashed since a
+// command began has shown the opposite.
+func (s *State) isProving(pod *corev1.Pod, began time.Time) bool {
+	for _, c := range containersOf(pod) {
+		if last, crashed := c.lastCrash(); crashed && last.ended.After(began) {
+			return false
 		}
 	}
-	return false
+	return readiness.PodReady(pod) && !s.works(pod, true)
+}
+
+// proving returns a workload that has such a pod.
+func (s *State) proving(began time.Time) (ref Ref, found bool) {
+	for _, ref := range s.all() {
+		if !ref.isBatch() && slices.ContainsFunc(s.pods[ref], func(pod *corev1.Pod) bool { return s.isProving(pod, began) }) {
+			return ref, true
+		}
+	}
+	return Ref{}, false
 }
 
 // workedUntil reports whether a pod worked until its node went down, from its status after the node came back.

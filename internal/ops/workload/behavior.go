@@ -20,11 +20,18 @@ type behavior struct {
 	Listeners []agentapi.Listener `json:"listeners,omitzero"`
 	// Declared lists the ports that the pod's containers and Services name. Only an expectation has them.
 	Declared []int `json:"declared,omitzero"`
-	// Alive lists the containers that pass their liveness probes, and have no readiness probe.
+	// Alive lists the containers that pass their liveness probes.
 	Alive []string `json:"alive,omitzero"`
+	// Socket is the socket of the node's container runtime, if the pod mounts it or one of the runtime's directories.
+	Socket string `json:"socket,omitzero"`
+
+	// reachesRuntime is also true if the pod mounts a directory such as /run. An expectation does not have it.
+	reachesRuntime bool
 }
 
-func (b *behavior) isEmpty() bool { return b == nil || len(b.Listeners)+len(b.Alive) == 0 }
+func (b *behavior) isEmpty() bool {
+	return b == nil || len(b.Listeners)+len(b.Alive) == 0 && b.Socket == ""
+}
 
 // isEphemeral reports whether Linux may have chosen a port at random.
 func isEphemeral(port int) bool { return port >= 32768 && port <= 60999 }
@@ -35,7 +42,7 @@ func commonBehavior(all []behavior, declared []int) *behavior {
 	if len(all) == 0 {
 		return nil
 	}
-	common := &behavior{Declared: declared}
+	common := &behavior{Declared: declared, Socket: all[0].Socket}
 	common.Listeners = xslices.Filter(all[0].Listeners, func(l agentapi.Listener) bool {
 		lacks := func(b behavior) bool { return !slices.Contains(b.Listeners, l) }
 		return !slices.ContainsFunc(all, lacks) && (!isEphemeral(l.Port) || slices.Contains(declared, l.Port))
@@ -72,6 +79,10 @@ type comparison struct {
 	run string
 	// fault is why the pod does not work.
 	fault string
+	// isFinal is true if waiting cannot end the fault.
+	isFinal bool
+	// err is why the pod was not measured.
+	err error
 	// recovered is when it first lost a fault, or zero.
 	recovered time.Time
 	// warning is a difference that may be harmless.
@@ -112,7 +123,7 @@ func (j *judge) unmeasured(now *State) []*corev1.Pod {
 	for ref, e := range j.expected {
 		for _, pod := range xslices.Filter(now.Pods(ref), j.isReady) {
 			found := j.compared[pod.UID]
-			isConfirmed := found.run == runOf(pod) && found.fault == "" && found.warning == ""
+			isConfirmed := found.run == runOf(pod) && found.fault == "" && found.warning == "" && found.err == nil
 			if !isConfirmed && !e.Behavior.isEmpty() {
 				pods = append(pods, pod)
 			}
@@ -124,11 +135,16 @@ func (j *judge) unmeasured(now *State) []*corev1.Pod {
 // record compares a measurement with the expected behavior. A pod that has begun to listen is progress.
 func (j *judge) record(pod *corev1.Pod, m measurement, now *State) {
 	previous := j.compared[pod.UID]
-	found := comparison{run: runOf(pod), recovered: previous.recovered}
-	if m.err != nil {
-		found.warning = "was not measured: " + m.err.Error()
-	} else {
-		found.fault, found.warning = j.expected[now.refOf(pod)].Behavior.compare(m.behavior)
+	found := comparison{run: runOf(pod), recovered: previous.recovered, err: m.err}
+	expected := j.expected[now.refOf(pod)].Behavior
+	switch {
+	case m.err != nil:
+		found.fault, found.isFinal = previous.fault, previous.isFinal // an error is no recovery
+	case expected.Socket != "" && !m.reachesRuntime:
+		found.fault = fmt.Sprintf("has lost %s, and mounts no socket of the node's container runtime", expected.Socket)
+		found.isFinal = true
+	default:
+		found.fault, found.warning = expected.compare(m.behavior)
 	}
 
 	if found.fault == "" && previous.fault != "" && found.recovered.IsZero() { // once, because it may come and go
@@ -138,12 +154,13 @@ func (j *judge) record(pod *corev1.Pod, m measurement, now *State) {
 	j.compared[pod.UID] = found
 }
 
-// isAtLeast reports whether b has as many reachable ports, ports and passing probes as other.
+// isAtLeast reports whether b has as many reachable ports, ports, passing probes and sockets as other.
 func (b *behavior) isAtLeast(other *behavior) bool {
 	if b == nil || other == nil {
 		return other == nil
 	}
 	isReachable := func(l agentapi.Listener) bool { return !l.Loopback }
 	return len(xslices.Filter(b.Listeners, isReachable)) >= len(xslices.Filter(other.Listeners, isReachable)) &&
-		len(b.Listeners) >= len(other.Listeners) && len(b.Alive) >= len(other.Alive)
+		len(b.Listeners) >= len(other.Listeners) && len(b.Alive) >= len(other.Alive) &&
+		(b.Socket != "" || other.Socket == "")
 }

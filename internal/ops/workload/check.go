@@ -85,19 +85,38 @@ func Begin(ctx context.Context, env *cluster.Env, opt Options) *Check {
 		timeout = apiTimeout
 	}
 	c := newCheck(ctx, env, opt, timeout)
-	for began := time.Now(); opt.Trial && c.err == nil && c.Before().hasNewContainers() && time.Since(began) <= margin; {
-		wait.For(ctx, pollInterval)
-		c.readBefore(ctx, timeout)
+	began := c.Before().at
+	if opt.Trial {
+		c.awaitProof(ctx, began)
 	}
 	if c.err != nil {
 		return c
 	}
 
 	before := c.Before()
-	c.judge.expected = expectations(before, before.at, func(pod *corev1.Pod) bool { return before.works(pod, opt.Trial) })
+	c.judge.expected = expectations(before, before.at, func(pod *corev1.Pod) bool {
+		return before.works(pod, opt.Trial) || opt.Trial && before.isProving(pod, began)
+	})
 	c.measureBefore(ctx)
 	c.judge.inherit(opt.Inherited)
 	return c
+}
+
+// awaitProof waits until each Ready pod has outlived its last crash, or has crashed again.
+func (c *Check) awaitProof(ctx context.Context, began time.Time) {
+	ref, isProving := c.Before().proving(began)
+	if !isProving {
+		return
+	}
+	step := c.env.Reporter.Step("Watching pods that have just started", 0)
+	defer func() { step.End(c.err) }()
+
+	for isProving && c.err == nil && c.now().Sub(began) < longestRun {
+		step.Detail(ref.String())
+		wait.For(ctx, pollInterval)
+		c.readBefore(ctx, apiTimeout)
+		ref, isProving = c.Before().proving(began)
+	}
 }
 
 func (c *Check) measureBefore(ctx context.Context) {
@@ -192,7 +211,7 @@ func (c *Check) conclude(ctx context.Context, timeout time.Duration, step status
 		return &Verdict{Broken: []Broken{}, Error: err.Error(), Trial: c.opt.Trial}
 	}
 
-	verdict := c.verdictOf(ctx, w.last, w.complaints)
+	verdict := c.verdictOf(ctx, w.last, w.logs)
 	switch {
 	case w.trafficErr == nil:
 	case verdict.Ready:

@@ -61,7 +61,8 @@ func TestReadiness(t *testing.T) {
 	runSwaps(t, []swapCase{
 		{
 			name: "a new pod without a probe must stay ready", after: restartWeb,
-			want: "web=working", wantText: []string{"1 of 1 workloads are ready again"}, wantWait: DefaultWatch,
+			want: "web=working", wantWait: DefaultWatch,
+			wantText: []string{"1 of 1 workloads are ready again", "stayed Ready for 10 seconds", "cannot see wrong answers", "--check"},
 		},
 		{
 			name:  "so must one with a readiness probe",
@@ -171,14 +172,36 @@ func TestReadiness(t *testing.T) {
 			want: "web=working", wantWait: 2*time.Minute + DefaultWatch,
 		},
 		{
-			name: "an init container that loops",
+			name:   "an init container that loops",
+			before: func(f *fixture) { f.setPod("web", runningFor(time.Hour), initializedIn(4*time.Second)) },
 			after: func(f *fixture) {
-				f.setPod("web", corev1.ContainerStatus{}, func(pod *corev1.Pod) {
-					pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "wait", State: runningFor(0).State}}
-				})
+				f.setPod("web", waiting("PodInitializing"), initializing)
 				f.log("wait", "ping: Operation not permitted")
 			},
-			want: "web=broken", wantText: []string{"init container wait", "log: ping: Operation"}, wantWait: timeout + DefaultWatch,
+			want: "web=broken", wantText: []string{"init container wait", "log: ping: Operation"}, wantWait: startPatience + 10*time.Second,
+		},
+		{
+			name:   "an init container that was slow before",
+			before: func(f *fixture) { f.setPod("web", runningFor(time.Hour), initializedIn(100*time.Second)) },
+			after: func(f *fixture) {
+				f.setPod("web", waiting("PodInitializing"), initializing)
+				f.startAfter(4*time.Minute, "web")
+			},
+			want: "web=working", wantWait: 4*time.Minute + DefaultWatch,
+		},
+		{
+			name:  "containers that are never created",
+			after: func(f *fixture) { f.setPod("web", waiting("ContainerCreating"), pending) },
+			want:  "web=broken", wantWait: startPatience + longestRun + 2*time.Second,
+		},
+		{
+			name: "a pull that takes longer than that",
+			after: func(f *fixture) {
+				f.setPod("web", waiting("ContainerCreating"), pending)
+				f.addEvent(kindPod, "web", corev1.EventTypeNormal, reasonPulling)
+				f.startAfter(4*time.Minute, "web")
+			},
+			want: "web=working", wantWait: 4*time.Minute + DefaultWatch,
 		},
 		{
 			name: "a controller that cannot create pods",
@@ -423,9 +446,22 @@ func TestCrashes(t *testing.T) {
 				c := restartedAfter(20 * time.Second)
 				c.State = runningFor(5 * time.Second).State
 				f.setPod("web", c)
+				f.after(15*time.Second, func() { f.setPod("web", restartedAfter(20*time.Second)) })
 			},
 			after: func(f *fixture) { f.crashLoop() },
 			want:  "web=not tested",
+		},
+		{
+			name:   "a pod that has crashed once, and has just become ready",
+			before: func(f *fixture) { f.setPod("web", restartedAfter(50*time.Second), withReadinessProbe) },
+			after: func(f *fixture) {
+				f.after(4*time.Second, func() {
+					c := crashed(time.Second)
+					c.RestartCount++
+					f.setPod("web", c)
+				})
+			},
+			want: "web=broken", wantWait: 4 * time.Second,
 		},
 	})
 }
@@ -485,7 +521,73 @@ func TestPortsAndProbes(t *testing.T) {
 			},
 			want: "web=broken", wantText: []string{"fails the liveness probe of container web"}, wantWait: 3 * startPatience,
 		},
+		{
+			name:   "the same behind a readiness probe",
+			before: func(f *fixture) { f.setPod("web", runningFor(time.Hour), withLivenessProbe, withReadinessProbe) },
+			after: func(f *fixture) {
+				f.setPod("web", runningFor(0), withLivenessProbe, withReadinessProbe)
+				f.measured.Failing = []string{"web"}
+			},
+			want: "web=broken", wantText: []string{"fails the liveness probe of container web"}, wantWait: startPatience,
+		},
 	})
+}
+
+func TestSockets(t *testing.T) {
+	const docker, containerd = "/var/run/docker.sock", "/run/containerd/containerd.sock"
+	leavingDocker := func(name, want string, wait time.Duration, hostPaths ...string) swapCase {
+		return swapCase{
+			name: name, want: want, wantWait: wait,
+			before: func(f *fixture) {
+				f.setPod("web", runningFor(time.Hour), mounting(hostPaths...))
+				f.measured.Sockets = []string{Resolved(docker)}
+			},
+			after: func(f *fixture) {
+				f.setPod("web", runningFor(0), mounting(hostPaths...))
+				f.measured.Sockets = []string{containerd}
+			},
+		}
+	}
+	runSwaps(t, []swapCase{
+		leavingDocker("only the old socket", "web=broken", 0, docker),
+		leavingDocker("both sockets", "web=working", DefaultWatch, docker, containerd),
+		leavingDocker("the directory of both", "web=working", DefaultWatch, "/var/run"),
+		leavingDocker("a socket that it never had", "web=working", DefaultWatch, "/run/crio/crio.sock"),
+	})
+}
+
+func TestAFailedMeasurementIsNoPass(t *testing.T) {
+	failAgent := func(f *fixture) { f.agentError = "no answer" }
+	failLogs := func(f *fixture) { f.logError = errors.New("no answer") }
+	repair := func(f *fixture) { f.agentError, f.logError = "", nil }
+	for _, tt := range []struct {
+		name          string
+		before, after func(*fixture)
+		want          string
+	}{
+		{name: "ports before", before: failAgent, after: repair, want: "its ports and probes before the change: "},
+		{name: "ports after", before: repair, after: failAgent, want: "its ports and probes: "},
+		{name: "logs before", before: failLogs, after: repair, want: "its log before the change: "},
+		{name: "logs after", before: repair, after: failLogs, want: "its log: "},
+	} {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			f := newFixture(t)
+			f.listen("web", 80)
+			tt.before(f)
+
+			got, _ := f.swap(func() {
+				tt.after(f)
+				restartWeb(f)
+			})
+
+			got.Strict = true
+			f.expect(got, "web=working", "not checked: Deployment x/web: "+tt.want, "no answer")
+			if !got.Fails() {
+				t.Error("got a pass, want a strict verdict to fail")
+			}
+		})
+	}
 }
 
 func TestRuns(t *testing.T) {
@@ -554,6 +656,18 @@ func TestRepeatedErrors(t *testing.T) {
 				f.setPod("db", waiting("PodInitializing"))
 			},
 			want: "db=broken, web=working", wantWarnings: 1, wantWait: timeout + DefaultWatch + reconnection + slowInterval,
+		},
+		{
+			name: "a rare one beside a pod that fails late", before: withDatabase,
+			after: func(f *fixture) {
+				restartWeb(f)
+				for i := range 20 {
+					f.after(time.Duration(i)*40*time.Second, func() { f.log("web", complaint) })
+				}
+				f.after(4*time.Minute+50*time.Second, func() { f.setPod("db", crashed(time.Second)) })
+				f.setPod("db", waiting("PodInitializing"))
+			},
+			want: "db=broken, web=working", wantWarnings: 1, wantWait: 4*time.Minute + 50*time.Second + reconnection + complaintPatience,
 		},
 		{
 			name: "one that was logged before", before: func(f *fixture) { f.log("web", complaint) }, after: complain,

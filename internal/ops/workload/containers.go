@@ -76,6 +76,17 @@ func (c container) lastCrash() (crash, bool) {
 	return last, last.code != 0 || c.mustRun && last.length() < DefaultWatch
 }
 
+// started returns when a container's current or finished run began, or zero.
+func (c container) started() time.Time {
+	switch {
+	case c.State.Running != nil:
+		return c.State.Running.StartedAt.Time
+	case c.State.Terminated != nil:
+		return c.State.Terminated.StartedAt.Time
+	}
+	return time.Time{}
+}
+
 // uptime returns for how long a running container has run.
 func (c container) uptime(now time.Time) time.Duration {
 	return now.Sub(c.State.Running.StartedAt.Time)

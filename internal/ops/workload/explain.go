@@ -57,6 +57,7 @@ func (c *Check) withCause(ctx context.Context, b Broken, now *State) Broken {
 		facts.Pods, facts.Logs = []corev1.Pod{*b.Pod}, c.logsOf(ctx, b.Pod)
 		if cause, container := c.judge.hiddenCause(b); cause != "" {
 			b.Cause, b.Line = cause, lastWords(facts.Logs, container)
+			b.FailsMeasurement = c.judge.isReady(b.Pod) && c.judge.compared[b.Pod.UID].fault != ""
 			return b
 		}
 		b.Cause = fmt.Sprintf("pod %s is not ready: it is %s", b.Pod.Name, apicall.PodState(b.Pod))

@@ -19,8 +19,10 @@ const (
 	propagation = 2 * time.Second
 	// errorPatience is the least time for which an error must last.
 	errorPatience = 20 * time.Second
-	// startPatience is the least time that a running container gets for its ports and probes.
+	// startPatience is the least time that a pod gets for each phase of its start.
 	startPatience = time.Minute
+
+	reasonPulling = "Pulling"
 )
 
 // isFinal reports whether waiting longer would change nothing. While one workload may come back, the others
@@ -66,12 +68,30 @@ func (j *judge) hasFailed(pod *corev1.Pod, ref Ref, now *State) bool {
 		}
 	}
 
-	if j.failsChecks(pod) {
-		return now.at.Sub(later(j.progress, lastStart(pod))) > startPatience+2*e.Startup+livenessDelay(pod)
+	if j.compared[pod.UID].isFinal {
+		return true
 	}
 	began := later(pod.CreationTimestamp.Time, j.since(pod, e))
 	last := now.lastEvent(func(about corev1.ObjectReference) bool { return about.UID == pod.UID })
-	return j.isBlocked(pod, last, began) && j.hasLasted(began, now.at)
+	if deadline, exists := j.deadlineOf(pod, e); exists && last.Reason != reasonPulling && now.at.After(deadline) {
+		return true
+	}
+	return !j.failsChecks(pod) && j.isBlocked(pod, last, began) && j.hasLasted(began, now.at)
+}
+
+// deadlineOf returns when a pod must have left its current phase. The phase has none if its baseline is unknown.
+func (j *judge) deadlineOf(pod *corev1.Pod, e *expectation) (deadline time.Time, exists bool) {
+	since := later(j.progress, lastStart(pod)).Add(startPatience)
+	isRunning := slices.ContainsFunc(containersOf(pod), container.isRunning)
+	switch {
+	case j.failsChecks(pod):
+		return since.Add(2*e.Startup + livenessDelay(pod)), true
+	case pod.Status.Phase != corev1.PodPending:
+		return time.Time{}, false
+	case isRunning && j.isCurrent(pod):
+		return since.Add(2 * e.Init), e.Init > 0
+	}
+	return since.Add(2*e.Creation + longestRun), e.Creation > 0 // the kubelet backs off for up to longestRun
 }
 
 // isOwnFault reports whether a run began after the last progress, because a client crashes while its database
@@ -106,7 +126,7 @@ func (j *judge) failsChecks(pod *corev1.Pod) bool {
 // isBlocked reports whether an error keeps a pod from starting. One early warning is not evidence.
 func (j *judge) isBlocked(pod *corev1.Pod, last corev1.Event, began time.Time) bool {
 	switch {
-	case last.Reason == "Pulling":
+	case last.Reason == reasonPulling:
 		return false
 	case isUnschedulable(pod), slices.ContainsFunc(containersOf(pod), container.cannotStart):
 		return true

@@ -46,6 +46,9 @@ type fixture struct {
 	measurements int
 	// removedLogs is the number of requests for logs that find no container.
 	removedLogs int
+	// agentError and logError make measurements and requests for logs fail.
+	agentError string
+	logError   error
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -71,11 +74,12 @@ func (f *fixture) answer(agentapi.Request) agentapi.Reply {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.measurements++
-	measured := agentapi.Measured{Failing: f.measured.Failing, Listeners: map[types.UID][]agentapi.Listener{}}
+	measured := f.measured
+	measured.Listeners = map[types.UID][]agentapi.Listener{}
 	for pod, listeners := range f.measured.Listeners {
 		measured.Listeners[pod] = listeners
 	}
-	return agentapi.Reply{Measured: measured}
+	return agentapi.Reply{Measured: measured, Error: f.agentError}
 }
 
 func (f *fixture) serveLog(a ktesting.Action) (bool, k8sruntime.Object, error) {
@@ -84,6 +88,9 @@ func (f *fixture) serveLog(a ktesting.Action) (bool, k8sruntime.Object, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.logError != nil {
+		return true, nil, f.logError
+	}
 	if f.removedLogs > 0 {
 		f.removedLogs--
 		return true, &k8sruntime.Unknown{Raw: []byte("unable to retrieve container logs for containerd://1")}, nil
@@ -189,6 +196,32 @@ func withLivenessProbe(pod *corev1.Pod) {
 func declaring(port int32) podEdit {
 	return func(pod *corev1.Pod) { pod.Spec.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: port}} }
 }
+
+func mounting(hostPaths ...string) podEdit {
+	return func(pod *corev1.Pod) {
+		for _, hostPath := range hostPaths {
+			source := corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: hostPath}}
+			pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{VolumeSource: source})
+		}
+	}
+}
+
+// initializedIn gives a running pod an init container that has taken some time.
+func initializedIn(d time.Duration) podEdit {
+	return func(pod *corev1.Pod) {
+		run := &corev1.ContainerStateTerminated{StartedAt: metav1.NewTime(lastStart(pod).Add(-d))}
+		pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "wait", State: corev1.ContainerState{Terminated: run}}}
+		pod.Spec.InitContainers = []corev1.Container{{Name: "wait"}}
+	}
+}
+
+// initializing gives a pod an init container that has just started.
+func initializing(pod *corev1.Pod) {
+	pod.Status.Phase = corev1.PodPending
+	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "wait", State: runningFor(0).State}}
+}
+
+func pending(pod *corev1.Pod) { pod.Status.Phase = corev1.PodPending }
 
 func unschedulable(pod *corev1.Pod) {
 	pod.Spec.NodeName, pod.Status.Phase = "", corev1.PodPending

@@ -66,9 +66,12 @@ func (c *Check) readBaselineLogs(ctx context.Context) {
 		e.Complaints = map[string][]string{}
 		group.Go(func() error {
 			eachLog(e.pods, func(pod *corev1.Pod, container string) {
-				if text, err := c.readBothEnds(ctx, pod, container); err == nil {
-					e.Complaints[container] = append(e.Complaints[container], xslices.Map(diagnose.Complaints(text), hashOf)...)
+				text, err := c.readBothEnds(ctx, pod, container)
+				if err != nil {
+					e.unreadLogs = err
+					return
 				}
+				e.Complaints[container] = append(e.Complaints[container], xslices.Map(diagnose.Complaints(text), hashOf)...)
 			})
 			return nil
 		})
@@ -90,27 +93,41 @@ func (c *Check) readBothEnds(ctx context.Context, pod *corev1.Pod, container str
 type newComplaint struct {
 	*diagnose.Complaint
 	ref       Ref
+	pod       *corev1.Pod
 	container string
 }
 
-func (c *Check) readNewComplaints(ctx context.Context, l look) []newComplaint {
-	found := make([][]newComplaint, len(l.standings))
+// logFindings is what the logs have shown.
+type logFindings struct {
+	warnings []Warning
+	// unread describes the logs that could not be read after the change.
+	unread []Warning
+}
+
+func (c *Check) readNewComplaints(ctx context.Context, l look) (found []newComplaint, unread []Warning) {
+	complaints := make([][]newComplaint, len(l.standings))
+	errs := make([]error, len(l.standings))
 	var group errgroup.Group
 	group.SetLimit(parallelLogs)
 	for i, s := range l.standings {
 		if !s.isShort() && c.judge.expected[s.Ref].Complaints != nil {
 			group.Go(func() error {
-				found[i] = c.newComplaintsOf(ctx, s)
+				complaints[i], errs[i] = c.newComplaintsOf(ctx, s)
 				return nil
 			})
 		}
 	}
 	_ = group.Wait()
-	return slices.Concat(found...)
+
+	for i, err := range errs {
+		if err != nil {
+			unread = append(unread, Warning{Ref: l.standings[i].Ref, Text: "its log: " + err.Error()})
+		}
+	}
+	return slices.Concat(complaints...), unread
 }
 
-func (c *Check) newComplaintsOf(ctx context.Context, s standing) []newComplaint {
-	var found []newComplaint
+func (c *Check) newComplaintsOf(ctx context.Context, s standing) (found []newComplaint, lastErr error) {
 	eachLog(xslices.Filter(s.back, c.judge.isTested), func(pod *corev1.Pod, container string) {
 		known, hasBaseline := c.judge.expected[s.Ref].Complaints[container]
 		if !hasBaseline {
@@ -118,29 +135,36 @@ func (c *Check) newComplaintsOf(ctx context.Context, s standing) []newComplaint 
 		}
 		text, err := c.readLog(ctx, pod, tailOf(container))
 		if err != nil {
+			lastErr = err
 			return
 		}
 		for _, complaint := range diagnose.Complaints(text) {
 			if !slices.Contains(known, hashOf(complaint)) {
-				found = append(found, newComplaint{complaint, s.Ref, container})
+				found = append(found, newComplaint{complaint, s.Ref, pod, container})
 			}
 		}
 	})
-	return found
+	return found, lastErr
 }
 
-// lastingComplaints returns a warning for each workload that has repeated a new complaint after calm.
-// isOpen is true while another one may still do so.
-func lastingComplaints(all []newComplaint, calm, now time.Time) (warnings []Warning, isOpen bool) {
-	named := map[Ref]bool{}
+// lastingComplaints returns a warning for each workload that repeats a new complaint. One that was last logged
+// before calm counts unless it has been silent for longer than its own interval. mayContinue is true if waiting
+// could show more.
+func lastingComplaints(all []newComplaint, calm, now time.Time) (warnings []Warning, mayContinue bool) {
+	named, isCertain := map[Ref]bool{}, map[Ref]bool{}
 	for _, c := range all {
-		if c.IsRepeated() && c.Last.After(calm) && !named[c.ref] {
+		hasEnded := !c.Last.After(calm) && now.Sub(c.Last) > c.LongestGap+propagation
+		if !c.IsRepeated() || hasEnded {
+			continue
+		}
+		isCertain[c.ref] = isCertain[c.ref] || c.Last.After(calm)
+		if !named[c.ref] {
 			named[c.ref] = true
 			text := fmt.Sprintf("container %s is Ready, but repeats a message that it did not log before (%d times)",
 				c.container, c.Times())
-			warnings = append(warnings, Warning{Ref: c.ref, Text: text, Line: c.Line})
+			warnings = append(warnings, Warning{Ref: c.ref, Text: text, Line: c.Line, Pod: c.pod})
 		}
 	}
-	mayContinue := func(c newComplaint) bool { return !named[c.ref] && now.Sub(c.Last) <= 2*c.LongestGap+propagation }
-	return warnings, now.Before(calm.Add(complaintPatience)) && slices.ContainsFunc(all, mayContinue)
+	isOpen := func(c newComplaint) bool { return !isCertain[c.ref] && now.Sub(c.Last) <= 2*c.LongestGap+propagation }
+	return warnings, slices.ContainsFunc(all, isOpen)
 }

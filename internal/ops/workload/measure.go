@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -31,18 +32,22 @@ func (c *Check) measureBaseline(ctx context.Context) {
 	}
 	measured := c.measure(ctx, xslices.FlatMap(users, func(e *expectation) []*corev1.Pod { return e.pods }))
 
-	var services []corev1.Service
-	if list, err := c.opt.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{}); err == nil {
-		services = list.Items // without them, fewer ports count as declared
-	}
+	services, err := c.opt.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	for _, e := range users {
+		if err != nil {
+			e.unmeasured = fmt.Errorf("listing Services: %w", err)
+			continue
+		}
 		var all []behavior
 		for _, pod := range e.pods {
-			if m, found := measured[pod.UID]; found && m.err == nil {
+			switch m, found := measured[pod.UID]; {
+			case m.err != nil:
+				e.unmeasured = m.err
+			case found:
 				all = append(all, m.behavior)
 			}
 		}
-		e.Behavior = commonBehavior(all, declaredPorts(e.pods[0], services))
+		e.Behavior = commonBehavior(all, declaredPorts(e.pods[0], services.Items))
 		// Without a probe, all that is known is that the pod has opened its ports by now.
 		if slices.ContainsFunc(containersOf(e.pods[0]), container.isUnprobed) {
 			e.Startup = max(e.Startup, min(c.Before().at.Sub(lastStart(e.pods[0])), startPatience))
@@ -99,7 +104,7 @@ func (c *Check) measure(ctx context.Context, pods []*corev1.Pod) map[types.UID]m
 }
 
 func (c *Check) ask(ctx context.Context, n provider.Node, pods []*corev1.Pod) (agentapi.Measured, error) {
-	request := agentapi.Measure{Probes: map[string]agentapi.Probe{}}
+	request := agentapi.Measure{Probes: map[string]agentapi.Probe{}, Sockets: runtimeSockets()}
 	for _, pod := range pods {
 		request.Pods = append(request.Pods, pod.UID)
 		for _, c := range containersOf(pod) {
@@ -119,7 +124,7 @@ func (c *Check) ask(ctx context.Context, n provider.Node, pods []*corev1.Pod) (a
 
 // livenessProbe returns the probe that the agent runs, or nil. The kubelet needs half a minute to act on it.
 func livenessProbe(pod *corev1.Pod, c container) *agentapi.Probe {
-	if !c.isUnprobed() {
+	if !c.isRunning() {
 		return nil
 	}
 	return agentapi.ProbeOf(pod, c.spec, c.spec.LivenessProbe)
@@ -133,6 +138,7 @@ func (c container) id() string {
 
 func behaviorOf(pod *corev1.Pod, measured agentapi.Measured) behavior {
 	b := behavior{Listeners: measured.Listeners[pod.UID]}
+	b.Socket, b.reachesRuntime = mountedSocket(pod, measured.Sockets)
 	for _, c := range containersOf(pod) {
 		if livenessProbe(pod, c) != nil && !slices.Contains(measured.Failing, c.id()) {
 			b.Alive = append(b.Alive, c.Name)

@@ -57,9 +57,9 @@ func (v *Verdict) summary() string {
 	return text
 }
 
-// looksReady is true for a workload that runs only because its node has the image.
+// looksReady is also true for a workload that runs only because its node has the image.
 func (b Broken) looksReady() bool {
-	return b.Pod == nil && b.WantedPods > 0 && b.ReadyPods == b.WantedPods
+	return b.FailsMeasurement || b.Pod == nil && b.WantedPods > 0 && b.ReadyPods == b.WantedPods
 }
 
 // Report prints the verdict, if there is one.
@@ -74,12 +74,13 @@ func (v *Verdict) Report(to status.Reporter) {
 	}
 
 	v.reportBroken(to)
-	v.reportDifferences(to)
 	reportWarnings(to, "warning", "further warnings", v.Warnings)
+	v.reportDifferences(to)
 	reportWarnings(to, "not checked", "also not checked", v.NotChecked)
 	if v.Trial || v.Strict {
 		v.reportOthers(to)
 	}
+	v.reportLimits(to)
 	v.Check.report(to)
 	for _, undo := range v.Undo {
 		to.Note("to go back, run: %s", undo)
@@ -99,14 +100,17 @@ func (v *Verdict) reportBroken(to status.Reporter) {
 		}
 		reportLine(to, b.Line)
 		for _, change := range b.Changes {
-			to.Note("    %s", change)
+			if !slices.Contains(b.PossibleCauses, change) {
+				to.Note("    %s", change)
+			}
 		}
+		reportPossibleCauses(to, b.PossibleCauses)
 	}
 }
 
 func (v *Verdict) reportDifferences(to status.Reporter) {
 	if len(v.Differences) > 0 {
-		to.Note("  other differences, which do not explain these errors:")
+		to.Note("  also changed:")
 	}
 	for _, line := range v.Differences {
 		to.Note("    %s", line)
@@ -121,6 +125,7 @@ func reportWarnings(to status.Reporter, label, restLabel string, warnings []Warn
 		}
 		to.Note("  %s: %s: %s", label, w.Ref, w.Text)
 		reportLine(to, w.Line)
+		reportPossibleCauses(to, w.PossibleCauses)
 	}
 }
 
@@ -128,6 +133,25 @@ func reportLine(to status.Reporter, line string) {
 	if line != "" {
 		to.Note("    log: %s", line)
 	}
+}
+
+func reportPossibleCauses(to status.Reporter, causes []string) {
+	for _, cause := range causes {
+		to.Note("    possible cause: %s", cause)
+	}
+}
+
+// reportLimits says what a trial without the user's own test has shown about the working workloads.
+func (v *Verdict) reportLimits(to status.Reporter) {
+	if !v.Trial || v.Check != nil || len(withStatus(v.users(), StatusWorking)) == 0 {
+		return
+	}
+	which := "the pods"
+	if len(v.Broken) > 0 {
+		which = "the other pods"
+	}
+	to.Note("%s stayed Ready for %.0f seconds, but kluster cannot see wrong answers", which, v.Watch.Seconds())
+	to.Note("to run your own test before and after the change, add: --check COMMAND")
 }
 
 // reportOthers names the workloads that work again, and those that were not tested.

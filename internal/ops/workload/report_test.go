@@ -87,3 +87,13 @@ func TestWarningsAndUntestedWorkloads(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAMatchIsAPossibleCause(t *testing.T) {
+	broken := Broken{Ref: Ref{kindDeployment, "x", "web"}, Changes: []string{"it mounts /run", "a limit"}, PossibleCauses: []string{"a limit"}}
+	v := &Verdict{Trial: true, Broken: []Broken{broken}, Differences: []string{"a sysctl"}}
+
+	const want = "    it mounts /run\n    possible cause: a limit\n  also changed:\n    a sysctl\n"
+	if got := textOf(v); !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%swant it to end with\n%s", got, want)
+	}
+}

@@ -42,11 +42,11 @@ func AwaitRestored(ctx context.Context, env *cluster.Env, opt Options, saved Sav
 	case w.last.State == nil || errors.Is(ctx.Err(), context.Canceled) && !hasTimedOut(ctx):
 		return err
 	default:
-		broken := c.verdictOf(context.WithoutCancel(ctx), w.last, nil).Broken
+		broken := c.verdictOf(context.WithoutCancel(ctx), w.last, logFindings{}).Broken
 		return fmt.Errorf("%w: %s", err, strings.Join(xslices.Map(broken, Broken.describe), "; "))
 	}
 
-	for _, b := range c.verdictOf(ctx, w.last, nil).Broken {
+	for _, b := range c.verdictOf(ctx, w.last, logFindings{}).Broken {
 		step.Note("warning: %s", b.describe())
 	}
 	if w.trafficErr != nil && !errors.Is(ctx.Err(), context.Canceled) {

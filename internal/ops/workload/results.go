@@ -1,7 +1,9 @@
 package workload
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -21,8 +23,8 @@ const reasonElsewhere = "no pod runs on a changed node"
 // isBack reports whether a workload works, on whichever node.
 func (r Result) isBack() bool { return r.Status == StatusWorking || r.Reason == reasonElsewhere }
 
-func (c *Check) verdictOf(ctx context.Context, l look, complaints []Warning) *Verdict {
-	v := &Verdict{Broken: []Broken{}, Warnings: complaints, Trial: c.opt.Trial}
+func (c *Check) verdictOf(ctx context.Context, l look, logs logFindings) *Verdict {
+	v := &Verdict{Broken: []Broken{}, Warnings: logs.warnings, NotChecked: logs.unread, Trial: c.opt.Trial, Watch: c.opt.Watch}
 	results := map[Ref]Result{}
 	for _, ref := range l.all() {
 		reason, isIdle := c.judge.whyUnexpected(ref, l.State)
@@ -110,10 +112,35 @@ func (j *judge) addStandings(v *Verdict, results map[Ref]Result, l look) {
 			results[s.Ref] = Result{Ref: s.Ref, Status: StatusNotTested, Reason: reason}
 		default:
 			results[s.Ref] = Result{Ref: s.Ref, Status: StatusWorking, Reason: "it is ready on " + nodesOf(tested)}
-			if pod, found := xslices.Find(tested, func(pod *corev1.Pod) bool { return j.compared[pod.UID].warning != "" }); found {
-				v.Warnings = append(v.Warnings, Warning{Ref: s.Ref, Text: "pod " + pod.Name + " " + j.compared[pod.UID].warning})
-			}
+			j.addComparisons(v, s.Ref, tested, l.State)
 		}
+	}
+}
+
+// addComparisons adds what the measurements of a working workload have shown, or could not show.
+func (j *judge) addComparisons(v *Verdict, ref Ref, tested []*corev1.Pod, now *State) {
+	if pod, found := xslices.Find(tested, func(pod *corev1.Pod) bool { return j.compared[pod.UID].warning != "" }); found {
+		v.Warnings = append(v.Warnings, Warning{Ref: ref, Text: "pod " + pod.Name + " " + j.compared[pod.UID].warning})
+	}
+	if pod, found := xslices.Find(tested, func(pod *corev1.Pod) bool { return j.compared[pod.UID].err != nil }); found {
+		v.NotChecked = append(v.NotChecked, Warning{Ref: ref, Text: "its ports and probes: " + j.compared[pod.UID].err.Error()})
+	}
+	if !j.isTrial || now.IsSystem(ref) {
+		return
+	}
+
+	e := j.expected[ref]
+	unknown := errors.New("an earlier command could not measure that")
+	if e.Behavior == nil {
+		text := "its ports and probes before the change: " + cmp.Or(e.unmeasured, unknown).Error()
+		v.NotChecked = append(v.NotChecked, Warning{Ref: ref, Text: text})
+	}
+	lacksLog := func(c container) bool {
+		_, hasBaseline := e.Complaints[c.Name]
+		return c.mustRun && !hasBaseline
+	}
+	if slices.ContainsFunc(containersOf(tested[0]), lacksLog) {
+		v.NotChecked = append(v.NotChecked, Warning{Ref: ref, Text: "its log before the change: " + cmp.Or(e.unreadLogs, unknown).Error()})
 	}
 }
 

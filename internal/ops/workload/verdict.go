@@ -1,6 +1,10 @@
 package workload
 
-import corev1 "k8s.io/api/core/v1"
+import (
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
 
 // Verdict says what a change has done to the workloads.
 type Verdict struct {
@@ -17,9 +21,9 @@ type Verdict struct {
 	// All lists every workload with its status, except the control plane.
 	All      []Result  `json:"all,omitempty"`
 	Warnings []Warning `json:"warnings,omitempty"`
-	// NotChecked lists what a swap could not find out about workloads, such as a pull from a registry that is down.
+	// NotChecked lists what could not be found out about workloads, such as a pull from a registry that is down.
 	NotChecked []Warning `json:"notChecked,omitempty"`
-	// Differences lists what else a swap has changed for the containers of the broken workloads.
+	// Differences lists what else a swap has changed for the containers of the workloads with errors.
 	Differences []string `json:"differences,omitempty"`
 	// NothingTested is true if a swap or an upgrade has tested none of the user's workloads, but could have.
 	NothingTested bool `json:"nothingTested,omitempty"`
@@ -29,6 +33,8 @@ type Verdict struct {
 	Check *UserCheck `json:"check,omitempty"`
 	// Trial is Options.Trial, which selects the long form of Report.
 	Trial bool `json:"-"`
+	// Watch is how long the working pods of a trial have stayed Ready.
+	Watch time.Duration `json:"-"`
 	// Strict makes warnings and untested workloads fail the verdict.
 	Strict bool `json:"-"`
 }
@@ -60,8 +66,11 @@ type Result struct {
 type Warning struct {
 	Ref
 	Text string `json:"text"`
-	// Line is the log line that Text refers to, if there is one.
-	Line string `json:"line,omitempty"`
+	// Line is the log line that Text refers to, if there is one. Pod has logged it.
+	Line string      `json:"line,omitempty"`
+	Pod  *corev1.Pod `json:"-"`
+	// PossibleCauses is as in Broken.
+	PossibleCauses []string `json:"possibleCauses,omitempty"`
 }
 
 // UserCheck is the result of the command that the user passed with --check, after the change.
@@ -95,6 +104,10 @@ type Broken struct {
 	Line string `json:"line,omitempty"`
 	// Changes lists what a runtime swap has taken from the workload that can explain Cause.
 	Changes []string `json:"changes,omitempty"`
+	// PossibleCauses has those of Changes that merely match Line.
+	PossibleCauses []string `json:"possibleCauses,omitempty"`
+	// FailsMeasurement is true if Pod is Ready, but lacks a port, a socket or a passing liveness probe.
+	FailsMeasurement bool `json:"-"`
 	// Pod is the pod that Cause describes, or nil if the workload lacks pods.
 	Pod *corev1.Pod `json:"-"`
 }

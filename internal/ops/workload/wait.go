@@ -79,7 +79,7 @@ type waiter struct {
 	// routed is when requests reached the Ready pods, or zero if a workload has been down since.
 	routed     time.Time
 	trafficErr error
-	complaints []Warning
+	logs       logFindings
 }
 
 // wait looks until the verdict is certain, or timeout has passed.
@@ -133,9 +133,12 @@ func (w *waiter) awaitTraffic(ctx context.Context) {
 // readComplaints reports whether the logs have shown all that they will.
 func (w *waiter) readComplaints(ctx context.Context) (isDone bool) {
 	calm := later(w.judge.progress, w.routed).Add(reconnection)
-	complaints, isOpen := lastingComplaints(w.readNewComplaints(ctx, w.last), calm, w.now())
-	w.complaints = complaints
-	return !isOpen
+	found, unread := w.readNewComplaints(ctx, w.last)
+	warnings, mayContinue := lastingComplaints(found, calm, w.now())
+	w.logs = logFindings{warnings: warnings, unread: unread}
+
+	isOpen := mayContinue || len(unread) > 0 // a kubelet that has just started may not serve logs yet
+	return !isOpen || !w.now().Before(calm.Add(complaintPatience))
 }
 
 // showProgress names a workload that the wait is for.
@@ -148,7 +151,7 @@ func (w *waiter) showProgress() {
 		if !s.isDown() {
 			left = append(left, "watching "+s.String())
 		} else if !w.judge.isLost(s, w.last.State) {
-			left = slices.Insert(left, 0, s.String()+" is still starting")
+			left = slices.Insert(left, 0, s.String()+w.describeWait(s))
 		}
 	}
 
@@ -157,4 +160,17 @@ func (w *waiter) showProgress() {
 		return
 	}
 	w.step.Detail(fmt.Sprintf("%d left; %s", len(left), left[0]))
+}
+
+// describeWait completes the name of a workload that is down, and may come back.
+func (w *waiter) describeWait(s standing) string {
+	for _, pod := range s.down {
+		if _, crashed := w.judge.lastCrashOf(pod, s.Ref); crashed {
+			return " has crashed, and gets another attempt"
+		}
+		if deadline, exists := w.judge.deadlineOf(pod, w.judge.expected[s.Ref]); exists {
+			return " is still starting, and has until " + deadline.Add(-w.clockAhead).Local().Format(time.TimeOnly)
+		}
+	}
+	return " is still starting"
 }

@@ -8,7 +8,7 @@ import (
 
 // Version changes whenever kluster needs a newer agent. kluster copies its own agent into a node that
 // has another version.
-const Version = "7"
+const Version = "8"
 
 // ExitUnsupported is the exit status of an agent that has another version, or none.
 const ExitUnsupported = 2
@@ -22,11 +22,10 @@ type Reply struct {
 	Config  Config            `json:",omitzero"`
 	Images  map[string]string `json:",omitzero"`
 	Volumes []Volume          `json:",omitzero"`
-	// LostData lists the directories of StepFindLostData that lack saved files.
-	LostData []string `json:",omitzero"`
 	// Measured answers StepMeasure.
 	Measured       Measured        `json:",omitzero"`
-	Edits          Edits           `json:",omitzero"`
+	Generated      Generated       `json:",omitzero"`
+	DefaultOCI     string          `json:",omitzero"`
 	Runtime        RuntimeInfo     `json:",omitzero"`
 	UnusedSettings []UnusedSetting `json:",omitzero"`
 	PullSetup      string          `json:",omitzero"`

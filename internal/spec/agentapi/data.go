@@ -17,11 +17,22 @@ type Seed struct {
 	// containers that start later.
 	After string
 	Held  []string
-	// Addresses are the pod's IPs at the checkpoint. A volume to which an init container writes a new one stays new.
+	// Addresses are the pod's IPs at the checkpoint.
 	Addresses []string
-	// InitEnded, if set, is when After had ended at the checkpoint. A volume that did not change later stays new.
-	InitEnded time.Time `json:",omitzero"`
+	// InitStarted and InitEnded are when its init containers had run, up to After.
+	InitStarted, InitEnded time.Time `json:",omitzero"`
+	Publication            Publication
 }
+
+// Publication says whether a pod's init containers have changed API objects since it started again.
+type Publication string
+
+// The values of Publication.
+const (
+	NotPublished Publication = ""
+	MayPublish   Publication = "unknown"
+	Published    Publication = "published"
+)
 
 // HeldMessage is part of the Event with which the kubelet reports a held container.
 const HeldMessage = "create container log directory"
@@ -31,25 +42,23 @@ type Filled struct {
 	Pod types.UID
 	// Outcomes is keyed by directory.
 	Outcomes map[string]Outcome
-	// Addresses are the pod's new IPs, if it has init containers.
-	Addresses []string
+	// IsUndecided is true if the pod stays held, because the outcome depends on Seed.Publication.
+	IsUndecided bool
 }
 
 // Outcome is what has become of a saved emptyDir volume.
 type Outcome string
 
-// A volume is regenerated if only init containers had written it, so that it has no data to lose.
+// The values of Outcome.
 const (
-	Restored    Outcome = "restored"
+	Restored Outcome = "restored"
+	// Stale is like Restored, but a saved file has replaced one with the pod's new address.
+	Stale Outcome = "stale"
+	// Regenerated means that only init containers had written the volume, and the pod needs their new files.
 	Regenerated Outcome = "regenerated"
-	LeftNew     Outcome = "left new"
+	// TooLate means that a container has started before the data was back.
+	TooLate Outcome = "too late"
 )
-
-// NewVolume is an emptyDir volume that was left new.
-type NewVolume struct {
-	Dir, Archive               string
-	OldAddresses, NewAddresses []string
-}
 
 // CompareFiles compares the files that containers have outside volumes. It ignores logs, caches and PID
 // files.

@@ -50,30 +50,32 @@ const (
 	StepDropTodo Kind[[]string] = "DropTodo"
 	// StepHold keeps the containers of forgotten pods from starting. StepFill restores the data of those
 	// pods that are ready for it within a second, and lets them start. StepUnhold only does the latter.
-	StepHold   Kind[[]Seed] = "Hold"
-	StepFill   Kind[[]Seed] = "Fill"
-	StepUnhold Kind[[]Seed] = "Unhold"
-	// StepFindLostData compares volumes with their saved copies, once their pods have started.
-	StepFindLostData Kind[[]NewVolume]  = "FindLostData"
+	StepHold         Kind[[]Seed]       = "Hold"
+	StepFill         Kind[[]Seed]       = "Fill"
+	StepUnhold       Kind[[]Seed]       = "Unhold"
 	StepRecord       Kind[Record]       = "Record"
 	StepCompareFiles Kind[CompareFiles] = "CompareFiles"
 
 	StepTryPulls     Kind[TryPulls]     = "TryPulls"
-	StepRecordPulls  Kind[RecordPulls]  = "RecordPulls"
 	StepRestorePulls Kind[RestorePulls] = "RestorePulls"
+	// StepRecordLostPulls stores the keys of the pulls that worked with an earlier runtime, and not with this one.
+	StepRecordLostPulls Kind[[]string] = "RecordLostPulls"
 
 	StepInspect        Kind[Inspect]        = "Inspect"
 	StepInspectRuntime Kind[InspectRuntime] = "InspectRuntime"
 	StepMeasure        Kind[Measure]        = "Measure"
 	StepVolumes        Kind[ListVolumes]    = "Volumes"
+	// StepDefaultOCI asks the named runtime which OCI runtime it uses for a pod without a RuntimeClass. The
+	// node may not have recorded that runtime yet.
+	StepDefaultOCI Kind[string] = "DefaultOCI"
 )
 
 // The steps that have no arguments.
 var (
-	// StepSaveEdits and StepRestoreEdits keep the user's edits of generated files across a swap, for nodes
-	// whose own agent does not. StepRestoreEdits restarts a running runtime if it changes a file.
-	StepSaveEdits    = Step{Kind: "SaveEdits"}
-	StepRestoreEdits = Step{Kind: "RestoreEdits"}
+	// StepGenerated asks for digests of the files as kluster has generated them.
+	StepGenerated = Step{Kind: "Generated"}
+	// StepCheckConfig fails if the runtime would not start again with its configuration files.
+	StepCheckConfig = Step{Kind: "CheckConfig"}
 	// StepCheckControlPlane fails unless the node's control plane components are healthy.
 	StepCheckControlPlane = Step{Kind: "CheckControlPlane"}
 	// StepClearHistory drops the kept logs, exits and deleted objects.

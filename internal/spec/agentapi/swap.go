@@ -13,7 +13,7 @@ type RuntimeInfo struct {
 	Settings []Setting `json:",omitzero"`
 	// Images describes those of the requested images that the node has.
 	Images map[string]Image `json:",omitzero"`
-	// LostPulls is the value from the last RecordPulls. An earlier release stored repositories instead.
+	// LostPulls is the value from the last StepRecordLostPulls. An earlier release stored repositories instead.
 	LostPulls []string `json:",omitzero"`
 }
 
@@ -24,8 +24,6 @@ type Setting struct {
 	Source string
 	// Keys is empty if the file has an unknown format.
 	Keys []string
-	// IsEdit is true if kluster generated the file.
-	IsEdit bool
 }
 
 // UnusedSetting is a part of the user's configuration that has no effect.
@@ -44,8 +42,8 @@ type Image struct {
 	// Volumes lists the paths of its VOLUME instructions.
 	Volumes []string
 	IsRoot  bool
-	// IsPulled is true if the image came from a registry.
-	IsPulled bool
+	// Error is set instead if the runtime cannot describe the image.
+	Error string
 }
 
 // TryPulls makes the runtime pull images as it does for the kubelet. Afterwards, the node has the same images
@@ -83,20 +81,5 @@ type PullResult struct {
 	Error string
 }
 
-// RecordPulls stores what the next swap cannot find out by itself.
-type RecordPulls struct {
-	// Images names the pulled images. Their copies look like loaded ones.
-	Images []string
-	// Lost has the keys of the pulls that worked with an earlier runtime, and not with the current one.
-	Lost []string
-}
-
 // Generated maps the paths of the files that kluster generates to digests of its text.
 type Generated map[string]string
-
-// Edits is the reply to SaveEdits.
-type Edits struct {
-	Generated Generated
-	// AnySaved is true if the node has a saved edit for any runtime.
-	AnySaved bool
-}

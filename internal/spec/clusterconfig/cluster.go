@@ -31,6 +31,8 @@ type Cluster struct {
 	// ImageFrom selects where the node image comes from. If empty, the fastest available source is
 	// used.
 	ImageFrom string `json:",omitempty"`
+	// IsOCIChosen is true if the user has named the default OCI runtime.
+	IsOCIChosen bool
 	// Runtime and OCIRuntime are the defaults for nodes that do not set their own. Versions has the
 	// versions that were chosen for them.
 	Runtime, OCIRuntime string
@@ -78,6 +80,8 @@ type Node struct {
 	Image string // "" for the cluster's image
 	// KubernetesVersion is the kubelet version, or "" for the cluster's version.
 	KubernetesVersion string `json:",omitempty"`
+	// IsOCIChosen is true if the user has named the node's OCI runtime.
+	IsOCIChosen bool
 	// Runtime and OCIRuntime are the node's container runtime and OCI runtime. Versions has the
 	// versions that were chosen for them.
 	Runtime, OCIRuntime string

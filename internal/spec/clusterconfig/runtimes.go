@@ -50,6 +50,7 @@ func resolveRuntimes(w *rawConfig, c *Cluster, o Options, p *problems) {
 	var versions, ociVersions cri.Versions
 	c.Runtime, versions = o.containerRuntime(w.Runtime, "runtime", p)
 	c.OCIRuntime, ociVersions = o.ociRuntime(w.OCIRuntime, "ociRuntime", p)
+	c.IsOCIChosen = w.OCIRuntime != ""
 	c.Versions = versions.With(ociVersions)
 }
 
@@ -64,6 +65,7 @@ func resolveNodeRuntimes(n *Node, spec v1alpha1.Node, c *Cluster, field string, 
 	if spec.OCIRuntime != "" {
 		n.OCIRuntime, ociVersions = o.ociRuntime(spec.OCIRuntime, field+".ociRuntime", p)
 	}
+	n.IsOCIChosen = c.IsOCIChosen || spec.OCIRuntime != ""
 	n.Versions = versions.With(ociVersions)
 
 	choice, unknown := n.Choice() // an unknown name is already reported

@@ -66,14 +66,15 @@ func (f File) imports(root string) []string {
 	return paths
 }
 
-// versionOf returns the newest version that one of the files declares.
+// versionOf returns the version of the last file that declares one. containerd 2.0 to 2.2 convert old settings
+// only if that is 2.
 func versionOf(files []File) int64 {
-	newest := int64(1)
-	for _, f := range files {
-		version, _ := f.Table["version"].(int64)
-		newest = max(newest, version)
+	for _, f := range slices.Backward(files) {
+		if version, isDeclared := f.Table["version"].(int64); isDeclared {
+			return version
+		}
 	}
-	return newest
+	return 1
 }
 
 // effective returns the settings that apply, the last file's first. In containerd 1, a file that mentions a

@@ -60,7 +60,10 @@ func (n Needs) Overlay(files []File) Overlay {
 			own = append(own, tomlkeys.Setting{Key: inVersion(need.Key, version), Value: need.Value})
 		}
 	}
-	if len(own) == 0 {
+	if slices.ContainsFunc(disabledPlugins(files[0]), isCRIPlugin) { // as in Docker Engine's file; see MainWith
+		overrides = append(overrides, Override{tomlkeys.Key{"disabled_plugins"}, "the kubelet needs the CRI plugin"})
+	}
+	if len(own)+len(overrides) == 0 {
 		return Overlay{}
 	}
 
@@ -94,10 +97,23 @@ func (n Need) isMissingFrom(users []tomlkeys.Setting) bool {
 	})
 }
 
-// MainWith returns the content of the main file, with one more import after all of the user's.
+// MainWith returns the content of the main file, with one more import after all of the user's, and
+// with the CRI plugin enabled.
 func MainWith(files []File, last string) tomlkeys.Table {
 	imports := xslices.Map(files[1:], func(f File) string { return f.Path })
 	main := maps.Clone(files[0].Table)
 	main["imports"] = append(imports, last)
+	if disabled := disabledPlugins(files[0]); disabled != nil {
+		main["disabled_plugins"] = slices.DeleteFunc(slices.Clone(disabled), isCRIPlugin)
+	}
 	return main
+}
+
+func disabledPlugins(f File) []any {
+	names, _ := f.Table["disabled_plugins"].([]any)
+	return names
+}
+
+func isCRIPlugin(name any) bool {
+	return slices.Contains([]any{PluginV1, PluginV2, PluginImages, PluginRuntime}, name)
 }

@@ -31,7 +31,7 @@ var containerd = Runtime{
 	LoadCommand:        []string{"kluster-containerd"},
 	ImportCommand:      []string{"ctr", "-n", "k8s.io", "images", "import", "-"},
 	PinCommand:         []string{"sh", "-ec", `for image; do ctr -n k8s.io images label "$image" io.cri-containerd.pinned=pinned; done`, "sh"},
-	PulledCommand:      script("read/containerd-pulled.sh"),
+	CheckCommand:       []string{"containerd", "config", "dump"},
 	TagCommand:         []string{"ctr", "-n", "k8s.io", "images", "tag", "--local", "--force"},
 	ReadFunctions:      scriptText("read/containerd.sh"),
 	CrictlCommand:      []string{"crictl", "--runtime-endpoint", containerdSocket},
@@ -111,7 +111,7 @@ func handlers(s Settings) tomlTree {
 		if o.Sandbox != nil {
 			return o.Sandbox.handler()
 		}
-		options := tomlTree{"SystemdCgroup": s.CgroupVersion == 2}
+		options := tomlTree{"SystemdCgroup": s.CgroupDriver == Systemd}
 		// kluster's wrapper drops capabilities that the node lacks. containerd handles other limits.
 		if binary := o.binary(s.LacksCaps); binary != runc.Binary {
 			options["BinaryName"] = binary

@@ -50,9 +50,12 @@ func requiredSettings(s Settings, isRootPatched bool) []containerdconf.Need {
 			Key: key("tolerate_missing_hugetlb_controller"), Value: true, IsDefault: true,
 			Why: "the node has no hugetlb cgroup controller",
 		}},
-		{s.CgroupVersion == 1, containerdconf.Need{
-			Key: key("containerd", "runtimes", "*", "options", "SystemdCgroup"), Value: false,
-			Why: "on cgroup v1, nodes are set up only for the cgroupfs driver",
+		{true, containerdconf.Need{
+			Key: key("containerd", "runtimes", "*", "options", "SystemdCgroup"), Value: s.CgroupDriver == Systemd,
+			Why: WhyCgroupDriver,
+		}},
+		{s.ForcesOCI, containerdconf.Need{
+			Key: key("containerd", "default_runtime_name"), Value: oci.Name, Why: WhyDefaultOCI,
 		}},
 		{s.LacksCaps, containerdconf.Need{
 			Key: key("containerd", "runtimes", oci.Name, "options", "BinaryName"), Value: oci.Shim,

@@ -62,9 +62,8 @@ type Runtime struct {
 	// PinCommand protects images from being pruned. The caller appends the image names. It is nil if
 	// the runtime cannot protect images.
 	PinCommand []string
-	// PulledCommand lists the names of the images that the runtime has pulled. It is nil if the runtime cannot
-	// tell them from loaded ones.
-	PulledCommand []string
+	// CheckCommand fails if the runtime would not start with its configuration files.
+	CheckCommand []string
 	// TagCommand points a name at an image. The caller appends the image's ID and the name.
 	TagCommand []string
 	// HasBareImageIDs is true if the runtime reports image IDs without "sha256:".
@@ -175,9 +174,23 @@ type Store struct {
 // Unit returns the systemd unit of the runtime that starts last.
 func (r Runtime) Unit() string { return r.Units[len(r.Units)-1] }
 
-// drivers maps the cgroup version to the cgroup driver. All runtimes must use the same driver,
-// because all nodes share one kubelet configuration.
-var drivers = map[int]string{1: "cgroupfs", 2: "systemd"}
+// The cgroup drivers.
+const (
+	Cgroupfs = "cgroupfs"
+	Systemd  = "systemd"
+)
+
+// The reasons for which kluster overrides the user's settings in all runtimes.
+const (
+	WhyCgroupDriver = "the runtime must use the kubelet's cgroup driver"
+	WhyDefaultOCI   = "you have chosen another OCI runtime for the node"
+)
+
+// ForcesOCI reports whether a node's OCI runtime overrides the default in the user's files.
+func ForcesOCI(node nodespec.Node) bool {
+	oci, err := GetOCI(node.OCIRuntime)
+	return err == nil && oci.Sandbox == nil && (node.IsOCIChosen || oci.Name != Runc)
+}
 
 var table = []Runtime{containerd, dockerd, crio}
 
@@ -239,8 +252,10 @@ func Volumes(names ...string) []string {
 type Settings struct {
 	// Versions has the full version of the runtime's Supervisor, if it is known.
 	Versions Versions
-	// CgroupVersion is 1 or 2.
-	CgroupVersion int
+	// CgroupDriver is the kubelet's. It overrides the user's settings.
+	CgroupDriver string
+	// ForcesOCI is true if the first of OCI overrides the default in the user's settings.
+	ForcesOCI bool
 	// PauseImage is the sandbox image, or "" for the runtime's default.
 	PauseImage string
 	// OCI lists the node's OCI runtimes. The first is the default.
@@ -291,8 +306,11 @@ func script(name string) []string { return []string{"sh", "-c", scriptText(name)
 // crictlFile returns the crictl configuration for a CRI socket.
 func crictlFile(socket string) nodespec.File {
 	text := fmt.Sprintf("runtime-endpoint: %s\nimage-endpoint: %s\ntimeout: 10\n", socket, socket)
-	return textFile("/etc/crictl.yaml", text)
+	return textFile(CrictlConfig, text)
 }
+
+// CrictlConfig is the configuration file of crictl.
+const CrictlConfig = "/etc/crictl.yaml"
 
 func textFile(path, text string) nodespec.File {
 	return nodespec.File{Path: path, Mode: 0o644, Data: []byte(text)}

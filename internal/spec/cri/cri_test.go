@@ -78,9 +78,9 @@ func TestContainerd(t *testing.T) {
 		path     []string
 		want     any
 	}{
-		{"version", Settings{CgroupVersion: 2}, []string{"version"}, int64(3)},
-		{"cgroup v1", Settings{CgroupVersion: 1}, append(slices.Clone(runcPath), "options", "SystemdCgroup"), false},
-		{"cgroup v2", Settings{CgroupVersion: 2}, append(slices.Clone(runcPath), "options", "SystemdCgroup"), true},
+		{"version", Settings{CgroupDriver: Systemd}, []string{"version"}, int64(3)},
+		{"cgroup v1", Settings{CgroupDriver: Cgroupfs}, append(slices.Clone(runcPath), "options", "SystemdCgroup"), false},
+		{"cgroup v2", Settings{CgroupDriver: Systemd}, append(slices.Clone(runcPath), "options", "SystemdCgroup"), true},
 		{"restricted", Settings{RestrictOOM: true}, append(slices.Clone(runtime), "restrict_oom_score_adj"), true},
 		{"unrestricted", Settings{}, append(slices.Clone(runtime), "restrict_oom_score_adj"), false},
 		{"apparmor", Settings{}, append(slices.Clone(runtime), "disable_apparmor"), true},
@@ -131,21 +131,21 @@ func TestContainerd(t *testing.T) {
 }
 
 func TestContainerdWithGVisor(t *testing.T) {
-	for version, want := range map[int]string{1: "false", 2: "true"} {
-		all := files(t, containerd, Settings{CgroupVersion: version, OCI: []OCI{runc, runsc}})
+	for driver, want := range map[string]string{Cgroupfs: "false", Systemd: "true"} {
+		all := files(t, containerd, Settings{CgroupDriver: driver, OCI: []OCI{runc, runsc}})
 		handler := at(t, all[containerdConfig], "plugins", pluginGRPC, "containerd", "runtimes", "runsc", "options", "ConfigPath")
 		text, ok := all[fmt.Sprint(handler)]
 		if !ok {
 			t.Fatalf("the shim reads %v, which is not written", handler)
 		}
 		if got := at(t, text, "runsc_config", "systemd-cgroup"); got != want {
-			t.Errorf("cgroup v%d: systemd makes cgroups: %v", version, got)
+			t.Errorf("%s: got systemd-cgroup %v, want %s", driver, got, want)
 		}
 	}
 }
 
 func TestTestHandlerIsTheDefaultHandler(t *testing.T) {
-	text := render(t, Settings{CgroupVersion: 2, BaseSpec: "/b.json"})
+	text := render(t, Settings{CgroupDriver: Systemd, BaseSpec: "/b.json"})
 	handler := func(name string) any {
 		return at(t, text, "plugins", pluginRuntime, "containerd", "runtimes", name)
 	}
@@ -157,7 +157,7 @@ func TestTestHandlerIsTheDefaultHandler(t *testing.T) {
 // The streaming server is the only part of the CRI plugin that keeps its version 2 name.
 func TestPatchOfTheStreamingServer(t *testing.T) {
 	const streaming = "io.containerd.grpc.v1.cri"
-	text := render(t, Settings{CgroupVersion: 1, Patches: []string{
+	text := render(t, Settings{CgroupDriver: Cgroupfs, Patches: []string{
 		"[plugins.'" + streaming + "']\nstream_idle_timeout = '1h'\n", "[plugins.'" + pluginImages + "']\nmax_concurrent_downloads = 10\n",
 	}})
 	for _, tc := range []struct {

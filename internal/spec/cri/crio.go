@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/tomlkeys"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -26,6 +27,7 @@ var crio = Runtime{
 	InventoryCommand: script("load/crio.sh"),
 	LoadCommand:      script("load/crio-import.sh"),
 	TagCommand:       []string{"kluster-images", "tag"},
+	CheckCommand:     []string{"crio", "config"},
 	HasBareImageIDs:  true,
 	ReadFunctions:    scriptText("read/crio.sh"),
 	CrictlCommand:    []string{"crictl", "--runtime-endpoint", crioSocket},
@@ -49,7 +51,7 @@ var crio = Runtime{
 	features: Features{
 		CDI: true, NRI: true, ImageVolumes: true, UserNamespaces: true,
 		// The release archive, the deb and the rpm take their unit from cri-o/packaging, not from CRI-O's contrib.
-		OpenFiles: "1048576", LogFormat: criLogFormat,
+		OpenFiles: "1048576", LogFormat: criLogFormat, Mtab: true,
 		Limitations: []string{"a pod's volume of type image cannot use a preloaded image (containers/storage#1864)"},
 	},
 }
@@ -79,11 +81,26 @@ func crioConf(s Settings) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-
-	if s.CgroupVersion == 1 { // nodes are set up only for cgroupfs
-		merge(conf, tomlTree{"crio": tomlTree{"runtime": tomlTree{"cgroup_manager": drivers[1], "conmon_cgroup": "pod"}}})
-	}
 	return encodeTOML(conf)
+}
+
+// CRIONeedsFile has the settings that override the user's. CRI-O reads its drop-ins in the order of their names.
+const CRIONeedsFile = "/etc/crio/crio.conf.d/zz-kluster.conf"
+
+func crioNeeds(s Settings) ([]byte, error) {
+	runtime := tomlTree{"cgroup_manager": s.CgroupDriver}
+	if s.CgroupDriver == Cgroupfs { // it cannot create a slice
+		runtime["conmon_cgroup"] = "pod"
+	}
+	if s.ForcesOCI {
+		runtime["default_runtime"] = s.defaultOCI().Name
+	}
+	for _, o := range s.allOCI() {
+		if !slices.Contains(ociTable, o) { // it was added later, so an edited crio.conf lacks it
+			tomlkeys.Put(runtime, tomlkeys.Key{"runtimes", o.Name}, crioHandler(s, o))
+		}
+	}
+	return encodeTOML(tomlTree{"crio": tomlTree{"runtime": runtime}})
 }
 
 func configureCRIO(s Settings) ([]nodespec.File, error) {
@@ -95,6 +112,10 @@ func configureCRIO(s Settings) ([]nodespec.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	needs, err := crioNeeds(s)
+	if err != nil {
+		return nil, err
+	}
 	files := []nodespec.File{
 		{Path: CRIOConfig.File, Mode: 0o644, Data: conf},
 		{Path: "/etc/containers/storage.conf", Mode: 0o644, Data: storage},
@@ -102,6 +123,7 @@ func configureCRIO(s Settings) ([]nodespec.File, error) {
 		textFile("/etc/containers/registries.conf", "unqualified-search-registries = ['docker.io']\n"),
 		textFile(path.Join(crioRegistries, "kluster.conf"), crioLoopback),
 		crictlFile(crioSocket),
+		{Path: CRIONeedsFile, Mode: 0o644, Data: needs},
 	}
 	if len(s.Hook) == 0 {
 		return files, nil
@@ -125,23 +147,22 @@ func crioStateAt(dir string) nodespec.File {
 	return textFile("/etc/crio/crio.conf.d/10-state.conf", "[crio]\nroot = "+encode.TOML(dir)+"\n")
 }
 
+// crioHandler runs conmon in the pod's cgroup, because systemd may not be available to create a separate cgroup.
+func crioHandler(s Settings, o OCI) tomlTree {
+	return tomlTree{
+		"runtime_path": o.binary(s.restricted()), "runtime_type": "oci", "runtime_root": "/run/" + o.Name,
+		"monitor_path": "/usr/bin/conmon", "monitor_cgroup": "pod",
+	}
+}
+
 func crioRuntime(s Settings) tomlTree {
-	runtimes := tomlTree{}
-	handler := func(o OCI) tomlTree {
-		// Run conmon in the pod's cgroup, because systemd may not be available to create a separate
-		// cgroup.
-		return tomlTree{
-			"runtime_path": o.binary(s.restricted()), "runtime_type": "oci", "runtime_root": "/run/" + o.Name,
-			"monitor_path": "/usr/bin/conmon", "monitor_cgroup": "pod",
-		}
-	}
+	runtimes := tomlTree{"test-handler": crioHandler(s, s.defaultOCI())}
 	for _, o := range s.allOCI() {
-		runtimes[o.Name] = handler(o)
+		runtimes[o.Name] = crioHandler(s, o)
 	}
-	runtimes["test-handler"] = handler(s.defaultOCI())
 	return tomlTree{
 		"default_runtime": s.defaultOCI().Name, "runtimes": runtimes,
-		"cgroup_manager": drivers[s.CgroupVersion], "conmon_cgroup": "pod",
+		"cgroup_manager": s.CgroupDriver, "conmon_cgroup": "pod",
 		"pinns_path": "/usr/local/bin/pinns", "hooks_dir": []any{crioHooks},
 		"selinux": false, "apparmor_profile": "unconfined",
 		// Use the kernel's maximum and let the kubelet limit PIDs. Debian 12's crun rejects -1

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
@@ -41,7 +40,7 @@ var dockerd = Runtime{
 	InventoryCommand: script("load/dockerd.sh"),
 	LoadCommand:      []string{"kluster-node", "docker-load"},
 	ImportCommand:    script("load/dockerd-import.sh"),
-	PulledCommand:    []string{"docker", "images", "--digests", "--format", `{{if ne .Digest "<none>"}}{{.Repository}}:{{.Tag}}{{end}}`},
+	CheckCommand:     []string{"sh", "-c", "containerd config dump >/dev/null && dockerd --validate"},
 	TagCommand:       []string{"docker", "tag"},
 	ReadFunctions:    scriptText("read/dockerd.sh"),
 	CrictlCommand:    []string{"crictl", "--runtime-endpoint", dockerdSocket},
@@ -64,7 +63,7 @@ var dockerd = Runtime{
 	Marker:           "/.dockerenv",
 	features: Features{
 		Capabilities: dockerCapabilities, LowPorts: true, Ping: true, DeclaredVolumes: true, ShortNames: true,
-		LogFormat: "Docker's JSON format",
+		LogFormat: "Docker's JSON format", Mtab: true, KeepsImageNames: true,
 		Limitations: []string{
 			"all pods on a node use the same OCI runtime, regardless of RuntimeClass",
 			"no image volumes, user namespaces, pod-level statistics or container events",
@@ -93,9 +92,6 @@ func engineFiles(s Settings) ([]nodespec.File, error) {
 			return nil, fmt.Errorf("reading runtime patch %d as JSON: %w", i+1, err)
 		}
 	}
-	if s.CgroupVersion == 1 {
-		dropSystemdDriver(daemon)
-	}
 
 	return []nodespec.File{
 		// This containerd only serves Docker, so disable its CRI plugins. All releases read version 2.
@@ -107,22 +103,18 @@ func engineFiles(s Settings) ([]nodespec.File, error) {
 const cgroupDriverOption = "native.cgroupdriver="
 
 func daemonSettings(s Settings) map[string]any {
-	runtimes := map[string]any{}
-	for _, o := range s.allOCI() {
-		runtimes[dockerRuntime(o)] = map[string]any{"path": o.binary(s.restricted())}
-	}
 	return map[string]any{
 		"data-root": dockerStorage, "storage-driver": "overlay2", "log-driver": "json-file",
 		// The kubelet cannot rotate Docker's logs. These limits are the kubelet's defaults.
 		"log-opts":   map[string]any{"max-size": "10m", "max-file": "5"},
-		"exec-opts":  []any{cgroupDriverOption + drivers[s.CgroupVersion]},
+		"exec-opts":  []any{cgroupDriverOption + s.CgroupDriver},
 		"containerd": dockerContainerd, "features": map[string]any{"containerd-snapshotter": false},
 		"live-restore": true, "max-concurrent-downloads": 3,
 		// Docker Engine 27 would set the policy of ip6tables' FORWARD chain to DROP. The IPv4 policy stays
 		// ACCEPT, because the node has already turned on forwarding.
 		"ip6tables": false,
 		// The OCI runtime names have a prefix because Docker reserves the name "runc".
-		"default-runtime": dockerRuntime(s.defaultOCI()), "runtimes": runtimes,
+		"default-runtime": dockerRuntime(s.defaultOCI()), "runtimes": dockerRuntimes(s),
 	}
 }
 
@@ -169,12 +161,15 @@ func patchDaemon(daemon map[string]any, text string) error {
 	return nil
 }
 
-// dropSystemdDriver undoes a patch of the cgroup driver. On cgroup v1, nodes are set up only for cgroupfs, which
-// is Docker's default there.
-func dropSystemdDriver(daemon map[string]any) {
-	if options, isList := daemon["exec-opts"].([]any); isList {
-		daemon["exec-opts"] = slices.DeleteFunc(options, func(o any) bool { return o == cgroupDriverOption+"systemd" })
-	}
-}
+// DockerRuntimePrefix starts the names of kluster's OCI runtimes in Docker Engine.
+const DockerRuntimePrefix = "kluster-"
 
-func dockerRuntime(o OCI) string { return "kluster-" + o.Name }
+func dockerRuntime(o OCI) string { return DockerRuntimePrefix + o.Name }
+
+func dockerRuntimes(s Settings) tomlTree {
+	runtimes := tomlTree{}
+	for _, o := range s.allOCI() {
+		runtimes[dockerRuntime(o)] = tomlTree{"path": o.binary(s.restricted())}
+	}
+	return runtimes
+}

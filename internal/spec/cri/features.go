@@ -1,6 +1,9 @@
 package cri
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Features describes what a runtime gives a container, where runtimes or their versions differ.
 type Features struct {
@@ -26,6 +29,10 @@ type Features struct {
 	IOUring bool
 	// Tun is true if a container can open /dev/net/tun.
 	Tun bool
+	// Mtab is true if the runtime creates /etc/mtab in a container.
+	Mtab bool
+	// KeepsImageNames is true if a pod's status does not add "docker.io/library" to the name of an image.
+	KeepsImageNames bool
 	// LogFormat is the format of the files in /var/log/pods, as text to show to users.
 	LogFormat string
 }
@@ -45,4 +52,14 @@ func (r Runtime) SettingPaths() []string {
 		paths = append(paths, "/etc/systemd/system/"+unit+".d")
 	}
 	return paths
+}
+
+// Owns reports whether a path of the node is one of the runtime's sockets, or in one of its directories.
+func (r Runtime) Owns(nodePath string) bool {
+	for _, own := range slices.Concat(r.MountableSockets, r.MountableDirs) {
+		if nodePath == own || strings.HasPrefix(nodePath, own+"/") {
+			return true
+		}
+	}
+	return false
 }

@@ -11,8 +11,7 @@ import (
 
 func TestDaemonJSON(t *testing.T) {
 	pool := netip.MustParsePrefix("172.16.240.0/20")
-	patches := func(texts ...string) Settings { return Settings{CgroupVersion: 2, Patches: texts} }
-	const systemd = `{"exec-opts": ["native.cgroupdriver=systemd"]}`
+	patches := func(texts ...string) Settings { return Settings{CgroupDriver: Systemd, Patches: texts} }
 
 	tests := []struct {
 		name     string
@@ -41,8 +40,6 @@ func TestDaemonJSON(t *testing.T) {
 		{"the same log driver", patches(`{"log-driver": "json-file"}`), map[string]string{
 			"log-opts": `{"max-file":"5","max-size":"10m"}`,
 		}},
-		{"systemd on cgroup v2", patches(systemd), map[string]string{"exec-opts": `["native.cgroupdriver=systemd"]`}},
-		{"systemd on cgroup v1", Settings{CgroupVersion: 1, Patches: []string{systemd}}, map[string]string{"exec-opts": "[]"}},
 	}
 	for _, runtime := range []Runtime{dockerd, dockershim} {
 		for _, tt := range tests {
@@ -62,25 +59,30 @@ func TestDaemonJSON(t *testing.T) {
 	}
 }
 
-func TestCRIOPatches(t *testing.T) {
+func TestCRIOSettings(t *testing.T) {
 	const patch = "[crio.runtime]\npids_limit = 77\ncgroup_manager = 'systemd'\nconmon_cgroup = 'system.slice'"
+	crun, _ := GetOCI(Crun)
 	tests := []struct {
-		name          string
-		cgroupVersion int
-		key           string
-		want          any
+		name      string
+		settings  Settings
+		file, key string
+		want      any
 	}{
-		{"a patched key", 2, "pids_limit", int64(77)},
-		{"another key of the table", 2, "default_runtime", "runc"},
-		{"conmon on cgroup v2", 2, "conmon_cgroup", "system.slice"},
-		{"conmon on cgroup v1", 1, "conmon_cgroup", "pod"},
-		{"the driver on cgroup v1", 1, "cgroup_manager", "cgroupfs"},
+		{name: "a patched key", file: CRIOConfig.File, key: "pids_limit", want: int64(77)},
+		{name: "another key of the table", file: CRIOConfig.File, key: "default_runtime", want: "runc"},
+		{name: "conmon with systemd", settings: Settings{CgroupDriver: Systemd}, file: CRIONeedsFile, key: "conmon_cgroup"},
+		{name: "conmon with cgroupfs", settings: Settings{CgroupDriver: Cgroupfs}, file: CRIONeedsFile, key: "conmon_cgroup", want: "pod"},
+		{name: "the driver", settings: Settings{CgroupDriver: Cgroupfs}, file: CRIONeedsFile, key: "cgroup_manager", want: Cgroupfs},
+		{name: "no chosen OCI runtime", file: CRIONeedsFile, key: "default_runtime"},
+		{name: "a chosen one", settings: Settings{OCI: []OCI{crun}, ForcesOCI: true}, file: CRIONeedsFile, key: "default_runtime", want: Crun},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			text := files(t, crio, Settings{CgroupVersion: tt.cgroupVersion, Patches: []string{patch}})[CRIOConfig.File]
+			tt.settings.Patches = []string{patch}
 
-			if diff := cmp.Diff(tt.want, at(t, text, "crio", "runtime", tt.key)); diff != "" {
+			runtime, _ := at(t, files(t, crio, tt.settings)[tt.file], "crio", "runtime").(tomlTree)
+
+			if diff := cmp.Diff(tt.want, runtime[tt.key]); diff != "" {
 				t.Errorf("-want +got:\n%s", diff)
 			}
 		})

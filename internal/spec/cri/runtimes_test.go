@@ -24,7 +24,7 @@ func files(t *testing.T, r Runtime, s Settings) map[string]string {
 
 func TestEveryRuntimeConfiguresCrictl(t *testing.T) {
 	for _, r := range known() {
-		if text := files(t, r, Settings{CgroupVersion: 2})["/etc/crictl.yaml"]; !strings.Contains(text, "runtime-endpoint: "+r.Socket+"\n") {
+		if text := files(t, r, Settings{CgroupDriver: Systemd})["/etc/crictl.yaml"]; !strings.Contains(text, "runtime-endpoint: "+r.Socket+"\n") {
 			t.Errorf("%s: crictl.yaml is %q", r.Name, text)
 		}
 	}
@@ -49,11 +49,11 @@ func TestDockerd(t *testing.T) {
 		settings             Settings
 		runtime, path, group string
 	}{
-		{"plain", Settings{CgroupVersion: 2}, "kluster-runc", "/usr/local/sbin/runc", "systemd"},
-		{"cgroup v1", Settings{CgroupVersion: 1}, "kluster-runc", "/usr/local/sbin/runc", "cgroupfs"},
-		{"restricted", Settings{CgroupVersion: 2, RestrictOOM: true}, "kluster-runc", "/usr/local/sbin/kluster-oci", "systemd"},
-		{"crun", Settings{CgroupVersion: 2, OCI: crunFirst}, "kluster-crun", "/usr/local/sbin/kluster-oci-crun", "systemd"},
-		{"restricted crun", Settings{CgroupVersion: 2, NoHugetlb: true, OCI: crunFirst}, "kluster-crun", "/usr/local/sbin/kluster-oci-crun", "systemd"},
+		{"plain", Settings{CgroupDriver: Systemd}, "kluster-runc", "/usr/local/sbin/runc", "systemd"},
+		{"cgroup v1", Settings{CgroupDriver: Cgroupfs}, "kluster-runc", "/usr/local/sbin/runc", "cgroupfs"},
+		{"restricted", Settings{CgroupDriver: Systemd, RestrictOOM: true}, "kluster-runc", "/usr/local/sbin/kluster-oci", "systemd"},
+		{"crun", Settings{CgroupDriver: Systemd, OCI: crunFirst}, "kluster-crun", "/usr/local/sbin/kluster-oci-crun", "systemd"},
+		{"restricted crun", Settings{CgroupDriver: Systemd, NoHugetlb: true, OCI: crunFirst}, "kluster-crun", "/usr/local/sbin/kluster-oci-crun", "systemd"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			var conf struct {
@@ -82,7 +82,7 @@ func TestDockerd(t *testing.T) {
 
 func TestDockerdPauseImage(t *testing.T) {
 	const image = "registry.k8s.io/pause:3.10.2"
-	got := files(t, dockerd, Settings{CgroupVersion: 2, PauseImage: image})["/etc/default/cri-docker"]
+	got := files(t, dockerd, Settings{CgroupDriver: Systemd, PauseImage: image})["/etc/default/cri-docker"]
 	if got != "CRI_DOCKERD_FLAGS=--pod-infra-container-image="+image+"\n" {
 		t.Errorf("flags: %q", got)
 	}
@@ -90,7 +90,7 @@ func TestDockerdPauseImage(t *testing.T) {
 
 // Docker's containerd must not serve the CRI, because cri-dockerd serves it.
 func TestDockersContainerd(t *testing.T) {
-	text := files(t, dockerd, Settings{CgroupVersion: 2})[containerdConfig]
+	text := files(t, dockerd, Settings{CgroupDriver: Systemd})[containerdConfig]
 	if diff := cmp.Diff([]any{pluginImages, pluginRuntime, pluginGRPC}, at(t, text, "disabled_plugins")); diff != "" {
 		t.Error(diff)
 	}
@@ -106,8 +106,8 @@ func TestCRIO(t *testing.T) {
 		path     []string
 		want     any
 	}{
-		{"cgroup v1", Settings{CgroupVersion: 1}, conf, runtime("cgroup_manager"), "cgroupfs"},
-		{"cgroup v2", Settings{CgroupVersion: 2}, conf, runtime("cgroup_manager"), "systemd"},
+		{"cgroup v1", Settings{CgroupDriver: Cgroupfs}, conf, runtime("cgroup_manager"), "cgroupfs"},
+		{"cgroup v2", Settings{CgroupDriver: Systemd}, conf, runtime("cgroup_manager"), "systemd"},
 		{"conmon", Settings{}, conf, runtime("conmon_cgroup"), "pod"},
 		{"runc", Settings{}, conf, runtime("runtimes", "runc", "runtime_path"), "/usr/local/sbin/runc"},
 		{"no hugetlb", Settings{NoHugetlb: true}, conf, runtime("runtimes", "runc", "runtime_path"), "/usr/local/sbin/kluster-oci"},

@@ -191,6 +191,18 @@ type File struct {
 	Link string // symlink target; if set, Mode and Data are ignored
 }
 
+// ChosenOCIArg follows the OCI runtime in the arguments of "kluster-node runtime" to set Node.IsOCIChosen.
+const ChosenOCIArg = "chosen"
+
+// RuntimeCommand returns the command line of "kluster-node runtime" for an action such as "use".
+func RuntimeCommand(action, runtime, oci string, isOCIChosen bool) []string {
+	command := []string{"kluster-node", "runtime", action, runtime, oci}
+	if isOCIChosen {
+		return append(command, ChosenOCIArg)
+	}
+	return command
+}
+
 // Node is the configuration that a node reads at boot. It contains no secrets.
 type Node struct {
 	Protocol int    `json:"protocol"`
@@ -200,6 +212,8 @@ type Node struct {
 	Runtime  string `json:"runtime"`
 	// OCIRuntime is the OCI runtime for containers, or "" for the container runtime's default.
 	OCIRuntime string `json:"ociRuntime,omitempty"`
+	// IsOCIChosen is true if the user has named OCIRuntime, which may be the default.
+	IsOCIChosen bool `json:"ociRuntimeChosen,omitempty"`
 	// Addrs are the node's fixed addresses, the primary family first.
 	Addrs []netip.Addr `json:"addrs"`
 	// APIHost is the hostname of the cluster's API endpoint. It resolves to 127.0.0.1 (or ::1) on
@@ -318,6 +332,8 @@ type Manifest struct {
 	PatchesAllRuntimes bool `json:"patchesAllRuntimes,omitempty"`
 	// KeepsUserConfig is true if kluster-node keeps the user's configuration files when a runtime's version changes.
 	KeepsUserConfig bool `json:"keepsUserConfig,omitempty"`
+	// KeepsEdits is true if kluster-node never replaces a runtime's file that the user has edited.
+	KeepsEdits bool `json:"keepsEdits,omitempty"`
 	// AdoptsImages is true if the image's binaries support cri.Store.AdoptCommand.
 	AdoptsImages bool `json:"adoptsImages,omitempty"`
 }

@@ -61,7 +61,9 @@ type Content struct {
 	Setup       Blob           `json:"setup"`
 	Etcd        Blob           `json:"etcd"`
 	Images      []Image        `json:"images,omitempty"`
-	Volumes     []Volume       `json:"volumes,omitempty"`
+	// Loaded names the images that kluster had loaded. Earlier releases did not record them.
+	Loaded  []string `json:"loaded,omitempty"`
+	Volumes []Volume `json:"volumes,omitempty"`
 	// VolumeData is false if the volumes were saved as empty directories.
 	VolumeData bool `json:"volumeData"`
 }

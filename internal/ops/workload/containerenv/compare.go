@@ -16,103 +16,103 @@ import (
 
 // Differences describes how two measurements differ, one change per line.
 type Differences struct {
-	// Fitting has the losses that can explain the container's failure, and Others has all other changes.
-	Fitting, Others []string
+	// Possible has the losses that match the container's own words, and Others has all other changes.
+	Possible, Others []string
 }
 
 // Unseen holds the losses that /proc does not show.
 type Unseen struct{ LosesIOUring, LosesTun bool }
 
-// suspect is a kind of loss that is known to break workloads.
-type suspect struct {
-	// change matches the line that describes it.
-	change *regexp.Regexp
-	// symptom matches the messages that only this loss causes, and hint those that others cause too.
-	symptom, hint *regexp.Regexp
+// kind is a kind of loss that is known to break workloads.
+type kind int
+
+const (
+	imageVolume kind = iota + 1
+	rawSockets
+	otherCapability
+	openFiles
+	lowPorts
+	ioUring
+	tunDevice
+	markerFile
+	mtab
+	idFormat
+	seccomp
+)
+
+// symptoms matches the messages that each kind of loss causes.
+var symptoms = map[kind]*regexp.Regexp{
+	imageVolume:     regexp.MustCompile(`(?i)read-only file`),
+	rawSockets:      regexp.MustCompile(`(?i)\bping\b|icmp|raw socket`),
+	otherCapability: regexp.MustCompile(`(?i)chroot|change root|mknod|setcap|audit`),
+	openFiles:       regexp.MustCompile(`(?i)open files|file descriptors|nofile|ulimit|EMFILE`),
+	lowPorts:        regexp.MustCompile(`(?i)(bind|listen).*(denied|permitted|EACCES)`),
+	ioUring:         regexp.MustCompile(`(?i)io.?uring`),
+	tunDevice:       regexp.MustCompile(`(?i)\b(tun|tap)\d*\b`),
+	markerFile:      regexp.MustCompile(`(?i)dockerenv|containerenv`),
+	mtab:            regexp.MustCompile(`(?i)mtab`),
+	idFormat:        regexp.MustCompile(`(?i)container.?id|mountinfo|cgroup of|docker://|containerd://|cri-o://`),
+	seccomp:         regexp.MustCompile(`(?i)seccomp`),
 }
 
-// never matches no message.
-const never = `\b\B`
-
-func suspectOf(change, symptom, hint string) suspect {
-	return suspect{regexp.MustCompile(change), regexp.MustCompile("(?i)" + symptom), regexp.MustCompile("(?i)" + hint)}
+// kindsOfValues is keyed like Settings.values.
+var kindsOfValues = map[string]kind{
+	"soft limit of open files": openFiles,
+	"hard limit of open files": openFiles,
+	lowestPort:                 lowPorts,
+	pingGroups:                 rawSockets,
+	cgroupName:                 idFormat,
+	hostnameSource:             idFormat,
+	statusID:                   idFormat,
+	seccompMode:                seccomp,
 }
 
-// suspects is ordered by how often each change is the cause.
-var suspects = []suspect{
-	suspectOf(`^the image's VOLUME`, `read-only file`, `permission denied`),
-	suspectOf(`^capabilities removed.*NET_RAW`, `\bping\b|icmp|raw socket`, never),
-	suspectOf(`^capabilities removed`, `chroot|change root|mknod|setcap|audit`, `not permitted`),
-	suspectOf(`^(soft|hard) limit of open files`, `open files|file descriptors|nofile|ulimit|EMFILE`, never),
-	suspectOf(`ip_unprivileged_port_start`, `(bind|listen).*(denied|permitted|EACCES)`, never),
-	suspectOf(`ping_group_range`, `\bping\b|icmp`, never),
-	suspectOf(`io_uring`, `io.?uring`, `not permitted|not implemented`),
-	suspectOf(`/dev/net/tun`, `\b(tun|tap)\d*\b`, `not permitted`),
-	suspectOf(`^marker files removed`, `dockerenv|containerenv`, `loopback|localhost|127\.0\.0\.1`),
-	suspectOf(`/proc/self/`, `container.?id|mountinfo`, `cgroup`),
-	suspectOf(`^seccomp`, `seccomp`, `not permitted|not implemented`),
-	suspectOf(`limit of`, never, `limit|cannot allocate|temporarily unavailable`),
-}
-
-// change is one difference. A gain cannot explain a failure.
+// change is one difference. A gain has no kinds, because it cannot explain a failure.
 type change struct {
-	text   string
-	isGain bool
+	text  string
+	kinds []kind
+	// paths holds the mount points that are gone.
+	paths []string
 }
 
-// Compare sorts the differences between two measurements by the container's failure, such as its last log line.
-func Compare(before, after *Settings, unseen Unseen, failure string) Differences {
+func (c change) matches(words string) bool {
+	isSymptom := func(k kind) bool { return symptoms[k] != nil && symptoms[k].MatchString(words) }
+	isNamed := func(at string) bool { return at != "/" && strings.Contains(words, at) }
+	return slices.ContainsFunc(c.kinds, isSymptom) || slices.ContainsFunc(c.paths, isNamed)
+}
+
+// Compare sorts the differences between two measurements by a line of the container's own log.
+func Compare(before, after *Settings, unseen Unseen, words string) Differences {
 	changes := slices.Concat(
 		lostVolumes(before, after),
-		compareSets("capabilities", before.capabilities, after.capabilities),
+		compareCapabilities(before.capabilities, after.capabilities),
 		compareValues(before.values, after.values),
 		unseen.changes(after),
-		compareSets("marker files", before.markers, after.markers),
-		compareSets("mounts", before.mounts, after.mounts),
+		compareSets("marker files", before.markers, after.markers, markerFile),
+		compareMounts(before.mounts, after.mounts),
 	)
-
-	fitting := matching(changes, failure, func(s suspect) *regexp.Regexp { return s.symptom })
-	fitting = append(fitting, namedMounts(before, after, failure)...)
-	if len(fitting) == 0 {
-		fitting = matching(changes, failure, func(s suspect) *regexp.Regexp { return s.hint })
+	if before.hasMtab && !after.hasMtab { // a stand-in does not show whether the image has its own
+		changes = append(changes, change{text: "the runtime no longer creates " + mtabFile, kinds: []kind{mtab}})
 	}
 
-	all := xslices.Map(changes, func(c change) string { return c.text })
-	return Differences{fitting, xslices.Filter(all, func(text string) bool { return !slices.Contains(fitting, text) })}
-}
-
-// matching returns the losses for which a pattern of their suspect matches the failure.
-func matching(changes []change, failure string, pattern func(suspect) *regexp.Regexp) []string {
-	var lines []string
-	for _, s := range suspects {
-		for _, c := range changes {
-			if !c.isGain && s.change.MatchString(c.text) && pattern(s).MatchString(failure) {
-				lines = append(lines, c.text)
-			}
+	var found Differences
+	for _, c := range changes {
+		if c.matches(words) {
+			found.Possible = append(found.Possible, c.text)
+		} else {
+			found.Others = append(found.Others, c.text)
 		}
 	}
-	return xslices.Distinct(lines)
-}
-
-// namedMounts returns the removed mounts whose paths the failure mentions.
-func namedMounts(before, after *Settings, failure string) []string {
-	named := xslices.Filter(sets.List(before.mounts.Difference(after.mounts)), func(mount string) bool {
-		at, _, _ := strings.Cut(mount, " ")
-		return at != "/" && strings.Contains(failure, at)
-	})
-	if len(named) == 0 {
-		return nil
-	}
-	return []string{"mounts removed: " + strings.Join(named, ", ")}
+	return found
 }
 
 func (u Unseen) changes(after *Settings) []change {
 	var changes []change
 	if u.LosesIOUring && after.values[seccompMode] == seccompModes["2"] {
-		changes = append(changes, change{text: "the RuntimeDefault seccomp profile no longer allows io_uring"})
+		changes = append(changes, change{text: "the RuntimeDefault seccomp profile no longer allows io_uring", kinds: []kind{ioUring}})
 	}
 	if u.LosesTun {
-		changes = append(changes, change{text: "the OCI runtime no longer allows the device /dev/net/tun"})
+		changes = append(changes, change{text: "the OCI runtime no longer allows the device /dev/net/tun", kinds: []kind{tunDevice}})
 	}
 	return changes
 }
@@ -122,17 +122,38 @@ func lostVolumes(before, after *Settings) []change {
 		return nil
 	}
 	return xslices.Map(sets.List(before.declared.Difference(after.declared)), func(dir string) change {
-		return change{text: "the image's VOLUME " + dir + " was a writable mount, and is part of the root file system"}
+		text := "the image's VOLUME " + dir + " was a writable mount, and is part of the root file system"
+		return change{text: text, kinds: []kind{imageVolume}, paths: []string{dir}}
 	})
+}
+
+func compareCapabilities(before, after sets.Set[string]) []change {
+	if before.Has("NET_RAW") && !after.Has("NET_RAW") {
+		return compareSets("capabilities", before, after, otherCapability, rawSockets)
+	}
+	return compareSets("capabilities", before, after, otherCapability)
+}
+
+func compareMounts(before, after sets.Set[string]) []change {
+	changes := compareSets("mounts", before, after)
+	for _, removed := range sets.List(before.Difference(after)) {
+		changes[0].paths = append(changes[0].paths, strings.TrimSuffix(removed, readOnlySuffix))
+	}
+	return changes
 }
 
 func compareValues(before, after map[string]string) []change {
 	var changes []change
 	for _, name := range slices.Sorted(maps.Keys(before)) {
-		if now, exists := after[name]; exists && now != before[name] {
-			text := fmt.Sprintf("%s was %s, and is %s%s", name, before[name], now, meaningOf(name, now))
-			changes = append(changes, change{text, isGain(name, before[name], now)})
+		now, exists := after[name]
+		if !exists || now == before[name] {
+			continue
 		}
+		c := change{text: fmt.Sprintf("%s was %s, and is %s%s", name, before[name], now, meaningOf(name, now))}
+		if !isGain(name, before[name], now) {
+			c.kinds = []kind{kindsOfValues[name]}
+		}
+		changes = append(changes, c)
 	}
 	return changes
 }
@@ -151,7 +172,7 @@ func isGain(name, was, now string) bool {
 		return numberOf(now) < numberOf(was)
 	case name == seccompMode:
 		return now == seccompModes["0"]
-	case strings.Contains(name, "limit of"):
+	case kindsOfValues[name] == openFiles:
 		return numberOf(now) > numberOf(was)
 	}
 	return false
@@ -177,13 +198,14 @@ func meaningOf(name, value string) string {
 	return ""
 }
 
-func compareSets(what string, before, after sets.Set[string]) []change {
+// compareSets returns the removals first. They have the given kinds.
+func compareSets(what string, before, after sets.Set[string], kinds ...kind) []change {
 	var changes []change
 	if removed := sets.List(before.Difference(after)); len(removed) > 0 {
-		changes = append(changes, change{text: what + " removed: " + strings.Join(removed, ", ")})
+		changes = append(changes, change{text: what + " removed: " + strings.Join(removed, ", "), kinds: kinds})
 	}
 	if added := sets.List(after.Difference(before)); len(added) > 0 {
-		changes = append(changes, change{text: what + " added: " + strings.Join(added, ", "), isGain: true})
+		changes = append(changes, change{text: what + " added: " + strings.Join(added, ", ")})
 	}
 	return changes
 }

@@ -47,6 +47,15 @@ type Meter struct {
 
 // Measure returns the settings of a container. If it has exited, Measure runs a stand-in for it.
 func (m Meter) Measure(ctx context.Context, pod *corev1.Pod, c corev1.ContainerStatus) (*Settings, error) {
+	settings, err := m.measure(ctx, pod, c)
+	if err != nil {
+		return nil, err
+	}
+	settings.addReported(c)
+	return settings, nil
+}
+
+func (m Meter) measure(ctx context.Context, pod *corev1.Pod, c corev1.ContainerStatus) (*Settings, error) {
 	ctx, cancel := context.WithTimeout(ctx, measureTimeout)
 	defer cancel()
 	spec, _ := xslices.Find(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), func(other corev1.Container) bool {
@@ -120,7 +129,7 @@ func (m Meter) measureRunning(ctx context.Context, containerID string, spec core
 
 	pid := strconv.Itoa(inspected.Info.PID)
 	proc := "/proc/" + pid
-	markers := xslices.Map(markerFiles(), func(file string) string { return proc + "/root" + file })
+	markers := xslices.Map(append(markerFiles(), mtabFile), func(file string) string { return proc + "/root" + file })
 	args := []string{
 		"sh", "-c", readScript, "sh", strings.Join(markers, " "),
 		"nsenter", "--target", pid, "--net", "--ipc", "--cgroup", "grep", "--recursive", "--no-messages", "",

@@ -28,6 +28,7 @@ type Settings struct {
 	isPartial bool
 	// markers holds the files by which a process can tell its runtime.
 	markers sets.Set[string]
+	hasMtab bool
 	// values holds all others, by names such as "sysctl net.core.somaxconn".
 	values map[string]string
 }
@@ -37,6 +38,13 @@ const (
 	seccompMode    = "seccomp"
 	cgroupName     = "the name in /proc/self/cgroup"
 	hostnameSource = "the source of /etc/hostname in /proc/self/mountinfo"
+	statusID       = "the container ID in the pod's status"
+	statusImage    = "the image name in the pod's status"
+)
+
+const (
+	mtabFile       = "/etc/mtab"
+	readOnlySuffix = " (read-only)"
 )
 
 var (
@@ -72,6 +80,8 @@ func parse(out string, volumes []corev1.VolumeMount) (*Settings, error) {
 		switch {
 		case isSysctl:
 			s.addSysctl(strings.ReplaceAll(sysctl, "/", "."), text)
+		case isMarker && "/"+marker == mtabFile:
+			s.hasMtab = true
 		case isMarker:
 			s.markers.Insert("/" + marker)
 		case path.Base(file) == "cgroup":
@@ -88,6 +98,12 @@ func parse(out string, volumes []corev1.VolumeMount) (*Settings, error) {
 		return nil, errors.New("the container has exited")
 	}
 	return s, nil
+}
+
+// addReported adds what the runtime puts into the pod's status, where controllers and agents read it.
+func (s *Settings) addReported(c corev1.ContainerStatus) {
+	s.values[statusID] = podOrContainerID.ReplaceAllString(c.ContainerID, "ID")
+	s.values[statusImage] = c.Image
 }
 
 func (s *Settings) addSysctl(name, value string) {
@@ -154,7 +170,7 @@ func (s *Settings) addMount(line string, volumes []corev1.VolumeMount) {
 		}
 	}
 	if strings.HasPrefix(options, "ro") {
-		at += " (read-only)"
+		at += readOnlySuffix
 	}
 	s.mounts.Insert(at)
 }

@@ -11,6 +11,7 @@ import (
 )
 
 const onDocker = `/proc/7/root/.dockerenv
+/proc/7/root/etc/mtab
 /proc/7/status:CapBnd:	00000000a80425fb
 /proc/7/status:Seccomp:	0
 /proc/7/limits:Max open files            1048576              1048576              files
@@ -63,9 +64,16 @@ func TestCompare(t *testing.T) {
 		"seccomp was off, and is filtered",
 		"marker files added: /run/.containerenv",
 		"mounts added: /sys/dev (read-only)",
+		"the runtime no longer creates /etc/mtab",
+		"the container ID in the pod's status was docker://ID, and is cri-o://ID",
+		"the image name in the pod's status was app:1, and is docker.io/library/app:1",
 	}
 
-	got := Compare(mustParse(t, onDocker), mustParse(t, onCRIO), Unseen{}, "")
+	before, after, id := mustParse(t, onDocker), mustParse(t, onCRIO), strings.Repeat("a", 64)
+	before.addReported(corev1.ContainerStatus{ContainerID: "docker://" + id, Image: "app:1"})
+	after.addReported(corev1.ContainerStatus{ContainerID: "cri-o://" + id, Image: "docker.io/library/app:1"})
+
+	got := Compare(before, after, Unseen{}, "")
 
 	if diff := cmp.Diff(Differences{Others: want}, got, cmpopts.SortSlices(strings.Compare)); diff != "" {
 		t.Errorf("changes (-want +got):\n%s", diff)
@@ -82,10 +90,12 @@ func TestOnlyTheLossesThatFitTheFailureExplainIt(t *testing.T) {
 		{name: "open files", failure: "accept4() failed (24: Too many open files)", want: []string{"open files"}},
 		{name: "a low port", failure: "httpd: bind: Permission denied", want: []string{"ip_unprivileged_port_start"}},
 		{name: "ping", failure: "ping: permission denied (are you root?)", want: []string{"NET_RAW", "ping_group_range"}},
-		{name: "loopback", failure: "listening on 127.0.0.1:8080", want: []string{"/.dockerenv"}},
+		{name: "a marker", failure: "no /.dockerenv", want: []string{"/.dockerenv"}},
+		{name: "mtab", failure: "cannot read /etc/mtab", want: []string{"/etc/mtab"}},
+		{name: "a crash loop", failure: "CrashLoopBackOff: cannot connect to localhost"},
 		{name: "the container's ID", failure: "cannot find the container ID", want: []string{"/cgroup", "/mountinfo"}},
 		{name: "io_uring", failure: "io_uring_setup: operation not permitted", want: []string{"io_uring"}},
-		{name: "only an errno", failure: "operation not permitted", want: []string{"capabilities", "io_uring", "seccomp was"}},
+		{name: "only an errno", failure: "operation not permitted"},
 		{name: "an error of the application", failure: "FATAL no registry config path"},
 		{name: "a gain", failure: "too many open files; bind: permission denied; ping", isReversed: true},
 		{name: "a mount", failure: "stat /sys/dev/block: no such file", isReversed: true, want: []string{"/sys/dev"}},
@@ -97,7 +107,7 @@ func TestOnlyTheLossesThatFitTheFailureExplainIt(t *testing.T) {
 				before, after = after, before
 			}
 
-			got := Compare(before, after, Unseen{LosesIOUring: true}, tt.failure).Fitting
+			got := Compare(before, after, Unseen{LosesIOUring: true}, tt.failure).Possible
 
 			if !slices.EqualFunc(got, tt.want, strings.Contains) {
 				t.Errorf("got %q, want lines about %q", got, tt.want)
