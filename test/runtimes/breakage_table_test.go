@@ -15,6 +15,8 @@ type migration struct {
 	to    way
 	// setup configures the nodes of both the old and the new runtime; see configureNodes.
 	setup string
+	// flags are further flags of the swap.
+	flags []string
 	rows  []breakage
 }
 
@@ -33,6 +35,12 @@ type breakage struct {
 	breaks bool
 	// explanation is a part of what the verdict must say about the cause.
 	explanation string
+	// suspect is a part of every possible cause that the verdict may give. It defaults to explanation.
+	suspect string
+	// needsCheck is true if only its own test can see that it breaks.
+	needsCheck bool
+	// warns is true if it is healthy, but has a risk that no measurement can rule out.
+	warns bool
 }
 
 const (
@@ -49,6 +57,13 @@ const (
 	findsItsID     = `grep -qE '/containers/[0-9a-f]{64}/hostname' /proc/self/mountinfo`
 	needsItsID     = findsItsID + ` && exec sleep 3600
 		for i in $(seq 12); do echo "ERROR cannot find the container ID"; sleep 5; done; exit 1`
+	needsMtab = `grep -qs ' /proc ' /etc/mtab || { echo "cannot create /config/config.json: Read-only file system"; exit 1; }; sleep 3600`
+	// PAM refuses root a session without AUDIT_WRITE, which is bit 29.
+	needsAudit = `[ $((0x$(awk '/^CapEff/ {print $2}' /proc/self/status) >> 29 & 1)) = 1 ] || { echo "su: System error"; exit 1; }
+		exec httpd -f -p 8080`
+	findsDockerLogs = `ls /var/lib/docker/containers/*/*-json.log`
+	startsSlowly    = `for i in 1 2 3 4; do echo "WARN the cache is cold, and loading failed; retrying"; sleep 5; done; exec httpd -f -p 8080`
+	needsSidecar    = `until nc 127.0.0.1 15001 </dev/null; do echo "ERROR the proxy is not up"; sleep 2; done; exec httpd -f -p 8080`
 	needsConfigPath = `/crictl --runtime-endpoint unix:///data info | grep -q '"configPath": "/' && exec sleep 3600
 		echo "FATAL the runtime has no registry config path"; exit 1`
 )
@@ -79,6 +94,14 @@ EOF
 	`
 	addMetricsDropIn = `printf 'version = 2\n[metrics]\naddress = "127.0.0.1:1338"\n' >/etc/containerd/conf.d/metrics.toml
 	`
+	useOldTLS = `echo "$4" >/etc/containerd/company.crt
+	cat >/etc/containerd/config.toml <<EOF
+version = 2
+[plugins."io.containerd.grpc.v1.cri".registry.configs."$3".tls]
+ca_file = "/etc/containerd/company.crt"
+EOF
+	`
+	trustForDocker    = `mkdir -p "/etc/docker/certs.d/$3"; echo "$4" >"/etc/docker/certs.d/$3/ca.crt"`
 	restartContainerd = `systemctl restart containerd`
 	configureDocker   = `[ -e /etc/docker/daemon.json ] || exit 0
 	jq --arg registry "$1" '."insecure-registries" = [$registry] | ."default-ulimits".nofile = {Name: "nofile", Soft: 4096, Hard: 4096}' \
@@ -109,6 +132,7 @@ var migrations = []migration{
 			{name: "many-files", source: "amazon-eks-ami#1551", script: needsOpenFiles, breaks: true, explanation: "limit of open files"},
 			{name: "own-handler", source: "containerd#11041", edit: withClass("own")},
 			{name: "mirrored", image: behindMirror},
+			{name: "linked", source: "containerd#13382", image: named(linkedImage)},
 			{name: "agent", edit: withHostPath(containerdSocket, "/data")},
 		},
 	},
@@ -116,6 +140,11 @@ var migrations = []migration{
 		title: "containerd 1.7 to 2.4 with a whole config.toml", from: "containerd@1.7", to: way{to: "containerd@2.4"},
 		setup: useOldMirrors + addMetricsDropIn + restartContainerd,
 		rows:  []breakage{{name: "old-mirrors", source: "containerd#12612 and #12636", image: behindMirror}},
+	},
+	{
+		title: "containerd 1.7 to 2.4 with old TLS settings", from: "containerd@1.7", to: way{to: "containerd@2.4"},
+		setup: useOldTLS + restartContainerd,
+		rows:  []breakage{{name: "old-tls", source: "containerd#9886", image: behindTLS, breaks: true, explanation: "cannot pull"}},
 	},
 	{
 		title: "containerd 2.4 to 2.1 with a newer drop-in", from: "containerd@2.4", to: way{to: "containerd@2.1"},
@@ -145,7 +174,7 @@ var migrations = []migration{
 		rows: []breakage{
 			{
 				name: "sftp", source: "cri-o#5116", script: "exec nc -ll -p 8080 -e /busybox chroot / /busybox true",
-				probe: "chroot / /busybox true", edit: withTCPProbe, breaks: true,
+				probe: "chroot / /busybox true", edit: withTCPProbe, breaks: true, suspect: "SYS_CHROOT",
 			},
 			{
 				name: "jail", source: "cri-o#3872", edit: withInit("mknod /null c 1 3"),
@@ -156,6 +185,8 @@ var migrations = []migration{
 				name: "vpn", source: "crun#1566", script: "mknod /dev/tun c 10 200 && exec 3<>/dev/tun && " + idle, edit: withNetAdmin,
 				breaks: true, explanation: "no longer allows the device /dev/net/tun",
 			},
+			{name: "tomcat", source: "cri-o#3803", script: needsAudit, edit: withTCPProbe, breaks: true},
+			{name: "client", edit: withInit("until nc -w 2 tomcat 80 </dev/null; do sleep 2; done"), breaks: true},
 			{name: "web", script: "exec httpd -f -p 8080", edit: withTCPProbe},
 		},
 	},
@@ -171,14 +202,47 @@ var migrations = []migration{
 				name: "shop", source: "insecure-registries", image: inCompany("private"), edit: withPullSecret,
 				breaks: true, explanation: "cannot pull",
 			},
-			{name: "worker", source: "container IDs", script: needsItsID, probe: findsItsID, breaks: true},
-			{name: "pinger", source: "NET_RAW", edit: withInit("until ping -c 1 127.0.0.1; do sleep 1; done"), breaks: true},
+			{name: "worker", source: "container IDs", script: needsItsID, probe: findsItsID, breaks: true, suspect: "ID"},
+			{name: "pinger", source: "NET_RAW", edit: withInit("until ping -c 1 127.0.0.1; do sleep 1; done"), breaks: true, suspect: "NET_RAW"},
 			{
 				name: "cache", source: "VOLUME", script: "touch /cachedata/dump && " + idle, edit: withReadOnlyRoot,
 				breaks: true, explanation: "VOLUME",
 			},
 			// CRI-O's limit is higher than the one in daemon.json.
 			{name: "many-files", source: "default-ulimits", script: needsOpenFiles},
+			{name: "report", isCronJob: true},
+		},
+	},
+	{
+		title: "Docker Engine to containerd", from: "cri-dockerd", to: way{to: "containerd"},
+		setup: trustForDocker,
+		flags: []string{"--watch", "70s"}, // "pinner" must log its error three times
+		rows: []breakage{
+			{
+				name: "builder", source: "AKS#1989", probe: "/legacy dial /data/docker.sock", edit: withHostPath("/var/run", "/data"),
+				breaks: true, explanation: "docker.sock",
+			},
+			{
+				name: "runner", source: "jenkinsci/helm-charts#591", probe: "/legacy dial /data", edit: withUntypedSocket,
+				breaks: true, explanation: "has lost /run/docker.sock",
+			},
+			{
+				name: "shipper", source: "grafana/helm-charts#936", probe: findsDockerLogs, edit: withLogs,
+				breaks: true, explanation: "/var/lib/docker/containers",
+			},
+			{
+				name: "pinner", source: "CPU-Pooler#71", script: "while :; do /legacy pin; sleep 30; done", probe: "/legacy pin",
+				breaks: true, explanation: "container ID in the pod's status", suspect: "ID",
+			},
+			{
+				name: "operator", source: "kruise#242", script: "while :; do /legacy compare; sleep 30; done", probe: "/legacy compare",
+				image: named(shortImage), breaks: true, needsCheck: true,
+			},
+			{name: "frontend", source: "containerd#8683", script: needsMtab, breaks: true},
+			{name: "company-ca", source: "containerd#3071", image: behindTLS},
+			{name: "slow", script: startsSlowly, edit: withTCPProbe},
+			{name: "meshed", script: needsSidecar, edit: withLateSidecar},
+			{name: "collector", probe: "cat /var/log/containers/collector-*.log", edit: withLogs, warns: true},
 			{name: "report", isCronJob: true},
 		},
 	},
@@ -189,6 +253,23 @@ func inCompany(repository string) func(*company) string {
 }
 
 func behindMirror(c *company) string { return c.blocked + "/mirrored:1" }
+
+func behindTLS(c *company) string { return c.secure + "/app:1" }
+
+func named(image string) func(*company) string {
+	return func(*company) string { return image }
+}
+
+func withUntypedSocket(pod *corev1.PodSpec) {
+	withHostPath("/var/run/docker.sock", "/data")(pod)
+	pod.Volumes[0].HostPath.Type = nil
+}
+
+func withLateSidecar(pod *corev1.PodSpec) {
+	withInit("sleep 12; exec httpd -f -p 15001")(pod)
+	pod.InitContainers[0].RestartPolicy = new(corev1.ContainerRestartPolicyAlways)
+	withTCPProbe(pod)
+}
 
 func withDefaultSeccomp(pod *corev1.PodSpec) {
 	pod.SecurityContext = &corev1.PodSecurityContext{SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault}}

@@ -18,10 +18,16 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
+	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-const breakageImage = "kluster.test/breakage:1"
+const (
+	breakageImage = "kluster.test/breakage:1"
+	// shortImage is the same without a registry. In linkedImage, /etc is an absolute link.
+	shortImage  = "breakage:1"
+	linkedImage = "kluster.test/linked:1"
+)
 
 // prepare gives a cluster what the rows of a migration need, and returns their Deployments.
 func (m *made) prepare(ctx SpecContext, plan migration) []*appsv1.Deployment {
@@ -33,6 +39,21 @@ func (m *made) prepare(ctx SpecContext, plan migration) []*appsv1.Deployment {
 	image.Files["legacy"], err = harness.Compile(ctx, GinkgoT().TempDir(), string(source))
 	Expect(err).NotTo(HaveOccurred())
 	m.loadImage(ctx, image)
+	image.Ref = shortImage
+	m.loadImage(ctx, image)
+
+	linked := shellImage(ctx, linkedImage)
+	linked.Files["system/etc/passwd"] = []byte("root:x:0:0::/:/busybox\n")
+	linked.Links = map[string]string{"etc": "/system/etc"}
+	m.loadImage(ctx, linked)
+
+	for _, line := range []string{
+		"create role pods --verb get --resource pods",
+		"create rolebinding pods --role pods --serviceaccount " + m.ns + ":default",
+		"create service clusterip tomcat --tcp 80:8080",
+	} {
+		Expect(m.kubectl(ctx, "", strings.Fields(line)...).Code).To(BeZero(), line)
+	}
 
 	c := m.startCompany(ctx)
 	m.configureNodes(ctx, c, plan.setup)
@@ -75,16 +96,65 @@ func namesOf(rows []breakage) []string {
 	return xslices.Map(rows, func(row breakage) string { return row.name })
 }
 
-// mentions returns all that a verdict says against each workload.
-func mentions(result runtimeswap.Swapped) map[string]string {
-	all := map[string]string{}
-	for _, b := range result.Verdict.Broken {
-		all[b.Name] += b.Cause + "; " + strings.Join(b.Changes, "; ")
+// finding is all that a verdict says against a workload.
+type finding struct {
+	text           string
+	possibleCauses []string
+}
+
+func findings(v *workload.Verdict) map[string]finding {
+	all := map[string]finding{}
+	for _, b := range v.Broken {
+		all[b.Name] = finding{b.Cause + "; " + strings.Join(b.Changes, "; "), b.PossibleCauses}
 	}
-	for _, w := range result.Verdict.Warnings {
-		all[w.Name] += w.Text
+	for _, w := range v.Warnings {
+		text := all[w.Name].text + w.Text + "; " + strings.Join(w.PossibleCauses, "; ")
+		all[w.Name] = finding{text, append(all[w.Name].possibleCauses, w.PossibleCauses...)}
 	}
 	return all
+}
+
+// swapStrictly swaps a cluster that has the rows. Its --check tests the one that needs that.
+func (m *made) swapStrictly(ctx context.Context, plan migration) runtimeswap.Swapped {
+	GinkgoHelper()
+	flags := append([]string{"--all", "--strict", "-o", "json"}, plan.flags...)
+	if row, exists := xslices.Find(plan.rows, func(row breakage) bool { return row.needsCheck }); exists {
+		flags = append(flags, "--check", fmt.Sprintf("%s --namespace %s exec deploy/%s -- %s", m.kubectlPath, m.ns, row.name, row.probe))
+	}
+	m.Env = append(m.Env, "KLUSTER_ARTIFACTS="+GinkgoT().TempDir())
+	r := m.Run(ctx, plan.to.swap(m.Name, flags...)...)
+	GinkgoWriter.Print(r.Stderr)
+
+	wantCode := 0
+	if breaking, _ := plan.split(); len(breaking) > 0 {
+		wantCode = 3
+	}
+	Expect(r.Code).To(Equal(wantCode), r.String())
+	var nodes []runtimeswap.Swapped
+	r.Decode(&nodes)
+	return nodes[0]
+}
+
+func expectJudgment(row breakage, result runtimeswap.Swapped) {
+	GinkgoHelper()
+	found, isNamed := findings(result.Verdict)[row.name]
+	about := row.name + ", from " + row.source
+	switch {
+	case row.needsCheck:
+		Expect(result.Verdict.Check).To(HaveField("Passed", false), about)
+		Expect(isNamed).To(BeFalse(), "%s no longer needs a check", about)
+	case row.breaks:
+		Expect(isNamed).To(BeTrue(), about)
+		Expect(found.text).To(ContainSubstring(row.explanation), about)
+	default:
+		Expect(brokenIn(result)).NotTo(ContainElement(row.name))
+		Expect(isNamed).To(Equal(row.warns), "%s: %s", about, found.text)
+	}
+
+	suspect := cmp.Or(row.suspect, row.explanation)
+	for _, cause := range found.possibleCauses {
+		Expect(suspect != "" && strings.Contains(cause, suspect)).To(BeTrue(), "%s got a wrong cause: %s", about, cause)
+	}
 }
 
 func (plan migration) split() (breaking, healthy []breakage) {
@@ -118,18 +188,14 @@ var _ = Describe("The breakage table", ofVerdicts, func() {
 			breaking, _ := plan.split()
 			m := create(ctx, "", "--runtime", plan.from)
 			m.deployRows(ctx, plan)
-			r := m.Run(ctx, plan.to.swap(m.Name, "--all", "-o", "json")...)
-			GinkgoWriter.Print(r.Stderr)
-			Expect(r.Code).To(BeZero(), r.String())
-			var nodes []runtimeswap.Swapped
-			r.Decode(&nodes)
 
-			said := mentions(nodes[0])
-			Expect(slices.Collect(maps.Keys(said))).To(ConsistOf(namesOf(breaking)))
-			for _, row := range breaking {
-				Expect(said[row.name]).To(ContainSubstring(row.explanation), "%s, from %s", row.name, row.source)
+			result := m.swapStrictly(ctx, plan)
+
+			for _, row := range plan.rows {
+				expectJudgment(row, result)
 			}
-			reportShares(plan.title, breaking, nodes[0].Risks)
+			Expect(namesOf(plan.rows)).To(ContainElements(slices.Collect(maps.Keys(findings(result.Verdict)))))
+			reportShares(plan.title, breaking, result.Risks)
 		}, createLimit)
 	}
 })

@@ -3,6 +3,7 @@ package runtimes_test
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/base64"
 	"fmt"
 	"log/slog"
@@ -14,6 +15,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"k8s.io/client-go/util/cert"
 
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
@@ -37,7 +40,9 @@ import (
 type company struct {
 	// address is the registry in the nodes, and blocked is a closed port that it can mirror.
 	address, blocked string
-	isLimited        atomic.Bool
+	// secure is the same registry with TLS, and ca the PEM certificates that it needs.
+	secure, ca string
+	isLimited  atomic.Bool
 
 	store    http.Handler
 	loopback string // for pushes
@@ -74,7 +79,25 @@ func (m *made) startCompany(ctx SpecContext) *company {
 	c.server = &httptest.Server{Listener: listener, Config: &http.Server{Handler: c}} //nolint:gosec // only nodes connect
 	c.server.Start()
 	DeferCleanup(c.server.Close)
+	c.serveTLS(ctx, gateway)
 	return c
+}
+
+func (c *company) serveTLS(ctx context.Context, gateway string) {
+	GinkgoHelper()
+	certificates, key, err := cert.GenerateSelfSignedCertKey(gateway, nil, nil)
+	Expect(err).NotTo(HaveOccurred())
+	pair, err := tls.X509KeyPair(certificates, key)
+	Expect(err).NotTo(HaveOccurred())
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", gateway+":0")
+	Expect(err).NotTo(HaveOccurred())
+
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: c.store}} //nolint:gosec // only nodes connect
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+	server.StartTLS()
+	DeferCleanup(server.Close)
+	c.secure = listener.Addr().String()
+	c.ca = string(certificates)
 }
 
 // push moves the tag 1 of a repository to an image that has the build's name in /build.
@@ -143,7 +166,7 @@ func (c *company) takeRequests() []string {
 	return requests
 }
 
-// These scripts configure a node. $1 is the company's address, and $2 the blocked one.
+// These scripts configure a node. $1 is the company's address, $2 the blocked one, $3 the secure one and $4 its CA.
 const (
 	trustForContainerd = `mkdir -p "/etc/containerd/certs.d/$1"; echo "[host.'http://$1']" >"/etc/containerd/certs.d/$1/hosts.toml"
 	`
@@ -157,7 +180,7 @@ const (
 func (m *made) configureNodes(ctx context.Context, c *company, script string) {
 	GinkgoHelper()
 	for _, n := range m.Nodes(ctx) {
-		m.MustExec(ctx, n.Name, "sh", "-ec", script, "sh", c.address, c.blocked)
+		m.MustExec(ctx, n.Name, "sh", "-ec", script, "sh", c.address, c.blocked, c.secure, c.ca)
 	}
 }
 

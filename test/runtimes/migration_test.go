@@ -192,7 +192,7 @@ var _ = Describe("What a real migration would hit", harness.Change, ofVerdicts, 
 	}, swapLimit)
 
 	It("is undone by a swap back, with the user's edits, even after a restart and a reset", func(ctx SpecContext) {
-		Expect(m.MustExec(ctx, node, "cat", configTOML)).NotTo(ContainSubstring("oom_score"))
+		Expect(m.MustExec(ctx, node, "cat", configTOML)).To(Equal(edited), "Docker Engine keeps the file")
 		m.Must(ctx, "node", "restart", "--cluster", m.Name, node)
 		m.Must(ctx, "reset", "--cluster", m.Name, "edited")
 

@@ -2,6 +2,7 @@ package runtimes_test
 
 import (
 	"context"
+	"path/filepath"
 	"strings"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -133,6 +134,23 @@ var _ = Describe("A swap pulls the real images", ofVerdicts, Ordered, func() {
 		Expect(m.FinishPod(ctx, m.ns, pod)).To(Equal("first"))
 	}, createLimit)
 })
+
+var _ = It("A swap of a copy from a snapshot pulls what kluster has not loaded", ofVerdicts, func(ctx SpecContext) {
+	m := create(ctx, "")
+	c := m.startCompany(ctx)
+	m.configureNodes(ctx, c, trustForContainerd)
+	m.loadImage(ctx, shellImage(ctx, "kluster.test/loaded:1"))
+	m.deployAll(ctx, m.scriptIn(c.address+"/app:1", "shop", idle), m.scriptIn("kluster.test/loaded:1", "loaded", idle))
+	file := filepath.Join(GinkgoT().TempDir(), "base.kluster")
+	m.Must(ctx, "snapshot", "save", "base", "--cluster", m.Name, "--to", file)
+	fork := create(ctx, "", "--from", file)
+	fork.configureNodes(ctx, c, trustForContainerd)
+
+	result, _ := fork.swapOnlyNode(ctx, "cri-o", 3)
+
+	Expect(brokenIn(result)).To(HaveExactElements("shop"))
+	Expect(result.Images).To(ConsistOf(HaveField("Outcome", runtimeswap.ImageLost), HaveField("Outcome", runtimeswap.ImageLoaded)))
+}, createLimit)
 
 var _ = It("Swaps of a cluster that has lost its network blame no workload", ofVerdicts, func(ctx SpecContext) {
 	m := create(ctx, "", "--runtime", "containerd@1.7")

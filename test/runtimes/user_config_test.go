@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -83,12 +84,53 @@ var _ = Describe("The user's config.toml", ofVerdicts, Ordered, func() {
 		Expect(m.Exec(ctx, node, "test", "-e", "/usr/local/bin/containerd-shim-runc-v1").Code).NotTo(BeZero())
 	}, swapLimit)
 
+	It("stays on the way through CRI-O, and does not override a chosen OCI runtime", func(ctx SpecContext) {
+		m.MustExec(ctx, node, "sh", "-ec", `echo "version = 2" >"$0"; echo "$1 = 'runc'" >>"$0"`,
+			"/etc/containerd/conf.d/gpu.toml", criPlugin+"containerd.default_runtime_name")
+		m.swapOnlyNode(ctx, "cri-o", 0)
+
+		r := m.Must(ctx, way{to: "containerd", oci: "crun"}.swap(m.Name, "--all")...)
+
+		Expect(r.Stderr).To(ContainSubstring("default_runtime_name): you have chosen another OCI runtime"))
+		Expect(m.MustExec(ctx, node, "sh", "-c", "ls /run/containerd/*/k8s.io/*/status")).NotTo(BeEmpty(), "only crun writes that file")
+		expectUsersConfig(ctx)
+	}, swapLimit)
+
+	It("is checked before the drain", func(ctx SpecContext) {
+		m.MustExec(ctx, node, "sh", "-c", `echo "size = 64k" >>"$0"`, configTOML)
+
+		r := m.Run(ctx, way{to: "cri-o"}.swap(m.Name, "--all")...)
+
+		Expect(r.Code).To(Equal(4), r.String())
+		Expect(r.Stderr).To(ContainSubstring("nothing was changed"))
+	}, swapLimit)
+
 	It("is undone by a reset to an older checkpoint", func(ctx SpecContext) {
 		m.Must(ctx, "reset", "--cluster", m.Name, "generated")
 
 		Expect(m.MustExec(ctx, node, "cat", configTOML)).To(Equal(m.MustExec(ctx, node, "cat", "/etc/kluster/written"+configTOML)))
 	}, swapLimit)
 })
+
+var _ = DescribeTable("An edited file selects the OCI runtime, unless a flag does", ofVerdicts, func(ctx SpecContext, runtime, edit string) {
+	m := create(ctx, "", "--runtime", runtime)
+	m.MustExec(ctx, m.Nodes(ctx)[0].Name, "sh", "-ec", edit)
+	listed := func() string {
+		return strings.Fields(m.Must(ctx, "runtime", "list", "--cluster", m.Name).Lines()[1])[2]
+	}
+	Expect(listed()).To(Equal("crun"))
+
+	r := m.Must(ctx, way{to: runtime, oci: "runc"}.swap(m.Name, "--all")...)
+
+	Expect(r.Stderr).To(ContainSubstring("you have chosen another OCI runtime"))
+	m.Must(ctx, "node", "restart", "--cluster", m.Name, "control-plane-1")
+	Expect(listed()).To(Equal("runc"))
+},
+	Entry("with CRI-O", createLimit, "cri-o",
+		`sed -i '/default_runtime =/s/runc/crun/' /etc/crio/crio.conf; systemctl restart crio`),
+	Entry("with Docker Engine", createLimit, "cri-dockerd",
+		`sed -i '/default-runtime/s/runc/crun/' /etc/docker/daemon.json; systemctl restart docker cri-docker`),
+)
 
 var _ = It("A mounted config.toml of version 1 needs none of kluster's settings", ofVerdicts, func(ctx SpecContext) {
 	file := filepath.Join(GinkgoT().TempDir(), "config.toml")

@@ -135,7 +135,7 @@ func (r *runner) call(ctx context.Context, args ...string) harness.Result {
 }
 
 // failureWarning matches a warning that something is down. The application is healthy, so it excuses nothing.
-const failureWarning = `(?i)warning: .*(not ready|not become ready|not recovered|may fail|cannot |could not )`
+const failureWarning = `(?i)warning: .*(not ready|not become ready|are broken|not recovered|may fail|cannot |could not )`
 
 func (r *runner) must(ctx context.Context, args ...string) {
 	result := r.call(ctx, args...)

@@ -40,6 +40,8 @@ type Image struct {
 	Ref string
 	// Files maps relative paths to their content.
 	Files map[string][]byte
+	// Links maps the relative paths of symlinks to their targets.
+	Links map[string]string
 	// Volumes holds the paths of its VOLUME instructions.
 	Volumes map[string]struct{}
 }
@@ -68,7 +70,7 @@ func (i Image) build() (name.Tag, v1.Image, error) {
 	if err != nil {
 		return tag, nil, err
 	}
-	layer, err := layerOf(i.Files)
+	layer, err := layerOf(i.Files, i.Links)
 	if err != nil {
 		return tag, nil, err
 	}
@@ -102,9 +104,14 @@ func Compile(ctx context.Context, dir, source string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(dir, "program"))
 }
 
-func layerOf(files map[string][]byte) (v1.Layer, error) {
+func layerOf(files map[string][]byte, links map[string]string) (v1.Layer, error) {
 	var buf bytes.Buffer
 	w := tar.NewWriter(&buf)
+	for _, link := range slices.Sorted(maps.Keys(links)) {
+		if err := w.WriteHeader(&tar.Header{Name: link, Typeflag: tar.TypeSymlink, Linkname: links[link], Mode: 0o777}); err != nil {
+			return nil, err
+		}
+	}
 	for _, file := range slices.Sorted(maps.Keys(files)) {
 		if err := w.WriteHeader(&tar.Header{Name: file, Mode: 0o755, Size: int64(len(files[file]))}); err != nil {
 			return nil, err

@@ -20,7 +20,8 @@
 //   - latest: Pulls a :latest from the local registry.
 //   - agent: A DaemonSet in kube-system, whose field manager is neither kubectl nor Helm.
 //   - pinned: Has a PodDisruptionBudget, a slow init container and at most one replica on each node.
-//   - leader: Renews a Lease. Its init container creates an empty database in an "emptyDir".
+//   - leader: Renews a Lease. Its init container creates or touches a database in an "emptyDir".
+//   - webhook: Its init container writes a new CA to an "emptyDir", and to a ConfigMap. A suite must name it.
 //   - finished-job: A Job that has completed.
 //   - dies-after-ready: Needs SYS_CHROOT eight seconds after its start, so it breaks on CRI-O. Only
 //     "runtimes" uses it.

@@ -90,6 +90,9 @@ func (r Row) objects(image string) []runtime.Object {
 	if r.elects {
 		objects = append(objects, r.account(coordinationv1.GroupName, "leases")...)
 	}
+	if r.Publishes {
+		objects = append(objects, r.account(corev1.GroupName, "configmaps")...)
+	}
 	if r.kind == agent {
 		return append(objects, r.installer(r.controller(image))...)
 	}
@@ -181,7 +184,7 @@ func (r Row) pod(image string) corev1.PodSpec {
 	if r.isPinned {
 		r.pin(&pod)
 	}
-	if r.elects {
+	if r.elects || r.Publishes {
 		pod.ServiceAccountName = r.Name
 	}
 	if r.isRestricted {
@@ -245,12 +248,12 @@ func (r Row) installer(daemonSet runtime.Object) []runtime.Object {
 	return append(r.account(appsv1.GroupName, "daemonsets"), job)
 }
 
-// account returns a ServiceAccount that may apply one resource.
+// account returns a ServiceAccount that may read and apply one resource.
 func (r Row) account(group, resource string) []runtime.Object {
 	return []runtime.Object{
 		&corev1.ServiceAccount{ObjectMeta: r.meta()},
 		&rbacv1.Role{ObjectMeta: r.meta(), Rules: []rbacv1.PolicyRule{
-			{APIGroups: []string{group}, Resources: []string{resource}, Verbs: []string{"create", "patch"}},
+			{APIGroups: []string{group}, Resources: []string{resource}, Verbs: []string{"get", "create", "patch"}},
 		}},
 		&rbacv1.RoleBinding{
 			ObjectMeta: r.meta(),

@@ -34,6 +34,8 @@ type Row struct {
 	KeepsWriting bool
 	// BreaksOn names a container runtime on which it does not work.
 	BreaksOn string
+	// Publishes is true if each start changes a ConfigMap, which a reset keeps.
+	Publishes bool
 
 	kind   kind
 	image  image
@@ -110,12 +112,19 @@ var table = []Row{
 		Name: "leader", Data: InEmptyDir, image: stable, volume: emptyDir, elects: true,
 		initArgs: "initdb /data", args: "-data /data -lease leader",
 	},
+	// Many admission webhooks create their certificate in an init container, which also publishes the CA.
+	{
+		Name: "webhook", Publishes: true, image: stable, volume: emptyDir,
+		initArgs: "certify /data/ca", args: "-ca /data/ca", detail: " ca=published",
+	},
 	{Name: "finished-job", kind: oneJob, image: stable, probe: noProbe, args: "report"},
 	{Name: "dies-after-ready", BreaksOn: "cri-o", args: "-chroot-after 8s"},
 }
 
-// All returns the rows that work on every runtime.
-func All() []Row { return xslices.Filter(table, func(r Row) bool { return r.BreaksOn == "" }) }
+// All returns the rows that work on every runtime, and leave the objects as they are.
+func All() []Row {
+	return xslices.Filter(table, func(r Row) bool { return r.BreaksOn == "" && !r.Publishes })
+}
 
 // AllWithBreaking returns every row.
 func AllWithBreaking() []Row { return slices.Clone(table) }

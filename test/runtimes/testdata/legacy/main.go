@@ -1,22 +1,28 @@
-// Command legacy uses one of the features that containerd 2 has removed, and fails if that is gone.
+// Command legacy uses a feature of containerd 1 or Docker Engine, and fails if that is gone.
 package main
 
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"syscall"
+	"time"
 	"unsafe"
 )
 
 func main() {
 	log.SetFlags(0)
-	use := map[string]func() error{"io_uring": setUpRing, "v1alpha2": listContainers}[os.Args[1]]
+	use := map[string]func() error{
+		"io_uring": setUpRing, "v1alpha2": listContainers, "dial": dial, "pin": pin, "compare": compareImages,
+	}[os.Args[1]]
 	if err := use(); err != nil {
 		log.Fatal("ERROR ", err)
 	}
@@ -51,4 +57,55 @@ func listContainers() error {
 		return errors.New("cannot list containers: " + message)
 	}
 	return err
+}
+
+func dial() error {
+	_, err := net.Dial("unix", os.Args[2])
+	return err
+}
+
+type pod struct {
+	Spec   struct{ Containers []struct{ Image string } }
+	Status struct {
+		ContainerStatuses []struct{ Image, ContainerID string }
+	}
+}
+
+// ownPod waits until the API has the status of this container.
+func ownPod() pod {
+	const account = "/var/run/secrets/kubernetes.io/serviceaccount/"
+	os.Setenv("SSL_CERT_FILE", account+"ca.crt")
+	token, _ := os.ReadFile(account + "token")
+	namespace, _ := os.ReadFile(account + "namespace")
+	url := fmt.Sprintf("https://%s/api/v1/namespaces/%s/pods/%s", os.Getenv("KUBERNETES_SERVICE_HOST"), namespace, os.Getenv("HOSTNAME"))
+
+	for ; ; time.Sleep(time.Second) {
+		request, _ := http.NewRequest(http.MethodGet, url, nil)
+		request.Header.Set("Authorization", "Bearer "+string(token))
+		response, err := (&http.Client{Timeout: 5 * time.Second}).Do(request)
+		if err != nil {
+			continue
+		}
+		var own pod
+		err = json.NewDecoder(response.Body).Decode(&own)
+		response.Body.Close()
+		if statuses := own.Status.ContainerStatuses; err == nil && len(statuses) > 0 && statuses[0].ContainerID != "" {
+			return own
+		}
+	}
+}
+
+func pin() error {
+	if id := ownPod().Status.ContainerStatuses[0].ContainerID; !strings.HasPrefix(id, "docker://") {
+		return errors.New("cannot find the cgroup of container " + id)
+	}
+	return nil
+}
+
+func compareImages() error {
+	own := ownPod()
+	if want, got := own.Spec.Containers[0].Image, own.Status.ContainerStatuses[0].Image; got != want {
+		log.Fatalf("INFO waiting for the pod to run %s, it has %s", want, got)
+	}
+	return nil
 }

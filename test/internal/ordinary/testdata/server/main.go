@@ -3,6 +3,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"flag"
 	"fmt"
 	"io"
@@ -24,6 +25,7 @@ var (
 	database  = flag.String("database", "", "host whose loss ends the process")
 	config    = flag.String("config", "", "file that is read once, and is part of the answer")
 	advertise = flag.String("advertise", "", "file that must hold the pod's IP")
+	caFile    = flag.String("ca", "", "file that must hold the published CA")
 	copyTo    = flag.String("copy-to", "", "directory that gets a copy of the build, unless it has one")
 	logFile   = flag.String("log", "", "file that gets a line for each request")
 	chatty    = flag.Bool("chatty", false, "also log a line every second")
@@ -52,6 +54,9 @@ func main() {
 		check(apply(flag.Arg(1), flag.Arg(2)))
 	case "initdb":
 		appendTo(filepath.Join(flag.Arg(1), "rows"), "")
+		check(os.Chtimes(filepath.Join(flag.Arg(1), "rows"), time.Now(), time.Now()))
+	case "certify":
+		certify(flag.Arg(1))
 	case "report":
 		time.Sleep(*delay)
 		fmt.Println(read("/build"))
@@ -149,6 +154,9 @@ func advertised() string {
 
 // state returns the part of the answer that is read for each request.
 func state() string {
+	if *caFile != "" {
+		return " ca=" + publishedCA()
+	}
 	if *database != "" {
 		answer, err := get("http://" + *database + "/")
 		if err != nil {
@@ -165,6 +173,24 @@ func state() string {
 		return fmt.Sprintf(" refuses a data directory with mode %#o", info.Mode().Perm())
 	}
 	return " rows=" + read(rowsFile())
+}
+
+func caPath() string {
+	return "/api/v1/namespaces/" + read(account+"namespace") + "/configmaps/webhook"
+}
+
+func certify(file string) {
+	const object = `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "webhook"}, "data": {"ca": %q}}`
+	write(file, rand.Text())
+	check(apply(caPath()+"?fieldManager=server&force=true", fmt.Sprintf(object, read(file))))
+}
+
+func publishedCA() string {
+	object, err := callAPI(http.MethodGet, caPath(), "")
+	if err != nil || !strings.Contains(object, read(*caFile)) {
+		return fmt.Sprint("not the published one: ", err)
+	}
+	return "published"
 }
 
 func rowsFile() string { return filepath.Join(*dataDir, "rows") }
@@ -207,14 +233,18 @@ const account = "/var/run/secrets/kubernetes.io/serviceaccount/"
 
 // apply installs an object with a server-side apply, as a GitOps controller does.
 func apply(path, object string) error {
+	_, err := callAPI(http.MethodPatch, path, object)
+	return err
+}
+
+func callAPI(method, path, object string) (string, error) {
 	check(os.Setenv("SSL_CERT_FILE", account+"ca.crt"))
 	server := net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT"))
-	request, err := http.NewRequest(http.MethodPatch, "https://"+server+path, strings.NewReader(object))
+	request, err := http.NewRequest(method, "https://"+server+path, strings.NewReader(object))
 	check(err)
 	request.Header.Set("Authorization", "Bearer "+read(account+"token"))
 	request.Header.Set("Content-Type", "application/apply-patch+yaml")
-	_, err = bodyOf(client.Do(request))
-	return err
+	return bodyOf(client.Do(request))
 }
 
 func get(url string) (string, error) { return bodyOf(client.Get(url)) }
