@@ -232,7 +232,7 @@ var migrations = []migration{
 			},
 			{
 				name: "pinner", source: "CPU-Pooler#71", script: "while :; do /legacy pin; sleep 30; done", probe: "/legacy pin",
-				breaks: true, explanation: "container ID in the pod's status", suspect: "ID",
+				breaks: true, explanation: "container ID in the pod's status",
 			},
 			{
 				name: "operator", source: "kruise#242", script: "while :; do /legacy compare; sleep 30; done", probe: "/legacy compare",

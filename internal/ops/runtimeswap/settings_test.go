@@ -34,6 +34,8 @@ func TestStillApplies(t *testing.T) {
 		{"CRI-O's patches", added("patches.crio"), crio, containerd, false},
 		{"a drop-in of CRI-O", added("/etc/crio/crio.conf.d/50-mine.conf"), crio, containerd, false},
 		{"Docker's CAs, which CRI-O reads", added("/etc/docker/certs.d/reg/ca.crt"), docker, crio, true},
+		{"Docker's CAs, which containerd 2.4 reads", added("/etc/docker/certs.d/reg/ca.crt"), docker, containerd, true},
+		{"Docker's CAs and containerd 1.7", added("/etc/docker/certs.d/reg/ca.crt"), docker, older, false},
 		{"a unit of both runtimes", added("/etc/systemd/system/containerd.service.d/a.conf"), docker, containerd, true},
 		{"a unit of the old runtime", added("/etc/systemd/system/docker.service.d/a.conf"), docker, containerd, false},
 	}

@@ -170,8 +170,14 @@ func (r *run) explain(ctx context.Context, verdict *workload.Verdict) {
 	for i, found := range ofWarnings {
 		verdict.Warnings[i].PossibleCauses = found.Possible
 	}
-	others := xslices.FlatMap(slices.Concat(ofBroken, ofWarnings), func(d containerenv.Differences) []string { return d.Others })
-	verdict.Differences = xslices.Distinct(others)
+	verdict.Differences = otherDifferences(slices.Concat(ofBroken, ofWarnings))
+}
+
+// otherDifferences returns those that are not a possible cause for any workload.
+func otherDifferences(all []containerenv.Differences) []string {
+	possible := xslices.FlatMap(all, func(d containerenv.Differences) []string { return d.Possible })
+	others := xslices.FlatMap(all, func(d containerenv.Differences) []string { return d.Others })
+	return xslices.Filter(xslices.Distinct(others), func(line string) bool { return !slices.Contains(possible, line) })
 }
 
 // undoCommands returns one command for each combination of runtimes that the nodes had.

@@ -45,7 +45,7 @@ var crio = Runtime{
 	SupportsRuntimeClasses: true,
 	MountableSockets:       []string{"/run/crio/crio.sock", "/run/nri/nri.sock"},
 	MountableDirs:          []string{"/run/crio", "/run/containers", "/run/nri", "/var/lib/containers", "/etc/crio"},
-	ConfigLocations:        []string{"/etc/crio", "/etc/containers", "/etc/docker/certs.d"},
+	ConfigLocations:        []string{"/etc/crio", "/etc/containers", dockerCAs},
 	Marker:                 "/run/.containerenv",
 	PackagedOCI:            Crun,
 	features: Features{

@@ -54,6 +54,18 @@ func (r Runtime) SettingPaths() []string {
 	return paths
 }
 
+// dockerCAs holds the CAs of registries for Docker Engine.
+const dockerCAs = "/etc/docker/certs.d"
+
+// SettingPaths is like that of Runtime. A containerd with a default for config_path also reads Docker's CAs.
+func (c Choice) SettingPaths() []string {
+	paths := c.Runtime.SettingPaths()
+	if c.Name == Containerd && !(Settings{Versions: c.Versions}).containerdSchema().noDefaultHosts {
+		return append(paths, dockerCAs)
+	}
+	return paths
+}
+
 // Owns reports whether a path of the node is one of the runtime's sockets, or in one of its directories.
 func (r Runtime) Owns(nodePath string) bool {
 	for _, own := range slices.Concat(r.MountableSockets, r.MountableDirs) {

@@ -36,7 +36,8 @@ const (
 	tunDevice
 	markerFile
 	mtab
-	idFormat
+	idInProc
+	idInStatus
 	seccomp
 )
 
@@ -51,7 +52,8 @@ var symptoms = map[kind]*regexp.Regexp{
 	tunDevice:       regexp.MustCompile(`(?i)\b(tun|tap)\d*\b`),
 	markerFile:      regexp.MustCompile(`(?i)dockerenv|containerenv`),
 	mtab:            regexp.MustCompile(`(?i)mtab`),
-	idFormat:        regexp.MustCompile(`(?i)container.?id|mountinfo|cgroup of|docker://|containerd://|cri-o://`),
+	idInProc:        regexp.MustCompile(`(?i)container.?id|mountinfo`),
+	idInStatus:      regexp.MustCompile(`(docker|containerd|cri-o)://`),
 	seccomp:         regexp.MustCompile(`(?i)seccomp`),
 }
 
@@ -61,9 +63,9 @@ var kindsOfValues = map[string]kind{
 	"hard limit of open files": openFiles,
 	lowestPort:                 lowPorts,
 	pingGroups:                 rawSockets,
-	cgroupName:                 idFormat,
-	hostnameSource:             idFormat,
-	statusID:                   idFormat,
+	cgroupName:                 idInProc,
+	hostnameSource:             idInProc,
+	statusID:                   idInStatus,
 	seccompMode:                seccomp,
 }
 
