@@ -115,6 +115,7 @@ var _ = Describe("The user's config.toml", ofVerdicts, Ordered, func() {
 var _ = DescribeTable("An edited file selects the OCI runtime, unless a flag does", ofVerdicts, func(ctx SpecContext, runtime, edit string) {
 	m := create(ctx, "", "--runtime", runtime)
 	m.MustExec(ctx, m.Nodes(ctx)[0].Name, "sh", "-ec", edit)
+	m.Must(ctx, "node", "restart", "--cluster", m.Name, "control-plane-1")
 	listed := func() string {
 		return strings.Fields(m.Must(ctx, "runtime", "list", "--cluster", m.Name).Lines()[1])[2]
 	}
@@ -127,9 +128,9 @@ var _ = DescribeTable("An edited file selects the OCI runtime, unless a flag doe
 	Expect(listed()).To(Equal("runc"))
 },
 	Entry("with CRI-O", createLimit, "cri-o",
-		`sed -i '/default_runtime =/s/runc/crun/' /etc/crio/crio.conf; systemctl restart crio`),
+		`sed -i '/default_runtime =/s/runc/crun/' /etc/crio/crio.conf`),
 	Entry("with Docker Engine", createLimit, "cri-dockerd",
-		`sed -i '/default-runtime/s/runc/crun/' /etc/docker/daemon.json; systemctl restart docker cri-docker`),
+		`sed -i '/default-runtime/s/runc/crun/' /etc/docker/daemon.json`),
 )
 
 var _ = It("A mounted config.toml of version 1 needs none of kluster's settings", ofVerdicts, func(ctx SpecContext) {

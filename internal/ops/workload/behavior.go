@@ -139,7 +139,7 @@ func (j *judge) record(pod *corev1.Pod, m measurement, now *State) {
 	expected := j.expected[now.refOf(pod)].Behavior
 	switch {
 	case m.err != nil:
-		found.fault, found.isFinal = previous.fault, previous.isFinal // an error is no recovery
+		found.fault, found.isFinal = previous.fault, previous.isFinal // an error does not end a fault
 	case expected.Socket != "" && !m.reachesRuntime:
 		found.fault = fmt.Sprintf("has lost %s, and mounts no socket of the node's container runtime", expected.Socket)
 		found.isFinal = true

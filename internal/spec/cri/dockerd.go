@@ -161,7 +161,7 @@ func patchDaemon(daemon map[string]any, text string) error {
 	return nil
 }
 
-// DockerRuntimePrefix starts the names of kluster's OCI runtimes in Docker Engine.
+// DockerRuntimePrefix starts the name of each OCI runtime that kluster gives Docker Engine.
 const DockerRuntimePrefix = "kluster-"
 
 func dockerRuntime(o OCI) string { return DockerRuntimePrefix + o.Name }
