@@ -106,6 +106,9 @@ func runLifecycle(cmd *cobra.Command, a *app, v lifecycleVerb, opts *lifecycleOp
 // reportLifecycle reports the outcome of a lifecycle command.
 func reportLifecycle(a *app, v lifecycleVerb, opt lifecycle.Options, result *lifecycle.Result, took time.Duration) {
 	switch {
+	case slices.ContainsFunc(result.Nodes, func(n lifecycle.NodeResult) bool { return n.OutOfService }):
+		a.Reporter().Note("the containers of cluster %s are running, but not all nodes are ready", result.Cluster)
+		return
 	case !result.Changed() && v.verb == lifecycle.Pause && !slices.ContainsFunc(result.Nodes, func(n lifecycle.NodeResult) bool { return n.State == v.done }):
 		a.Reporter().Note("cluster %s is stopped, so there is nothing to pause", result.Cluster)
 	case !result.Changed() && len(opt.Nodes) == 0:

@@ -37,6 +37,8 @@ type breakage struct {
 	explanation string
 	// suspect is a part of every possible cause that the verdict may give. It defaults to explanation.
 	suspect string
+	// difference is a part of the true cause, which the verdict can only list because no log line names it.
+	difference string
 	// needsCheck is true if only its own test can see that it breaks.
 	needsCheck bool
 	// warns is true if it is healthy, but has a risk that no measurement can rule out.
@@ -117,7 +119,7 @@ var migrations = []migration{
 		rows: []breakage{
 			{
 				name: "ledger", source: "containerd#9320", script: "/legacy io_uring && " + idle, edit: withDefaultSeccomp,
-				breaks: true, explanation: "no longer allows io_uring",
+				breaks: true, difference: "no longer allows io_uring",
 			},
 			{
 				name: "monitor", source: "containerd 2.0's release notes", script: "while :; do /legacy v1alpha2; sleep 15; done",
@@ -238,7 +240,7 @@ var migrations = []migration{
 				name: "operator", source: "kruise#242", script: "while :; do /legacy compare; sleep 30; done", probe: "/legacy compare",
 				image: named(shortImage), breaks: true, needsCheck: true,
 			},
-			{name: "frontend", source: "containerd#8683", script: needsMtab, breaks: true},
+			{name: "frontend", source: "containerd#8683", script: needsMtab, breaks: true, difference: "/etc/mtab"},
 			{name: "company-ca", source: "containerd#3071", image: behindTLS},
 			{name: "slow", script: startsSlowly, edit: withTCPProbe},
 			{name: "meshed", script: needsSidecar, edit: withLateSidecar},

@@ -151,6 +151,9 @@ func expectJudgment(row breakage, result runtimeswap.Swapped) {
 		Expect(isNamed).To(Equal(row.warns), "%s: %s", about, found.text)
 	}
 
+	if row.difference != "" {
+		Expect(result.Verdict.Differences).To(ContainElement(ContainSubstring(row.difference)), about)
+	}
 	suspect := cmp.Or(row.suspect, row.explanation)
 	for _, cause := range found.possibleCauses {
 		Expect(suspect != "" && strings.Contains(cause, suspect)).To(BeTrue(), "%s got a wrong cause: %s", about, cause)

@@ -17,6 +17,7 @@ func (m *made) expectWarning(ctx context.Context, nextStep string, args ...strin
 	r := m.Must(ctx, args...)
 	GinkgoWriter.Print(r.Stderr)
 	Expect(r.Stderr).To(And(ContainSubstring("is out of service after a failed"), ContainSubstring(nextStep)), "kluster %v", args)
+	Expect(r.Stderr).NotTo(MatchRegexp(`cluster \S+ is (already )?ready`))
 }
 
 func (m *made) expectInService(ctx context.Context) {

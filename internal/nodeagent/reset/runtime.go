@@ -55,10 +55,14 @@ func (n *Node) connect(ctx context.Context, use func(context.Context, criClient)
 // withOldCRI falls back to the version that dockershim serves, which has the same messages.
 func withOldCRI(ctx context.Context, method string, in, out any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	err := invoke(ctx, method, in, out, conn, opts...)
-	if status.Code(err) == codes.Unimplemented {
-		return invoke(ctx, strings.Replace(method, ".v1.", ".v1alpha2.", 1), in, out, conn, opts...)
+	if status.Code(err) != codes.Unimplemented {
+		return err
 	}
-	return err
+	oldErr := invoke(ctx, strings.Replace(method, ".v1.", ".v1alpha2.", 1), in, out, conn, opts...)
+	if status.Code(oldErr) == codes.Unimplemented { // containerd 2 has that code for a schema 1 image too
+		return err
+	}
+	return oldErr
 }
 
 func (c criClient) containers(ctx context.Context, labels map[string]string) ([]agentapi.Container, error) {

@@ -72,6 +72,8 @@ type NodeResult struct {
 	State   string `json:"state"`
 	Changed bool   `json:"changed"`
 	Ready   bool   `json:"ready"` // the operation waited for the node, and it became Ready
+	// OutOfService is true if a failed swap or upgrade has left the node half changed.
+	OutOfService bool `json:"outOfService,omitempty"`
 	// Seconds is the elapsed time, measured from the first step that acted on the node.
 	Seconds float64 `json:"seconds"`
 }

@@ -64,6 +64,7 @@ func (l *operation) skipFailed() bool {
 	failed := xslices.Filter(nodes, func(n *machine) bool { return l.cluster.HasFailed(n.Name) })
 	for _, n := range failed {
 		n.leaving = true
+		n.result.OutOfService = true
 	}
 	return len(failed) > 0 && len(failed) == len(nodes)
 }

@@ -77,6 +77,18 @@ func Commit() []steps.Step[*Node] {
 	}
 }
 
+// RestoreKubelet starts the kubelet that a control plane node had before a failed upgrade, and waits for its API
+// server. After a reboot, the API is down if the new kubelet does not start.
+func RestoreKubelet(ctx context.Context, n *drain.Node) error {
+	if err := imageparts.Restore(ctx, n.Env, n.Machine); err != nil {
+		return err
+	}
+	if err := n.Do(ctx, "systemctl", "restart", "kubelet"); err != nil {
+		return err
+	}
+	return apiservers.WaitOwnAPI(ctx, n.Provider, n.Machine, nil)
+}
+
 // IsDue reports whether a node needs an upgrade to a version. A half-upgraded node does, because the new
 // version is recorded last.
 func IsDue(holds nodespec.Manifest, to string) bool {

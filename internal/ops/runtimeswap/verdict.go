@@ -122,6 +122,7 @@ func (r *run) addRisks(done []*swap, verdict *workload.Verdict) {
 	for i, b := range verdict.Broken {
 		verdict.Broken[i].Changes = append(risksOf(b.Ref, r.swaps), b.Changes...)
 	}
+	verdict.Warnings = slices.DeleteFunc(verdict.Warnings, func(w workload.Warning) bool { return isBroken(verdict, w.Ref) })
 	for _, risk := range xslices.Distinct(xslices.FlatMap(done, func(s *swap) []Risk { return s.risks })) {
 		if risk.kind == unconfirmed && !isBroken(verdict, risk.Ref) {
 			verdict.Warnings = append(verdict.Warnings, workload.Warning{Ref: risk.Ref, Text: "it " + risk.Reason})

@@ -1,8 +1,10 @@
 package upgrade
 
 import (
+	"context"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
@@ -26,6 +28,18 @@ type node struct {
 }
 
 func (n *node) due() bool { return n.hasFailed || nodeupgrade.IsDue(n.holds, n.opt.To) }
+
+// prepareWayBack brings the API back if the upgrade undoes a failed one, because all further steps need it.
+func (n *node) prepareWayBack(ctx context.Context, c *change.Cluster) error {
+	if !n.hasFailed || n.from != n.opt.To {
+		return nil
+	}
+	ctx, cancel := c.Limit(ctx)
+	defer cancel()
+	return steps.Do(ctx, c.Reporter, "old kubelet", "Starting the kubelet of "+n.from, func(ctx context.Context, _ status.Step) error {
+		return nodeupgrade.RestoreKubelet(ctx, n.drain)
+	})
+}
 
 // rollbackTimeout limits a rollback. It is long because kubeadm waits for each static pod.
 const rollbackTimeout = 10 * time.Minute

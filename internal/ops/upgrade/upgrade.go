@@ -101,6 +101,9 @@ func (r *run) upgradeAll(ctx context.Context, c *change.Cluster) error {
 		return errors.New("another command has changed the cluster; run the upgrade again")
 	}
 
+	if err := nodes[0].prepareWayBack(ctx, c); err != nil {
+		return err
+	}
 	if err := c.Begin(ctx, namesToStop(due)...); err != nil {
 		return err
 	}
