@@ -32,7 +32,7 @@ type Cluster struct {
 	// used.
 	ImageFrom string `json:",omitempty"`
 	// IsOCIChosen is true if the user has named the default OCI runtime.
-	IsOCIChosen bool
+	IsOCIChosen bool `json:",omitzero"`
 	// Runtime and OCIRuntime are the defaults for nodes that do not set their own. Versions has the
 	// versions that were chosen for them.
 	Runtime, OCIRuntime string
@@ -81,7 +81,7 @@ type Node struct {
 	// KubernetesVersion is the kubelet version, or "" for the cluster's version.
 	KubernetesVersion string `json:",omitempty"`
 	// IsOCIChosen is true if the user has named the node's OCI runtime.
-	IsOCIChosen bool
+	IsOCIChosen bool `json:",omitzero"`
 	// Runtime and OCIRuntime are the node's container runtime and OCI runtime. Versions has the
 	// versions that were chosen for them.
 	Runtime, OCIRuntime string

@@ -57,7 +57,7 @@ func (c *Cluster) fileNode(n Node) v1alpha1.Node {
 	if n.RuntimeText() != c.RuntimeText() {
 		out.Runtime = n.RuntimeText()
 	}
-	if n.OCIText() != c.OCIText() {
+	if n.OCIText() != c.OCIText() || n.IsOCIChosen != c.IsOCIChosen {
 		out.OCIRuntime = n.OCIText()
 	}
 	if n.CPUs != 0 {

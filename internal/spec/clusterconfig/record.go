@@ -36,7 +36,12 @@ func (c *Cluster) Record() Record {
 	file, _ := c.File() // fails only for JSON patches, which are recorded separately
 	file.Nodes, file.Patches, file.CertificateAuthorities = nil, v1alpha1.Patches{}, nil
 	file.Addons, file.SimulatedNodes, file.ImageFrom, file.Prepare = nil, nil, "", v1alpha1.Prepare{}
-	file.Image, file.Runtime, file.OCIRuntime = c.Image, c.RuntimeText(), c.OCIText()
+	file.Image = c.Image
+	file.Runtime = c.RuntimeText()
+	// An OCI runtime that is named overrides the one in a mounted file, so the default is not written out.
+	if c.IsOCIChosen {
+		file.OCIRuntime = c.OCIText()
+	}
 	file.Hardened, file.Privileged = new(c.Hardened), new(c.Privileged)
 	to, is := &file.Networking, c.Networking
 	to.PodSubnet, to.ServiceSubnet, to.CNI, to.KubeProxyMode = written(is.PodSubnets), written(is.ServiceSubnets), is.CNI, is.KubeProxyMode
