@@ -55,11 +55,11 @@ patches:
 	version := m.Nodes(ctx)[0].Status.NodeInfo.KubeletVersion
 	goBack := "kluster upgrade --cluster " + m.Name + " --to " + version
 
-	r := m.Run(ctx, "upgrade", "--cluster", m.Name, "--to", "v1.37", "--timeout", "3m")
+	r := m.Run(ctx, "upgrade", "--cluster", m.Name, "--to", "v1.37")
 
 	GinkgoWriter.Print(r.Stderr)
 	Expect(r.Code).To(Equal(1), r.String())
-	Expect(r.Stderr).To(And(ContainSubstring("kluster export logs"), ContainSubstring(goBack)))
+	Expect(r.Stderr).To(And(ContainSubstring("waiting for the node"), ContainSubstring("kluster export logs"), ContainSubstring(goBack)))
 	dir := GinkgoT().TempDir()
 	m.expectWarning(ctx, goBack, "export", "logs", "--cluster", m.Name, filepath.Join(dir, "logs"))
 	Expect(exec.CommandContext(ctx, "grep", "-rq", "unrecognized feature gate: "+removedGate, dir).Run()).To(Succeed())

@@ -78,8 +78,7 @@ func (r *run) pullAfter(ctx context.Context, done []*swap, verdict *workload.Ver
 func (s *swap) failedPulls(pulls map[string]*pull, results pullResults) []failedPull {
 	var failed []failedPull
 	for _, key := range slices.Sorted(maps.Keys(pulls)) {
-		message := redact.Text([]byte(strings.ReplaceAll(results[key].Error, "\n", ": ")))
-		f := failedPull{pull: pulls[key], key: key, message: string(message)}
+		f := failedPull{pull: pulls[key], key: key, message: messageOf(results[key])}
 
 		switch outcome := results[key].Outcome; {
 		case outcome == agentapi.Pulled:
@@ -90,10 +89,17 @@ func (s *swap) failedPulls(pulls map[string]*pull, results pullResults) []failed
 			f.excuse = "the pull did not finish"
 		case !slices.Contains(s.expectedPulls(), key):
 			f.excuse = "it could not be pulled before the swap either, and kluster has not loaded it"
+			if old := messageOf(s.oldResults[key]); old != "" {
+				f.message += "; before the swap: " + old
+			}
 		}
 		failed = append(failed, f)
 	}
 	return failed
+}
+
+func messageOf(result agentapi.PullResult) string {
+	return string(redact.Text([]byte(strings.ReplaceAll(result.Error, "\n", ": "))))
 }
 
 // skippedPulls returns the images that kluster has neither loaded nor tried to pull.

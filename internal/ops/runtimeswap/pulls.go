@@ -86,6 +86,7 @@ func (r *run) pullBefore(ctx context.Context) error {
 
 	results := r.pullOn(ctx, xslices.Filter(r.swaps, (*swap).isDue), "Pulling images with the old runtime")
 	for _, s := range r.swaps {
+		s.oldResults = results[s]
 		lost := r.survey.nodes[s.node.Machine.Name].LostPulls
 		for key, p := range r.pulls {
 			if slices.Contains(lost, key) || slices.Contains(lost, repositoryOf(p.name)) {

@@ -87,6 +87,8 @@ type swap struct {
 
 	// These hold the keys of pulls: those that worked with the old runtime, and those that an earlier swap has lost.
 	pulledBefore, lostBefore []string
+	// oldResults holds what the old runtime has answered.
+	oldResults pullResults
 
 	entry *change.NodeChange // in the record of the change
 

@@ -32,7 +32,7 @@ var containerd = Runtime{
 	ImportCommand:      []string{"ctr", "-n", "k8s.io", "images", "import", "-"},
 	PinCommand:         []string{"sh", "-ec", `for image; do ctr -n k8s.io images label "$image" io.cri-containerd.pinned=pinned; done`, "sh"},
 	CheckCommand:       []string{"containerd", "config", "dump"},
-	TagCommand:         []string{"ctr", "-n", "k8s.io", "images", "tag", "--local", "--force"},
+	TagCommand:         append(script("load/containerd-tag.sh"), "sh"),
 	ReadFunctions:      scriptText("read/containerd.sh"),
 	CrictlCommand:      []string{"crictl", "--runtime-endpoint", containerdSocket},
 	Mirrors:            Mirrors{Files: containerdMirrors, Glob: containerdHosts + "/*/hosts.toml"},
