@@ -22,6 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -61,6 +62,7 @@ func Steps() []steps.Step[*Node] {
 		{Name: "clients", When: (*Node).isHAControlPlane, Run: steps.Quiet((*Node).disconnectClients)},
 		{Name: "API access", When: (*Node).isHAControlPlane, Run: steps.Quiet((*Node).useAnyAPIServer), Undo: (*Node).rollBack},
 		{Name: "programs", Run: steps.Quiet((*Node).replace)},
+		{Name: "CoreDNS", When: (*Node).takesClusterBack, Run: steps.Quiet((*Node).restoreCoreDNS)},
 		// Upgrade the static pods, the kubelet configuration and, on the first node, the
 		// cluster-wide configuration.
 		{Name: "kubeadm", Title: "Running kubeadm upgrade", Run: steps.Quiet((*Node).upgrade)},
@@ -135,6 +137,18 @@ func (n *Node) useAnyAPIServer(ctx context.Context) error {
 func (n *Node) replace(ctx context.Context) error {
 	layers := xslices.Map(n.plan.Layers, func(id string) nodeimages.Layer { return nodeimages.Layer{DiffID: id} })
 	return imageparts.Replace(ctx, n.drain.Env, n.drain.Machine, &nodeimages.Parts{Layers: layers})
+}
+
+func (n *Node) takesClusterBack() bool { return n.plan.First && n.plan.isWayBack() }
+
+// restoreCoreDNS gives CoreDNS its old image, because kubeadm fails on a version that is newer than it knows.
+func (n *Node) restoreCoreDNS(ctx context.Context) error {
+	image, found := xslices.Find(n.plan.Images, func(ref string) bool { return nodeimage.ShortName(ref) == "coredns" })
+	if !found {
+		return nil
+	}
+	return n.drain.Do(ctx, "kubectl", "--kubeconfig", nodespec.AdminConf, "--namespace", "kube-system",
+		"set", "image", "deployments", "--selector", "k8s-app=kube-dns", "coredns="+image)
 }
 
 func (n *Node) upgrade(ctx context.Context) error {
