@@ -17,19 +17,17 @@ import (
 // ginkgoReport is the name of Ginkgo's JSON report.
 const ginkgoReport = "report.json"
 
-// command returns the command line for one invocation of the test binary.
-func (r *run) command(dir string, inv invocation) ([]string, error) {
-	filter := r.Filter
-	if inv.exact {
-		var err error
-		if filter, err = inv.filterFor(inv.Names()); err != nil {
-			return nil, err
-		}
+// command returns the command line for one invocation of the test binary. It may write files to dir, and Ginkgo
+// writes its report to output.
+func (r *run) command(dir, output string, inv invocation) ([]string, error) {
+	filter, err := r.filterOf(inv)
+	if err != nil {
+		return nil, err
 	}
 	flags := append(filterFlags(filter), "--no-color", "--v",
 		"--seed="+strconv.FormatInt(r.Seed, 10), "--timeout="+time.Until(r.Deadline).Round(time.Millisecond).String())
 	if inv.procs <= 1 {
-		return r.serialCommand(dir, flags), nil
+		return r.serialCommand(output, flags), nil
 	}
 
 	path, err := r.ginkgoTarget(dir)
@@ -40,8 +38,20 @@ func (r *run) command(dir string, inv invocation) ([]string, error) {
 		flags = append(flags, "--poll-progress-after=1m", "--poll-progress-interval=1h")
 	}
 	// The Ginkgo CLI resolves the report name relative to the output directory.
-	flags = append(flags, "--procs="+strconv.Itoa(inv.procs), "--output-dir="+r.outputDir(dir), "--json-report="+ginkgoReport)
+	flags = append(flags, "--procs="+strconv.Itoa(inv.procs), "--output-dir="+r.outputDir(output), "--json-report="+ginkgoReport)
 	return slices.Concat([]string{r.Ginkgo, "run"}, flags, []string{path, "--"}, r.Args), nil
+}
+
+// filterOf returns the filter that selects an invocation's specs.
+func (r *run) filterOf(inv invocation) (report.Filter, error) {
+	if !inv.exact {
+		return r.Filter, nil
+	}
+	filter, err := inv.filterFor(xslices.Distinct(slices.Concat(inv.GinkgoNames(), r.Sentinels)))
+	if !r.Tagged {
+		filter.Labels = r.Filter.Labels // a spec with other labels may have the same name
+	}
+	return filter, err
 }
 
 // serialCommand returns the command line that runs the binary without the Ginkgo CLI.

@@ -4,7 +4,7 @@
 // An interrupted run can therefore be reported and resumed, even if the runner was killed.
 //
 // The runner reads each result from the suite's log as it appears. When the suite exits, Ginkgo's
-// JSON report completes and corrects those results.
+// JSON report completes and corrects those results, and adds the failures outside the specs.
 //
 // This package is not meant for use outside kluster, although its released names keep compiling.
 package runner

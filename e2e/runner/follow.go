@@ -46,7 +46,7 @@ func (s *results) follow(ctx context.Context, from int64) (stop func(), err erro
 	if err != nil {
 		return nil, fmt.Errorf("opening the suite's log: %w", err)
 	}
-	parser := newLogParser(s.invocation.Specs, s.invocation.procs, func(e event.Event) {
+	parser := newLogParser(s.followedSpecs(), s.invocation.procs, func(e event.Event) {
 		e.Time = time.Now()
 		if e.Kind == event.End {
 			s.record(ctx, e)
@@ -64,83 +64,24 @@ func (s *results) follow(ctx context.Context, from int64) (stop func(), err erro
 	}), nil
 }
 
-// catchUp records the results that a suite logged after its runner was killed.
-func (r *run) catchUp(ctx context.Context) error {
-	lost := r.journal.history().lostRound()
-	if len(lost) == 0 || lost[0].Begin.LogFrom == nil {
-		return nil
-	}
-	if err := r.moveLongLog(); err != nil {
-		return err
-	}
-	log, err := os.Open(filepath.Join(r.Dir, LogFile))
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("opening the suite's log: %w", err)
-	}
-	defer log.Close()
-	s := r.newResults(invocation{})
-	killed, from := lost[len(lost)-1].Time, *lost[0].Begin.LogFrom
-	parser := newLogParser(r.journal.history().plan().Specs, lost[0].Begin.Procs, func(e event.Event) {
-		e.Time = killed
-		switch {
-		case e.Kind != event.End:
-		case !lost.has(event.End, e.Spec):
-			s.store(e)
-			s.examine(ctx, e)
-		case !lost.has(kindEvidence, e.Spec):
-			s.examine(ctx, e)
-		}
-	})
-	_, err = io.Copy(parser, io.NewSectionReader(log, from, math.MaxInt64-from))
-	return errors.Join(err, s.wait())
-}
-
-// lostRound returns the entries of the last round if its runner was killed, or nil.
-func (h history) lostRound() history {
-	for i, e := range slices.Backward(h) {
-		switch e.Kind {
-		case kindOver:
-			return nil
-		case kindBegin:
-			return h[i:]
-		default:
-		}
-	}
-	return nil
-}
-
-func (h history) has(kind event.Kind, spec string) bool {
-	return slices.ContainsFunc(h, func(e entry) bool { return e.Kind == kind && e.Spec == spec })
+// followedSpecs returns the specs whose results are taken from the log. A sentinel only counts once Ginkgo's
+// report shows that its check has run.
+func (s *results) followedSpecs() []Spec {
+	return s.invocation.where(func(spec Spec) bool { return !slices.Contains(s.Sentinels, spec.Name) }).Specs
 }
 
 // record shows and stores an End event, and examines its spec in the background.
 func (s *results) record(ctx context.Context, e event.Event) {
-	e = s.excused(e)
 	s.Watch.Event(s.Cluster, e)
 	s.store(e)
 	s.examine(ctx, e)
 }
 
-// excused returns an End event, changed to "not run" if Options.Excuse explains its failure.
-func (s *results) excused(e event.Event) event.Event {
-	if !Failed(e.State) || s.Excuse == nil {
-		return e
-	}
-	if reason := s.Excuse(e); reason != "" {
-		e.State = report.AttemptNotRun
-		e.Message = reason
-	}
-	return e
-}
-
 // store writes an attempt to the journal.
 func (s *results) store(e event.Event) {
-	s.recorded[e.Spec] = e.State
 	e.Proc = s.procInRound(e.Proc)
 	end := entry{Event: e}
+	s.recorded[e.Spec] = end.attemptState()
 	start := event.Event{Time: end.began(), Kind: event.Start, Proc: e.Proc, Spec: e.Spec, Labels: e.Labels}
 	s.fail(s.write(entry{Event: start}))
 	s.fail(s.write(end))

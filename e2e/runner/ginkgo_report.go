@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
@@ -20,36 +20,58 @@ const (
 	maxMessage = 64 << 10
 )
 
-// fill completes the results from the log with Ginkgo's report. It returns an error if a hook such
-// as BeforeSuite failed.
+// fill completes the results from the log with Ginkgo's report. It returns an error if Ginkgo gives a reason
+// for failing that belongs to no spec or node, such as an interrupt.
 func (s *results) fill(ctx context.Context, file string) error {
 	g, err := readGinkgo(file)
 	if err != nil {
 		return err
 	}
-	var errs []error
+	var failed, others, suiteNodes []types.SpecReport
 	for _, spec := range g.SpecReports {
 		switch {
-		case spec.LeafNodeType != types.NodeTypeIt && spec.Failed():
-			errs = append(errs, fmt.Errorf("%s: %s", spec.LeafNodeType, message(spec)))
-		case spec.LeafNodeType != types.NodeTypeIt || !ended(spec):
-		case s.recorded[spec.FullText()] == report.AttemptNotRun: // Ginkgo knows only that it failed
-		case s.recorded[spec.FullText()] != "":
-			exact := endOf(spec)
-			exact.Kind = kindCorrection
-			exact.Proc = s.procInRound(exact.Proc)
-			s.recorded[exact.Spec] = exact.State
-			s.fail(s.write(entry{Event: exact}))
-		default:
-			s.recordAttempts(ctx, spec)
+		case spec.LeafNodeType != types.NodeTypeIt:
+			suiteNodes = append(suiteNodes, spec)
+		case spec.Failed() && ended(spec):
+			failed = append(failed, spec)
+		case ended(spec):
+			others = append(others, spec)
 		}
 	}
-	return errors.Join(append(errs, xslices.Map(g.SpecialSuiteFailureReasons, errors.New)...)...)
+
+	// Of specs that share a name and a location, the failed ones always get the first numbers.
+	// Otherwise, two that take turns in a rerun would both look flaky.
+	names := newNamer(s.invocation.GinkgoNames())
+	for _, spec := range slices.Concat(failed, others) {
+		name := names.name(spec)
+		if slices.Contains(s.Sentinels, name) && !s.countsSentinel(name, suiteNodes) {
+			continue
+		}
+		s.fillSpec(ctx, spec, name)
+	}
+	s.recordSuiteNodes(ctx, suiteNodes)
+	return errors.Join(xslices.Map(g.SpecialSuiteFailureReasons, errors.New)...)
 }
 
-// recordAttempts records a spec whose result was not recognized in the log.
-func (s *results) recordAttempts(ctx context.Context, spec types.SpecReport) {
-	ends := xslices.Map(endsOf(spec), s.excused)
+// countsSentinel reports whether this invocation has the sentinel's result, and has run its check to the end.
+func (s *results) countsSentinel(name string, suiteNodes []types.SpecReport) bool {
+	return slices.Contains(s.invocation.Names(), name) && !slices.ContainsFunc(suiteNodes, isCutOff)
+}
+
+func (s *results) fillSpec(ctx context.Context, spec types.SpecReport, name string) {
+	if s.recorded[name] == "" {
+		s.recordAttempts(ctx, endsOf(spec, name))
+		return
+	}
+	exact := entry{Event: endOf(spec, name)}
+	exact.Kind = kindCorrection
+	exact.Proc = s.procInRound(exact.Proc)
+	s.recorded[name] = exact.attemptState()
+	s.fail(s.write(exact))
+}
+
+// recordAttempts records a spec whose result was not taken from the log.
+func (s *results) recordAttempts(ctx context.Context, ends []event.Event) {
 	for _, e := range ends {
 		s.Watch.Event(s.Cluster, e)
 		s.store(e)
@@ -73,8 +95,8 @@ func ended(s types.SpecReport) bool {
 
 // endsOf converts a Ginkgo spec report to End events. If Ginkgo retried the spec until it passed,
 // endsOf returns one event per attempt.
-func endsOf(s types.SpecReport) []event.Event {
-	last := endOf(s)
+func endsOf(s types.SpecReport, name string) []event.Event {
+	last := endOf(s, name)
 	if s.State != types.SpecStatePassed || s.MaxFlakeAttempts == 0 {
 		return []event.Event{last}
 	}
@@ -87,9 +109,9 @@ func endsOf(s types.SpecReport) []event.Event {
 	return append(ends, last)
 }
 
-func endOf(s types.SpecReport) event.Event {
+func endOf(s types.SpecReport, name string) event.Event {
 	e := event.Event{
-		Time: s.EndTime, Kind: event.End, Proc: s.ParallelProcess, Spec: s.FullText(), Labels: s.Labels(),
+		Time: s.EndTime, Kind: event.End, Proc: s.ParallelProcess, Spec: name, Labels: s.Labels(),
 		State: s.State.String(), Seconds: s.RunTime.Seconds(),
 	}
 	for _, step := range s.SpecEvents {

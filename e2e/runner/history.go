@@ -139,6 +139,9 @@ func (s *specs) amend(e entry) {
 	}
 }
 
+// stateInterrupted is the state of an attempt that had no chance to finish.
+const stateInterrupted = "interrupted"
+
 // suiteTimeout starts Ginkgo's message for a spec that was running when the time limit ended the run.
 const suiteTimeout = "A suite timeout occurred"
 
@@ -146,7 +149,7 @@ const suiteTimeout = "A suite timeout occurred"
 // has not failed, although Ginkgo gives it the same state as one that exceeded its own limit.
 func (e entry) attemptState() string {
 	if e.State == "timedout" && strings.HasPrefix(e.Message, suiteTimeout) {
-		return "interrupted"
+		return stateInterrupted
 	}
 	return e.State
 }
@@ -172,7 +175,7 @@ func whyNotRun(spec report.Spec) string {
 	if spec.State != report.Missing {
 		return ""
 	}
-	if n := len(spec.Attempts); n > 0 && spec.Attempts[n-1].State == report.AttemptNotRun {
+	if n := len(spec.Attempts); n > 0 && spec.Attempts[n-1].State == report.AttemptNotRun { // from an earlier release
 		return spec.Attempts[n-1].Message
 	}
 	return spec.NotRun

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
@@ -33,7 +32,15 @@ func (r *run) invoke(ctx context.Context, inv invocation) error {
 		return fmt.Errorf("creating temporary directory: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	args, err := r.command(dir, inv)
+	output, err := filepath.Abs(ginkgoDir(r.Dir, inv.log))
+	if err == nil {
+		err = os.MkdirAll(output, 0o755)
+	}
+	if err != nil {
+		return fmt.Errorf("creating a directory for Ginkgo's report: %w", err)
+	}
+	defer os.RemoveAll(output)
+	args, err := r.command(dir, output, inv)
 	if err != nil {
 		return err
 	}
@@ -58,28 +65,41 @@ func (r *run) invoke(ctx context.Context, inv invocation) error {
 	suite.signal(syscall.SIGKILL)
 	unfollow()
 
-	reportErr := results.fill(ctx, r.fetchReport(ctx, dir))
-	switch {
-	case ended == nil:
-		ended = results.explain(exit, reportErr)
-	case results.allEnded(inv.Plan):
-		ended = nil // all specs finished before the interrupt took effect
-	}
-	return errors.Join(ended, results.wait())
+	reportErr := results.fill(ctx, r.fetchReport(ctx, output))
+	return errors.Join(results.conclude(ctx, exit, ended, reportErr), results.wait())
 }
 
-// allEnded reports whether all specs in p have finished.
-func (s *results) allEnded(p Plan) bool {
-	return !slices.ContainsFunc(p.Specs, func(spec Spec) bool {
-		return s.recorded[spec.Name] == "" || s.recorded[spec.Name] == "interrupted"
-	})
+// conclude returns the reason why the invocation is unfinished, if it is. The arguments are the results of
+// run.wait and results.fill.
+func (s *results) conclude(ctx context.Context, exit, ended, reportErr error) error {
+	if ended != nil {
+		if s.allEnded() && !errors.Is(reportErr, errNoReport) {
+			return nil // the suite finished before the interrupt took effect
+		}
+		return ended
+	}
+	cause := s.explain(exit, reportErr)
+	if cause == nil || !s.allEnded() {
+		return cause
+	}
+	s.recordSuiteFailure(ctx, cause)
+	return nil
+}
+
+// allEnded reports whether all specs have a result, and nothing was interrupted.
+func (s *results) allEnded() bool {
+	isMissing := func(spec Spec) bool { return s.recorded[spec.Name] == "" }
+	return !s.wasInterrupted() && !slices.ContainsFunc(s.invocation.Specs, isMissing)
+}
+
+func (s *results) wasInterrupted() bool {
+	return slices.Contains(slices.Collect(maps.Values(s.recorded)), stateInterrupted)
 }
 
 // explain returns an error that says why the test binary exited abnormally. Failed specs alone are
 // not an error.
 func (s *results) explain(exit, reportErr error) error {
-	states := slices.Collect(maps.Values(s.recorded))
-	failed := slices.ContainsFunc(states, Failed) || slices.Contains(states, report.AttemptNotRun)
+	failed := slices.ContainsFunc(slices.Collect(maps.Values(s.recorded)), Failed)
 	switch {
 	case errors.Is(reportErr, errNoReport):
 		return failure.With(fmt.Errorf("the test binary exited without writing a report (%s); see %s", exitText(exit), LogFile),

@@ -32,10 +32,19 @@ type logParser struct {
 	namespaces []string
 }
 
+// newLogParser returns a parser that is silent about specs whose names look the same in the log.
 func newLogParser(specs []Spec, procs int, tell func(event.Event)) *logParser {
-	p := &logParser{planned: map[string]Spec{}, serial: procs == 1, tell: tell}
+	p := &logParser{planned: map[string]Spec{}, serial: procs == 1}
+	isAmbiguous := map[string]bool{}
 	for _, s := range specs {
-		p.planned[squeezed(s.Name)] = s
+		key := squeezed(s.GinkgoName())
+		_, isAmbiguous[s.Name] = p.planned[key]
+		p.planned[key] = s
+	}
+	p.tell = func(e event.Event) {
+		if !isAmbiguous[e.Spec] {
+			tell(e)
+		}
 	}
 	return p
 }

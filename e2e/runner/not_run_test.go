@@ -5,7 +5,6 @@ package runner_test
 import (
 	"testing"
 
-	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 )
@@ -13,8 +12,6 @@ import (
 func TestSpecsThatCannotRun(t *testing.T) {
 	o := options(t, program(t), "plain")
 	o.CannotRun = map[string]string{"tiny passes": "known before"}
-	o.Excuse = func(event.Event) string { return "found later" }
-	o.RerunFailed = 1
 
 	r, err := runner.Run(t.Context(), o)
 	if err != nil {
@@ -23,16 +20,12 @@ func TestSpecsThatCannotRun(t *testing.T) {
 	if got := spec(t, r, "passes"); got.NotRun != "known before" || len(got.Attempts) != 0 {
 		t.Errorf("got %+v, want a reason and no attempt", got)
 	}
-	if got := spec(t, r, "fails"); got.NotRun != "found later" || len(got.Attempts) != 1 {
-		t.Errorf("got %+v, want a reason and one attempt", got)
-	}
-	if s := r.Summarize(); s.Verdict != report.VerdictIncomplete || s.NotRun != 3 || s.Failed != 0 {
-		t.Errorf("got %+v, want an incomplete run with 3 specs that did not run", s)
+	if s := r.Summarize(); s.NotRun != 1 || s.Missing != 1 {
+		t.Errorf("got %+v, want one spec that did not run", s)
 	}
 
 	o.Resume = true
 	o.CannotRun = nil
-	o.Excuse = nil
 	if r, err = runner.Run(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}

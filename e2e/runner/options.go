@@ -53,8 +53,12 @@ type Options struct {
 	CleanUp func(ctx context.Context, ended event.Event) error
 	// CannotRun maps the names of planned specs that must not start to the reason.
 	CannotRun map[string]string
-	// Excuse, if not nil, is asked about each failed spec. If it returns a reason, the spec counts as
-	// not run. It may be called concurrently.
+	// Sentinels names the specs that only turn on a check after the suite. Every invocation of the test binary runs
+	// them, whether or not they are in Plan, so that the check follows all specs.
+	Sentinels []string
+	// Excuse has no effect.
+	//
+	// Deprecated: a spec that has failed counts as failed.
 	Excuse func(failed event.Event) string
 	// Clusters lists the clusters under test, for the report. Parts lists the binaries and images.
 	Clusters []report.Cluster

@@ -54,12 +54,14 @@ type Plan struct {
 
 // Spec is a planned spec.
 type Spec struct {
-	Name   string   `json:"name"`
-	Labels []string `json:"labels,omitempty"`
+	// Name is unique in the plan. SharedName is Ginkgo's name for the spec, if other specs have that too.
+	Name       string   `json:"name"`
+	SharedName string   `json:"sharedName,omitempty"`
+	Labels     []string `json:"labels,omitempty"`
 	// Serial specs run one at a time, after all others.
 	Serial bool `json:"serial,omitempty"`
 	// Group identifies specs that must run together and in order. Most specs have no group. Older
-	// Ginkgo versions do not report groups, so Group is always empty with those versions.
+	// Ginkgo versions do not report Ordered containers.
 	Group string `json:"group,omitempty"`
 }
 
@@ -83,6 +85,9 @@ func (p Plan) usefulProcs(procs int) int {
 	return max(1, min(procs, len(parallel)))
 }
 
+// noSpec matches nothing. Without any --focus or --skip, e2e.test up to v1.30 skips the Flaky and Feature specs.
+const noSpec = `$.`
+
 // MakePlan dry-runs the suite to list the specs that f selects. It needs no cluster.
 func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 	dir, err := os.MkdirTemp("", "kluster-e2e-")
@@ -93,6 +98,7 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 	labels := f.Labels
 	if p.Tagged {
 		f.Labels = ""
+		f.Skip = append(slices.Clone(f.Skip), noSpec)
 	}
 	var out bytes.Buffer
 	args := p.serialCommand(dir, append(filterFlags(f), "--dry-run", "--no-color"))
@@ -112,7 +118,7 @@ func MakePlan(ctx context.Context, p Program, f report.Filter) (Plan, error) {
 			return Plan{}, fmt.Errorf("planning the suite: %w", err)
 		}
 	}
-	return planOf(r)
+	return planOf(r), nil
 }
 
 // runToEnd runs a command that needs no cleanup if it is canceled.
@@ -129,34 +135,39 @@ func (p Program) runToEnd(ctx context.Context, args []string, dir string, output
 }
 
 // planOf builds a plan from the report of a dry run.
-func planOf(r types.Report) (Plan, error) {
+func planOf(r types.Report) Plan {
 	plan := Plan{Description: r.SuiteDescription}
-	seen := map[string]string{}
+	var selected []types.SpecReport
 	for _, s := range r.SpecReports {
 		if s.LeafNodeType != types.NodeTypeIt {
 			continue
 		}
 		plan.All = append(plan.All, s.FullText())
 		plan.AllLabels = append(plan.AllLabels, s.Labels())
-		if !s.State.Is(types.SpecStatePassed) {
-			continue
+		if s.State.Is(types.SpecStatePassed) {
+			selected = append(selected, s)
 		}
-		// Also check the "Serial" label that Kubernetes sets, because older Ginkgo omits IsSerial.
-		serial := s.IsSerial || slices.Contains(s.Labels(), "Serial")
-		spec := Spec{Name: s.FullText(), Labels: s.Labels(), Serial: serial}
-		if s.IsInOrderedContainer {
-			// Ginkgo does not say which enclosing Describe is Ordered, so assume the outermost.
-			spec.Group = s.ContainerHierarchyLocations[0].String()
-		}
-		at := s.LeafNodeLocation.String()
-		if other, ok := seen[spec.Name]; ok {
-			return Plan{}, failure.New(fmt.Sprintf("duplicate spec name %q at %s and %s", spec.Name, other, at),
-				failure.Hint("rename one of the specs so that their results can be distinguished"))
-		}
-		seen[spec.Name] = at
-		plan.Specs = append(plan.Specs, spec)
 	}
-	return plan, nil
+
+	names := newNamer(xslices.Map(selected, types.SpecReport.FullText))
+	for _, s := range selected {
+		plan.Specs = append(plan.Specs, plannedSpec(s, names.name(s)))
+	}
+	return plan
+}
+
+func plannedSpec(s types.SpecReport, name string) Spec {
+	// Also check the "Serial" label that Kubernetes sets, because older Ginkgo omits IsSerial.
+	spec := Spec{Name: name, Labels: s.Labels(), Serial: s.IsSerial || slices.Contains(s.Labels(), "Serial")}
+	if name != s.FullText() {
+		spec.SharedName = s.FullText()
+		spec.Group = spec.SharedName // a filter cannot select one without the others
+	}
+	if s.IsInOrderedContainer {
+		// Ginkgo does not say which enclosing Describe is Ordered, so assume the outermost.
+		spec.Group = s.ContainerHierarchyLocations[0].String()
+	}
+	return spec
 }
 
 // errNoReport means that Ginkgo wrote no usable report, typically because the test binary died.

@@ -9,8 +9,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 )
 
-// IncompleteError means that some specs did not finish, or that something other than a spec failed,
-// such as BeforeSuite.
+// IncompleteError means that some specs did not finish, or that the suite was interrupted.
 type IncompleteError struct {
 	Ran, Planned int
 	Cause        error // the reason why the run ended

@@ -393,13 +393,15 @@ func TestSuiteThatCannotStart(t *testing.T) {
 	o := options(t, program(t), "plain")
 	o.Env = append(o.Env, "SUITE_BROKEN=1")
 	r, err := runner.Run(t.Context(), o)
-	if err == nil || !strings.Contains(err.Error(), "0 of 6 specs ran") || !strings.Contains(err.Error(), "no cluster here") {
-		t.Fatalf("error: %v", err)
+	if _, ok := errors.AsType[*runner.IncompleteError](err); !ok {
+		t.Fatalf("got error %v, want an incomplete run", err)
 	}
-	for s, state := range outcome(r) {
-		if state != "missing" {
-			t.Errorf("%s: %s", s, state)
-		}
+	failed := r.InState(report.Failed)
+	if len(failed) != 1 || failed[0].Name != "[BeforeSuite]" || failed[0].Message() != "no cluster here" {
+		t.Errorf("got the failures %+v, want that of BeforeSuite", failed)
+	}
+	if missing := r.Summarize().Missing; missing != 6 {
+		t.Errorf("got %d missing specs, want 6", missing)
 	}
 }
 

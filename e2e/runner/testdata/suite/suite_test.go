@@ -14,7 +14,14 @@ import (
 )
 
 func TestSuite(t *testing.T) {
-	ginkgo.RunSpecs(t, "a tiny suite")
+	suite, reporter := ginkgo.GinkgoConfiguration()
+	if os.Getenv("SUITE_DEFAULT_FILTER") != "" && len(suite.FocusStrings)+len(suite.SkipStrings) == 0 {
+		suite.SkipStrings = []string{`\[Feature:.+\]`}
+	}
+	ginkgo.RunSpecs(t, "a tiny suite", suite, reporter)
+	if exists("leak") && !suite.DryRun {
+		t.Error("found a leak")
+	}
 }
 
 // first reports whether it is asked for the first time, over all processes.
@@ -28,6 +35,11 @@ func first(name string) bool {
 }
 
 func path(name string) string { return filepath.Join(os.Getenv("SUITE_DIR"), name) }
+
+func exists(name string) bool {
+	_, err := os.Stat(path(name))
+	return err == nil
+}
 
 func note(name string) {
 	if err := os.WriteFile(path(name), nil, 0o644); err != nil {
@@ -55,7 +67,38 @@ var _ = ginkgo.BeforeSuite(func() {
 	}
 })
 
+var _ = ginkgo.AfterSuite(func() {
+	if exists("dirty") {
+		ginkgo.Fail("cannot clean up")
+	}
+	if exists("stuck") {
+		note("hanging")
+		select {}
+	}
+})
+
+// Like Kubernetes' invariant check, this runs only if its sentinel has.
+var _ = ginkgo.ReportAfterSuite("invariants", func(report ginkgo.Report) {
+	for _, spec := range report.SpecReports {
+		isOn := spec.LeafNodeText == "turns on a check" && spec.State.String() == "passed" && !report.SuiteConfig.DryRun
+		if isOn && exists("violated") {
+			ginkgo.Fail("an invariant is violated")
+		}
+	}
+})
+
 var _ = ginkgo.Describe("tiny", func() {
+	ginkgo.It("turns on a check", ginkgo.Label("sentinel"), func() {})
+	ginkgo.It("violates an invariant", ginkgo.Label("violator"), ginkgo.Serial, func() { note("violated") })
+	ginkgo.It("has a twin", ginkgo.Label("twins"), func() {})
+	for _, fails := range []bool{false, true} {
+		ginkgo.It("has a twin", ginkgo.Label("twins"), func() {
+			if fails {
+				ginkgo.Fail("the evil one")
+			}
+		})
+	}
+	ginkgo.It("has a twin", ginkgo.Label("stranger"), func() { ginkgo.Fail("not selected") })
 	ginkgo.It("passes", ginkgo.Label("plain"), func() {})
 	ginkgo.It("passes (too) [odd] a|b", ginkgo.Label("plain", "odd"), func() {})
 	ginkgo.It("runs alone", ginkgo.Label("plain"), ginkgo.Serial, func() {})
