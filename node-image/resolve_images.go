@@ -77,16 +77,23 @@ func (x *Resolver) pulledOrBuilt(img ContainerImage) ContainerImage {
 	if img.PullOnly {
 		return x.R.pulled(img, ref)
 	}
-	if !x.downloads() || img.Own || slices.Contains(x.Spec.Unavailable, ref) || slices.ContainsFunc(img.Files, x.isLocal) {
+	if !x.downloads() || img.Own || slices.Contains(x.Spec.Unavailable, ref) || x.isLocal(img) {
 		return img
 	}
 	return x.R.pulled(img, ref)
 }
 
-// isLocal reports whether f is a user-supplied binary or is compiled from the user's checkout.
-func (x *Resolver) isLocal(f ImageFile) bool {
-	comp := x.C.Component(f.Component)
-	return comp != nil && (x.Spec.Overrides[comp.Name] != "" || x.fromTree(x.C.Graph(comp.Graph)))
+// isLocal reports whether img has a user-supplied binary, or one that is compiled from the user's checkout. As in
+// Kubernetes' own jobs, a checkout does not replace the test images.
+func (x *Resolver) isLocal(img ContainerImage) bool {
+	isTestImage := img.Conformance == UsedOnly || img.Conformance == UsedBuilt || img.OtherSpecs
+	return slices.ContainsFunc(img.Files, func(f ImageFile) bool {
+		comp := x.C.Component(f.Component)
+		if comp == nil {
+			return false
+		}
+		return x.Spec.Overrides[comp.Name] != "" || (!isTestImage && x.fromTree(x.C.Graph(comp.Graph)))
+	})
 }
 
 // pulled returns img configured to be pulled from upstream instead of built from source.

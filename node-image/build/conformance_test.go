@@ -60,6 +60,24 @@ func TestAgnhostIsPreloadedOnlyWhereNodesCouldNotPullIt(t *testing.T) {
 	}
 }
 
+func TestACheckoutDoesNotReplaceTheTestImages(t *testing.T) {
+	m := newMachine(t)
+	spec := m.checkoutSpec("v1.36.4")
+	spec.Source = nodeimage.SourceAuto
+	spec.Conformance = true
+
+	isPulled := map[string]bool{}
+	for _, img := range m.resolve(spec).Images {
+		isPulled[nodeimage.ShortName(img.Ref)] = img.Upstream != ""
+	}
+
+	for name, want := range map[string]bool{"agnhost": true, "nautilus": true, "nonewprivs": true, "kube-apiserver": false} {
+		if isPulled[name] != want {
+			t.Errorf("%s is pulled: got %t, want %t", name, isPulled[name], want)
+		}
+	}
+}
+
 func TestConformanceImages(t *testing.T) {
 	list, err := nodeimage.ConformanceImages("v1.36.3")
 	if err != nil {
