@@ -8,6 +8,9 @@
 # cluster   default flags for a cluster that is created for the run
 # images    the images that the specs use in addition to pause (default: all conformance images)
 # unusedImages  conformance images that are not loaded, because no version's specs use them
+# since     the first Kubernetes version that the suite can run on (default: v1.25)
+# leftOut   specs that never run; the report lists them, and they do not fail the run
+# needImage  like leftOut, but only while the nodes cannot pull an image
 # estimate  the run time with 2 CPUs and 8 processes; recorded timings override it
 
 suites:
@@ -50,7 +53,7 @@ suites:
 - name: pull-request
   description: the selection of pull-kubernetes-e2e-kind, the job that gates Kubernetes' pull requests
   program: stock
-  labels: "Feature: isEmpty && !Slow && !Disruptive && !Flaky"
+  labels: "Feature: isEmpty && !Slow && !Disruptive && !Flaky && !Serial" # the job sets PARALLEL=true
   nodes: 2
 - name: all
   description: every spec of the test binary, for filters that mean what they mean in Ginkgo
@@ -70,9 +73,9 @@ suites:
   labels: "Driver: containsAny {drivers} && !Disruptive && !Flaky"
   images: [agnhost, busybox]
   nodes: 2
-  leftOut:
+  needImage:
   - match: should provision storage with any volume data source
-    reason: it uses sig-storage images that kluster cannot build
+    image: registry.k8s.io/sig-storage/hello-populator:v1.0.1
 - name: kluster
   description: kluster's own specs, which create their own clusters
   program: package
@@ -98,15 +101,17 @@ suites:
   cluster: {workers: "0"}
   nodes: 1
   estimate: 3m
-  leftOut:
+  needImage:
   - match: 'Image Manager public image with digest'
-    reason: it pulls an image from gcr.io/k8s-staging-cri-tools by a digest that cannot be reproduced
+    image: gcr.io/k8s-staging-cri-tools/test-image-digest@sha256:9700f9a2f5bf2c45f2f605a0bd3bce7cf37420ec9d3ed50ac2758413308766bf
+  leftOut:
   - match: '\[k8s\.io\] AppArmor'
     reason: nodes run containers without AppArmor, because its profiles would be loaded into the host kernel
 
 - name: node
   description: upstream's node suite for the kubelet and the container runtime, inside a node
   program: node
+  since: v1.27 # older binaries lack --service-feature-gates
   labels: Flaky || !Flaky # see the suite "all"
   defaultLabels: NodeConformance && !Serial && !Slow && !Flaky # as in Kubernetes' pull request job
   oneNode: true
@@ -119,7 +124,7 @@ suites:
     reason: it uses up the memory or the CPUs, which the node shares with the host
   - match: '(?i)huge ?pages|Memory Manager'
     reason: it reserves huge pages in the host's kernel
-  - match: '\[Feature:Swap\]'
+  - match: '\[Feature:NodeSwap\]'
     reason: it fills the host's memory and swap space
   - match: AppArmor when running with AppArmor
     reason: nodes run containers without AppArmor, because its profiles would be loaded into the host kernel
@@ -159,14 +164,15 @@ needHost:
   reason: the host's kernel lacks the dummy network driver
 
 # Kubernetes specs that start controllers with an image that kluster does not have. They would wait for
-# many minutes, so a node pulls the image beforehand. If that fails, they are reported as not run.
+# many minutes, so a node pulls the image beforehand. If that fails and downloads are off, they are reported as not run.
 needPull:
 - {image: hostpathplugin, match: '\[Driver: csi-hostpath\]|CSI Mock|Volume metrics|MutableCSINodeAllocatableCount|\[DRA\] control plane|\[DRA\].*\[Feature:DynamicResourceAllocation\]'}
 - {image: nfs-provisioner, match: '\[Driver: nfs3?\]'}
 - {image: resource-consumer, match: '\[Feature:HPA'}
 
-# Images that specs expect to be refused, as regular expressions.
-refusedImages: ['/alpine:', '/agnhost:2\.6$', '/windows-nanoserver:']
+# Kubernetes specs that only turn on a check after the suite. If one is selected, every round, cluster and shard runs it.
+sentinels:
+- Invariant Metrics should enable checking invariant metrics
 
 # Template for one suite per Kubernetes SIG that has specs for any cluster. {sig} is
 # the SIG's label. Disruptive specs are excluded unless they are conformance specs.

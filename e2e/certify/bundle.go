@@ -3,7 +3,9 @@ package certify
 import (
 	"bytes"
 	_ "embed"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -66,9 +68,8 @@ func (b Bundle) Write(dir string) (Submission, error) {
 	if err := r.err(); err != nil {
 		return s, err
 	}
-	if names := unrelatedFiles(dir); len(names) > 0 {
-		return s, failure.New(fmt.Sprintf("cannot write certification bundle: %s contains other files (%s)", dir, strings.Join(names, ", ")),
-			failure.Exit(failure.CodeUsage), failure.Hint("use a new or empty directory"))
+	if err := CheckDir(dir); err != nil {
+		return s, err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return s, fmt.Errorf("writing certification bundle: %w", err)
@@ -81,10 +82,18 @@ func (b Bundle) Write(dir string) (Submission, error) {
 	return s, nil
 }
 
-// unrelatedFiles returns the entries in dir that are not bundle files.
-func unrelatedFiles(dir string) []string {
-	entries, _ := os.ReadDir(dir) // creating or writing the directory later reports any error
-	return xslices.Filter(xslices.Map(entries, os.DirEntry.Name), func(name string) bool { return !slices.Contains(files, name) })
+// CheckDir returns an error unless dir is new, is empty or holds an earlier bundle.
+func CheckDir(dir string) error {
+	usage := []failure.Option{failure.Exit(failure.CodeUsage), failure.Hint("use a new or empty directory")}
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return failure.With(fmt.Errorf("cannot write certification bundle: %w", err), usage...)
+	}
+	others := xslices.Filter(xslices.Map(entries, os.DirEntry.Name), func(name string) bool { return !slices.Contains(files, name) })
+	if len(others) > 0 {
+		return failure.New(fmt.Sprintf("cannot write certification bundle: %s contains other files (%s)", dir, strings.Join(others, ", ")), usage...)
+	}
+	return nil
 }
 
 func (b Bundle) submission() Submission {

@@ -77,6 +77,13 @@ func (p Product) fields() []field {
 	}
 }
 
+// Check returns a *Refusal that names each missing or invalid field.
+func (p Product) Check() error {
+	var r reasons
+	p.check(&r)
+	return r.err()
+}
+
 // check adds a refusal reason to r for each missing or invalid field.
 func (p Product) check(r *reasons) {
 	for _, f := range p.fields() {

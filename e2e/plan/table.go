@@ -72,6 +72,10 @@ type Suite struct {
 	Cluster map[string]string `yaml:"cluster"`
 	// LeftOut lists the excluded specs and the reasons.
 	LeftOut []LeftOut `yaml:"leftOut"`
+	// NeedImage lists the specs that are excluded only while the nodes cannot pull an image.
+	NeedImage []ImageNeed `yaml:"needImage"`
+	// Since is the first Kubernetes minor version that the suite can run on, if it has a limit of its own.
+	Since string `yaml:"since"`
 	// Images lists the images that the specs need, without registry or tag. The pause image is
 	// implied. An empty list means all conformance images.
 	Images []string `yaml:"images"`
@@ -91,7 +95,7 @@ type LeftOut struct {
 	Reason string `yaml:"reason"`
 }
 
-// ImageNeed describes specs that are left out if an image is a stand-in.
+// ImageNeed describes specs that cannot pass without an upstream image.
 type ImageNeed struct {
 	LeftOut `yaml:",inline"`
 	Image   string `yaml:"image"` // a reference, or the start of one
@@ -120,7 +124,11 @@ type Table struct {
 	NeedHost []HostNeed `yaml:"needHost"`
 	// NeedPull lists the Kubernetes specs whose images are pulled before they start.
 	NeedPull []PullNeed `yaml:"needPull"`
-	// RefusedImages holds regular expressions for the images whose pulls are meant to fail.
+	// Sentinels holds regular expressions for the Kubernetes specs that only turn on a check after the suite.
+	Sentinels []string `yaml:"sentinels"`
+	// RefusedImages is empty.
+	//
+	// Deprecated: kluster does not judge the pulls of specs.
 	RefusedImages []string `yaml:"refusedImages"`
 	// SIG is the template for per-SIG suites. "{sig}" is replaced with the SIG's label.
 	SIG Suite `yaml:"sig"`
@@ -169,7 +177,12 @@ func (s Suite) OfKluster() bool { return s.Program == Package && s.Packages[0] !
 // IsHeavy reports whether a Kubernetes spec overloads a host by itself.
 func (t *Table) IsHeavy(spec string) bool { return anyMatch(t.Heavy, spec) }
 
-// IsRefused reports whether specs expect the pull of an image to fail.
+// IsSentinel reports whether a Kubernetes spec only turns on a check after the suite.
+func (t *Table) IsSentinel(spec string) bool { return anyMatch(t.Sentinels, spec) }
+
+// IsRefused reports whether an image is among RefusedImages.
+//
+// Deprecated: kluster does not judge the pulls of specs.
 func (t *Table) IsRefused(image string) bool { return anyMatch(t.RefusedImages, image) }
 
 // Names returns all suite names, with the SIG suites last.

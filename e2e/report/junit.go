@@ -81,7 +81,7 @@ type junitRerun struct {
 // counts as skipped, and its output shows the failure.
 func (r *Report) JUnit() string {
 	s := r.Summarize()
-	counts := junitCounts{r.Suite, s.Planned, s.Failed + s.UnexpectedPasses, s.Missing, s.Skipped + s.ExpectedFailures, seconds(s.Seconds)}
+	counts := junitCounts{r.Suite, s.Planned, s.Failed + s.UnexpectedPasses, s.Missing, s.Skipped + s.LeftOut + s.ExpectedFailures, seconds(s.Seconds)}
 	suite := junitSuite{
 		junitCounts: counts,
 		Timestamp:   r.Started.UTC().Format(time.RFC3339),
@@ -98,6 +98,7 @@ func (r *Report) JUnit() string {
 func (r *Report) junitProperties(s Summary) []junitProperty {
 	all := []junitProperty{
 		{"verdict", string(s.Verdict)},
+		{"selection", r.Selection},
 		{"kubernetes", strings.Join(r.Versions(), " ")},
 		{"processes", strconv.Itoa(r.Procs)},
 		{"seed", strconv.FormatInt(r.Seed, 10)},

@@ -21,8 +21,11 @@ func (r *Report) Markdown() string {
 	s := r.Summarize()
 	var b strings.Builder
 	fmt.Fprintf(&b, "### %s e2e %s: %s\n\n", verdictMark[s.Verdict], inline(r.Suite), s.Headline())
+	if r.Selection != "" {
+		fmt.Fprintf(&b, "%s\n\n", inline(oneLine(r.Selection, maxSelection)))
+	}
 	fmt.Fprintf(&b, "%s\n", strings.Join(r.facts(), " · "))
-	remarks := slices.Concat(r.remarks(), r.notRunLines())
+	remarks := slices.Concat(r.remarks(), r.notRunLines(), r.leftOutLines())
 	if r.Outside != nil {
 		remarks = append(remarks, r.Outside.String())
 	}
@@ -60,8 +63,12 @@ func (r *Report) facts() []string {
 // markdownSpecs writes the specs in the given state, up to a limit, and returns the number written.
 func (r *Report) markdownSpecs(b *strings.Builder, state State, most int) int {
 	specs := r.InState(state)
-	if state == Missing {
-		specs = r.unfinished() // the remarks have the others
+	switch state { // the remarks have the others
+	case Missing:
+		specs = r.unfinished()
+	case Skipped:
+		specs = r.skippedThemselves()
+	default:
 	}
 	if len(specs) == 0 {
 		return 0

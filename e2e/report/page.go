@@ -27,9 +27,16 @@ type page struct {
 	Cards     []card
 	Timelines []timeline
 	Rows      []row
-	// Filter describes the spec filter. It is empty if the run had none.
+	Selection string
+	// Filter describes Ginkgo's filter. It is empty if the run had none.
 	Filter string
 }
+
+// maxSelection is the number of characters that a report shows of its selection.
+const maxSelection = 400
+
+// excluded is the state that the page shows for a spec with Spec.LeftOut.
+const excluded State = "excluded"
 
 // tally is the number of specs in one state.
 type tally struct {
@@ -102,13 +109,17 @@ func newPage(r *Report, dir fs.FS) *page {
 		StandIns:  r.standIns(),
 		Parts:     mergeParts(r.Parts),
 		Timelines: timelines(r),
-		Filter:    oneLine(r.Filter.text(), 400),
+		Selection: oneLine(r.Selection, maxSelection),
+		Filter:    oneLine(r.Filter.text(), maxSelection),
 	}
 	p.notices()
 	for _, state := range states {
 		if n := s.Of(state); n > 0 {
 			p.Tallies = append(p.Tallies, tally{state, n, 100 * float64(n) / float64(s.Planned)})
 		}
+	}
+	if s.LeftOut > 0 {
+		p.Tallies = append(p.Tallies, tally{excluded, s.LeftOut, 100 * float64(s.LeftOut) / float64(s.Planned)})
 	}
 	for _, i := range r.Incidents {
 		clock, offset := r.when(i.Time)
@@ -136,7 +147,7 @@ func (p *page) notices() {
 	for _, note := range p.Report.Notes {
 		add("Note: %s.", plain(note))
 	}
-	p.Notices = append(p.Notices, p.Report.notRunLines()...)
+	p.Notices = append(p.Notices, slices.Concat(p.Report.notRunLines(), p.Report.leftOutLines())...)
 	count(s.Missing-s.NotRun, "spec was", "specs were", "planned but did not finish, so the outcome is unknown.")
 	count(s.Unproven, "conformance spec was", "conformance specs were", "skipped or missing, so this run does not demonstrate conformance.")
 	count(s.Flaky, "spec", "specs", "failed and then passed on rerun. Flaky specs do not count as passed.")
@@ -163,6 +174,9 @@ func (p *page) specs(dir fs.FS) {
 			}
 			r := p.row(id, s, longest, common)
 			r.Rank = rank
+			if s.LeftOut != "" {
+				r.State = excluded
+			}
 			if state == Failed || state == UnexpectedPass || state == Flaky || state == ExpectedFailure || state == Missing && len(s.Attempts) > 0 {
 				r.Card = true
 				p.Cards = append(p.Cards, p.card(r, s, dir, &budget))

@@ -22,7 +22,7 @@ const (
 	Failed State = "failed"
 	// Flaky means that the spec failed and then passed on rerun. It never counts as passed.
 	Flaky   State = "flaky"
-	Skipped State = "skipped" // skipped by the suite itself
+	Skipped State = "skipped" // by itself, unless Spec.LeftOut is set
 	// Missing means that the spec was planned but never started or never finished.
 	Missing State = "missing"
 	// These states apply to specs on a list of known failures. ExpectedFailure means that the spec
@@ -41,6 +41,8 @@ type Report struct {
 	Procs      int       `json:"procs"`
 	Seed       int64     `json:"seed"`
 	Filter     Filter    `json:"filter"`
+	// Selection holds the flags with which the user chose the specs. Filter is what Ginkgo got.
+	Selection string `json:"selection,omitempty"`
 	// Shard is set if the run covers only one shard of the suite.
 	Shard *Shard `json:"shard,omitempty"`
 	// Shards lists the runs that a merged report combines.
@@ -134,7 +136,7 @@ type Part struct {
 	StandIn string `json:"standIn,omitempty"`
 }
 
-// Spec is a spec with all of its attempts.
+// Spec is a spec with all of its attempts, or a failure outside the specs, such as "[AfterSuite]".
 type Spec struct {
 	Name     string    `json:"name"`
 	Labels   []string  `json:"labels,omitempty"`
@@ -172,7 +174,7 @@ type Attempt struct {
 	Cause string `json:"cause,omitempty"`
 }
 
-// AttemptNotRun is the state of an attempt that failed for lack of something that it needs.
+// AttemptNotRun is the state that earlier releases gave an attempt whose image could not be pulled.
 const AttemptNotRun = "not-run"
 
 // Incident is a problem that occurred outside the specs.

@@ -38,6 +38,8 @@ type Summary struct {
 	Flaky    int `json:"flaky"`
 	Skipped  int `json:"skipped"`
 	Missing  int `json:"missing"`
+	// LeftOut counts the specs that the suite excludes. Skipped does not count them.
+	LeftOut int `json:"leftOut,omitempty"`
 	// NotRun counts those missing specs that could not run; see Spec.NotRun.
 	NotRun int `json:"notRun,omitempty"`
 	// ExpectedFailures and UnexpectedPasses count the specs that are listed as known failures.
@@ -55,11 +57,15 @@ type Summary struct {
 func (r *Report) Summarize() Summary {
 	s := Summary{Planned: len(r.Specs), Seconds: r.Wall().Seconds()}
 	for _, spec := range r.Specs {
+		if spec.LeftOut != "" {
+			s.LeftOut++
+			continue
+		}
 		*s.count(spec.State)++
 		if spec.NotRun != "" {
 			s.NotRun++
 		}
-		if spec.Conformance() && (spec.State == Skipped || spec.State == Missing) && spec.LeftOut == "" {
+		if spec.Conformance() && (spec.State == Skipped || spec.State == Missing) {
 			s.Unproven++
 		}
 	}
@@ -101,6 +107,9 @@ func (s Summary) Headline() string {
 	}
 	if s.NotRun > 0 {
 		words += fmt.Sprintf(", %d not run", s.NotRun)
+	}
+	if s.LeftOut > 0 {
+		words += fmt.Sprintf(", %d excluded", s.LeftOut)
 	}
 	return words
 }
@@ -201,6 +210,11 @@ func (a Attempt) details() string {
 // InState returns the specs in the given state, in report order.
 func (r *Report) InState(state State) []Spec {
 	return xslices.Filter(r.Specs, func(s Spec) bool { return s.State == state })
+}
+
+// skippedThemselves returns the skipped specs that the suite does not exclude.
+func (r *Report) skippedThemselves() []Spec {
+	return xslices.Filter(r.InState(Skipped), func(s Spec) bool { return s.LeftOut == "" })
 }
 
 // StandIns returns the binaries and images that differ from the upstream artifacts.

@@ -24,10 +24,13 @@ func (r *Report) Text() string {
 			b.WriteString(s.failureText())
 		}
 	}
-	listSome(&b, r.InState(Skipped), "that were skipped")
+	listSome(&b, r.skippedThemselves(), "that were skipped")
 	listSome(&b, r.unfinished(), "that did not finish")
 	for _, line := range r.notRunLines() {
 		fmt.Fprintf(&b, "%s %s\n", mark[Missing], line)
+	}
+	for _, line := range r.leftOutLines() {
+		fmt.Fprintf(&b, "%s %s\n", mark[Skipped], line)
 	}
 	for _, s := range r.InState(ExpectedFailure) {
 		fmt.Fprintf(&b, "%s %s\n    %s\n", mark[ExpectedFailure], s.Name, s.Expectation.known())
@@ -90,10 +93,19 @@ func (r *Report) unfinished() []Spec {
 
 // notRunLines returns a line for each reason why specs could not run.
 func (r *Report) notRunLines() []string {
+	return r.linesByReason("not run", func(s Spec) string { return s.NotRun })
+}
+
+// leftOutLines returns a line for each reason why the suite excludes specs.
+func (r *Report) leftOutLines() []string {
+	return r.linesByReason("excluded", func(s Spec) string { return s.LeftOut })
+}
+
+func (r *Report) linesByReason(what string, reasonOf func(Spec) string) []string {
 	names := map[string][]string{}
 	for _, s := range r.Specs {
-		if s.NotRun != "" {
-			names[s.NotRun] = append(names[s.NotRun], s.Name)
+		if reason := reasonOf(s); reason != "" {
+			names[reason] = append(names[reason], s.Name)
 		}
 	}
 	var lines []string
@@ -102,7 +114,7 @@ func (r *Report) notRunLines() []string {
 		if more := len(names[reason]) - 1; more > 0 {
 			which += " and " + plural(more, "other spec", "other specs")
 		}
-		lines = append(lines, fmt.Sprintf("%s: not run: %s", which, plain(reason)))
+		lines = append(lines, fmt.Sprintf("%s: %s: %s", which, what, plain(reason)))
 	}
 	return lines
 }
@@ -115,7 +127,7 @@ func (r *Report) shardLines() []string {
 }
 
 // mark maps each state to a symbol that is readable without color.
-var mark = map[State]string{Passed: "✓", Failed: "✗", Flaky: "~", Skipped: "-", Missing: "?", ExpectedFailure: "=", UnexpectedPass: "!"}
+var mark = map[State]string{Passed: "✓", Failed: "✗", Flaky: "~", Skipped: "-", excluded: "-", Missing: "?", ExpectedFailure: "=", UnexpectedPass: "!"}
 
 // remarks returns the caveats to show with the counts, one per line.
 func (r *Report) remarks() []string {

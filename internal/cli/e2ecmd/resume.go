@@ -29,7 +29,7 @@ var (
 	invocationFlags = []string{"resume", "dry-run", "report-dir", "output", "quiet", "verbose"}
 	// existingFlags lists the flags that select an existing cluster. createFlags lists the flags
 	// that configure new clusters.
-	existingFlags = []string{"cluster", "kubeconfig"}
+	existingFlags = []string{"cluster", "kubeconfig", "context"}
 	createFlags   = []string{"create", "name", "clusters", "config", "nodes", "control-planes", "workers", "kubernetes-version", "runtime", "oci-runtime", "set", "component", "from", "identity"}
 )
 
@@ -60,7 +60,10 @@ func valuesOf(f *pflag.Flag) []string {
 		return values
 	}
 	value := f.Value.String()
-	if f.Name == "kubeconfig" || f.Name == "identity" || f.Name == "config" && value != "-" || f.Name == "from" && snapshotfmt.PlaceOf(value) == snapshotfmt.InFile {
+	if f.Name == "kubeconfig" {
+		value = e2erun.AbsoluteKubeconfig(value)
+	}
+	if f.Name == "identity" || f.Name == "config" && value != "-" || f.Name == "from" && snapshotfmt.PlaceOf(value) == snapshotfmt.InFile {
 		value = absolute(value)
 	}
 	if _, err := os.Stat(value); f.Name == "test-binary" && err == nil {

@@ -62,11 +62,11 @@ node, upgrade, kluster. Filters narrow a suite; with all and node, they select f
 
 The test binary has the cluster's Kubernetes version, unless --test-binary names another version, a
 file or a Kubernetes checkout. kluster loads the conformance images and some others into its
-clusters. The nodes pull the rest, and a spec whose image they cannot pull is reported as not run.
+clusters, and the nodes pull the rest.
 
-The suite runs on the current cluster unless --cluster, --kubeconfig or --create is set. --create
-uses a temporary cluster, and --from restores that cluster from a snapshot. If it saves time,
---create adds clusters that run the Serial specs meanwhile; --clusters sets their number.
+The suite runs on the current cluster unless --cluster, --kubeconfig, --context or --create is set.
+--create uses a temporary cluster, and --from restores that cluster from a snapshot. If it saves
+time, --create adds clusters that run the Serial specs meanwhile; --clusters sets their number.
 
 --shard splits a suite over CI jobs. Combine their reports with "kluster e2e merge".
 
@@ -89,7 +89,8 @@ Known failures (--expectations) do not fail the run, but unexpected passes do.
 const exitStatusHelp = `Exit status:
   0    all specs passed or failed as expected
   1    some specs could not run
-  3    a spec failed, passed unexpectedly, or was flaky without --allow-flaky
+  3    a spec or a check around the suite failed, or a spec passed unexpectedly, or was flaky
+       without --allow-flaky
   125  a --component did not compile, so "git bisect run" skips the commit`
 
 const e2eRunExample = `  # Run the smoke suite on the current cluster
@@ -130,6 +131,9 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 					return err
 				}
 			}
+			if err := opts.applyContext(a, cmd); err != nil {
+				return err
+			}
 			if err := opts.applySuiteCluster(cmd); err != nil {
 				return err
 			}
@@ -157,7 +161,8 @@ func newE2ERunCmd(a *app, run func(context.Context, *app, *e2eRunOptions) error)
 	f := cmd.Flags()
 	f.StringSliceVar(&opts.Tags, "tags", nil, "with DIR: Go build `TAGS`, separated by commas")
 	f.StringVar(&opts.Cluster, "cluster", "", "cluster name (default: the only or current cluster)")
-	f.StringVar(&opts.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` of an external cluster")
+	f.StringVar(&opts.Kubeconfig, "kubeconfig", "", "kubeconfig `FILE` of an external cluster, or a list of files")
+	f.StringVar(&opts.Context, "context", "", "context `NAME` of an external cluster, in --kubeconfig or kubectl's files")
 	f.BoolVar(&opts.create, "create", false, "run on a temporary cluster")
 	f.StringVar(&opts.flags.Name, "name", "e2e", "with --create: cluster name; the default gets a suffix if it is taken")
 	f.IntVar(&opts.clusters, "clusters", 0, "with --create: number of clusters (default: the fastest)")
@@ -385,6 +390,9 @@ func runE2E(ctx context.Context, a *app, opts *e2eRunOptions) error {
 		if err != nil {
 			return command.BadInput("--product: %w", err)
 		}
+		if err := product.Check(); err != nil {
+			return command.BadInput("--product %s: %w", opts.product, err)
+		}
 		opts.Certification = &e2erun.Certification{Dir: opts.bundle, Product: product}
 	}
 	if opts.Expectations, err = expect.Load(opts.expectations...); err != nil {
@@ -471,7 +479,9 @@ func printPlan(ctx context.Context, a *app, r *e2erun.Runner, opts *e2eRunOption
 	return a.Print(opts.output.Value, planned.Specs, specNames(planned)...)
 }
 
-func specNames(planned e2erun.Planned) []string { return runner.Plan{Specs: planned.Specs}.Names() }
+func specNames(planned e2erun.Planned) []string {
+	return runner.Plan{Specs: planned.Specs}.GinkgoNames()
+}
 
 // notePlan prints the spec count, the estimated duration and the excluded specs.
 func notePlan(a *app, planned e2erun.Planned) {

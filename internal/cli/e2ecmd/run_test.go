@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"golang.org/x/mod/semver"
@@ -44,6 +45,36 @@ func TestRerunCommandUsesAbsolutePaths(t *testing.T) {
 		if !slices.Equal(got, test.want) {
 			t.Errorf("%q gives %q", test.args, got)
 		}
+	}
+}
+
+func TestAContextIsLookedUpInKubectlsFiles(t *testing.T) {
+	list := strings.Join([]string{absolute("main"), absolute("staging")}, string(filepath.ListSeparator))
+	for _, test := range []struct {
+		name           string
+		args           []string
+		wantKubeconfig string
+	}{
+		{name: "in $KUBECONFIG", args: []string{"--context", "staging"}, wantKubeconfig: list},
+		{name: "in --kubeconfig", args: []string{"--context", "staging", "--kubeconfig", "own"}, wantKubeconfig: "own"},
+		{name: "not with a kluster cluster", args: []string{"--context", "staging", "--create"}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			a := quietApp()
+			a.Deps.LookupEnv = func(name string) (string, bool) { return list, name == "KUBECONFIG" }
+			var got string
+			cmd := newE2ERunCmd(a, func(_ context.Context, _ *app, o *e2eRunOptions) error {
+				got = o.Kubeconfig
+				return nil
+			})
+			cmd.SetArgs(test.args)
+
+			err := cmd.Execute()
+
+			if got != test.wantKubeconfig || (err != nil) != (test.wantKubeconfig == "") {
+				t.Errorf("got the kubeconfig %q and error %v, want %q", got, err, test.wantKubeconfig)
+			}
+		})
 	}
 }
 

@@ -7,7 +7,11 @@ import (
 	"os"
 	"slices"
 
+	"github.com/spf13/cobra"
+	"k8s.io/client-go/tools/clientcmd"
+
 	"github.com/kluster-project/kluster/e2e/plan"
+	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -28,6 +32,21 @@ func resolveTarget(ctx context.Context, a *app, env *cluster.Env, opts *e2eRunOp
 		return err
 	}
 	return a.CheckState(ctx, opts.Cluster)
+}
+
+// applyContext makes --context without --kubeconfig use the files that kubectl reads.
+func (o *e2eRunOptions) applyContext(a *app, cmd *cobra.Command) error {
+	if o.Context == "" {
+		return nil
+	}
+	if o.Cluster != "" || o.create {
+		return command.UsageError(cmd, "--context selects an external cluster: remove --cluster and --create")
+	}
+	if o.Kubeconfig != "" {
+		return nil
+	}
+	list, _ := a.Deps.LookupEnv(clientcmd.RecommendedConfigPathEnvVar)
+	return cmd.Flags().Set("kubeconfig", cmp.Or(list, clientcmd.RecommendedHomeFile))
 }
 
 // createsClusters reports whether the suite creates its own clusters. It ignores an unknown suite,

@@ -187,7 +187,7 @@ var frameworkArgs = []string{"--disable-log-dump", "--delete-namespace-on-failur
 func kubernetesArgs(drivers []driver, kubectl string) []string {
 	args := slices.Concat([]string{"--provider=skeleton"}, frameworkArgs, []string{"--kubectl-path=" + kubectl})
 	for _, d := range drivers {
-		args = append(args, "--storage.testdriver="+d.file)
+		args = append(args, "-"+driverFlag+"="+d.file)
 	}
 	return args
 }

@@ -47,13 +47,12 @@ func checkCertification(opt Options, suite plan.Suite) error {
 		return usageError(errors.New("a certification run must cover the whole conformance suite in one attempt on one cluster"),
 			"remove --label-filter, --focus, --skip, --rerun-failed, --resume, --shard and --clusters")
 	}
-	return nil
+	return certify.CheckDir(opt.Certification.Dir)
 }
 
-// checkImagesVerifiable checks, before a certification run, that the test images can be verified as
-// official. A kluster cluster must use downloaded images. An external cluster must report the
-// official digests in its Node status.
-func (r *run) checkImagesVerifiable(ctx context.Context) error {
+// checkImagesVerifiable rejects a certification run whose test images are not upstream's, before anything is built.
+// A kluster cluster must use downloaded images. An external cluster must not list others in its Node status.
+func (r *run) checkImagesVerifiable(ctx context.Context, _ status.Step) error {
 	if r.opt.Certification == nil {
 		return nil
 	}
@@ -64,12 +63,34 @@ func (r *run) checkImagesVerifiable(ctx context.Context) error {
 	if r.opt.Kubeconfig == "" {
 		return r.checkNoSourceBuild(ctx, images)
 	}
-	unknown := xslices.Filter(refsOf(images), func(ref string) bool { return certify.Published(ref) == "" })
-	if err := errors.Join(r.recordListedImages(ctx), checkNoStandIns(r.opt, r.parts)); err != nil || len(unknown) == 0 {
+	return errors.Join(r.recordListedImages(ctx), checkNoStandIns(r.opt, r.parts))
+}
+
+// checkBinaryCertifiable rejects a certification run whose test binary is a stand-in, or uses an image
+// that kluster could not verify on an external cluster.
+func (r *run) checkBinaryCertifiable(context.Context, status.Step) error {
+	if err := checkNoStandIns(r.opt, r.parts); err != nil {
 		return err
+	}
+	if r.opt.Certification == nil || r.opt.Kubeconfig == "" {
+		return nil
+	}
+	refs, err := r.certifiedImages()
+	if err != nil {
+		return err
+	}
+	unknown := xslices.Filter(refs, func(ref string) bool { return certify.Published(ref) == "" })
+	if len(unknown) == 0 {
+		return nil
 	}
 	return failure.New("cannot certify: kluster does not know the official image digests for "+strings.Join(unknown, ", "), failure.Exit(failure.CodeUsage),
 		failure.Hint("use a different Kubernetes version, or remove --certification-bundle"))
+}
+
+// certifiedImages returns the conformance images that the test binary uses.
+func (r *run) certifiedImages() ([]string, error) {
+	images, err := nodeimage.ConformanceImages(r.version)
+	return xslices.Filter(refsOf(images), r.mayUse), err
 }
 
 // checkNoSourceBuild rejects a run whose test images would be built from source, because such
@@ -89,14 +110,14 @@ func (r *run) checkNoSourceBuild(ctx context.Context, images []nodeimage.Conform
 }
 
 // checkUpstreamImages checks that each official test image is present on at least one node.
-func checkUpstreamImages(opt Options, kubernetes string, parts []report.Part) error {
-	images, err := nodeimage.ConformanceImages(kubernetes)
+func (r *run) checkUpstreamImages() error {
+	refs, err := r.certifiedImages()
 	if err != nil {
 		return err
 	}
-	names := xslices.Filter(refsOf(images), func(ref string) bool {
-		return !slices.ContainsFunc(parts, func(p report.Part) bool { // a kluster cluster's digests were checked when its images were loaded
-			return p.Name == ref && p.StandIn == "" && (opt.Kubeconfig == "" || p.Digest == certify.Published(ref))
+	names := xslices.Filter(refs, func(ref string) bool {
+		return !slices.ContainsFunc(r.parts, func(p report.Part) bool { // a kluster cluster's digests were checked when its images were loaded
+			return p.Name == ref && p.StandIn == "" && (r.opt.Kubeconfig == "" || p.Digest == certify.Published(ref))
 		})
 	})
 	if len(names) == 0 {
@@ -125,15 +146,15 @@ func checkNoStandIns(opt Options, parts []report.Part) error {
 }
 
 // writeCertification writes the certification bundle for a finished run.
-func writeCertification(opt Options, kubernetes string, parts []report.Part, list []string, result *report.Report) (certify.Submission, error) {
-	if err := checkUpstreamImages(opt, kubernetes, parts); err != nil {
+func (r *run) writeCertification() (certify.Submission, error) {
+	if err := r.checkUpstreamImages(); err != nil {
 		return certify.Submission{}, err
 	}
 	return certify.Bundle{
-		Report: result, Product: opt.Certification.Product, Required: list,
-		Log: filepath.Join(opt.Dir, runner.LogFile), JUnit: filepath.Join(opt.Dir, certify.JUnitFile),
-		Commands: []string{portableCommand(opt)},
-	}.Write(opt.Certification.Dir)
+		Report: r.report, Product: r.opt.Certification.Product, Required: r.list,
+		Log: filepath.Join(r.opt.Dir, runner.LogFile), JUnit: filepath.Join(r.opt.Dir, certify.JUnitFile),
+		Commands: []string{portableCommand(r.opt)},
+	}.Write(r.opt.Certification.Dir)
 }
 
 // portableCommand returns the run's command for a public README, without the host's directories.

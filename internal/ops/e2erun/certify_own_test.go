@@ -3,6 +3,7 @@ package e2erun
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"path/filepath"
 	"strings"
@@ -59,10 +60,57 @@ func TestCertifyKlusterCluster(t *testing.T) {
 		}
 		r := (&Runner{Clusters: holding{placed: placed}}).newRun(Options{Certification: &Certification{}})
 		r.version, r.clusters = "v1.37.3", []*target{{exec: func(context.Context, string, []string, io.Writer) error { return nil }}}
-		err = cmp.Or(r.checkImagesVerifiable(t.Context()), r.loadImages(t.Context(), nil), checkUpstreamImages(r.opt, r.version, r.parts))
+		err = cmp.Or(r.checkImagesVerifiable(t.Context(), nil), r.loadImages(t.Context(), nil))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
+	}
+}
+
+func TestCertificationNeedsTheDigestsOfTheBinarysImages(t *testing.T) {
+	const (
+		pinned   = "registry.k8s.io/e2e-test-images/agnhost:2.66.1"
+		unpinned = "registry.k8s.io/e2e-test-images/nginx:1.27.0-2"
+	)
+	for _, test := range []struct {
+		name, version string
+		images        []string
+		wantError     string
+	}{
+		{name: "every image of v1.36", version: "v1.36.8"},
+		{name: "every image of v1.35", version: "v1.35.12"},
+		{name: "an unknown image that the binary does not use", version: "v1.37.3", images: []string{pinned}},
+		{name: "an unknown image that it uses", version: "v1.37.3", images: []string{pinned, unpinned}, wantError: "digests for " + unpinned},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			r := &run{version: test.version, images: test.images, opt: Options{Certification: &Certification{}, Target: Target{Kubeconfig: "file"}}}
+
+			err := r.checkBinaryCertifiable(t.Context(), nil)
+
+			if (err == nil) != (test.wantError == "") || !strings.Contains(fmt.Sprint(err), test.wantError) {
+				t.Errorf("got error %v, want %q", err, test.wantError)
+			}
+		})
+	}
+}
+
+func TestADryRunRefusesWhatCannotBeCertified(t *testing.T) {
+	for _, test := range []struct {
+		name, dir, wantError string
+	}{
+		{name: "images built from source", dir: filepath.Join(t.TempDir(), "new"), wantError: "cannot certify with stand-ins"},
+		{name: "a directory with other files", dir: ".", wantError: "contains other files"},
+		{name: "a file as the directory", dir: "certify.go", wantError: "not a directory"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			r, clusters := newRunner(t)
+
+			_, err := r.Plan(t.Context(), Options{Suite: "conformance", Target: toCreate("c"), Certification: &Certification{Dir: test.dir}})
+
+			if !strings.Contains(fmt.Sprint(err), test.wantError) || len(clusters.created) > 0 {
+				t.Errorf("got error %v and the clusters %q, want %q and none", err, clusters.created, test.wantError)
+			}
+		})
 	}
 }
 

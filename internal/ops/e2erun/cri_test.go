@@ -30,7 +30,7 @@ func criSuite(t *testing.T) plan.Suite {
 var criSpecs = map[string]string{
 	"[k8s.io] AppArmor runtime should support apparmor field should fail with an unloaded apparmor_profile":                           "AppArmor",
 	"[k8s.io] Container runtime should support basic operations on container runtime should support creating container [Conformance]": "",
-	"[k8s.io] Image Manager public image with digest should be pulled and removed [Conformance]":                                      "digest",
+	"[k8s.io] Image Manager public image with digest should be pulled and removed [Conformance]":                                      "",
 	"[k8s.io] Image Manager public image without tag should be pulled and removed [Conformance]":                                      "",
 	"[k8s.io] Security Context NamespaceOption runtime should support HostPID":                                                        "",
 	"[k8s.io] Security Context NoNewPrivs should not allow privilege escalation when true":                                            "",
@@ -57,7 +57,7 @@ func TestExcludedCRISpecsAreReported(t *testing.T) {
 		}
 	}
 	rep := &report.Report{Specs: append(r.leftOut, report.Spec{Name: "x", State: report.Passed})}
-	if s := rep.Summarize(); s.Verdict != report.VerdictOK || s.Passed != 1 || s.Skipped != len(r.leftOut) {
+	if s := rep.Summarize(); s.Verdict != report.VerdictOK || s.Passed != 1 || s.Skipped != 0 || s.LeftOut != len(r.leftOut) {
 		t.Errorf("%+v", s)
 	}
 }

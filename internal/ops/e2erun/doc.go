@@ -12,8 +12,7 @@
 // Upstream's e2e.test needs glibc. On a Linux host without it, such as Alpine, kluster caches Debian's glibc
 // and starts the binary with that. Bundles do not include it.
 //
-// A spec whose image cannot be pulled, and that waits for something other than its pod, runs into its own
-// timeout.
+// kluster never changes a running spec's objects. A spec whose image cannot be pulled runs into its own timeout.
 //
 // # Records of runs
 //
@@ -32,4 +31,8 @@
 // "images" are all that the test binary may use. A merged report lists its "shards". A spec that could not
 // run has the state "missing" and a reason in "notRun", and a failed attempt may have a "cause". While long
 // specs run, their log is e2e-long.log.
+//
+// A failure outside the specs is recorded as a spec, such as "[AfterSuite]". A planned spec has a "sharedName" if
+// its own was made unique. run.json may have "sentinels" and a cluster's "context", and a report has "selection".
+// Ginkgo writes its report to .ginkgo-LOG, which remains only after a kill.
 package e2erun

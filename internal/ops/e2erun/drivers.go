@@ -14,12 +14,16 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
 // defaultDriver is the add-on to test when no CSI driver is specified.
 const defaultDriver = "csi-local"
+
+// driverFlag gives e2e.test a driver's definition. Its errors name the flag like this.
+const driverFlag = "-storage.testdriver"
 
 // driver is a CSI driver to run the Kubernetes storage specs against.
 type driver struct {
@@ -99,10 +103,10 @@ func findDriver(cleanups *cleanups, named string) (d driver, err error) {
 }
 
 // checkDrivers returns an error if a CSI driver under test is missing from a cluster.
-func checkDrivers(ctx context.Context, drivers []driver, clusters []*target) error {
+func (r *run) checkDrivers(ctx context.Context, _ status.Step) error {
 	var errs []error
-	for _, t := range clusters {
-		for _, d := range drivers {
+	for _, t := range r.clusters {
+		for _, d := range r.drivers {
 			_, err := t.client.StorageV1().CSIDrivers().Get(ctx, d.name, metav1.GetOptions{})
 			if apierrors.IsNotFound(err) {
 				hint := "install the driver first"

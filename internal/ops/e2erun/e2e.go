@@ -76,7 +76,8 @@ type Shown interface {
 // Target selects where a suite runs. Set exactly one of Cluster, Kubeconfig and Create.
 type Target struct {
 	Cluster    string // name of an existing kluster cluster
-	Kubeconfig string // path to the kubeconfig of any cluster
+	Kubeconfig string // path to the kubeconfig of any cluster, or a list as in $KUBECONFIG
+	Context    string // in Kubeconfig; the default is the current one
 	// Create lists the clusters to create for the run and delete afterwards.
 	Create []*clusterconfig.Cluster
 	// Another, if set, lets the run decide how many clusters to create. It returns the configuration

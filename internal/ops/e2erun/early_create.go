@@ -38,6 +38,7 @@ func (r *run) createEarly(ctx context.Context, _ status.Step) error {
 func mayFailPlanning(opt Options, suite plan.Suite, record *Record) bool {
 	f := opt.Filter
 	return suite.Program == plan.Package || record != nil || opt.Expectations != nil || opt.Shard != nil ||
+		opt.Certification != nil || len(opt.CSIDrivers) > 0 ||
 		f.Labels != "" || len(f.Focus) > 0 || len(f.Skip) > 0 || len(opt.Args) > 0 || opt.TestBinary.String() != ""
 }
 

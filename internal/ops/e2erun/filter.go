@@ -3,6 +3,7 @@ package e2erun
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
@@ -24,6 +26,30 @@ func checkFilter(suite plan.Suite, flags report.Filter) error {
 	suite.Specs = nil // whether any of them matches is checked later, together with the other suites
 	_, err := suite.Filter(flags)
 	return err
+}
+
+// filterFlags returns a filter as the flags of "kluster e2e run".
+func filterFlags(f report.Filter) []string {
+	var flags []string
+	if f.Labels != "" {
+		flags = append(flags, "--label-filter", f.Labels)
+	}
+	for _, value := range f.Focus {
+		flags = append(flags, "--focus", value)
+	}
+	for _, value := range f.Skip {
+		flags = append(flags, "--skip", value)
+	}
+	return flags
+}
+
+// selectionOf returns the arguments with which the user chose the specs; see report.Report.Selection.
+func selectionOf(opt Options) string {
+	words := []string{"--suite", opt.Suite}
+	if opt.Suite == "." || strings.ContainsRune(opt.Suite, filepath.Separator) {
+		words = []string{opt.Suite}
+	}
+	return shellquote.Join(append(words, filterFlags(opt.Filter)...))
 }
 
 // listedNames returns the specs that a suite's definition lists, as any Kubernetes version prints them.
@@ -99,7 +125,7 @@ func specNames(
 		if len(suite.Specs) > 0 {
 			continue
 		}
-		for _, name := range whole.Names() {
+		for _, name := range whole.GinkgoNames() {
 			inSuite = append(inSuite, whole.Description+" "+name)
 		}
 	}
@@ -109,14 +135,21 @@ func specNames(
 // badFlag matches the errors of Go's flag package and of pflag.
 var badFlag = regexp.MustCompile(`(?m)^(flag provided but not defined|flag needs an argument|invalid .*value |unknown flag|invalid argument ).*`)
 
-// list returns the specs that a filter selects. It also lets the binary check the user's arguments.
+// list returns the specs that a filter selects. It also lets the binary check its arguments and the files in them.
 func (b binary) list(ctx context.Context, filter report.Filter, args []string) (runner.Plan, error) {
 	b.Args = slices.Concat(b.Args, args)
 	planned, err := runner.MakePlan(ctx, b.Program, filter)
 	reason := badFlag.FindString(strings.Join(failure.Outputs(err), "\n"))
-	if len(args) > 0 && reason != "" {
-		rejected := fmt.Errorf("the test binary rejected its arguments: %s", reason)
-		return planned, usageError(rejected, `check the arguments after "--"`)
+	if reason == "" {
+		return planned, err
 	}
-	return planned, err
+
+	hint := "check that the test binary has the flags of the Kubernetes e2e framework"
+	switch {
+	case strings.Contains(reason, driverFlag):
+		hint = "correct the driver definition of --csi-driver (see docs/e2e.md)"
+	case len(args) > 0:
+		hint = `check the arguments after "--"`
+	}
+	return planned, usageError(fmt.Errorf("the test binary rejected its arguments: %s", reason), hint)
 }

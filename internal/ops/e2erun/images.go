@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -59,7 +58,13 @@ func (r *run) loadImages(ctx context.Context, _ status.Step) error {
 	}
 	used := xslices.Filter(slices.Concat(placed...), func(image testimages.Placed) bool { return r.mayUse(image.Ref) })
 	r.recordParts(xslices.Map(used, placedPart)...)
-	return checkNoStandIns(r.opt, r.parts)
+	if err := checkNoStandIns(r.opt, r.parts); err != nil {
+		return err
+	}
+	if r.opt.Certification != nil && r.opt.Kubeconfig == "" {
+		return r.checkUpstreamImages()
+	}
+	return nil
 }
 
 // loadMore loads images that few specs need, so a failure does not end the run.
@@ -108,30 +113,6 @@ func (r *run) moreImages() (testimages.Set, error) {
 func (r *run) hasOtherSpecs() bool {
 	isOther := func(s runner.Spec) bool { return !report.Spec{Name: s.Name, Labels: s.Labels}.Conformance() }
 	return len(r.suite.Images) == 0 && slices.ContainsFunc(plannedSpecs(r.binaries), isOther)
-}
-
-// dropSpecsOfStandIns leaves out the specs that cannot pass with the stand-ins among the test images.
-func (r *run) dropSpecsOfStandIns(context.Context, status.Step) error {
-	if r.record != nil {
-		return nil
-	}
-	for _, need := range plan.Load().NeedUpstream {
-		isStandIn := func(p report.Part) bool { return strings.HasPrefix(p.Name, need.Image) && p.StandIn != "" }
-		if r.isPlanned(need.LeftOut) && slices.ContainsFunc(r.parts, isStandIn) {
-			r.leaveOut(need.LeftOut)
-		}
-	}
-	return nil
-}
-
-func (r *run) isPlanned(specs plan.LeftOut) bool {
-	return slices.ContainsFunc(r.binaries[0].plan.Names(), regexp.MustCompile(specs.Match).MatchString)
-}
-
-func (r *run) leaveOut(specs plan.LeftOut) {
-	r.suite.LeftOut = append(r.suite.LeftOut, specs)
-	r.filter.Skip = append(r.filter.Skip, specs.Match)
-	r.dropExcluded(&r.binaries[0])
 }
 
 // placedPart returns the report entry for an image in a kluster cluster. It checks the digest,

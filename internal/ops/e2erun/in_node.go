@@ -108,7 +108,7 @@ func (r *run) dropSpecsOfHost(ctx context.Context, _ status.Step) error {
 		return nil
 	}
 	for _, need := range plan.Load().NeedHost {
-		if !r.isPlanned(need.LeftOut) {
+		if len(r.plannedMatches(need.Match)) == 0 {
 			continue
 		}
 		has, err := r.clusters[0].node.Probe(ctx, need.Probe)

@@ -24,13 +24,19 @@ func TestInvalidOptionsFailEarly(t *testing.T) {
 		}
 		return target
 	}
+	oneNode := toCreate("c")
+	oneNode.Create[0].Nodes = oneNode.Create[0].Nodes[:1]
 	for name, test := range map[string]struct {
 		opt  Options
 		want string
 	}{
 		"one open node": {Options{Suite: "conformance", Target: tainted("NoSchedule")}, "suite conformance needs 2 schedulable nodes, but cluster c would have 1"},
 		"none":          {Options{Suite: "smoke", Target: tainted("NoExecute", "NoSchedule")}, "needs 1 schedulable node, but cluster c would have 0"},
-		"a source":      {Options{Suite: specs, Source: "release", Target: toCreate("c")}, "--source: "},
+		"an old node suite": {
+			Options{Suite: "node", TestBinary: TestBinary{Version: "v1.26.15"}, Target: oneNode},
+			"suite node does not run on Kubernetes v1.26.15",
+		},
+		"a source": {Options{Suite: specs, Source: "release", Target: toCreate("c")}, "--source: "},
 	} {
 		r, clusters := newRunner(t)
 		test.opt.Dir = filepath.Join(t.TempDir(), "report")

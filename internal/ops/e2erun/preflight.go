@@ -21,7 +21,7 @@ func (r *run) preflightFirst(ctx context.Context, _ status.Step) error {
 		return nil // new clusters are checked after they are created
 	}
 	display := r.runner.Reporter.Step("Checking the cluster", 0)
-	err := errors.Join(r.checkClusters(ctx, nil), r.checkImagesVerifiable(ctx), checkDrivers(ctx, r.drivers, r.clusters))
+	err := r.checkClusters(ctx, nil)
 	display.End(err)
 	return err
 }

@@ -93,10 +93,6 @@ func TestPreflightFailsEarly(t *testing.T) {
 			api: fakeAPI("v1.36.3", worker("a", pulled), worker("b", standIn)), kubeconfig: true, certified: true, code: failure.CodeUsage,
 			want: "cannot certify with stand-ins for upstream components: registry.k8s.io/e2e-test-images/agnhost:2.63.0 (the image on the nodes does not match upstream digest sha256:",
 		},
-		"certified in a version of which digests are not known": {
-			api: fakeAPI("v1.35.4", two...), kubeconfig: true, certified: true, code: failure.CodeUsage,
-			want: "kluster does not know the official image digests for registry.k8s.io/etcd:3.6.6-0",
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, clusters := newRunner(t)
@@ -166,7 +162,7 @@ func TestEachImageMustMatchUpstream(t *testing.T) {
 	for _, ref := range []string{"registry.k8s.io/pause:3.10.2", "registry.k8s.io/etcd:3.6.8-0"} {
 		r.recordParts(report.Part{Name: ref, Digest: certify.Published(ref)})
 	}
-	if err := checkUpstreamImages(r.opt, r.version, r.parts); err == nil || strings.Contains(err.Error(), "pause") || !strings.Contains(err.Error(), "agnhost:2.63.0, ") {
+	if err := r.checkUpstreamImages(); err == nil || strings.Contains(err.Error(), "pause") || !strings.Contains(err.Error(), "agnhost:2.63.0, ") {
 		t.Errorf("err %v", err)
 	}
 }

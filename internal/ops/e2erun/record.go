@@ -65,6 +65,8 @@ type Record struct {
 	Clusters []recordedCluster `json:"clusters,omitempty"`
 	// LeftOut lists the suite's specs that cannot run on kluster.
 	LeftOut []report.Spec `json:"leftOut,omitempty"`
+	// Sentinels names the selected specs that turn on a check, including those of other shards.
+	Sentinels []string `json:"sentinels,omitempty"`
 	// Parts says which specs run on which cluster.
 	Parts []recordedPart `json:"parts,omitempty"`
 }
@@ -72,8 +74,9 @@ type Record struct {
 // recordedCluster identifies a cluster in a Record.
 type recordedCluster struct {
 	Name string `json:"name"`
-	// Kubeconfig is the absolute path of an external cluster's kubeconfig.
+	// Kubeconfig lists the absolute paths of an external cluster's kubeconfig, and Context is the context in it.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
+	Context    string `json:"context,omitempty"`
 	// Nodes is the node count per role, and Configuration is a digest of the cluster's
 	// configuration. Both are set only for clusters that the run creates.
 	Nodes         string `json:"nodes,omitempty"`
@@ -149,8 +152,9 @@ type setting struct{ name, value string }
 
 // facts returns the run's settings in human-readable form. Unknown values are empty.
 func (x *Record) facts() []setting {
-	var names, nodes, configurations []string
+	var names, contexts, nodes, configurations []string
 	for _, c := range x.Clusters {
+		contexts = append(contexts, c.Context)
 		names, nodes, configurations = append(names, c.describe()), append(nodes, c.Nodes), append(configurations, short(c.Configuration))
 	}
 	shard := "none"
@@ -167,6 +171,7 @@ func (x *Record) facts() []setting {
 		{"test arguments", quoteAll(x.Args)},
 		{"--seed", strconv.FormatInt(x.Seed, 10)},
 		{"cluster", strings.Join(names, ", ")},
+		{"context", strings.Join(contexts, "")},
 		{"nodes", strings.Join(slices.Compact(nodes), "; ")},
 		{"Kubernetes", x.Kubernetes},
 		{"--component", x.Components},
@@ -213,13 +218,11 @@ func recordOf(opt Options, kubernetes string, configurations map[*clusterconfig.
 		x.Kubernetes = opt.Create[0].KubernetesVersion
 		x.Clusters = clustersToCreate(opt, configurations)
 	case opt.Kubeconfig != "":
-		c := recordedCluster{Name: filepath.Base(opt.Kubeconfig)}
-		c.Kubeconfig, err = filepath.Abs(opt.Kubeconfig)
-		x.Clusters = []recordedCluster{c}
+		x.Clusters = []recordedCluster{{Name: externalName(opt.Target), Kubeconfig: AbsoluteKubeconfig(opt.Kubeconfig), Context: opt.Context}}
 	case opt.Cluster != "":
 		x.Clusters = []recordedCluster{{Name: opt.Cluster}}
 	}
-	return x, err
+	return x, nil
 }
 
 // clustersToCreate describes the clusters that the run creates, for saving in run.json.
@@ -244,12 +247,24 @@ func digest(data []byte) string {
 	return fmt.Sprintf("sha256:%x", sha256.Sum256(data))
 }
 
+// currentRecord is recordOf with the context that an external cluster's kubeconfig has selected.
+func (r *run) currentRecord() (*Record, error) {
+	x, err := recordOf(r.opt, r.version, r.configurations, r.components)
+	if err != nil {
+		return nil, err
+	}
+	if r.opt.Kubeconfig != "" && len(r.clusters) > 0 {
+		x.Clusters[0].Context = r.clusters[0].context
+	}
+	return x, nil
+}
+
 // checkSameRun checks that a resumed run has the same settings as the recorded run.
 func (r *run) checkSameRun(context.Context, status.Step) error {
 	if r.record != nil && r.opt.Seed == 0 {
 		r.opt.Seed = r.record.Seed
 	}
-	now, err := recordOf(r.opt, r.version, r.configurations, r.components) // call this for new runs too, to hash the configuration before Create modifies it
+	now, err := r.currentRecord() // call this for new runs too, to hash the configuration before Create modifies it
 	if err != nil || r.record == nil {
 		return err
 	}
@@ -272,7 +287,11 @@ func (r *run) finishIfComplete(context.Context, status.Step) error {
 	r.recordSaved = true
 	var parts []runner.Part
 	for _, p := range r.record.Parts {
-		rep, err := runner.Recorded(filepath.Join(r.opt.Dir, p.Dir))
+		dir := filepath.Join(r.opt.Dir, p.Dir)
+		if runner.HasUnreadResults(dir) {
+			return nil
+		}
+		rep, err := runner.Recorded(dir)
 		if err != nil || rep == nil {
 			return err
 		}
@@ -296,10 +315,11 @@ func (r *run) finishIfComplete(context.Context, status.Step) error {
 // original split, even if its clusters were recreated.
 func (r *run) assignSpecs(context.Context, status.Step) error {
 	r.opt.Seed = cmp.Or(r.opt.Seed, time.Now().Unix())
-	x, err := recordOf(r.opt, r.version, r.configurations, r.components)
+	x, err := r.currentRecord()
 	if err != nil {
 		return err
 	}
+	x.Sentinels = r.sentinels
 	for i, t := range r.clusters {
 		x.Clusters[i].CA = identityOf(r.opt, t)
 	}

@@ -35,6 +35,7 @@ type run struct {
 	parts       []report.Part
 	images      []string          // all that the test binary may use; nil if unknown
 	cannotRun   map[string]string // see runner.Options.CannotRun
+	sentinels   []string          // see runner.Options.Sentinels
 	drivers     []driver          // CSI drivers under test
 	record      *Record           // saved run settings; nil until created or loaded
 	recordSaved bool              // run.json exists in the report directory
@@ -73,6 +74,8 @@ var (
 		{"", (*run).findVersion},
 		{"", (*run).checkVersion},
 		{"", (*run).checkSameRun},
+		{"", (*run).checkImagesVerifiable},
+		{"", (*run).checkDrivers},
 	}
 	checking = []step{{"", (*run).preflightFirst}, {"", (*run).openComponents}}
 	planning = []step{
@@ -80,6 +83,8 @@ var (
 		{"", (*run).installForListing},
 		{"", (*run).createEarly},
 		{"Listing specs", (*run).listSpecs},
+		{"", (*run).listImages},
+		{"", (*run).checkBinaryCertifiable},
 		{"", (*run).expect},
 		{"", (*run).selectShard},
 		{"", (*run).makeSchedule},
@@ -90,13 +95,13 @@ var (
 		{"", (*run).ensureClusters},
 		{"", (*run).recordReplaced},
 		{"", (*run).noteCheckout},
-		{"", (*run).listImages},
 		{"Loading test images", (*run).loadImages},
-		{"", (*run).dropSpecsOfStandIns},
+		{"", (*run).leaveOutForImages},
 		{"", (*run).dropSpecsOfHost},
 		{"", (*run).finishIfEmpty},
 		{"Checking nodes and images", (*run).preflight},
-		{"", (*run).tryPulls},
+		{"", (*run).holdBackForStandIns},
+		{"", (*run).holdBackForPulls},
 		{"", (*run).assignSpecs},
 		{"", (*run).prepareNodes},
 		{"", (*run).runSpecs},
@@ -104,7 +109,10 @@ var (
 )
 
 func (r *Runner) newRun(opt Options) *run {
-	return &run{runner: r, opt: opt, cleanups: &cleanups{}, configurations: map[*clusterconfig.Cluster]string{}}
+	return &run{
+		runner: r, opt: opt, cleanups: &cleanups{},
+		configurations: map[*clusterconfig.Cluster]string{}, cannotRun: map[string]string{},
+	}
 }
 
 // Plan returns the specs that a run would execute, without starting anything on a cluster. If the
@@ -139,7 +147,7 @@ func (r *Runner) Run(ctx context.Context, opt Options) (*report.Report, error) {
 	if err = errors.Join(err, writeReports(x.opt.Dir, x.report)); err != nil || opt.Certification == nil {
 		return x.report, err
 	}
-	submission, err := writeCertification(x.opt, x.version, x.parts, x.list, x.report)
+	submission, err := x.writeCertification()
 	if err == nil {
 		r.Reporter.Note("wrote certification bundle to %s; submit it as %q in cncf/k8s-conformance after checking that: %s",
 			opt.Certification.Dir, submission.Folder, strings.Join(submission.Unchecked(), "; "))
@@ -154,6 +162,7 @@ func (r *run) completeReport() {
 	r.report.Shard = r.opt.Shard
 	r.report.Outside = r.outside
 	r.report.Notes = r.notes
+	r.report.Selection = selectionOf(r.opt)
 	r.report.Images = slices.Sorted(slices.Values(r.images))
 	if r.record != nil {
 		r.report.Specs = append(r.report.Specs, r.record.LeftOut...)
@@ -245,12 +254,16 @@ func (r *run) selectSpecs(ctx context.Context, flags report.Filter) error {
 		p := &r.binaries[i]
 		if r.record != nil {
 			p.plan = r.record.plan(p.name)
+			r.sentinels = r.record.Sentinels
 			continue
 		}
 		if p.plan, err = p.list(ctx, asked, r.opt.Args); err != nil {
 			return err
 		}
 		r.dropExcluded(p)
+		if r.suite.Program == plan.Stock {
+			r.sentinels = xslices.Filter(p.plan.Names(), plan.Load().IsSentinel)
+		}
 		for _, name := range heavySpecs(r.suite, p.plan) {
 			p.plan.Specs[slices.Index(p.plan.Names(), name)].Serial = true
 		}
@@ -260,7 +273,7 @@ func (r *run) selectSpecs(ctx context.Context, flags report.Filter) error {
 		return nil // resumed run: the plan was already checked
 	}
 
-	planned := runner.Plan{Specs: plannedSpecs(r.binaries)}.Names()
+	planned := runner.Plan{Specs: plannedSpecs(r.binaries)}.GinkgoNames()
 	if r.opt.TestBinary.isModified() {
 		return r.suite.Check(asked, planned, slices.Concat(r.list, planned)) // it may have new conformance specs
 	}

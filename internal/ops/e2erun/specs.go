@@ -115,6 +115,7 @@ func (r *run) optionsOf(p binary) runner.Options {
 		Program: p.Program, Suite: r.suite.Name, Dir: filepath.Join(r.opt.Dir, p.name), Resume: r.opt.Resume,
 		Filter: r.filter, Plan: p.plan, Long: r.schedule.long, Seed: r.opt.Seed, Deadline: r.deadline,
 		RerunFailed: r.opt.RerunFailed, Parts: r.parts, Lock: r.lock, Kill: r.opt.Kill, CannotRun: r.cannotRun,
+		Sentinels: r.sentinels,
 	}
 	if r.opt.Certification != nil {
 		o.Args = append(slices.Clone(o.Args), "--report-dir="+r.opt.Dir) // makes e2e.test write junit_01.xml
@@ -166,7 +167,14 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 		}
 	}
 
-	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Again: func(spec string) []string { return rerunCommand(r.opt, spec) }}
+	again := func(name string) []string {
+		spec, isPlanned := xslices.Find(part.Plan.Specs, func(s runner.Spec) bool { return s.Name == name })
+		if !isPlanned { // a failure outside the specs
+			return commandWith(r.opt, filterFlags(r.opt.Filter)...)
+		}
+		return rerunCommand(r.opt, spec.GinkgoName())
+	}
+	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Again: again}
 	if t.exec != nil {
 		collect.AddNodes = r.addNodes
 	}

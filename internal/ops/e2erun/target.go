@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sync/errgroup"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/preflight"
@@ -40,6 +39,7 @@ import (
 type target struct {
 	name       string
 	kubeconfig string // absolute path
+	context    string // set for an external cluster
 	config     *rest.Config
 	client     kubernetes.Interface
 	env        []string       // for the suite's processes
@@ -109,7 +109,7 @@ func serverVersion(ctx context.Context, t *target) (string, error) {
 	version, err := preflight.Version(ctx, t.client)
 	if err != nil {
 		return "", failure.With(fmt.Errorf("getting the version of cluster %s: %w", t.name, err), failure.Exit(failure.CodeHost),
-			failure.Hint("check that the cluster is running: kubectl --kubeconfig %s get --raw /readyz", t.kubeconfig))
+			failure.Hint("check that the cluster is running, and that %s is reachable", t.config.Host))
 	}
 	return nodespec.Release(version), nil
 }
@@ -119,18 +119,7 @@ func existingTarget(ctx context.Context, runs *Runner, opt Options, cleanups *cl
 	if opt.Kubeconfig == "" {
 		return klusterTarget(ctx, runs, cleanups, opt.Cluster)
 	}
-	path, err := filepath.Abs(opt.Kubeconfig)
-	if err != nil {
-		return nil, fmt.Errorf("resolving path %s: %w", opt.Kubeconfig, err)
-	}
-	if _, err := os.Stat(path); err != nil {
-		return nil, usageError(fmt.Errorf("--kubeconfig: %w", err), "specify the kubeconfig of a running cluster, or remove --kubeconfig to use a kluster cluster")
-	}
-	config, err := clientcmd.BuildConfigFromFlags("", path)
-	if err != nil {
-		return nil, invalidKubeconfig(path, err)
-	}
-	return connect(&target{name: filepath.Base(path), kubeconfig: path, config: config})
+	return externalTarget(opt.Target, cleanups)
 }
 
 // klusterTarget returns the target for a kluster cluster, using a temporary kubeconfig.
@@ -169,10 +158,6 @@ func connect(t *target) (_ *target, err error) {
 		return nil, invalidKubeconfig(t.kubeconfig, err)
 	}
 	return t, nil
-}
-
-func invalidKubeconfig(path string, err error) error {
-	return usageError(fmt.Errorf("kubeconfig %s: %w", path, err), "specify a valid kubeconfig with a current context")
 }
 
 // createsAtOnce returns how many clusters to create concurrently.

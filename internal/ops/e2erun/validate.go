@@ -56,9 +56,14 @@ func (r *run) validateNodeSuite() error {
 // firstSupported is the first Kubernetes version whose e2e.test uses Ginkgo 2.
 const firstSupported = "v1.25"
 
-// checkVersion rejects a version whose e2e.test kluster cannot run, before it is built.
+// checkVersion rejects a version on which kluster cannot run the suite, before its test binary is built.
 func (r *run) checkVersion(context.Context, status.Step) error {
-	if !r.suite.Program.IsKubernetes() || semver.Compare(semver.MajorMinor(r.specsVersion()), firstSupported) >= 0 {
+	isBefore := func(minor string) bool { return semver.Compare(semver.MajorMinor(r.specsVersion()), minor) < 0 }
+	if r.suite.Since != "" && isBefore(r.suite.Since) {
+		return usageError(fmt.Errorf("suite %s does not run on Kubernetes %s", r.suite.Name, r.specsVersion()),
+			"use Kubernetes "+r.suite.Since+" or later")
+	}
+	if !r.suite.Program.IsKubernetes() || !isBefore(firstSupported) {
 		return nil
 	}
 	err := fmt.Errorf("cannot run suite %s on Kubernetes %s: its e2e.test uses Ginkgo 1, "+

@@ -23,7 +23,7 @@ const (
 )
 
 // PrepareCRI serves the cri-tools test images from a registry in every node, and returns the
-// images. It redirects the upstream registry hostnames to that registry, so tests need no internet
+// images. It makes that registry the mirror of the upstream ones, so tests need no internet
 // access. This makes the nodes unusable for other suites.
 func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Placed, err error) {
 	step := env.Reporter.Step("Loading cri-tools images", 0)
@@ -46,6 +46,11 @@ func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Pl
 		return nil, err
 	}
 	for _, n := range xslices.Filter(nodes, cluster.RunsContainers) {
+		if opts.Offline || opts.Downloads.Disabled() != "" {
+			if err := blockRegistries(ctx, env, n, images.Registries); err != nil {
+				return nil, err
+			}
+		}
 		if err := serveInNode(ctx, env, n, images, images.Registries); err != nil {
 			return nil, fmt.Errorf("setting up registry in node %s: %w", n.Name, err)
 		}
@@ -81,14 +86,18 @@ func serveInNode(ctx context.Context, env *cluster.Env, n provider.Node, archive
 	})
 }
 
-// mirrorLocally makes the in-node registry the mirror for the given registries. It also maps their
-// hostnames to 127.0.0.1, so that pulls cannot fall back to upstream.
-func mirrorLocally(ctx context.Context, env *cluster.Env, n provider.Node, registries []string) error {
+// blockRegistries maps the hostnames of registries to 127.0.0.1, so that pulls cannot fall back to upstream.
+func blockRegistries(ctx context.Context, env *cluster.Env, n provider.Node, registries []string) error {
 	line := "127.0.0.1 " + strings.Join(registries, " ")
 	name := provider.Command{Args: []string{"sh", "-c", "echo " + shellquote.Quote(line) + " >> /etc/hosts"}}
 	if err := env.Provider.Exec(ctx, n.ID, name); err != nil {
-		return fmt.Errorf("adding registry hosts to /etc/hosts: %w", err)
+		return fmt.Errorf("adding registry hosts to /etc/hosts of node %s: %w", n.Name, err)
 	}
+	return nil
+}
+
+// mirrorLocally makes the in-node registry the mirror for the given registries.
+func mirrorLocally(ctx context.Context, env *cluster.Env, n provider.Node, registries []string) error {
 	list := xslices.Map(registries, func(host string) nodespec.Mirror {
 		return nodespec.Mirror{Of: host, Endpoints: []string{criRegistryURL}}
 	})

@@ -34,7 +34,10 @@ func servedIn(t *testing.T, runtime string, handle func(command string) int) (re
 		t.Fatal(err)
 	}
 	node.Labels[nodespec.LabelSpec] = label
-	err = serveInNode(t.Context(), env, node, clustertest.Archive("sha256:1"), []string{"gcr.io", "registry.k8s.io"})
+	registries := []string{"gcr.io", "registry.k8s.io"}
+	if err = blockRegistries(t.Context(), env, node, registries); err == nil {
+		err = serveInNode(t.Context(), env, node, clustertest.Archive("sha256:1"), registries)
+	}
 	return func(name string) (string, error) {
 		text, err := p.ReadFile(node.ID, name)
 		return string(text), err

@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
-	"strings"
-	"sync/atomic"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,8 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
-
-	"github.com/kluster-project/kluster/e2e/evidence"
 )
 
 const (
@@ -24,25 +20,15 @@ const (
 	running = ""
 )
 
-// newWatcher returns a Watcher for an API server on which only the namespace "spec" belongs to a spec,
-// and only the namespace "earlier" already has its pod.
-func newWatcher(t *testing.T, patches *atomic.Int32) *Watcher {
+// newWatcher returns a Watcher for an API server on which only the namespace "earlier" already has its pod.
+func newWatcher(t *testing.T) *Watcher {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPatch {
-			patches.Add(1)
+		if r.Method != http.MethodGet {
+			t.Errorf("got the request %s %s, want only reads", r.Method, r.URL)
 		}
 		w.Header().Set("Content-Type", "application/json")
-		if strings.HasSuffix(r.URL.Path, "/pods") {
-			_ = json.NewEncoder(w).Encode(corev1.PodList{Items: []corev1.Pod{*podIn("earlier", listed, running)}})
-			return
-		}
-
-		var namespace corev1.Namespace
-		if strings.HasSuffix(r.URL.Path, "/spec") {
-			namespace.Labels = map[string]string{evidence.RunLabel: "1"}
-		}
-		_ = json.NewEncoder(w).Encode(namespace)
+		_ = json.NewEncoder(w).Encode(corev1.PodList{Items: []corev1.Pod{*podIn("earlier", listed, running)}})
 	}))
 	t.Cleanup(server.Close)
 	return New(typedcorev1.NewForConfigOrDie(&rest.Config{Host: server.URL}), func(image string) bool { return image == listed })
@@ -66,35 +52,24 @@ func TestWatcher(t *testing.T) {
 	tests := []struct {
 		name, namespace, image string
 		states                 []string
-		wantEnded              bool
-		wantUnpullable         string
 		wantDigest             string
 	}{
-		{name: "three failed pulls", namespace: "spec", image: listed, states: threeAttempts, wantEnded: true, wantUnpullable: listed},
-		{name: "repeats of one status", namespace: "spec", image: listed, states: []string{failed, failed, failed}, wantUnpullable: listed},
+		{name: "three failed pulls", namespace: "spec", image: listed, states: threeAttempts},
 		{name: "a pull that recovers", namespace: "spec", image: listed, states: []string{failed, backOff, running}, wantDigest: "sha256:1"},
-		{name: "an image that is meant to fail", namespace: "spec", image: "webserver:404", states: threeAttempts},
-		{name: "a user's pod", namespace: "shop", image: listed, states: threeAttempts},
+		{name: "not a test image", namespace: "spec", image: "webserver:1", states: []string{running}},
 		{name: "a pod of an earlier run", namespace: "earlier", image: listed, states: []string{running}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			var patches atomic.Int32
-			w := newWatcher(t, &patches)
+			w := newWatcher(t)
 			if err := w.IgnoreExisting(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			for _, state := range tt.states {
-				w.Observe(t.Context(), podIn(tt.namespace, tt.image, state))
+				w.Observe(podIn(tt.namespace, tt.image, state))
 			}
 
-			if ended := patches.Load() > 0; ended != tt.wantEnded {
-				t.Errorf("got ended %t, want %t", ended, tt.wantEnded)
-			}
-			if got, _ := w.Unpullable([]string{"spec"}); got != tt.wantUnpullable {
-				t.Errorf("got the unpullable image %q, want %q", got, tt.wantUnpullable)
-			}
-			if got := w.Digests()[listed]; got != tt.wantDigest {
+			if got := w.Digests()[tt.image]; got != tt.wantDigest {
 				t.Errorf("got the digest %q, want %q", got, tt.wantDigest)
 			}
 		})
