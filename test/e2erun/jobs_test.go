@@ -13,6 +13,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 	. "github.com/onsi/gomega"
 
+	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
@@ -125,17 +126,47 @@ var _ = Describe("Upstream's jobs", func() {
 		}
 	})
 
-	It("report a spec whose image cannot be pulled as not run", func(ctx SpecContext) {
-		env := repoList("{promoterE2eRegistry: localhost:1/e2e}")
+	It("select the pull request job's specs, which are not Serial", func(ctx SpecContext) {
+		got := c.Must(ctx, "e2e", "run", "--cluster", c.Name, "--suite", "pull-request", "--dry-run").Lines()
 
-		result, got := runJob(ctx, env, "--suite", "all", "--focus", secretSpec)
+		want := selectedByGinkgo(ctx, []string{"--label-filter", pullRequestFilter, "--skip", `\[Serial\]`})
+		Expect(slices.Sorted(slices.Values(got))).To(Equal(want))
+	})
 
-		Expect(result.Code).To(Equal(incomplete), result.String())
-		Expect(got.Specs).To(ConsistOf(
-			And(HaveField("NotRun", ContainSubstring("localhost:1/e2e/busybox:")), HaveField("Attempts", HaveLen(1))),
-		))
-		Expect(got.Parts).NotTo(ContainElement(HaveField("Name", ContainSubstring("e2e-test-images"))))
-		Expect(got.Notes).To(ContainElement(ContainSubstring("KUBE_TEST_REPO_LIST")))
+	It("have a spec for each pattern in suites.yaml", harness.Change, func(ctx SpecContext) {
+		table := plan.Load()
+		patterns := slices.Concat(table.Heavy, table.Sentinels)
+		for _, need := range table.NeedPull {
+			patterns = append(patterns, need.Match)
+		}
+		for _, suite := range table.Suites {
+			if suite.Program == plan.Stock {
+				patterns = append(patterns, harness.PatternsOf(suite)...)
+			}
+		}
+
+		harness.ExpectPatternsMatch(patterns, selectedByGinkgo(ctx, []string{"--focus", "."}))
+	})
+
+	It("quote the reason why the test binary rejects a driver's file", func(ctx SpecContext) {
+		file := filepath.Join(GinkgoT().TempDir(), "driver.yaml")
+		Expect(os.WriteFile(file, []byte("{DriverInfo: {Name: mine}, StorageKlass: {FromName: true}}"), 0o644)).To(Succeed())
+
+		result := c.Run(ctx, "e2e", "run", "--create", "--suite", "csi", "--csi-driver", file, "--dry-run")
+
+		Expect(result.Code).To(Equal(badInput), result.String())
+		Expect(result.Stderr).To(And(ContainSubstring("StorageKlass"), ContainSubstring("hint: correct the driver definition")))
+	})
+
+	It("refuse a product file that cannot be certified, in a dry run", harness.Change, func(ctx SpecContext) {
+		file := filepath.Join(GinkgoT().TempDir(), "PRODUCT.yaml")
+		Expect(os.WriteFile(file, []byte("type: Distribution"), 0o644)).To(Succeed())
+
+		result := c.Run(ctx, "e2e", "run", "--cluster", c.Name, "--suite", "conformance", "--dry-run",
+			"--certification-bundle", GinkgoT().TempDir(), "--product", file)
+
+		Expect(result.Code).To(Equal(badInput), result.String())
+		Expect(result.Stderr).To(And(ContainSubstring("has no name"), ContainSubstring(`type "Distribution"`)))
 	})
 
 	It("run a file of the user's", func(ctx SpecContext) {

@@ -4,6 +4,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -11,6 +13,7 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
+	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
@@ -90,6 +93,52 @@ var _ = Describe("The node suite", func() {
 		Expect(leftovers()).To(BeEmpty())
 	}, limit)
 })
+
+var _ = Describe("Each pattern in suites.yaml matches a spec", harness.Change, func() {
+	table := plan.Load()
+	// list returns a suite's patterns, and the specs that it runs and excludes.
+	list := func(ctx SpecContext, name string) (patterns, planned, excluded []string) {
+		GinkgoHelper()
+		suite, err := table.Find(name)
+		Expect(err).NotTo(HaveOccurred())
+		j := newJob()
+		listed := j.Must(ctx, j.args("run", "--create", "--suite", name, "--focus", ".", "--dry-run")...)
+		return harness.PatternsOf(suite), listed.Lines(), excludedNames(listed.Stderr)
+	}
+
+	It("of e2e_node.test", func(ctx SpecContext) {
+		patterns, planned, excluded := list(ctx, "node")
+		for _, need := range table.NeedHost {
+			patterns = append(patterns, need.Match)
+		}
+		harness.ExpectPatternsMatch(patterns, slices.Concat(planned, excluded))
+		Expect(planned).NotTo(ContainElement(ContainSubstring("with swap stress")))
+
+		By("looking in e2e.test too for the specs that a stand-in cannot serve")
+		patterns = nil
+		for _, need := range table.NeedUpstream {
+			if !strings.HasSuffix(need.Image, "sample-apiserver:1.17.5") { // only old versions have that image
+				patterns = append(patterns, need.Match)
+			}
+		}
+		_, stock, _ := list(ctx, "all")
+		harness.ExpectPatternsMatch(patterns, slices.Concat(planned, stock))
+	}, limit)
+
+	It("of critest", func(ctx SpecContext) {
+		patterns, planned, excluded := list(ctx, "cri")
+		harness.ExpectPatternsMatch(patterns, slices.Concat(planned, excluded))
+	}, limit)
+})
+
+// excludedNames returns the names of the specs that a dry run reports as excluded.
+func excludedNames(stderr string) []string {
+	var names []string
+	for _, match := range regexp.MustCompile(`(?m)^excluded: (.*): `).FindAllStringSubmatch(stderr, -1) {
+		names = append(names, match[1])
+	}
+	return names
+}
 
 var _ = Describe("critest", func() {
 	It("runs in the same kind of node", harness.Change, func(ctx SpecContext) {
