@@ -1,6 +1,7 @@
 package e2erun
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -274,6 +275,10 @@ func (r *run) selectSpecs(ctx context.Context, flags report.Filter) error {
 	}
 
 	planned := runner.Plan{Specs: plannedSpecs(r.binaries)}.GinkgoNames()
+	if len(planned) == 0 && r.suite.Program == plan.Stock && len(filterFlags(flags)) == 0 {
+		return usageError(fmt.Errorf("suite %s has no specs in the test binary of %s", r.suite.Name, cmp.Or(r.opt.TestBinary.String(), r.version)),
+			"use a newer Kubernetes version, or another suite")
+	}
 	if r.opt.TestBinary.isModified() {
 		return r.suite.Check(asked, planned, slices.Concat(r.list, planned)) // it may have new conformance specs
 	}
