@@ -150,7 +150,7 @@ var _ = Describe("Upstream's jobs", func() {
 
 	It("quote the reason why the test binary rejects a driver's file", func(ctx SpecContext) {
 		file := filepath.Join(GinkgoT().TempDir(), "driver.yaml")
-		Expect(os.WriteFile(file, []byte("{DriverInfo: {Name: mine}, StorageKlass: {FromName: true}}"), 0o644)).To(Succeed())
+		Expect(os.WriteFile(file, []byte("DriverInfo: {Name: mine}\nStorageKlass: {FromName: true}"), 0o644)).To(Succeed())
 
 		result := c.Run(ctx, "e2e", "run", "--create", "--suite", "csi", "--csi-driver", file, "--dry-run")
 

@@ -2,12 +2,14 @@ package e2erun_test
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -26,16 +28,15 @@ const (
 	invariantSpec  = "Invariant Metrics"
 	invariantCheck = "[ReportAfterSuite] Invariant Metrics"
 	serialSpec     = "Namespaces should patch a Namespace"
-	longSpec       = "watch on custom resource definition objects"
 )
 
-// sample selects about 30 specs. The first three wait for a pod to fail.
+// sample selects 30 specs that two suites can run at once. The first three wait for a pod to fail.
 var sample = []string{
 	"readonly rootfs when readOnlyRootFilesystem=true",
 	"Job should terminate job execution when the number of failed indexes exceeds maxFailedIndexes",
 	"should not start app containers and fail the pod if init containers fail on a RestartNever pod",
 	`EmptyDir volumes should support .root,0(644|666|777),default.`,
-	secretSpec, invariantSpec, serialSpec, longSpec,
+	secretSpec, invariantSpec, serialSpec,
 	`\[sig-api-machinery\] (Watchers should (be able|observe add|receive)|Discovery |server version)`,
 	`\[sig-node\] (PodTemplates|Lease lease API|ConfigMap should (run through|fail to create)|Secrets should (patch|fail to create))`,
 	`\[sig-instrumentation\] Events `,
@@ -63,7 +64,7 @@ func newTrial(ctx context.Context, focus []string, kubeconfigFlags ...string) tr
 func newTrialWithoutMetrics(ctx context.Context, focus []string) trial {
 	GinkgoHelper()
 	all := []string{rbacv1.ResourceAll}
-	meta := metav1.ObjectMeta{Name: harness.Name("no-metrics")}
+	meta := metav1.ObjectMeta{Name: "no-metrics-" + strings.ToLower(rand.Text())}
 	rbac := c.Client.RbacV1()
 	role := &rbacv1.ClusterRole{ObjectMeta: meta, Rules: []rbacv1.PolicyRule{{APIGroups: all, Resources: all, Verbs: all}}}
 	Expect(rbac.ClusterRoles().Create(ctx, role, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
