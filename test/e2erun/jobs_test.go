@@ -150,12 +150,12 @@ var _ = Describe("Upstream's jobs", func() {
 
 	It("quote the reason why the test binary rejects a driver's file", func(ctx SpecContext) {
 		file := filepath.Join(GinkgoT().TempDir(), "driver.yaml")
-		Expect(os.WriteFile(file, []byte("DriverInfo: {Name: mine}\nStorageKlass: {FromName: true}"), 0o644)).To(Succeed())
+		Expect(os.WriteFile(file, []byte("DriverInfo: {Name: mine, MaxFileSize: large}"), 0o644)).To(Succeed())
 
 		result := c.Run(ctx, "e2e", "run", "--create", "--suite", "csi", "--csi-driver", file, "--dry-run")
 
 		Expect(result.Code).To(Equal(badInput), result.String())
-		Expect(result.Stderr).To(And(ContainSubstring("StorageKlass"), ContainSubstring("hint: correct the driver definition")))
+		Expect(result.Stderr).To(And(ContainSubstring("MaxFileSize"), ContainSubstring("hint: correct the driver definition")))
 	})
 
 	It("refuse a product file that cannot be certified, in a dry run", harness.Change, func(ctx SpecContext) {

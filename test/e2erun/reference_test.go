@@ -210,7 +210,8 @@ var _ = Describe("A run has the result of upstream's ginkgo", func() {
 	}, limit)
 
 	It("with the registry closed", func(ctx SpecContext) {
-		t := newTrial(ctx, sample)
+		// Each of Ginkgo's processes has its own deadline, so chance would decide whether the Serial spec still runs.
+		t := newTrial(ctx, slices.DeleteFunc(slices.Clone(sample), func(focus string) bool { return focus == serialSpec }))
 		t.env = repoList("{promoterE2eRegistry: localhost:1/e2e}")
 		t.timeout = "6m30s" // most specs wait five minutes for a pod, but that of the Job waits fifteen
 

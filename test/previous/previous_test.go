@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,7 +68,7 @@ func read(ctx context.Context, k *harness.Kluster, cluster string) string {
 var _ = Describe("What the previous release stored", harness.Change, Ordered, ContinueOnFailure, func() {
 	const cluster = "stored"
 	var room *harness.Room
-	var oldBin, newBin string
+	var oldBin, newBin, oldImage string
 	var old, current *harness.Kluster
 
 	withCache := func(bin, cache string) *harness.Kluster {
@@ -83,7 +84,7 @@ var _ = Describe("What the previous release stored", harness.Change, Ordered, Co
 
 		By("building the release's images outside the room, which has no network")
 		builder := &harness.Kluster{Bin: oldBin, Env: []string{"DOCKER_HOST=unix://" + room.Path("sock")}}
-		builder.Must(ctx, "build", "node-image")
+		oldImage = strings.TrimSpace(builder.Must(ctx, "build", "node-image").Stdout)
 		builder.Must(ctx, "bundle", "save", room.Path("bundle.tar"))
 
 		old.Must(ctx, "create", cluster)
@@ -140,17 +141,19 @@ var _ = Describe("What the previous release stored", harness.Change, Ordered, Co
 		cache := GinkgoT().TempDir() // of the pool
 		holder, next := withCache(oldBin, cache), withCache(newBin, cache)
 		DeferCleanup(next.Must, "pool", "delete", "--all", "--force")
-		lease := []string{"pool", "lease", "--size", "1", "--pid", strconv.Itoa(os.Getpid()), "-o", "json"}
+		// This build may find a newer node image on the host, and a pool replaces clusters whose image has changed.
+		lease := []string{"pool", "lease", "--image", oldImage, "--size", "1", "--pid", strconv.Itoa(os.Getpid()), "-o", "json"}
 		identity := []string{"get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}"}
 		var first, second struct{ Name string }
 		holder.Must(ctx, lease...).Decode(&first)
 		want := kubectl(ctx, holder, first.Name, identity...)
 		kubectl(ctx, holder, first.Name, "create", "namespace", "dirty")
 
-		next.Must(ctx, "pool", "release", first.Name)
-		next.Must(ctx, lease...).Decode(&second)
+		released := next.Must(ctx, "pool", "release", first.Name)
+		leased := next.Must(ctx, lease...)
+		leased.Decode(&second)
 
-		Expect(kubectl(ctx, next, second.Name, identity...)).To(Equal(want))
+		Expect(kubectl(ctx, next, second.Name, identity...)).To(Equal(want), "%s\n%s", released, leased)
 		Expect(kubectl(ctx, next, second.Name, "get", "namespaces")).NotTo(ContainSubstring("dirty"))
 	}, mayBuild)
 

@@ -276,13 +276,21 @@ func (r *run) selectSpecs(ctx context.Context, flags report.Filter) error {
 
 	planned := runner.Plan{Specs: plannedSpecs(r.binaries)}.GinkgoNames()
 	if len(planned) == 0 && r.suite.Program == plan.Stock && len(filterFlags(flags)) == 0 {
-		return usageError(fmt.Errorf("suite %s has no specs in the test binary of %s", r.suite.Name, cmp.Or(r.opt.TestBinary.String(), r.version)),
-			"use a newer Kubernetes version, or another suite")
+		return r.emptySuiteError()
 	}
 	if r.opt.TestBinary.isModified() {
 		return r.suite.Check(asked, planned, slices.Concat(r.list, planned)) // it may have new conformance specs
 	}
 	return r.suite.Check(asked, planned, r.list)
+}
+
+// emptySuiteError explains why a Kubernetes suite has no specs, although the user gave no filter.
+func (r *run) emptySuiteError() error {
+	if len(r.drivers) > 0 {
+		return usageError(errors.New("no storage spec applies to the driver"), "set StorageClass and DriverInfo.Capabilities in its definition")
+	}
+	return usageError(fmt.Errorf("suite %s has no specs in the test binary of %s", r.suite.Name, cmp.Or(r.opt.TestBinary.String(), r.version)),
+		"use a newer Kubernetes version, or another suite")
 }
 
 // plannedSpecs returns the planned specs of all test binaries.
