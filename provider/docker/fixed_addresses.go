@@ -15,8 +15,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// addrsLabel records a container's fixed IP addresses if the engine does not report them, or cannot
-// assign them. In the latter case, the node configures the addresses itself at boot.
+// addrsLabel records a container's fixed IP addresses. Podman does not report them, and Docker forgets them
+// when the container is reconnected. If the engine does not assign them, the node configures them itself.
 const addrsLabel = "io.kluster.docker.addresses"
 
 // fitNetwork adjusts req if the node's network does not exist yet or does not allow fixed IPs.
@@ -26,7 +26,6 @@ func (p *Provider) fitNetwork(ctx context.Context, spec provider.NodeSpec, req *
 	if spec.Network == "" || len(spec.Addrs) == 0 && interim == "" {
 		return nil
 	}
-	unreported := p.traits.hidesFixedAddrs
 	existing, err := p.api.NetworkInspect(ctx, spec.Network, network.InspectOptions{})
 	switch err := explain(err); {
 	case errors.Is(err, provider.ErrNotFound), err == nil && existing.Name != spec.Network: // engines also match a prefix of an ID
@@ -35,10 +34,10 @@ func (p *Provider) fitNetwork(ctx context.Context, spec provider.NodeSpec, req *
 		}
 	case err != nil:
 		return fmt.Errorf("looking up network %q: %w", spec.Network, err)
-	case !unreported && !allowsFixedAddrs(existing):
-		req.network.EndpointsConfig[spec.Network], unreported = &network.EndpointSettings{}, true
+	case !p.traits.alwaysFixesAddrs && !allowsFixedAddrs(existing):
+		req.network.EndpointsConfig[spec.Network] = &network.EndpointSettings{}
 	}
-	if unreported && len(spec.Addrs) > 0 {
+	if len(spec.Addrs) > 0 {
 		req.addLabel(addrsLabel, strings.Join(xslices.Map(spec.Addrs, netip.Addr.String), " "))
 	}
 	return nil

@@ -28,9 +28,8 @@ type traits struct {
 	interimNetwork string
 	// bridgeAlias is the name of the default "bridge" network in container inspect output.
 	bridgeAlias string
-	// hidesFixedAddrs is true if the engine accepts fixed IPs on every network, but omits the
-	// requested IPs from container inspect output.
-	hidesFixedAddrs bool
+	// alwaysFixesAddrs is true if the engine accepts fixed IPs on every network.
+	alwaysFixesAddrs bool
 	// copiesPerMount is true if files must be copied into each volume of a stopped container
 	// separately. Such an engine also creates a missing destination directory instead of failing.
 	copiesPerMount bool
@@ -56,7 +55,7 @@ var engines = map[string]traits{
 		volumeOptions:      "nocopy,dev,suid,exec",
 		interimNetwork:     "bridge",
 		bridgeAlias:        "podman",
-		hidesFixedAddrs:    true,
+		alwaysFixesAddrs:   true,
 		copiesPerMount:     true,
 		loadsAllLayers:     true,
 		ignoresConsoleSize: true,

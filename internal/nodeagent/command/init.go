@@ -43,7 +43,11 @@ func newMachine(log *slog.Logger) (*boot.Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &boot.Machine{Kernel: boot.Linux{}, Node: node, Getenv: os.Getenv, Log: log}, nil
+	return machineOf(node, log), nil
+}
+
+func machineOf(node nodespec.Node, log *slog.Logger) *boot.Machine {
+	return &boot.Machine{Kernel: boot.Linux{}, Node: node, Getenv: os.Getenv, Log: log}
 }
 
 func runCgroups(_ context.Context, log *slog.Logger) error {

@@ -22,6 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/bootstrap"
 	"github.com/kluster-project/kluster/internal/nodeagent/capwarn"
 	"github.com/kluster-project/kluster/internal/nodeagent/deviceplugin"
+	"github.com/kluster-project/kluster/internal/nodeagent/etcdgate"
 	"github.com/kluster-project/kluster/internal/nodeagent/hostnet"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
 	"github.com/kluster-project/kluster/internal/nodeagent/netpol"
@@ -73,11 +74,13 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	go warnAboutCapabilities(ctx, log, node)
 	go keepTimerSlack(ctx, log, node)
 	go recordHistory(ctx, log, node)
+	go boot.KeepConnected(ctx, machineOf(node, log))
 	go func() {
 		if err := resolveHostName(ctx, node); err != nil {
 			log.Error("cannot resolve "+nodespec.HostName, "error", err)
 		}
 	}()
+	gateEtcd(ctx, node, log)
 	release := holdAPIClients(ctx, node, log)
 	defer release(context.WithoutCancel(ctx))
 	notifyReady(ctx, log)
@@ -137,6 +140,22 @@ func holdAPIClients(ctx context.Context, node nodespec.Node, log *slog.Logger) (
 			log.Error("cannot remove the iptables rule that held API clients; the leftover rule is harmless", "error", err)
 		}
 	}
+}
+
+// gateEtcd must run before the kubelet starts. If it fails, the cluster still starts, but more slowly.
+func gateEtcd(ctx context.Context, node nodespec.Node, log *slog.Logger) {
+	if node.KubeadmDefaults || len(node.APIServers) < 2 || !etcdgate.IsNeeded(ctx) {
+		return
+	}
+	if err := etcdgate.Close(ctx); err != nil {
+		log.Error("cannot refuse etcd's peers until it has started", "error", err)
+		return
+	}
+	go func() {
+		if err := etcdgate.Open(ctx); err != nil {
+			log.Error("cannot stop refusing etcd's peers; the rule expires by itself", "error", err)
+		}
+	}()
 }
 
 // ownServer returns the address of the API server on this node, or "".

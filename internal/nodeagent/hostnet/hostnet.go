@@ -99,6 +99,31 @@ func LinkSubnets() (map[string][]netip.Prefix, error) {
 	return subnets, nil
 }
 
+// Link is a network interface. A new one with the same name has another index.
+type Link struct {
+	Name  string
+	Index int
+}
+
+// LinkTo returns the interface whose subnet contains an address.
+func LinkTo(addr netip.Addr) (Link, error) {
+	all, err := netlink.AddrList(nil, netlink.FAMILY_ALL)
+	if err != nil {
+		return Link{}, fmt.Errorf("listing the node's addresses: %w", err)
+	}
+	for _, a := range all {
+		if ones, bits := a.Mask.Size(); ones == bits || !a.Contains(addr.AsSlice()) {
+			continue
+		}
+		link, err := netlink.LinkByIndex(a.LinkIndex)
+		if err != nil {
+			return Link{}, fmt.Errorf("finding the interface of %s: %w", a.IPNet, err)
+		}
+		return Link{Name: link.Attrs().Name, Index: a.LinkIndex}, nil
+	}
+	return Link{}, fmt.Errorf("no interface has the subnet of %s", addr)
+}
+
 // prefixOf returns a route's destination, or the zero Prefix if it has none.
 func prefixOf(r netlink.Route) netip.Prefix {
 	if r.Dst == nil {
