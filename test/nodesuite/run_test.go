@@ -94,6 +94,12 @@ var _ = Describe("The node suite", func() {
 	}, limit)
 })
 
+// conditionalSpecs holds the starts of names in upstream's v1.37 that e2e_node.test does not always list.
+var conditionalSpecs = []string{
+	"[sig-node] AppArmor when running with AppArmor", // only on a host with AppArmor
+	"[sig-node] NodeProblemDetector",                 // only in a build with cgo
+}
+
 var _ = Describe("Each pattern in suites.yaml matches a spec", harness.Change, func() {
 	table := plan.Load()
 	// list returns a suite's patterns, and the specs that it runs and excludes.
@@ -111,7 +117,7 @@ var _ = Describe("Each pattern in suites.yaml matches a spec", harness.Change, f
 		for _, need := range table.NeedHost {
 			patterns = append(patterns, need.Match)
 		}
-		harness.ExpectPatternsMatch(patterns, slices.Concat(planned, excluded))
+		harness.ExpectPatternsMatch(patterns, slices.Concat(planned, excluded, conditionalSpecs))
 		Expect(planned).NotTo(ContainElement(ContainSubstring("with swap stress")))
 
 		By("looking in e2e.test too for the specs that a stand-in cannot serve")
