@@ -51,7 +51,7 @@ var suites = []suite{
 	// and then one node.
 	{name: "reset", level: gate},
 	{name: "components", level: change, tools: []string{"pkg-config=pkg-config", "/usr/include/seccomp.h=libseccomp-dev"}},
-	{name: "nodes", level: release},
+	{name: "nodes", level: change},
 	{name: "snapshots", level: release},
 
 	{name: "chaos", level: release},

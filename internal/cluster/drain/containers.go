@@ -15,7 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
@@ -34,9 +34,6 @@ const (
 	podLabel       = "io.kubernetes.pod.name"
 	namespaceLabel = "io.kubernetes.pod.namespace"
 )
-
-// elected lists the control plane components that hold a Lease of the same name.
-var elected = []string{"kube-controller-manager", "kube-scheduler"}
 
 // apiServerGrace is enough for running requests. The API server would wait a minute for its watches,
 // which never end.
@@ -114,22 +111,8 @@ func (d *Node) stop(ctx context.Context, runtime cri.Runtime, c container) error
 	if err := d.Do(ctx, runtime.Crictl("--timeout=2m", "stop", "--timeout", seconds, c.ID)...); err != nil {
 		return fmt.Errorf("stopping pod %s: %w", c.Labels[podLabel], err)
 	}
-	if slices.Contains(elected, name) {
-		d.releaseLease(ctx, name)
+	if slices.Contains(ready.Elected, name) {
+		ready.Cluster{Env: d.Env, Client: d.Client, Machines: d.Cluster}.ReleaseLeases(ctx, name)
 	}
 	return nil
-}
-
-// releaseLease lets another node take over from a stopped leader at once. It ignores errors, because
-// the Lease expires after 15 seconds anyway.
-func (d *Node) releaseLease(ctx context.Context, name string) {
-	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
-	defer cancel()
-	leases := d.Client.CoordinationV1().Leases(metav1.NamespaceSystem)
-	lease, err := leases.Get(ctx, name, metav1.GetOptions{})
-	if err != nil || lease.Spec.HolderIdentity == nil || !strings.HasPrefix(*lease.Spec.HolderIdentity, d.Machine.Name+"_") {
-		return
-	}
-	lease.Spec.HolderIdentity = new("")
-	_, _ = leases.Update(ctx, lease, metav1.UpdateOptions{})
 }

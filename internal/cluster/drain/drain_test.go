@@ -99,7 +99,7 @@ func TestStopContainers(t *testing.T) {
 	}
 	record := c.Fake.Handle
 	c.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
-		if !slices.Contains(cmd.Args, "ps") {
+		if !slices.Contains(cmd.Args, "--output") {
 			return record(ctx, n, cmd)
 		}
 		fmt.Fprintf(cmd.Stdout, `{"containers": [%s]}`, strings.Join(running, ","))

@@ -3,7 +3,6 @@ package traffic
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
@@ -49,7 +48,7 @@ func read(ctx context.Context, client kubernetes.Interface) (*objects, error) {
 	}
 	now := &objects{pods: map[string][]*corev1.Pod{}, readyNodes: map[string]*corev1.Node{}}
 	for _, n := range nodes.Items {
-		if slices.ContainsFunc(n.Status.Conditions, saysReady) {
+		if readiness.NodeSaysReady(&n) {
 			now.readyNodes[n.Name] = &n
 		}
 	}
@@ -58,10 +57,6 @@ func read(ctx context.Context, client kubernetes.Interface) (*objects, error) {
 	}
 	now.services, err = readServices(ctx, client)
 	return now, err
-}
-
-func saysReady(c corev1.NodeCondition) bool {
-	return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 }
 
 // checkTaints checks that the node controller has noticed the Ready nodes.

@@ -146,7 +146,8 @@ func (c *Cluster) judge(ctx context.Context, result error) (*workload.Verdict, e
 	}
 
 	steps.Announce(ctx, "verdict")
-	verdict := c.Workloads.Await(ctx, c.Timeout)
+	var verdict *workload.Verdict
+	c.awaitReady(ctx, func() { verdict = c.Workloads.Await(ctx, c.Timeout) })
 	if c.Kind.Trial && verdict.All != nil {
 		c.unconfirmed = new(c.Workloads.Unconfirmed(verdict))
 	}

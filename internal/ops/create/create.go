@@ -182,7 +182,7 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 func Steps() []string {
 	return []string{
 		"host", "node image", "name", "network", "certificates", "nodes", "control plane", "API", "add-ons", "readiness", "storage", "labels",
-		"kubeconfig", "checkpoint",
+		"kubelets and leaders", "kubeconfig", "checkpoint",
 	}
 }
 

@@ -7,16 +7,15 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-)
 
-// dnsPods selects the cluster DNS pods by the label that kubeadm sets.
-const dnsPods = "k8s-app=kube-dns"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
+)
 
 // awaitDNSPods calls p.dnsRuns when all cluster DNS pods are running or ctx is done.
 func (p dnsProbe) awaitDNSPods(ctx context.Context) {
 	defer p.dnsRuns()
 	// The error can be ignored, because waitProbe hits the same error and reports it.
-	_ = p.api.FollowPods(ctx, metav1.NamespaceSystem, metav1.ListOptions{LabelSelector: dnsPods}, func(pods map[string]*corev1.Pod) (bool, error) {
+	_ = p.api.FollowPods(ctx, metav1.NamespaceSystem, metav1.ListOptions{LabelSelector: ready.DNSPods}, func(pods map[string]*corev1.Pod) (bool, error) {
 		return len(pods) > 0 && !slices.ContainsFunc(slices.Collect(maps.Values(pods)), notRunning), nil
 	})
 }

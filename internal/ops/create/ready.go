@@ -10,8 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -48,6 +50,20 @@ func waitReady(ctx context.Context, b *provision.Rendered, opt Options, probe dn
 		return nil
 	}
 	return err
+}
+
+// readyWait is one of the waits of package ready.
+type readyWait func(ready.Cluster, context.Context, status.Step) error
+
+// awaitReady only warns of what is not ready, because the user's configuration may be the reason.
+func awaitReady(ctx context.Context, api *provision.API, step status.Step, wait readyWait) error {
+	machines, err := cluster.Existing(ctx, api.Provider, api.Cfg.Name)
+	if err != nil {
+		return err
+	}
+	now := ready.Cluster{Env: api.Env, Client: api.Client, Dynamic: api.Dynamic, Machines: machines}
+	now.Warn(ctx, wait(now, ctx, step))
+	return context.Cause(ctx)
 }
 
 // errStoppedWaiting is the cancellation cause when Options.ReadyLimit expires.

@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
@@ -149,7 +150,10 @@ func (c *creation) awaitWorkloads(ctx context.Context, plan *blueprint, api *pro
 	return c.do(ctx, "workloads", "Waiting for pods", func(ctx context.Context, step status.Step) error {
 		opt := workload.Options{Cluster: c.batch.Cfg.Name, Client: api.Client}
 		saved := workload.Saved{Pods: plan.saved.move.Ready, At: plan.from.Content.Created}
-		return workload.AwaitRestored(ctx, c.batch.Env, opt, saved, step)
+		if err := workload.AwaitRestored(ctx, c.batch.Env, opt, saved, step); err != nil {
+			return err
+		}
+		return awaitReady(ctx, api, step, ready.Cluster.Await)
 	})
 }
 

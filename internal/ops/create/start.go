@@ -9,6 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 	"github.com/kluster-project/kluster/internal/ops/addon"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
@@ -61,7 +62,13 @@ func (c *creation) startCluster(ctx context.Context, plan *blueprint, network *a
 			return err
 		}
 		// A kubelet may not set these labels on its own node. They must follow kubeadm's.
-		return c.do(ctx, "labels", "", func(ctx context.Context, _ status.Step) error { return b.LabelNodes(ctx, api.API) })
+		err = c.do(ctx, "labels", "", func(ctx context.Context, _ status.Step) error { return b.LabelNodes(ctx, api.API) })
+		if err != nil {
+			return err
+		}
+		return c.do(ctx, "kubelets and leaders", "", func(ctx context.Context, step status.Step) error {
+			return awaitReady(ctx, api.API, step, ready.Cluster.AwaitControlPlane)
+		})
 	})
 	return api, err
 }

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,12 +13,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -55,7 +58,21 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		}
 		n.result.Seconds = time.Since(n.began).Seconds()
 	}
-	return nil
+	return l.awaitKubelets(ctx, step)
+}
+
+// awaitKubelets fails if a node in the batch says that it is Ready, but the API server cannot reach it.
+func (l *operation) awaitKubelets(ctx context.Context, step status.Step) error {
+	now, err := l.cluster.Readiness(ctx)
+	if err != nil {
+		return err
+	}
+
+	err = now.AwaitKubelets(ctx, step, namesOf(xslices.Filter(l.batch, func(n *machine) bool { return n.result.Ready })))
+	if lost, isLost := errors.AsType[*ready.UnreachableError](err); isLost {
+		return failure.With(err, failure.Hint("check that it is connected to the network %s, and restart it: kluster node restart %s", l.network, lost.Node))
+	}
+	return err
 }
 
 // skipFailed marks the nodes that a failed change has left out of service. It reports whether all nodes are.

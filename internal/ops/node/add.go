@@ -87,7 +87,7 @@ func (a *addition) plan() []steps.Step[*addition] {
 		{Name: "labels", Limit: (*addition).bounded, Run: steps.Quiet((*addition).labelNodes)},
 		// Add the new control planes to the nodes' API proxies and to the load balancer.
 		{Name: "API servers", Limit: (*addition).bounded, Run: steps.Quiet((*addition).announce), Undo: (*addition).restoreAPIServers},
-		{Name: "services", Title: "Waiting for Services", Run: (*addition).awaitTraffic},
+		{Name: "services", Title: "Waiting for Services", Run: (*addition).awaitCluster},
 		{Name: "record", Limit: (*addition).bounded, Run: steps.Quiet((*addition).record)},
 	}
 }

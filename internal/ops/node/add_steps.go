@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
-	"github.com/kluster-project/kluster/internal/cluster/traffic"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
@@ -217,9 +216,9 @@ func (a *addition) restoreAPIServers(ctx context.Context) error {
 	return syncAPIServers(ctx, a.batch.Env, a.locked.Machines)
 }
 
-// awaitTraffic waits until a pod on a new node would reach DNS and the other Services.
-func (a *addition) awaitTraffic(ctx context.Context, step status.Step) error {
-	return traffic.AwaitOrWarn(ctx, a.batch.Env, a.batch.Cfg.Name, step)
+// awaitCluster waits until the cluster is ready with its new nodes.
+func (a *addition) awaitCluster(ctx context.Context, step status.Step) error {
+	return a.locked.AwaitReady(ctx, step)
 }
 
 // record writes the marker files that make the new nodes permanent members of the cluster.

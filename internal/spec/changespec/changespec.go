@@ -28,6 +28,9 @@ type Kind struct {
 	LockIsOptional bool
 }
 
+// MovesPods reports whether the command changes on which nodes the pods run, or could run.
+func (k Kind) MovesPods() bool { return k.Drains || k.Nodes == Adds }
+
 // Needs is what a command needs of a cluster. clusterstate.For lists the matching states.
 type Needs int
 

@@ -1,0 +1,66 @@
+package ready
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// UnreachableError means that the API server cannot connect to the kubelet of a Ready node.
+type UnreachableError struct {
+	Node string
+	Err  error
+}
+
+func (e *UnreachableError) Error() string {
+	return fmt.Sprintf("the API server cannot reach the kubelet of %s: %v", e.Node, e.Err)
+}
+
+func (e *UnreachableError) Unwrap() error { return e.Err }
+
+// AwaitKubelets waits until the API server reaches the kubelets of the named nodes.
+func (c Cluster) AwaitKubelets(ctx context.Context, step status.Step, names []string) error {
+	named := c
+	named.Machines = xslices.Filter(c.Machines, func(n provider.Node) bool { return slices.Contains(names, n.Name) })
+	return await(ctx, step, c.unlessFaulty(named.checkKubelets))
+}
+
+func (c Cluster) checkKubelets(ctx context.Context) error {
+	nodes, err := c.readyNodes(ctx)
+	if err != nil {
+		return err
+	}
+	return errors.Join(xslices.ParallelMap(nodes, func(node corev1.Node) error { return c.checkKubelet(ctx, node.Name) })...)
+}
+
+// checkKubelet accepts any answer. A kubelet may refuse the API server on purpose, as it does until the
+// user approves its serving certificate.
+func (c Cluster) checkKubelet(ctx context.Context, name string) error {
+	nodes := c.Dynamic.Resource(corev1.SchemeGroupVersion.WithResource("nodes"))
+	_, err := nodes.Get(ctx, name, metav1.GetOptions{}, "proxy", "healthz")
+
+	hasTimedOut := errors.Is(err, context.DeadlineExceeded)
+	isUnconnected := apierrors.IsServiceUnavailable(err) && !strings.Contains(err.Error(), "tls: ")
+	if hasTimedOut || isUnconnected && !c.isKubeletStopped(ctx, name) {
+		return &UnreachableError{Node: name, Err: err}
+	}
+	return nil
+}
+
+// isKubeletStopped reports whether the user has stopped a kubelet. Its Node stays Ready for almost a minute.
+func (c Cluster) isKubeletStopped(ctx context.Context, name string) bool {
+	machine, _ := c.machine(name)
+	state, _ := innode.Output(ctx, c.Provider, machine, "systemctl", "is-active", "kubelet") // fails unless active
+	return strings.TrimSpace(state) == "inactive"
+}

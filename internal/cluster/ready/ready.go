@@ -1,0 +1,120 @@
+// Package ready defines when a cluster is ready. Every command that boots or changes nodes ends with it:
+//
+//   - The API server reaches the kubelet of each Ready node.
+//   - The controller manager and the scheduler have leaders that run.
+//   - The cluster's DNS answers on each Ready node.
+//
+// Ready pods and their Services come first; packages workload and traffic wait for those. This package
+// does not wait for what does not run, such as a stopped node, a scheduler without a manifest, or a DNS
+// without ready pods. The verdict on the workloads names those if the command has broken them.
+package ready
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
+
+	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
+)
+
+// patience covers an election that has to wait for its Lease to expire.
+const patience = 30 * time.Second
+
+// Cluster is a cluster whose API is up.
+type Cluster struct {
+	*cluster.Env
+	Client  kubernetes.Interface
+	Dynamic dynamic.Interface
+	// Machines has all of the cluster's machines, in their current state.
+	Machines []provider.Node
+}
+
+// check returns an error that describes what is not ready.
+type check func(context.Context) error
+
+// Await waits until the cluster is ready. The error says what is not.
+func (c Cluster) Await(ctx context.Context, step status.Step) error {
+	return await(ctx, step, c.unlessFaulty(c.checkKubelets), c.checkLeaders, c.unlessFaulty(c.checkDNS))
+}
+
+// AwaitControlPlane is Await without DNS, for a new cluster, which proves its DNS with a pod.
+func (c Cluster) AwaitControlPlane(ctx context.Context, step status.Step) error {
+	return await(ctx, step, c.checkKubelets, c.checkLeaders)
+}
+
+// Warn reports the error of a wait, for a command that has done its work. It is silent if the command has ended.
+func (c Cluster) Warn(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil {
+		c.Reporter.Note("warning: the cluster is not ready: %v", err)
+	}
+}
+
+// await repeats each check until it has passed.
+func await(ctx context.Context, step status.Step, checks ...check) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+
+	for _, run := range checks {
+		if err := repeat(ctx, step, run); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func repeat(ctx context.Context, step status.Step, run check) error {
+	var why error
+	for {
+		attempt, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
+		err := run(attempt)
+		cancel()
+		if err == nil {
+			return nil
+		}
+
+		if ctx.Err() == nil || why == nil { // the deadline itself explains nothing
+			why = err
+		}
+		step.Detail(why.Error())
+		if !wait.For(ctx, 2*apicall.PollEvery) {
+			return why
+		}
+	}
+}
+
+// readyNodes returns the Nodes that say that they are Ready, and whose machines run.
+func (c Cluster) readyNodes(ctx context.Context) ([]corev1.Node, error) {
+	list, err := c.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+	if err != nil {
+		return nil, fmt.Errorf("listing nodes: %w", err)
+	}
+
+	var nodes []corev1.Node
+	for _, node := range list.Items {
+		machine, exists := c.machine(node.Name)
+		if exists && cluster.IsRunning(machine) && readiness.NodeSaysReady(&node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes, nil
+}
+
+func (c Cluster) machine(name string) (provider.Node, bool) {
+	for _, machine := range c.Machines {
+		if machine.Name == name {
+			return machine, true
+		}
+	}
+	return provider.Node{}, false
+}
