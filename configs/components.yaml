@@ -23,6 +23,7 @@ graphs:
 - name: kubernetes
   modules: [k8s.io/kubernetes]
   staging: true
+  tags: &kubernetes-tags [selinux, notest, grpcnotrace] # those of upstream's hack/lib/golang.sh
   stamp: &stamp
     k8s.io/component-base/version.gitVersion: "{version}"
     k8s.io/component-base/version.gitMajor: "{major}"
@@ -43,6 +44,7 @@ graphs:
 - name: e2e # separate, so that the node's binaries do not depend on ginkgo
   modules: [k8s.io/kubernetes]
   staging: true
+  tags: *kubernetes-tags
   stamp: *stamp # without it, specs that require a version are skipped
   stampCheckout: *stampCheckout
   estimate: 30s
