@@ -2,12 +2,12 @@ package nodes_test
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"slices"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -18,7 +18,7 @@ import (
 type path struct {
 	name string
 	take func(ctx SpecContext) *made
-	// isQuick is false if the path compiles a runtime or a Kubernetes version.
+	// isQuick is false if the path needs another node image or another Docker daemon.
 	isQuick bool
 }
 
@@ -31,12 +31,7 @@ var paths = []path{
 		Expect(m.systemLogs(ctx, "component=etcd")).NotTo(MatchRegexp(`hashkv.*deadline exceeded`))
 		return m
 	}},
-	{name: "a restart of its containers", isQuick: true, take: func(ctx SpecContext) *made {
-		m := create(ctx, "--nodes", "3")
-		m.restartContainers(ctx)
-		m.Must(ctx, "start", m.Name)
-		return m
-	}},
+	{name: "a restart of Docker", take: restartDocker},
 	{name: "growth from one", isQuick: true, take: func(ctx SpecContext) *made {
 		m := create(ctx, "--nodes", "1")
 		m.node(ctx, "add", "--role", "control-plane", "--count", "2")
@@ -142,18 +137,22 @@ func (m *made) systemLogs(ctx context.Context, selector string) string {
 	return m.Must(ctx, "kubectl", "--cluster", m.Name, "--", "logs", "-n", "kube-system", "-l", selector, "--tail=-1").Stdout
 }
 
-// restartContainers does to the cluster what a restart of Docker does.
-func (m *made) restartContainers(ctx SpecContext) {
+// restartDocker creates a cluster on a private Docker daemon, and restarts that.
+func restartDocker(ctx SpecContext) *made {
 	GinkgoHelper()
-	e := harness.SpecEngine(ctx)
-	containers, err := e.Containers(ctx, m.Name)
+	bin, err := harness.Binary()
 	Expect(err).NotTo(HaveOccurred())
+	room := harness.NewRoom(ctx)
+	k := room.Kluster(bin, "HOME="+os.Getenv("HOME"), "PATH="+os.Getenv("PATH"), "KLUSTER_CACHE="+harness.CacheDir(), "KLUSTER_OLD_IMAGES=off")
+	k.Must(ctx, "create", "--name", "restarted", "--nodes", "3")
 
-	var group errgroup.Group
-	for _, c := range containers {
-		group.Go(func() error { return e.Restart(ctx, c.Name) })
-	}
-	Expect(group.Wait()).To(Succeed())
+	room.EndEngine(ctx, "TERM")
+	room.StartEngine(ctx)
+	k.Must(ctx, "start", "restarted")
+
+	c, err := room.Connect(k, "restarted")
+	Expect(err).NotTo(HaveOccurred())
+	return &made{Cluster: c, engine: room.Engine(), busybox: c.Image(ctx, "busybox")}
 }
 
 // resolvesWithout kills a node, resolves a name on another one, and starts the node again. The timeout is
@@ -163,9 +162,10 @@ func (m *made) resolvesWithout(ctx SpecContext, ns, node string) {
 	clients := slices.DeleteFunc(m.Pods(ctx, ns, "client"), func(pod corev1.Pod) bool { return pod.Spec.NodeName == node })
 	Expect(clients).NotTo(BeEmpty())
 
-	Expect(harness.SpecEngine(ctx).Kill(ctx, node)).To(Succeed())
+	Expect(m.engine.Kill(ctx, node)).To(Succeed())
 	Eventually(ctx, func(ctx context.Context) harness.Result {
-		return m.PodExec(ctx, ns, clients[0].Name, "timeout", "2", "nslookup", "-type=a", "kubernetes.default.svc.cluster.local")
+		return m.Run(ctx, "kubectl", "--cluster", m.Name, "--", "exec", "-n", ns, clients[0].Name, "--",
+			"timeout", "2", "nslookup", "-type=a", "kubernetes.default.svc.cluster.local")
 	}).WithTimeout(reach).Should(HaveField("Code", 0), "DNS without %s", node)
 	m.node(ctx, "start", node)
 }

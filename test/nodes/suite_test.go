@@ -42,6 +42,7 @@ var (
 // made is a cluster under test.
 type made struct {
 	*harness.Cluster
+	engine  *harness.Engine
 	busybox string
 }
 
@@ -50,7 +51,7 @@ func create(ctx SpecContext, args ...string) *made {
 	GinkgoHelper()
 	k, name := harness.SuiteKluster(), harness.Name("nodes")
 	DeferCleanup(k.Delete, name)
-	m := &made{Cluster: k.Create(ctx, name, args...)}
+	m := &made{Cluster: k.Create(ctx, name, args...), engine: harness.SpecEngine(ctx)}
 	m.busybox = m.Image(ctx, "busybox")
 	return m
 }
