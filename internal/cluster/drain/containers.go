@@ -60,40 +60,56 @@ func (c container) grace() time.Duration {
 // StopClients gracefully stops all containers except etcd. The API server stops last, because the
 // others may need it to shut down. The kubelet must be stopped.
 func (d *Node) StopClients(ctx context.Context, runtime cri.Runtime) error {
-	return d.stopInOrder(ctx, runtime, "", apiServer)
+	return d.stopInOrder(ctx, runtime, apiServer)
 }
 
 // StopContainers is like StopClients, and then stops etcd.
 func (d *Node) StopContainers(ctx context.Context, runtime cri.Runtime) error {
-	return d.stopInOrder(ctx, runtime, "", apiServer, etcd)
+	return d.stopInOrder(ctx, runtime, apiServer, etcd)
 }
 
-// stopInOrder stops groups of containers. The group "" has all except the API server and etcd.
-func (d *Node) stopInOrder(ctx context.Context, runtime cri.Runtime, order ...string) error {
+func (d *Node) containers(ctx context.Context, runtime cri.Runtime) ([]container, error) {
 	out, err := innode.Output(ctx, d.Provider, d.Machine, runtime.Crictl("ps", "--output", "json")...)
 	if err != nil {
-		return fmt.Errorf("listing containers: %w", err)
+		return nil, fmt.Errorf("listing containers: %w", err)
 	}
 	var running struct{ Containers []container }
 	if err := json.Unmarshal([]byte(out), &running); err != nil {
-		return fmt.Errorf("parsing the list of containers: %w", err)
+		return nil, fmt.Errorf("parsing the list of containers: %w", err)
 	}
+	return running.Containers, nil
+}
+
+// stopInOrder stops all containers except the API server and etcd, and then the given ones of those two.
+func (d *Node) stopInOrder(ctx context.Context, runtime cri.Runtime, order ...string) error {
+	running, err := d.containers(ctx, runtime)
+	if err != nil {
+		return err
+	}
+
 	stop := func(ctx context.Context, c container) error { return d.stop(ctx, runtime, c) }
 	stopping, ctx := errgroup.WithContext(ctx)
-	groups := map[string][]container{}
-	for _, c := range running.Containers {
+	clientsStopped := make(chan struct{})
+	var clients []container
+	servers := map[string][]container{}
+	for _, c := range running {
 		switch name := c.component(d.Machine.Name); {
 		case isDNS(c.Labels[namespaceLabel], c.Labels[podLabel]): // it answers from its cache
-			stopping.Go(func() error { return stop(ctx, c) })
+			stopping.Go(func() error { return d.stopDNS(ctx, runtime, c, clientsStopped) })
 		case name == apiServer || name == etcd:
-			groups[name] = append(groups[name], c)
+			servers[name] = append(servers[name], c)
 		default:
-			groups[""] = append(groups[""], c)
+			clients = append(clients, c)
 		}
 	}
+
 	stopping.Go(func() error {
+		if err := xslices.Parallel(ctx, clients, stop); err != nil {
+			return err
+		}
+		close(clientsStopped)
 		for _, name := range order {
-			if err := xslices.Parallel(ctx, groups[name], stop); err != nil {
+			if err := xslices.Parallel(ctx, servers[name], stop); err != nil {
 				return err
 			}
 		}
@@ -107,12 +123,19 @@ func (d *Node) stop(ctx context.Context, runtime cri.Runtime, c container) error
 	if name == apiServer {
 		grace = apiServerGrace
 	}
-	seconds := strconv.Itoa(int(grace.Seconds()))
-	if err := d.Do(ctx, runtime.Crictl("--timeout=2m", "stop", "--timeout", seconds, c.ID)...); err != nil {
-		return fmt.Errorf("stopping pod %s: %w", c.Labels[podLabel], err)
+	if err := d.stopWithin(ctx, runtime, c, grace); err != nil {
+		return err
 	}
 	if slices.Contains(ready.Elected, name) {
 		ready.Cluster{Env: d.Env, Client: d.Client, Machines: d.Cluster}.ReleaseLeases(ctx, name)
+	}
+	return nil
+}
+
+func (d *Node) stopWithin(ctx context.Context, runtime cri.Runtime, c container, grace time.Duration) error {
+	seconds := strconv.Itoa(int(grace.Seconds()))
+	if err := d.Do(ctx, runtime.Crictl("--timeout=2m", "stop", "--timeout", seconds, c.ID)...); err != nil {
+		return fmt.Errorf("stopping pod %s: %w", c.Labels[podLabel], err)
 	}
 	return nil
 }

@@ -46,10 +46,6 @@ func (d *Node) mayStay(p corev1.Pod) bool {
 	return d.StopsContainers && keepsAPI && p.DeletionTimestamp != nil && isDNS(p.Namespace, p.Name)
 }
 
-func isDNS(namespace, pod string) bool {
-	return namespace == metav1.NamespaceSystem && strings.HasPrefix(pod, "coredns-")
-}
-
 func (d *Node) drain(ctx context.Context, step status.Step) error {
 	var left, refused []string
 	var blocked []corev1.Pod

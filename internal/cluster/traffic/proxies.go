@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/yaml"
 
@@ -28,7 +29,7 @@ const (
 
 // checkProxies compares the rules in each node's kernel with the EndpointSlices.
 func (w *waiter) checkProxies(ctx context.Context, now *objects) error {
-	name, err := w.proxyMode(ctx)
+	name, err := proxyMode(ctx, w.client)
 	if err != nil {
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	}
@@ -56,17 +57,17 @@ func (w *waiter) checkProxies(ctx context.Context, now *objects) error {
 }
 
 // proxyMode returns kube-proxy's mode, or "" if it runs on no node.
-func (w *waiter) proxyMode(ctx context.Context) (string, error) {
+func proxyMode(ctx context.Context, client kubernetes.Interface) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	set, err := w.client.AppsV1().DaemonSets(metav1.NamespaceSystem).Get(ctx, proxyName, metav1.GetOptions{})
+	set, err := client.AppsV1().DaemonSets(metav1.NamespaceSystem).Get(ctx, proxyName, metav1.GetOptions{})
 	if err != nil {
 		return "", err
 	}
 	if set.Status.ObservedGeneration > 0 && set.Status.DesiredNumberScheduled == 0 {
 		return "", nil
 	}
-	files, err := w.client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, proxyName, metav1.GetOptions{})
+	files, err := client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, proxyName, metav1.GetOptions{})
 	if err != nil {
 		return "", err
 	}

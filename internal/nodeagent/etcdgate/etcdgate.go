@@ -16,10 +16,11 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/nodeagent/nft"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 const (
-	manifest = "/etc/kubernetes/manifests/etcd.yaml"
+	manifest = nodespec.ManifestsDir + "/etcd.yaml"
 	// metricsPort is the first port that etcd opens after its check.
 	metricsPort = "2381"
 	table       = "inet kluster-etcd-gate"

@@ -166,6 +166,14 @@ func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
 	if err != nil {
 		return err
 	}
+	if cluster.IsControlPlane(n.drain.Machine) {
+		runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
+		if err != nil {
+			return err
+		}
+		end := n.drain.HurryStaticPods(ctx, runtime)
+		defer end()
+	}
 	return n.drain.Do(ctx, append([]string{"flock", "/run/kluster-upgrade"}, command...)...)
 }
 

@@ -157,6 +157,8 @@ const (
 	BalancerManifests = "/usr/local/share/kluster/metallb"
 	// AdminConf is kubeadm's admin kubeconfig, on control plane nodes.
 	AdminConf = "/etc/kubernetes/admin.conf"
+	// ManifestsDir is kubeadm's directory for the manifests of static pods.
+	ManifestsDir = "/etc/kubernetes/manifests"
 	// CheckpointDir is the directory in which a node stores checkpoints.
 	CheckpointDir = "/var/lib/kubelet/kluster-checkpoints"
 	// LoadBalancerConfig is the HAProxy configuration file in the load balancer.
