@@ -10,7 +10,9 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -88,7 +90,12 @@ func build(ctx context.Context, root, dir string) error {
 	if err := os.Chmod(made, 0o755); err != nil {
 		return err
 	}
-	return os.Rename(made, dir)
+
+	err = os.Rename(made, dir)
+	if errors.Is(err, fs.ErrExist) {
+		return nil // another process has built it meanwhile
+	}
+	return err
 }
 
 func goRun(ctx context.Context, args ...string) error {
