@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -166,8 +167,13 @@ func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
 	if err != nil {
 		return err
 	}
-	if cluster.IsControlPlane(n.drain.Machine) {
-		runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
+	conf, err := cluster.NodeConf(ctx, n.drain.Provider, n.drain.Machine)
+	if err != nil {
+		return err
+	}
+
+	if cluster.IsControlPlane(n.drain.Machine) && !conf.KubeadmDefaults {
+		runtime, err := cri.Get(conf.Runtime)
 		if err != nil {
 			return err
 		}
