@@ -222,6 +222,9 @@ type NodeSpec struct {
 	// Addrs are the node's fixed addresses, one per IP family. If the network does not support
 	// fixed addresses, the node must configure them itself at boot.
 	Addrs []netip.Addr
+	// Aliases are more names under which other containers on Network find the node. A provider without
+	// networks of its own ignores them.
+	Aliases []string
 	// Hosts holds extra /etc/hosts entries, keyed by hostname.
 	Hosts map[string]netip.Addr
 	Env   map[string]string

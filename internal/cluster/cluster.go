@@ -126,7 +126,8 @@ type NodeInfo struct {
 	Replaced []string `json:"replaced,omitempty"`
 }
 
-// APIHost returns the host name that nodes use for their cluster's API endpoint.
+// APIHost returns the host name of a cluster's API endpoint. A node's /etc/hosts points it at the node's own
+// proxy. For other containers on the network, it is the load balancer.
 func APIHost(cluster string) string { return cluster + "-api" }
 
 // RollbackTimeout is the timeout for cleaning up after a failed operation. The cleanup needs its

@@ -142,7 +142,7 @@ func newRequest(spec provider.NodeSpec) (*request, error) {
 		req.host.NetworkMode = network.NetworkNone
 	}
 	if spec.Network != "" {
-		req.network.EndpointsConfig = map[string]*network.EndpointSettings{spec.Network: endpointOf(spec.Addrs)}
+		req.network.EndpointsConfig = map[string]*network.EndpointSettings{spec.Network: endpointOf(spec.Addrs, spec.Aliases)}
 	}
 	return req, nil
 }
@@ -155,9 +155,9 @@ func (r *request) addLabel(name, value string) {
 }
 
 // endpointOf returns endpoint settings that request addrs as fixed addresses.
-func endpointOf(addrs []netip.Addr) *network.EndpointSettings {
+func endpointOf(addrs []netip.Addr, aliases []string) *network.EndpointSettings {
 	if len(addrs) == 0 {
-		return &network.EndpointSettings{}
+		return &network.EndpointSettings{Aliases: aliases}
 	}
 	ipam := &network.EndpointIPAMConfig{}
 	for _, addr := range addrs {
@@ -167,7 +167,7 @@ func endpointOf(addrs []netip.Addr) *network.EndpointSettings {
 			ipam.IPv6Address = addr.String()
 		}
 	}
-	return &network.EndpointSettings{IPAMConfig: ipam}
+	return &network.EndpointSettings{IPAMConfig: ipam, Aliases: aliases}
 }
 
 // volumes returns the volume mounts for spec. A node's own volumes are anonymous, so Docker removes

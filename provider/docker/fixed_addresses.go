@@ -30,12 +30,12 @@ func (p *Provider) fitNetwork(ctx context.Context, spec provider.NodeSpec, req *
 	switch err := explain(err); {
 	case errors.Is(err, provider.ErrNotFound), err == nil && existing.Name != spec.Network: // engines also match a prefix of an ID
 		if interim != "" {
-			req.deferNetwork(interim)
+			req.deferNetwork(interim, spec.Aliases)
 		}
 	case err != nil:
 		return fmt.Errorf("looking up network %q: %w", spec.Network, err)
 	case !p.traits.alwaysFixesAddrs && !allowsFixedAddrs(existing):
-		req.network.EndpointsConfig[spec.Network] = &network.EndpointSettings{}
+		req.network.EndpointsConfig[spec.Network] = endpointOf(nil, spec.Aliases)
 	}
 	if len(spec.Addrs) > 0 {
 		req.addLabel(addrsLabel, strings.Join(xslices.Map(spec.Addrs, netip.Addr.String), " "))

@@ -2,6 +2,7 @@ package docker
 
 import (
 	"context"
+	"strings"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -12,8 +13,14 @@ import (
 // container is created before that network exists, in order to reserve the cluster's name.
 const networkLabel = "io.kluster.docker.network"
 
+// aliasesLabel records the aliases of a container until it joins its network.
+const aliasesLabel = "io.kluster.docker.aliases"
+
 // deferNetwork puts the container on a temporary network and saves the intended one in a label.
-func (r *request) deferNetwork(interim string) {
+func (r *request) deferNetwork(interim string, aliases []string) {
+	if len(aliases) > 0 {
+		r.addLabel(aliasesLabel, strings.Join(aliases, " "))
+	}
 	r.addLabel(networkLabel, string(r.host.NetworkMode))
 	r.host.NetworkMode, r.network = container.NetworkMode(interim), &network.NetworkingConfig{}
 }
@@ -35,5 +42,6 @@ func (p *Provider) joinNetwork(ctx context.Context, c container.InspectResponse)
 	if attached[own] != nil {
 		return nil
 	}
-	return explain(p.api.NetworkConnect(ctx, own, c.ID, endpointOf(fixedAddrs(c))))
+	endpoint := endpointOf(fixedAddrs(c), strings.Fields(c.Config.Labels[aliasesLabel]))
+	return explain(p.api.NetworkConnect(ctx, own, c.ID, endpoint))
 }

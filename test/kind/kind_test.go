@@ -6,8 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -43,13 +45,13 @@ func newKind(ctx SpecContext) *kind {
 	dir := GinkgoT().TempDir()
 	k.Must(ctx, "kind", "install", dir)
 	k.Bin = filepath.Join(dir, "kind")
-	net := k.cluster + "-net"
-	k.Env = []string{"KIND_EXPERIMENTAL_DOCKER_NETWORK=" + net, "KIND_CLUSTER_NAME=" + k.cluster}
-	_, err := k.e.API.NetworkCreate(ctx, net, network.CreateOptions{})
+	name := k.cluster + "-net"
+	k.Env = []string{"KIND_EXPERIMENTAL_DOCKER_NETWORK=" + name, "KIND_CLUSTER_NAME=" + k.cluster}
+	_, err := k.e.API.NetworkCreate(ctx, name, network.CreateOptions{})
 	Expect(err).NotTo(HaveOccurred())
 	DeferCleanup(func(ctx SpecContext) {
 		k.Must(ctx, "delete", "cluster")
-		Expect(k.e.API.NetworkRemove(ctx, net)).To(Succeed())
+		Expect(k.e.API.NetworkRemove(ctx, name)).To(Succeed())
 		Expect(k.e.Leftovers(ctx, k.cluster)).To(BeEmpty())
 	})
 	return k
@@ -95,6 +97,41 @@ func (k *kind) survivesRestarts(ctx SpecContext) {
 	}).WithTimeout(5 * time.Minute).Should(ContainSubstring("condition met"))
 }
 
+// publishedEndpoint returns the server in the ConfigMap cluster-info.
+func (k *kind) publishedEndpoint(ctx context.Context) string {
+	GinkgoHelper()
+	info, err := k.kubectl(ctx, "-n", "kube-public", "get", "configmap", "cluster-info", "-o", "jsonpath={.data.kubeconfig}")
+	Expect(err).NotTo(HaveOccurred())
+	return regexp.MustCompile(`https://\S+`).FindString(info)
+}
+
+// isReachedFromOutside connects from another container to the published endpoint, and to the address that Docker
+// reports for a node. That container has the node's image, whose /kind/version is checked too.
+func (k *kind) isReachedFromOutside(ctx SpecContext, node string) {
+	GinkgoHelper()
+	inspected, err := k.e.API.ContainerInspect(ctx, node)
+	Expect(err).NotTo(HaveOccurred())
+	own, err := k.e.Exec(ctx, node, "cat", "/etc/kubernetes/pki/ca.crt", "/kind/version")
+	Expect(err).NotTo(HaveOccurred())
+	end := strings.LastIndex(own.Stdout, "\n")
+	ca, version := own.Stdout[:end], own.Stdout[end+1:]
+
+	client, err := k.e.API.ContainerCreate(ctx,
+		&container.Config{Image: inspected.Config.Image, Entrypoint: []string{"sleep", "infinity"}, Env: []string{"CA=" + ca}},
+		&container.HostConfig{NetworkMode: inspected.HostConfig.NetworkMode}, nil, nil, "")
+	Expect(err).NotTo(HaveOccurred())
+	DeferCleanup(k.e.Remove, client.ID)
+	Expect(k.e.Start(ctx, client.ID)).To(Succeed())
+	Expect(k.e.Exec(ctx, client.ID, "cat", "/kind/version")).To(HaveField("Stdout", version))
+
+	address := inspected.NetworkSettings.Networks[string(inspected.HostConfig.NetworkMode)].IPAddress
+	for _, server := range []string{k.publishedEndpoint(ctx), "https://" + net.JoinHostPort(address, "6443")} {
+		Eventually(ctx, func(ctx context.Context) (harness.Result, error) {
+			return k.e.Exec(ctx, client.ID, "bash", "-c", `curl -sS --noproxy '*' --cacert <(echo "$CA") "$0/livez"`, server)
+		}).WithTimeout(time.Minute).Should(HaveField("Stdout", "ok"), "the answer of %s", server)
+	}
+}
+
 var _ = Describe("A script that was written for kind", func() {
 	It("finds kind's names, output and file paths", harness.Change, limit, func(ctx SpecContext) {
 		k := newKind(ctx)
@@ -124,7 +161,14 @@ var _ = Describe("A script that was written for kind", func() {
 		log, err := os.ReadFile(filepath.Join(dir, node, "kubelet.log"))
 		Expect(err).NotTo(HaveOccurred())
 		Expect(strings.Count(string(log), "\n")).To(BeNumerically(">", 10))
+		k.isReachedFromOutside(ctx, node)
+
+		By("overwriting /etc/hosts")
+		Expect(k.e.Exec(ctx, node, "sh", "-c", "echo 127.0.0.1 localhost > /etc/hosts")).To(HaveField("Code", 0))
+		Expect(k.kubectl(ctx, "--server", k.publishedEndpoint(ctx), "get", "--raw", "/healthz")).To(Equal("ok"))
+
 		k.survivesRestarts(ctx)
+		k.isReachedFromOutside(ctx, node)
 	})
 
 	It("has several control planes that survive a restart", limit, func(ctx SpecContext) {
@@ -135,5 +179,6 @@ var _ = Describe("A script that was written for kind", func() {
 		Expect(k.Must(ctx, "get", "kubeconfig", "--internal").Stdout).To(ContainSubstring(k.cluster + "-external-load-balancer:6443"))
 		Expect(k.kubectl(ctx, "config", "view")).To(ContainSubstring(k.cluster + "-external-load-balancer:6443"))
 		k.survivesRestarts(ctx)
+		k.isReachedFromOutside(ctx, k.cluster+"-control-plane3")
 	})
 })

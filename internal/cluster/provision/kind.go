@@ -15,8 +15,7 @@ func (b *Batch) ProviderID(host provider.Host, node string) string {
 }
 
 // useKindEndpoint returns the command that gives a control plane's admin.conf the server that it has
-// in kind. kind's Go library hands that file to other containers, where kluster's node-local
-// endpoint does not resolve.
+// in kind, because scripts replace that text.
 func (b *Batch) useKindEndpoint(conf nodespec.Node) []string {
 	host := b.Balancer()
 	if len(conf.APIServers) == 1 {

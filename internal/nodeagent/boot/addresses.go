@@ -56,19 +56,35 @@ func addAddress(ctx context.Context, m *Machine, addr netip.Addr, iface string) 
 
 // interfaceBits returns the prefix length of iface's subnet.
 func interfaceBits(iface string, ipv4 bool) (int, error) {
-	link, err := net.InterfaceByName(iface)
+	prefixes, err := interfacePrefixes(iface)
 	if err != nil {
-		return 0, fmt.Errorf("looking up interface %s: %w", iface, err)
+		return 0, err
 	}
-	addrs, err := link.Addrs()
-	if err != nil {
-		return 0, fmt.Errorf("listing addresses of %s: %w", iface, err)
-	}
-	for _, a := range addrs {
-		p, err := netip.ParsePrefix(a.String())
-		if err == nil && p.Addr().Is4() == ipv4 && !p.Addr().IsLinkLocalUnicast() {
+	for _, p := range prefixes {
+		if p.Addr().Is4() == ipv4 {
 			return p.Bits(), nil
 		}
 	}
 	return 0, fmt.Errorf("interface %s has no address in the required IP family", iface)
+}
+
+// interfacePrefixes returns the addresses of an interface, except link-local ones.
+func interfacePrefixes(iface string) ([]netip.Prefix, error) {
+	link, err := net.InterfaceByName(iface)
+	if err != nil {
+		return nil, fmt.Errorf("looking up interface %s: %w", iface, err)
+	}
+	addrs, err := link.Addrs()
+	if err != nil {
+		return nil, fmt.Errorf("listing addresses of %s: %w", iface, err)
+	}
+
+	var prefixes []netip.Prefix
+	for _, a := range addrs {
+		p, err := netip.ParsePrefix(a.String())
+		if err == nil && !p.Addr().IsLinkLocalUnicast() {
+			prefixes = append(prefixes, p)
+		}
+	}
+	return prefixes, nil
 }

@@ -75,6 +75,7 @@ func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) erro
 	go keepTimerSlack(ctx, log, node)
 	go recordHistory(ctx, log, node)
 	go boot.KeepConnected(ctx, machineOf(node, log))
+	go boot.KeepCertificate(ctx, machineOf(node, log))
 	go func() {
 		if err := resolveHostName(ctx, node); err != nil {
 			log.Error("cannot resolve "+nodespec.HostName, "error", err)

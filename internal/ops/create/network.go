@@ -71,7 +71,9 @@ func createLoadBalancer(ctx context.Context, b *provision.Placed) error {
 	if !publishesOnNode(b.Cfg) { // tools use kind's labels to find the container with the API port
 		maps.Copy(labels, b.Cfg.Naming.Labels(b.Cfg.Name, nodespec.RoleLoadBalancer))
 	}
-	lb, err := b.Provider.CreateNode(ctx, apiservers.BalancerSpec(labels, b.Facts.NetworkOf(b.Cfg.Name), b.Image[b.Cfg.Nodes[0].Name], ports))
+	spec := apiservers.BalancerSpec(labels, b.Facts.NetworkOf(b.Cfg.Name), b.Image[b.Cfg.Nodes[0].Name], ports)
+	spec.Aliases = []string{cluster.APIHost(b.Cfg.Name)}
+	lb, err := b.Provider.CreateNode(ctx, spec)
 	if err != nil {
 		return err
 	}

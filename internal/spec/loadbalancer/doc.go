@@ -4,14 +4,6 @@
 //
 // Backends are checked with GET /readyz over TLS. A TCP check would miss a frozen node or an API
 // server that is shutting down. Sessions to a failed backend are closed, since an HTTP/2 client
-// would take 45 seconds to notice the failure.
-//
-// The host connects to the API through a load balancer on a fixed port. Inside a node, NAME-api:16443
-// resolves to the node itself, where a proxy prefers the local API server.
-//
-// While its local API server is ready, a proxy checks unused servers only every ten seconds.
-//
-// When an API server fails its checks, its connections are closed, because an HTTP/2 client would take 45
-// seconds to notice. This happens only if another server is ready: on an overloaded host, all of them can
-// fail their checks at once.
+// would take 45 seconds to notice the failure. This happens only if another backend is ready: on an
+// overloaded host, all of them can fail their checks at once.
 package loadbalancer

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/netip"
 	"text/template"
+
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // CAFile is the path of the cluster CA certificate, which health checks use to verify backends.
@@ -26,6 +28,17 @@ type Config struct {
 	Backends []Backend
 	// Services are additional ports that forward to LoadBalancer Services.
 	Services []Service
+}
+
+// APIPorts returns the ports on which to serve the API.
+func (c Config) APIPorts() []int { return apiPorts(c.Port) }
+
+// apiPorts adds the port of the cluster's own endpoint to kind's port.
+func apiPorts(port int) []int {
+	if port == nodespec.APIServerPort {
+		return []int{port, nodespec.APIPort}
+	}
+	return []int{port}
 }
 
 // Service is a port that forwards to a Kubernetes Service. Addrs lists the IPs that the Service

@@ -59,6 +59,9 @@ func (c nginxConfig) render() ([]byte, error) {
 // JSON returns c as JSON, for use in the template.
 func (c nginxConfig) JSON() string { return string(encode.JSON(c)) }
 
+// APIPorts returns the ports on which to serve the API.
+func (c nginxConfig) APIPorts() []int { return apiPorts(c.Port) }
+
 // Leaves reports whether a backend is left out of load balancing (marked "down" in nginx.conf).
 func (c nginxConfig) Leaves(b Backend) bool { return slices.Contains(c.Left, b.Addr.String()) }
 
