@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"strings"
 
 	"github.com/pelletier/go-toml/v2"
 
@@ -70,6 +71,10 @@ func Prepare(root string) ([]containerdconf.Override, error) {
 		return nil, nil //nolint:nilerr // containerd reads the same files, and reports the problem in its own words
 	}
 
+	if err := linkSocket(root, containerdconf.SocketOf(c.Files)); err != nil {
+		return nil, err
+	}
+
 	overlay := c.Needs.Overlay(c.Files)
 	if overlay.Table == nil {
 		return nil, nil
@@ -81,6 +86,19 @@ func Prepare(root string) ([]containerdconf.Override, error) {
 		return nil, err
 	}
 	return overlay.Overrides, files.Write(root+flagsFile, []byte("KLUSTER_FLAGS=--config "+mainFile+"\n"), 0o644)
+}
+
+// linkSocket keeps containerd's usual socket working for kluster and the node's tools if the user has moved it.
+func linkSocket(root, socket string) error {
+	if strings.TrimPrefix(socket, "/var") == containerdconf.Socket { // /var/run is /run
+		return nil
+	}
+
+	link := root + containerdconf.Socket
+	if err := errors.Join(os.MkdirAll(path.Dir(link), 0o711), files.Remove(link)); err != nil {
+		return err
+	}
+	return os.Symlink(socket, link)
 }
 
 // writeTOML hides the file from other users, because it may have the credentials of registries.

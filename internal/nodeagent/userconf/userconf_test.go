@@ -284,3 +284,20 @@ func TestPrepareDocker(t *testing.T) {
 		})
 	}
 }
+
+func TestMovedSocketKeepsItsUsualPath(t *testing.T) {
+	tests := []struct{ name, patch, want string }{
+		{name: "moved", patch: "[grpc]\naddress = '/run/k3s/containerd.sock'", want: "/run/k3s/containerd.sock"},
+		{name: "the same under /var", patch: "[grpc]\naddress = '/var/run/containerd/containerd.sock'"},
+		{name: "not set", patch: "oom_score = 1"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			root, _ := prepare(t, "v2.2.0", []string{tt.patch}, nil)
+
+			if got, _ := os.Readlink(root + containerdconf.Socket); got != tt.want {
+				t.Errorf("the usual socket links to %q, want %q", got, tt.want)
+			}
+		})
+	}
+}

@@ -129,8 +129,12 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 	if s.preparation, err = prepare.NewJob(ctx, b.Env, b.Cfg.Prepare); err != nil {
 		return nil, err
 	}
+	if err := checkMountedConfig(b, s.access); err != nil {
+		return nil, err
+	}
 	warnOfProxies(b, s.host)
 	warnOfIgnoredKinds(b)
+	warnOfUnknownKeys(b)
 	if s.host.CgroupVersion == 1 && patchesCgroupDriver(b.Cfg) {
 		b.Reporter.Note("patches of the cgroup driver have no effect: on a cgroup v1 host, nodes always use cgroupfs")
 	}
@@ -145,6 +149,19 @@ func warnOfIgnoredKinds(b *provision.Batch) {
 		if kinds := kubeadm.IgnoredKinds(n.Patches, first.Patches); len(kinds) > 0 {
 			b.Reporter.Note("warning: the patches of %s on node %s have no effect: only those of the cluster and of %s apply",
 				strings.Join(kinds, " and "), n.Name, first.Name)
+		}
+	}
+}
+
+// warnOfUnknownKeys names the keys in kubeadm patches that kubeadm, the kubelet or kube-proxy would ignore.
+func warnOfUnknownKeys(b *provision.Batch) {
+	unknown := kubeadm.UnknownKeys(b.Cfg.Patches, b.Cfg.KubernetesVersion)
+	for _, n := range b.Cfg.Nodes {
+		unknown = append(unknown, kubeadm.UnknownKeys(n.Patches, b.Cfg.KubernetesVersion)...)
+	}
+	for i, key := range unknown {
+		if !slices.Contains(unknown[:i], key) {
+			b.Reporter.Note("warning: a patch has no effect: %s", key)
 		}
 	}
 }

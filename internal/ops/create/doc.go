@@ -36,18 +36,4 @@
 //     delays the others by at most a minute.
 //   - Slots are locks in kluster's cache directory. Users and containers with different caches do not wait
 //     for each other.
-//
-// # Where the time goes
-//
-// Three control plane nodes keep two cores busy, so their create time follows the CPU time. One node does
-// not, because each step waits for the previous one:
-//
-//   - Docker, systemd, containerd and the kubelet start: 22%.
-//   - The kubelet starts etcd and the API server, polling their volumes every 300 ms: 14%.
-//   - The API server starts, sleeps for a second and creates RBAC roles: 27%.
-//   - The controller manager fills its caches and creates pods: 10%.
-//   - CoreDNS and kube-proxy start: 18%.
-//   - kluster tests DNS and saves a checkpoint: 9%.
-//
-// Method: --trace and the components' logs, means of four creates.
 package create

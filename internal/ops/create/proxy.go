@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/net/http/httpproxy"
+
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -51,8 +53,8 @@ func proxyEnv(cfg *clusterconfig.Cluster, host provider.Host) map[string]string 
 // warnOfProxies warns about proxies on a loopback address, which nodes cannot reach.
 func warnOfProxies(b *provision.Batch, host provider.Host) {
 	for _, name := range slices.Sorted(maps.Keys(proxyEnv(b.Cfg, host))) {
-		u, err := url.Parse(proxyEnv(b.Cfg, host)[name])
-		if err != nil || name == "NO_PROXY" {
+		u := parseProxy(proxyEnv(b.Cfg, host)[name])
+		if u == nil || name == "NO_PROXY" {
 			continue
 		}
 		addr, err := netip.ParseAddr(u.Hostname())
@@ -60,6 +62,13 @@ func warnOfProxies(b *provision.Batch, host provider.Host) {
 			b.Note(fmt.Sprintf("%s is %s, a loopback address that nodes cannot reach, so image pulls will fail; set proxy in the configuration to a reachable address", name, u.Redacted()))
 		}
 	}
+}
+
+// parseProxy reads a proxy as Go's HTTP client does, which needs no scheme. It returns nil for an invalid one.
+func parseProxy(value string) *url.URL {
+	config := httpproxy.Config{HTTPProxy: value}
+	proxy, _ := config.ProxyFunc()(&url.URL{Scheme: "http", Host: "registry.example"})
+	return proxy
 }
 
 func noProxy(b *provision.Placed, given string) string {

@@ -121,12 +121,17 @@ func (c *creation) start(group *steps.Group, name, title string, work steps.Func
 }
 
 // withTimeout returns a context that ends after Options.Wait, or when the container engine's disk
-// fills up.
+// fills up, or a node's container runtime cannot start.
 func (c *creation) withTimeout(ctx context.Context) (limited context.Context, stop func()) {
 	ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 	ctx, fail := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() { fail(watchDisk(ctx, c.batch.Env, c.batch.Cfg)) })
+	watcher.Go(func() {
+		if err := watchRuntimes(ctx, c.batch); err != nil {
+			fail(err)
+		}
+	})
 	return ctx, func() {
 		cancel()
 		watcher.Wait()

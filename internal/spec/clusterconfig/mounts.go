@@ -22,6 +22,9 @@ func mounts(w *rawConfig, specs []v1alpha1.Mount, field string, o Options, p *pr
 			p.add(at+".containerPath", "", "duplicate mount path %s", shorten(target))
 		}
 		m.HostPath, m.ContainerPath = hostPath(w, m.HostPath, at+".hostPath", o, p), target
+		if w.kind && m.HostPath != "" && o.PathExists != nil && !o.PathExists(m.HostPath) {
+			w.note("warning: " + m.HostPath + " does not exist on this host; if Docker's host lacks it too, Docker creates it as a directory")
+		}
 		out = append(out, Mount(m))
 	}
 	return out

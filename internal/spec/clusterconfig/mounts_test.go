@@ -36,3 +36,19 @@ func TestMountsOverSystemDirectories(t *testing.T) {
 		}
 	}
 }
+
+func TestMissingHostPathOfAKindFileIsNamedOnce(t *testing.T) {
+	const mounts = "extraMounts: [{hostPath: /missing, containerPath: /a}, {hostPath: /present, containerPath: /b}]"
+	const file = "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\nnodes: [{" + mounts + "}, {role: worker, " + mounts + "}]"
+	o := testOptions()
+	o.PathExists = func(path string) bool { return path == "/present" }
+
+	c, err := Parse("f", []byte(file), Flags{}, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if len(c.Notes) != 1 || !strings.Contains(c.Notes[0], "/missing does not exist") {
+		t.Errorf("got the notes %q, want one about /missing", c.Notes)
+	}
+}

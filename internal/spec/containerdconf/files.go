@@ -16,6 +16,23 @@ import (
 // MainFile is the file that containerd reads by default.
 const MainFile = "/etc/containerd/config.toml"
 
+// Socket is where containerd listens by default.
+const Socket = "/run/containerd/containerd.sock"
+
+// socketKeys are the keys for the socket, before version 4 and since.
+var socketKeys = []tomlkeys.Key{{"grpc", "address"}, {"plugins", "io.containerd.server.v1.grpc", "address"}}
+
+// SocketOf returns the path at which containerd listens.
+func SocketOf(files []File) string {
+	for _, s := range effective(files, false) {
+		address, _ := s.Value.(string)
+		if address != "" && slices.ContainsFunc(socketKeys, s.Key.Within) {
+			return path.Clean(address)
+		}
+	}
+	return Socket
+}
+
 // File is a configuration file.
 type File struct {
 	Path  string
