@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/kluster-project/kluster/internal/base/manual"
 )
 
 var (
@@ -136,6 +138,28 @@ func TestDocsArchitectureMatchesTheTree(t *testing.T) {
 		}
 		if entry.IsDir() && !strings.Contains(page, "\n| `internal/"+entry.Name()+"` |") {
 			t.Errorf("%s has no row for internal/%s", name, entry.Name())
+		}
+	}
+}
+
+func TestOnlyPackageManualLinksToTheManual(t *testing.T) {
+	for dir, p := range packages(t) {
+		for _, file := range p.GoFiles {
+			name := path.Join(dir, file)
+			if dir != "internal/base/manual" && strings.Contains(readPage(t, repository, name), "/main/docs") {
+				t.Errorf("%s has its own link to the manual; use manual.Link", name)
+			}
+		}
+	}
+}
+
+func TestLinksToTheManualResolve(t *testing.T) {
+	for topic := manual.Contents + 1; manual.Link(topic) != ""; topic++ {
+		link := strings.TrimPrefix(manual.Link(topic), manual.Link(manual.Contents)+"/")
+		file, anchor, hasAnchor := strings.Cut(link, "#")
+		page := readPage(t, repository, "docs/"+file)
+		if hasAnchor && !slices.Contains(anchors(page), anchor) {
+			t.Errorf("docs/%s has no heading for the link %s", file, link)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/download"
-	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/manual"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cli/e2ecmd"
 	"github.com/kluster-project/kluster/internal/cli/faultcmd"
@@ -17,16 +17,23 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-const rootLong = `kluster runs multi-node Kubernetes clusters in Docker or Podman, for development and testing.
+var rootLong = `kluster runs multi-node Kubernetes clusters in Docker or Podman, for development and testing.
 Clusters use the standard kubeadm layout and can have a highly available control plane.
 
 If something goes wrong, start with "kluster doctor" or "kluster export logs".
-Documentation: ` + failure.Manual
+Documentation: ` + manual.Link(manual.Contents) + `
+JSON output:   ` + manual.Link(manual.Output)
 
 const rootExample = `  # Create a three-node cluster, list its nodes and delete it
   kluster create --nodes 3
   kluster kubectl -- get nodes
-  kluster delete`
+  kluster delete
+
+  # Run the upstream conformance suite on new clusters
+  kluster e2e run --suite conformance --create
+
+  # Swap the container runtime, and check that your workloads survive
+  kluster runtime swap --to cri-o --all`
 
 func newRootCmd(a *app) *cobra.Command {
 	var showVersion, offline bool
@@ -80,6 +87,7 @@ func newRootCmd(a *app) *cobra.Command {
 	addCommands(cmd, a)
 	addLimits(cmd)
 	addAliases(cmd)
+	command.CompletePaths(cmd)
 	command.WrapHelp(cmd)
 	cmd.SetIn(a.Streams.In)
 	cmd.SetOut(a.Streams.Out)

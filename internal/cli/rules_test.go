@@ -89,6 +89,30 @@ func TestHelpIsShortAndSelfContained(t *testing.T) {
 	})
 }
 
+func TestEveryPathCompletesFileNames(t *testing.T) {
+	isPath := regexp.MustCompile(`FILE|DIR|PATH|REPORT`).MatchString
+	allowsFiles := func(cmd *cobra.Command, complete cobra.CompletionFunc) bool {
+		if complete == nil {
+			return false
+		}
+		cmd.SetContext(t.Context())
+		_, directive := complete(cmd, nil, "name=")
+		return directive&cobra.ShellCompDirectiveNoFileComp == 0
+	}
+
+	for path, cmd := range leaves() {
+		if isPath(cmd.Use) && !allowsFiles(cmd, cmd.ValidArgsFunction) {
+			t.Errorf("the arguments of kluster %s do not complete file names", path)
+		}
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			complete, _ := cmd.GetFlagCompletionFunc(f.Name)
+			if placeholder, _ := pflag.UnquoteUsage(f); isPath(placeholder) && !allowsFiles(cmd, complete) {
+				t.Errorf("kluster %s --%s does not complete file names", path, f.Name)
+			}
+		})
+	}
+}
+
 // TestReleasedCommandsStillParse checks the commands and flags of releases, of which some have left
 // the help. hack/archtest keeps the list.
 func TestReleasedCommandsStillParse(t *testing.T) {

@@ -62,11 +62,14 @@ func (b *builder) assemble(ctx context.Context, p *parts) (v1.Image, nodespec.Ma
 	if err != nil {
 		return nil, none, err
 	}
-	licenses, err := b.layer(ctx, "layer-notices", text, func(w *layerWriter) { w.text("usr/share/doc/kluster/THIRD_PARTY_NOTICES", 0o644, text) })
+	description, err := b.layer(ctx, "layer-notices", []string{text, b.r.Kubernetes}, func(w *layerWriter) {
+		w.text("usr/share/doc/kluster/THIRD_PARTY_NOTICES", 0o644, text)
+		w.text("kind/version", 0o644, b.r.Kubernetes) // scripts read it from the image of "kind build node-image"
+	})
 	if err != nil {
 		return nil, none, err
 	}
-	s.add(licenses, "")
+	s.add(description, "")
 	img, err := b.finish(s, manifest)
 	return img, manifest, err
 }

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/manual"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -76,7 +76,8 @@ func firewall(ctx context.Context, host provider.Host) provider.Finding {
 	if !host.SharesFiles {
 		f.Found = notVisible
 	} else if rules := outputOf(ctx, "iptables", "-S", "FORWARD"); !host.Rootless && strings.Contains(rules, "-P FORWARD DROP") && !strings.Contains(rules, accept) {
-		f.Found, f.Advice = "iptables drops traffic between pods", "run: iptables "+accept+"; see "+failure.Manual+"/podman.md"
+		f.Found = "iptables drops traffic between pods"
+		f.Advice = `set firewall_driver = "iptables" in containers.conf, and run: iptables ` + accept + "; see " + manual.Link(manual.PodmanFirewall)
 	}
 	return f
 }

@@ -19,7 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/manual"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -36,7 +36,7 @@ var checks = []struct {
 	run    func(*Provider, context.Context) (found, warning string, err error)
 	advice string
 }{
-	{"rights", (*Provider).checkPermissions, "ask your cluster administrator for the ClusterRole in " + failure.Manual + "/host-cluster.md"},
+	{"rights", (*Provider).checkPermissions, "ask your cluster administrator for the ClusterRole in " + manual.Link(manual.HostCluster)},
 	{"pod security", (*Provider).checkAdmission, "exempt the " + namespacePrefix + "* namespaces from the admission policy, because nodes run as privileged pods"},
 	{"kernel", (*Provider).checkKernels, "use host nodes with Linux " + oldestKernel + " or newer"},
 	{"registry", (*Provider).checkRegistry, "log in to the registry, or set " + registryVariable + " to a different one"},

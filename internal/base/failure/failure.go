@@ -86,6 +86,3 @@ func (e *Error) ExitCode() int { return e.code }
 
 // LogPath returns the path set with Log.
 func (e *Error) LogPath() string { return e.log }
-
-// Manual is the address of the documentation. A user of the binary may not have its source.
-const Manual = "https://github.com/kluster-project/kluster/tree/main/docs"

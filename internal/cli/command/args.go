@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -34,14 +35,36 @@ func SubcommandNeeded(cmd *cobra.Command, args []string) error {
 	if meant := habitualCommand(cmd, args); meant != "" {
 		return UsageError(cmd, "unknown command %q for %q; did you mean %q?", args[0], cmd.CommandPath(), "kluster "+meant)
 	}
-	cmd.SuggestionsMinimumDistance = suggestionDistance
-	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+	if near := commandsLike(cmd, args[0]); len(near) > 0 {
 		return UsageError(cmd, "unknown command %q for %q; did you mean \"%s\"?", args[0], cmd.CommandPath(), strings.Join(near, `" or "`))
 	}
 	if cmd.HasParent() {
 		return UsageError(cmd, "unknown command %q for %q; available commands: %s", args[0], cmd.CommandPath(), strings.Join(childNames(cmd), ", "))
 	}
 	return UsageError(cmd, "unknown command %q for %q", args[0], cmd.CommandPath())
+}
+
+// commandsLike returns the commands below cmd that are named word, or else its subcommands with similar names.
+func commandsLike(cmd *cobra.Command, word string) []string {
+	if paths := commandsNamed(cmd, word); len(paths) > 0 {
+		return paths
+	}
+	cmd.SuggestionsMinimumDistance = suggestionDistance
+	return cmd.SuggestionsFor(word)
+}
+
+func commandsNamed(cmd *cobra.Command, word string) []string {
+	var paths []string
+	for _, child := range cmd.Commands() {
+		if !child.IsAvailableCommand() {
+			continue
+		}
+		if child.Name() == word {
+			paths = append(paths, child.CommandPath())
+		}
+		paths = append(paths, commandsNamed(child, word)...)
+	}
+	return paths
 }
 
 // FlagError converts a pflag error to a usage error that suggests a similar flag or describes the
@@ -52,10 +75,19 @@ func FlagError(cmd *cobra.Command, err error) error {
 			return UsageError(cmd, "--%s: %q %s", value.GetFlag().Name, value.GetValue(), problem)
 		}
 	}
-	if name, ok := strings.CutPrefix(err.Error(), "unknown flag: --"); ok {
-		return UsageError(cmd, "%w%s", err, DidYouMean(nearestFlag(cmd, name)))
+	unknown, isUnknown := errors.AsType[*pflag.NotExistError](err)
+	if !isUnknown {
+		return UsageError(cmd, "%w", err)
 	}
-	return UsageError(cmd, "%w", err)
+
+	var advice string
+	if unknown.GetSpecifiedShortnames() == "" {
+		advice = DidYouMean(nearestFlag(cmd, unknown.GetSpecifiedName()))
+	}
+	if strings.Contains(cmd.Use, "-- ") {
+		advice = cmp.Or(advice, ";") + " put -- before the arguments of the inner command: " + cmd.UseLine()
+	}
+	return UsageError(cmd, "%w%s", err, advice)
 }
 
 // describeParseError returns a readable message for a parse error from a built-in flag type. It

@@ -15,6 +15,8 @@ var commandHabits = map[string]string{
 	"kluster image":   "load",
 	"kluster cluster": "create",
 
+	"kluster conformance": "e2e run --suite conformance",
+
 	"kluster get addons":      "addon list",
 	"kluster get checkpoints": "checkpoint list",
 	"kluster get faults":      "fault list",

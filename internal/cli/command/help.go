@@ -65,11 +65,28 @@ func WrapHelp(root *cobra.Command) {
 		".LocalFlags.FlagUsages", "flagHelp .",
 		".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", Width),
 	).Replace(root.UsageTemplate()))
+	root.InitDefaultHelpCmd()
+	if help, _, err := root.Find([]string{"help"}); err == nil && help != root {
+		help.Args = checkHelpTopic
+		root.RemoveCommand(help) // cobra adds it again when it executes, as it does by default
+	}
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
 		// Scripts test for a flag with "--help | grep -q", which stops reading at the first match.
 		signal.Ignore(syscall.SIGPIPE)
 		fmt.Fprint(cmd.OutOrStdout(), Help(cmd, WidthOf(cmd.OutOrStdout())))
 	})
+}
+
+// checkHelpTopic refuses words that name no command. Those after a command without subcommands are its arguments.
+func checkHelpTopic(help *cobra.Command, words []string) error {
+	cmd, rest, err := help.Root().Find(words)
+	if err != nil {
+		return err
+	}
+	if !cmd.HasSubCommands() {
+		return nil
+	}
+	return SubcommandNeeded(cmd, rest)
 }
 
 // Help returns a command's help for a terminal of some width. It is written for Width, and wrapped again

@@ -12,12 +12,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/manual"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/setup"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -40,6 +42,7 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 	deps.Config = func() (clusterconfig.Options, error) {
 		o, err := options()
 		o.Naming = naming.Kind
+		o.KindRelease = a.env(versionVariable, "")
 		return o, err
 	}
 	a.App = command.NewApp(streams, deps)
@@ -49,7 +52,7 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 	}
 	root := newRootCmd(a)
 	root.SetArgs(args)
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	a.Close()
 	if err == nil {
 		return failure.CodeOK
@@ -58,20 +61,34 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 		err = cause
 	}
 	if !a.Quiet {
-		printError(streams.Err, err)
+		printError(streams.Err, cmd, err)
 	}
 	return failure.CodeFailed
 }
 
-// printError prints err with kind's "ERROR: " prefix.
-func printError(w io.Writer, err error) {
+// printError prints err with kind's "ERROR: " prefix, and without the hints that cmd cannot follow.
+func printError(w io.Writer, cmd *cobra.Command, err error) {
 	var b strings.Builder
 	failure.Print(&b, command.Explain(err))
-	_, _ = io.WriteString(w, "ERROR: "+strings.TrimPrefix(b.String(), "error: "))
+
+	text := "ERROR: " + strings.TrimPrefix(b.String(), "error: ")
+	for line := range strings.Lines(text) {
+		if !strings.HasPrefix(line, "hint: ") || hasFlagsOf(cmd, line) {
+			_, _ = io.WriteString(w, line)
+		}
+	}
 }
 
-const rootLong = `Manage kluster clusters with kind's commands, flags, environment variables, output and exit codes.
-Differences: ` + failure.Manual + "/kind.md"
+// adviceFlag matches a flag that a hint tells the user to pass, unlike one in a command that it quotes.
+var adviceFlag = regexp.MustCompile(`\b(?:use|pass|omit|with|without|another) --([a-z-]+)`)
+
+func hasFlagsOf(cmd *cobra.Command, hint string) bool {
+	matches := adviceFlag.FindAllStringSubmatch(hint, -1)
+	return len(matches) == 0 || slices.ContainsFunc(matches, func(m []string) bool { return cmd.Flag(m[1]) != nil })
+}
+
+var rootLong = `Manage kluster clusters with kind's commands, flags, environment variables, output and exit codes.
+Differences: ` + manual.Link(manual.Kind)
 
 func newRootCmd(a *app) *cobra.Command {
 	var showVersion bool

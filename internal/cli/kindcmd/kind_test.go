@@ -169,6 +169,10 @@ func TestCommands(t *testing.T) {
 		{args: "version -q", out: `0\.32\.0\n`},
 		{args: "--version", out: `kind version 0\.32\.0\n`},
 		{args: "--version", env: "KLUSTER_KIND_VERSION=0.29.0", out: `kind version 0\.29\.0\n`},
+		{
+			args: "create cluster --name new", env: "KLUSTER_KIND_VERSION=0.31.0",
+			stderr: `(?s)kind v0\.31\.0 runs Kubernetes v1\.35\.0 by default\n.*`,
+		},
 		{args: "completion bash", out: `(?s).*__start_kind.*`},
 		{args: "get clusters", env: "KIND_EXPERIMENTAL_PROVIDER=docker", out: `a\nkind\n`},
 		{args: "get clusters", env: "KIND_EXPERIMENTAL_CONTAINERD_SNAPSHOTTER=overlayfs", out: `a\nkind\n`},

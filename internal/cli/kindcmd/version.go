@@ -7,11 +7,14 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// kindVersion is the kind version that this CLI emulates. $KLUSTER_KIND_VERSION overrides it for
-// scripts that require a specific version.
-const kindVersion = "0.32.0"
+const (
+	// kindVersion is the kind version that this CLI emulates.
+	kindVersion = "0.32.0"
+	// versionVariable names another one, and selects its default Kubernetes version.
+	versionVariable = "KLUSTER_KIND_VERSION"
+)
 
-func reportedVersion(a *app) string { return a.env("KLUSTER_KIND_VERSION", kindVersion) }
+func reportedVersion(a *app) string { return a.env(versionVariable, kindVersion) }
 
 func newVersionCmd(a *app) *cobra.Command {
 	return &cobra.Command{

@@ -45,6 +45,8 @@ type Options struct {
 	Naming naming.Scheme
 	// KubernetesVersions lists the versions that kluster knows, such as "v1.36.3", default first.
 	KubernetesVersions []string
+	// KindRelease is a version of kind, such as "0.31.0", whose default Kubernetes version replaces kluster's.
+	KindRelease string
 	// LookupVersion resolves version labels such as "stable". If it is nil, labels are rejected.
 	// Its errors are returned directly, not wrapped in an *Invalid.
 	LookupVersion kubeversion.Lookup
@@ -64,8 +66,7 @@ type Options struct {
 	// IsNodeImage reports whether an image that is named like kind's was built by kluster, or why
 	// that is unknown. It may be nil.
 	IsNodeImage func(ref string) (bool, error)
-	// PathExists reports whether a host path exists. If nil, paths are not checked. It is not used for
-	// kind files, where the container engine creates missing paths.
+	// PathExists reports whether a host path exists. If nil, paths are not checked.
 	PathExists func(path string) bool
 	// ReadFile reads a CA certificate file. If it is nil, the files are skipped.
 	ReadFile func(path string) ([]byte, error)

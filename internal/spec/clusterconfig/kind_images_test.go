@@ -6,6 +6,36 @@ import (
 	"testing"
 )
 
+func TestKindsReleasesAndDigests(t *testing.T) {
+	const digest = "kindest/node@sha256:452d707d4862f52530247495d180205e029056831160e22870e37e3f6c1ac31f"
+	own := testOptions().KubernetesVersions[0]
+	tests := []struct{ name, release, image, want, saying string }{
+		{name: "no release", want: own},
+		{name: "a release", release: "0.31.0", want: "v1.35.0", saying: "kind v0.31.0 runs Kubernetes v1.35.0"},
+		{name: "a release with v", release: "v0.30.0", want: "v1.34.0", saying: "kind v0.30.0"},
+		{name: "an unknown release", release: "0.99.0", want: own, saying: "the default of kind v0.99.0 is not known"},
+		{name: "an old release", release: "0.14.0", want: own, saying: "runs v1.24.0, which kluster does not support"},
+		{name: "an image wins", release: "0.31.0", image: "kindest/node:v1.36.3", want: "v1.36.3"},
+		{name: "a digest", image: digest, want: "v1.35.0"},
+		{name: "an unknown digest", image: digest + "0", saying: "add the version as its tag"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			o := testOptions()
+			o.KindRelease = tt.release
+
+			c, err := FromFlags(Flags{Image: tt.image}, o)
+			if err != nil {
+				c = &Cluster{Notes: []string{err.Error()}}
+			}
+
+			if said := strings.Join(c.Notes, "\n"); c.KubernetesVersion != tt.want || !strings.Contains(said, tt.saying) {
+				t.Errorf("got the version %q and %q, want %q and %q", c.KubernetesVersion, said, tt.want, tt.saying)
+			}
+		})
+	}
+}
+
 func TestImagesNamedLikeKinds(t *testing.T) {
 	const image = "registry.example/kindest/node:v1.35.4"
 	const file = "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\nnodes: [{image: '" + image + "'}, {role: worker, image: '" + image + "'}]"

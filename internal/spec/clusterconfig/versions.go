@@ -1,6 +1,7 @@
 package clusterconfig
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -11,12 +12,13 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/spec/kindrelease"
 	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 var (
-	kindImage = regexp.MustCompile(`^(?:.*/)?kindest/node(?::([^@]*))?(?:@.*)?$`)
+	kindImage = regexp.MustCompile(`^(?:.*/)?kindest/node(?::([^@]*))?(?:@(.*))?$`)
 	// klusterImage matches kluster's node image names. The tag is the Kubernetes version plus a
 	// hash of the build inputs. The "+" in a Kubernetes CI version is written as "_".
 	klusterImage = regexp.MustCompile(`^` + regexp.QuoteMeta(nodespec.ImageRepository) +
@@ -70,6 +72,10 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 			add(v)
 		}
 	}
+	usesDefaultImage := w.Image == "" && slices.ContainsFunc(w.Nodes, func(n v1alpha1.Node) bool { return n.Image == "" })
+	if len(requests) == 0 && usesDefaultImage {
+		add(w.kindDefault(o, p))
+	}
 	for _, other := range requests[min(1, len(requests)):] {
 		if first := requests[0]; other.version != first.version && !w.overridden(other, first.version) {
 			p.add(other.field, "use the same version in both", "Kubernetes %s conflicts with %s, which requests %s", other.version, p.displayName(first.field), first.version)
@@ -88,7 +94,7 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 	switch {
 	case len(requests) > 0:
 		c.KubernetesVersion = requests[0].version
-	case w.Image == "" && len(o.KubernetesVersions) > 0 && slices.ContainsFunc(w.Nodes, func(n v1alpha1.Node) bool { return n.Image == "" }):
+	case usesDefaultImage && len(o.KubernetesVersions) > 0:
 		c.KubernetesVersion = o.KubernetesVersions[0]
 	}
 }
@@ -186,7 +192,8 @@ func (w *rawConfig) versionOfImage(image *string, field string, o Options, p *pr
 	if p.displayName("kubernetesVersion") == "--kubernetes-version" && p.displayName(field) != "--image" {
 		return versionRequest{} // the flag overrides the file's tag
 	}
-	return versionRequest{version: w.versionOfKindTag(m[1], field, o, p), field: field, fromKindImage: true}
+	tag := cmp.Or(m[1], kindrelease.VersionOf(m[2]))
+	return versionRequest{version: w.versionOfKindTag(tag, field, o, p), field: field, fromKindImage: true}
 }
 
 // askOnce wraps Options.IsNodeImage, which may query a registry, because most nodes have the same image.
@@ -207,7 +214,8 @@ func (w *rawConfig) versionOfKindTag(tag, field string, o Options, p *problems) 
 	version := kubeversion.Normalize(tag) // users may omit the "v" if the image is pinned by digest
 	switch row := kubeversion.NewestOfMinor(version, o.KubernetesVersions); {
 	case !semver.IsValid(version):
-		p.add(field, "pass --kubernetes-version", "cannot determine the Kubernetes version: the kindest/node image has no version tag")
+		p.add(field, "add the version as its tag, as in kindest/node:v1.36.1",
+			"cannot determine the Kubernetes version: the kindest/node image has no version tag, and no digest that kluster knows")
 		return ""
 	case row != "" && version != semver.MajorMinor(version) && !kubeversion.Supported(version) && !slices.Contains(o.KubernetesVersions, version):
 		w.note(kubeversion.Substitution(version, row, "the requested version cannot be downloaded"))
