@@ -158,7 +158,7 @@ lint-source: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO)
 	done
 	bin/actionlint -shellcheck bin/shellcheck
 	hack/shellcheck.sh
-	$(QUICKGO) go test -tags lint ./hack/archtest -run "Released|EnvIsSmall"
+	$(QUICKGO) go test -tags lint ./hack/archtest -run "Released|EnvIsSmall|OutputPage"
 
 .PHONY: vulncheck
 vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet access)
@@ -184,8 +184,9 @@ bench: $(TEST_TOOLS) ## benchmark create, delete, reset and swap (BENCH=limits S
 	KLUSTER=$(KLUSTER) SHAPES='$(SHAPES)' ROUNDS=$(ROUNDS) BEFORE='$(BEFORE)' KIND='$(KIND)' KIND_IMAGE='$(KIND_IMAGE)' NAME='$(NAME)' hack/bench/run.sh $(BENCH)
 
 .PHONY: docs
-docs: ## regenerate docs/cli
+docs: ## regenerate docs/cli and docs/output.md
 	go test ./internal/cli -run TestDocs -update
+	go test -tags lint ./hack/archtest -run OutputPageIsCurrent -update
 
 .PHONY: docs-site
 docs-site: ## build the documentation site in bin/site (to browse it: mkdocs serve)

@@ -59,6 +59,7 @@ nav:
 - Reference:
   - Commands: cli/ # hack/docs_site.py lists the pages in this directory
   - Command-line conventions: command-line.md
+  - JSON output: output.md
   - Configuration file: configuration.md
   - Security: security.md
   - Differences from kubeadm: differences.md

@@ -5,7 +5,6 @@ package archtest
 import (
 	"go/ast"
 	"go/types"
-	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -19,18 +18,41 @@ import (
 // results of their arguments.
 var printers = []string{"Print", "Emit", "Show", "PrintJSON", "PrintData", "NewListCmd", "NewClusterListCmd"}
 
+// reports are the types of package report that e2e commands print as encoded documents.
+var reports = []string{"Report", "Comparison"}
+
 // jsonKeys lists the keys that commands print, as "key TYPE.KEY".
 func jsonKeys(t *testing.T) []string {
+	t.Helper()
+	var keys []string
+	for name, named := range printedTypes(t) {
+		for _, f := range jsonFields(named) {
+			if f.key != "" {
+				keys = append(keys, "key "+name+"."+f.key)
+			}
+		}
+	}
+	return keys
+}
+
+// printedTypes returns kluster's structs that commands print, by qualified name.
+func printedTypes(t *testing.T) map[string]*types.Named {
 	t.Helper()
 	loaded, err := gopackages.Load(&gopackages.Config{
 		Context: t.Context(), Dir: *root, Env: append(os.Environ(), "CGO_ENABLED=0"),
 		Mode: gopackages.NeedTypes | gopackages.NeedSyntax | gopackages.NeedTypesInfo,
-	}, "./internal/cli/...")
+	}, "./internal/cli/...", "./e2e/report")
 	if err != nil || gopackages.PrintErrors(loaded) > 0 {
 		t.Fatalf("loading the commands: %v", err)
 	}
-	keys := keySet{}
+
+	printed := typeSet{}
 	for _, p := range loaded {
+		for _, name := range reports {
+			if report := p.Types.Scope().Lookup(name); report != nil && p.Types.Name() == "report" {
+				printed.add(report.Type())
+			}
+		}
 		for expr := range p.TypesInfo.Types {
 			call, ok := expr.(*ast.CallExpr)
 			if !ok {
@@ -40,41 +62,64 @@ func jsonKeys(t *testing.T) []string {
 				continue
 			}
 			for _, arg := range call.Args {
-				keys.addType(p.TypesInfo.TypeOf(arg))
+				printed.add(p.TypesInfo.TypeOf(arg))
 			}
 		}
 	}
-	return slices.Collect(maps.Keys(keys))
+	return printed
 }
 
-type keySet map[string]bool
+type typeSet map[string]*types.Named
 
-func (keys keySet) addType(t types.Type) {
+func (set typeSet) add(t types.Type) {
 	switch t := types.Unalias(t).(type) {
 	case *types.Signature:
 		for result := range t.Results().Variables() {
-			keys.addType(result.Type())
+			set.add(result.Type())
 		}
 	case *types.Named:
-		s, isStruct := t.Underlying().(*types.Struct)
-		if isStruct && strings.HasPrefix(t.Obj().Pkg().Path(), module) {
-			keys.addFields(t.Obj().Pkg().Name()+"."+t.Obj().Name(), s)
+		fields := jsonFields(t)
+		if len(fields) == 0 || set[qualified(t)] != nil || !strings.HasPrefix(t.Obj().Pkg().Path(), module) {
+			return
+		}
+		set[qualified(t)] = t
+		for _, f := range fields {
+			set.add(f.Type())
 		}
 	case interface{ Elem() types.Type }:
-		keys.addType(t.Elem())
+		set.add(t.Elem())
 	}
 }
 
-func (keys keySet) addFields(name string, s *types.Struct) {
+func qualified(t *types.Named) string { return t.Obj().Pkg().Name() + "." + t.Obj().Name() }
+
+// jsonField is a field with a key, or an embedded one.
+type jsonField struct {
+	*types.Var
+	key        string
+	isOptional bool
+}
+
+func jsonFields(t *types.Named) []jsonField {
+	s, isStruct := t.Underlying().(*types.Struct)
+	if !isStruct {
+		return nil
+	}
+
+	var fields []jsonField
 	for i := range s.NumFields() {
-		key, _, _ := strings.Cut(reflect.StructTag(s.Tag(i)).Get("json"), ",")
-		line := "key " + name + "." + key
-		switch {
-		case key == "" && s.Field(i).Embedded():
-			keys.addType(s.Field(i).Type())
-		case key != "" && key != "-" && !keys[line]:
-			keys[line] = true
-			keys.addType(s.Field(i).Type())
+		key, options, _ := strings.Cut(reflect.StructTag(s.Tag(i)).Get("json"), ",")
+		if key != "-" && (key != "" || s.Field(i).Embedded()) {
+			fields = append(fields, jsonField{Var: s.Field(i), key: key, isOptional: strings.Contains(options, "omit")})
 		}
 	}
+	return fields
+}
+
+// elementOf returns the type that t points to, or t.
+func elementOf(t types.Type) types.Type {
+	if pointer, isPointer := t.(*types.Pointer); isPointer {
+		return pointer.Elem()
+	}
+	return t
 }

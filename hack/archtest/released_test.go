@@ -18,7 +18,7 @@ import (
 	gopackages "golang.org/x/tools/go/packages"
 )
 
-var update = flag.Bool("update", false, "add the current commands, fields and names to the released list")
+var update = flag.Bool("update", false, "write the list of released names, or the page of JSON output")
 
 // The -root flag allows updating releasedFile from the checkout of a release.
 var root = flag.String("root", "../..", "the `directory` of a checkout")

@@ -25,7 +25,7 @@ type Verdict struct {
 	NotChecked []Warning `json:"notChecked,omitempty"`
 	// Differences lists what else a swap has changed for the containers of the workloads with errors.
 	Differences []string `json:"differences,omitempty"`
-	// NothingTested is true if a swap or an upgrade has tested none of the user's workloads, but could have.
+	// NothingTested is true if the user has workloads that should run, and a swap or an upgrade has tested none of them.
 	NothingTested bool `json:"nothingTested,omitempty"`
 	// Move lists the commands that move untested workloads to the changed nodes.
 	Move []string `json:"move,omitempty"`
@@ -66,10 +66,11 @@ type Result struct {
 type Warning struct {
 	Ref
 	Text string `json:"text"`
-	// Line is the log line that Text refers to, if there is one. Pod has logged it.
-	Line string      `json:"line,omitempty"`
-	Pod  *corev1.Pod `json:"-"`
-	// PossibleCauses is as in Broken.
+	// Line is the log line that Text refers to, if there is one.
+	Line string `json:"line,omitempty"`
+	// Pod has logged Line.
+	Pod *corev1.Pod `json:"-"`
+	// PossibleCauses lists the changes of a runtime swap that match Line.
 	PossibleCauses []string `json:"possibleCauses,omitempty"`
 }
 
