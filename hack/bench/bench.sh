@@ -42,12 +42,13 @@ kind_config() {
 	echo "]}"
 }
 
-# create CONTROL_PLANES WORKERS creates a cluster with $tool.
+# create CONTROL_PLANES WORKERS creates a cluster with $tool. kind gets no --wait, which polls
+# without a pause and would add to its CPU time.
 create() {
-	local flags=(--name "$name" --kubeconfig "$work/$name" --wait 10m)
+	local flags=(--name "$name" --kubeconfig "$work/$name")
 	case $tool in
 	kind) kind_config "$1" "$2" | "$KIND" create cluster "${flags[@]}" --image "$KIND_IMAGE" --config - ;;
-	*) "${binary[$tool]}" create "${flags[@]}" --control-planes "$1" --workers "$2" ;;
+	*) "${binary[$tool]}" create "${flags[@]}" --timeout 10m --control-planes "$1" --workers "$2" ;;
 	esac && usable
 }
 
