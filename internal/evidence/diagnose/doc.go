@@ -21,7 +21,7 @@
 //     Deprecations are left out.
 //   - "status": An object that has failed by the rules of "prepare", or has had a condition such as
 //     Ready=False for 5 seconds.
-//   - log-errors: The same error logged three times about one object, or ten times in all. Only your
+//   - log-errors: The same error logged three times about one object, or ten times in all. Only the user's
 //     workloads count.
 //   - "warning": A Warning event.
 //
@@ -39,17 +39,6 @@
 //
 // A test that provokes a denial, a dropped connection or a crash on purpose gets a cause for it.
 //
-// # Crashes
-//
-// An exit does not count if the pod was being deleted, or during a kluster command such as "restart" and for
-// 30 seconds after it. For the same time, a fault excuses the exits that it can cause:
-//
-//   - Pods: In the pods of --pods and --from-pods.
-//   - A worker, a kubelet or a container runtime: On that node.
-//   - The scheduler or the controller manager: Of that component.
-//   - A control plane node, etcd, an API server or keepalived: On all nodes, because controllers exit when
-//     they lose their Lease.
-//
-// Only a "memory" fault excuses an OOM kill, and a logged panic always counts. The check fails if the API
-// server is down without a fault.
+// docs/troubleshooting.md says which exits count as crashes. A fault of a control plane excuses exits on all
+// nodes, because controllers exit when they lose their Lease.
 package diagnose

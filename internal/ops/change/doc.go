@@ -34,34 +34,13 @@
 //
 // # Stored formats
 //
-// /var/lib/kubelet/kluster/change.json, version 1, is on each control plane node. The copy that was "written"
-// last counts. A record without "command" and "nodes" stands for none, so that an older copy on a stopped
-// node cannot come back. If a write was cut off, change.json.copy counts instead. workloads.json has such a
-// copy too.
-//
-//   - "command": "swap", "upgrade" or "remove" until its verdict, or "stop" until the next start.
-//   - "baseline": The "workloads", "progress" and "check", as in workloads.json.
-//   - "nodes": Each node's "name", "command" and "state": "pending", "draining", "changing", "done" or
-//     "undone". One that is "changing" may have a "failure".
-//   - nodes[].from, nodes[].to: Its "kubernetes" version, or its "runtime", "ociRuntime",
-//     "ociRuntimeChosen" and "versions".
-//   - nodes[].swap: Written just before a swap becomes permanent: the checksums of the old "config" and
-//     "generated" files, the IDs of the "images", and how many swaps the checkpoints had "followed".
-//   - nodes[].upgrade: "from", "to", whether the node is the "first", the diff IDs of the unpacked "layers",
-//     the "images" to pin and the node's new "manifest".
+// /var/lib/kubelet/kluster/change.json, version 1, is on each control plane node, and holds a record. The copy
+// that was written last counts. An empty record stands for none, so that an older copy on a stopped node cannot
+// come back. If a write was cut off, change.json.copy counts instead.
 //
 // Earlier releases marked a swap with /etc/kluster/changing and before-swap instead. kluster rolls such a
 // node back.
 //
-// /var/lib/kubelet/kluster/workloads.json on each control plane node holds the baselines that the next swap
-// or upgrade compares with. It has a "version", and the time at which it was "written"; the newest copy
-// counts. Each of its "workloads" has a "kind", "namespace" and "name", an "identity" from its UID and pod
-// spec, the time "since" which it is expected, and its number of "ready" pods. The optional fields are the
-// times at which nodes were "restarted", "creation", "init" and "startup" in nanoseconds,
-// "static", "crashes", "restarts" by pod UID
-// and container, "broken", its "behavior" ("listeners", "declared" ports, "alive" containers and
-// the runtime's "socket"), and hashes
-// of the "complaints" in its logs. The file's optional fields are the time of the last "progress", the
-// SHA-256 of a "check" that passed before an unfinished change, and the "nodes" that a killed change had
-// finished, as in its record.
+// /var/lib/kubelet/kluster/workloads.json, version 1, is stored in the same way. It holds a storedBaseline: what
+// the next swap or upgrade compares with.
 package change

@@ -18,7 +18,7 @@ import (
 // deleted by emptying it, so that an older copy on a stopped node cannot come back.
 type record struct {
 	header
-	// Command is the name of a changespec.Kind, or "".
+	// Command is the name of a changespec.Kind until its verdict, "stop" until the next start, or "".
 	Command  string   `json:"command,omitempty"`
 	Baseline baseline `json:"baseline,omitzero"`
 	// Nodes also has the unfinished nodes of earlier commands, if they could not be recovered.
@@ -34,7 +34,7 @@ func (r record) unfinished() []*NodeChange {
 // baseline is how the cluster behaved before a change.
 type baseline struct {
 	workload.Baseline
-	// Check is the digest of the user's test, if that has passed.
+	// Check is the SHA-256 of the user's test, if that has passed.
 	Check string `json:"check,omitempty"`
 }
 

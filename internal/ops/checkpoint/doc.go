@@ -1,21 +1,14 @@
 // Package checkpoint records the state of a running cluster, compares the cluster with that state,
 // and returns the cluster to it.
 //
-// A reset writes to etcd directly. Objects therefore keep their UIDs, finalizers and webhooks cannot
-// interfere, and API clients still receive a watch event for every change. It runs in a straight line:
-// repair the nodes, stop whatever writes, restore the objects once, start the writers, and verify.
-//
 // # Steps of a reset
 //
-//  1. Repair. kluster starts stopped nodes, recovers from a killed command, clears faults and repairs the
-//     nodes.
-//  2. Stop. It suspends the controllers, the test's pods and the pods that must start again, and deletes the
-//     new objects.
-//  3. Restore. It writes the saved objects to etcd, once. Finalizers, webhooks and RBAC cannot block that,
+//  1. Repair: start stopped nodes, recover from a killed command, and clear faults.
+//  2. Stop: suspend the controllers and the pods that must start again, and delete the new objects.
+//  3. Restore: write the saved objects to etcd, once. Finalizers, webhooks and RBAC cannot block that,
 //     objects keep their UIDs, and watchers get every change.
-//  4. Start what it stopped.
-//  5. Wait until the cluster equals the checkpoint, and its nodes, pods, workloads, Services and leaders are
-//     back.
+//  4. Start what was stopped.
+//  5. Wait until the cluster equals the checkpoint, and its nodes, pods, Services and leaders are back.
 //
 // If the cluster still differs after ten seconds, kluster takes the hard path and restarts all pods. If that
 // does not help, the reset fails and names the controller, which usually runs outside the cluster. The next
@@ -51,12 +44,11 @@
 // replaces their output before the other containers start. A volume gets all of its saved data, or none. It
 // gets none in these cases:
 //
-//   - One of the pod's image tags names another build: The volume gets no saved data.
-//   - Only init containers can write to the volume: It is not saved, because they write it again.
-//   - Only init containers had written it, and the pod needs their new files: It stays new. The first holds if
-//     each saved file exists again, and was last modified while the init containers ran. The second holds if
-//     a new file has the pod's new IP, or if an object that the pod may write has changed by the time that
-//     they end, such as a webhook's CA.
+//   - One of the pod's image tags names another build.
+//   - Only init containers can write to the volume. They write it again, so it is not even saved.
+//   - Only init containers had written it, and the pod needs their new files. They had written it if each saved
+//     file exists again, and was last modified while they ran. The pod needs the new files if one has its new
+//     IP, or if an object that it may write has changed by the time that they end, such as a webhook's CA.
 //
 // In any other volume, a new file stays if it differs from the saved one only in the pod's IP. If it differs
 // in more, the saved one replaces it, the volume is "stale", and a pool replaces the cluster.
@@ -78,8 +70,6 @@
 //     lags.
 //   - Restarted pods start together. A pod that exits while its database is unavailable can therefore restart
 //     a few times, as it does on a new cluster.
-//   - An operator keeps running if a test only added objects. It sees their deletion, but not their
-//     finalizers. --hard restarts it.
 //   - kluster finds the pods that write to the API from the RBAC rules of their ServiceAccounts. If a
 //     restarted pod writes with other credentials, the reset fails. If a client outside the cluster changes
 //     an object while an operator restarts, kluster attributes the change to the operator, and keeps it.

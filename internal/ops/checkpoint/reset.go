@@ -82,6 +82,8 @@ type Result struct {
 
 // VolumeResult says what a reset did with a volume's directory on a node.
 type VolumeResult struct {
+	// Action is "left-new" if the pod keeps what its init containers wrote, "stale" if saved files have replaced
+	// such files, and "lost" if the saved data did not come back.
 	Action VolumeAction `json:"action"`
 	Node   string       `json:"node"`
 	Path   string       `json:"path"`

@@ -3,8 +3,9 @@
 // is private to one host and cache directory, and has the clusters of one configuration.
 //
 // There is no daemon. The provider holds a record for each cluster, and a process must reserve the
-// cluster in that record before using it. A background process resets and pauses clusters, and exits
-// when none is left to look after.
+// cluster in that record before using it. The record has the cluster's creation ID, so a pool
+// never touches a cluster that it did not create. A background process resets and pauses clusters. It
+// exits when its client has no lease, and no cluster is left to look after.
 //
 // A cluster fits a lease if it has the same key. The key covers the resolved configuration, the host's proxy
 // settings, and the content of the node image, of mounted files and of the files in the "prepare" section. It
@@ -13,10 +14,6 @@
 //
 // The key does not cover registry credentials or CDI specs. In a mounted directory, it covers only
 // configuration files, at most one subdirectory deep.
-//
-// The background process exits when its client has no lease and no cluster is left to reset or pause. The
-// record has the cluster's creation ID, so a pool never touches a cluster that it did not create. A pool
-// never changes your kubeconfig.
 //
 // A lease of another host expires after a minute without renewal. "pool run" then kills its command, but a Go
 // test fails only when it ends.

@@ -15,7 +15,7 @@
 //
 // kluster generates config.toml, daemon.json and crio.conf again for each combination of runtimes and versions,
 // unless the user has edited the file. It then stays, and Docker Engine's containerd reads such a config.toml
-// too. To get the generated file back, delete yours and restart the node. In an edited crictl.yaml, a swap
+// too. A node that boots without the file generates it again. In an edited crictl.yaml, a swap
 // changes the socket. A reset keeps the edits that its checkpoint has, and undoes newer ones.
 //
 // A swap gives a node from an earlier release kluster's agent. kluster always rewrites the files for its own

@@ -46,6 +46,6 @@
 //
 // A swap or an upgrade also stores the baseline of each workload that is broken, has a warning or was not
 // tested. The next one compares with that baseline, even if it changes no node. So a workload stays broken
-// until it works, and is then listed as "working again". kluster forgets the baseline when you delete the
-// workload or edit the spec of its pods. A reset keeps it, and a snapshot does not.
+// until it works, and is then listed as "working again". kluster forgets the baseline when the workload is
+// deleted, or the spec of its pods changes. A reset keeps it, and a snapshot does not.
 package workload

@@ -13,8 +13,8 @@
 // the summary says so.
 //
 //   - Logs of deleted pods and earlier containers, and rotated logs: 128 MiB, and 32 MiB per container.
-//   - Deleted objects and events, as they were before their deletion began. Control planes copy them from
-//     etcd's history.: 64 MiB.
+//   - Deleted objects and events: 64 MiB. Control planes copy them from etcd's history, as they were before
+//     their deletion began.
 //   - Container exits, dropped connections, faults and kluster commands: 8 MiB.
 //
 // With an external etcd, deleted objects are not kept.
