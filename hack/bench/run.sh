@@ -4,8 +4,8 @@
 # Benchmarks need a local Docker daemon and an otherwise idle host. Counting processes also needs root and
 # /sys/kernel/tracing.
 #
-#   - "create", "reset", "swap", "pool", "components": Measure those figures. For the first three, "BEFORE"
-#     names another kluster binary to compare with. "KIND" and KIND_IMAGE compare creates with kind.
+#   - "create", "reset", "swap", "start", "pool", "components": Measure those figures. For the first three,
+#     "BEFORE" names another kluster binary to compare with. "KIND" and KIND_IMAGE compare creates with kind.
 #   - "limits": Runs the specs that have time limits, and fails if one is exceeded. All of them take hours;
 #     "NAME" selects suites.
 #   - "record": Writes the last result of "create" to hack/bench/recorded.json and the benchmarks page.
@@ -24,6 +24,9 @@ for benchmark in "$@"; do
 	reset | pool | components)
 		testrun -name "$benchmark" -labels bench suite
 		;;
+	start)
+		testrun -name nodes -labels bench suite
+		;;
 	swap)
 		testrun -name runtimes -labels bench suite
 		;;
@@ -39,7 +42,7 @@ for benchmark in "$@"; do
 		hack/bench/record.sh
 		;;
 	*)
-		echo "error: unknown benchmark $benchmark; choose from: create, reset, swap, pool, components, limits, check, record" >&2
+		echo "error: unknown benchmark $benchmark; choose from: create, reset, swap, start, pool, components, limits, check, record" >&2
 		exit 2
 		;;
 	esac

@@ -128,6 +128,12 @@ var _ = Describe("What the previous release stored", harness.Change, Ordered, Co
 		Expect(read(ctx, current, cluster)).To(Equal("in-checkpoint"))
 	}, mayBuild)
 
+	It("is a cluster, which grows", func(ctx SpecContext) {
+		current.Must(ctx, "node", "add", "--cluster", cluster, "--role", "control-plane", "--count", "2")
+		Expect(strings.Count(kubectl(ctx, current, cluster, "get", "nodes"), " Ready ")).To(Equal(3))
+		Expect(read(ctx, current, cluster)).To(Equal("in-checkpoint"))
+	}, mayBuild)
+
 	It("is a snapshot, which outlives its cluster", func(ctx SpecContext) {
 		current.Must(ctx, "delete", cluster)
 		Expect(room.Engine().Leftovers(ctx, cluster)).To(BeEmpty())
