@@ -52,7 +52,7 @@ var paths = []path{
 	}},
 	{name: "a swap", take: func(ctx SpecContext) *made {
 		m := create(ctx, "--nodes", "3", "--runtime", "containerd", "--image", severalRuntimes(ctx))
-		m.Must(ctx, "runtime", "swap", "--cluster", m.Name, "--to", "cri-o")
+		m.Must(ctx, "runtime", "swap", "--cluster", m.Name, "--to", "cri-o", "--all")
 		return m
 	}},
 	{name: "an upgrade", take: func(ctx SpecContext) *made {
