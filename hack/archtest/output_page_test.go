@@ -136,7 +136,7 @@ func (w *outputWriter) render() string {
 		fmt.Fprintf(&page, "| `%s` | %s |\n", strings.ReplaceAll(row.commands, ", ", "`, `"), w.describe(w.resolve(row.result)))
 	}
 
-	for i := 0; i < len(w.sections); i++ { // the rows add sections
+	for i := 0; i < len(w.sections); i++ { //nolint:intrange // the rows add sections
 		named := w.printed[w.sections[i]]
 		fmt.Fprintf(&page, "\n## %s\n\n| Key | Value | Description |\n|---|---|---|\n", titleOf(w.sections[i]))
 		page.WriteString(w.rows(named))

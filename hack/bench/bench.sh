@@ -45,6 +45,7 @@ kind_config() {
 # create CONTROL_PLANES WORKERS creates a cluster with $tool. kind gets no --wait, which polls
 # without a pause and would add to its CPU time.
 create() {
+	# shellcheck disable=SC2154 # "each" sets name
 	local flags=(--name "$name" --kubeconfig "$work/$name")
 	case $tool in
 	kind) kind_config "$1" "$2" | "$KIND" create cluster "${flags[@]}" --image "$KIND_IMAGE" --config - ;;

@@ -9,7 +9,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"log"
 	"maps"
 	"os"
 	"os/exec"
@@ -27,10 +26,12 @@ import (
 
 func main() {
 	if len(os.Args) != 2 {
-		log.Fatal("usage: configkeys FILE")
+		fmt.Fprintln(os.Stderr, "usage: configkeys FILE")
+		os.Exit(2)
 	}
 	if err := run(context.Background(), os.Args[1]); err != nil {
-		log.Fatal(err)
+		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
 	}
 }
 
