@@ -23,7 +23,7 @@ graphs:
 - name: kubernetes
   modules: [k8s.io/kubernetes]
   staging: true
-  tags: &kubernetes-tags [selinux, notest, grpcnotrace] # those of upstream's hack/lib/golang.sh
+  tags: &kubernetes-tags [selinux, notest, grpcnotrace] # as in upstream's hack/lib/golang.sh
   stamp: &stamp
     k8s.io/component-base/version.gitVersion: "{version}"
     k8s.io/component-base/version.gitMajor: "{major}"

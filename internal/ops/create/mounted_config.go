@@ -19,11 +19,11 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// configFile describes files that a program in a node cannot start without parsing.
+// configFile describes files that a component of a node cannot start without parsing.
 type configFile struct {
 	// pattern is a path in the node. Its last element may have wildcards.
 	pattern string
-	// check returns the keys that the program ignores. The node itself reports those of the runtimes.
+	// check returns the keys that the component ignores. The node itself reports those of the runtimes.
 	check func(text []byte, kubernetes string) ([]kubeadm.UnknownKey, error)
 }
 
