@@ -148,44 +148,55 @@ func setPart[T any](p *parts, m map[string]T, key string, value T) {
 	m[key] = value
 }
 
-// parts downloads and builds the files for all image layers. Compilation waits for the downloads,
-// because a failed download adds to what must be compiled. The Debian root file systems start
-// building after the first successful download.
+// parts downloads and builds the files for all image layers. Building starts after the first successful
+// download, so that a host without a network builds nothing for a recipe that the fallback replaces.
 func (b *builder) parts(ctx context.Context) (*parts, error) {
 	p := &parts{outputs: map[string]string{}, roots: map[string]root{}, pulled: map[string]clusterImage{}}
 	g, ctx := errgroup.WithContext(ctx)
-	builderRoot := make(chan root, 1)
-	startRoots := sync.OnceFunc(func() {
-		if b.noToolchain != nil {
-			g.Go(func() error { return b.noToolchain })
-			return
-		}
-		for _, r := range b.r.Roots {
-			g.Go(func() error {
-				made, err := b.fetcher.debianRoot(ctx, r)
-				if err != nil {
-					return err
-				}
-				setPart(p, p.roots, r.Name, made)
-				if r.Name == nodeimage.BuilderRoot {
-					builderRoot <- made
-				}
-				return nil
-			})
-		}
+	startBuilding := sync.OnceFunc(func() {
+		g.Go(func() error { return b.buildParts(ctx, p) })
 	})
 	g.Go(func() error {
-		if err := b.fetcher.fetch(ctx, p, startRoots); err != nil {
+		downloaded := startBuilding
+		if b.opts.missing != nil {
+			// Downloads are off, so they end at once, and another missing one adds to what must be compiled.
+			downloaded = func() {}
+		}
+		if err := b.fetcher.fetch(ctx, p, downloaded); err != nil {
 			return err
 		}
-		if b.noToolchain != nil {
-			return b.noToolchain
-		}
-		startRoots()
+		startBuilding()
+		return nil
+	})
+	return p, g.Wait()
+}
+
+// buildParts installs the Debian root file systems, and unpacks or compiles the other binaries.
+func (b *builder) buildParts(ctx context.Context, p *parts) error {
+	if b.noToolchain != nil {
+		return b.noToolchain
+	}
+
+	g, ctx := errgroup.WithContext(ctx)
+	builderRoot := make(chan root, 1)
+	for _, r := range b.r.Roots {
+		g.Go(func() error {
+			made, err := b.fetcher.debianRoot(ctx, r)
+			if err != nil {
+				return err
+			}
+			setPart(p, p.roots, r.Name, made)
+			if r.Name == nodeimage.BuilderRoot {
+				builderRoot <- made
+			}
+			return nil
+		})
+	}
+	g.Go(func() error {
 		if err := b.unpackEmbedded(ctx, p); err != nil {
 			return err
 		}
 		return b.source.build(ctx, p, builderRoot)
 	})
-	return p, g.Wait()
+	return g.Wait()
 }

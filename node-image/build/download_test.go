@@ -1,6 +1,7 @@
 package build
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
@@ -134,6 +136,36 @@ func TestWithDownloadsOffOnlyWhatTheCacheLacksIsCompiled(t *testing.T) {
 	spec = nodeimage.Spec{Kubernetes: spec.Kubernetes, Source: nodeimage.SourceRelease}
 	if _, _, err := Make(t.Context(), spec, n.withoutUpstream(n.released())); !errors.Is(err, download.ErrOffline) {
 		t.Errorf("a build from releases fell back: %v", err)
+	}
+}
+
+// cancelAt cancels a build when one of its steps starts.
+type cancelAt struct {
+	step   string
+	cancel context.CancelFunc
+}
+
+func (c cancelAt) Progress(int64, int64) {}
+
+func (c cancelAt) Start(step string, _ time.Duration) func(error) {
+	if step == c.step {
+		c.cancel()
+	}
+	return func(error) {}
+}
+
+func TestCompilingStartsBeforeTheDownloadsEnd(t *testing.T) {
+	n := newInternet(t)
+	spec := n.publishNode("v1.36.3")
+	n.fail(testbed.Stall, "/kubelet$")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	opts := n.options()
+	opts.Progress = cancelAt{step: "compiling kluster-node", cancel: cancel}
+
+	_, _, err := Make(ctx, spec, opts)
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want a build that was canceled while it compiled", err)
 	}
 }
 
