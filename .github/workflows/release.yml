@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 90
     outputs:
       images: ${{ steps.publisher.outputs.images }}
-      kubernetes: ${{ steps.versions.outputs.kubernetes }}
+      kubernetes: ${{ steps.versions.outputs.kubernetes }} # the first is the default
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         with: {persist-credentials: false}
@@ -40,8 +40,10 @@ jobs:
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with: {name: dist, path: dist, if-no-files-found: error}
 
+  # Only the default version's images block the release. kluster assembles an image that is not published.
   images:
     needs: binaries
+    continue-on-error: ${{ matrix.kubernetes != fromJSON(needs.binaries.outputs.kubernetes)[0] }}
     strategy:
       fail-fast: false
       matrix:
@@ -71,6 +73,11 @@ jobs:
   index:
     needs: [binaries, images]
     if: ${{ !contains(github.ref_name, '-') }} # a prerelease does not move the plain version tags
+    continue-on-error: ${{ matrix.kubernetes != fromJSON(needs.binaries.outputs.kubernetes)[0] }}
+    strategy:
+      fail-fast: false
+      matrix:
+        kubernetes: ${{ fromJSON(needs.binaries.outputs.kubernetes) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -88,7 +95,7 @@ jobs:
       - run: make release-index
         env:
           IMAGES: ${{ needs.binaries.outputs.images }}
-          VERSIONS: ${{ join(fromJSON(needs.binaries.outputs.kubernetes), ' ') }}
+          VERSIONS: ${{ matrix.kubernetes }}
 
   publish:
     needs: images

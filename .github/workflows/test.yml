@@ -16,6 +16,7 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
+# A release needs the levels and the scan. For a tag, the jobs with "continue-on-error" only report.
 jobs:
   # Reports the most common mistakes before any job creates a cluster. It runs as an ordinary user.
   quick:
@@ -58,6 +59,7 @@ jobs:
 
   # The README's two commands, as an ordinary user without caches.
   readme:
+    continue-on-error: ${{ github.ref_type == 'tag' }}
     needs: quick
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -70,6 +72,7 @@ jobs:
       - run: make test
 
   client:
+    continue-on-error: ${{ github.ref_type == 'tag' }}
     strategy:
       fail-fast: false
       matrix:
@@ -143,6 +146,7 @@ jobs:
           SUITE: ${{ matrix.suite }}
 
   upstream:
+    continue-on-error: ${{ github.ref_type == 'tag' }}
     needs: quick
     strategy:
       fail-fast: false
@@ -163,6 +167,7 @@ jobs:
           path: bin/e2e-upstream
 
   docs-site:
+    continue-on-error: ${{ github.ref_type == 'tag' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:

@@ -5,7 +5,8 @@
 //   - release writes the release files to dist. It needs Linux, a tag and a clean work tree. TARGETS selects
 //     platforms, as in 'linux/amd64 darwin/arm64', and IMAGES sets the binaries' default for KLUSTER_IMAGES.
 //   - release-images builds this architecture's node images for VERSIONS, creates a cluster from each, pushes
-//     them to IMAGES and pulls them without credentials. It compiles only with KLUSTER_UPSTREAM=off.
+//     them to IMAGES and pulls them without credentials. The default Kubernetes version also gets images with
+//     CRI-O, cri-dockerd and containerd 1.7. It compiles only with KLUSTER_UPSTREAM=off.
 //   - release-index publishes one multi-architecture image for each version. Run release-images on both amd64
 //     and arm64 first.
 //
@@ -27,8 +28,8 @@
 // # Node image tags
 //
 //   - v1.37.3-0123456789ab: The image that kluster pulls from KLUSTER_IMAGES. The suffix is a digest of the
-//     image's inputs, so it differs by architecture.
-//   - v1.37.3-amd64, v1.37.3-arm64: The most recently pushed image for that architecture.
+//     image's inputs, so it differs by architecture and runtime.
+//   - v1.37.3-amd64, v1.37.3-arm64: The most recently pushed image with the default runtime.
 //   - v1.37.3: The latest release's multi-architecture image, for --image and "docker pull". Its layers use
 //     zstd, so "docker pull" needs Docker 23 or later.
 //

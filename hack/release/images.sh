@@ -3,11 +3,13 @@
 # version in VERSIONS (default: all that kluster lists), and creates a cluster from each. If IMAGES
 # is set, it then pushes them to that repository, under the tags that kluster pulls and under
 # KUBERNETES-ARCH for index.sh, and pulls them without credentials. VERSION is the kluster version.
+# The default Kubernetes version also gets an image for each of OTHER_RUNTIMES.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 arch=$(go env GOARCH)
 dist=${DIST:-dist}
+other_runtimes=${OTHER_RUNTIMES-cri-o cri-dockerd containerd@1.7}
 binary=${KLUSTER:-bin/kluster}
 # A tag is the digest of the image's inputs, so the released binary must be the one that computes it.
 archive=$dist/kluster_${VERSION:-}_linux_$arch.tar.gz
@@ -39,7 +41,7 @@ if ! $source_build; then
 fi
 kluster() { PATH=$work/bin:$PATH "$binary" "$@"; }
 
-# check IMAGE fails unless the image works. IMAGE is an element of "kluster get images -o json".
+# check IMAGE RUNTIME fails unless the image works. IMAGE is an element of "kluster get images -o json".
 check() {
 	local ref compiled
 	ref=$(jq -r .ref <<<"$1")
@@ -47,7 +49,7 @@ check() {
 	if $compiled && ! $source_build; then
 		fail "$ref has compiled components in place of downloads" "remove it: docker rmi $ref"
 	fi
-	kluster create --name "$cluster" --image "$ref"
+	kluster create --name "$cluster" --image "$ref" --runtime "$2"
 	kluster delete "$cluster"
 }
 
@@ -58,22 +60,34 @@ pull_anonymously() {
 	rm -r "$work/pulled"
 }
 
-mkdir -p "$dist"
-for version in ${VERSIONS:-$(kluster get versions -o name)}; do
-	layout=$dist/kluster-node_${version}_linux_$arch.tar
-	saved=$(kluster bundle save "$layout" --no-e2e --kubernetes-version "$version" -o json)
+# publish KUBERNETES RUNTIME
+publish() {
+	local layout=$dist/kluster-node_${1}_${2}_linux_$arch.tar saved listed images image plain
+	saved=$(kluster bundle save "$layout" --no-e2e --kubernetes-version "$1" --runtime "$2" -o json)
 	listed=$(kluster get images -o json | jq -ec --argjson saved "$saved" '.[] | select(IN(.ref; $saved.images[]))')
 	mapfile -t images <<<"$listed"
 	for image in "${images[@]}"; do
-		check "$image"
+		check "$image" "$2"
 	done
-	[[ -n ${IMAGES:-} ]] || continue
+	[[ -n ${IMAGES:-} ]] || return 0
 
 	kluster bundle push "$layout" "$IMAGES"
 	for image in "${images[@]}"; do
 		pull_anonymously "$(jq -r '.ref | split(":")[-1]' <<<"$image")"
 	done
+	[[ $2 == containerd ]] || return 0
+
 	# Skip the variant that includes the local registry, which kluster create does not use by default.
-	default=$(jq -ser 'first(.[] | select(all(.manifest.components[]; .name != "registry"))).ref' <<<"$listed")
-	crane tag "$IMAGES:${default##*:}" "$version-$arch"
+	plain=$(jq -ser 'first(.[] | select(all(.manifest.components[]; .name != "registry"))).ref' <<<"$listed")
+	crane tag "$IMAGES:${plain##*:}" "$1-$arch"
+}
+
+mkdir -p "$dist"
+known=$(kluster get versions -o name) # the first is the default
+for version in ${VERSIONS:-$known}; do
+	publish "$version" containerd
+	[[ $version == "${known%%$'\n'*}" ]] || continue
+	for runtime in $other_runtimes; do
+		publish "$version" "$runtime"
+	done
 done

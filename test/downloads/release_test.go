@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/filters"
 	"github.com/google/go-containerregistry/pkg/registry"
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -32,7 +33,8 @@ var _ = Describe("the release job for node images", Ordered, Serial, func() {
 		Expect(err).NotTo(HaveOccurred())
 		cmd := h.Command(ctx, slices.Concat([]string{"env"}, h.env, []string{
 			"DOCKER_HOST=unix://" + h.Path("sock"), "KLUSTER_CACHE=" + h.Path("cache"), "KLUSTER=" + release,
-			"DIST=" + h.Path("dist"), "IMAGES=" + repository, "VERSIONS=" + catalog.Versions()[0], imagesScript(),
+			"DIST=" + h.Path("dist"), "IMAGES=" + repository, "VERSIONS=" + catalog.Versions()[0],
+			"OTHER_RUNTIMES=cri-o", imagesScript(),
 		})...)
 		out, err := cmd.CombinedOutput()
 		return string(out), err
@@ -42,7 +44,7 @@ var _ = Describe("the release job for node images", Ordered, Serial, func() {
 		// The simulated host cannot download the modules of this tool.
 		out, err := exec.CommandContext(ctx, "go", "-C", "../../hack/release", "tool", "crane", "version").CombinedOutput()
 		Expect(err).NotTo(HaveOccurred(), "%s", out)
-		h = newHost(ctx, "registry")
+		h = newHost(ctx, "registry", "cri-o")
 		store := registry.New(registry.WithBlobHandler(registry.NewDiskBlobHandler(GinkgoT().TempDir())),
 			registry.Logger(slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo)))
 		address := h.Serve(ctx, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -70,10 +72,20 @@ var _ = Describe("the release job for node images", Ordered, Serial, func() {
 		out, err := releaseImages(ctx)
 		Expect(err).NotTo(HaveOccurred(), "%s", out)
 		GinkgoWriter.Println(out)
-		Expect(strings.Count(out, "✓ Waiting for nodes and DNS")).To(BeNumerically(">=", 2), "one cluster for the image with the registry, and one for the image without")
+		Expect(strings.Count(out, "✓ Waiting for nodes and DNS")).To(Equal(4), "each runtime has an image with the registry, and one without")
 		Expect(pushes.Load()).To(BeNumerically(">", 0))
 		Expect(pulls.Load()).To(BeNumerically(">", 0))
 		Expect(h.API.ContainerList(ctx, container.ListOptions{All: true})).To(BeEmpty())
+	}, commandTimeout)
+
+	It("publishes the image that a create with another runtime looks for", func(ctx SpecContext) {
+		user := &host{Room: h.Room, bed: h.bed}
+		user.useEnv(append(slices.Clone(h.env), "KLUSTER_IMAGES="+repository)...)
+		Expect(h.API.ImagesPrune(ctx, filters.NewArgs(filters.Arg("dangling", "false")))).Error().NotTo(HaveOccurred())
+
+		before := h.bed.Served()
+		user.delete(ctx, user.create(ctx, "--runtime", "cri-o"))
+		Expect(h.bed.Served()-before).To(BeZero(), "bytes downloaded from upstream")
 	}, commandTimeout)
 })
 
