@@ -30,6 +30,8 @@ SHARD ?= 1/1
 # The number that samples the tests' matrices. MATRIX=all runs every case instead.
 SEED ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 1)
 MATRIX ?=
+# What runs the tests' clusters instead of the host's Docker: "docker29" or "vm" (see docs/testing.md).
+ENGINE :=
 # If set, a level only lists its shards and their minutes.
 DRY_RUN ?=
 # Go compiler flags for "make build". For a debugger: GCFLAGS='all=-N -l'.
@@ -53,8 +55,8 @@ ROUNDS ?= 3
 BEFORE ?=
 KIND ?=
 KIND_IMAGE ?=
-# Scenarios that "make vm" runs, in order (see hack/vm/vm.sh).
-VM ?= root user ha
+# Scenarios that "make vm" runs instead of suites, in order (see hack/vm/vm.sh).
+VM ?=
 # Time per fuzz test for "make fuzz".
 FUZZTIME ?= 10s
 # Vulnerability database for "make vulncheck".
@@ -63,9 +65,12 @@ VULNDB ?= https://vuln.go.dev
 # Builds node images, tests and linters with a faster compiler (KLUSTER_STOCK_COMPILER=1 disables it).
 QUICKGO := bin/quickgo
 TEST_TOOLS := $(QUICKGO) bin/testrun $(if $(DRY_RUN),,build bin/gotestsum)
-TESTRUN = $(QUICKGO) bin/testrun -name '$(NAME)' -labels '$(LABELS)' -shard '$(SHARD)' -seed '$(SEED)' -matrix '$(MATRIX)' $(if $(DRY_RUN),-dry-run)
+WITH_docker29 := hack/docker29.sh
+WITH_vm := hack/vm/specs.sh
+WITH_ENGINE = $(if $(ENGINE),$(or $(WITH_$(ENGINE)),$(error unknown ENGINE $(ENGINE): must be docker29 or vm)))
+TESTRUN = $(QUICKGO) $(if $(DRY_RUN),,$(WITH_ENGINE)) bin/testrun -engine '$(ENGINE)' -name '$(NAME)' -labels '$(LABELS)' -shard '$(SHARD)' -seed '$(SEED)' -matrix '$(MATRIX)' $(if $(DRY_RUN),-dry-run)
 # Checks for Docker, and installs and starts it if run as root on Debian or Ubuntu.
-ENGINE := KLUSTER=$(KLUSTER) hack/engine.sh
+NEED_DOCKER := KLUSTER=$(KLUSTER) hack/engine.sh
 
 .PHONY: help
 help: ## list the targets
@@ -73,7 +78,7 @@ help: ## list the targets
 
 .PHONY: cluster
 cluster: build $(QUICKGO) ## create a three-node cluster (needs Go, git, and either Docker or root on Debian or Ubuntu)
-	$(ENGINE)
+	$(NEED_DOCKER)
 	KLUSTER=$(KLUSTER) $(QUICKGO) hack/cluster.sh $(NODES)
 	$(KLUSTER) kubectl --cluster kluster --save bin/kubectl
 	@echo "next: $(KLUSTER) kubectl --cluster kluster -- get nodes"
@@ -130,7 +135,7 @@ release: ## build release archives and packages for HEAD's tag in dist/ (see doc
 
 .PHONY: release-images
 release-images: build ## build this architecture's node images for Kubernetes VERSIONS in dist/ and push them to IMAGES
-	$(ENGINE)
+	$(NEED_DOCKER)
 	hack/need.sh jq=jq
 	VERSION=$(VERSION) hack/release/images.sh
 
@@ -168,18 +173,21 @@ vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet acc
 upstream: ## test upstream's downloads, Calico and Kata; fails if anything is compiled (needs internet access)
 	go run ./hack/carry -o bin/carry -arch $$(go env GOARCH)
 	$(MAKE) build OVERLAY=bin/carry/overlay.json
-	$(ENGINE)
+	$(NEED_DOCKER)
 	KLUSTER=$(KLUSTER) hack/upstream.sh
 
 .PHONY: vm
-vm: build $(QUICKGO) ## test in a VM with a different kernel, Docker and cgroup setup (needs root; VM='root user privileged desktop ha leases docs newest migration node-suite kvm arm64 rootless userns pods podman podman-rootless podman-features')
-	$(ENGINE)
-	hack/need.sh qemu-system-x86_64=qemu-system-x86 ssh=openssh-client ssh-keygen=openssh-client mke2fs=e2fsprogs /bin/busybox=busybox-static
+vm: $(if $(VM),build $(QUICKGO)) ## run a suite in a VM with cgroup v2 and Docker 29 (needs root; NAME=ha ARGS='-ginkgo.focus writes'), or scenarios (VM='rootless arm64')
+ifeq ($(VM),)
+	$(MAKE) --no-print-directory suite ENGINE=vm
+else
+	$(NEED_DOCKER)
 	KLUSTER=$(KLUSTER) $(QUICKGO) hack/vm/vm.sh $(VM)
+endif
 
 .PHONY: bench
 bench: $(TEST_TOOLS) ## benchmark create, delete, reset and swap (BENCH=limits SHAPES='1 3 10x1' ROUNDS=5 BEFORE=path KIND=path KIND_IMAGE=name)
-	$(ENGINE)
+	$(NEED_DOCKER)
 	hack/need.sh jq=jq curl=curl
 	KLUSTER=$(KLUSTER) SHAPES='$(SHAPES)' ROUNDS=$(ROUNDS) BEFORE='$(BEFORE)' KIND='$(KIND)' KIND_IMAGE='$(KIND_IMAGE)' NAME='$(NAME)' hack/bench/run.sh $(BENCH)
 

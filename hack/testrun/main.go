@@ -27,6 +27,7 @@ var (
 	shardFlag  = flag.String("shard", "1/1", "run only this `part` of a level")
 	seedFlag   = flag.Uint64("seed", 1, "`number` that samples the matrices")
 	matrixFlag = flag.String("matrix", "", `"all" runs every case of the matrices`)
+	engineFlag = flag.String("engine", "", "`name` of the container engine that the caller has started, for the command that repeats a suite")
 	dryRunFlag = flag.Bool("dry-run", false, "list a level's shards and their minutes, and run nothing")
 )
 
@@ -70,7 +71,7 @@ func execute(ctx context.Context, command string, testFlags []string) error {
 	if err != nil {
 		return err
 	}
-	p.selection = selection{labels: *labelsFlag, seed: *seedFlag, matrix: *matrixFlag, testFlags: testFlags}
+	p.selection = selection{labels: *labelsFlag, seed: *seedFlag, matrix: *matrixFlag, engine: *engineFlag, testFlags: testFlags}
 	if *dryRunFlag {
 		return p.describe(os.Stdout)
 	}

@@ -35,6 +35,7 @@ type selection struct {
 	labels string
 	seed   uint64
 	matrix string
+	engine string
 	// testFlags is passed to each test binary.
 	testFlags []string
 }
@@ -98,6 +99,9 @@ func (p plan) repeatCommand(s suite) string {
 	command := fmt.Sprintf("make %s NAME=%s SEED=%d", p.target, s.name, p.seed)
 	if p.matrix != "" {
 		command += " MATRIX=" + p.matrix
+	}
+	if p.engine != "" {
+		command += " ENGINE=" + p.engine
 	}
 	if p.labels != "" {
 		command += " LABELS=" + shellquote.Quote(p.labels)

@@ -19,12 +19,12 @@ func scripted(s suite) ([]step, error) { return []step{shell(s.name, s.name)}, n
 
 func TestFailedSuiteFailsTheRunButDoesNotStopIt(t *testing.T) {
 	p := plan{suites: []suite{{name: "false"}, {name: "true"}}, target: "suite"}
-	p.selection = selection{seed: 7, matrix: "all", labels: "!gate", testFlags: []string{"-ginkgo.focus", "fork"}}
+	p.selection = selection{seed: 7, matrix: "all", engine: "vm", labels: "!gate", testFlags: []string{"-ginkgo.focus", "fork"}}
 
 	got, err := p.runSuites(t.Context(), scripted)
 
 	const want = "false failed: exit status 1\n" +
-		"to repeat it: make suite NAME=false SEED=7 MATRIX=all LABELS='!gate' ARGS='-ginkgo.focus fork'"
+		"to repeat it: make suite NAME=false SEED=7 MATRIX=all ENGINE=vm LABELS='!gate' ARGS='-ginkgo.focus fork'"
 	if err == nil || err.Error() != want {
 		t.Errorf("got the error %q, want %q", err, want)
 	}

@@ -2,6 +2,7 @@
 # disk.sh DIR builds the VM image that run.sh boots: Debian 13 with cgroup v2, systemd, AppArmor,
 # Docker Engine and Podman. The SSH key DIR/key logs in as root or "dev". ARCH is amd64 or arm64.
 set -euo pipefail
+"$(dirname "$0")/../need.sh" qemu-system-x86_64=qemu-system-x86 ssh=openssh-client mke2fs=e2fsprogs mmdebstrap=mmdebstrap
 mkdir -p "$1"
 cd "$1"
 dir=$PWD
@@ -9,6 +10,7 @@ trap 'rm -rf root root.tar disk.new' EXIT
 
 packages=systemd-sysv,linux-image-cloud-$ARCH,docker.io,docker-cli,openssh-server,iproute2,iptables,nftables,ca-certificates
 packages+=,kmod,udev,dbus,dbus-user-session,curl,jq,procps,netbase,apparmor,systemd-resolved,busybox-static,uidmap,rootlesskit,slirp4netns
+packages+=,git,redis-tools # for the specs
 [[ $ARCH != amd64 ]] || packages+=,podman,crun,netavark,aardvark-dns,passt
 if [[ -e disk.raw && $(cat packages 2>/dev/null) == "$packages" ]]; then
 	exit
@@ -37,7 +39,7 @@ tar -xf root.tar -C root
 set_up root
 cp root/boot/vmlinuz-* vmlinuz
 cp root/boot/initrd.img-* initrd
-truncate -s 24G disk.new
+truncate -s 48G disk.new
 mke2fs -q -t ext4 -d root disk.new
 mv disk.new disk.raw
 echo "$packages" >packages

@@ -6,7 +6,6 @@ package docs_test
 import (
 	"bytes"
 	"context"
-	"flag"
 	"os"
 	"os/exec"
 	"slices"
@@ -44,16 +43,9 @@ func newAccount(ctx context.Context) *account {
 	return a
 }
 
-var nodeArchive = flag.String("node-archive", "",
-	"load the node image from this `file`, on a host without Go; the examples that need the application then fail")
-
 // provideImages gives the account's engine the node image and the sample application.
 func (a *account) provideImages(ctx context.Context) {
 	GinkgoHelper()
-	if *nodeArchive != "" {
-		a.must(ctx, "the node image", "docker load --input "+*nodeArchive, inside)
-		return
-	}
 	out, err := exec.CommandContext(ctx, "go", "env", "GOCACHE", "GOMODCACHE").Output()
 	Expect(err).NotTo(HaveOccurred())
 	caches := strings.Fields(string(out))

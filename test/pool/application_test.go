@@ -1,9 +1,7 @@
 package pool_test
 
 import (
-	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,11 +10,8 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
-
-var appDir = flag.String("app-dir", "", "directory that keeps the application's images, for a host without Go")
 
 // application has Redis on a PVC and on an emptyDir, and a client that exits when it loses one.
 var application = harness.App{Databases: []string{"db", "scratch"}, Replicas: 1, ExitOnLoss: true}
@@ -24,11 +19,7 @@ var application = harness.App{Databases: []string{"db", "scratch"}, Replicas: 1,
 // applicationFiles returns a directory with the manifest, Redis, and the builds "one" and "two".
 func applicationFiles(ctx context.Context) string {
 	GinkgoHelper()
-	dir := cmp.Or(*appDir, GinkgoT().TempDir())
-	manifest := filepath.Join(dir, "app.yaml")
-	if files.Exists(manifest) {
-		return dir
-	}
+	dir := GinkgoT().TempDir()
 	archives := map[string]string{
 		"one.tar":   application.Build(ctx, "one"),
 		"two.tar":   application.Build(ctx, "two"),
@@ -37,7 +28,7 @@ func applicationFiles(ctx context.Context) string {
 	for name, archive := range archives {
 		Expect(os.WriteFile(filepath.Join(dir, name), must(os.ReadFile(archive)), 0o644)).To(Succeed())
 	}
-	Expect(os.WriteFile(manifest, []byte(application.Manifest()), 0o644)).To(Succeed())
+	Expect(os.WriteFile(filepath.Join(dir, "app.yaml"), []byte(application.Manifest()), 0o644)).To(Succeed())
 	return dir
 }
 

@@ -1,4 +1,4 @@
-// The Docker daemon for "make vm VM=newest". Debian's packages are older.
+// The Docker daemon for ENGINE=docker29 and "make vm". Debian's packages are older.
 module github.com/kluster-project/kluster/hack/tools/docker
 
 go 1.26.3
