@@ -47,7 +47,7 @@ PREFIX ?= $(shell test -w /usr/local/bin && echo /usr/local || echo $(HOME)/.loc
 NODES ?= 3
 # If empty, "make bench" does not measure resets.
 BENCH_RESET ?= 1
-# Benchmarks that "make bench" runs: create, reset, swap, start, pool, components, limits, check, record.
+# Benchmarks that "make bench" runs: create, reset, swap, start, pool, components, recipe, limits, check, record.
 BENCH ?= create $(if $(BENCH_RESET),reset) swap
 # For "make bench": cluster shapes, rounds, and optional older kluster and kind binaries to compare.
 SHAPES ?= 1 1+2 3 3+3

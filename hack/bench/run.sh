@@ -6,6 +6,7 @@
 #
 #   - "create", "reset", "swap", "start", "pool", "components": Measure those figures. For the first three,
 #     "BEFORE" names another kluster binary to compare with. "KIND" and KIND_IMAGE compare creates with kind.
+#   - "recipe": Times the recipe of docs/ci.md on a fresh runner (see recipe.sh). Needs root.
 #   - "limits": Runs the specs that have time limits, and fails if one is exceeded. All of them take hours;
 #     "NAME" selects suites.
 #   - "record": Writes the last result of "create" to hack/bench/recorded.json and the benchmarks page.
@@ -30,6 +31,10 @@ for benchmark in "$@"; do
 	swap)
 		testrun -name runtimes -labels bench suite
 		;;
+	recipe)
+		hack/need.sh zstd=zstd
+		hack/docker29.sh hack/bench/recipe.sh
+		;;
 	limits)
 		[[ -n ${NAME:-} ]] || KLUSTER_TEST_LIMITS=1 bin/quickgo go test -count=1 ./e2e/report -run TestBrowserIsQuick
 		testrun -name "${NAME:-}" limits
@@ -42,7 +47,7 @@ for benchmark in "$@"; do
 		hack/bench/record.sh
 		;;
 	*)
-		echo "error: unknown benchmark $benchmark; choose from: create, reset, swap, start, pool, components, limits, check, record" >&2
+		echo "error: unknown benchmark $benchmark; choose from: create, reset, swap, start, pool, components, recipe, limits, check, record" >&2
 		exit 2
 		;;
 	esac
