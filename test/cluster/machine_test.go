@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,6 +36,26 @@ var _ = Describe("A pod with host requirements", func() {
 		Expect(limits).To(HaveExactElements("1024", Not(Equal("1024"))), "soft and hard limits of open files")
 		header, _, _ := strings.Cut(c.PodExec(ctx, ns, "plain", "cat", "/var/run/secrets/kubernetes.io/serviceaccount/token").Stdout, ".")
 		Expect(base64.RawURLEncoding.DecodeString(header)).To(ContainSubstring(`"alg":"RS256"`))
+	})
+
+	It("runs in a user namespace", func(ctx SpecContext) {
+		pod := harness.Pod("mapped", "", harness.Command(c.Image(ctx, "busybox"), "awk", "{print $2}", "/proc/self/uid_map"))
+		pod.Spec.HostUsers = new(false)
+
+		hostUID := strings.TrimSpace(c.FinishPod(ctx, c.Namespace(ctx), pod))
+
+		Expect(strconv.Atoi(hostUID)).To(BeNumerically(">=", 65536))
+	})
+
+	It("finds the node's product name, if the host has one", func(ctx SpecContext) {
+		const file = "/sys/class/dmi/id/product_name"
+		want := "kluster"
+		if _, err := os.Stat(file); err != nil {
+			want = "none"
+		}
+		pod := harness.Pod("product", "", harness.Command(c.Image(ctx, "busybox"), "sh", "-c", `cat "$0" 2>/dev/null || echo none`, file))
+
+		Expect(strings.TrimSpace(c.FinishPod(ctx, c.Namespace(ctx), pod))).To(Equal(want))
 	})
 
 	It("finds the host's devices", func(ctx SpecContext) {

@@ -22,6 +22,10 @@ import (
 const serialSpecs = `Kubelet Pods API|Kubelet Endpoints|OSArchLabelReconciliation|Unknown Pods|PodPidsLimit|SeccompDefault|` +
 	`StaticPod when|Pods status phase|certificate reload|OOMKiller.* (init container|single process)|InodeEviction`
 
+// cgroupSpecs selects specs that depend on the cgroup version. Some are left out on cgroup v1.
+const cgroupSpecs = `Kubelet Cgroup Manager|PodOverhead cgroup accounting|Pod SIGKILL|should report container metrics|` +
+	`when querying /stats/summary should report resource usage|should enable privileged commands`
+
 // hostState returns the host's mounts, its cgroups and the sysctls that a kubelet or a spec may set.
 func hostState() []string {
 	GinkgoHelper()
@@ -53,6 +57,15 @@ var _ = Describe("The node suite", func() {
 		j.Must(ctx, j.args("matrix", "--over", "oci-runtime=runc,crun", "--suite", "node", "--focus", "should launch init container serially")...)
 		for _, cell := range []string{"runc", "crun"} {
 			Expect(load(filepath.Join(j.dir, cell)).Specs).To(HaveExactElements(HaveField("State", report.Passed)), cell)
+		}
+	}, limit)
+
+	It("passes the specs about cgroups", func(ctx SpecContext) {
+		got := newJob().pass(ctx, "--suite", "node", "--label-filter", "NodeConformance && !Serial", "--focus", cgroupSpecs)
+
+		Expect(got.Summarize().Passed).To(BeNumerically(">=", 5))
+		if _, err := os.Stat("/sys/fs/cgroup/cgroup.controllers"); err == nil {
+			Expect(got.Specs).To(HaveEach(HaveField("State", report.Passed)), "on cgroup v2")
 		}
 	}, limit)
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -150,4 +151,20 @@ nodes:
 
 	Expect(stderr).To(ContainSubstring("kluster overrides " + configTOML + " (plugins.cri.disable_apparmor)"))
 	Expect(m.MustExec(ctx, m.Nodes(ctx)[0].Name, "crictl", "info")).To(ContainSubstring("4321"))
+}, createLimit)
+
+// The stock file selects cgroupfs. Beside a kubelet that uses systemd, pods then restart every few minutes.
+var _ = It("containerd 1.7 with its stock config.toml keeps its pods running", ofVerdicts, func(ctx SpecContext) {
+	m := create(ctx, "", "--runtime", "containerd@1.7")
+	node := m.Nodes(ctx)[0].Name
+	m.MustExec(ctx, node, "sh", "-ec", `containerd config default >"$0"; grep "SystemdCgroup = false" "$0"`, configTOML)
+	m.Must(ctx, "node", "restart", "--cluster", m.Name, node)
+	m.deployAll(ctx, m.script("idle", "sleep 3600"))
+
+	containers := func() []string { return strings.Fields(m.MustExec(ctx, node, "crictl", "ps", "--quiet")) }
+	first := containers()
+	Expect(first).NotTo(BeEmpty())
+	period := time.Duration(harness.Repetitions(1, 10)) * time.Minute
+	Consistently(ctx, containers).WithTimeout(period).WithPolling(10 * time.Second).Should(ContainElements(first))
+	Expect(m.NotReady(ctx)).To(BeEmpty())
 }, createLimit)
