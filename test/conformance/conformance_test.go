@@ -45,7 +45,7 @@ var _ = It("A default cluster passes every conformance spec", func(ctx SpecConte
 }, limit)
 
 // aboutResources matches the specs about resources, limits, in-place resize and OOM kills.
-var aboutResources = regexp.MustCompile(`(?i)resize|\boom|qos|limits|limitrange|cpu|memory|pod.level resources`)
+var aboutResources = regexp.MustCompile(`(?i)resize|\boom|qos|limits|limitrange|cpu|memory|resourcequota`)
 
 // These are the parts that fit into an emulated VM.
 var _ = Describe("A default cluster passes a part of the conformance specs:", harness.ByName, func() {
