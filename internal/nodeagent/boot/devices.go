@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -25,14 +25,29 @@ func provideKmsg(_ context.Context, m *Machine) error {
 	return nil
 }
 
-// devices lists the devices that pods commonly need. Each entry has a glob for the sysfs files with
-// the major and minor numbers. The node gets only the loop devices that exist when it boots.
-var devices = []struct{ numbers, dir string }{
-	{"/sys/class/misc/fuse/dev", "/dev"},
-	{"/sys/class/misc/tun/dev", "/dev/net"},
-	{"/sys/class/misc/kvm/dev", "/dev"},
-	{"/sys/class/misc/loop-control/dev", "/dev"},
-	{"/sys/block/loop*/dev", "/dev"},
+// device is a device file that pods commonly need.
+type device struct {
+	path         string
+	kind         uint32
+	major, minor uint32
+}
+
+// staticDevices exist on a host before their kernel modules are loaded, and opening one loads its
+// module. Until then, sysfs does not list them.
+var staticDevices = []device{
+	{"/dev/fuse", unix.S_IFCHR, 10, 229},
+	{"/dev/net/tun", unix.S_IFCHR, 10, 200},
+	{"/dev/loop-control", unix.S_IFCHR, 10, 237},
+}
+
+// listedDevices has globs for the sysfs directories of the devices that a node gets only if they exist
+// when it boots.
+var listedDevices = []struct {
+	glob string
+	kind uint32
+}{
+	{"/sys/class/misc/kvm", unix.S_IFCHR},
+	{"/sys/block/loop*", unix.S_IFBLK},
 }
 
 // provideDevices creates the devices that the container engine did not provide. It does nothing in
@@ -41,38 +56,44 @@ func provideDevices(_ context.Context, m *Machine) error {
 	if m.inUserNamespace() {
 		return nil
 	}
-	for _, d := range devices {
-		found, _ := filepath.Glob(m.path(d.numbers)) // the patterns are valid
-		for _, numbers := range found {
-			device := filepath.Join(d.dir, filepath.Base(filepath.Dir(numbers)))
-			if err := createDevice(m, device, numbers); err != nil {
-				return fmt.Errorf("creating %s: %w", device, err)
-			}
+	listed, err := findListedDevices(m)
+	if err != nil {
+		return err
+	}
+	for _, d := range slices.Concat(staticDevices, listed) {
+		if err := d.create(m); err != nil {
+			return fmt.Errorf("creating %s: %w", d.path, err)
 		}
 	}
 	return nil
 }
 
-// createDevice creates a device node if it is missing. numbers is the sysfs file with its major and
-// minor numbers.
-func createDevice(m *Machine, device, numbers string) error {
-	if m.exists(device) {
+func findListedDevices(m *Machine) ([]device, error) {
+	var found []device
+	for _, listed := range listedDevices {
+		files, _ := filepath.Glob(m.path(listed.glob + "/dev")) // the patterns are valid
+		for _, file := range files {
+			numbers, err := os.ReadFile(file)
+			if err != nil {
+				return nil, err
+			}
+			d := device{path: "/dev/" + filepath.Base(filepath.Dir(file)), kind: listed.kind}
+			if _, err := fmt.Sscanf(string(numbers), "%d:%d", &d.major, &d.minor); err != nil {
+				return nil, fmt.Errorf("invalid numbers %q of device %s: %w", numbers, d.path, err)
+			}
+			found = append(found, d)
+		}
+	}
+	return found, nil
+}
+
+// create creates the device file if it is missing.
+func (d device) create(m *Machine) error {
+	if m.exists(d.path) {
 		return nil
 	}
-	text, err := os.ReadFile(numbers)
-	if err != nil {
+	if err := os.MkdirAll(m.path(filepath.Dir(d.path)), 0o755); err != nil {
 		return err
 	}
-	var major, minor uint32
-	if _, err := fmt.Sscanf(string(text), "%d:%d", &major, &minor); err != nil {
-		return fmt.Errorf("invalid device numbers %q: %w", text, err)
-	}
-	kind := uint32(unix.S_IFCHR)
-	if strings.Contains(numbers, "/sys/block/") {
-		kind = unix.S_IFBLK
-	}
-	if err := os.MkdirAll(m.path(filepath.Dir(device)), 0o755); err != nil {
-		return err
-	}
-	return unix.Mknod(m.path(device), kind|0o600, int(unix.Mkdev(major, minor)))
+	return unix.Mknod(m.path(d.path), d.kind|0o600, int(unix.Mkdev(d.major, d.minor)))
 }

@@ -171,9 +171,10 @@ func TestDevices(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("only root may make devices")
 	}
+	// The modules of loop-control and tun are not loaded.
 	m, _ := newMachine(t, map[string]string{
-		"/sys/class/misc/loop-control/dev": "10:237\n", "/sys/block/loop0/dev": "7:0\n", "/sys/block/vda/dev": "254:0\n",
-		"/sys/class/misc/tun/dev": "10:200\n", "/sys/class/misc/kvm/dev": "10:232\n", "/dev/kvm": "the engine's",
+		"/sys/block/loop0/dev": "7:0\n", "/sys/block/vda/dev": "254:0\n",
+		"/sys/class/misc/kvm/dev": "10:232\n", "/dev/kvm": "the engine's",
 	})
 	for range 2 {
 		mustStep(t, m, "devices")
