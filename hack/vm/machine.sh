@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Functions for the scripts that control a VM from the host. VM_DIR is the directory that disk.sh filled.
 
-machine=''  # the PID of QEMU
+machine=''  # QEMU's process group
 forwards=() # ssh flags that give the VM a port of the host
 isolated=() # a command that enters the VM's network namespace, if it has its own
 
@@ -14,7 +14,7 @@ in_vm() {
 # power_on [QEMU_FLAG...] starts the VM, and waits until it accepts SSH.
 power_on() {
 	local began=$SECONDS
-	"${isolated[@]}" hack/vm/run.sh "$VM_DIR" "$@" &
+	setsid "${isolated[@]}" hack/vm/run.sh "$VM_DIR" "$@" & # Ctrl-C would end QEMU like a power loss
 	machine=$!
 	until in_vm root true; do
 		kill -0 "$machine" 2>/dev/null || { echo "error: the VM exited; see $VM_DIR/console.log" >&2; exit 1; }
@@ -27,7 +27,7 @@ power_on() {
 power_off() {
 	[[ -n $machine ]] || return 0
 	in_vm root sync || true
-	in_vm root systemctl poweroff || kill "$machine" 2>/dev/null || true
+	in_vm root systemctl poweroff || kill -- "-$machine" 2>/dev/null || true
 	wait "$machine" || true
 	machine=''
 }
