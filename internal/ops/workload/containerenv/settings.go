@@ -54,6 +54,8 @@ var (
 	declaredVolume = regexp.MustCompile(`/volumes/[0-9a-f]{64}(/_data)?$|/userdata/mounts/`)
 	// userEntry matches the files that CRI-O mounts for the image's user, which a stand-in does not have.
 	userEntry = regexp.MustCompile(`/userdata/(passwd|group)$`)
+	// productFile matches the DMI files that kluster itself covers, on the runtimes that have hooks.
+	productFile = regexp.MustCompile(`^/sys/.*/dmi/id/product_(name|uuid)$`)
 	// podOrContainerID matches what differs between any two pods in a path.
 	podOrContainerID = regexp.MustCompile(`[0-9a-f]{64}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 	// limitLine matches a line such as "Max open files   1024   524288   files".
@@ -153,7 +155,7 @@ func (s *Settings) addMount(line string, volumes []corev1.VolumeMount) {
 		return
 	}
 	source, at, options := fields[3], fields[4], fields[5]
-	if userEntry.MatchString(source) || slices.Contains(markerFiles(), at) {
+	if userEntry.MatchString(source) || productFile.MatchString(at) || slices.Contains(markerFiles(), at) {
 		return
 	}
 	if declaredVolume.MatchString(source) {

@@ -34,6 +34,7 @@ const onCRIO = `/proc/9/root/run/.containerenv
 /proc/9/mountinfo:2 1 0:2 /env /run/.containerenv ro - tmpfs tmpfs rw
 /proc/9/mountinfo:3 1 0:2 / /sys/dev ro - tmpfs tmpfs rw
 /proc/9/mountinfo:4 1 0:2 /containers/HEX/userdata/hostname /etc/hostname rw - tmpfs tmpfs rw
+/proc/9/mountinfo:5 1 0:1 /product_uuid /sys/devices/virtual/dmi/id/product_uuid ro - overlay overlay rw
 /proc/9/cgroup:4:memory:/kubepods/pod2/crio-HEX
 /proc/sys/net/ipv4/ip_unprivileged_port_start:1024
 /proc/sys/net/ipv4/ping_group_range:1	0
