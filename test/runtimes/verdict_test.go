@@ -71,6 +71,7 @@ var _ = Describe("Workloads that need Docker Engine", ofVerdicts, Ordered, func(
 			And(broken("builder", "/var/run/docker.sock"), HaveField("Cause", ContainSubstring("FailedMount"))),
 			And(broken("jail", "SYS_CHROOT"), HaveField("Line", ContainSubstring("chroot"))),
 			broken("low-port", "sysctl net.ipv4.ip_unprivileged_port_start was 0, and is 1024"),
+			And(broken("untyped", "/run/cri-dockerd.sock"), HaveField("Cause", ContainSubstring("is Ready, but has lost"))),
 		))
 		Expect(m.kubectl(ctx, "", "get", "pods", "--all-namespaces").Stdout).NotTo(ContainSubstring("stand-in"))
 		undo = strings.Fields(nodes[0].Verdict.Undo[0])
@@ -78,7 +79,7 @@ var _ = Describe("Workloads that need Docker Engine", ofVerdicts, Ordered, func(
 
 	It("work again after the command that the verdict printed", func(ctx SpecContext) {
 		m.Must(ctx, undo[1:]...)
-		for _, name := range []string{"builder", "jail", "low-port"} {
+		for _, name := range []string{"builder", "jail", "low-port", "untyped"} {
 			m.AwaitDeployment(ctx, m.ns, name)
 		}
 	}, swapLimit)
