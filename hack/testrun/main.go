@@ -27,7 +27,7 @@ var (
 	shardFlag  = flag.String("shard", "1/1", "run only this `part` of a level")
 	seedFlag   = flag.Uint64("seed", 1, "`number` that samples the matrices")
 	matrixFlag = flag.String("matrix", "", `"all" runs every case of the matrices`)
-	engineFlag = flag.String("engine", "", "`name` of the container engine that the caller has started, for the command that repeats a suite")
+	engineFlag = flag.String("engine", "", "`name` of the container engine that the caller has started: docker29 or vm")
 	dryRunFlag = flag.Bool("dry-run", false, "list a level's shards and their minutes, and run nothing")
 )
 

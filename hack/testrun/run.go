@@ -78,7 +78,7 @@ func (p plan) runSuites(ctx context.Context, stepsOf func(suite) ([]step, error)
 		began := time.Now()
 		earlierTests := len(all.tests)
 		for _, st := range steps {
-			err = errors.Join(err, st.runTests(ctx), all.addTests(st))
+			err = errors.Join(err, st.runTests(ctx, p.testsRunAsRoot()), all.addTests(st))
 		}
 		if err == nil && p.level == change && !p.isFiltered() {
 			err = checkJourneys(s.name, all.tests[earlierTests:])
@@ -91,11 +91,18 @@ func (p plan) runSuites(ctx context.Context, stepsOf func(suite) ([]step, error)
 	return all, errors.Join(failures...)
 }
 
-func (s step) runTests(ctx context.Context) error {
+func (p plan) testsRunAsRoot() bool {
+	if p.engine == "vm" {
+		return os.Getenv("VM_USER") == "root"
+	}
+	return os.Geteuid() == 0
+}
+
+func (s step) runTests(ctx context.Context, asRoot bool) error {
 	if err := s.run(ctx); err != nil {
 		return err // Ginkgo then skips the specs that depend on the failed one
 	}
-	return checkSkips(s, os.Geteuid() == 0)
+	return checkSkips(s, asRoot)
 }
 
 // run runs the step to its end. The command gets Ctrl-C from the terminal and cleans up, and a second

@@ -43,7 +43,7 @@ func TestUnlistedSkipFailsTheRun(t *testing.T) {
 	s := shell("unit", "go test -vet=off -json . >unit.json")
 	s.events = "unit.json"
 
-	if err := s.runTests(t.Context()); err == nil || !strings.Contains(err.Error(), "TestPlanted") {
+	if err := s.runTests(t.Context(), true); err == nil || !strings.Contains(err.Error(), "TestPlanted") {
 		t.Errorf("got %v, want an error that names the test", err)
 	}
 }
