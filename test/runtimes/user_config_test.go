@@ -158,6 +158,8 @@ var _ = It("containerd 1.7 with its stock config.toml keeps its pods running", o
 	m := create(ctx, "", "--runtime", "containerd@1.7")
 	node := m.Nodes(ctx)[0].Name
 	m.MustExec(ctx, node, "sh", "-ec", `containerd config default >"$0"; grep "SystemdCgroup = false" "$0"`, configTOML)
+	// The file names an older sandbox image, which a node without the internet cannot pull.
+	m.MustExec(ctx, node, "sh", "-ec", `ctr -n k8s.io images tag "$1" "$(grep -o 'registry.k8s.io/pause:[0-9.]*' "$0")"`, configTOML, m.Image(ctx, "pause"))
 	m.Must(ctx, "node", "restart", "--cluster", m.Name, node)
 	m.deployAll(ctx, m.script("idle", "sleep 3600"))
 
