@@ -202,7 +202,7 @@ func (l *operation) whyNot(ctx context.Context, m *machine, n *corev1.Node, leas
 	switch {
 	case n == nil:
 		return "not registered"
-	case m.resumed && !renewedSince(lease, since), !m.resumed && !reportedSince(n, since):
+	case m.resumed && !renewedSince(lease, since), !m.resumed && !reportedSince(n, lease, since):
 		return "the kubelet has not reported yet"
 	}
 	why := apicall.NotReady(n)
@@ -213,13 +213,18 @@ func (l *operation) whyNot(ctx context.Context, m *machine, n *corev1.Node, leas
 }
 
 // reportedSince reports whether the kubelet has posted the node's status after the given time.
-// Status timestamps have one-second resolution, which is enough because a kubelet takes more than a
-// second to start.
-func reportedSince(n *corev1.Node, since time.Time) bool {
+// Status timestamps have one-second resolution, and a node can boot in less. Within that second the
+// lease decides, because the kubelet posts an unchanged status again only after five minutes.
+func reportedSince(n *corev1.Node, lease *coordinationv1.Lease, since time.Time) bool {
 	for _, c := range n.Status.Conditions {
-		if c.Type == corev1.NodeReady {
-			return c.LastHeartbeatTime.Time.Truncate(time.Second).After(since.Truncate(time.Second))
+		if c.Type != corev1.NodeReady {
+			continue
 		}
+		heartbeat := c.LastHeartbeatTime.Truncate(time.Second)
+		if heartbeat.Equal(since.Truncate(time.Second)) {
+			return renewedSince(lease, since)
+		}
+		return heartbeat.After(since)
 	}
 	return false
 }
