@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/network"
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	"k8s.io/client-go/tools/clientcmd"
@@ -56,20 +57,28 @@ var _ = Describe("kluster delete", func() {
 		k.Create(ctx, name, "--nodes", "1")
 		node, err := e.API.ContainerInspect(ctx, name+"-lb")
 		Expect(err).NotTo(HaveOccurred())
-		guests := []string{harness.Name("running"), harness.Name("stopped"), harness.Name("new")}
-		for _, guest := range guests {
-			config := &container.Config{Image: node.Image, Entrypoint: []string{"sleep", "infinity"}, StopSignal: "SIGKILL"}
-			Expect(e.API.ContainerCreate(ctx, config, &container.HostConfig{NetworkMode: container.NetworkMode(name)}, nil, nil, guest)).Error().To(Succeed())
-			DeferCleanup(e.Remove, guest)
+		connected := createGuests(ctx, e, node.Image, network.NetworkBridge)
+		for _, guest := range connected {
+			Expect(e.API.NetworkConnect(ctx, name, guest, nil)).To(Succeed())
 		}
-		Expect(errors.Join(e.Start(ctx, guests[0]), e.Start(ctx, guests[1]), e.Stop(ctx, guests[1]))).To(Succeed())
+		createdOnIt := createGuests(ctx, e, node.Image, name)
 
 		k.Must(ctx, "stop", name)
 		r := k.Run(ctx, "addon", "list", "--cluster", name)
 		Expect(r).To(And(HaveField("Code", 4), HaveField("Stderr", ContainSubstring("kluster start "+name))))
 		k.Must(ctx, "delete", name)
 		expectNothingLeft(ctx, k, name)
-		for _, guest := range guests {
+		for _, guest := range connected {
+			Expect(e.Restart(ctx, guest)).To(Succeed())
+		}
+		running, err := e.API.ContainerInspect(ctx, createdOnIt[0])
+		Expect(err).NotTo(HaveOccurred())
+		Expect(running.State.Running).To(BeTrue())
+
+		By("restarting the others beside a new network of that name, without which Docker 29 refuses to")
+		Expect(e.API.NetworkCreate(ctx, name, network.CreateOptions{})).Error().To(Succeed())
+		DeferCleanup(e.API.NetworkRemove, name)
+		for _, guest := range createdOnIt {
 			Expect(e.Restart(ctx, guest)).To(Succeed())
 		}
 	})
@@ -78,3 +87,17 @@ var _ = Describe("kluster delete", func() {
 		harness.New().Must(ctx, "delete", harness.Name("none"))
 	})
 })
+
+// createGuests returns a running, a stopped and a new container of the user's on a network.
+func createGuests(ctx SpecContext, e *harness.Engine, image, networkName string) []string {
+	GinkgoHelper()
+	config := &container.Config{Image: image, Entrypoint: []string{"sleep", "infinity"}, StopSignal: "SIGKILL"}
+	host := &container.HostConfig{NetworkMode: container.NetworkMode(networkName)}
+	guests := []string{harness.Name("running"), harness.Name("stopped"), harness.Name("new")}
+	for _, guest := range guests {
+		Expect(e.API.ContainerCreate(ctx, config, host, nil, nil, guest)).Error().To(Succeed())
+		DeferCleanup(e.Remove, guest)
+	}
+	Expect(errors.Join(e.Start(ctx, guests[0]), e.Start(ctx, guests[1]), e.Stop(ctx, guests[1]))).To(Succeed())
+	return guests
+}
