@@ -72,7 +72,7 @@ func (e *checker) systemPods(ctx context.Context) []Problem {
 		if len(unready) == 0 {
 			return nil
 		}
-		if e.failed || slices.ContainsFunc(unready, isOverdue) || !wait.For(ctx, pollInterval) {
+		if e.failed || slices.ContainsFunc(unready, e.isOverdue) || !wait.For(ctx, pollInterval) {
 			return e.notReadyPods(unready, len(pods.Items))
 		}
 	}
@@ -80,8 +80,11 @@ func (e *checker) systemPods(ctx context.Context) []Problem {
 
 // isOverdue reports whether a pod has been unready for longer than podStartTimeout. It measures
 // from the last change of the Ready condition, because old pods restart when a node reboots or
-// changes its container runtime.
-func isOverdue(pod corev1.Pod) bool {
+// changes its container runtime. The time that its node was down does not count.
+func (e *checker) isOverdue(pod corev1.Pod) bool {
+	if e.hasJustReturned(pod.Spec.NodeName) {
+		return false
+	}
 	since := pod.CreationTimestamp.Time
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodReady && c.LastTransitionTime.After(since) {
@@ -89,6 +92,14 @@ func isOverdue(pod corev1.Pod) bool {
 		}
 	}
 	return time.Since(since) > podStartTimeout
+}
+
+// hasJustReturned reports whether a node became Ready within the last podStartTimeout.
+func (e *checker) hasJustReturned(name string) bool {
+	node, _ := xslices.Find(e.nodes, func(n corev1.Node) bool { return n.Name == name })
+	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue && time.Since(c.LastTransitionTime.Time) <= podStartTimeout
+	})
 }
 
 func (e *checker) notReadyPods(unready []corev1.Pod, all int) []Problem {

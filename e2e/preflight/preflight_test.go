@@ -132,13 +132,26 @@ func TestYoungPodsAreWaitedFor(t *testing.T) {
 }
 
 func TestRestartedPodsAreWaitedFor(t *testing.T) {
-	old := pod("etcd", corev1.PodRunning, corev1.ConditionFalse)
-	if !isOverdue(old) {
-		t.Error("a pod that has long been unready is waited for")
+	cases := []struct {
+		name                    string
+		podChanged, nodeChanged metav1.Time
+		want                    bool
+	}{
+		{name: "a pod that has long been unready", want: true},
+		{name: "a pod that was ready a moment ago", podChanged: metav1.Now()},
+		{name: "a pod whose node has just returned", nodeChanged: metav1.Now()},
 	}
-	old.Status.Conditions[0].LastTransitionTime = metav1.Now()
-	if isOverdue(old) {
-		t.Error("a pod that was ready a moment ago is not waited for")
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			host, unready := node("w1"), pod("kube-proxy", corev1.PodRunning, corev1.ConditionFalse)
+			host.Status.Conditions[0].LastTransitionTime = c.nodeChanged
+			unready.Status.Conditions[0].LastTransitionTime = c.podChanged
+			unready.Spec.NodeName = host.Name
+			e := &checker{nodes: []corev1.Node{host}}
+			if got := e.isOverdue(unready); got != c.want {
+				t.Errorf("isOverdue() = %t, want %t", got, c.want)
+			}
+		})
 	}
 }
 

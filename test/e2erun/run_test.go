@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -132,7 +133,11 @@ const startTimeout = 4 * time.Minute
 // awaitSpecs waits until one spec has passed. Most of the others are then running or waiting.
 func (r *run) awaitSpecs(ctx context.Context) {
 	GinkgoHelper()
-	Eventually(ctx, r.passed).WithTimeout(startTimeout).WithPolling(50 * time.Millisecond).ShouldNot(BeEmpty())
+	output := func() string {
+		_ = r.Signal(syscall.SIGKILL) // it may have exited
+		return r.Wait().String()
+	}
+	Eventually(ctx, r.passed).WithTimeout(startTimeout).WithPolling(50*time.Millisecond).ShouldNot(BeEmpty(), output)
 }
 
 // processes returns the command lines of the run's remaining processes.
