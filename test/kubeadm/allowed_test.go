@@ -46,7 +46,7 @@ var allowances = []allowance{
 	words("addresses", `kubeadm-flags.env$`, `--node-ip=[\w-]+`),
 	lines("addresses", `^node `, `provided-node-ip`),
 	lines("parallel bootstrap", `manifests/etcd.yaml$`, `--initial-cluster(-state|-token)?=`),
-	words("parallel bootstrap", `^control-plane-[23] /etc/kubernetes/pki/sa.pub$`, `^mode 100(600|644)`),
+	words("parallel bootstrap", `^control-plane-[23] /etc/kubernetes/pki/sa.pub$`, `^mode 0(600|644)`),
 	words("parallel bootstrap", `kubelet-client-DATE.pem$`, `ECDSA P-256, usage [15]|RSA 2048, usage 5|(RSA|EC) PRIVATE KEY`),
 	lines("parallel bootstrap", `^configmap kube-public/cluster-info$`, `jws-kubeconfig-`),
 	entries("parallel bootstrap", `^role(binding)? kube-system/kubeadm:kubeadm-certs$`),

@@ -113,7 +113,7 @@ func (s snapshot) addFiles(ctx context.Context, e *harness.Engine, norm normalis
 			return err
 		}
 		name := path.Join(path.Dir(root), h.Name)
-		content := fmt.Sprintf("mode %04o, owner %d:%d, type %c, link %q\n", h.Mode, h.Uid, h.Gid, h.Typeflag, h.Linkname)
+		content := fmt.Sprintf("mode %04o, owner %d:%d, type %c, link %q\n", h.Mode&0o7777, h.Uid, h.Gid, h.Typeflag, h.Linkname)
 		s[norm.text(short+" "+name)] = norm.text(content) + norm.file(name, data)
 	}
 }
