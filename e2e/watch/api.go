@@ -23,6 +23,8 @@ type api struct {
 
 	since time.Time // start of the current outage; zero while ready
 	why   error
+	// hasDropped is true if a connection was lost during the current outage.
+	hasDropped bool
 
 	mu        sync.Mutex
 	droppedAt time.Time // when a connection dropped; zero if none did
@@ -42,10 +44,13 @@ func (a *api) connectionDropped(at time.Time) {
 func (a *api) applyDroppedConnection() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.droppedAt.IsZero() && a.since.IsZero() {
+	if a.droppedAt.IsZero() {
+		return
+	}
+	if a.since.IsZero() {
 		a.since, a.why = a.droppedAt, errors.New("connections were dropped")
 	}
-	a.droppedAt = time.Time{}
+	a.hasDropped, a.droppedAt = true, time.Time{}
 }
 
 func (a *api) follow(ctx context.Context, client kubernetes.Interface) {
@@ -59,7 +64,7 @@ func (a *api) follow(ctx context.Context, client kubernetes.Interface) {
 		case err == nil:
 			a.applyDroppedConnection()
 			a.reportCurrent(time.Now(), true)
-			a.since = time.Time{}
+			a.since, a.hasDropped = time.Time{}, false
 		default:
 			a.recordFailure(sent, err)
 		}
@@ -88,10 +93,14 @@ func (a *api) lostError(gone time.Duration) error {
 	return fmt.Errorf("the API server of cluster %s %s since %s (%s): %w", a.Cluster, how, clock(a.since), status.Short(gone), a.why)
 }
 
-// reportCurrent reports the current outage, if any, unless it is shorter than minOutage.
+// reportCurrent reports the current outage, if any. One that is shorter than minOutage matters only if it
+// has cut connections, such as those of exec and logs: a fast host restarts an API server in that time.
 func (a *api) reportCurrent(until time.Time, over bool) {
-	if !a.since.IsZero() && until.Sub(a.since) >= minOutage {
+	switch {
+	case !a.since.IsZero() && until.Sub(a.since) >= minOutage:
 		a.reportOutage("the API server was not ready", a.why.Error(), a.since, until, over)
+	case a.hasDropped:
+		a.report(a.since, "connections to the API server were dropped at "+clock(a.since))
 	}
 }
 

@@ -127,9 +127,9 @@ func TestOutageBehindLoadBalancer(t *testing.T) {
 		back   int // the second at which responses resume
 		want   []string
 	}{
-		"a restart":                     {10, 14, []string{outage}},
-		"a watch that has had its time": {10, 0, nil},
-		"slow":                          {0, 14, nil},
+		"a restart":      {10, 14, []string{outage}},
+		"a fast restart": {10, 11, []string{"10s connections to the API server were dropped at 00:00:10"}},
+		"slow":           {0, 14, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

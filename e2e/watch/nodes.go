@@ -25,7 +25,7 @@ type nodeTracker struct {
 	nodes map[string]*nodeState
 	// heartbeat returns a message suffix with the time of a node's last heartbeat, or "" if unknown.
 	heartbeat func(node string) string
-	// connectionDropped is called when a watch is closed.
+	// connectionDropped is called when a watch is closed before its timeout.
 	connectionDropped func(at time.Time)
 }
 
@@ -57,7 +57,9 @@ func (w *nodeTracker) follow(ctx context.Context, client kubernetes.Interface) {
 		return // api.follow reports API server outages
 	}
 	w.resync(list.Items, time.Now())
-	changes, err := client.CoreV1().Nodes().Watch(ctx, metav1.ListOptions{ResourceVersion: list.ResourceVersion})
+	expiry := time.Now().Add(watchTimeout)
+	options := metav1.ListOptions{ResourceVersion: list.ResourceVersion, TimeoutSeconds: new(int64(watchTimeout.Seconds()))}
+	changes, err := client.CoreV1().Nodes().Watch(ctx, options)
 	if err != nil {
 		return
 	}
@@ -71,7 +73,7 @@ func (w *nodeTracker) follow(ctx context.Context, client kubernetes.Interface) {
 		case <-tick.C:
 			w.overdue(time.Now())
 		case e, ok := <-changes.ResultChan():
-			if !ok {
+			if !ok && ctx.Err() == nil && time.Now().Before(expiry) {
 				w.connectionDropped(time.Now())
 			}
 			if !ok || !w.change(e, time.Now()) {

@@ -24,7 +24,9 @@ const (
 	pollInterval = time.Second
 	// requestTimeout is long enough for a host that is busy running specs.
 	requestTimeout = 5 * time.Second
-	// minOutage is the shortest API server outage that is reported.
+	// watchTimeout replaces the server's random one, so that an expired watch differs from a broken one.
+	watchTimeout = 30 * time.Minute
+	// minOutage is the shortest API server outage that is reported as such.
 	minOutage = 2 * time.Second
 	// lostAfter is how long an outage may last, by default, before the run is aborted. A killed
 	// component recovers within two minutes, and most Kubernetes specs give up after five.
@@ -97,9 +99,13 @@ func (t *reporter) reportOutage(what, why string, from, to time.Time, over bool)
 	if why = strings.Join(strings.Fields(why), " "); why != "" {
 		text += ": " + why
 	}
+	t.report(from, text)
+}
+
+func (t *reporter) report(at time.Time, text string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.tell(report.Incident{Time: from, Text: text})
+	t.tell(report.Incident{Time: at, Text: text})
 }
 
 // clock formats t as a UTC time of day, to match the node journals.

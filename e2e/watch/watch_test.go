@@ -240,6 +240,26 @@ func TestDroppedWatchIsRecorded(t *testing.T) {
 	})
 }
 
+func TestExpiredWatchIsNoDroppedConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := fake.NewClientset(node("a", corev1.ConditionTrue))
+		c.PrependWatchReactor("nodes", func(action clienttesting.Action) (bool, watch.Interface, error) {
+			w := watch.NewFake()
+			seconds := *action.(clienttesting.WatchActionImpl).ListOptions.TimeoutSeconds
+			time.AfterFunc(time.Duration(seconds)*time.Second, w.Stop)
+			return true, w, nil
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 3*watchTimeout)
+		defer cancel()
+		reporter, _ := newReporter()
+		a := &api{Options: Options{}.withDefaults(), reporter: reporter}
+		followNodes(ctx, c, a)
+		if !a.droppedAt.IsZero() {
+			t.Errorf("got a dropped connection at %s, want none", a.droppedAt)
+		}
+	})
+}
+
 // TestCluster monitors a healthy single-node cluster and checks that the Cluster function returns
 // when its context is done.
 func TestCluster(t *testing.T) {

@@ -64,7 +64,8 @@ var _ = Describe("A run on a cluster that breaks", func() {
 		c.MustExec(ctx, c.Name+"-control-plane-1", "pkill", "-KILL", "kube-apiserver")
 		result := r.wait()
 		expectCounted(r, result)
-		Expect(texts(r.report())).To(ContainElement(ContainSubstring("the API server was not ready for ")))
+		// A restart of less than two seconds shows only in the connections.
+		Expect(texts(r.report())).To(ContainElement(MatchRegexp("the API server (was not ready for|were dropped at) ")))
 		r.expectNothingLeft()
 	}, NodeTimeout(backTimeout))
 
