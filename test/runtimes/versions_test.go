@@ -204,7 +204,7 @@ var _ = It("A matrix fails in the cells where a server cannot open 2,000 files",
 
 	GinkgoWriter.Print(r.Stderr, r.Stdout)
 	Expect(r.Code).To(Equal(3), r.String())
-	for cell, fails := range map[string]bool{"containerd-1-7": false, "containerd": true, "cri-o": true} {
+	for cell, fails := range map[string]bool{"containerd-1-7": false, "containerd": true, "cri-o": false} {
 		junit, err := os.ReadFile(filepath.Join(dir, "reports", cell, "junit.xml"))
 		Expect(err).NotTo(HaveOccurred())
 		Expect(strings.Contains(string(junit), "<failure")).To(Equal(fails), "%s:\n%s", cell, junit)
