@@ -33,11 +33,12 @@ func expectSpecPasses(ctx context.Context, k *harness.Kluster, focus string, arg
 	return result
 }
 
-// onOverlay2 returns a kluster that shares the host's cache, but has a private Docker with overlay2.
-func onOverlay2(ctx context.Context, bin string) *harness.Kluster {
+// onKernelOverlay returns a kluster that shares the host's cache, but has a private Docker that uses
+// the kernel's overlayfs. The driver's name depends on the image store.
+func onKernelOverlay(ctx context.Context, bin string) *harness.Kluster {
 	GinkgoHelper()
 	room := harness.NewRoom(ctx)
-	Expect(room.API.Info(ctx)).To(HaveField("Driver", "overlay2"))
+	Expect(room.API.Info(ctx)).To(HaveField("Driver", BeElementOf("overlay2", "overlayfs")))
 	env := []string{`PATH="$PATH"`, `HOME="$HOME"`, `GOFLAGS="$GOFLAGS"`, "KLUSTER_CACHE=" + harness.CacheDir()}
 	return room.Kluster(bin, env...)
 }
@@ -60,14 +61,14 @@ var _ = Describe("Upstream's suite", func() {
 		}, NodeTimeout(90*time.Minute))
 	}
 
-	It("mounts an image volume with CRI-O on overlay2", func(ctx SpecContext) {
+	It("mounts an image volume with CRI-O on the kernel's overlayfs", func(ctx SpecContext) {
 		k, name := harness.New(), harness.Name("volume")
 		DeferCleanup(k.Delete, name)
 		const focus = "ImageVolume should succeed with pod and pull policy of Always"
 		create := []string{"--create", "--name", name, "--runtime", "cri-o"}
 		By("filling the cache, because the private Docker has no network")
 		expectSpecPasses(ctx, k, focus, create...)
-		expectSpecPasses(ctx, onOverlay2(ctx, k.Bin), focus, create...)
+		expectSpecPasses(ctx, onKernelOverlay(ctx, k.Bin), focus, create...)
 	}, mayBuild)
 
 	It("gets the original test images back after a swap has copied them", func(ctx SpecContext) {
