@@ -88,7 +88,8 @@ var _ = Describe("three control planes", Ordered, ContinueOnFailure, func() {
 
 	It("pull from the local registry", func(ctx SpecContext) {
 		container := harness.Command("localhost:" + registry + "/pushed:1")
-		podman.Must(ctx, "push", "--tls-verify=false", "web:1", container.Image)
+		// Not web:1: after pulling an image, the kubelet no longer accepts it under its loaded names.
+		podman.Must(ctx, "push", "--tls-verify=false", "example.test/base:1", container.Image)
 		container.ImagePullPolicy = corev1.PullAlways
 		c.RunPod(ctx, "default", harness.Pod("pushed", "", container))
 	})
