@@ -37,18 +37,41 @@ func (c Cluster) AwaitKubelets(ctx context.Context, step status.Step, names []st
 }
 
 func (c Cluster) checkKubelets(ctx context.Context) error {
+	return c.onReadyNodes(ctx, c.checkKubelet)
+}
+
+func (c Cluster) checkLogAccess(ctx context.Context) error {
+	return c.onReadyNodes(ctx, c.checkLogAccessOn)
+}
+
+func (c Cluster) onReadyNodes(ctx context.Context, run func(ctx context.Context, name string) error) error {
 	nodes, err := c.readyNodes(ctx)
 	if err != nil {
 		return err
 	}
-	return errors.Join(xslices.ParallelMap(nodes, func(node corev1.Node) error { return c.checkKubelet(ctx, node.Name) })...)
+	return errors.Join(xslices.ParallelMap(nodes, func(node corev1.Node) error { return run(ctx, node.Name) })...)
+}
+
+func (c Cluster) askKubelet(ctx context.Context, name, path string) error {
+	nodes := c.Dynamic.Resource(corev1.SchemeGroupVersion.WithResource("nodes"))
+	_, err := nodes.Get(ctx, name, metav1.GetOptions{}, "proxy", path)
+	return err
+}
+
+// checkLogAccessOn finds a denial that the kubelet has cached. An API server that has just started denies
+// everything until it has read the RBAC rules, and the kubelet keeps that answer for 30 seconds, separately
+// for logs and for healthz.
+func (c Cluster) checkLogAccessOn(ctx context.Context, name string) error {
+	if err := c.askKubelet(ctx, name, "containerLogs"); apierrors.IsForbidden(err) {
+		return fmt.Errorf("the kubelet of %s refuses requests for logs: %w", name, err)
+	}
+	return nil
 }
 
 // checkKubelet accepts any answer. A kubelet may refuse the API server on purpose, as it does until the
 // user approves its serving certificate.
 func (c Cluster) checkKubelet(ctx context.Context, name string) error {
-	nodes := c.Dynamic.Resource(corev1.SchemeGroupVersion.WithResource("nodes"))
-	_, err := nodes.Get(ctx, name, metav1.GetOptions{}, "proxy", "healthz")
+	err := c.askKubelet(ctx, name, "healthz")
 
 	hasTimedOut := errors.Is(err, context.DeadlineExceeded)
 	isUnconnected := apierrors.IsServiceUnavailable(err) && !strings.Contains(err.Error(), "tls: ")

@@ -1,6 +1,6 @@
 // Package ready defines when a cluster is ready. Every command that boots or changes nodes ends with it:
 //
-//   - The API server reaches the kubelet of each Ready node.
+//   - The API server reaches the kubelet of each Ready node, and may read logs there.
 //   - The controller manager and the scheduler have leaders that run.
 //   - The cluster's DNS answers on each Ready node.
 //
@@ -45,7 +45,7 @@ type check func(context.Context) error
 
 // Await waits until the cluster is ready. The error says what is not.
 func (c Cluster) Await(ctx context.Context, step status.Step) error {
-	return await(ctx, step, c.unlessFaulty(c.checkKubelets), c.checkLeaders, c.unlessFaulty(c.checkDNS))
+	return await(ctx, step, c.unlessFaulty(c.checkKubelets), c.checkLeaders, c.unlessFaulty(c.checkDNS), c.unlessFaulty(c.checkLogAccess))
 }
 
 // AwaitControlPlane is Await without DNS, for a new cluster, which proves its DNS with a pod.

@@ -46,6 +46,8 @@ type fixture struct {
 	isDNSSilent        bool
 	hasFault           bool
 	proxyErr           error
+	// logsDeniedUntil is when the kubelets' cached denial expires.
+	logsDeniedUntil time.Time
 }
 
 func newFixture(t *testing.T, objects ...runtime.Object) *fixture {
@@ -64,6 +66,9 @@ func newFixture(t *testing.T, objects ...runtime.Object) *fixture {
 	proxy.PrependReactor("get", "nodes", func(a ktesting.Action) (bool, runtime.Object, error) {
 		if a.(ktesting.GetAction).GetName() == third {
 			t.Error("asked the kubelet of a stopped node")
+		}
+		if a.GetSubresource() == "proxy/containerLogs" && time.Now().Before(f.logsDeniedUntil) {
+			return true, nil, apierrors.NewForbidden(corev1.Resource("nodes"), "", errors.New("subresource=proxy"))
 		}
 		return f.proxyErr != nil, nil, f.proxyErr
 	})
@@ -184,6 +189,33 @@ func TestKubelets(t *testing.T) {
 				f.hasFault = tt.hasFault
 				f.proxyErr = tt.proxyErr
 				checkError(t, f.Await(t.Context(), status.Discard), tt.wantErr)
+			})
+		})
+	}
+}
+
+func TestLogAccess(t *testing.T) {
+	tests := []struct {
+		name      string
+		deniedFor time.Duration
+		wantErr   string
+	}{
+		{name: "a cached denial expires", deniedFor: 20 * time.Second},
+		{name: "the user has removed the permission", deniedFor: time.Hour, wantErr: first + " refuses requests for logs"},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFixture(t)
+				f.logsDeniedUntil = time.Now().Add(tt.deniedFor)
+
+				// An error of AwaitKubelets would fail a start, while one of Await is a warning.
+				checkError(t, f.AwaitKubelets(t.Context(), status.Discard, []string{first, second}), "")
+				checkError(t, f.Await(t.Context(), status.Discard), tt.wantErr)
+
+				if tt.wantErr == "" && time.Now().Before(f.logsDeniedUntil) {
+					t.Error("the wait ended while logs were still denied")
+				}
 			})
 		})
 	}
