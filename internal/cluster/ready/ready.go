@@ -48,7 +48,7 @@ func (c Cluster) Await(ctx context.Context, step status.Step) error {
 	return await(ctx, step, c.unlessFaulty(c.checkKubelets), c.checkLeaders, c.unlessFaulty(c.checkDNS), c.unlessFaulty(c.checkLogAccess))
 }
 
-// AwaitControlPlane is Await without DNS, for a new cluster, which proves its DNS with a pod.
+// AwaitControlPlane is Await without DNS and logs, for a new cluster, which proves its DNS with a pod.
 func (c Cluster) AwaitControlPlane(ctx context.Context, step status.Step) error {
 	return await(ctx, step, c.checkKubelets, c.checkLeaders)
 }
