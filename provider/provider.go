@@ -171,6 +171,8 @@ type Host struct {
 	// MissingCaps lists the capabilities, such as "CAP_SYS_RESOURCE", that the engine itself lacks
 	// and so cannot grant to a node.
 	MissingCaps []string
+	// LimitsCaps is true if a privileged node starts without MissingCaps. Otherwise it fails to start.
+	LimitsCaps bool
 	// ProxyEnv holds the proxy environment variables for containers, keyed by upper-case name
 	// (HTTP_PROXY, HTTPS_PROXY, NO_PROXY).
 	ProxyEnv map[string]string

@@ -59,6 +59,7 @@ func (p *Provider) Host(ctx context.Context) (provider.Host, error) {
 		LowestPort:     p.lowestPort(info, shared),
 		Rootless:       isRootless(info),
 		MissingCaps:    slices.Clone(missing),
+		LimitsCaps:     p.limitsCaps(),
 		ProxyEnv:       p.proxies,
 		PullProxyEnv:   pullProxies(info),
 		HubMirrors:     hubMirrors(info),

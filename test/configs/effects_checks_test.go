@@ -59,7 +59,7 @@ func runsWith(node, oci string) check {
 	return nodePrints(node, `find /run -maxdepth 5 -regex '.*/[0-9a-f]+/\(state.json\|status\)' -printf '%f\n' | sort -u`, Equal(files[oci]+"\n"))
 }
 
-// privileged needs a cluster of its own, because an engine that lacks a capability must refuse it.
+// privileged needs a cluster of its own, because an older engine that lacks a capability must refuse it.
 func privileged(flag string) check {
 	return check{"a privileged node, or a refusal", func(ctx SpecContext, c *made) {
 		k, name := harness.New(), harness.Name("privileged")

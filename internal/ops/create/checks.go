@@ -259,7 +259,7 @@ func checkEngine(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Clust
 	if missing := host.MissingCgroups; len(missing) > 0 {
 		return host, cluster.PreconditionError(fmt.Errorf("the container engine does not provide the cgroup controllers that the kubelet requires: %s", strings.Join(missing, ", ")), "run kluster doctor to see how to enable them")
 	}
-	if missing := host.MissingCaps; cfg.Privileged && len(missing) > 0 {
+	if missing := host.MissingCaps; cfg.Privileged && len(missing) > 0 && !host.LimitsCaps {
 		return host, cluster.PreconditionError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
 	}
 	return host, nil

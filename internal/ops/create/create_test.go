@@ -95,6 +95,15 @@ func TestMissingEngineFeatures(t *testing.T) {
 	}
 }
 
+func TestPrivilegedNodesOnAnEngineThatLimitsCapabilities(t *testing.T) {
+	p, opt := clustertest.Engine(t), wanted(t, "c", 1)
+	p.HostInfo.MissingCaps, p.HostInfo.LimitsCaps = []string{"CAP_SYS_RESOURCE"}, true
+	opt.Config.Privileged = true
+	if _, err := checkEngine(t.Context(), clustertest.Env(t, p), opt.Config); err != nil {
+		t.Errorf("got %v, want no error", err)
+	}
+}
+
 func TestLoadBalancerStartsAfterTheNodes(t *testing.T) {
 	p := clustertest.Engine(t)
 	_, _ = Run(t.Context(), clustertest.Env(t, p), wanted(t, "c", 3)) // fails at the kubeadm step
