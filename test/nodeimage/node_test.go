@@ -74,7 +74,7 @@ var _ = Describe("A node with --kubeadm-defaults and the user's mounts", Ordered
 
 	It("installs packages with apt-get", func(ctx SpecContext) {
 		Expect(sh(ctx, "apt-get update --print-uris")).To(ContainSubstring("deb.debian.org/debian/dists/bookworm/InRelease"))
-		Expect(sh(ctx, `cd /tmp; mkdir -p hello/DEBIAN hello/opt; echo installed >hello/opt/hello
+		Expect(sh(ctx, `umask 022; cd /tmp; mkdir -p hello/DEBIAN hello/opt; echo installed >hello/opt/hello
 			printf 'Package: hello\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: test\n' >hello/DEBIAN/control
 			{ dpkg-deb --build hello; apt-get install -y ./hello.deb; } >&2; cat /opt/hello`)).To(Equal("installed\n"))
 	})

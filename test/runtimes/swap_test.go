@@ -80,6 +80,7 @@ var _ = It("A control plane swaps both of its runtimes, and loses no write", har
 	Expect(m.NotReady(ctx)).To(BeEmpty())
 	Expect(m.Nodes(ctx)).To(HaveEach(HaveField("Spec.Unschedulable", false)))
 	Expect(m.lasting(ctx)).To(Equal(before))
+	Expect(m.MustExec(ctx, node, "find", "/var/lib/kubelet/kluster", "-perm", "-o+w", "!", "-type", "l")).To(BeEmpty(), "world-writable files")
 	w.Verify(ctx, "during the swap")
 }, swapLimit)
 

@@ -13,6 +13,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
+// SetUmask starts a script that creates files in a machine. A command inherits the umask of the
+// engine's containerd, which is 0 if Docker 29 starts it, as in Docker-in-Docker.
+const SetUmask = "umask 022; "
+
 // Run runs a command in a machine.
 func Run(ctx context.Context, p provider.Provider, n provider.Node, args ...string) error {
 	return p.Exec(ctx, n.ID, provider.Command{Args: args})
@@ -28,7 +32,7 @@ func Output(ctx context.Context, p provider.Provider, n provider.Node, args ...s
 // Script runs a bash script in a machine, with cmd.Args as its arguments. If the script fails,
 // the error contains the script's output but not the script itself.
 func Script(ctx context.Context, p provider.Provider, id, script string, cmd provider.Command) error {
-	cmd.Args, cmd.Env = append([]string{"bash", "-c", `eval "$SCRIPT"`, "kluster"}, cmd.Args...), append(cmd.Env, "SCRIPT="+script)
+	cmd.Args, cmd.Env = append([]string{"bash", "-c", SetUmask + `eval "$SCRIPT"`, "kluster"}, cmd.Args...), append(cmd.Env, "SCRIPT="+script)
 	err := p.Exec(ctx, id, cmd)
 	failed, ok := errors.AsType[*provider.ExecError](err)
 	if !ok {

@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -108,7 +109,7 @@ func (n *node) call(ctx context.Context, words ...string) (string, error) {
 
 func (n *node) exec(ctx context.Context, cmd provider.Command, words ...string) error {
 	var stderr strings.Builder
-	cmd.Args, cmd.Stderr = []string{"bash", "-c", `eval "$SCRIPT"`}, &stderr
+	cmd.Args, cmd.Stderr = []string{"bash", "-c", innode.SetUmask + `eval "$SCRIPT"`}, &stderr
 	cmd.Env = append(slices.Clone(variables), "SCRIPT=unset SCRIPT\n"+nodeScript+healthScript+shellquote.Join(words))
 	err := n.env.Provider.Exec(ctx, n.ID, cmd)
 	if failed, ok := errors.AsType[*provider.ExecError](err); ok {
