@@ -120,7 +120,7 @@ func (l *lab) hold(t *testing.T) {
 
 // run runs a script as the node would.
 func (l *lab) run(ctx context.Context, _ provider.Node, cmd provider.Command) int {
-	if slices.Contains(cmd.Args, unpackScript) {
+	if slices.Contains(cmd.Args, "umask 022; "+unpackScript) {
 		l.unpacked++
 		if l.broken != nil && l.broken() != nil {
 			return 1
