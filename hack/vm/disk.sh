@@ -10,7 +10,7 @@ trap 'rm -rf root root.tar disk.new' EXIT
 
 packages=systemd-sysv,linux-image-cloud-$ARCH,docker.io,docker-cli,openssh-server,iproute2,iptables,nftables,ca-certificates
 packages+=,kmod,udev,dbus,dbus-user-session,curl,jq,procps,netbase,apparmor,systemd-resolved,busybox-static,uidmap,rootlesskit,slirp4netns
-packages+=,git,redis-tools # for the specs
+packages+=,git,redis-tools,gcc,libc6-dev # for the specs
 [[ $ARCH != amd64 ]] || packages+=,podman,crun,netavark,aardvark-dns,passt
 if [[ -e disk.raw && $(cat packages 2>/dev/null) == "$packages" ]]; then
 	exit
