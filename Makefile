@@ -18,6 +18,8 @@ CLI := github.com/kluster-project/kluster/internal/cli
 KLUSTER := bin/kluster
 # The Go modules that have source files.
 MODULES := . klustertest/v2 e2e/framework hack/release
+# The Go modules that pin tools, which no release contains.
+TOOL_MODULES := hack/release hack/tools hack/tools/ci hack/tools/docker
 
 # For "make suite" and the levels: one or more suites, and flags for their test binaries. NAME ignores
 # the environment, because WSL sets it to the host name.
@@ -166,8 +168,15 @@ lint-source: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO)
 	$(QUICKGO) go test -tags lint ./hack/archtest -run "Released|EnvIsSmall|OutputPage"
 
 .PHONY: vulncheck
-vulncheck: bin/govulncheck ## scan for known vulnerabilities (needs internet access)
-	bin/govulncheck -db $(VULNDB) -format json ./... | go run ./hack/vulncheck
+vulncheck: bin/govulncheck ## scan every Go module for known vulnerabilities (needs internet access, or VULNDB=file:///DIR)
+	for module in $(MODULES); do \
+		echo "Scanning $$module"; \
+		bin/govulncheck -C $$module -db $(VULNDB) -format json ./... | go run ./hack/vulncheck; \
+	done
+	for module in $(TOOL_MODULES); do \
+		echo "Scanning the tools of $$module"; \
+		bin/govulncheck -C $$module -db $(VULNDB) -format json -scan package tool | go run ./hack/vulncheck; \
+	done
 
 .PHONY: upstream
 upstream: ## test upstream's downloads, Calico and Kata; fails if anything is compiled (needs internet access)
