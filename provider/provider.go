@@ -181,6 +181,10 @@ type Host struct {
 	PullProxyEnv map[string]string
 	// HubMirrors are the URLs of the Docker Hub mirrors that the engine is configured with.
 	HubMirrors []string
+	// LoopbackNeedsTLS is true if the engine pushes to localhost only over TLS, except to the addresses in
+	// InsecureRegistries, such as "localhost:5001".
+	LoopbackNeedsTLS   bool
+	InsecureRegistries []string
 	// AddressPools are the ranges that the engine allocates subnets from, if any are configured.
 	AddressPools []netip.Prefix
 	// Prune is a command that frees disk space, and PruneNetworks is a command that frees subnets.

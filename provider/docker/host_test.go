@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"encoding/json"
 	"net/http"
 	"slices"
 	"testing"
@@ -37,5 +38,35 @@ func TestHostHasHubMirrors(t *testing.T) {
 	host, err := engineWith(t, system.Info{RegistryConfig: &registry.ServiceConfig{Mirrors: want}}).Host(t.Context())
 	if err != nil || !slices.Equal(host.HubMirrors, want) {
 		t.Errorf("got %q, %v", host.HubMirrors, err)
+	}
+}
+
+func TestHostKnowsItsInsecureRegistries(t *testing.T) {
+	tests := []struct {
+		name, config string
+		wantNeedsTLS bool
+		wantInsecure []string
+	}{
+		{name: "Docker's default", config: `{"InsecureRegistryCIDRs": ["::1/128", "127.0.0.0/8"]}`},
+		{name: "another subnet", config: `{"InsecureRegistryCIDRs": ["10.0.0.0/8"]}`, wantNeedsTLS: true},
+		{
+			name:         "registries by name",
+			config:       `{"IndexConfigs": {"docker.io": {"Secure": true}, "localhost:5001": {"Secure": false}}}`,
+			wantNeedsTLS: true, wantInsecure: []string{"localhost:5001"},
+		},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			var info system.Info
+			if err := json.Unmarshal([]byte(tt.config), &info.RegistryConfig); err != nil {
+				t.Fatal(err)
+			}
+
+			host, err := engineWith(t, info).Host(t.Context())
+
+			if err != nil || host.LoopbackNeedsTLS != tt.wantNeedsTLS || !slices.Equal(host.InsecureRegistries, tt.wantInsecure) {
+				t.Errorf("got %t, %q, %v; want %t, %q", host.LoopbackNeedsTLS, host.InsecureRegistries, err, tt.wantNeedsTLS, tt.wantInsecure)
+			}
+		})
 	}
 }

@@ -39,6 +39,8 @@ type traits struct {
 	ignoresConsoleSize bool
 	// bindsAsUser is true if the rootless engine can publish only the ports that its user can bind.
 	bindsAsUser bool
+	// listsInsecure is true if the engine reports all registries to which it pushes without TLS.
+	listsInsecure bool
 	// restartUnit is the systemd unit that starts a daemonless engine's containers after a reboot.
 	restartUnit string
 	// authFiles returns the registry credential files to check before Docker's config file.
@@ -46,7 +48,7 @@ type traits struct {
 }
 
 var engines = map[string]traits{
-	Docker: {command: Docker, product: "Docker Engine", daemon: "dockerd"},
+	Docker: {command: Docker, product: "Docker Engine", daemon: "dockerd", listsInsecure: true},
 	Podman: {
 		command: Podman, product: "Podman", daemon: "podman",
 		libpodInfo:         true,

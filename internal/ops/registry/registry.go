@@ -21,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
@@ -54,6 +55,17 @@ func Create(ctx context.Context, env *cluster.Env, opt Options) ([]registryserve
 	if err != nil {
 		return nil, err
 	}
+
+	if opt.Local != nil {
+		host, err := env.Provider.Host(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if advice := hostcheck.LocalPush(host, registryserver.Local(*opt.Local).Address()); advice != "" {
+			env.Reporter.Note("warning: %s", advice)
+		}
+	}
+
 	all, err := List(ctx, env)
 	return slices.DeleteFunc(all, func(i registryserver.Info) bool { return !slices.Contains(specs, i.Spec) }), err
 }

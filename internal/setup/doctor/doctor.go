@@ -102,6 +102,7 @@ var checks = []struct {
 	{"inotify instances", true, inotify(nodespec.InotifyInstances)},
 	{"inotify watches", true, inotify(nodespec.InotifyWatches)},
 	{"subnets", true, (*examination).subnets},
+	{"local registry", true, (*examination).localRegistry},
 	{"downloads", false, (*examination).downloadSettings},
 	{"proxy", false, (*examination).proxy},
 	{"upstream hosts", false, (*examination).upstreamHosts},

@@ -167,9 +167,19 @@ func TestExamine(t *testing.T) {
 				"fail engine: cannot connect", "warn engine location: unknown", "warn capabilities: unknown",
 				"warn cgroups: unknown", "warn storage driver: unknown", "warn disk: unknown",
 				"warn memory: unknown", "warn cpus: unknown", "warn clock: unknown", "warn inotify instances: unknown",
-				"warn inotify watches: unknown", "warn subnets: unknown",
+				"warn inotify watches: unknown", "warn subnets: unknown", "warn local registry: unknown",
 			},
 			unfit: true,
+		},
+		"insecure registries without loopback": {
+			change: func(m *machine) { m.engine.host.LoopbackNeedsTLS = true },
+			want:   []string{"warn local registry: localhost:5001 is not an insecure registry"},
+		},
+		"insecure registries with the local one": {
+			change: func(m *machine) {
+				m.engine.host.LoopbackNeedsTLS = true
+				m.engine.host.InsecureRegistries = []string{"localhost:5001"}
+			},
 		},
 		"an engine with its own checks": {
 			change: func(m *machine) {

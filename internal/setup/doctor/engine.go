@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
+	"github.com/kluster-project/kluster/internal/store/registryserver"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -149,4 +151,12 @@ func size(bytes int64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/gi
 func firstLine(text string) string {
 	line, _, _ := strings.Cut(text, "\n")
 	return line
+}
+
+func (e *examination) localRegistry(context.Context) finding {
+	address := registryserver.Local(0).Address()
+	if advice := hostcheck.LocalPush(e.info, address); advice != "" {
+		return finding{Warn, address + " is not an insecure registry", advice}
+	}
+	return ok("%s", address)
 }
