@@ -17,6 +17,7 @@
 #   incompatible  has no go.mod; vendor.mod lists its dependencies
 #   own           lists kluster's main packages (node-image/_own) that use the graph's modules
 #   differs       describes how the build differs from upstream's. Its version gets "+kluster", its image tag "-kluster"
+#   corrections   replace the text "old", which must occur once in a file of the first module, with "new"
 #   oldLinknames  lists versions whose dependencies use Go internals that the linker refuses since Go 1.23
 #   earlierSums   are digests of its go.sum in earlier releases, needed to find add-on manifests in their bundles
 graphs:
@@ -57,7 +58,7 @@ graphs:
   stamp: {go.etcd.io/etcd/api/v3/version.GitSHA: "{version}"}
   estimate: 20s
 - name: containerd
-  version: v2.4.3
+  version: v2.4.4
   modules: [github.com/containerd/containerd/v2]
   own: [kluster-containerd] # loads images
   stamp: {github.com/containerd/containerd/v2/version.Version: "{version}"}
@@ -96,6 +97,20 @@ graphs:
 - name: cri-dockerd
   version: v0.4.3
   modules: [github.com/Mirantis/cri-dockerd]
+  differs: has absolute streaming URLs and --pinned-images, like 0.4.8, which the module proxy does not serve
+  corrections:
+  # Without a base URL, the streaming server uses its own address, with a scheme.
+  - {file: cmd/server.go, old: '&url.URL{Path: "/cri/"}', new: "(*url.URL)(nil)"}
+  - file: config/options.go
+    old: "AddFlags(fs *pflag.FlagSet) {"
+    new: |
+      AddFlags(fs *pflag.FlagSet) {
+        fs.StringSliceVar(&PinnedRepositories, "pinned-images", nil, "Repositories whose images are reported as pinned.")
+  - {file: config/options.go, old: "\n)\n", new: "\n)\n\nvar PinnedRepositories []string\n"}
+  - {file: core/image.go, old: "import (", new: 'import ("slices"; "github.com/Mirantis/cri-dockerd/config"'}
+  - file: core/image.go
+    old: "tag == image"
+    new: 'tag == image || slices.Contains(config.PinnedRepositories, tag[:max(0, strings.LastIndex(tag, ":"))])'
   stamp:
     github.com/Mirantis/cri-dockerd/cmd/version.Version: "{number}"
     github.com/Mirantis/cri-dockerd/cmd/version.GitCommit: "{version}"

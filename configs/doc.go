@@ -32,6 +32,7 @@
 //     new enough for the version. For a new minor version of Go, add a release to "toolchains" in
 //     node-image/build/source_toolchain.go.
 //  3. Add the version's digests to configs/releases.yaml.
+//  4. Run "go run ./hack/kubetables" to record the version's configuration keys, feature gates and flags.
 //
 // If the version's Go module lacks the OpenAPI schema, as v1.23's does, set "schema" in the row. The build
 // then generates the schema with Kubernetes' generator.

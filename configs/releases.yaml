@@ -2,29 +2,22 @@
 # "VERSION/ARCH" or "VERSION/ARCH/NAME", or else by upstream's "checksums" file. That file may
 # have an OpenPGP "signature", either "clearsigned" or at a URL; "keys" is a file in configs/keys,
 # and "fingerprints" are the accepted primary keys. A binary with no checksum is compiled.
+# Outside Linux, ARCH is OS-ARCH. "sha512" pins, by version, a file that all platforms share.
 # "version" overrides the graph's version. {url} is the file's URL, {channel} is "release" or
 # "ci", and {os} and {exe} are the target's operating system and executable suffix.
 #
-# To add a version, do not take its sha256 from the download server. Take it from
-# projects that pin the same files and review each change:
-# - kubernetes: kops, pkg/assets/assetdata/k8s-MINOR.yaml; kubespray also pins
-#   kubelet, kubeadm and kubectl, and the checksums must agree.
-# - etcd, crictl, Kata Containers: kubespray, roles/kubespray_defaults/vars/main/checksums.yml;
-#   older versions are in its git history.
-# - CoreDNS: tianon/dockerfiles, coredns/Dockerfile and its history.
-# - CNI plugins: kops, kubespray and minikube's cni-plugins-latest.hash; all must agree.
-# - Docker, cri-dockerd: minikube, the hash files in deploy/iso/minikube-iso/arch/*/package.
-# - CRI-O, cri-dockerd v0.3: kubespray, as above.
-# - distribution: the Dockerfile of the official registry image.
-# - crun up to v1.17: kubespray, as above.
-# - container images, containerd, runc, later versions of crun, and etcd v3.7, which kubespray lacks:
-#   any two unrelated projects that pin the same tag or file to the same checksum.
+# Do not take a pin from the download server. Take it from a project that pins the same file and
+# reviews each change, and name that project beside the pin. If several do, they must agree.
+# - kops: pkg/assets/assetdata
+# - kubespray: roles/kubespray_defaults/vars/main/checksums.yml; older versions are in its git history
+# - minikube: the hash files in deploy/iso/minikube-iso
+# - tianon/dockerfiles: the product's Dockerfile, and its history
 releases:
 - name: kubernetes
   required: true # compiling it takes longer than everything else
   url: https://dl.k8s.io/{channel}/{version}/bin/{os}/{arch}/{name}{exe}
   checksums: "{url}.sha256"
-  sha256:
+  sha256: # from kops; kubespray also pins kubelet, kubeadm and kubectl
     v1.37.3/amd64/kube-apiserver: 2c834e8bdf2c75ecdf8688634da436eddd972a8222358189171f927ed3356fd9
     v1.37.3/amd64/kube-controller-manager: 8d42590658ec7bb39636429238207df0c6e2afeb034a49d70d068cc5d59fe507
     v1.37.3/amd64/kube-scheduler: 8f6b624aa497fb86a9bd5b73a5bba3a14f8554b5cbd606cca1433edbd7a07b25
@@ -39,6 +32,8 @@ releases:
     v1.37.3/arm64/kubelet: 6cee0b602c761034f9327b448bef5ce9e1312d3960b8c9c95bf049d58a14f016
     v1.37.3/arm64/kubeadm: 84c049c6cdb31ad66b4cecd4fbbd3a1ec188b866150341b6ad18da563b1db6da
     v1.37.3/arm64/kubectl: da160b41491cc5c5e575d78bb665810fb900f70fad666d834094b24ec56d304f
+    v1.37.3/darwin-amd64/kubectl: 82db1bc2b466e9f46ed36d609d8c10523a425664e6e648a666df252b9502fe9e
+    v1.37.3/darwin-arm64/kubectl: 7ac1234e7731e902e5ab2153e2ed29bbe7abddd7b0be5ffd94afb7df47da8f27
     v1.36.3/amd64/kube-apiserver: 1f217d397234a6d065da663c6e086fdb02c0f0de97a0758ff3e6f3956f4ef8ab
     v1.36.3/amd64/kube-controller-manager: 7edfe976d5a06c7a702d653e914095f4a732a04bb2139115b6a6eba6a9b781c7
     v1.36.3/amd64/kube-scheduler: b8955d4518c902110b50a825364339b1fb673822518ce0ba081a69ed634f8eee
@@ -207,7 +202,7 @@ releases:
     v1.25.0/arm64/kubelet: 69572a7b3d179d4a479aa2e0f90e2f091d8d84ef33a35422fc89975dc137a590
     v1.25.0/arm64/kubeadm: 07d9c6ffd3676502acd323c0ca92f44328a1f0e89a7d42a664099fd3016cf16b
     v1.25.0/arm64/kubectl: 24db547bbae294c5c44f2b4a777e45f0e2f3d6295eace0d0c4be2b2dfa45330d
-- name: kubernetes-test
+- name: kubernetes-test # neither the release notes nor the projects above have its checksums
   url: https://dl.k8s.io/{channel}/{version}/kubernetes-test-{os}-{arch}.tar.gz
   checksums: "{url}.sha256"
   member: kubernetes/test/bin/{name}{exe}
@@ -215,10 +210,14 @@ releases:
   url: https://dl.k8s.io/{channel}/{version}/kubernetes-src.tar.gz
   checksums: "{url}.sha256"
   member: test/conformance/testdata/{name}
+  sha512: # from CHANGELOG/CHANGELOG-1.37.md in Kubernetes v1.37.4
+    v1.37.3: 6675e487bdc83a4a898ddfbb78a44994c420bf0f8dd3ccc6bdd8b20c17d83d6599aa10a2c848f376b1fec13e759268080c21d7273eaf786f943fc3e5b01c16f9
 - name: etcd
   url: https://github.com/etcd-io/etcd/releases/download/{version}/etcd-{version}-linux-{arch}.tar.gz
   member: etcd-{version}-linux-{arch}/{name}
-  sha256:
+  sha256: # from kubespray
+    v3.7.3/amd64: 5dfa9cc3b3ce3b4b491fbcc2057d3daa166bcc6676f743fcd20f8e5760cb9775
+    v3.7.3/arm64: ce4c08f5f43d99f0d1993552ce2906829c0366077a97e5e52529337f151a29fb
     v3.7.1/amd64: e8cd3fa8064c98137c5dbd78b76f969417ace84efb83c481041d7a52ffdd8fb9
     v3.7.1/arm64: d7e25e08f694b6ed7792fc7b7a891fe2c3f3d3dccfe2f3bfdb1547b0eb75b6da
     v3.7.0/amd64: b05cb07f5686dab8f9cdab89986b44f0dd24aaf5c627176aff325e21fa56f9f0
@@ -236,7 +235,9 @@ releases:
 - name: coredns
   url: https://github.com/coredns/coredns/releases/download/{version}/coredns_{number}_linux_{arch}.tgz
   member: coredns
-  sha256:
+  sha256: # from tianon/dockerfiles
+    v1.15.0/amd64: 2495c5b8f3fab6d0a336c397f1227b75406d86e6ec7125744a29df9e936ab8cd
+    v1.15.0/arm64: 73a5bf107c9791d57741ccd59ad138ab00bcd5bb3f62e2e28c999f5c047334a4
     v1.14.6/amd64: 4402578c8f7b95dac1d8258bfd13e7a9d30f70d7a53f396b02a6d6ca78d56152
     v1.14.6/arm64: a99987b82977a791e232fcb828133cb645130481cc36af6e06fbf938326d2c3e
     v1.14.2/amd64: 2f08896df9d28ea0cd2294037e6d66e82f996b504e4901b791be8a3ae042029b
@@ -248,11 +249,12 @@ releases:
     v1.12.0/amd64: c835bd5e9ba9a98df9631e5a3f0effc60f03ccb9c687c91ae2c85ebf7ab1fc34
     v1.12.0/arm64: 4946f3110fee46e53acfaef51ebc1a5a844b50411974fd652fa6935128f56271
 - name: containerd
-  version: v2.4.2
   url: https://github.com/containerd/containerd/releases/download/{version}/containerd-{number}-linux-{arch}.tar.gz
   checksums: "{url}.sha256sum"
   member: bin/{name}
-  sha256:
+  sha256: # from tianon/dockerfiles; minikube also pins v2.4.2
+    v2.4.4/amd64: 303459653ef8ca12ed05e636a7c0e320e5b801d71db10f66cb65e01add55c39b
+    v2.4.4/arm64: e103a31bb430f621cab5491fae107446de4692ca4e4324e12f316a6169c63ed1
     v2.4.2/amd64: 35880c1dd4627e8ce56526bfabb39c144e83458ffdb197ce6f05d17d94d7d91e
     v2.4.2/arm64: fdfab81a86192ddb8165d72f116ec985485c9e12505e323c4f4579c48020f276
 - name: runc
@@ -263,7 +265,7 @@ releases:
   fingerprints:
   - C9C370B246B09F6DBCFC744C34401015D1D2D386 # Aleksa Sarai
   - C2428CD75720FACDCF76B6EA17DE5ECB75A1100E # Kir Kolyshkin
-  sha256:
+  sha256: # from kubespray
     v1.5.2/amd64: 599f6f94ff8c5057241eff0d54c3c74f95c34935b6457b33fe545defc61e9488
     v1.5.2/arm64: d10ecae898361832a059be2089bab92d158aec54661b18ed7346ed79628b46b0
     # These releases were signed with a subkey that has since been revoked.
@@ -276,9 +278,11 @@ releases:
     v1.1.0/amd64: ab1c67fbcbdddbe481e48a55cf0ef9a86b38b166b5079e0010737fd87d7454bb
     v1.1.0/arm64: 9ec8e68feabc4e7083a4cfa45ebe4d529467391e0b03ee7de7ddda5770b05e68
 - name: crun
-  version: v1.29.1
+  # A source build has Debian's crun. v1.29 lets mounts leak to the node (containers/crun#2197), and no
+  # two projects agree on the checksums of a later release.
+  version: v1.28.0
   url: https://github.com/containers/crun/releases/download/{short}/crun-{short}-linux-{arch}
-  sha256:
+  sha256: # from kubespray up to v1.17; the others are pinned by two unrelated projects
     v1.29.1/amd64: 0a5ea25cafe618bbfbf1c747871155063619f18025ccdd8ad648c97633f35d57
     v1.29.1/arm64: 1ea99c6fc7a8e17a4a1d666df09cccb0769a4db0aa738cf38c967a777a731b1d
     v1.28.0/amd64: 2aa6b7024a9c9f153895c0d11ae233d3758f54844011c3a039e3e89048d01d42
@@ -290,19 +294,19 @@ releases:
 - name: cni-plugins
   url: https://github.com/containernetworking/plugins/releases/download/{version}/cni-plugins-linux-{arch}-{version}.tgz
   member: "{name}"
-  sha256:
+  sha256: # from kops, kubespray and minikube
     v1.9.1/amd64: b98f74a0f8522f0a83867178729c1aa70f2158f90c45a2ca8fa791db1c76b303
     v1.9.1/arm64: 56171987d3947707c3563db2f4001bccaf50fd63468611b9f3cbecb1375ee7ec
 - name: cri-tools
   url: https://github.com/kubernetes-sigs/cri-tools/releases/download/{version}/crictl-{version}-linux-{arch}.tar.gz
   member: crictl
-  sha256:
+  sha256: # from kubespray
     v1.36.0/amd64: 83855e114566a8a8c44c548d515670f51de3a5e1da8b2effb59870e2f10c25a3
     v1.36.0/arm64: 68328594ccf780a80ae2b092d9f6ce484eec7cf540c275242e8fd954bfd95332
 - name: kata
   version: v3.32.0
   url: https://github.com/kata-containers/kata-containers/releases/download/{number}/kata-static-{number}-{arch}.tar.zst
-  sha256:
+  sha256: # from kubespray
     v3.32.0/amd64: 1449ecea50bd91fa73a94648db195d18950fe869ba4b1f12d05f55f1fa7c1b01
     v3.32.0/arm64: 8736c054d9223974735394f822000823baef509e1c33405ec798240fa9b6e4b5
 - name: critest
@@ -312,13 +316,13 @@ releases:
 - name: distribution
   url: https://github.com/distribution/distribution/releases/download/{version}/registry_{number}_linux_{arch}.tar.gz
   member: registry
-  sha256:
+  sha256: # from the Dockerfile of the official registry image
     v3.1.2/amd64: 40df2224d410f72ae425c3371873b078bbdbda3b8b612be9571f0e6751f3acc8
     v3.1.2/arm64: 09d26f88d2c0f161bd1b8bfc6c123571cc3d291dcca8af5477b3cacc4ec95e73
 - name: docker
   url: https://download.docker.com/linux/static/stable/{uname}/docker-{number}.tgz
   member: docker/{name}
-  sha256:
+  sha256: # from minikube
     v28.5.2/amd64: ea90cfd12e1eeb12aa1c971741adb8bd4ed88e2a574eaac13f5029a1dbc6300d
     v28.5.2/arm64: 9e4f82996ab790724094475ebed33a736434bfe5d45231b676fef22ffb80044d
     v27.3.1/amd64: 9b4f6fe406e50f9085ee474c451e2bb5adb119a03591f467922d3b4e2ddf31d3
@@ -328,9 +332,12 @@ releases:
     v25.0.4/amd64: 23db817b99aac6d5d7fcb1f706e50b5a412d78a9438975d6b4a54c58dc409bfb
     v25.0.4/arm64: ce7b2ffb522cde59f2bb4b67a17db4aaf66b058532effcd583ab85d02ede529f
 - name: cri-dockerd
+  version: v0.4.11 # the module proxy does not serve it; see the corrections in components.yaml
   url: https://github.com/Mirantis/cri-dockerd/releases/download/{version}/cri-dockerd-{number}.{arch}.tgz
   member: cri-dockerd/{name}
-  sha256:
+  sha256: # from minikube (v0.4) and kubespray (v0.4.11 and v0.3)
+    v0.4.11/amd64: eb8a965169e82da1e57339a2f0a9296fcaff3202455fd7254080cdb53f4d0522
+    v0.4.11/arm64: 3c96b0ab6eaa12135caaa0e1fcf1570b8d058635c25da52d7070b23a87711ac2
     v0.4.3/amd64: c94c3d6de364a13375d8d7448e4c64f5cb12960fbb1cdd7ac708bece418e4dba
     v0.4.3/arm64: f1b693ca030f2809b789eacd3fc26ab5f6d85ab68ab184fa3c003572fafe3109
     v0.3.26/amd64: 87f31c964d974cdce9c883c79b69e355c3c323e51d3a7d36cda140e6df7b8d5a
@@ -339,7 +346,9 @@ releases:
   url: https://storage.googleapis.com/cri-o/artifacts/cri-o.{arch}.{version}.tar.gz
   checksums: "{url}.sha256sum"
   member: cri-o/bin/{name}
-  sha256:
+  sha256: # from kubespray
+    v1.37.5/amd64: 6066bcf180d052e1d6a568fa2e5f32c0122449daf7b253e60afd1541898e9f39
+    v1.37.5/arm64: e7067a03ad67e26a9aecba4db82950039171b8325b596e5116f1cca744f03c55
     v1.36.1/amd64: d4130449e5b74eede2448864efbca233b819ad0df92a7227780a7b9e4400b2c4
     v1.36.1/arm64: 133eb38d40cd5904b89635c5b30aa41ecf1c8fba56f98a05e067cb6a591ca35e
     v1.35.6/amd64: 481c1de44de8a71dc299b3605c7b5f6044f656207cf5d39c14d4c840653bb7f5
@@ -365,15 +374,23 @@ imageDigests:
   docker.io/library/debian:bookworm-slim: abd67ffcfa541b485a3dff59865ab629aa048a6c613e639d36e7456b0b229241
   docker.io/library/traefik:v3.5.4: 4df0a50fcf71b454c0d7ad17675776dc8d37359deae3291895bdaa008c1b9972
   # From kubernetes/k8s.io, registry.k8s.io/images/*/images.yaml.
+  registry.k8s.io/build-image/distroless-iptables:v0.8.9: 3683a249e21485a246892fc122f6bba1ce04013944982bb06132abff56c8e9a3
+  registry.k8s.io/build-image/distroless-iptables:v0.9.10: 43ff42ea4559eb62fcbd15f42cb6bcc4c68c8b1e2b3c834d32343a3e8c6cdda6
+  registry.k8s.io/build-image/distroless-iptables:v0.9.6: 33f27a340efd1f0a0341bd85755f1752af00b27debaf2f2876a3ef5dcc07f84a
   registry.k8s.io/coredns/coredns:v1.10.1: a0ead06651cf580044aeb0a0feba63591858fb2e43ade8c9dea45a6a89ae7e5e
   registry.k8s.io/coredns/coredns:v1.11.1: 1eeb4c7316bacb1d4c8ead65571cd92dd21e27359f0d4917f1a5822a73b75db1
   registry.k8s.io/coredns/coredns:v1.11.3: 9caabbf6238b189a65d0d6e6ac138de60d6a1c419e5a341fbbb7c78382559c6e
   registry.k8s.io/coredns/coredns:v1.12.0: 40384aa1f5ea6bfdc77997d243aec73da05f27aed0c5e9d65bfa98933c519d97
   registry.k8s.io/coredns/coredns:v1.12.1: e8c262566636e6bc340ece6473b0eed193cad045384401529721ddbe6463d31c
   registry.k8s.io/coredns/coredns:v1.13.1: 9b9128672209474da07c91439bf15ed704ae05ad918dd6454e5b6ae14e35fee6
+  registry.k8s.io/coredns/coredns:v1.14.2: e7e6440cfd1e919280958f5b5a6ab2b184d385bba774c12ad2a9e1e4183f90d9
+  registry.k8s.io/coredns/coredns:v1.14.6: 900f9c109f7a33545d3c811516e8376df9019147b750f5ce3e254468769176ea
+  registry.k8s.io/coredns/coredns:v1.15.0: 0a9d8c8ddf34347eb59aad9a8784f0710de88d6d112726d11d271f9bc6daca26
   registry.k8s.io/coredns/coredns:v1.8.6: 5b6ec0d6de9baaf3e92d0f66cd96a25b9edbce8716f5f15dcd1a616b3abd590e
   registry.k8s.io/coredns/coredns:v1.9.3: 8e352a029d304ca7431c6507b56800636c321cb52289686a581ab70aaa8a2e2a
   registry.k8s.io/e2e-test-images/agnhost:2.39: 7e8bdd271312fd25fc5ff5a8f04727be84044eb3d7d8d03611972a6752e2e11e
+  registry.k8s.io/e2e-test-images/agnhost:2.40: af7e3857d87770ddb40f5ea4f89b5a2709504ab1ee31f9ea4ab5823c045f2146
+  registry.k8s.io/e2e-test-images/agnhost:2.43: 16bbf38c463a4223d8cfe4da12bc61010b082a79b4bb003e2d3ba3ece5dd5f9e
   registry.k8s.io/e2e-test-images/agnhost:2.47: cc249acbd34692826b2b335335615e060fdb3c0bca4954507aa3a1d1194de253
   registry.k8s.io/e2e-test-images/agnhost:2.52: b173c7d0ffe3d805d49f4dfe48375169b7b8d2e1feb81783efd61eb9d08042e6
   registry.k8s.io/e2e-test-images/agnhost:2.53: 99c6b4bb4a1e1df3f0b3752168c89358794d02258ebebc26bf21c29399011a85
@@ -381,78 +398,141 @@ imageDigests:
   registry.k8s.io/e2e-test-images/agnhost:2.56: 352a050380078cb2a1c246357a0dfa2fcf243ee416b92ff28b44a01d1b4b0294
   registry.k8s.io/e2e-test-images/agnhost:2.59: 10ed98804c877e505e17bced991682b6fd50ab1da9cddcd19935b48d645da40a
   registry.k8s.io/e2e-test-images/agnhost:2.63.0: a62f40481e05709988fe44e5035b2e0f553cd52bf0ae4e83614928255b00e8c1
+  registry.k8s.io/e2e-test-images/agnhost:2.66.1: 6e2eef87d0dc77e070a7549bc5fdfa290c0fefe3359eb33c2ad1eda692fe66a4
+  registry.k8s.io/e2e-test-images/agnhost:2.68.0: bca0907778bb7505ffc553c3cc7ff58d0d532ba5529797546e080e931b25d062
   registry.k8s.io/e2e-test-images/busybox:1.29-2: c318242786b139d18676b1c09a0ad7f15fc17f8f16a5b2e625cd0dc8c9703daf
   registry.k8s.io/e2e-test-images/busybox:1.29-4: 2e0f836850e09b8b7cc937681d6194537a09fbd5f6b9e08f4d646a85128e8937
   registry.k8s.io/e2e-test-images/busybox:1.36.1-1: a9155b13325b2abef48e71de77bb8ac015412a566829f621d06bfae5c699b1b9
   registry.k8s.io/e2e-test-images/busybox:1.37.0-1: 0ffbe172f8d245c83f285c6992b452c53d085661e03ddfd3b484332026e6c8bb
   registry.k8s.io/e2e-test-images/busybox:1.37.0-2: 690925c6f3493b235eb590113f8c481564dcd4f1962cf7d5b321f185980721ef
+  registry.k8s.io/e2e-test-images/busybox:1.38.0-1: 302d6221f7d600725e0f926f9f04f8fbbb2a32678b4e991da760a5062d4dc7e1
   registry.k8s.io/e2e-test-images/glibc-dns-testing:2.0.0: 5017306bb8d1d4c34b7678e69c26b6d6c44168bbe600829c4cae5534c7d0324a
+  registry.k8s.io/e2e-test-images/glibc-dns-testing:2.1.1: f37f573a5ad1049cfc06b0965bc7170e81b2690bd6fa6b65029d68f72515c1c2
+  registry.k8s.io/e2e-test-images/httpd:2.4.38-2: 1b9d1b2f36cb2dbee1960e82a9344aeb11bd4c4c03abf5e1853e0559c23855e3
+  registry.k8s.io/e2e-test-images/httpd:2.4.38-4: 148b022f5c5da426fc2f3c14b5c0867e58ef05961510c84749ac1fddcb0fef22
+  registry.k8s.io/e2e-test-images/httpd:2.4.39-2: 20f25f275d46aa728f7615a1ccc19c78b2ed89435bf943a44b339f70f45508e6
   registry.k8s.io/e2e-test-images/httpd:2.4.39-4: 3fe7acf013d1264ffded116b80a73dc129a449b0fccdb8d21af8279f2233f36e
+  registry.k8s.io/e2e-test-images/jessie-dnsutils:1.5: 11e6a66017ba4e4b938c1612b7a54a3befcefd354796c04e1dba76873a13518e
   registry.k8s.io/e2e-test-images/jessie-dnsutils:1.7: 24aaf2626d6b27864c29de2097e8bbb840b3a414271bf7c8995e431e47d8408e
+  registry.k8s.io/e2e-test-images/kitten:1.10: 207488cd300a2f24c8ff1f970108996b7bba1c558779a84e566e5d3068a697b8
   registry.k8s.io/e2e-test-images/kitten:1.8: e122d064bcccffaa662f800ea6982cb90de0b5d5d309273e2f99fef6b99c865d
+  registry.k8s.io/e2e-test-images/nautilus:1.10.0: 25495248a0136faac012e81f1a4b689bb540217f1fd57bc1c03e62b98a8d03e7
+  registry.k8s.io/e2e-test-images/nautilus:1.5: 99c0d6f1ad24a1aa1905d9c6534d193f268f7b23f9add2ae6bb41f31094bdd5c
   registry.k8s.io/e2e-test-images/nautilus:1.7: 80ba6c8c44f9623f06e868a1aa66026c8ec438ad814f9ec95e9333b415fe3550
   registry.k8s.io/e2e-test-images/nautilus:1.8: f2e26351c2132bf496376a780cb5985805d8f53b71e55571a759292c3325b718
   registry.k8s.io/e2e-test-images/nginx:1.14-2: 13616070e3f29de4417eee434a8ef472221c9e51b3d037b5a6b46cef08eb7443
   registry.k8s.io/e2e-test-images/nginx:1.14-4: 5c99cf6a02adda929b10321dbf4ecfa00d87be9ba4fb456006237d530ab4baa1
   registry.k8s.io/e2e-test-images/nginx:1.15-4: db048754ae68ae337d8fa96494c96d2a1204c3320f5dcf7e8e71085adec85da6
   registry.k8s.io/e2e-test-images/nginx:1.27-0: 037a9ce8ffbc267f5e65bc08e1279da84b6f136bbf9bbf5a15cfb4088dc85b7d
+  registry.k8s.io/e2e-test-images/nginx:1.27.0-2: 11d0107f43f9a06c8bb11f85eb5a06f08c8f3366c3bf1527a78e01ee4931da84
+  registry.k8s.io/e2e-test-images/nginx:1.28.0-2: bd9f6004d508e6a698ed3438ff968ed827912e95ed156f6aeece836ac1c0c815
   registry.k8s.io/e2e-test-images/nonewprivs:1.3: 8ac1264691820febacf3aea5d152cbde6d10685731ec14966a9401c6f47a68ac
   registry.k8s.io/e2e-test-images/nonewprivs:1.4: 176bf4c0e3555b7be45fb0922a463de6019746cbbb27fa74bd0e97a6dad6af9c
   registry.k8s.io/e2e-test-images/nonroot:1.4: ee9f50b3c64b174d296d91ca9f69a914ac30e59095dfb462b2b518ad28a63655
   registry.k8s.io/e2e-test-images/nonroot:1.5: 4f7a587cdbc2aec71473e791e5e783355955efaaf9b1b8e11193c45fe34c89c5
   registry.k8s.io/e2e-test-images/nonroot:1.6.0: 0711ba9635b07b8ea45bb6120fb046443e19e72f321ab29ed71b9ba7f41ace3d
   registry.k8s.io/e2e-test-images/regression-issue-74839:1.4: 55cf49aeaafe4b3e8ce90783e6bb59e5a8b1b6b41aaeced7d0b26562a149ffb0
+  registry.k8s.io/e2e-test-images/regression-issue-74839:1.5: ed3425d5ebd5d0cad5e8e2ca2c9756fcf7d25f2d4a9ed8efa80333952bdfe2a5
+  registry.k8s.io/e2e-test-images/sample-apiserver:1.17.5: f9c93b92b6ff750b41a93c4e4fe0bfe384597aeb841e2539d5444815c55b2d8f
   registry.k8s.io/e2e-test-images/sample-apiserver:1.29.2: 19d4ecf1e0731b9ea55aca9c070d520f68b96ed0defbcc0e4eefe97b3d663ca3
+  registry.k8s.io/e2e-test-images/sample-apiserver:1.33.8: 3030ce8d9c27def13b72e42196375bd96b4cfc4d7ed46ac8fff54aa4997056cc
   registry.k8s.io/etcd:3.5.10-0: 22f892d7672adc0b9c86df67792afdb8b2dc08880f49f669eaaa59c47d7908c2
   registry.k8s.io/etcd:3.5.12-0: 44a8e24dcbba3470ee1fee21d5e88d128c936e9b55d4bc51fbef8086f8ed123b
   registry.k8s.io/etcd:3.5.15-0: a6dc63e6e8cfa0307d7851762fa6b629afb18f28d8aa3fab5a6e91b4af60026a
   registry.k8s.io/etcd:3.5.16-0: c6a9d11cc5c04b114ccdef39a9265eeef818e3d02f5359be035ae784097fdec5
+  registry.k8s.io/etcd:3.5.21-0: d58c035df557080a27387d687092e3fc2b64c6d0e3162dc51453a115f847d121
   registry.k8s.io/etcd:3.5.24-0: 251e7e490f64859d329cd963bc879dc04acf3d7195bb52c4c50b4a07bedf37d6
   registry.k8s.io/etcd:3.5.4-0: 6f72b851544986cb0921b53ea655ec04c36131248f16d4ad110cb3ca0c369dc1
   registry.k8s.io/etcd:3.5.6-0: dd75ec974b0a2a6f6bb47001ba09207976e625db898d1b16735528c009cb171c
   registry.k8s.io/etcd:3.6.5-0: 042ef9c02799eb9303abf1aa99b09f09d94b8ee3ba0c2dd3f42dc4e1d3dce534
   registry.k8s.io/etcd:3.6.6-0: 60a30b5d81b2217555e2cfb9537f655b7ba97220b99c39ee2e162a7127225890
   registry.k8s.io/etcd:3.6.8-0: 397189418d1a00e500c0605ad18d1baf3b541a1004d768448c367e48071622e5
+  registry.k8s.io/etcd:3.7.0-0: 6ecefbe2510c4a30573a62a4d6dd175acf881ca67003fcd91849a16df7a724d5
+  registry.k8s.io/etcd:3.7.3-0: 0d27b9478551f431f82d1e0ddb6c87ad07ebae8b904c637f3a99213349523910
+  registry.k8s.io/kube-apiserver:v1.23.17: 46953dc9bc74e9a5dc86a994b3f7717805f9d0c690bafe78ab7af631b757decf
+  registry.k8s.io/kube-apiserver:v1.25.0: f6902791fb9aa6e283ed7d1d743417b3c425eec73151517813bef1539a66aefa
+  registry.k8s.io/kube-apiserver:v1.26.15: 0dc6d5ba5863218a391de0952d27701d2715254b0fbfb3670cadd3074b057f8f
+  registry.k8s.io/kube-apiserver:v1.27.16: 77fe7968e3b27222e2719b3df7efa37494e0504497b865b19e2595ef5f790520
+  registry.k8s.io/kube-apiserver:v1.28.15: 6dfa84f5d6be711ae0d19758201d337e836ab7de73306ff14725ceaa978fea8f
   registry.k8s.io/kube-apiserver:v1.29.15: fd82c74e0773a10396055904753126411b3a9584cc453e1c7152c81018a933b6
   registry.k8s.io/kube-apiserver:v1.30.14: be079fe85d6b6804b89ab4fdd6a35cd56341e99ea809881cfe37962f440dc1be
   registry.k8s.io/kube-apiserver:v1.31.14: 4dad587106d2e96fe12987e525e1d73aeb7fa96c6b84104b259404a18688c5f8
   registry.k8s.io/kube-apiserver:v1.32.13: 5e9be27d5eff9604717cdb6021861490b060baa2097783fcf2e695e1035a141d
+  registry.k8s.io/kube-apiserver:v1.33.13: 576c504089365f4540dce71901ecd49a6802a1fb1f59e42d5e96b422a80b5beb
   registry.k8s.io/kube-apiserver:v1.34.4: f2b5a686d329b24ef4f4b057ddaf61e01874122d584e99c2a19d1e1714e4b7ae
+  registry.k8s.io/kube-apiserver:v1.35.12: 7e0d6a98b496500629592528f2a2d575863abb9c3f99a16f511c69fa7f504d74
   registry.k8s.io/kube-apiserver:v1.35.4: 06b4bb208634a107ab9e6c50cdb9df178d05166a700c0cc448d59522091074b5
+  registry.k8s.io/kube-apiserver:v1.36.3: b4bc06c81fd76f81174e6c19ddacf477acdf1583e7a5846ebbd513493aef6e43
+  registry.k8s.io/kube-apiserver:v1.36.8: 53c232344d9313d867f6d85dbc3d777e81afe16d03143e6e300a394b545ef0cf
+  registry.k8s.io/kube-apiserver:v1.37.3: 1a00343a748fe98faed757d719c4836465dfc63c96a6d3d07f2fc20397971773
+  registry.k8s.io/kube-apiserver:v1.38.0: 4939fc987833b4e0d2fd6b77252045271a5f119a47bd29d5d0021d6073e4fb6e
+  registry.k8s.io/kube-controller-manager:v1.23.17: fd32cfc25e88bdecd9259b4d207f5ff9389e5b926ac19319af46731cd8469153
+  registry.k8s.io/kube-controller-manager:v1.25.0: 66ce7d460e53f942bb4729f656d66fe475ec3d41728de986b6d790eee6d8205d
+  registry.k8s.io/kube-controller-manager:v1.26.15: ea4dd4c0905132110aca01e638d87f861dfa9db229c7022c583f4076ade0c23a
+  registry.k8s.io/kube-controller-manager:v1.27.16: 25ccfb06da9ceabfdfcb6826925b4ea0dc7b271beec5355ad49ca8687ebcad67
+  registry.k8s.io/kube-controller-manager:v1.28.15: dadd2a3784783018a7ee8588d11f787fee4d5424f2cdd6ce89d3ba1844a6c175
   registry.k8s.io/kube-controller-manager:v1.29.15: 4f05be2c0667d9f4975bcc43d5e136b2436946f84c8f7dc2d2da14392e761a71
   registry.k8s.io/kube-controller-manager:v1.30.14: eba41d76b6af10af941147e2b449c6d68eaa42c1fd0fc8f0ab8ec2ff0ab84964
   registry.k8s.io/kube-controller-manager:v1.31.14: 3d50471f4d88ebe2ed5961d0e04afcac5d2c0b7bbf114c550667c3341d9838aa
   registry.k8s.io/kube-controller-manager:v1.32.13: 26bc6935bcd34136dbde00abee2bb99fef2309e20dba0203ca01add7c478501f
+  registry.k8s.io/kube-controller-manager:v1.33.13: fad93ee836fd44975c3d4d2e13356955584a2e8e88b8ecff014191fab2649266
   registry.k8s.io/kube-controller-manager:v1.34.4: b8f0ae8a1bddb70981f4999e63df7e59838b9b4ee27831831802317101164e1e
+  registry.k8s.io/kube-controller-manager:v1.35.12: 61e9795524744609e7e7b40288f5fc39fcf81f5a1ffad8bcb29af5a68303a96b
   registry.k8s.io/kube-controller-manager:v1.35.4: 7b036c805d57f203e9efaf43672cff6019b9083a9c0eb107ea8500eace29d8fd
+  registry.k8s.io/kube-controller-manager:v1.36.3: ed56454bf514916079a227f5765b64524fde52106dfcc52978b28634765b78b8
+  registry.k8s.io/kube-controller-manager:v1.36.8: 8f920f0c0da7bc5b31e0135a4894aa9e3c57b77a68838499ec2035c11ef8c1f6
+  registry.k8s.io/kube-controller-manager:v1.37.3: 93a91189c9d78dff3143362a1e475a3edd04e8f01b91e621f23fdac3dea7cf8d
+  registry.k8s.io/kube-controller-manager:v1.38.0: 629cc70de3627e001248ac0d6743381d34ac301877d910e1cd2a80b518bd1847
+  registry.k8s.io/kube-proxy:v1.23.17: 9305d3c1859b77c6e4d7b42ac477f7a4f955883459f2656b3543d551d3245c83
+  registry.k8s.io/kube-proxy:v1.25.0: 1b1f3456bb19866aa1655c607514b85cd2b6efdfea4d93ea55e79475ff2765f9
+  registry.k8s.io/kube-proxy:v1.26.15: a9f441a6b440c634ccfe62530ab1c7ff2ea7ed3f577f91f6a71c7e2f51256410
+  registry.k8s.io/kube-proxy:v1.27.16: f775c9f86ed22956ceae174ee9474aa8044f2a675b72124d566b7d7ac866b249
+  registry.k8s.io/kube-proxy:v1.28.15: 8e039a309ca0dc220e6d4350f78d96d1c4c76dd7444354a3ea6142a890ae8ae5
   registry.k8s.io/kube-proxy:v1.29.15: 243026cfce3209b89d9f883789108276ffec87d98190ac2a77776edd4e0e6015
   registry.k8s.io/kube-proxy:v1.30.14: ac095b8ab9589fcd394702da0809fb3fa844beb04fe909e8df59dc141ef8b63b
   registry.k8s.io/kube-proxy:v1.31.14: f5f3e526c5f433817fefd0acfe1d602d87af0692358e9d55e4ff9f70f440f018
   registry.k8s.io/kube-proxy:v1.32.13: 03e2b38f5bebd4eb70962d8834b4aa1625ee8566cdefddc2e979c94dcf1a2bbb
+  registry.k8s.io/kube-proxy:v1.33.13: dc4788df776179d96e5a106ad64cf6aa1086108a0323950d68a27f9bfaca9bce
   registry.k8s.io/kube-proxy:v1.34.4: be6f624483c350da6022d54965ba5b01b35f067737959d7fb11d625f1d975045
+  registry.k8s.io/kube-proxy:v1.35.12: 2260444ebcfa056d2d40d25344df42bd4167be4ee126e4c3effae4a0c230ead4
   registry.k8s.io/kube-proxy:v1.35.4: c5daa23c72474e5e4062c320177d3b485fd42e7010f052bc80d657c4c00a0672
+  registry.k8s.io/kube-proxy:v1.36.3: 919d710a0e8bf2bd67d347e512e88205cb82a53a48ab6ff380d014406300ad1b
+  registry.k8s.io/kube-proxy:v1.36.8: ce6b96a1f74e2af3ab6d7f304d205477f5bf38033357510c3cb12f38f02290e8
+  registry.k8s.io/kube-proxy:v1.37.3: bc290f252d4d1dbfd92dbfc66acf2d1f5a83855a0f3e2656e2acb0128dcfcea2
+  registry.k8s.io/kube-proxy:v1.38.0: 7698f808fec0d57c4de4ae98ba971f2601d440a9085345bea0f65cde585591ac
+  registry.k8s.io/kube-scheduler:v1.23.17: 22a823de026e68b2661b0706efcbed4b026efa7e37a0de400251f8576f352ea5
+  registry.k8s.io/kube-scheduler:v1.25.0: 9330c53feca7b51b25e427fa96afd5d1460b3233e9fa92e20c895c067da56ac1
+  registry.k8s.io/kube-scheduler:v1.26.15: 6447dce5ea569c857b161436235292bc30280b3f83fda5df730b23b0812336dc
+  registry.k8s.io/kube-scheduler:v1.27.16: c36386d8885561c417e2bf59dbb38989e4dac25f3d2bd95f7d3fd7e475847a57
+  registry.k8s.io/kube-scheduler:v1.28.15: 82f4a42317450858d3d70fde5b3c0f22153ea155fd053f09865999a4661f2dca
   registry.k8s.io/kube-scheduler:v1.29.15: 276108a4541a51894a010633230f7b6d10e92e730274f24bd21e827e64243d66
   registry.k8s.io/kube-scheduler:v1.30.14: 74a5cf9cfa9fcc2246f68c650f1f5c7add20da2145f13800fd97ba1d69fc06c8
   registry.k8s.io/kube-scheduler:v1.31.14: 0a722e448e65bd6015b51d5fe28a445e6fdc6d539ff7b72e2612549852a60390
   registry.k8s.io/kube-scheduler:v1.32.13: f7e4075c8284a8214028de628e65209178c266dfa178fac6048884147309f6d6
+  registry.k8s.io/kube-scheduler:v1.33.13: ccb3926e60fb6ad34abe2434aebdc3394adc9aa9fa1d4f288bdff54ebb5d741d
   registry.k8s.io/kube-scheduler:v1.34.4: 5b0dcf6f7178b6bff5cbf59f2a695b13987181cb1610bfca63cad50b1df8f982
+  registry.k8s.io/kube-scheduler:v1.35.12: 052fa80b92f4c89a969b400fdc0c2f87f307c9310b7ee3abbcebf5a41c2e62a7
   registry.k8s.io/kube-scheduler:v1.35.4: 9054fecb4fa04cc63aec47b0913c8deb3487d414190cd15211f864cfe0d0b4d6
+  registry.k8s.io/kube-scheduler:v1.36.3: 128fc07d278d64c4f2cce416ed0a9f37b23a30cdde6f97873d18c9c78e259df4
+  registry.k8s.io/kube-scheduler:v1.36.8: 26efb6e760ab62325e2ae8f85098b1bab0808882e840c0771821deb816f5dc47
+  registry.k8s.io/kube-scheduler:v1.37.3: baff652412202ea98dddc5caa2070800afb267374b3527b344105ae16689f933
+  registry.k8s.io/kube-scheduler:v1.38.0: 67955215c91b7dd24263ad16bdf42c49df3920fd6985a0b7547ce125cc2e98d3
+  registry.k8s.io/kwok/kwok:v0.8.0: 6d25aa8fbdfe78845423160bf125b5513f9522e2770981f0945c2a250c2b26f0
+  registry.k8s.io/metrics-server/metrics-server:v0.9.0: d9862115e7c7881280d3d75ca26bda8ffc0fc213315979575bf23ce9826205c0
   registry.k8s.io/pause:3.10.1: 278fb9dbcca9518083ad1e11276933a2e96f23de604a3a08cc3c80002767d24c
   registry.k8s.io/pause:3.10.2: f548e0e8e3dc1896ca956272154dde3314e8cc4fde0a57577ee9fa1c63f5baf4
   registry.k8s.io/pause:3.10: ee6521f290b2168b6e0935a181d4cff9be1ac3f505666ef0e3c98fae8199917a
   registry.k8s.io/pause:3.6: 3d380ca8864549e74af4b29c10f9cb0956236dfb01c40ca076fb6c37253234db
   registry.k8s.io/pause:3.8: 9001185023633d17a2f98ff69b6ff2615b8ea02a825adffa40422f51dfdcde9d
   registry.k8s.io/pause:3.9: 7031c1b283388d2c2e09b57badb803c05ebed362dc88d84b480cc47f72a21097
-  # Images that are newer than that list or not on registry.k8s.io. Each is pinned by at least two unrelated projects.
+  registry.k8s.io/sig-storage/csi-provisioner:v6.4.1: 9e76a2c599ffd7a66f08feeb62ddec61e3545eaa442f8f8f6a495569c0b06829
+  registry.k8s.io/sig-storage/csi-resizer:v2.3.1: d5b040c2f6ffb25127169feeb845aaf1fa3279e510d71fbebe386b5becc625cc
+  registry.k8s.io/sig-storage/csi-snapshotter:v8.7.1: b534b99edb61a5f95e297da8e2a133d36e27ad098e2f643393986e86f093d425
+  registry.k8s.io/sig-storage/snapshot-controller:v8.7.1: d3c3893704c86f0fe428a6429c705b7103a653bea151db0fc5ab0fdb25bb2290
+  # Each of these is pinned by at least two unrelated projects.
   docker.io/rancher/local-path-provisioner:v0.0.37: e757967a5ec338f6a9b371c5a9688bedaa8c3578ea3dd4db329ea0084be0a86f
   quay.io/calico/cni:v3.32.1: bb1567e3ed81e2e8414e9a68f186e1f7ffd4067a4871a9ae90896793af0190dd
   quay.io/calico/kube-controllers:v3.32.1: 18008f781c869376dbbc4dfb1ffe3afb46f7897887d4f20e080c420ac44a6612
   quay.io/calico/node:v3.32.1: 7f874b3f0b540c2b523aea9961ef5e2f43b0af9056a47874c916d6cf348168d3
   quay.io/metallb/controller:v0.16.2: 34a6f107f29c4fc6e9d084a7f3bdb781aae7b5ee2b534195a2775ab68c09c503
   quay.io/metallb/speaker:v0.16.2: 01666518b091a6651d68891c802db84b2219495d7e0e41c2e61c46f9976be231
-  registry.k8s.io/coredns/coredns:v1.14.2: e7e6440cfd1e919280958f5b5a6ab2b184d385bba774c12ad2a9e1e4183f90d9
-  registry.k8s.io/coredns/coredns:v1.14.6: 900f9c109f7a33545d3c811516e8376df9019147b750f5ce3e254468769176ea
-  registry.k8s.io/e2e-test-images/agnhost:2.66.1: 6e2eef87d0dc77e070a7549bc5fdfa290c0fefe3359eb33c2ad1eda692fe66a4
-  registry.k8s.io/etcd:3.7.0-0: 6ecefbe2510c4a30573a62a4d6dd175acf881ca67003fcd91849a16df7a724d5
-  registry.k8s.io/kwok/kwok:v0.8.0: 6d25aa8fbdfe78845423160bf125b5513f9522e2770981f0945c2a250c2b26f0
-  registry.k8s.io/metrics-server/metrics-server:v0.9.0: d9862115e7c7881280d3d75ca26bda8ffc0fc213315979575bf23ce9826205c0

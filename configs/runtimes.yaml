@@ -1,9 +1,9 @@
-# The known versions of the runtimes' products besides the default, which is the version of the graph in
-# components.yaml. A minor version such as containerd@1.7 means the first row that matches, so list the
-# newest first. Other releases are downloaded if they can be verified; see releases.yaml.
+# The known versions of the runtimes' products besides the default of downloads. That is the version of the
+# graph in components.yaml, unless releases.yaml has another. A minor version such as containerd@1.7 means the
+# first row that matches, so list the newest first. Other releases are downloaded if they can be verified.
 # internal/spec/cri/series.go says how the versions differ.
-#   followsKubernetes  makes the version with Kubernetes' minor version the default for downloads
-#   debian             is the version of a source build, for a product without a graph; its release has the default
+#   followsKubernetes  makes downloads match Kubernetes' minor version, except for the default Kubernetes
+#   debian             is the version of a source build, for a product without a graph
 #   source             can be compiled; "go run ./node-image/modgen" pins its modules
 #   module             replaces the graph's module path
 #   stamp              adds to the graph's linker values
@@ -18,7 +18,8 @@ runtimes:
 - name: cri-o
   followsKubernetes: true
   versions:
-  - {version: v1.37.0}
+  - {version: v1.38.0}
+  - {version: v1.37.5}
   - {version: v1.35.6}
   - {version: v1.34.11}
   - {version: v1.33.12}
@@ -27,6 +28,7 @@ runtimes:
   - {version: v1.30.13}
 - name: cri-dockerd
   versions:
+  - {version: v0.4.3}
   - {version: v0.3.26}
 - name: docker
   versions:
@@ -43,7 +45,7 @@ runtimes:
 - name: crun
   debian: v1.8.1
   versions:
-  - {version: v1.28.0}
+  - {version: v1.29.1}
   - {version: v1.17.0}
   - {version: v1.16.1}
   - {version: v1.8.1}

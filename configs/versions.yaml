@@ -1,5 +1,4 @@
-# The Kubernetes versions that can be built from source: releases, newest first, and then
-# pre-releases. The first is the default.
+# The Kubernetes versions that can be built from source: the default, and then the others, newest first.
 # "go run ./node-image/modgen -propose VERSION" prints a new row.
 #   versions     kubeadm's default etcd, CoreDNS and pause, and the e2e test images (test/utils/image/manifest.go)
 #   conformance  the catalog has all images that the version's conformance tests use
@@ -14,6 +13,12 @@ kubernetes:
   versions: {etcd: v3.7.0, etcd-tools: v3.7.1, coredns: v1.14.6, pause: "3.10.2", agnhost: "2.66.1", busybox: 1.37.0-2,
     agnhost-previous: "2.55", nginx: 1.27.0-2, dns-testing: "glibc-dns-testing:2.1.1", nautilus: "1.8", kitten: "1.8", nonewprivs: "1.4",
     sample-apiserver-image: 1.29.2, nginx-new: 1.28.0-2, nonroot: "1.5", regression-issue: "1.5", distroless-iptables: v0.9.10}
+  conformance: true
+- version: v1.38.0 # compiling it needs Go 1.27
+  tested: [smoke, conformance, upgrade]
+  versions: {etcd: v3.7.3, etcd-tools: v3.7.3, coredns: v1.15.0, pause: "3.10.2", agnhost: "2.68.0", busybox: 1.38.0-1,
+    agnhost-previous: "2.55", nginx: 1.27.0-2, dns-testing: "glibc-dns-testing:2.1.1", nautilus: "1.10.0", kitten: "1.10", nonewprivs: "1.4",
+    sample-apiserver-image: 1.33.8, nginx-new: 1.28.0-2, nonroot: 1.6.0, regression-issue: "1.5"}
   conformance: true
 - version: v1.36.8
   tested: [upgrade]
@@ -89,9 +94,3 @@ kubernetes:
   without: [e2e]
   schema: k8s.io/kube-openapi/cmd/openapi-gen # generates the OpenAPI schema, which this version's module lacks
   versions: {etcd: v3.5.6, etcd-tools: v3.5.6, coredns: v1.8.6, pause: "3.6", agnhost: "2.39", busybox: 1.29-2}
-- version: v1.38.0-rc.0 # needs Go 1.27; becomes the default when a final release and its checksums are pinned
-  tested: [smoke]
-  versions: {etcd: v3.7.3, etcd-tools: v3.7.3, coredns: v1.15.0, pause: "3.10.2", agnhost: "2.67.0", busybox: 1.37.0-2,
-    agnhost-previous: "2.55", nginx: 1.27.0-2, dns-testing: "glibc-dns-testing:2.1.1", nautilus: "1.9.0", kitten: "1.9", nonewprivs: "1.4",
-    sample-apiserver-image: 1.29.2, nginx-new: 1.28.0-2, nonroot: 1.6.0, regression-issue: "1.5"}
-  conformance: true

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/opencontainers/go-digest"
 )
 
 // Catalog is the parsed configs.Components, which lists everything that can go into a node image.
@@ -49,6 +51,8 @@ type Graph struct {
 	Staging bool `yaml:"staging"`
 	// Differs describes how the build differs from upstream's, if it does.
 	Differs string `yaml:"differs"`
+	// Corrections change the source of the first module. A graph that has any must set Differs.
+	Corrections []Correction `yaml:"corrections"`
 	// OldLinknames lists the module versions that must be linked with -checklinkname=0.
 	OldLinknames []string `yaml:"oldLinknames"`
 	// EarlierSums holds the digests of this build's go.sum in earlier kluster releases. They are part
@@ -66,6 +70,13 @@ type Graph struct {
 	// StampCheckout holds additional linker -X values for builds from a git checkout.
 	StampCheckout map[string]string `yaml:"stampCheckout"`
 	Estimate      time.Duration     `yaml:"estimate"`
+}
+
+// Correction replaces a text that occurs exactly once in a source file.
+type Correction struct {
+	File string `yaml:"file"` // relative to the module's root
+	Old  string `yaml:"old"`
+	New  string `yaml:"new"`
 }
 
 // CRITable describes critest, the CRI validation suite.
@@ -131,8 +142,8 @@ type Component struct {
 // Release describes where upstream publishes binaries.
 type Release struct {
 	Name string `yaml:"name"`
-	// Version is the version to download. It defaults to the version that kluster compiles. Set it if
-	// no checksum is pinned for that version yet.
+	// Version is the version to download. It defaults to the version that kluster compiles. Set it only
+	// if no version can be both downloaded and compiled.
 	Version string `yaml:"version"`
 	// URL is the download URL; {name} expands to the component's name.
 	URL string `yaml:"url"`
@@ -140,9 +151,12 @@ type Release struct {
 	//
 	// Deprecated: upstream's images are pulled whole; see Catalog.ImageDigests.
 	Image string `yaml:"-"`
-	// SHA256 holds the pinned checksums, keyed by "VERSION/ARCH" or "VERSION/ARCH/NAME".
+	// SHA256 holds the pinned checksums, keyed by "VERSION/ARCH" or "VERSION/ARCH/NAME". Outside
+	// Linux, ARCH is "OS-ARCH".
 	SHA256 map[string]string `yaml:"sha256"`
-	// Checksums is the URL of the upstream checksum file, which is used when SHA256 has no entry.
+	// SHA512 holds the pinned checksums of a file that all platforms share, keyed by version.
+	SHA512 map[string]string `yaml:"sha512"`
+	// Checksums is the URL of the upstream checksum file, which is used if nothing is pinned.
 	// {url} expands to the download URL.
 	Checksums string `yaml:"checksums"`
 	// Signature specifies how the checksum file is signed. It is "clearsigned", the URL of a
@@ -159,10 +173,16 @@ type Release struct {
 	Required bool `yaml:"required"`
 }
 
-// pin returns the pinned sha256 of a component's download, or "".
-func (r *Release) pin(version, arch, name string) string {
-	key := version + "/" + arch
-	return cmp.Or(r.SHA256[key+"/"+name], r.SHA256[key])
+// pin returns the pinned digest of a component's download, or "".
+func (r *Release) pin(version, platform, name string) digest.Digest {
+	key := version + "/" + platform
+	if sum := cmp.Or(r.SHA256[key+"/"+name], r.SHA256[key]); sum != "" {
+		return digest.NewDigestFromEncoded(digest.SHA256, sum)
+	}
+	if sum := r.SHA512[version]; sum != "" {
+		return digest.NewDigestFromEncoded(digest.SHA512, sum)
+	}
+	return ""
 }
 
 // Root is a root file system made of Debian packages.

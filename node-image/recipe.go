@@ -116,6 +116,8 @@ type GraphInput struct {
 	// Schema is the Go package that generates the OpenAPI schema. It is needed only if the module does
 	// not include the schema. See KubernetesVersion.Schema.
 	Schema string `json:",omitempty"`
+	// Corrections are those of the Graph.
+	Corrections []Correction `json:",omitempty"`
 	// Checkout is the digest of the local Kubernetes source tree. It is empty when the build uses the
 	// published modules.
 	Checkout string

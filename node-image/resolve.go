@@ -289,6 +289,7 @@ func (x *Resolver) Graph(g Graph) (GraphInput, error) {
 	if g.Staging {
 		in.Schema = x.K.Schema
 	}
+	in.Corrections = g.Corrections
 	if err := in.addOwn(x.ownOf(g)); err != nil {
 		return in, err
 	}

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+
+	"github.com/opencontainers/go-digest"
 )
 
 // Published reports whether a component is downloaded rather than compiled. A component with no
@@ -40,14 +42,18 @@ func (x *Resolver) expandRelease(s string, comp Component) string {
 	return x.Expand(s, comp.Name, x.releaseVersion(comp))
 }
 
-// pin returns the pinned sha256 of a component's release, or "".
-func (x *Resolver) pin(comp Component) string {
+// pin returns the pinned digest of a component's release, or "".
+func (x *Resolver) pin(comp Component) digest.Digest {
 	rel := x.C.Release(comp.Release)
-	sum := x.Spec.Pins[x.expandRelease(rel.URL, comp)]
-	if sum == "" && x.Spec.OS == "" { // the catalog pins Linux binaries only
-		sum = rel.pin(x.releaseVersion(comp), x.Spec.Arch, comp.Name)
+	if sum := x.Spec.Pins[x.expandRelease(rel.URL, comp)]; sum != "" {
+		return digest.NewDigestFromEncoded(digest.SHA256, sum)
 	}
-	return sum
+
+	platform := x.Spec.Arch
+	if x.Spec.OS != "" {
+		platform = x.Spec.OS + "-" + platform
+	}
+	return rel.pin(x.releaseVersion(comp), platform, comp.Name)
 }
 
 // release configures p to be downloaded. The download is verified against its pinned checksum. If
@@ -56,8 +62,9 @@ func (x *Resolver) release(p *Program, comp Component) error {
 	rel := x.C.Release(comp.Release)
 	p.Kind, p.Version = KindRelease, x.releaseVersion(comp)
 	p.URL, p.Member = x.expandRelease(rel.URL, comp), x.expandRelease(cmp.Or(comp.Member, rel.Member), comp)
-	if sum := x.pin(comp); sum != "" {
-		p.Digest, p.Source = "sha256:"+sum, "release "+p.URL+" (sha256 pinned)"
+	if pin := x.pin(comp); pin != "" {
+		p.Digest = pin.String()
+		p.Source = fmt.Sprintf("release %s (%s pinned)", p.URL, pin.Algorithm())
 		return nil
 	}
 	if rel.Checksums == "" {

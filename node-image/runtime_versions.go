@@ -16,7 +16,8 @@ import (
 // RuntimeProduct is an entry of runtimes.yaml. Its name is also that of a release, and usually of a graph.
 type RuntimeProduct struct {
 	Name string `yaml:"name"`
-	// FollowsKubernetes is true if the product's minor version should match that of Kubernetes.
+	// FollowsKubernetes is true if a download should have the minor version of Kubernetes, unless that is the
+	// default one.
 	FollowsKubernetes bool `yaml:"followsKubernetes"`
 	// Debian is set for a product without a graph. It is the version that a source build takes from Debian.
 	Debian   string           `yaml:"debian"`
@@ -34,14 +35,11 @@ type RuntimeVersion struct {
 	Stamp map[string]string `yaml:"stamp"`
 }
 
-// KnownRuntimes returns the known versions of each product.
+// KnownRuntimes returns the known versions of each product. The first is the default of downloads.
 func (c *Catalog) KnownRuntimes() cri.KnownVersions {
 	known := cri.KnownVersions{}
 	for _, product := range c.Runtimes {
-		known[product.Name] = []string{c.sourceVersion(product.Name)}
-		if product.Debian != "" {
-			known[product.Name] = []string{c.Release(product.Name).Version}
-		}
+		known[product.Name] = []string{c.DefaultVersion(product.Name, SourceRelease)}
 		for _, v := range product.Versions {
 			known[product.Name] = append(known[product.Name], v.Version)
 		}
@@ -49,23 +47,32 @@ func (c *Catalog) KnownRuntimes() cri.KnownVersions {
 	return known
 }
 
+// DefaultVersion returns the version of a product that a source gives for the default Kubernetes version.
+func (c *Catalog) DefaultVersion(product, source string) string {
+	if version := c.Release(product).Version; source != SourceModules && version != "" {
+		return version
+	}
+	if debian := c.runtimeProduct(product).Debian; debian != "" {
+		return debian
+	}
+	return c.Graph(product).Version
+}
+
+// IsCorrected reports whether a source build of a product's version differs from upstream's release.
+func (c *Catalog) IsCorrected(product, version string) bool {
+	g := c.Graph(product)
+	return g != nil && g.Version == version && g.Differs != ""
+}
+
 // CompilableVersions returns the versions of a product that can be compiled, the default first.
 func (c *Catalog) CompilableVersions(product string) []string {
-	versions := []string{c.sourceVersion(product)}
+	versions := []string{c.DefaultVersion(product, SourceModules)}
 	for _, v := range c.runtimeProduct(product).Versions {
 		if v.Source {
 			versions = append(versions, v.Version)
 		}
 	}
 	return versions
-}
-
-// sourceVersion returns the default version of a product in a source build.
-func (c *Catalog) sourceVersion(product string) string {
-	if debian := c.runtimeProduct(product).Debian; debian != "" {
-		return debian
-	}
-	return c.Graph(product).Version
 }
 
 func (c *Catalog) runtimeProduct(name string) *RuntimeProduct {
@@ -135,8 +142,9 @@ func (x *Resolver) chooseRuntimes() (cri.Versions, error) {
 		return nil, err
 	}
 	for _, name := range names {
-		choice, _ := cri.Choose(name, "", full) // ParseAll has accepted it
-		if err := choice.CheckKubelet(x.K.Version); err != nil {
+		runtime, _ := cri.Get(name) // ParseAll has accepted it
+		// The versions are checked for each node, because a worker can run an older kubelet than its image has.
+		if err := runtime.CheckKubelet(x.K.Version, nil); err != nil {
 			return nil, err
 		}
 	}
@@ -148,32 +156,25 @@ func (x *Resolver) chooseRuntimes() (cri.Versions, error) {
 			version = full[product.Name]
 			chosen = chosen.With(cri.Versions{product.Name: version})
 		}
-		if version != x.catalogVersion(product.Name) {
+		if version != x.C.DefaultVersion(product.Name, x.Spec.Source) {
 			x.C = x.C.AtVersion(product.Name, version)
 		}
 	}
 	return chosen, nil
 }
 
-// catalogVersion returns the version of a product that the catalog downloads or compiles.
-func (x *Resolver) catalogVersion(product string) string {
-	if release := x.C.Release(product); x.downloads() && release.Version != "" {
-		return release.Version
-	}
-	return x.C.sourceVersion(product)
-}
-
 // defaultVersion returns the version of a product for a spec that does not choose one.
 func (x *Resolver) defaultVersion(product RuntimeProduct) string {
-	if product.FollowsKubernetes && x.downloads() {
+	minor := semver.MajorMinor(x.K.Version)
+	if product.FollowsKubernetes && x.downloads() && !cri.Matches(minor, x.C.Kubernetes[0].Version) {
 		for _, v := range product.Versions {
 			url := x.Expand(x.C.Release(product.Name).URL, "", v.Version)
-			if cri.Matches(semver.MajorMinor(x.K.Version), v.Version) && !slices.Contains(x.Spec.Unavailable, url) {
+			if cri.Matches(minor, v.Version) && !slices.Contains(x.Spec.Unavailable, url) {
 				return v.Version
 			}
 		}
 	}
-	return x.catalogVersion(product.Name)
+	return x.C.DefaultVersion(product.Name, x.Spec.Source)
 }
 
 // checkCompilable returns an error if a source build cannot provide a version of a product. An empty product

@@ -29,6 +29,8 @@ func TestSourceOfAChosenVersion(t *testing.T) {
 	const crioURL = "https://storage.googleapis.com/cri-o/artifacts/cri-o.amd64."
 	olderKubernetes := specWith(SourceAuto, "cri-o", "")
 	olderKubernetes.Kubernetes = "v1.35.4"
+	newerKubernetes := olderKubernetes
+	newerKubernetes.Kubernetes = "v1.38.0"
 	unavailable := olderKubernetes
 	unavailable.Unavailable = []string{crioURL + "v1.35.6.tar.gz"}
 
@@ -54,10 +56,11 @@ func TestSourceOfAChosenVersion(t *testing.T) {
 			binary: "containerd", want: "(sha256 pinned)", wantIsDefault: true,
 		},
 		{name: "the old shims", spec: specWith(SourceRelease, "containerd@1.7", ""), binary: "containerd-shim-runc-v1", want: "containerd-1.7.36-linux"},
-		{name: "a current crun", spec: specWith(SourceRelease, "", ""), binary: "crun", want: "/1.29.1/crun-1.29.1-linux-amd64", wantIsDefault: true},
-		{name: "crun without a patch number", spec: specWith(SourceRelease, "", "crun@1.28"), binary: "crun", want: "/1.28/crun-1.28-linux-amd64"},
+		{name: "a current crun", spec: specWith(SourceRelease, "", ""), binary: "crun", want: "/1.28/crun-1.28-linux-amd64", wantIsDefault: true},
+		{name: "crun with a patch number", spec: specWith(SourceRelease, "", "crun@1.29"), binary: "crun", want: "/1.29.1/crun-1.29.1-linux-amd64"},
 		{name: "Debian's crun", spec: specWith(SourceRelease, "", "crun@1.8"), binary: "crun", want: "debian"},
 		{name: "CRI-O follows Kubernetes", spec: olderKubernetes, binary: "crio", want: crioURL + "v1.35.6", wantIsDefault: true},
+		{name: "also a newer one", spec: newerKubernetes, binary: "crio", want: crioURL + "v1.38.0", wantIsDefault: true},
 		{name: "unless that release is unavailable", spec: unavailable, binary: "crio", want: crioURL + "v1.36.1", wantIsDefault: true},
 		{name: "or kluster compiles", spec: specWith(SourceModules, "cri-o", ""), binary: "crio", want: "cri-o@v1.36.1", wantIsDefault: true},
 	}
@@ -74,16 +77,55 @@ func TestSourceOfAChosenVersion(t *testing.T) {
 	}
 }
 
+func TestDownloadsAndSourceBuildsHaveTheSameDefaults(t *testing.T) {
+	// releases.yaml has the reasons.
+	wantDifferent := []string{"cri-dockerd", "crun"}
+	spec := Spec{Arch: "amd64", Runtimes: cri.Names(), Source: SourceRelease}
+	downloaded := mustResolve(t, spec)
+	spec.Source = SourceModules
+	compiled := mustResolve(t, spec)
+
+	for _, download := range downloaded.Programs {
+		built := strings.TrimSuffix(compiled.Program(download.Name).Version, "+kluster")
+		if built != download.Version && !slices.Contains(wantDifferent, download.Name) {
+			t.Errorf("%s: got %s from a download and %s from source, want the same", download.Name, download.Version, built)
+		}
+	}
+}
+
+func TestTheListedDefaultsAreTheBuiltOnes(t *testing.T) {
+	catalog, err := LoadCatalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	binaries := map[string]string{cri.CRIO: "crio", cri.Docker: "dockerd"}
+	for _, source := range []string{SourceRelease, SourceModules} {
+		recipe := mustResolve(t, Spec{Arch: "amd64", Runtimes: cri.Names(), Source: source})
+		for _, product := range cri.Products() {
+			listed := catalog.DefaultVersion(product, source)
+			if !slices.Contains(catalog.KnownRuntimes()[product], listed) {
+				t.Errorf("%s from %s: got the default %s, which is not listed", product, source, listed)
+			}
+
+			binary, isRenamed := binaries[product]
+			if !isRenamed {
+				binary = product
+			}
+			built := recipe.Program(binary)
+			if built.Kind != KindDebian && cri.FindVersion(built.Version) != listed {
+				t.Errorf("%s from %s: got %s, want the listed %s", product, source, built.Version, listed)
+			}
+		}
+	}
+}
+
 func TestVersionsThatAreRefused(t *testing.T) {
-	newer := specWith(SourceRelease, "containerd@1.7", "")
-	newer.Kubernetes = "v1.38.0"
 	tests := []struct {
 		name string
 		spec Spec
 		want string
 	}{
 		{"an unknown minor version", specWith(SourceRelease, "containerd@1.9", ""), "unknown version containerd@1.9"},
-		{"a kubelet that cannot use it", newer, "does not work with Kubernetes v1.38.0"},
 		{"a release without a checksum", specWith(SourceRelease, "cri-dockerd+docker@27.5.1", ""), "docker-27.5.1.tgz to the file in KLUSTER_PINS"},
 		{"a crun without a checksum", specWith(SourceRelease, "", "crun@1.21.0"), "crun-1.21-linux-amd64 to the file in KLUSTER_PINS"},
 		{"a current crun from source", specWith(SourceModules, "", "crun@1.29"), "these versions can be compiled: v1.8.1"},

@@ -4,10 +4,12 @@ import (
 	"io/fs"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kluster-project/kluster/configs"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 var fingerprintForm = regexp.MustCompile(`^[0-9A-F]{40}$`)
@@ -87,6 +89,52 @@ func TestParsePins(t *testing.T) {
 	for _, bad := range []string{a, a[1:] + " a/b", a + " kubelet", "a/b " + a, a + " a/b c", b + " a/first"} {
 		if _, err := ParsePins(a + " a/first\n" + bad); err == nil || !strings.HasPrefix(err.Error(), "line 2: ") {
 			t.Errorf("%q: got %v", bad, err)
+		}
+	}
+}
+
+func TestEveryDownloadOfADefaultCreateIsPinned(t *testing.T) {
+	for _, arch := range []string{"amd64", "arm64"} {
+		recipe := mustResolve(t, Spec{Arch: arch, Source: SourceRelease, Runtimes: cri.Names(), Conformance: true})
+		for _, p := range recipe.Programs {
+			if p.Kind == KindRelease && p.Digest == "" {
+				t.Errorf("got no digest for %s, want a pin in releases.yaml", p.URL)
+			}
+		}
+		for _, img := range append(recipe.Images, recipe.Base) {
+			if img.Digest == "" {
+				t.Errorf("got no digest for %s, want a pin in releases.yaml", img.Ref)
+			}
+		}
+	}
+}
+
+func TestEveryConformanceImageIsPinned(t *testing.T) {
+	c, err := LoadCatalog()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, k := range c.Kubernetes {
+		images, _ := c.ConformanceImages(k) // not every version has them
+		for _, img := range images {
+			if c.ImageDigests[img.Ref] == "" {
+				t.Errorf("%s: got no digest for %s, want a pin in releases.yaml", k.Version, img.Ref)
+			}
+		}
+	}
+}
+
+func TestPinsOfTheDefaultSuite(t *testing.T) {
+	for _, os := range []string{"linux", "darwin"} {
+		x, err := Begin(t.Context(), Spec{OS: os, Arch: "arm64", Source: SourceRelease}, Env{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, comp := range slices.Concat(x.C.Suite.Programs, x.C.Suite.Downloads) {
+			hasPublicChecksum := comp.Release != "kubernetes-test"
+			if err := x.pin(comp).Validate(); hasPublicChecksum && err != nil {
+				t.Errorf("%s for %s: got %v, want a pin in releases.yaml", comp.Name, os, err)
+			}
 		}
 	}
 }

@@ -169,6 +169,9 @@ func (c *Catalog) checkGraph(p *problems, g Graph) {
 	if (len(g.Modules) == 0) != g.Kluster {
 		p.add("graph %s: no module", g.Name)
 	}
+	if len(g.Corrections) > 0 && (g.Differs == "" || g.CGO) {
+		p.add("graph %s: corrections need differs, and do not work with cgo", g.Name)
+	}
 	for _, name := range g.Own {
 		if _, err := OwnSource(name); err != nil {
 			p.add("graph %s: %w", g.Name, err)

@@ -20,6 +20,7 @@ func offlineDeps() command.Deps {
 	deps := RealDeps()
 	deps.Connect = func(context.Context, string) (provider.Provider, error) { return nil, provider.ErrUnavailable }
 	deps.Reach = nil
+	deps.IsCutOff = nil
 	return deps
 }
 

@@ -12,14 +12,16 @@ import (
 )
 
 const getVersionsLong = `List the Kubernetes versions that are pinned or tested. kluster can also download any other release
-since ` + kubeversion.Oldest + `. This command needs no container engine or network.
+since ` + kubeversion.Oldest + `. This command needs no container engine.
 
   DOWNLOAD   "pinned" if kluster has built-in checksums for the binaries, or "checksum" if they
              are verified against the checksums that upstream publishes
   SOURCE     whether the version can be compiled from the Go module proxy
   TESTED     the tests that were run on that version
 
-With --runtimes, list the versions of the container runtimes and of runc instead.`
+With --runtimes, list the versions of the container runtimes and of runc instead. Their DEFAULT is
+what a create on this host uses with the default Kubernetes version. That is the download, or the
+source build if downloads are off or no upstream server answers.`
 
 // versionInfo is one item of "get versions -o json".
 type versionInfo struct {
@@ -38,13 +40,17 @@ func newGetVersionsCmd(a *app) *cobra.Command {
 		Short: "List the known versions of Kubernetes and the runtimes",
 		Long:  getVersionsLong,
 		Args:  command.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			catalog, err := nodeimage.LoadCatalog()
 			if err != nil {
 				return err
 			}
 			if runtimes {
-				return command.Show(a.Streams.Out, output.Value, runtimeVersionInfos(catalog), runtimeVersionTable)
+				source, err := imageSource(cmd.Context(), a)
+				if err != nil {
+					return err
+				}
+				return command.Show(a.Streams.Out, output.Value, runtimeVersionInfos(catalog, source), runtimeVersionTable)
 			}
 			if err := command.Show(a.Streams.Out, output.Value, versionInfos(catalog), versionTable); err != nil {
 				return err

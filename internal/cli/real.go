@@ -21,6 +21,7 @@ func RealDeps() command.Deps {
 		FreeSubnets: addrplan.FreeSubnets,
 		Config:      setup.Config,
 		Reach:       (*download.Client).Reach,
+		IsCutOff:    (*download.Client).IsCutOff,
 		CacheDir:    setup.CacheDir,
 	}
 }

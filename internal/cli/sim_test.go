@@ -84,6 +84,7 @@ func (s *simulation) deps() command.Deps {
 		return []netip.Prefix{netip.MustParsePrefix("172.28.0.0/24")}, nil
 	}
 	deps.Reach = func(_ *download.Client, _ context.Context, hosts []string) []error { return make([]error, len(hosts)) }
+	deps.IsCutOff = nil
 	return deps
 }
 

@@ -126,7 +126,7 @@ func TestCheckoutPicksTheTableEntry(t *testing.T) {
 	for name, c := range map[string]struct{ tag, ask, want, says string }{
 		"its own minor version":     {"v1.34.99", "", "v1.34.4", ""},
 		"a pre-release":             {"v1.35.0-rc.1", "", "v1.35.12", ""},
-		"newer than all":            {"v1.99.0-alpha.1", "", "v1.38.0-rc.0", ""},
+		"newer than all":            {"v1.99.0-alpha.1", "", "v1.38.0", ""},
 		"older than all":            {"v1.2.3", "", "", "the checkout is Kubernetes v1.2"},
 		"asked for another":         {"v1.34.99", "v1.33.13", "v1.33.13", ""},
 		"asked for what is unknown": {"v1.34.99", "v9.9.9", "", "unsupported Kubernetes version"},

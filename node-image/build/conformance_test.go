@@ -106,7 +106,7 @@ func TestConformanceImages(t *testing.T) {
 	}
 	_, err = nodeimage.ConformanceImages("v1.34.4")
 	var refused *nodeimage.SpecError
-	if !errors.As(err, &refused) || !strings.Contains(err.Error(), "no conformance images for Kubernetes v1.34.4 yet; supported versions: v1.37.3, v1.36.8") {
+	if !errors.As(err, &refused) || !strings.Contains(err.Error(), "no conformance images for Kubernetes v1.34.4 yet; supported versions: v1.37.3, v1.38.0, v1.36.8") {
 		t.Errorf("err = %v", err)
 	}
 }

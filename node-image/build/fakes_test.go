@@ -34,6 +34,9 @@ func newMachine(t *testing.T) *machine {
 	m.write("module/test/images/agnhost/porter/localhost.key", "key")
 	m.write("module/config/manifests/metallb-native.yaml", "MetalLB")
 	m.write("module/frr-tools/reloader/frr-reloader.sh", "reloader")
+	m.write("module/cmd/server.go", `BaseURL: &url.URL{Path: "/cri/"},`)
+	m.write("module/config/options.go", "import (\n)\nfunc AddFlags(fs *pflag.FlagSet) {")
+	m.write("module/core/image.go", "import (\n)\ntag == image")
 	for _, name := range []string{"nautilus/html/data.json", "nautilus/html/nautilus.jpg", "kitten/html/data.json", "kitten/html/kitten.jpg"} {
 		m.write("module/test/images/"+name, name)
 	}

@@ -16,7 +16,7 @@ func TestCatalogIsSound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff([]string{"v1.37.3", "v1.36.8", "v1.36.3", "v1.35.12", "v1.35.4", "v1.34.4", "v1.33.13", "v1.32.13", "v1.31.14", "v1.30.14", "v1.29.15", "v1.28.15", "v1.27.16", "v1.26.15", "v1.25.0", "v1.23.17", "v1.38.0-rc.0"}, c.Versions()); diff != "" {
+	if diff := cmp.Diff([]string{"v1.37.3", "v1.38.0", "v1.36.8", "v1.36.3", "v1.35.12", "v1.35.4", "v1.34.4", "v1.33.13", "v1.32.13", "v1.31.14", "v1.30.14", "v1.29.15", "v1.28.15", "v1.27.16", "v1.26.15", "v1.25.0", "v1.23.17"}, c.Versions()); diff != "" {
 		t.Error(diff)
 	}
 	m := newMachine(t)
@@ -64,7 +64,7 @@ func TestResolveRefuses(t *testing.T) {
 		want   any
 		says   string
 	}{
-		"unknown version":   {func(_ *machine, s *nodeimage.Spec) { s.Kubernetes = "v1.2.3" }, new(*nodeimage.UnknownVersionError), "v1.37.3, v1.36.8"},
+		"unknown version":   {func(_ *machine, s *nodeimage.Spec) { s.Kubernetes = "v1.2.3" }, new(*nodeimage.UnknownVersionError), "v1.37.3, v1.38.0"},
 		"unknown component": {func(_ *machine, s *nodeimage.Spec) { s.Overrides = map[string]string{"kublet": "x"} }, new(*nodeimage.SpecError), "kubelet"},
 		"unknown source":    {func(_ *machine, s *nodeimage.Spec) { s.Source = "pigeon" }, new(*nodeimage.SpecError), "pigeon"},
 		"unknown runtime":   {func(_ *machine, s *nodeimage.Spec) { s.Runtimes = []string{"rkt"} }, new(*nodeimage.SpecError), "containerd"},

@@ -44,7 +44,7 @@ func (s *sourceBuilder) goBuild(ctx context.Context, g *nodeimage.GraphInput, bu
 			return err
 		}
 		defer cleanup()
-		flags, err := s.addSchema(ctx, g, work)
+		flags, err := s.overlayFlags(ctx, g, work)
 		if err != nil {
 			return err
 		}

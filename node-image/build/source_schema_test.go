@@ -14,7 +14,7 @@ func TestSchemaOfAnAPI(t *testing.T) {
 	spec := m.spec()
 	spec.Kubernetes = "v1.23.17"
 	m.build(spec, t.TempDir())
-	got, err := os.ReadFile(m.path("overlaid/schema.go"))
+	got, err := os.ReadFile(m.path("overlaid/pkg/generated/openapi/schema.go"))
 	if err != nil || string(got) != "schema of k8s.io/marked\n" {
 		t.Errorf("the schema is %q, %v", got, err)
 	}

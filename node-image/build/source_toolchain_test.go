@@ -73,7 +73,7 @@ func TestANewerKubernetesLeavesOtherComponentsToTheInstalledGo(t *testing.T) {
 	m := newMachine(t)
 	m.write("go.version", "go1.26.8\n")
 	spec := m.spec()
-	spec.Kubernetes = "v1.38.0-rc.0"
+	spec.Kubernetes = "v1.38.0"
 	b, err := newBuilder(t.Context(), m.resolve(spec), Options{CacheDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-var containerd = harness.Module{Path: "github.com/containerd/containerd/v2", Version: "v2.4.3", Sum: "h1:5JQkoBtUy2fZ0STEQaGAh7OkdlbyF6YqXK+Mf9bpUNg="}
+var containerd = harness.Module{Path: "github.com/containerd/containerd/v2", Version: "v2.4.4", Sum: "h1:RhTR+N7HsMtuxnsS8JhJwYAyXCk0Fa+SWMoTzv5SnR4="}
 
 var _ = Describe("A containerd that leaves the submounts of a recursive read-only mount writable", Ordered, ContinueOnFailure, func() {
 	var mainPackage string

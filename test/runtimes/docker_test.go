@@ -67,6 +67,15 @@ var _ = Describe("Docker Engine in a node", Ordered, func() {
 		service = "wget -q -T 2 -O - http://" + web.Spec.ClusterIP + "/hostname"
 	}, createLimit)
 
+	It("keeps its preloaded images when unused ones are pruned", func(ctx SpecContext) {
+		const list = "crictl images --quiet | sort"
+		before := m.MustExec(ctx, node, "sh", "-c", list)
+
+		m.MustExec(ctx, node, "crictl", "rmi", "--prune")
+
+		Expect(m.MustExec(ctx, node, "sh", "-c", list)).To(Equal(before))
+	})
+
 	It("builds with a network and DNS, and a pod runs the image", func(ctx SpecContext) {
 		dockerfile := fmt.Sprintf("FROM %s\nRUN %s && echo connected >/result\n", m.busybox, fetch())
 

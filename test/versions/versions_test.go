@@ -1,4 +1,4 @@
-// Package versions_test creates a cluster of each older minor version of Kubernetes.
+// Package versions_test creates clusters of the Kubernetes minor versions besides the default.
 package versions_test
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-func TestVersions(t *testing.T) { harness.RunSuite(t, "kluster: older Kubernetes versions") }
+func TestVersions(t *testing.T) { harness.RunSuite(t, "kluster: other Kubernetes versions") }
 
 func init() { harness.GatherOnFailure() }
 

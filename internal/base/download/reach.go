@@ -53,11 +53,16 @@ func (c *Client) reach(ctx context.Context, host string) error {
 	return resp.Body.Close()
 }
 
-// isOffline reports whether a failed connection means that no upstream host answers. A user who
-// set a mirror wants downloads from it, so its failure never counts. Nor does an outage that began
-// after an upstream host had answered.
+// isOffline reports whether a failed connection means that no upstream host answers. An outage that
+// began after an upstream host had answered does not count.
 func (c *Client) isOffline(ctx context.Context, failed *ConnectError) bool {
-	if failed.answered() || c.wasOnline.Load() || len(c.Upstream.mirrors) > 0 {
+	return !failed.answered() && !c.wasOnline.Load() && c.IsCutOff(ctx)
+}
+
+// IsCutOff reports whether no upstream host answers, in which case kluster compiles. A user who set
+// a mirror wants downloads from it, so its failure never counts.
+func (c *Client) IsCutOff(ctx context.Context) bool {
+	if len(c.Upstream.mirrors) > 0 {
 		return false
 	}
 	answered := func(err error) bool {

@@ -24,6 +24,8 @@ type Deps struct {
 	Config func() (clusterconfig.Options, error)
 	// Reach tests the connections to upstream's hosts. If nil, doctor contacts none.
 	Reach func(c *download.Client, ctx context.Context, hosts []string) []error
+	// IsCutOff reports whether no upstream host answers. If nil, they are assumed to answer.
+	IsCutOff func(c *download.Client, ctx context.Context) bool
 	// CacheDir returns kluster's cache directory.
 	CacheDir func() (string, error)
 	// LookupEnv defaults to os.LookupEnv.

@@ -107,9 +107,9 @@ func TestTheUpgradeHasACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	versions := catalog.Versions()
-	i := slices.IndexFunc(versions, func(v string) bool { return semver.MajorMinor(v) != semver.MajorMinor(versions[0]) })
+	i := slices.IndexFunc(versions, func(v string) bool { return semver.Compare(v, semver.MajorMinor(versions[0])) < 0 })
 	if want := semver.MajorMinor(versions[i]); made.flags.KubernetesVersion != want {
-		t.Errorf("it begins with %s, and %s is the one before the newest", made.flags.KubernetesVersion, want)
+		t.Errorf("it begins with %s, and %s is the one before the default", made.flags.KubernetesVersion, want)
 	}
 	if taken, err := run("--cluster", "c"); err != nil || taken.create || taken.Cluster != "c" {
 		t.Errorf("%+v, %v", taken, err)

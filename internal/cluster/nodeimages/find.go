@@ -298,11 +298,17 @@ func (r *request) findCompatible(ctx context.Context) (*found, error) {
 	return &found{ref: ref, otherRelease: true, otherCompiled: hasCompiled(manifest)}, err
 }
 
-// hasRuntimes reports whether an image has the runtimes and the extra layers of a valid spec.
+// hasRuntimes reports whether an image has the extra layers of a valid spec, and its runtimes in versions that work.
 func hasRuntimes(m nodespec.Manifest, spec Options) bool {
 	names, versions, _ := cri.ParseAll(spec.Runtimes, spec.Extra)
 	if len(versions) > 0 && !m.ConfiguresVersions {
 		return false
+	}
+	for _, name := range names {
+		runtime, _ := cri.Get(name) // ParseAll has accepted it
+		if runtime.CheckKubelet(m.Kubernetes, ReleasesOf(m)) != nil {
+			return false
+		}
 	}
 	return containsAll(m.Runtimes, names) && containsAll(ExtraOf(m), xslices.Map(spec.Extra, cri.NameOf)) &&
 		len(Differing(m, versions, cri.Products()...)) == 0
@@ -319,6 +325,13 @@ func hasCompiled(m nodespec.Manifest) bool {
 // hasCustom reports whether an image contains user-supplied binaries or container images.
 func hasCustom(m nodespec.Manifest) bool {
 	return len(m.UserImages) > 0 || slices.ContainsFunc(m.Components, isCustom)
+}
+
+// HasCustomKubernetes reports whether an image contains the user's own build of a Kubernetes component.
+func HasCustomKubernetes(m nodespec.Manifest) bool {
+	return slices.ContainsFunc(m.Components, func(c nodespec.ComponentRecord) bool {
+		return isCustom(c) && strings.HasPrefix(c.Name, "kube")
+	})
 }
 
 // isCustom reports whether a component comes from a user's file or checkout.

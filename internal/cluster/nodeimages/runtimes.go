@@ -47,6 +47,9 @@ func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
 		return r, fmt.Errorf("the image has %s %s, not %s; to build an image with it, run: %s",
 			product, has, n.Versions[product], build)
 	}
+	if err := choice.CheckKubelet(cmp.Or(n.KubernetesVersion, m.Kubernetes), ReleasesOf(m)); err != nil {
+		return r, err
+	}
 	r.Choice = choice
 	return r, choice.CheckOCI()
 }

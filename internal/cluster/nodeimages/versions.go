@@ -1,10 +1,7 @@
 package nodeimages
 
 import (
-	"fmt"
 	"slices"
-
-	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -17,12 +14,20 @@ var productBinaries = map[string]string{
 }
 
 // VersionsOf returns the full versions of the runtimes' products in an image or a node.
-func VersionsOf(m nodespec.Manifest) cri.Versions {
+func VersionsOf(m nodespec.Manifest) cri.Versions { return versionsIn(m.Components) }
+
+// ReleasesOf is like VersionsOf, but leaves out the builds that kluster or the user has changed.
+func ReleasesOf(m nodespec.Manifest) cri.Versions {
+	isChanged := func(c nodespec.ComponentRecord) bool { return c.Differs != "" || isCustom(c) }
+	return versionsIn(slices.DeleteFunc(slices.Clone(m.Components), isChanged))
+}
+
+func versionsIn(components []nodespec.ComponentRecord) cri.Versions {
 	versions := cri.Versions{}
 	for product, binary := range productBinaries {
-		i := slices.IndexFunc(m.Components, func(c nodespec.ComponentRecord) bool { return c.Name == binary })
+		i := slices.IndexFunc(components, func(c nodespec.ComponentRecord) bool { return c.Name == binary })
 		if i >= 0 {
-			versions[product] = cri.FindVersion(m.Components[i].Version)
+			versions[product] = cri.FindVersion(components[i].Version)
 		}
 	}
 	return versions
@@ -48,13 +53,4 @@ func SpecOf(m nodespec.Manifest) Options {
 	}
 	spec.Extra = append(spec.Extra, cri.Versions(m.ChosenVersions).OCITexts()...)
 	return spec
-}
-
-// SkewNote returns a note if a node's CRI-O does not have the minor version of its kubelet, or "".
-func SkewNote(runtime string, installed cri.Versions, kubernetes string) string {
-	has, want := semver.MajorMinor(installed[cri.CRIO]), semver.MajorMinor(kubernetes)
-	if runtime != cri.CRIO || has == "" || has == want {
-		return ""
-	}
-	return fmt.Sprintf("CRI-O %s runs with Kubernetes %s, but upstream supports only matching minor versions", has, want)
 }

@@ -39,19 +39,34 @@ func TestImageWithAChosenVersion(t *testing.T) {
 	}
 }
 
-func TestSkewNote(t *testing.T) {
+func TestOnlyAnUnchangedReleaseIsRefused(t *testing.T) {
 	tests := []struct {
-		name, runtime, kubernetes string
-		wantNote                  bool
+		name       string
+		criDockerd nodespec.ComponentRecord
+		kubelet    string
+		wantUsable bool
 	}{
-		{"a matching CRI-O", cri.CRIO, "v1.36.8", false},
-		{"another minor version", cri.CRIO, "v1.37.3", true},
-		{"a CRI-O that is only installed", cri.Containerd, "v1.37.3", false},
+		{name: "upstream's release", criDockerd: nodespec.ComponentRecord{Version: "v0.4.3"}},
+		{name: "an older kubelet", criDockerd: nodespec.ComponentRecord{Version: "v0.4.3"}, kubelet: "v1.37.3", wantUsable: true},
+		{name: "a fixed release", criDockerd: nodespec.ComponentRecord{Version: "v0.4.11"}, wantUsable: true},
+		{name: "kluster's build", criDockerd: nodespec.ComponentRecord{Version: "v0.4.3+kluster", Differs: "fixed"}, wantUsable: true},
+		{name: "the user's build", criDockerd: nodespec.ComponentRecord{Version: "v0.4.0", Source: "file"}, wantUsable: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := SkewNote(tt.runtime, cri.Versions{cri.CRIO: "v1.36.1"}, tt.kubernetes); (got != "") != tt.wantNote {
-				t.Errorf("got %q, want a note: %t", got, tt.wantNote)
+			tt.criDockerd.Name = "cri-dockerd"
+			image := nodespec.Manifest{
+				Kubernetes: "v1.38.0", Runtimes: []string{cri.CRIDockerd}, Components: []nodespec.ComponentRecord{tt.criDockerd},
+			}
+
+			_, err := RunsOf(clusterconfig.Node{Runtime: cri.CRIDockerd, KubernetesVersion: tt.kubelet}, image)
+			if (err == nil) != tt.wantUsable {
+				t.Errorf("got the error %v, want the image to be usable: %t", err, tt.wantUsable)
+			}
+
+			isReused := hasRuntimes(image, Options{Runtimes: image.Runtimes})
+			if want := tt.wantUsable && tt.kubelet == ""; isReused != want {
+				t.Errorf("an earlier build's image is reused: got %t, want %t", isReused, want)
 			}
 		})
 	}

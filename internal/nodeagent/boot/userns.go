@@ -28,7 +28,7 @@ func (m *Machine) inUserNamespace() bool {
 // log.
 const usernsDropIn = `apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
-featureGates: {KubeletInUserNamespace: true}
+featureGates: {` + nodespec.UserNamespaceGate + `: true}
 `
 
 // setUpUserNamespace configures the kubelet for a user namespace and warns about a low open file

@@ -35,6 +35,7 @@ func commands() []command {
 		{"store", "link the preloaded container images; run before the runtime starts: [RUNTIME]", runStore},
 		{"containerd-config", "add kluster's settings to the user's; run before containerd starts", noArgs(runContainerdConfig)},
 		{"docker-config", "add kluster's settings to the user's; run before Docker Engine starts", noArgs(runDockerConfig)},
+		{"cri-dockerd-config", "pin the preloaded images; run before cri-dockerd starts", noArgs(runCRIDockerdConfig)},
 		{"runtime", "change the container runtime: stop R | use R [OCI [chosen]] | start R | record R [OCI [chosen]] | restore", runRuntime},
 		{"call", "answer a request from kluster on stdin, such as a step of a reset: VERSION", runCall},
 		{"fault", "inject and undo faults: check | start (request on stdin) | undo ID | work ID | list | tags | addresses", runFault},

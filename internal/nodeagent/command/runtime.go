@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os/exec"
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
@@ -54,6 +55,12 @@ func runDockerConfig(_ context.Context, log *slog.Logger) error {
 		log.Warn("overriding a setting of Docker Engine", "key", o.Key.String(), "reason", o.Why)
 	}
 	return err
+}
+
+func runCRIDockerdConfig(ctx context.Context, _ *slog.Logger) error {
+	// If the binary is broken, its own start reports why.
+	usage, _ := exec.CommandContext(ctx, "/usr/local/bin/cri-dockerd", "--help").CombinedOutput()
+	return userconf.PrepareCRIDockerd("", string(usage))
 }
 
 func runContainerdConfig(_ context.Context, log *slog.Logger) error {

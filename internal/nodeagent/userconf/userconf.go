@@ -1,5 +1,5 @@
-// Package userconf starts containerd and Docker Engine with the user's configuration files and kluster's own
-// settings.
+// Package userconf starts containerd, Docker Engine and cri-dockerd with the user's configuration files and
+// kluster's own settings.
 //
 // The user's files are never changed or converted. If they lack a required setting, containerd reads a
 // copy of the main file, which imports the user's files and then a generated one. Docker Engine has no

@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -143,7 +144,7 @@ func checkImages(ctx context.Context, b *provision.Imaged) (preloaded, error) {
 		if err := checkImage(b.Cfg, n, ref, m); err != nil {
 			return images, err
 		}
-		note := nodeimages.SkewNote(n.Runtime, nodeimages.VersionsOf(m), cmp.Or(n.KubernetesVersion, m.Kubernetes))
+		note := cri.SkewNote(n.Runtime, nodeimages.VersionsOf(m), cmp.Or(n.KubernetesVersion, m.Kubernetes))
 		if note != "" && !slices.Contains(b.Notes, note) {
 			b.Note(note)
 		}

@@ -66,25 +66,9 @@ func (r *run) checkImagesVerifiable(ctx context.Context, _ status.Step) error {
 	return errors.Join(r.recordListedImages(ctx), checkNoStandIns(r.opt, r.parts))
 }
 
-// checkBinaryCertifiable rejects a certification run whose test binary is a stand-in, or uses an image
-// that kluster could not verify on an external cluster.
+// checkBinaryCertifiable rejects a certification run whose test binary is a stand-in.
 func (r *run) checkBinaryCertifiable(context.Context, status.Step) error {
-	if err := checkNoStandIns(r.opt, r.parts); err != nil {
-		return err
-	}
-	if r.opt.Certification == nil || r.opt.Kubeconfig == "" {
-		return nil
-	}
-	refs, err := r.certifiedImages()
-	if err != nil {
-		return err
-	}
-	unknown := xslices.Filter(refs, func(ref string) bool { return certify.Published(ref) == "" })
-	if len(unknown) == 0 {
-		return nil
-	}
-	return failure.New("cannot certify: kluster does not know the official image digests for "+strings.Join(unknown, ", "), failure.Exit(failure.CodeUsage),
-		failure.Hint("use a different Kubernetes version, or remove --certification-bundle"))
+	return checkNoStandIns(r.opt, r.parts)
 }
 
 // certifiedImages returns the conformance images that the test binary uses.

@@ -67,33 +67,6 @@ func TestCertifyKlusterCluster(t *testing.T) {
 	}
 }
 
-func TestCertificationNeedsTheDigestsOfTheBinarysImages(t *testing.T) {
-	const (
-		pinned   = "registry.k8s.io/e2e-test-images/agnhost:2.66.1"
-		unpinned = "registry.k8s.io/e2e-test-images/nginx:1.27.0-2"
-	)
-	for _, test := range []struct {
-		name, version string
-		images        []string
-		wantError     string
-	}{
-		{name: "every image of v1.36", version: "v1.36.8"},
-		{name: "every image of v1.35", version: "v1.35.12"},
-		{name: "an unknown image that the binary does not use", version: "v1.37.3", images: []string{pinned}},
-		{name: "an unknown image that it uses", version: "v1.37.3", images: []string{pinned, unpinned}, wantError: "digests for " + unpinned},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			r := &run{version: test.version, images: test.images, opt: Options{Certification: &Certification{}, Target: Target{Kubeconfig: "file"}}}
-
-			err := r.checkBinaryCertifiable(t.Context(), nil)
-
-			if (err == nil) != (test.wantError == "") || !strings.Contains(fmt.Sprint(err), test.wantError) {
-				t.Errorf("got error %v, want %q", err, test.wantError)
-			}
-		})
-	}
-}
-
 func TestADryRunRefusesWhatCannotBeCertified(t *testing.T) {
 	for _, test := range []struct {
 		name, dir, wantError string

@@ -24,6 +24,7 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/addrplan"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -141,7 +142,7 @@ func (a *addition) chooseImage(ctx context.Context) error {
 			return &cluster.InputError{Err: fmt.Errorf("image %q: %w", ref, err)}
 		}
 	}
-	if note := nodeimages.SkewNote(want.Runtime, nodeimages.VersionsOf(m), m.Kubernetes); note != "" {
+	if note := cri.SkewNote(want.Runtime, nodeimages.VersionsOf(m), m.Kubernetes); note != "" {
 		a.batch.Note(note)
 	}
 	a.image, a.runtimes, a.placed.Runs[""] = ref, want, held

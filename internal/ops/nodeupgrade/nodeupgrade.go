@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -204,6 +205,11 @@ func (n *Node) setFeatureGates(ctx context.Context, version string) error {
 	text, err := runtime.KubeletDropIn(version)
 	if err != nil {
 		return err
+	}
+	if runtime.HasExpiredGates(version) { // the agent writes the gates again when the node boots
+		if err := agentclient.TakeOver(ctx, n.drain.Env, n.drain.Machine); err != nil {
+			return err
+		}
 	}
 	if text == nil {
 		return n.drain.Do(ctx, "rm", "-f", nodespec.RuntimeDropIn)

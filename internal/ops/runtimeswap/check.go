@@ -102,10 +102,7 @@ func (s *swap) checkOCI(context.Context) error {
 
 // checkKubelet rejects a version of the runtime that the node's kubelet cannot use.
 func (s *swap) checkKubelet(context.Context) error {
-	if err := s.to.CheckKubelet(cluster.KubeletOf(s.holds)); err != nil {
-		return &cluster.InputError{Err: err}
-	}
-	return nil
+	return nodeimages.CheckChosen(s.node.Env, s.target.Choice, cluster.KubeletOf(s.holds), "")
 }
 
 // checkOwnBuilds refuses to replace the user's build of a runtime, because a swap could not bring it back.

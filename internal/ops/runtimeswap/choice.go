@@ -147,6 +147,11 @@ func (s *swap) learnVersions(donor cri.Versions) {
 // replaced together, because they share image layers.
 func (s *swap) productsToReplace() []string {
 	replaced := nodeimages.Differing(s.holds, s.target.Versions, s.target.products...)
+	// The node may hold an earlier default, from before its kubelet was upgraded.
+	if s.target.CheckKubelet(cluster.KubeletOf(s.holds), nodeimages.ReleasesOf(s.holds)) != nil {
+		replaced = append(replaced, s.target.Name)
+	}
+
 	own := s.target.Products
 	if slices.ContainsFunc(replaced, func(product string) bool { return slices.Contains(own, product) }) {
 		replaced = append(replaced, own...)

@@ -37,8 +37,10 @@ func (s *swap) needsInstall() bool {
 
 func (s *swap) needsDonor() bool { return s.needsInstall() || s.changesVersions() }
 
-// needsAgent reports whether the node's agent would configure the new software as an earlier release did.
-func (s *swap) needsAgent() bool { return s.isDue() && !s.holds.KeepsEdits }
+// needsAgent reports whether the node's agent might configure the new software as an earlier release did.
+func (s *swap) needsAgent() bool {
+	return s.isDue() && (!s.holds.KeepsEdits || s.to.HasExpiredGates(cluster.KubeletOf(s.holds)))
+}
 
 // donor describes the node image to copy software from. It has the node's current Kubernetes version.
 func (s *swap) donor() nodeimages.Options {
@@ -99,6 +101,12 @@ func (s *swap) openDonor(ctx context.Context, env *cluster.Env, step status.Step
 	parts, err := nodeimages.OpenParts(ctx, env, spec, dirs, step)
 	if err != nil {
 		return nil, err
+	}
+
+	// A cached download can take the place of kluster's corrected build.
+	if err := s.to.CheckKubelet(cluster.KubeletOf(s.holds), nodeimages.ReleasesOf(parts.Manifest)); err != nil {
+		parts.Close()
+		return nil, &cluster.InputError{Err: err}
 	}
 
 	// An image from an earlier release has to bring its preloaded images.

@@ -12,7 +12,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/clusterimages"
 	"github.com/kluster-project/kluster/internal/ops/workload"
@@ -79,7 +78,7 @@ func (r *run) findRecoveredRisks() {
 // noteSkew reports a new runtime whose version does not match the kubelets'.
 func (r *run) noteSkew(to status.Reporter) {
 	notes := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string {
-		return nodeimages.SkewNote(s.to.Name, s.to.Versions, cluster.KubeletOf(s.holds))
+		return cri.SkewNote(s.to.Name, s.to.Versions, cluster.KubeletOf(s.holds))
 	})
 	for _, note := range xslices.Distinct(notes) {
 		if note != "" {

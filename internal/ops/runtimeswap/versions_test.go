@@ -38,6 +38,10 @@ func imageWith(containerd string) nodespec.Manifest {
 func TestWhatASwapReplaces(t *testing.T) {
 	earlierDefault := imageWith("v2.2.1")
 	earlierDefault.ChosenVersions = nil
+	oldDockerd := imageWith("v2.4.3")
+	oldDockerd.Components = append(oldDockerd.Components, nodespec.ComponentRecord{Name: "cri-dockerd", Version: "v0.4.3"})
+	upgraded := oldDockerd
+	upgraded.Kubernetes = "v1.38.0"
 	tests := []struct {
 		name             string
 		holds            nodespec.Manifest
@@ -54,6 +58,12 @@ func TestWhatASwapReplaces(t *testing.T) {
 		{"any patch release matches", imageWith("v1.7.27"), "containerd@1.7", "crun", nil, "containerd@1.7.27 with runc", "containerd@1.7.27 with crun"},
 		{"an earlier default stays", earlierDefault, "containerd", "crun", nil, "containerd with runc", "containerd with crun"},
 		{"only runc", imageWith("v2.4.3"), "containerd", "runc@1.2", []string{"runc"}, "containerd with runc@1.5.2", "containerd with runc@1.2.9"},
+		{"an earlier cri-dockerd stays", oldDockerd, "cri-dockerd", "", nil, "containerd with runc", "cri-dockerd with runc"},
+		{
+			"unless the kubelet cannot use it", upgraded, "cri-dockerd", "",
+			[]string{"containerd", "cri-dockerd", "docker"},
+			"containerd@2.4.3 with runc", "cri-dockerd with runc",
+		},
 		{"CRI-O leaves containerd alone", imageWith("v1.7.36"), "cri-o", "", nil, "containerd@1.7.36 with runc", "cri-o with runc"},
 		{
 			"Docker Engine gets the default containerd", imageWith("v1.7.36"), "cri-dockerd", "",
@@ -139,6 +149,21 @@ func TestSwapOfAnEarlierReleasesNodeDownAndUp(t *testing.T) {
 	}
 }
 
+func TestOnlyExpiredGatesNeedTheCurrentAgent(t *testing.T) {
+	for kubernetes, want := range map[string]bool{"v1.37.3": false, "v1.38.0": true} {
+		to, err := Options{Runtime: cri.CRIDockerd}.target()
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := &swap{target: to, holds: nodespec.Manifest{Kubernetes: kubernetes, KeepsEdits: true}}
+		s.setChoices(choiceOf(t, cri.Containerd, "").Choice)
+
+		if got := s.needsAgent(); got != want {
+			t.Errorf("%s: got %t, want %t", kubernetes, got, want)
+		}
+	}
+}
+
 func TestVersionSwapsThatAreRefused(t *testing.T) {
 	own, newer := imageWith("v2.4.3"), imageWith("v2.4.3")
 	own.Components[0].Source = nodeimage.SourceFile
@@ -150,7 +175,7 @@ func TestVersionSwapsThatAreRefused(t *testing.T) {
 	}{
 		{"an unknown version", imageWith("v2.4.3"), "containerd@1.9", "unknown version containerd@1.9"},
 		{"the user's build", own, "containerd@1.7", "has your build of containerd"},
-		{"a kubelet that cannot use it", newer, "containerd@1.7", "does not work with Kubernetes v1.38.0"},
+		{"a kubelet that cannot use it", newer, "cri-dockerd@0.3", "cri-dockerd 0.3.26 does not work with Kubernetes v1.38.0"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
@@ -44,7 +43,10 @@ func planNodes(ctx context.Context, c *change.Cluster, opt *Options) ([]*node, e
 			err = n.checkVersion(catalog, nodes[0].from)
 		}
 		if err == nil && n.due() {
-			err = steps.InOrder(ctx, n.checkRuntime, n.checkMounts)
+			err = n.checkRuntime(ctx, catalog)
+		}
+		if err == nil && n.due() {
+			err = n.checkMounts(ctx)
 		}
 		if err == nil && n.due() {
 			err = cluster.RefuseReplaced(ctx, n.drain.Provider, n.drain.Machine, "an upgrade", isUpgraded)
@@ -115,17 +117,27 @@ func (n *node) checkVersion(catalog *nodeimage.Catalog, clusterVersion string) e
 }
 
 // checkRuntime rejects an upgrade to a kubelet that cannot use the node's container runtime.
-func (n *node) checkRuntime(ctx context.Context) error {
+func (n *node) checkRuntime(ctx context.Context, catalog *nodeimage.Catalog) error {
 	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
 	if err != nil {
 		return err
 	}
-	versions := nodeimages.VersionsOf(n.holds)
-	if err := (cri.Choice{Runtime: runtime, Versions: versions}).CheckKubelet(n.opt.To); err != nil {
-		return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Machine.Name, err),
-			failure.Hint("swap the runtime first: kluster runtime swap --cluster %s --to %s --all", n.opt.Cluster, cri.Default))}
+	localBuilds, err := cluster.Replacements(ctx, n.drain.Provider, n.drain.Machine)
+	if err != nil {
+		return err
 	}
-	if note := nodeimages.SkewNote(runtime.Name, versions, n.opt.To); note != "" && n.first {
+	releases := nodeimages.ReleasesOf(n.holds)
+	for _, build := range localBuilds {
+		delete(releases, build.Name)
+	}
+
+	if err := runtime.CheckKubelet(n.opt.To, releases); err != nil {
+		swap := "kluster runtime swap --cluster " + n.opt.Cluster + " --all --to "
+		newest := cri.Text(runtime.Name, cri.Versions{runtime.Name: catalog.KnownRuntimes()[runtime.Name][0]})
+		return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Machine.Name, err),
+			failure.Hint("first run: %s%s (without downloads, swap to %s, and back after the upgrade)", swap, newest, cri.Default))}
+	}
+	if note := cri.SkewNote(runtime.Name, nodeimages.VersionsOf(n.holds), n.opt.To); note != "" && n.first {
 		n.drain.Reporter.Note("after the upgrade, %s", note)
 	}
 	return nil

@@ -345,9 +345,12 @@ func TestUpgradesThatAreRefused(t *testing.T) {
 			return a.WriteFile("c-a-worker", nodespec.ReplacedFile, []byte(`{"version": 1, "components": [{"name": "runc"}, {"name": "kubelet"}]}`))
 		}, failure.CodeHost, "cannot keep the local build of kubelet on node c-a-worker"},
 		"a runtime that the kubelet cannot use": {"v1.38.0", func(a *aging) error {
-			holds := `{"kubernetes": "v1.37.3", "components": [{"name": "containerd", "version": "v1.7.36"}]}`
-			return a.WriteFile("c-1", nodespec.ManifestFile, []byte(holds))
-		}, failure.CodeUsage, "containerd 1.7.36 does not work with Kubernetes v1.38.0"},
+			holds := `{"kubernetes": "v1.37.3", "components": [{"name": "cri-dockerd", "version": "v0.4.3"}]}`
+			return errors.Join(
+				a.WriteFile("c-1", nodespec.ManifestFile, []byte(holds)),
+				a.WriteFile("c-1", nodespec.NodeFile, []byte(`{"runtime": "cri-dockerd"}`)),
+			)
+		}, failure.CodeUsage, "cri-dockerd 0.4.3 does not work with Kubernetes v1.38.0"},
 		"a mounted file": {to, func(a *aging) error {
 			a.mounted = "/var/lib/kubelet/config.yaml"
 			return nil

@@ -8,7 +8,7 @@ import (
 
 // Version changes whenever kluster needs a newer agent. kluster copies its own agent into a node that
 // has another version.
-const Version = "8"
+const Version = "9"
 
 // ExitUnsupported is the exit status of an agent that has another version, or none.
 const ExitUnsupported = 2

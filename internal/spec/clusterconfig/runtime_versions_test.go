@@ -62,7 +62,6 @@ func TestInvalidRuntimeVersions(t *testing.T) {
 		{"an unknown version", Flags{Runtime: "containerd@1.9"}, "--runtime: unknown version containerd@1.9"},
 		{"an old runc", Flags{OCIRuntime: "runc@1.0"}, "--oci-runtime: runc 1.0 is too old"},
 		{"a misspelled name", Flags{Runtime: "containred@1.7"}, `unknown container runtime "containred"`},
-		{"a new kubelet", Flags{KubernetesVersion: "v1.38.0"}, "containerd 1.7 does not work with Kubernetes v1.38.0"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -79,7 +79,8 @@ func (c *Cluster) Lacking() []Problem {
 		if unknown != nil || version == "" { // checked elsewhere
 			continue
 		}
-		if err := choice.CheckKubelet(version); err != nil {
+		// The versions are checked with the node image, because they depend on its source.
+		if err := choice.CheckKubelet(version, nil); err != nil {
 			list = append(list, Problem{Field: "runtime", Message: err.Error()})
 			break
 		}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/mod/semver"
-
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
@@ -62,17 +60,6 @@ func (c Choice) Features() Features {
 	f.Tun = !c.Versions.seriesOf(c.OCI.Name).deniesTun
 	f.OpenFiles = cmp.Or(c.Versions.seriesOf(c.Supervisor.Product).openFiles, f.OpenFiles)
 	return f
-}
-
-// CheckKubelet returns an error if a Kubernetes version cannot use the container runtime.
-func (c Choice) CheckKubelet(kubernetes string) error {
-	if c.LastKubernetes != "" && semver.Compare(semver.MajorMinor(kubernetes), c.LastKubernetes) > 0 {
-		return fmt.Errorf("%s is not available in Kubernetes %s: it was removed after %s", c.Name, kubernetes, c.LastKubernetes)
-	}
-	if s := c.Versions.seriesOf(c.Name); s.unusableFrom != "" && semver.Compare(kubernetes, s.unusableFrom) >= 0 {
-		return fmt.Errorf("%s %s does not work with Kubernetes %s: %s", c.Name, c.Versions[c.Name][1:], kubernetes, s.reason)
-	}
-	return nil
 }
 
 // CheckOCI returns an error unless the two runtimes work together.

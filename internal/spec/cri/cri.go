@@ -124,23 +124,30 @@ func (r Runtime) Crictl(args ...string) []string { return slices.Concat(r.Crictl
 // InKubelet reports whether the runtime's CRI is built into the kubelet.
 func (r Runtime) InKubelet() bool { return r.KubeletArgs != nil }
 
-// Gate is a kubelet feature gate. Since is the minor version that introduced it, such as "v1.36".
+// Gate is a kubelet feature gate, with the first and the last minor version in which it can be set.
 type Gate struct {
-	Name  string
-	Value bool
-	Since string
+	Name        string
+	Value       bool
+	First, Last string
 }
 
 // KubeletGates returns the kubelet feature gates that the runtime requires in a Kubernetes version
 // ("v1.36.3").
 func (r Runtime) KubeletGates(kubernetes string) map[string]bool {
+	minor := semver.MajorMinor(kubernetes)
 	gates := map[string]bool{}
 	for _, g := range r.FeatureGates {
-		if semver.Compare(semver.MajorMinor(kubernetes), g.Since) >= 0 {
+		if semver.Compare(g.First, minor) <= 0 && semver.Compare(minor, g.Last) <= 0 {
 			gates[g.Name] = g.Value
 		}
 	}
 	return gates
+}
+
+// HasExpiredGates reports whether a Kubernetes version rejects a gate that the runtime needed before. The agent
+// of an earlier release would still set it.
+func (r Runtime) HasExpiredGates(kubernetes string) bool {
+	return slices.ContainsFunc(r.FeatureGates, func(g Gate) bool { return semver.Compare(semver.MajorMinor(kubernetes), g.Last) > 0 })
 }
 
 // Store describes how a runtime's preloaded images are stored in a node image and used by nodes.

@@ -54,9 +54,9 @@ var dockerd = Runtime{
 		Inner:  "diff",
 		Copied: []string{"overlay2/l", "image/overlay2"},
 	},
-	// Disable WebSockets to the kubelet. cri-dockerd returns streaming URLs without a scheme, which
-	// breaks exec, attach and port-forward over WebSockets.
-	FeatureGates:     []Gate{{Name: "ExtendWebSocketsToKubelet", Value: false, Since: "v1.36"}},
+	// Before 0.4.8, cri-dockerd returns streaming URLs without a scheme, which breaks exec, attach and
+	// port-forward over WebSockets. The gate is off for all versions, so that any of them can replace another.
+	FeatureGates:     []Gate{{Name: "ExtendWebSocketsToKubelet", Value: false, First: "v1.36", Last: "v1.37"}},
 	MountableSockets: []string{"/run/docker.sock", "/run/cri-dockerd.sock"},
 	MountableDirs:    []string{"/run/docker", "/var/lib/docker", "/etc/docker"},
 	ConfigLocations:  []string{"/etc/docker", "/etc/default/cri-docker", containerdConfig},
@@ -67,6 +67,7 @@ var dockerd = Runtime{
 		Limitations: []string{
 			"all pods on a node use the same OCI runtime, regardless of RuntimeClass",
 			"no image volumes, user namespaces, pod-level statistics or container events",
+			"a container's memory limit cannot shrink in place",
 			"containers see the host's product name and UUID",
 			"cAdvisor's metrics name no container",
 		},

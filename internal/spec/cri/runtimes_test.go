@@ -33,6 +33,7 @@ func TestEveryRuntimeConfiguresCrictl(t *testing.T) {
 func TestKubeletGates(t *testing.T) {
 	for version, want := range map[string]map[string]bool{
 		"v1.35.4": {}, "v1.36.0-rc.1": {"ExtendWebSocketsToKubelet": false}, "v1.36.3": {"ExtendWebSocketsToKubelet": false},
+		"v1.37.3": {"ExtendWebSocketsToKubelet": false}, "v1.38.0": {},
 	} {
 		if diff := cmp.Diff(want, dockerd.KubeletGates(version)); diff != "" {
 			t.Errorf("%s: %s", version, diff)

@@ -23,8 +23,12 @@ type series struct {
 	deniesTun bool
 	lacks     []feature
 	schema    containerdSchema
-	// unusableFrom is the first Kubernetes version whose kubelet cannot use the series, and why.
-	unusableFrom, reason string
+	// unusableFrom is the first minor version of Kubernetes that cannot use the series. It must have been released.
+	unusableFrom string
+	// announcedEnd is a minor version that upstream has only announced will not use it. Such dates move.
+	announcedEnd string
+	// reason explains either.
+	reason string
 }
 
 // allSeries has the rows of each product in ascending order. The first is the oldest supported version.
@@ -34,8 +38,7 @@ var allSeries = []series{
 		extraBinaries: []string{"containerd-shim", "containerd-shim-runc-v1"},
 		lacks:         []feature{lowPorts, ping, imageVolumes, userNamespaces, cdi, nri},
 		schema:        containerdSchema{onePlugin: true, oneBinDir: true, noDefaultHosts: true, noStatsPeriod: true},
-		// The kubelet of v1.38.0-rc.0 still has the fallback, so pre-releases are accepted.
-		unusableFrom: "v1.38.0", reason: "it does not report its cgroup driver to the kubelet (KEP-4033)",
+		announcedEnd:  "v1.39", reason: "it does not report its cgroup driver to the kubelet (KEP-4033)",
 	},
 	{
 		product: Containerd, since: "v2.0", lacks: []feature{imageVolumes},
@@ -50,7 +53,12 @@ var allSeries = []series{
 	{product: CRIO, since: "v1.31"},
 
 	// Older releases report a wrong cgroup driver.
-	{product: CRIDockerd, since: "v0.3.17"},
+	{
+		product: CRIDockerd, since: "v0.3.17",
+		unusableFrom: "v1.38", reason: "exec, attach and port-forward need cri-dockerd 0.4.8 or later",
+	},
+	{product: CRIDockerd, since: "v0.4.8"},
+
 	{product: Docker, since: "v25.0"},
 
 	{product: Runc, since: "v1.1", lacks: []feature{userNamespaces}},

@@ -40,26 +40,6 @@ func TestRuntimeAtAVersion(t *testing.T) {
 	}
 }
 
-func TestCheckKubelet(t *testing.T) {
-	tests := []struct {
-		name                            string
-		runtime                         Runtime
-		containerd, kubernetes, wantErr string
-	}{
-		{"containerd 1.7 with the last kubelet", containerd, "v1.7.36", "v1.37.3", ""},
-		{"containerd 1.7 with a pre-release", containerd, "v1.7.36", "v1.38.0-rc.0", ""},
-		{"containerd 1.7 with a newer kubelet", containerd, "v1.7.36", "v1.38.0", "containerd 1.7.36 does not work with Kubernetes v1.38.0"},
-		{"containerd 2.0", containerd, "v2.0.0", "v1.38.0", ""},
-		{"containerd 1.7 behind Docker Engine", dockerd, "v1.7.36", "v1.38.0", ""},
-		{"dockershim", dockershim, "", "v1.25.0", "removed after v1.23"},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			expectError(t, Choice{tt.runtime, runc, Versions{Containerd: tt.containerd}}.CheckKubelet(tt.kubernetes), tt.wantErr)
-		})
-	}
-}
-
 func TestFindVersion(t *testing.T) {
 	tests := []struct{ name, output, want string }{
 		{"containerd 2", "containerd github.com/containerd/containerd/v2 v2.4.3 1a2b3c", "v2.4.3"},

@@ -351,6 +351,9 @@ type ComponentRecord struct {
 	Differs string `json:"differs,omitempty"`
 }
 
+// UserNamespaceGate is the kubelet feature gate that a node turns on if it runs in a user namespace.
+const UserNamespaceGate = "KubeletInUserNamespace"
+
 // Modified is the version suffix of a binary that kluster built with changes from upstream.
 const Modified = "+kluster"
 
