@@ -15,8 +15,8 @@ import (
 )
 
 // keyTable has a line for each key of each kind: its path, and the first and last minor version that has it.
+// hack/kubetables generates it.
 //
-//go:generate go run ../../../hack/configkeys keys.tsv
 //go:embed keys.tsv
 var keyTable string
 

@@ -78,6 +78,8 @@ type Node struct {
 	WithoutDNS bool
 	// RepelsDNS is the key of a taint that keeps CoreDNS from the node when it registers, or "".
 	RepelsDNS string
+	// Gates lists the feature gates of the node's kubelet and of the components that all nodes share.
+	Gates []Gate
 }
 
 // Paths on a node.

@@ -50,6 +50,7 @@ func (r *renderer) forNode(n clusterconfig.Node, own patches) (*renderer, error)
 		return nil, err
 	}
 	r.keepCgroupfs(patched)
+	mine.nodeKubelet = patched
 	diff, err := difference(r.kubelet, patched)
 	if err != nil {
 		return nil, err

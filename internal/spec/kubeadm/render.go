@@ -19,6 +19,7 @@ type renderer struct {
 	proxy         object // KubeProxyConfiguration, patched; nil without kube-proxy
 	controlPlanes []clusterconfig.Node
 	dropIns       []nodespec.File // one node's kubelet drop-ins; see forNode
+	nodeKubelet   object          // KubeletConfiguration with one node's patches
 }
 
 // newRenderer renders the cluster-wide documents. As in a cluster built with "kubeadm join", these
@@ -134,6 +135,7 @@ func (r *renderer) commonParts(n clusterconfig.Node, first bool, own patches) (o
 	if reg, err = r.registration(n, first, own); err != nil {
 		return out, nil, err
 	}
+	out.Gates = r.gatesOf(n, reg)
 	out.RepelsDNS = r.taintAgainstDNS(child(reg, "nodeRegistration"))
 	out.Labels = takeRestrictedLabels(child(reg, "nodeRegistration"), n.Labels)
 	if !first && !r.instanceConfig() {
