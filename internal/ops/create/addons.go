@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 )
 
 // installLate applies the built-in add-ons that are not required for node readiness. It first waits
@@ -76,28 +77,45 @@ func withoutAddons(cfg *clusterconfig.Cluster, err error) error {
 		failure.Hint("install them with: kluster addon install %s --cluster %s", strings.Join(cfg.Addons, " "), cfg.Name))
 }
 
+// chooseAddons looks up the requested add-ons, and the pod network if it is one and is not in the snapshot.
+func chooseAddons(b *provision.Batch, s *site, from *snapshotfmt.Snapshot) (err error) {
+	if len(b.Cfg.Addons) > 0 {
+		if s.addons, err = addon.NewJob(b.Env, b.Cfg.Addons); err != nil {
+			return err
+		}
+	}
+
+	network := b.Cfg.Networking
+	if nodespec.AddonNetwork(network.CNI) == "" || from != nil {
+		return nil
+	}
+	if s.podNetwork, err = addon.NewJob(b.Env, []string{network.CNI}); err != nil {
+		return err
+	}
+	return s.podNetwork.CheckFamilies(network.PodSubnets)
+}
+
 // fetchAddons downloads or builds the artifacts of the requested add-ons. Its result is nil if there
 // are none.
-func (c *creation) fetchAddons(background *steps.Group) *steps.Task[*addon.Job] {
+func (c *creation) fetchAddons(background *steps.Group, job *addon.Job) *steps.Task[*addon.Job] {
 	start := steps.Start[*addon.Job]
 	if c.opt.KeepReady { // the cluster is useful without its add-ons
 		start = steps.Try[*addon.Job]
 	}
-	env, names := c.batch.Env, c.batch.Cfg.Addons
 	task := start(background, func(ctx context.Context) (*addon.Job, error) {
-		if len(names) == 0 {
-			return nil, nil
-		}
-		return steps.Get(ctx, env.Reporter, "artifacts of add-ons", "Preparing add-ons", func(ctx context.Context, step status.Step) (*addon.Job, error) {
-			job, err := addon.NewJob(env, names)
-			if err != nil {
-				return nil, err
-			}
-			return job, job.Prepare(ctx, job.Refs, step)
-		})
+		return job, c.fetchArtifacts(ctx, job, "artifacts of add-ons", "Preparing add-ons")
 	})
 	c.undo.closeJobLater(task)
 	return task
+}
+
+func (c *creation) fetchArtifacts(ctx context.Context, job *addon.Job, name, title string) error {
+	if job == nil {
+		return nil
+	}
+	return c.do(ctx, name, title, func(ctx context.Context, step status.Step) error {
+		return job.Prepare(ctx, job.Refs, step)
+	})
 }
 
 // installChosen installs the add-ons that the user requested. It restarts the Options.Wait timeout,

@@ -9,15 +9,13 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/devices"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/ops/addon"
 	"github.com/kluster-project/kluster/internal/ops/prepare"
 	"github.com/kluster-project/kluster/internal/ops/registry"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -40,54 +38,8 @@ type site struct {
 	mirrors     map[string][]nodespec.Mirror // by source, such as nodespec.MirrorsOfUser
 	secrets     []nodespec.File              // registry credentials for every node
 	preparation *prepare.Job                 // the prepare section, or nil
-}
-
-// Check returns the error that Run would return before starting any node. It does not create, build
-// or download anything.
-func Check(ctx context.Context, env *cluster.Env, opt Options) error {
-	cfg := *opt.Config
-	b := provision.New(env, &cfg)
-	site, err := preflight(ctx, b, opt)
-	if err != nil {
-		return err
-	}
-	dead, err := clusterstate.DeadCreations(ctx, env.Provider, cfg.Name)
-	if err != nil {
-		return err
-	}
-	if len(dead) == 0 { // Run would remove the containers of a killed create, and free their ports
-		if err := checkFree(ctx, b, site); err != nil {
-			return err
-		}
-	}
-	if err := rehearseFiles(ctx, b, site, opt.From); err != nil {
-		return err
-	}
-	if site.preparation != nil {
-		if err := site.preparation.Rehearse(ctx, cfg.KubernetesVersion); err != nil {
-			return err
-		}
-	}
-	for _, note := range b.Notes {
-		env.Reporter.Note("%s", note)
-	}
-	return nil
-}
-
-// checkHost runs the preflight checks. It also removes anything left behind by a killed attempt to
-// create a cluster with the same name.
-func (c *creation) checkHost(ctx context.Context) (*site, error) {
-	b := c.batch
-	return steps.Get(ctx, b.Reporter, "host", "Running preflight checks", func(ctx context.Context, _ status.Step) (*site, error) {
-		site, err := preflight(ctx, b, c.opt)
-		if err != nil {
-			return nil, err
-		}
-		if err := clusterstate.ClearName(ctx, b.Env, b.Cfg.Name); err != nil {
-			return nil, err
-		}
-		return site, checkFree(ctx, b, site)
-	})
+	addons      *addon.Job                   // nil if there are none
+	podNetwork  *addon.Job                   // nil unless it is an add-on that must be installed
 }
 
 // checkFree checks that the requested host ports and node subnets are free.
@@ -132,14 +84,20 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 	if err := checkMountedConfig(b, s.access); err != nil {
 		return nil, err
 	}
+	if err := chooseAddons(b, s, opt.From); err != nil {
+		return nil, err
+	}
+	if err := checkSharedNetwork(ctx, b); err != nil {
+		return nil, err
+	}
 	warnOfProxies(b, s.host)
+	warnOfLocalPush(b, s.host)
 	warnOfIgnoredKinds(b)
 	warnOfUnknownKeys(b)
 	if s.host.CgroupVersion == 1 && patchesCgroupDriver(b.Cfg) {
 		b.Reporter.Note("patches of the cgroup driver have no effect: on a cgroup v1 host, nodes always use cgroupfs")
 	}
-	_, err = rehearse(ctx, b, s, opt.From)
-	return s, err
+	return s, nil
 }
 
 // warnOfIgnoredKinds names the kubeadm patches that are on the wrong node.

@@ -100,8 +100,8 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	if err != nil {
 		return nil, err
 	}
-	addons := c.fetchAddons(background)
-	podNetwork := c.fetchPodNetwork(background)
+	addons := c.fetchAddons(background, site.addons)
+	podNetwork := c.fetchPodNetwork(background, site.podNetwork)
 	savedEtcd := c.readSnapshot(background)
 
 	if site.preparation != nil {

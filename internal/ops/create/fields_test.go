@@ -16,6 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -67,7 +68,7 @@ func labFor(t *testing.T, file string) (*clustertest.Lab, Options) {
 	if strings.Contains(file, "\nimage:") {
 		flags.Image = ""
 	}
-	cfg, err := clusterconfig.Parse("f", []byte(file), flags, clusterconfig.Options{KubernetesVersions: []string{"v1.36.3"}, Runtimes: cri.Names(), OCIRuntimes: cri.OCINames(), ReadFile: os.ReadFile})
+	cfg, err := clusterconfig.Parse("f", []byte(file), flags, clusterconfig.Options{KubernetesVersions: []string{"v1.36.3"}, Runtimes: cri.Names(), OCIRuntimes: cri.OCINames(), ReadFile: os.ReadFile, PodNetworks: []string{"calico"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -229,6 +230,8 @@ func TestDryRunRefusesWhatCreateRefuses(t *testing.T) {
 		"runtime JSON patch 1":              kind + `containerdConfigPatchesJSON6902: ['[{op: remove, path: /none/x}]']`,
 		"conflicts with a file":             "nodes: [{extraMounts: [{hostPath: " + t.TempDir() + ", containerPath: /var/lib/kubelet, readOnly: true}]}]",
 		"not found in the container engine": "image: kluster/node:missing",
+		"supports only IPv4":                "networking: {cni: calico, ipFamily: dual}",
+		"EphemeralContainers was removed":   "featureGates: {EphemeralContainers: true}",
 	} {
 		l, opt := labFor(t, file)
 		env := l.Env(t, l)
@@ -238,5 +241,20 @@ func TestDryRunRefusesWhatCreateRefuses(t *testing.T) {
 			t.Errorf("dry run: %v\ncreate: %v", dry, wet)
 		}
 		l.CheckGone(t, opt.Config.Name)
+	}
+}
+
+func TestALocalRegistryNamesTheMissingInsecureEntry(t *testing.T) {
+	l, opt := labFor(t, "registries: {local: {hostPort: 5002}}")
+	l.Fake.HostInfo.LoopbackNeedsTLS = true
+	l.Fake.HostInfo.InsecureRegistries = []string{"localhost:5001"}
+	var notes strings.Builder
+	env := l.Env(t, l)
+	env.Reporter = status.New(status.Options{Out: &notes})
+
+	err := Check(t.Context(), env, opt)
+
+	if want := `needs "localhost:5002" in the insecure-registries`; err != nil || !strings.Contains(notes.String(), want) {
+		t.Errorf("got %v and the notes %q, want %q", err, notes.String(), want)
 	}
 }

@@ -28,7 +28,6 @@ type preloaded struct{ pause, busybox, provisioner string }
 // ensureImage gives each node of the batch its image. It builds the image for the cluster's
 // Kubernetes version if none exists.
 func ensureImage(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot, step status.Step) (preloaded, error) {
-	forgetSavedImage(ctx, b.Batch, from)
 	refs, err := findImages(ctx, b.Env, b.Cfg, from, step)
 	if err != nil {
 		return preloaded{}, err
@@ -78,16 +77,39 @@ func findImages(
 }
 
 // checkDefaultImages returns the errors of findImages that need neither a download nor a build.
-func checkDefaultImages(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot) error {
-	for _, image := range defaultImages(cfg, from) {
-		err := withSubstitute(env, cfg, image.spec, func(spec nodeimages.Options) error {
-			return nodeimages.Check(ctx, env, spec, cfg.ImageFrom)
+func checkDefaultImages(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) error {
+	for _, image := range defaultImages(b.Cfg, from) {
+		err := withSubstitute(b.Env, b.Cfg, image.spec, func(spec nodeimages.Options) error {
+			return nodeimages.Check(ctx, b.Env, spec, b.Cfg.ImageFrom)
 		})
 		if err != nil {
 			return err
 		}
+
+		for _, n := range image.nodes {
+			if err := checkChosenRuntime(b, n); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
+}
+
+// checkChosenRuntime compares the version that a node requests for its runtime with its kubelet's.
+func checkChosenRuntime(b *provision.Batch, n clusterconfig.Node) error {
+	chosen, err := n.Choice()
+	if err != nil {
+		return err
+	}
+	kubelet := cmp.Or(n.KubernetesVersion, b.Cfg.KubernetesVersion)
+	noteSkew(b, n.Runtime, chosen.Versions, kubelet)
+	return nodeimages.CheckChosen(b.Env, chosen, kubelet, b.Cfg.ImageFrom)
+}
+
+func noteSkew(b *provision.Batch, runtime string, versions cri.Versions, kubelet string) {
+	if note := cri.SkewNote(runtime, versions, kubelet); note != "" && !slices.Contains(b.Notes, note) {
+		b.Note(note)
+	}
 }
 
 // defaultImage is a node image that kluster provides, with the nodes that use it.
@@ -144,10 +166,7 @@ func checkImages(ctx context.Context, b *provision.Imaged) (preloaded, error) {
 		if err := checkImage(b.Cfg, n, ref, m); err != nil {
 			return images, err
 		}
-		note := cri.SkewNote(n.Runtime, nodeimages.VersionsOf(m), cmp.Or(n.KubernetesVersion, m.Kubernetes))
-		if note != "" && !slices.Contains(b.Notes, note) {
-			b.Note(note)
-		}
+		noteSkew(b.Batch, n.Runtime, nodeimages.VersionsOf(m), cmp.Or(n.KubernetesVersion, m.Kubernetes))
 		if i > 0 {
 			if err := clusterconfig.CheckSkew(m.Kubernetes, b.Cfg.KubernetesVersion); err != nil {
 				return images, unfitImageError(n, ref, err)

@@ -13,22 +13,9 @@ import (
 
 // fetchPodNetwork downloads or builds the artifacts of the pod network. Its result is nil if the pod
 // network is not an add-on, or is already in the snapshot.
-func (c *creation) fetchPodNetwork(background *steps.Group) *steps.Task[*addon.Job] {
-	env, name, podSubnets := c.batch.Env, c.batch.Cfg.Networking.CNI, c.batch.Cfg.Networking.PodSubnets
+func (c *creation) fetchPodNetwork(background *steps.Group, job *addon.Job) *steps.Task[*addon.Job] {
 	task := steps.Start(background, func(ctx context.Context) (*addon.Job, error) {
-		if nodespec.AddonNetwork(name) == "" || c.opt.From != nil {
-			return nil, nil
-		}
-		return steps.Get(ctx, env.Reporter, "artifacts of the pod network", "Preparing the pod network", func(ctx context.Context, step status.Step) (*addon.Job, error) {
-			job, err := addon.NewJob(env, []string{name})
-			if err != nil {
-				return nil, err
-			}
-			if err := job.CheckFamilies(podSubnets); err != nil {
-				return job, err
-			}
-			return job, job.Prepare(ctx, job.Refs, step)
-		})
+		return job, c.fetchArtifacts(ctx, job, "artifacts of the pod network", "Preparing the pod network")
 	})
 	c.undo.closeJobLater(task)
 	return task

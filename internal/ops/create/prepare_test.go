@@ -52,7 +52,7 @@ func TestFailedPrepareKeepsTheCluster(t *testing.T) {
 func TestHelmGetsAKubeconfigThatIsNotMerged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "helm"), []byte("#!/bin/sh\ngrep -q 'current-context: kluster-c' \"$KUBECONFIG\""), 0o755); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "helm"), []byte("#!/bin/sh\n[ $1 = template ] || grep -q 'current-context: kluster-c' \"$KUBECONFIG\""), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		t.Setenv("PATH", dir+":"+os.Getenv("PATH"))

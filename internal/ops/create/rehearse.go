@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -68,29 +67,40 @@ func (p *blueprint) renderRuntime(n clusterconfig.Node) error {
 	return err
 }
 
-// rehearseFiles generates every node's files as a dry run, to find errors without creating nodes.
-// It also checks the configured node images and, for a restore, the snapshot's etcd data.
-func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot) error {
+// rehearseImages checks the node images that are at hand, and that the others can exist. It returns a note
+// for each image that would be pulled.
+func rehearseImages(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) (unchecked []string, err error) {
 	forgetSavedImage(ctx, b, from)
-	if err := checkDefaultImages(ctx, b.Env, b.Cfg, from); err != nil {
-		return err
+	if err := checkDefaultImages(ctx, b, from); err != nil {
+		return nil, err
 	}
+
 	imaged := provision.NewImaged(b)
 	for _, n := range b.Cfg.Nodes {
 		imaged.Image[n.Name] = cmp.Or(n.Image, b.Cfg.Image)
 	}
 	refs := slices.Compact(slices.Sorted(maps.Values(imaged.Image)))
-	missing := xslices.Filter(refs, func(ref string) bool { return nodeimages.WouldPull(ctx, b.Env, ref) })
-	for _, ref := range missing {
-		b.Note("would pull " + ref + ", so its content was not checked")
-	}
-	if !slices.Contains(refs, "") && len(missing) == 0 && b.HostCluster() == nil {
-		if _, err := checkImages(ctx, imaged); err != nil {
-			return err
+	for _, ref := range refs {
+		if nodeimages.WouldPull(ctx, b.Env, ref) {
+			unchecked = append(unchecked, "would pull "+ref+", so its content was not checked")
 		}
 	}
+
+	if slices.Contains(refs, "") || len(unchecked) > 0 || b.HostCluster() != nil {
+		return unchecked, nil
+	}
+	_, err = checkImages(ctx, imaged)
+	return nil, err
+}
+
+// rehearseFiles generates every node's files, to find errors without creating nodes. For a restore, it also
+// checks the snapshot's etcd data.
+func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot) error {
 	plan, err := rehearse(ctx, b, site, from)
 	if plan == nil {
+		return err
+	}
+	if err := checkGates(ctx, b, plan.batch.Kubeadm); err != nil {
 		return err
 	}
 	if from != nil {

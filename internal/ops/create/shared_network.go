@@ -109,6 +109,20 @@ func sharedNetwork(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Clu
 	}
 }
 
+// checkSharedNetwork checks the shared network, if it exists already.
+func checkSharedNetwork(ctx context.Context, b *provision.Batch) error {
+	if b.Cfg.SharedNetwork == "" {
+		return nil
+	}
+	nets, err := b.Provider.Networks(ctx, nil)
+	if err != nil {
+		return err
+	}
+
+	net, _ := xslices.Find(nets, func(n provider.Network) bool { return n.Name == b.Cfg.SharedNetwork })
+	return checkShareable(net)
+}
+
 // checkShareable refuses a cluster's own network, which is deleted with that cluster.
 func checkShareable(net provider.Network) error {
 	owner := net.Labels[nodespec.LabelCluster]

@@ -9,11 +9,13 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/registry"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/store/registryserver"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // mirrorFiles returns the registry mirror configuration files for new nodes.
@@ -41,6 +43,16 @@ func announceRegistry(ctx context.Context, b *provision.API) error {
 		return err
 	}
 	return b.Apply(ctx, hosting)
+}
+
+func warnOfLocalPush(b *provision.Batch, host provider.Host) {
+	local := b.Cfg.Registries.Local
+	if local == nil {
+		return
+	}
+	if advice := hostcheck.LocalPush(host, registryserver.Local(local.HostPort).Address()); advice != "" {
+		b.Note("warning: " + advice)
+	}
 }
 
 // readCredentials reads the user's credentials for the configured registries, to pass on to the

@@ -16,7 +16,6 @@ import (
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 )
 
@@ -177,15 +176,12 @@ func TestRehearseKustomization(t *testing.T) {
 
 func rehearse(t *testing.T, spec v1alpha1.Prepare) (notes string, err error) {
 	t.Helper()
-	var out strings.Builder
-	env := clustertest.Env(t, clustertest.Engine(t))
-	env.Reporter = status.New(status.Options{Out: &out})
-	job, err := NewJob(t.Context(), env, spec)
+	job, err := NewJob(t.Context(), clustertest.Env(t, clustertest.Engine(t)), spec)
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = job.Rehearse(t.Context(), "v1.37.0")
-	return out.String(), err
+	unchecked, err := job.Rehearse(t.Context(), "v1.37.0")
+	return strings.Join(unchecked, "\n"), err
 }
 
 func TestKustomizationFollowsLinks(t *testing.T) {

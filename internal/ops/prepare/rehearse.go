@@ -20,66 +20,64 @@ import (
 )
 
 // Rehearse renders the kustomizations and local charts without a cluster, and rejects broken ones.
-// It reports what it cannot check.
-func (j *Job) Rehearse(ctx context.Context, kubernetesVersion string) error {
+// It returns a note for each that it cannot check.
+func (j *Job) Rehearse(ctx context.Context, kubernetesVersion string) (unchecked []string, err error) {
 	for _, path := range allManifests(j.spec) {
-		if err := j.rehearseKustomization(ctx, j.manifests[path].kustomization); err != nil {
-			return &cluster.InputError{Err: err}
+		dir := j.manifests[path].kustomization
+		if dir == "" {
+			continue
+		}
+		command := hostKustomize()
+		if command == nil {
+			unchecked = append(unchecked, "did not check kustomization "+dir+": neither kubectl nor kustomize is in PATH")
+			continue
+		}
+		if _, err := kustomizeOnHost(ctx, command, dir); err != nil {
+			return nil, &cluster.InputError{Err: fmt.Errorf("building kustomization %s: %w", dir, err)}
 		}
 	}
+
 	for _, chart := range allCharts(j.spec) {
-		if err := j.rehearseChart(ctx, chart, kubernetesVersion); err != nil {
-			return &cluster.InputError{Err: fmt.Errorf("rendering chart %s: %w", chart.Name, err)}
+		obstacle, err := j.rehearseChart(ctx, chart, kubernetesVersion)
+		if err != nil {
+			return nil, &cluster.InputError{Err: fmt.Errorf("rendering chart %s: %w", chart.Name, err)}
+		}
+		if obstacle != "" {
+			unchecked = append(unchecked, "did not check chart "+chart.Name+": "+obstacle)
 		}
 	}
-	return nil
+	return unchecked, nil
 }
 
-func (j *Job) rehearseKustomization(ctx context.Context, dir string) error {
-	if dir == "" {
-		return nil
-	}
-	command := hostKustomize()
-	if command == nil {
-		j.env.Reporter.Note("did not check kustomization %s: neither kubectl nor kustomize is in PATH", dir)
-		return nil
-	}
-	if _, err := kustomizeOnHost(ctx, command, dir); err != nil {
-		return fmt.Errorf("building kustomization %s: %w", dir, err)
-	}
-	return nil
-}
-
-func (j *Job) rehearseChart(ctx context.Context, chart v1alpha1.Chart, kubernetesVersion string) error {
+// rehearseChart returns the reason why it cannot check a chart, if there is one.
+func (j *Job) rehearseChart(ctx context.Context, chart v1alpha1.Chart, kubernetesVersion string) (obstacle string, err error) {
 	for _, file := range chart.ValuesFiles {
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return err
+			return "", err
 		}
 		if err := yaml.Unmarshal(text, new(map[string]any)); err != nil {
-			return fmt.Errorf("parsing %s: %w", file, err)
+			return "", fmt.Errorf("parsing %s: %w", file, err)
 		}
 	}
 	if !filepath.IsAbs(chart.Chart) {
-		j.env.Reporter.Note("did not check chart %s: it would have to be downloaded", chart.Name)
-		return nil
+		return "it would have to be downloaded", nil
 	}
+
 	args := []string{"template"}
 	if kubernetesVersion != "" {
 		args = append(args, "--kube-version="+kubernetesVersion)
 	}
-	_, err := j.runHelm(ctx, helmCall{args: slices.Concat(args, chartArgs(chart)), stdin: string(chart.Values)})
+	_, err = j.runHelm(ctx, helmCall{args: slices.Concat(args, chartArgs(chart)), stdin: string(chart.Values)})
 	switch {
 	case err == nil:
-		return nil
+		return "", nil
 	case strings.Contains(err.Error(), "unknown flag") && len(chart.Args) > 0:
-		j.env.Reporter.Note("did not check chart %s: helm template does not take its args: %v", chart.Name, err)
-		return nil
+		return "helm template does not take its args: " + err.Error(), nil
 	case templateFailed.MatchString(err.Error()) && asksCluster(chart.Chart):
-		j.env.Reporter.Note("did not check chart %s: it reads from the cluster, and fails without one: %v", chart.Name, err)
-		return nil
+		return "it reads from the cluster, and fails without one: " + err.Error(), nil
 	}
-	return err
+	return "", err
 }
 
 var (
