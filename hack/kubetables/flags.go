@@ -32,18 +32,13 @@ func flags(ctx context.Context, s *source) ([]string, error) {
 	var entries []string
 	for component, packages := range flagPackages {
 		for _, pkg := range packages {
-			files, err := s.parse(ctx, pkg)
+			err := s.walk(ctx, pkg, func(node ast.Node, names constants) {
+				if flag := flagOf(node, names); flag != "" {
+					entries = append(entries, component+"\t"+flag)
+				}
+			})
 			if err != nil {
 				return nil, err
-			}
-
-			names := constantsOf(files)
-			for _, file := range files {
-				for node := range ast.Preorder(file) {
-					if flag := flagOf(node, names); flag != "" {
-						entries = append(entries, component+"\t"+flag)
-					}
-				}
 			}
 		}
 	}

@@ -27,20 +27,15 @@ var gatePackages = map[string]string{
 func featureGates(ctx context.Context, s *source) ([]string, error) {
 	locks := map[string]string{}
 	for pkg, prefix := range gatePackages {
-		files, err := s.parse(ctx, pkg)
+		err := s.walk(ctx, pkg, func(node ast.Node, names constants) {
+			name, lock := gateOf(node, names, s.version.Version)
+			// Some gates are declared twice. A component fails if either declaration is locked.
+			if name != "" && (locks[prefix+name] == "" || lock != "-") {
+				locks[prefix+name] = lock
+			}
+		})
 		if err != nil {
 			return nil, err
-		}
-
-		names := constantsOf(files)
-		for _, file := range files {
-			for node := range ast.Preorder(file) {
-				name, lock := gateOf(node, names, s.version.Version)
-				// Some gates are declared twice. A component fails if either declaration is locked.
-				if name != "" && (locks[prefix+name] == "" || lock != "-") {
-					locks[prefix+name] = lock
-				}
-			}
 		}
 	}
 

@@ -66,6 +66,22 @@ func (s *source) parse(ctx context.Context, pkg string) ([]*ast.File, error) {
 	return files, nil
 }
 
+// walk calls visit for each syntax node of a package, with the package's constants.
+func (s *source) walk(ctx context.Context, pkg string, visit func(ast.Node, constants)) error {
+	files, err := s.parse(ctx, pkg)
+	if err != nil {
+		return err
+	}
+
+	names := constantsOf(files)
+	for _, file := range files {
+		for node := range ast.Preorder(file) {
+			visit(node, names)
+		}
+	}
+	return nil
+}
+
 // download returns a module's directory.
 func (s *source) download(ctx context.Context, module string) (string, error) {
 	var err error

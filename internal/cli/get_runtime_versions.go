@@ -28,7 +28,7 @@ type runtimeVersionInfo struct {
 	Corrected bool `json:"corrected,omitempty"`
 }
 
-// probeTimeout limits the test of the network. Servers that are only slow count as reachable.
+// probeTimeout is how long one of the upstream servers may take to answer.
 const probeTimeout = 3 * time.Second
 
 // imageSource returns where a create on this host takes its binaries from.

@@ -107,6 +107,24 @@ func TestNoAnswerFromAnyHostMeansOffline(t *testing.T) {
 	}
 }
 
+func TestIsCutOff(t *testing.T) {
+	if newNetwork(t).connected().IsCutOff(t.Context()) {
+		t.Error("with a network: got true, want false")
+	}
+
+	// The caller gives up before the retries are over.
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	n := newNetwork(t)
+	n.transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+		giveUp()
+		return nil, syscall.ECONNREFUSED
+	}
+	if !n.client().IsCutOff(ctx) {
+		t.Error("without an answer: got false, want true")
+	}
+}
+
 func TestAnOutageDoesNotMeanOffline(t *testing.T) {
 	n := newNetwork(t)
 	c := n.connected()

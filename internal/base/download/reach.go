@@ -56,18 +56,20 @@ func (c *Client) reach(ctx context.Context, host string) error {
 // isOffline reports whether a failed connection means that no upstream host answers. An outage that
 // began after an upstream host had answered does not count.
 func (c *Client) isOffline(ctx context.Context, failed *ConnectError) bool {
-	return !failed.answered() && !c.wasOnline.Load() && c.IsCutOff(ctx)
+	return !failed.answered() && !c.wasOnline.Load() && c.IsCutOff(ctx) && ctx.Err() == nil
 }
 
-// IsCutOff reports whether no upstream host answers, in which case kluster compiles. A user who set
-// a mirror wants downloads from it, so its failure never counts.
+// IsCutOff reports whether no upstream host answers before ctx ends. kluster then compiles. A user
+// who set a mirror wants downloads from it, so its failure never counts.
 func (c *Client) IsCutOff(ctx context.Context) bool {
 	if len(c.Upstream.mirrors) > 0 {
 		return false
 	}
 	answered := func(err error) bool {
-		other, ok := errors.AsType[*ConnectError](err)
-		return !ok || other.answered()
+		if other, ok := errors.AsType[*ConnectError](err); ok {
+			return other.answered()
+		}
+		return err == nil || !errors.Is(err, ctx.Err())
 	}
 	return !slices.ContainsFunc(c.Reach(ctx, Hosts), answered)
 }

@@ -103,7 +103,7 @@ func (s *swap) openDonor(ctx context.Context, env *cluster.Env, step status.Step
 		return nil, err
 	}
 
-	// A cached download can take the place of kluster's corrected build.
+	// The image may have a cached download instead of the corrected build.
 	if err := s.to.CheckKubelet(cluster.KubeletOf(s.holds), nodeimages.ReleasesOf(parts.Manifest)); err != nil {
 		parts.Close()
 		return nil, &cluster.InputError{Err: err}

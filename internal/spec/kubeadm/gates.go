@@ -1,7 +1,6 @@
 package kubeadm
 
 import (
-	"cmp"
 	_ "embed"
 	"fmt"
 	"maps"
@@ -13,7 +12,6 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/base/suggest"
-	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
 // gateTable has the feature gates of the listed versions. hack/kubetables generates it.
@@ -23,23 +21,21 @@ var gateTable string
 
 // gateRow says that the listed versions from first to last have a gate.
 type gateRow struct {
-	name string
+	name      string
+	ofKubeadm bool
 	// lock is the only value that the gate accepts, or unlocked.
 	lock        string
 	first, last string
 }
 
-const (
-	unlocked = "-"
-	// kubeadmPrefix starts the names of kubeadm's own gates in the table.
-	kubeadmPrefix = "kubeadm/"
-)
+const unlocked = "-"
 
 var gateRows = sync.OnceValue(func() []gateRow {
 	var rows []gateRow
 	for line := range strings.Lines(gateTable) {
 		if f := strings.Fields(line); f[0] != "#" {
-			rows = append(rows, gateRow{name: f[0], lock: f[1], first: f[2], last: f[3]})
+			name, ofKubeadm := strings.CutPrefix(f[0], "kubeadm/")
+			rows = append(rows, gateRow{name: name, ofKubeadm: ofKubeadm, lock: f[1], first: f[2], last: f[3]})
 		}
 	}
 	return rows
@@ -64,60 +60,61 @@ type GateProblem struct {
 	IsCertain bool
 }
 
-// Check compares a gate with those of its version. The result is the zero value if there is no problem, or if
-// the version is newer than the table and the newest listed version has none.
+// Check compares a gate with those of the nearest listed version. The result is the zero value if there is no
+// problem.
 func (g Gate) Check() GateProblem {
 	if g.Name == "AllAlpha" || g.Name == "AllBeta" {
 		return GateProblem{}
 	}
-	prefix := ""
-	if g.OfKubeadm {
-		prefix = kubeadmPrefix
-	}
 
 	listed := nearestListed(g.Version)
-	isSameMinor := semver.MajorMinor(listed) == semver.MajorMinor(g.Version)
+	minor := semver.MajorMinor(listed)
+	isSameMinor := minor == semver.MajorMinor(g.Version)
 	isRelease := semver.Prerelease(g.Version)+semver.Build(g.Version) == ""
 	isCertain := isSameMinor && isRelease && !g.IsEmulated
 
-	var current []string
-	var lastVersion string
-	for _, row := range gateRows() {
-		isCurrent := semver.Compare(row.first, listed) <= 0 && semver.Compare(listed, row.last) <= 0
-		if isCurrent && strings.HasPrefix(row.name, kubeadmPrefix) == g.OfKubeadm {
-			current = append(current, strings.TrimPrefix(row.name, prefix))
-		}
-		if row.name != prefix+g.Name {
-			continue
-		}
-		if isCurrent {
-			return g.checkLock(row.lock, listed, isCertain)
-		}
-		lastVersion = slices.MaxFunc([]string{lastVersion, row.last}, semver.Compare)
-	}
-
-	lastMinor, minor := semver.MajorMinor(lastVersion), semver.MajorMinor(listed)
-	if lastMinor != "" && semver.Compare(lastMinor, minor) < 0 {
-		return GateProblem{fmt.Sprintf("feature gate %s was removed after Kubernetes %s", g.Name, lastMinor), isCertain}
-	}
-	if !isSameMinor {
+	locks := g.locksIn(listed)
+	lock, exists := locks[g.Name]
+	last := g.lastMinor()
+	switch {
+	case lock == unlocked || lock == strconv.FormatBool(g.Value):
+		return GateProblem{}
+	case exists:
+		return GateProblem{fmt.Sprintf("feature gate %s is locked to %s in Kubernetes %s", g.Name, lock, minor), isCertain}
+	case last != "" && semver.Compare(last, minor) < 0:
+		return GateProblem{fmt.Sprintf("feature gate %s was removed after Kubernetes %s", g.Name, last), isCertain}
+	case !isSameMinor:
 		return GateProblem{} // the gate may be new
 	}
 
-	// A patch release can add a gate.
+	// This is never certain, because a patch release can add a gate.
 	text := fmt.Sprintf("Kubernetes %s has no feature gate %s", listed, g.Name)
-	if nearest := suggest.Nearest(g.Name, current); nearest != "" {
+	if nearest := suggest.Nearest(g.Name, slices.Sorted(maps.Keys(locks))); nearest != "" {
 		text += fmt.Sprintf("; did you mean %q?", nearest)
 	}
 	return GateProblem{Text: text}
 }
 
-func (g Gate) checkLock(lock, listed string, isCertain bool) GateProblem {
-	if lock == unlocked || lock == strconv.FormatBool(g.Value) {
-		return GateProblem{}
+// locksIn maps the gates that g's component has in a listed version to their locks.
+func (g Gate) locksIn(listed string) map[string]string {
+	locks := map[string]string{}
+	for _, row := range gateRows() {
+		if row.ofKubeadm == g.OfKubeadm && semver.Compare(row.first, listed) <= 0 && semver.Compare(listed, row.last) <= 0 {
+			locks[row.name] = row.lock
+		}
 	}
-	text := fmt.Sprintf("feature gate %s is locked to %s in Kubernetes %s", g.Name, lock, semver.MajorMinor(listed))
-	return GateProblem{text, isCertain}
+	return locks
+}
+
+// lastMinor returns the newest listed minor version that has the gate, or "".
+func (g Gate) lastMinor() string {
+	var last string
+	for _, row := range gateRows() {
+		if row.ofKubeadm == g.OfKubeadm && row.name == g.Name && semver.Compare(row.last, last) > 0 {
+			last = row.last
+		}
+	}
+	return semver.MajorMinor(last)
 }
 
 // nearestListed returns the version in the table whose gates a version most likely has: the newest one up to
@@ -138,65 +135,4 @@ func nearestListed(version string) string {
 		}
 	}
 	return nearest
-}
-
-// gatesOf returns the gates in a node's patched documents.
-func (r *renderer) gatesOf(n clusterconfig.Node, registration object) []Gate {
-	version := r.in.Cluster.KubernetesVersion
-	ofKubelet := Gate{Version: cmp.Or(n.KubernetesVersion, version)}
-
-	// The kubelet's flag overrides its configuration file.
-	kubelet := gatesInDocument(r.nodeKubelet)
-	kubeletArgs, _ := argsOf(child(registration, "nodeRegistration")["kubeletExtraArgs"])
-	maps.Copy(kubelet, gatesInFlags(kubeletArgs))
-
-	gates := slices.Concat(
-		listGates(ofKubelet, kubelet),
-		listGates(Gate{Version: version}, gatesInDocument(r.proxy)),
-		listGates(Gate{Version: version, OfKubeadm: true}, gatesInDocument(r.cluster)),
-	)
-	for _, name := range components {
-		args, _ := argsOf(child(r.cluster, name)["extraArgs"])
-		_, isEmulated := valueOf(args, "emulated-version")
-		gates = append(gates, listGates(Gate{Version: version, IsEmulated: isEmulated}, gatesInFlags(args))...)
-	}
-	return gates
-}
-
-// listGates returns a copy of a gate for each name and value.
-func listGates(like Gate, values map[string]bool) []Gate {
-	var gates []Gate
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		like.Name = name
-		like.Value = values[name]
-		gates = append(gates, like)
-	}
-	return gates
-}
-
-func gatesInDocument(doc object) map[string]bool {
-	gates := map[string]bool{}
-	for name, value := range child(clone(doc), "featureGates") {
-		if isOn, isBool := value.(bool); isBool {
-			gates[name] = isOn
-		}
-	}
-	return gates
-}
-
-// gatesInFlags reads flags such as --feature-gates=A=true,kube:B=false. The component reports malformed ones.
-func gatesInFlags(args []arg) map[string]bool {
-	gates := map[string]bool{}
-	for _, a := range args {
-		if a.name != featureGates {
-			continue
-		}
-		for pair := range strings.SplitSeq(a.value, ",") {
-			name, text, _ := strings.Cut(pair, "=")
-			if isOn, err := strconv.ParseBool(strings.TrimSpace(text)); err == nil {
-				gates[strings.TrimPrefix(strings.TrimSpace(name), "kube:")] = isOn
-			}
-		}
-	}
-	return gates
 }
