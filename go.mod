@@ -3,7 +3,7 @@ module github.com/kluster-project/kluster
 go 1.26.3
 
 require (
-	filippo.io/age v1.4.0
+	filippo.io/age v1.3.1
 	github.com/ProtonMail/go-crypto v1.5.2
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/containerd/errdefs v1.0.0
