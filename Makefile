@@ -47,10 +47,8 @@ OVERLAY ?=
 PREFIX ?= $(shell test -w /usr/local/bin && echo /usr/local || echo $(HOME)/.local)
 # Number of nodes for "make cluster".
 NODES ?= 3
-# If empty, "make bench" does not measure resets.
-BENCH_RESET ?= 1
 # Benchmarks that "make bench" runs: create, reset, swap, start, pool, components, recipe, limits, check, record.
-BENCH ?= create $(if $(BENCH_RESET),reset) swap
+BENCH ?= create reset swap
 # For "make bench": cluster shapes, rounds, and optional older kluster and kind binaries to compare.
 SHAPES ?= 1 1+2 3 3+3
 ROUNDS ?= 3
@@ -97,15 +95,13 @@ coverage: $(QUICKGO) bin/testrun bin/gotestsum ## report which statements the un
 test: $(TEST_TOOLS) ## run the gate: the linters, the unit tests and the main specs on real clusters
 	$(TESTRUN) gate $(ARGS)
 
-.PHONY: test-change test-affected
+.PHONY: test-change
 test-change: $(TEST_TOOLS) ## run the change level: the gate, and one journey through every feature
 	$(TESTRUN) change $(ARGS)
-test-affected: test-change
 
-.PHONY: test-release test-all
+.PHONY: test-release
 test-release: $(TEST_TOOLS) ## run the release level: every behavior, and conformance (DRY_RUN=1 SHARD=2/7)
 	$(TESTRUN) release $(ARGS)
-test-all: test-release
 
 .PHONY: record-minutes
 record-minutes: bin/testrun ## store the minutes of the level that ran last, which the shards follow
@@ -152,7 +148,7 @@ fuzz: ## run each fuzz test for FUZZTIME
 	done
 
 .PHONY: lint
-lint: lint-source ## run the linters, check backward compatibility, and cross-compile for macOS and Windows
+lint: lint-source ## run the linters, check the JSON reference, and cross-compile for macOS and Windows
 	$(QUICKGO) go test -tags lint ./hack/archtest -run OtherSystems
 
 .PHONY: lint-source
@@ -165,7 +161,7 @@ lint-source: bin/golangci-lint bin/actionlint bin/shellcheck $(QUICKGO)
 	done
 	bin/actionlint -shellcheck bin/shellcheck
 	hack/shellcheck.sh
-	$(QUICKGO) go test -tags lint ./hack/archtest -run "Released|EnvIsSmall|OutputPage"
+	$(QUICKGO) go test -tags lint ./hack/archtest -run "EnvIsSmall|OutputPage|GoExamples"
 
 .PHONY: vulncheck
 vulncheck: bin/govulncheck ## scan every Go module for known vulnerabilities (needs internet access, or VULNDB=file:///DIR)

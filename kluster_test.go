@@ -48,9 +48,8 @@ func TestNotFound(t *testing.T) {
 		"Stop":              func() error { return c.Stop(ctx) },
 		"StartNodes":        func() error { return c.StartNodes(ctx, "none-worker-1") },
 		"AddNodes":          func() error { _, err := c.AddNodes(ctx, AddOptions{}); return err },
-		"RemoveNodes":       func() error { return c.RemoveNodes(ctx, RemoveOptions{}, "none-worker-1") },
-		"RemoveNodesWithVerdict": func() error {
-			_, err := c.RemoveNodesWithVerdict(ctx, RemoveOptions{}, "none-worker-1")
+		"RemoveNodes": func() error {
+			_, err := c.RemoveNodes(ctx, RemoveOptions{}, "none-worker-1")
 			return err
 		},
 		"SwapRuntime": func() error { _, err := c.SwapRuntime(ctx, SwapOptions{}); return err },
@@ -72,7 +71,7 @@ func TestNotFound(t *testing.T) {
 		"Delete":              func() error { return c.Delete(ctx) },
 		"WaitGone":            func() error { return c.WaitGone(ctx) },
 		"StopNodes of none":   func() error { return c.StopNodes(ctx, StopOptions{}) },
-		"RemoveNodes of none": func() error { return c.RemoveNodes(ctx, RemoveOptions{}) },
+		"RemoveNodes of none": func() error { _, err := c.RemoveNodes(ctx, RemoveOptions{}); return err },
 	} {
 		if err := call(); err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -138,14 +137,6 @@ func TestEveryKindOfFaultHasAName(t *testing.T) {
 	for _, info := range faultspec.Kinds() {
 		if !slices.Contains(named, FaultKind(info.Kind)) {
 			t.Errorf("there is no constant for %q", info.Kind)
-		}
-	}
-}
-
-func TestLeaseRejectsOptionsOfASingleCluster(t *testing.T) {
-	for _, opt := range []CreateOptions{{Name: "mine"}, {From: "base"}, {Kubeconfig: "file"}, {Retain: true}} {
-		if _, err := fakeEngine(t).Lease(t.Context(), opt, 0); err == nil || !strings.Contains(err.Error(), "cannot set Name, From, Kubeconfig or Retain") {
-			t.Errorf("%+v: error = %v", opt, err)
 		}
 	}
 }

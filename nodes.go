@@ -169,26 +169,14 @@ type RemoveOptions struct {
 }
 
 // RemoveNodes drains and removes the named nodes one at a time, along with their etcd members.
-// Nodes that are not running are removed without a drain. It waits for the workloads, but only logs
-// the verdict.
-func (c *Cluster) RemoveNodes(ctx context.Context, opt RemoveOptions, nodes ...string) error {
-	verdict, err := c.removeNodes(ctx, opt, nodes)
-	verdict.Report(c.engine.env.Reporter)
-	return markNotFound(err)
-}
-
-// RemoveNodesWithVerdict is like [Cluster.RemoveNodes], but returns the verdict, as
-// [Cluster.SwapRuntime] does.
-func (c *Cluster) RemoveNodesWithVerdict(ctx context.Context, opt RemoveOptions, nodes ...string) (Verdict, error) {
-	return c.conclude(c.removeNodes(ctx, opt, nodes))
-}
-
-func (c *Cluster) removeNodes(ctx context.Context, opt RemoveOptions, nodes []string) (*workload.Verdict, error) {
+// Nodes that are not running are removed without a drain. It waits for the workloads, and returns
+// the verdict as [Cluster.SwapRuntime] does.
+func (c *Cluster) RemoveNodes(ctx context.Context, opt RemoveOptions, nodes ...string) (Verdict, error) {
 	if len(nodes) == 0 {
-		return nil, nil
+		return Verdict{}, nil
 	}
 	_, verdict, err := node.Remove(ctx, c.engine.env, node.RemoveOptions{
 		Cluster: c.name, Nodes: nodes, Force: opt.Force, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
 	})
-	return verdict, err
+	return c.conclude(verdict, err)
 }

@@ -2,7 +2,7 @@
 // their versions and Go dependencies), add-ons, test suites and fault scenarios. The package also
 // holds the configuration file's schema and examples.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 //
 // # Add an add-on
 //

@@ -1,7 +1,7 @@
 // Package nodeimage defines the contents of node images. It resolves a Spec into a Recipe, in which
 // every input is pinned. The build package then builds the image from the Recipe.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package nodeimage
 
 import (

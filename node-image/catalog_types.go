@@ -58,10 +58,6 @@ type Graph struct {
 	// EarlierSums holds the digests of this build's go.sum in earlier kluster releases. They are part
 	// of the cache keys of files that those releases downloaded.
 	EarlierSums []string `yaml:"earlierSums"`
-	// Apart is unused.
-	//
-	// Deprecated: every build uses the dependency versions in its own go.mod.
-	Apart bool `yaml:"-"`
 	// CGO enables cgo. Such builds run in a container with the same Debian release as the nodes.
 	CGO    bool              `yaml:"cgo"`
 	Static bool              `yaml:"static"` // link cgo binaries statically
@@ -147,10 +143,6 @@ type Release struct {
 	Version string `yaml:"version"`
 	// URL is the download URL; {name} expands to the component's name.
 	URL string `yaml:"url"`
-	// Image is unused.
-	//
-	// Deprecated: upstream's images are pulled whole; see Catalog.ImageDigests.
-	Image string `yaml:"-"`
 	// SHA256 holds the pinned checksums, keyed by "VERSION/ARCH" or "VERSION/ARCH/NAME". Outside
 	// Linux, ARCH is "OS-ARCH".
 	SHA256 map[string]string `yaml:"sha256"`

@@ -25,15 +25,6 @@ func (e *CommandError) Error() string {
 
 func (e *CommandError) Unwrap() error { return e.Err }
 
-type (
-	// NetworkError reports an unreachable server or a failed download.
-	NetworkError = download.NetworkError
-	// StatusError is an unsuccessful HTTP status, such as "404 Not Found".
-	StatusError = download.StatusError
-	// ChecksumError reports an input that does not match its checksum.
-	ChecksumError = download.ChecksumError
-)
-
 // RunCommand runs cmd, and kills it and its child processes when ctx is done. The last argument
 // names the server that cmd contacts, for use in network error messages.
 func RunCommand(ctx context.Context, cmd *exec.Cmd, network string) error {
@@ -77,9 +68,9 @@ func classify(err *CommandError, network string) error {
 	case SaysDiskFull(err.Output):
 		return &DiskFullError{Err: err}
 	case containsAny(err.Output, checksumWords):
-		return &ChecksumError{What: "a download from " + network, Err: err}
+		return &download.ChecksumError{What: "a download from " + network, Err: err}
 	case containsAny(err.Output, networkWords):
-		return &NetworkError{What: network, Err: err}
+		return &download.NetworkError{What: network, Err: err}
 	case strings.Contains(err.Output, "unable to pick chroot mode"):
 		return &HostError{Reason: "mmdebstrap cannot run without root privileges", Remedy: "install the uidmap package"}
 	}

@@ -19,12 +19,8 @@ type Env struct {
 	Mmdebstrap string // the mmdebstrap command
 	Keyring    string // Debian archive keyring file; empty for the embedded keys
 	OSRelease  string // the os-release file
-	// Deprecated: signatures are verified without gpgv, and this field is ignored.
-	Gpgv string
 	HTTP *http.Client
 	Keys fs.FS // public keys that verify upstream signatures
-	// Deprecated: kluster uses the installed Go compiler as it is, and this field is ignored.
-	HugePages func() bool
 	// Sources lists the host's configured package sources.
 	Sources func() ([]AptSource, error)
 }

@@ -154,7 +154,6 @@ type Program struct {
 	File          string   // path in the Go module (KindC, KindText) or in Root (KindDebian)
 	Root          string   `json:",omitempty"` // KindDebian
 	URL, Member   string   // KindRelease
-	Image         bool     `json:",omitempty"` // Deprecated: always false
 	Digest        string   // KindFile, and KindRelease if pinned
 	Sums          *SumFile `json:",omitempty"` // KindRelease, if Digest is empty
 	Target, Layer string

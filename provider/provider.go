@@ -9,7 +9,7 @@
 // The providertest package contains an in-memory fake and the contract tests that every provider
 // must pass.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package provider
 
 import (

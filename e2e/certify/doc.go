@@ -2,7 +2,7 @@
 // directory of exactly four files. It rejects runs that would fail the checks of the CNCF bot
 // (kubernetes-sigs/verify-conformance) or the CNCF's review of the log.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package certify
 
 import (

@@ -1,15 +1,10 @@
 // Package event defines what the runner reports about a spec. The runner appends the events to
 // events.jsonl, so that an interrupted run can be reported and resumed.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package event
 
 import "time"
-
-// SocketEnv is an environment variable that the runner does not set.
-//
-// Deprecated: the runner reads the suite's log.
-const SocketEnv = "KLUSTER_E2E_SOCKET"
 
 // Kind is the type of an event.
 type Kind string
@@ -48,8 +43,3 @@ type Event struct {
 	// RunID, if set, is the value of the "e2e-run" label on the spec's namespaces.
 	RunID string `json:"runID,omitempty"`
 }
-
-// Ack is not used.
-//
-// Deprecated: the runner reads the suite's log.
-const Ack = "ok\n"

@@ -1,7 +1,7 @@
 // Package evidence saves the evidence of a failed spec: what "kluster export logs" saves, limited to
 // the time and the namespaces of the spec, and a script that reruns the spec.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package evidence
 
 import (
@@ -41,13 +41,6 @@ type Options struct {
 	AddNodes func(context.Context, *logdump.Options) error
 	// Again returns the command that reruns a single spec.
 	Again func(spec string) []string
-
-	// Deprecated: Nodes is ignored; see AddNodes.
-	Nodes []report.Node
-	// Deprecated: Units is ignored; see AddNodes.
-	Units []string
-	// Deprecated: Exec is ignored; see AddNodes.
-	Exec func(ctx context.Context, node string, argv []string, stdout io.Writer) error
 }
 
 // Collector collects evidence from one cluster. It is safe for concurrent use.

@@ -2,7 +2,7 @@
 // report can distinguish known failures from new ones and flag specs that now pass. It affects only
 // the report, never which specs run, and is not used for certification.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package expect
 
 import (

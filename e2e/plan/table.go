@@ -2,7 +2,7 @@
 // the user's flags into a filter, and verifies that the filter selects the specs that the suite
 // defines.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package plan
 
 import (
@@ -25,10 +25,6 @@ type Program string
 
 // Test binaries.
 const (
-	// Own is not used.
-	//
-	// Deprecated: use Stock.
-	Own Program = "own"
 	// Stock is the unmodified Kubernetes e2e.test binary.
 	Stock Program = "stock"
 	// CRI is critest from cri-tools. It runs inside a node and talks only to the container runtime.
@@ -126,10 +122,6 @@ type Table struct {
 	NeedPull []PullNeed `yaml:"needPull"`
 	// Sentinels holds regular expressions for the Kubernetes specs that only turn on a check after the suite.
 	Sentinels []string `yaml:"sentinels"`
-	// RefusedImages is empty.
-	//
-	// Deprecated: kluster does not judge the pulls of specs.
-	RefusedImages []string `yaml:"refusedImages"`
 	// SIG is the template for per-SIG suites. "{sig}" is replaced with the SIG's label.
 	SIG Suite `yaml:"sig"`
 	// SIGs lists the SIG names without the "sig-" prefix.
@@ -179,11 +171,6 @@ func (t *Table) IsHeavy(spec string) bool { return anyMatch(t.Heavy, spec) }
 
 // IsSentinel reports whether a Kubernetes spec only turns on a check after the suite.
 func (t *Table) IsSentinel(spec string) bool { return anyMatch(t.Sentinels, spec) }
-
-// IsRefused reports whether an image is among RefusedImages.
-//
-// Deprecated: kluster does not judge the pulls of specs.
-func (t *Table) IsRefused(image string) bool { return anyMatch(t.RefusedImages, image) }
 
 // Names returns all suite names, with the SIG suites last.
 func (t *Table) Names() []string {

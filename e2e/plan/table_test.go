@@ -75,7 +75,7 @@ func (s Suite) validate() error {
 		wrong("it lacks a name or description")
 	}
 	switch s.Program {
-	case Own, Stock, Node, CRI:
+	case Stock, Node, CRI:
 		if len(s.Packages) > 0 {
 			wrong("packages are for program %q", Package)
 		}

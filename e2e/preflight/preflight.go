@@ -1,7 +1,7 @@
 // Package preflight checks a cluster before an e2e test run. It takes seconds and catches problems
 // that would otherwise waste the whole run. It does not modify the cluster.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package preflight
 
 import (

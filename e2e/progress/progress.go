@@ -2,7 +2,7 @@
 // with their elapsed time, the number of finished specs and the estimated time remaining. Otherwise
 // it prints a line every 30 seconds. Failures are printed immediately in both modes.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package progress
 
 import (

@@ -6,5 +6,5 @@
 // The runner reads each result from the suite's log as it appears. When the suite exits, Ginkgo's
 // JSON report completes and corrects those results, and adds the failures outside the specs.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package runner

@@ -41,10 +41,6 @@ type Options struct {
 	Grace time.Duration
 	// RerunFailed is the maximum number of reruns of each failed spec. Reruns are serial.
 	RerunFailed int
-	// Timings has no effect.
-	//
-	// Deprecated: use Long.
-	Timings map[string]float64
 	// Evidence collects diagnostics after a spec has failed, and returns their directory relative
 	// to Dir. It may be called concurrently.
 	Evidence func(ctx context.Context, failing event.Event, began time.Time) (string, error)
@@ -56,10 +52,6 @@ type Options struct {
 	// Sentinels names the specs that only turn on a check after the suite. Every invocation of the test binary runs
 	// them, whether or not they are in Plan, so that the check follows all specs.
 	Sentinels []string
-	// Excuse has no effect.
-	//
-	// Deprecated: a spec that has failed counts as failed.
-	Excuse func(failed event.Event) string
 	// Clusters lists the clusters under test, for the report. Parts lists the binaries and images.
 	Clusters []report.Cluster
 	Parts    []report.Part

@@ -7,13 +7,6 @@ import (
 	"github.com/kluster-project/kluster/e2e/timings"
 )
 
-// Shards is Split without long specs.
-//
-// Deprecated: use Split.
-func (p Plan) Shards(procs []int, seconds map[string]float64) []Plan {
-	return p.Split(procs, nil, seconds)
-}
-
 // Split divides a plan into shards that take about the same time. procs holds each shard's number
 // of parallel processes. The first must not be 0; any other shard with 0 gets only Serial specs.
 //

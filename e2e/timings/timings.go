@@ -1,7 +1,7 @@
 // Package timings records spec durations. They are used to start the longest specs first, shard
 // specs across clusters and estimate when a run will finish.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package timings
 
 import (

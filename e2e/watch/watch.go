@@ -1,7 +1,7 @@
 // Package watch monitors a cluster during a run and reports node and API server outages, which can
 // explain spec failures. If an outage lasts too long, it declares the cluster lost.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package watch
 
 import (

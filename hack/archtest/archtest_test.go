@@ -79,7 +79,7 @@ var bans = []struct {
 	{"github.com/docker/docker", []string{"provider/docker", "test"}, "the provider interface"},
 	{module + "/provider/docker", []string{"provider/docker", "internal/setup"}, "the provider interface"},
 	{module + "/provider/kubernetes", []string{"internal/setup"}, "the provider interface"},
-	{module + "/provider/providertest", []string{"provider", "internal/cluster/clustertest"}, "a real provider: this one is for tests"},
+	{module + "/internal/cluster/providertest", []string{"internal/cluster/providertest", "internal/cluster/clustertest"}, "a real provider: this one is for tests"},
 	{"github.com/spf13/cobra", []string{"internal/cli", "cmd"}, "plain functions"},
 	{"k8s.io/kubernetes", nil, "a module graph of its own, as node images do"},
 	{"github.com/pkg/errors", nil, "the standard library"},
@@ -156,7 +156,7 @@ func texts(t *testing.T, file string) []string {
 }
 
 // forUsers lists the packages that other modules are meant to import.
-var forUsers = []string{"", "klustertest", "configs/v1alpha1", "e2e/report"}
+var forUsers = []string{"", "configs/v1alpha1", "e2e/report"}
 
 // TestPackageDocs checks that every package has a doc comment, which warns of an importable package
 // that is not for users.
@@ -166,8 +166,8 @@ func TestPackageDocs(t *testing.T) {
 			t.Errorf("%s has no package comment", path)
 		}
 		importable := len(p.GoFiles) > 0 && p.Name != "main" && !slices.Contains(strings.Split(path, "/"), "internal")
-		if importable && !slices.Contains(forUsers, path) && !strings.Contains(packageComment(t, p), "not meant for use outside kluster") {
-			t.Errorf("the comment of %s does not say that it is not meant for use outside kluster", path)
+		if importable && !slices.Contains(forUsers, path) && !strings.Contains(packageComment(t, p), "is not an API") {
+			t.Errorf("the comment of %s does not say that it is not an API", path)
 		}
 	}
 }

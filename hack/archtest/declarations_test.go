@@ -26,7 +26,7 @@ type declarations struct {
 func readDeclarations(t *testing.T, pkg string) *declarations {
 	t.Helper()
 	d := &declarations{comments: map[string]string{}, values: map[string][]string{}}
-	files, _ := filepath.Glob(filepath.Join(*root, strings.TrimPrefix(pkg, module), "*.go"))
+	files, _ := filepath.Glob(filepath.Join(root, strings.TrimPrefix(pkg, module), "*.go"))
 	for _, name := range files {
 		if strings.HasSuffix(name, "_test.go") {
 			continue

@@ -14,8 +14,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/manual"
 )
 
+const root = "../.."
+
 var (
-	repository = os.DirFS("../..")
+	repository = os.DirFS(root)
 
 	codeBlock      = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 	codeSpan       = regexp.MustCompile("`[^`\n]*`")
@@ -86,7 +88,7 @@ func brokenLinks(t *testing.T, files fs.FS, name string) []string {
 }
 
 func TestDocsLinks(t *testing.T) {
-	for _, page := range findPages(t, "*.md", "docs/*.md", "docs/*/*.md") {
+	for _, page := range findPages(t, "*.md", "*/*.md", "docs/*/*.md") {
 		for _, link := range brokenLinks(t, repository, page) {
 			t.Errorf("%s: broken link %s", page, link)
 		}

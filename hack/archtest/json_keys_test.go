@@ -21,25 +21,11 @@ var printers = []string{"Print", "Emit", "Show", "PrintJSON", "PrintData", "NewL
 // reports are the types of package report that e2e commands print as encoded documents.
 var reports = []string{"Report", "Comparison"}
 
-// jsonKeys lists the keys that commands print, as "key TYPE.KEY".
-func jsonKeys(t *testing.T) []string {
-	t.Helper()
-	var keys []string
-	for name, named := range printedTypes(t) {
-		for _, f := range jsonFields(named) {
-			if f.key != "" {
-				keys = append(keys, "key "+name+"."+f.key)
-			}
-		}
-	}
-	return keys
-}
-
 // printedTypes returns kluster's structs that commands print, by qualified name.
 func printedTypes(t *testing.T) map[string]*types.Named {
 	t.Helper()
 	loaded, err := gopackages.Load(&gopackages.Config{
-		Context: t.Context(), Dir: *root, Env: append(os.Environ(), "CGO_ENABLED=0"),
+		Context: t.Context(), Dir: root, Env: append(os.Environ(), "CGO_ENABLED=0"),
 		Mode: gopackages.NeedTypes | gopackages.NeedSyntax | gopackages.NeedTypesInfo,
 	}, "./internal/cli/...", "./e2e/report")
 	if err != nil || gopackages.PrintErrors(loaded) > 0 {

@@ -22,7 +22,6 @@ var layers = [][]string{
 	{"internal/cluster"},
 	{"internal/ops", "internal/setup"},
 	{"internal/cli", "."},
-	{"klustertest"},
 	{"cmd", "hack"},
 	{"test"},
 }

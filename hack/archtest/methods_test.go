@@ -14,7 +14,7 @@ import (
 func TestEnvIsSmall(t *testing.T) {
 	const limit = 15
 	loaded, err := gopackages.Load(&gopackages.Config{
-		Context: t.Context(), Dir: *root, Env: append(os.Environ(), "CGO_ENABLED=0"),
+		Context: t.Context(), Dir: root, Env: append(os.Environ(), "CGO_ENABLED=0"),
 		Mode: gopackages.NeedName | gopackages.NeedTypes | gopackages.NeedSyntax, // export data lacks unexported methods
 	}, "./internal/cluster")
 	if err != nil || gopackages.PrintErrors(loaded) > 0 {

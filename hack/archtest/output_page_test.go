@@ -3,11 +3,14 @@
 package archtest
 
 import (
+	"flag"
 	"fmt"
 	"go/types"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +19,8 @@ import (
 )
 
 const outputPage = "docs/output.md"
+
+var update = flag.Bool("update", false, "write "+outputPage)
 
 // outputs says what each command prints with -o json. "[]" marks a list. A command is listed once more for each
 // flag that changes its result, and "*" stands for the commands that have no other row.
@@ -92,7 +97,7 @@ func TestOutputPageIsCurrent(t *testing.T) {
 		}
 	}
 
-	file := filepath.Join(*root, outputPage)
+	file := filepath.Join(root, outputPage)
 	if *update {
 		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -104,14 +109,21 @@ func TestOutputPageIsCurrent(t *testing.T) {
 	}
 }
 
+var outputFlag = regexp.MustCompile(`(?m)^ +(-o, )?--output `)
+
 func TestOutputPageHasEveryCommand(t *testing.T) {
 	var listed []string
 	for _, row := range outputs {
 		listed = append(listed, strings.Split(row.commands, ", ")...)
 	}
 
-	for _, line := range commands(t) {
-		command, _, hasOutput := strings.Cut(strings.TrimPrefix(line, "flag kluster "), " --output")
+	for _, page := range findPages(t, "docs/cli/kluster_*.md") {
+		text, err := fs.ReadFile(repository, page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		hasOutput := outputFlag.Match(text)
+		command := strings.ReplaceAll(strings.TrimSuffix(strings.TrimPrefix(page, "docs/cli/kluster_"), ".md"), "_", " ")
 		group, _, _ := strings.Cut(command, " ")
 		if hasOutput && command != "get kubeconfig" && !slices.Contains(listed, command) && !slices.Contains(listed, group+" *") {
 			t.Errorf("kluster %s has -o, but no row in outputs", command)

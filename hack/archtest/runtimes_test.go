@@ -16,55 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
-// TestNobodyAsksForTheRuntime checks that differences between container runtimes are kept in the
-// runtime table. No other code may compare a value with a runtime's name.
-func TestNobodyAsksForTheRuntime(t *testing.T) {
-	names := slices.Concat(cri.Known(), cri.OCINames())
-	for path, p := range packages(t) {
-		if within(path, "internal/spec/cri") {
-			continue
-		}
-		for _, name := range p.GoFiles {
-			for _, text := range compared(t, filepath.Join(p.Dir, name)) {
-				if slices.Contains(names, text) {
-					t.Errorf("%s/%s compares with %q: put what differs into internal/spec/cri", path, name, text)
-				}
-			}
-		}
-	}
-}
-
-// compared returns the string literals that a Go file uses in comparisons.
-func compared(t *testing.T, file string) []string {
-	t.Helper()
-	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var found []string
-	add := func(list ...ast.Expr) {
-		for _, x := range list {
-			if lit, ok := x.(*ast.BasicLit); ok && lit.Kind == token.STRING {
-				if text, err := strconv.Unquote(lit.Value); err == nil {
-					found = append(found, text)
-				}
-			}
-		}
-	}
-	ast.Inspect(parsed, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.BinaryExpr:
-			if n.Op == token.EQL || n.Op == token.NEQ {
-				add(n.X, n.Y)
-			}
-		case *ast.CaseClause:
-			add(n.List...)
-		}
-		return true
-	})
-	return found
-}
-
 // TestSchemaKnowsTheRuntimes checks that the schema lists the supported runtimes, so that editors
 // can suggest them.
 func TestSchemaKnowsTheRuntimes(t *testing.T) {

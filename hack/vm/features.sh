@@ -73,7 +73,7 @@ timed "hard reset" reset --hard
 timed "the registry and a host port" serve_from_registry
 timed "save and restore" restore
 timed faults faults
-timed "three control planes" kluster node add --role control-plane --count 2 --wait 40m
+timed "three control planes" kluster node add --role control-plane --count 2 --timeout 40m
 timed "a killed control plane" lose_control_plane
 timed delete kluster delete
 kluster registry delete --all

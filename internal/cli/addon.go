@@ -82,7 +82,6 @@ func newAddonInstallCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.Cluster)
 	addTimeout(cmd, &opts.Wait, "time to wait for the add-ons to be ready")
-	command.AliasFlag(cmd, "wait", "timeout")
 	command.AddOutput(cmd, &output, command.FormatName)
 	return cmd
 }
@@ -123,7 +122,6 @@ func newAddonUninstallCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.Cluster)
 	addTimeout(cmd, &opts.Wait, "time to wait for the add-ons to be deleted")
-	command.AliasFlag(cmd, "wait", "timeout")
 	command.AddOutput(cmd, &output, command.FormatNone, command.FormatName)
 	return cmd
 }

@@ -31,21 +31,12 @@ type checkpointOptions struct {
 // newCheckpointCmd returns a group that also runs by itself: without a verb, it saves.
 func newCheckpointCmd(a *app) *cobra.Command {
 	var opt checkpointOptions
-	var list, remove bool
 	cmd := &cobra.Command{
 		Use:     "checkpoint [NAME]",
 		Short:   "Record a state that the cluster can be reset to",
 		Long:    checkpointLong + "\n\nWithout a subcommand, this is \"kluster checkpoint save\".",
 		Example: "  kluster checkpoint\n  kluster checkpoint save seeded --cluster dev\n  kluster checkpoint list\n  kluster checkpoint delete seeded",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch {
-			case list && opt.Name != "" || remove && opt.Name == "":
-				return command.UsageError(cmd, "--list takes no checkpoint name, and --delete requires one")
-			case list:
-				return listCheckpoints(cmd.Context(), a, opt)
-			case remove:
-				return deleteCheckpoint(cmd.Context(), a, opt)
-			}
 			if err := refuseLikelySlip(a, cmd, opt.Name); err != nil {
 				return err
 			}
@@ -53,9 +44,6 @@ func newCheckpointCmd(a *app) *cobra.Command {
 		},
 	}
 	addSaveFlags(a, cmd, &opt)
-	cmd.Flags().BoolVar(&list, "list", false, `same as "kluster checkpoint list"`)
-	cmd.Flags().BoolVar(&remove, "delete", false, `same as "kluster checkpoint delete"`)
-	command.Hide(cmd, "list", "delete")
 	cmd.AddCommand(newCheckpointSaveCmd(a), newCheckpointListCmd(a), newCheckpointDeleteCmd(a))
 	return cmd
 }

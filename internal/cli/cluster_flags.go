@@ -17,7 +17,6 @@ var commonClusterFlags = []string{"nodes", "config", "kubernetes-version", "runt
 // addClusterFlags adds the flags that describe a new cluster. Call complete after they are parsed.
 func addClusterFlags(a *app, cmd *cobra.Command, flags *clusterconfig.Flags, file *string) (complete func() error) {
 	var nodes, controlPlanes, workers int
-	var build bool
 	f := cmd.Flags()
 	f.IntVar(&nodes, "nodes", 0, "total number of nodes (default 1)")
 	f.IntVar(&controlPlanes, "control-planes", 0, "number of control plane nodes; use 3 for high availability")
@@ -25,7 +24,6 @@ func addClusterFlags(a *app, cmd *cobra.Command, flags *clusterconfig.Flags, fil
 	f.StringVarP(file, "config", "f", "", "configuration `FILE`, or - for standard input")
 	f.StringVar(&flags.Image, "image", "", "node image, pulled if missing (default: based on the Kubernetes version)")
 	addFields(cmd, reflect.ValueOf(&flags.Fields).Elem())
-	f.BoolVar(&build, "build", false, "same as --image-from source")
 	f.StringVar(&flags.KubernetesVersion, "kubernetes-version", "", "version, such as v1.36.1, v1.36, stable or ci/latest")
 	f.StringVar(&flags.Runtime, "runtime", "",
 		"container runtime, as NAME[@VERSION]: "+strings.Join(cri.Known(), ", ")+" (default: "+cri.Default+")")
@@ -41,18 +39,11 @@ func addClusterFlags(a *app, cmd *cobra.Command, flags *clusterconfig.Flags, fil
 	f.BoolVar(&flags.Registry, "registry", false, "connect to the local registry at localhost:5001")
 	f.StringArrayVar(&flags.Caches, "cache", nil, cacheUsage)
 	f.StringArrayVar(&flags.Set, "set", nil, "set `FIELD=VALUE`, such as networking.kubeProxyMode=nftables (repeatable)")
-	command.Hide(cmd, "build")
 	command.Complete(cmd, "kubernetes-version", a.Complete.KubernetesVersions)
 	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)
 	command.Complete(cmd, "addon", a.Complete.AddonNames)
 	return func() error {
-		if build {
-			if from := flags.Fields.ImageFrom; from != "" && from != "source" {
-				return command.UsageError(cmd, "--build conflicts with --image-from %s", from)
-			}
-			flags.Fields.ImageFrom = "source"
-		}
 		flags.Nodes = command.Given(cmd, "nodes", &nodes)
 		flags.ControlPlanes = command.Given(cmd, "control-planes", &controlPlanes)
 		flags.Workers = command.Given(cmd, "workers", &workers)

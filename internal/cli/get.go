@@ -68,7 +68,7 @@ func clusterTable(infos []cluster.Info) command.Table {
 			age = status.Short(time.Since(c.Created))
 		}
 		t.Rows = append(t.Rows, []string{
-			c.Name, c.Status, command.OrDash(c.Kubernetes), command.OrDash(c.Runtime), strconv.Itoa(countNodes(c.Nodes)),
+			c.Name, c.State, command.OrDash(c.Kubernetes), command.OrDash(c.Runtime), strconv.Itoa(countNodes(c.Nodes)),
 			command.OrDash(age), command.OrDash(c.Server), yesOrDash(c.Ephemeral),
 		})
 	}

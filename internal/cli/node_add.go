@@ -60,7 +60,6 @@ func newNodeAddCmd(a *app) *cobra.Command {
 		"OCI runtime, as NAME[@VERSION]: "+strings.Join(cri.OCINames(), ", ")+" (default: the first control plane's, if --runtime matches)")
 	f.StringVar(&opts.Image, "image", "", "node image, pulled if missing (default: that of a node with the runtime)")
 	addTimeout(cmd, &opts.Wait, "time to wait for the nodes to be Ready")
-	command.AliasFlag(cmd, "wait", "timeout")
 	command.AddOutput(cmd, &opts.output, command.FormatName)
 	command.Complete(cmd, "runtime", a.Complete.RuntimeNames)
 	command.Complete(cmd, "oci-runtime", a.Complete.OciRuntimeNames)

@@ -156,7 +156,6 @@ func newPoolDeleteCmd(a *app) *cobra.Command {
 func newPoolMaintainCmd(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     pool.MaintainVerb,
-		Aliases: []string{"pause-idle"}, // released versions of the Go API run this
 		Short:   "Reset and pause idle clusters, then exit (internal)",
 		Args:    command.NoArgs,
 		Hidden:  true,

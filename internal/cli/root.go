@@ -114,11 +114,7 @@ func addCommands(root *cobra.Command, a *app) {
 		newLifecycleCmd(a, pauseCluster), newLifecycleCmd(a, resumeCluster), newUpgradeCmd(a))
 	group("Cluster Management", newNodeCmd(a), newAddonCmd(a), newPortCmd(a), newRegistryCmd(a), newRuntimeCmd(a), newComponentCmd(a), newCertsCmd(a))
 	group("Node Image", newBuildCmd(a), newBundleCmd(a), newPruneCmd(a))
-	root.AddCommand(newKindCmd(a), newVersionCmd(a))
-
-	debug := newDebugCmd(a) // the old spelling of "component debug"
-	debug.Hidden = true
-	root.AddCommand(debug, newForwardCmd(a))
+	root.AddCommand(newKindCmd(a), newVersionCmd(a), newForwardCmd(a))
 }
 
 // isCompletion reports whether cmd is one of cobra's hidden shell completion commands.

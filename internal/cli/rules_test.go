@@ -18,7 +18,7 @@ var (
 	// These print the output of another program, or nothing.
 	withoutResult = []string{"exec", "kubectl", "kind", "logs", "pool run", "pool maintain", "fault guard", "forward"}
 	// These run until the user or another program ends them.
-	endless = []string{"exec", "kubectl", "kind", "logs", "top", "pool maintain", "fault guard", "forward", "debug", "component debug"}
+	endless = []string{"exec", "kubectl", "kind", "logs", "top", "pool maintain", "fault guard", "forward", "component debug"}
 	// These only read, or make a change that takes effect at once.
 	immediate = regexp.MustCompile(`^(get .*|(.* )?list|status|version|doctor|diff|crashes|prune|e2e compare|e2e merge|export kubeconfig|port remove|` +
 		`snapshot (inspect|delete)|checkpoint delete|pool (release|delete)|registry (connect|disconnect|credentials|delete))$`)
@@ -110,35 +110,5 @@ func TestEveryPathCompletesFileNames(t *testing.T) {
 				t.Errorf("kluster %s --%s does not complete file names", path, f.Name)
 			}
 		})
-	}
-}
-
-// TestReleasedCommandsStillParse checks the commands and flags of releases, of which some have left
-// the help. hack/archtest keeps the list.
-func TestReleasedCommandsStillParse(t *testing.T) {
-	text, err := os.ReadFile("../../hack/archtest/testdata/released.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	root := newRootCmd(quietApp())
-	for _, m := range regexp.MustCompile(`(?m)^(?:command|flag) kluster(.*?)(?: --(\S+) ?(.*))?$`).FindAllStringSubmatch(string(text), -1) {
-		line, path, name, kind := m[0], m[1], m[2], m[3]
-		cmd, rest, err := root.Find(strings.Fields(path))
-		if err != nil || len(rest) > 0 {
-			t.Errorf("released, but now missing: %s", line)
-			continue
-		}
-		if name == "" {
-			continue
-		}
-		cmd.InitDefaultHelpFlag()
-		flag := cmd.Flag(name)
-		if flag == nil {
-			t.Errorf("released, but now missing: %s", line)
-			continue
-		}
-		if now, _ := pflag.UnquoteUsage(flag); kind != "" && now != kind {
-			t.Errorf("released, but now of type %q: %s", now, line)
-		}
 	}
 }

@@ -27,7 +27,7 @@ var (
 var changes = map[string]changespec.Kind{
 	"addon install": changespec.Addon, "addon uninstall": changespec.Addon,
 	"certs renew": changespec.Certs, "checkpoint *": changespec.Checkpoint,
-	"component *": changespec.Component, "debug": changespec.Debug,
+	"component *": changespec.Component, "component debug": changespec.Debug,
 	"node add": changespec.Add, "node remove": changespec.Remove, "node reboot": changespec.Reboot,
 	"node restart": changespec.Restart, "node start": changespec.Start, "node stop": changespec.Stop,
 	"restart": changespec.Restart, "start": changespec.Start, "stop": changespec.Stop,

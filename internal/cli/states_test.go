@@ -130,7 +130,7 @@ var arguments = map[string]string{
 	"fault memory": "worker-1 --size 1Mi", "fault partition": "worker-1", "fault pause": "worker-1", "fault run": "lose-leader",
 	"kubectl": "-- version", "load": "app:1", "node reboot": "worker-1", "node remove": "worker-1", "node restart": "worker-1",
 	"node start": "worker-1", "node stop": "worker-1", "port add": "8080:80", "port remove": "8080",
-	"checkpoint delete": "c1", "component add": "youki=.", "component set": "runc=.", "debug": "kubelet --port 0", "component debug": "kubelet --port 0",
+	"checkpoint delete": "c1", "component add": "youki=.", "component set": "runc=.", "component debug": "kubelet --port 0",
 	"runtime swap": "--to cri-o --all", "snapshot restore": "s", "snapshot save": "s", "upgrade": "--to v1.36.3",
 }
 

@@ -30,9 +30,8 @@ type buildInfo struct {
 	Protocol int `json:"protocol"`
 	// Klustertest is the version of the commands and flags that module klustertest/v2 relies on.
 	Klustertest int `json:"klustertest"`
-	// KubernetesVersions lists the known versions, with the default first. Kubernetes is its former name.
+	// KubernetesVersions lists the known versions, with the default first.
 	KubernetesVersions []string `json:"kubernetesVersions"`
-	Kubernetes         []string `json:"kubernetes"`
 }
 
 func newVersionCmd(a *app) *cobra.Command {
@@ -55,7 +54,6 @@ func runVersion(a *app, format string) error {
 	b := thisBuild()
 	b.Klustertest = klustertestVersion
 	b.KubernetesVersions = options.KubernetesVersions
-	b.Kubernetes = options.KubernetesVersions
 	if command.IsData(format) {
 		return command.PrintData(a.Streams.Out, format, b)
 	}

@@ -101,7 +101,6 @@ type Info struct {
 	Kubernetes string     `json:"kubernetesVersion"`
 	Runtime    string     `json:"runtime"` // comma-separated if the nodes differ
 	State      string     `json:"state"`   // "running", "stopped", "paused", "degraded", "creating", "incomplete", "unknown"
-	Status     string     `json:"status"`  // the same as State, under its former name
 	Server     string     `json:"server"`
 	Created    time.Time  `json:"created"`
 	Ephemeral  bool       `json:"ephemeral"`     // may not survive a power failure of the host
@@ -120,8 +119,6 @@ type NodeInfo struct {
 	Runtime   string   `json:"runtime,omitempty"` // container runtime
 	// KubernetesVersion is the version of the node's binaries, such as "v1.36.3".
 	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
-	// Kubernetes is the same as KubernetesVersion, under its former name.
-	Kubernetes string `json:"kubernetes,omitempty"`
 	// Replaced names the components that were replaced with "kluster component set".
 	Replaced []string `json:"replaced,omitempty"`
 }

@@ -41,7 +41,6 @@ func Describe(n provider.Node) NodeInfo {
 	}
 	if !IsLoadBalancer(n) {
 		info.KubernetesVersion = n.Labels[nodespec.LabelKubernetes]
-		info.Kubernetes = info.KubernetesVersion
 	}
 	if runtime, err := FirstRuntimeOf(n); err == nil && !IsLoadBalancer(n) {
 		info.Runtime = runtime.Name

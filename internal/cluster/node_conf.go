@@ -98,7 +98,6 @@ func DescribeLive(ctx context.Context, p provider.Provider, nodes []provider.Nod
 			info.Runtime = runtime.Name
 		}
 		info.KubernetesVersion = versionOf(ctx, p, n)
-		info.Kubernetes = info.KubernetesVersion
 		replaced, _ := Replacements(ctx, p, n) // the node may not respond
 		info.Replaced = ReplacedNames(replaced)
 		return info

@@ -61,11 +61,23 @@ func TestRealCluster(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *Cluster){"state": testState, "nodes": testNodes, "faults": testFaults} {
 		t.Run(name, func(t *testing.T) { test(t, Lease(t, opt)) })
 	}
+	t.Run("parallel", func(t *testing.T) { testParallel(t, opt) })
 	if left, _ := os.ReadDir(opt.ArtifactDir); len(left) > 0 {
 		t.Errorf("tests that passed saved evidence: %v", left)
 	}
 	for _, ending := range []string{"fatal", "panic", "timeout", "interrupt"} {
 		t.Run(ending, func(t *testing.T) { testEvidence(t, opt, ending) })
+	}
+}
+
+// Each subtest creates the same ConfigMap, so it fails if its cluster is shared or dirty.
+func testParallel(t *testing.T, opt Options) {
+	t.Helper()
+	for _, name := range []string{"first", "second", "third"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			kubectl(t, Lease(t, opt), "create", "configmap", "mine")
+		})
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -271,9 +272,9 @@ func TestBuildFailures(t *testing.T) {
 		says string
 		want any
 	}{
-		"proxy not reachable": {"go: k8s.io/kubernetes@v1.36.3: Get \"https://proxy.example/\": dial tcp: lookup proxy.example: no such host", new(*nodeimage.NetworkError)},
-		"proxy refuses":       {"reading https://proxy.example/x.info: 403 Forbidden\n\tserver response: no", new(*nodeimage.NetworkError)},
-		"checksum":            {"verifying module: checksum mismatch\nSECURITY ERROR", new(*nodeimage.ChecksumError)},
+		"proxy not reachable": {"go: k8s.io/kubernetes@v1.36.3: Get \"https://proxy.example/\": dial tcp: lookup proxy.example: no such host", new(*download.NetworkError)},
+		"proxy refuses":       {"reading https://proxy.example/x.info: 403 Forbidden\n\tserver response: no", new(*download.NetworkError)},
+		"checksum":            {"verifying module: checksum mismatch\nSECURITY ERROR", new(*download.ChecksumError)},
 		"disk full":           {"write /tmp/x: no space left on device", new(*nodeimage.DiskFullError)},
 		"compiler":            {"x.go:1: syntax error", new(*nodeimage.CommandError)},
 	} {

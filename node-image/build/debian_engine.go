@@ -85,7 +85,7 @@ func (d *fetcher) packageLists(ctx context.Context, suite, dir string) (files ma
 		}
 		url, sum, err := indexOf(string(release), index)
 		if err != nil {
-			return nil, "", &nodeimage.ChecksumError{What: debianHost + dist + "InRelease", Err: err}
+			return nil, "", &download.ChecksumError{What: debianHost + dist + "InRelease", Err: err}
 		}
 		if files[dist+index], err = d.downloadDigest(ctx, debianHost+dist+url, sum); err != nil {
 			return nil, "", err

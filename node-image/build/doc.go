@@ -5,7 +5,7 @@
 // It never calls a container engine directly: commands that need a container run in a Sandbox that
 // the caller provides.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 //
 // The build containers use no network and no bind mounts, so assembly also works when Docker is remote or in
 // a VM.

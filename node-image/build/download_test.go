@@ -199,7 +199,7 @@ func TestWrongBytesAreNeverReplacedByCompiling(t *testing.T) {
 			n := newInternet(t)
 			spec := n.publishNode("v1.36.3")
 			n.fail(testbed.Corrupt, path)
-			if _, _, err := Make(t.Context(), spec, n.released()); !errors.As(err, new(*nodeimage.ChecksumError)) {
+			if _, _, err := Make(t.Context(), spec, n.released()); !errors.As(err, new(*download.ChecksumError)) {
 				t.Errorf("got %v", err)
 			}
 			if n.calls("go", "build")+n.calls("mmdebstrap", "-") > 0 {
@@ -345,7 +345,7 @@ func TestModuleFilesAreDownloadedAndVerified(t *testing.T) {
 	b, err := newBuilder(t.Context(), &nodeimage.Recipe{Env: n.env}, n.options())
 	n.must(err)
 	n.add(url, moduleZip(t, "example.com/Addon@v1.0.0", map[string]string{"deploy/a.yaml": "evil"}))
-	if _, err := b.moduleFiles(t.Context(), g, "", "deploy/*.yaml"); !errors.As(err, new(*nodeimage.ChecksumError)) {
+	if _, err := b.moduleFiles(t.Context(), g, "", "deploy/*.yaml"); !errors.As(err, new(*download.ChecksumError)) {
 		t.Errorf("got %v", err)
 	}
 	n.add(url, good)

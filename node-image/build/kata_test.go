@@ -14,6 +14,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -98,7 +99,7 @@ func TestImageWithKata(t *testing.T) {
 	}
 
 	c.Release("kata").SHA256["v3.32.0/amd64"] = sumOf("another archive")
-	if _, _, err := Build(t.Context(), recipe("kata"), opts); !errors.As(err, new(*nodeimage.ChecksumError)) {
+	if _, _, err := Build(t.Context(), recipe("kata"), opts); !errors.As(err, new(*download.ChecksumError)) {
 		t.Errorf("with another sum: %v", err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -106,7 +107,7 @@ func publishedOutput(ctx context.Context, c *cache.Store, step string, opts Opti
 		}
 		return err
 	})
-	if err == nil || errors.As(err, new(*nodeimage.ChecksumError)) {
+	if err == nil || errors.As(err, new(*download.ChecksumError)) {
 		return dir, err
 	}
 	if !errors.Is(err, errUnpublished) && ctx.Err() == nil {

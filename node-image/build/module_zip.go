@@ -37,7 +37,7 @@ func (d *fetcher) copyFromZip(ctx context.Context, g *nodeimage.GraphInput, path
 	}
 	if sum, err := dirhash.HashZip(file, dirhash.Hash1); err != nil || !strings.Contains(string(g.SumFile), mod.Path+" "+mod.Version+" "+sum+"\n") {
 		os.RemoveAll(filepath.Dir(file)) // so that the next run downloads it again
-		return &nodeimage.ChecksumError{What: url, Err: fmt.Errorf("checksum does not match the go.sum of %s", g.Name)}
+		return &download.ChecksumError{What: url, Err: fmt.Errorf("checksum does not match the go.sum of %s", g.Name)}
 	}
 	archive, err := zip.OpenReader(file)
 	if err != nil {

@@ -92,7 +92,7 @@ func (d *fetcher) pullLayer(ctx context.Context, ref string, layer v1.Descriptor
 			return fmt.Errorf("unpacking layer %s of %s: %w", layer.Digest, ref, err)
 		}
 		if got != diffID {
-			return &nodeimage.ChecksumError{What: ref, Err: fmt.Errorf("a layer unpacks to %s instead of %s", got, diffID)}
+			return &download.ChecksumError{What: ref, Err: fmt.Errorf("a layer unpacks to %s instead of %s", got, diffID)}
 		}
 		return nil
 	})

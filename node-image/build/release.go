@@ -93,7 +93,7 @@ func (d *fetcher) expectedDigest(ctx context.Context, prog *nodeimage.Program) (
 	}
 	sum, err := findSum(string(text), path.Base(prog.URL), signed)
 	if err != nil {
-		return "", &nodeimage.ChecksumError{What: prog.Sums.URL, Err: err}
+		return "", &download.ChecksumError{What: prog.Sums.URL, Err: err}
 	}
 	return sum, nil
 }

@@ -44,10 +44,10 @@ func TestDownload(t *testing.T) {
 	}{
 		"program":        {release("kubelet", "/kubelet", "", "kubelet"), nil, "kubelet"},
 		"archive":        {release("ctr", "/c/containerd.tar.gz", "bin/ctr", archive), nil, "ctr"},
-		"wrong content":  {release("kubelet", "/bad/kubelet", "", "kubelet"), new(*nodeimage.ChecksumError), "its sha256 is"},
-		"wrong archive":  {release("ctr", "/tampered/containerd.tar.gz", "bin/ctr", archive), new(*nodeimage.ChecksumError), "its sha256 is"},
+		"wrong content":  {release("kubelet", "/bad/kubelet", "", "kubelet"), new(*download.ChecksumError), "its sha256 is"},
+		"wrong archive":  {release("ctr", "/tampered/containerd.tar.gz", "bin/ctr", archive), new(*download.ChecksumError), "its sha256 is"},
 		"unverifiable":   {release("kubelet", "/kubelet", "", ""), new(*nodeimage.SpecError), "cannot verify the release of kubelet v1.36.3"},
-		"not there":      {release("x", "/x", "", "x"), new(*nodeimage.NetworkError), "404 Not Found"},
+		"not there":      {release("x", "/x", "", "x"), new(*download.NetworkError), "404 Not Found"},
 		"no such member": {release("runc", "/c/containerd.tar.gz", "bin/runc", archive), new(error), "bin/runc is not in the archive"},
 	} {
 		t.Run(name, func(t *testing.T) {

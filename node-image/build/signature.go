@@ -15,6 +15,7 @@ import (
 	pgperrors "github.com/ProtonMail/go-crypto/openpgp/errors"
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -47,7 +48,7 @@ func (d *fetcher) verified(ctx context.Context, s *nodeimage.SumFile, data []byt
 
 // untrusted returns the error for a checksum file without a valid signature.
 func untrusted(s *nodeimage.SumFile, cause error) error {
-	return failure.With(&nodeimage.ChecksumError{What: s.URL, Err: cause},
+	return failure.With(&download.ChecksumError{What: s.URL, Err: cause},
 		failure.Hint("check your proxy or mirror; if you have verified the release yourself, add its sha256 to the file in KLUSTER_PINS"))
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 
 	"github.com/kluster-project/kluster/configs"
+	"github.com/kluster-project/kluster/internal/base/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -79,8 +80,8 @@ func TestSignedSums(t *testing.T) {
 				return
 			}
 			f.nothingKept()
-			var sum *nodeimage.ChecksumError
-			var network *nodeimage.NetworkError
+			var sum *download.ChecksumError
+			var network *download.NetworkError
 			if !errors.As(err, &sum) && !errors.As(err, &network) || !strings.Contains(err.Error(), c.says) {
 				t.Errorf("got %T: %v", err, err)
 			}

@@ -14,6 +14,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -142,7 +143,7 @@ func (s *sourceBuilder) goRunWith(ctx context.Context, need, dir string, stdout 
 // runGo runs a go command that may download modules.
 func (s *sourceBuilder) runGo(ctx context.Context, cmd *exec.Cmd) error {
 	err := nodeimage.RunCommand(ctx, cmd, moduleProxy)
-	if network, ok := errors.AsType[*nodeimage.NetworkError](err); ok && s.opts.Offline {
+	if network, ok := errors.AsType[*download.NetworkError](err); ok && s.opts.Offline {
 		return failure.With(fmt.Errorf("offline mode forbids downloading the missing Go modules: %w", network.Err),
 			failure.Exit(nodeimage.ExitUnfit), failure.Hint(offlineHint))
 	}

@@ -25,10 +25,6 @@ type SuiteSpec struct {
 	Checkout string
 	Arch     string // GOARCH; "" for the host's
 	OS       string // GOOS; "" for linux
-	// Main has no effect.
-	//
-	// Deprecated: the suite is upstream's e2e.test.
-	Main map[string][]byte
 }
 
 // Suite is the set of files that an e2e run needs on the host.

@@ -12,6 +12,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/partial"
 
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
@@ -76,7 +77,7 @@ func (b *builder) cacheLayer(ctx context.Context, diffID string, r io.Reader) (*
 		defer plain.Close()
 		got, err := storeLayerFile(dir, copyOf(plain))
 		if err == nil && got.String() != diffID {
-			return &nodeimage.ChecksumError{What: "layer " + diffID, Err: fmt.Errorf("it unpacks to %s", got)}
+			return &download.ChecksumError{What: "layer " + diffID, Err: fmt.Errorf("it unpacks to %s", got)}
 		}
 		return err
 	})

@@ -1,7 +1,7 @@
 // Package cache stores build outputs in a directory on the host, keyed by the digest of their
 // inputs, and prunes unused ones.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package cache
 
 import (

@@ -2,7 +2,7 @@
 // (API 1.41) and newer, and Podman 5.4 and newer through its Docker-compatible API. The rest of kluster
 // uses these engines only through this package.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package docker
 
 import (

@@ -5,7 +5,7 @@
 // ConfigMap (the "record") for its state. The load balancer is a Service. Inside the pod,
 // internal/nodeagent/podagent takes the place of a container engine.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 //
 // A pod starts with "kluster-node pod init", which mounts the root file system as an overlay of the image and
 // the PVC, creates a cgroup namespace, and finds its VXLAN peers through the headless Service "nodes". The

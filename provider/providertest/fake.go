@@ -1,7 +1,7 @@
 // Package providertest provides an in-memory provider.Provider for testing code that uses
 // providers, and the contract tests that every provider must pass.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package providertest
 
 import (

@@ -21,31 +21,13 @@ import (
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
-// failedTest is a test that has failed, without failing the spec.
-type failedTest struct {
-	klustertest.T
-	log      strings.Builder
-	cleanups []func()
-}
-
-func (t *failedTest) Failed() bool                    { return true }
-func (t *failedTest) Cleanup(f func())                { t.cleanups = append(t.cleanups, f) }
-func (t *failedTest) Logf(format string, args ...any) { fmt.Fprintf(&t.log, format+"\n", args...) }
-
-func (t *failedTest) end() {
-	for _, f := range slices.Backward(t.cleanups) {
-		f()
-	}
-}
-
 var _ = Describe("A pool", Ordered, func() {
 	var k *harness.Kluster
-	var options klustertest.Options
-	var name string
+	var file, name string
 	var identity types.UID // of the first cluster, which no lease may replace
 
 	poolArgs := func(verb string, args ...string) []string {
-		return append([]string{"pool", verb, "--config", options.ConfigFile, "--size", "1"}, args...)
+		return append([]string{"pool", verb, "--config", file, "--size", "1"}, args...)
 	}
 	lease := func(ctx context.Context, args ...string) (entry, *harness.Cluster) {
 		GinkgoHelper()
@@ -71,7 +53,7 @@ var _ = Describe("A pool", Ordered, func() {
 
 	BeforeAll(func(ctx SpecContext) {
 		k = harness.New()
-		options = privatePool(k)
+		file = privatePool()
 		deleteAfterwards(k, &name)
 		e, c := lease(ctx)
 		name = e.Name
@@ -89,7 +71,7 @@ var _ = Describe("A pool", Ordered, func() {
 		_, c = lease(ctx)
 		expectSameAndClean(ctx, c)
 		Expect(e.Kubeconfig).NotTo(BeAnExistingFile())
-		Expect(k.Must(ctx, "checkpoint", "--list", "--cluster", name, "-o", "name").Lines()).To(ConsistOf("created"))
+		Expect(k.Must(ctx, "checkpoint", "list", "--cluster", name, "-o", "name").Lines()).To(ConsistOf("created"))
 		k.Must(ctx, "pool", "release", name)
 	}, SpecTimeout(10*time.Minute))
 
@@ -142,30 +124,12 @@ var _ = Describe("A pool", Ordered, func() {
 		Expect(r.Stderr).To(ContainSubstring(filepath.Dir(files[0])))
 	}, SpecTimeout(5*time.Minute))
 
-	It("shares the cluster with Go tests, and keeps the diff and logs of a failed one", func(ctx SpecContext) {
-		t, opt := &failedTest{T: GinkgoT()}, options
-		opt.ArtifactDir = GinkgoT().TempDir()
-		l := klustertest.Cluster(t, opt)
-		c := connect(k, l.Name(), l.Config)
-		expectSameAndClean(ctx, c)
-		Expect(l.KubeconfigPath).To(BeARegularFile())
-		dirty(ctx, c)
-		t.end()
-
-		dirs, err := filepath.Glob(filepath.Join(opt.ArtifactDir, "*"))
-		Expect(err).NotTo(HaveOccurred())
-		Expect(dirs).To(HaveLen(1))
-		Expect(t.log.String()).To(And(MatchRegexp("added +Namespace +dirty"), ContainSubstring(dirs[0])))
-		Expect(os.ReadFile(filepath.Join(dirs[0], "diff.txt"))).To(MatchRegexp("added +Namespace +dirty"))
-		Expect(filepath.Join(dirs[0], "logs", "summary.txt")).To(BeARegularFile())
-		Expect(list(ctx)).To(ConsistOf(HaveField("PID", 0)))
-	}, SpecTimeout(5*time.Minute))
-
 	It("pauses the idle cluster, and resumes it for the next lease", func(ctx SpecContext) {
 		Eventually(ctx, list).WithPolling(time.Second).Should(ConsistOf(HaveField("State", "paused")))
 		Expect(k.Must(ctx, "status", name).Stdout).To(ContainSubstring("paused"))
-		l := klustertest.Cluster(GinkgoT(), options)
-		expectSameAndClean(ctx, connect(k, l.Name(), l.Config))
+		_, c := lease(ctx)
+		expectSameAndClean(ctx, c)
+		k.Must(ctx, "pool", "release", name)
 	}, SpecTimeout(5*time.Minute))
 
 	It("replaces a cluster whose first checkpoint was replaced", func(ctx SpecContext) {

@@ -25,10 +25,11 @@ var _ = Describe("A named pool", Ordered, func() {
 		Expect(clusters).To(HaveLen(2))
 	}, NodeTimeout(10*time.Minute))
 
-	It("serves a Go test with an empty cache without a create", func(ctx SpecContext) {
-		options := klustertest.Options{Pool: name}
-		options.Engine.CacheDir, options.Engine.Program = GinkgoT().TempDir(), k.Bin
-		Expect(clusters).To(ContainElement(klustertest.Cluster(GinkgoT(), options).Name()))
+	It("serves a job with an empty cache without a create", func(ctx SpecContext) {
+		job := harness.New()
+		job.Env = append(job.Env, "KLUSTER_CACHE="+GinkgoT().TempDir())
+		leased := job.Must(ctx, "pool", "run", "--pool", name, "--", "sh", "-c", "echo $KLUSTER_CLUSTER").Lines()
+		Expect(clusters).To(ContainElements(leased[0]))
 	}, SpecTimeout(5*time.Minute))
 
 	It("never hands out a cluster twice or dirty, although jobs are killed", func(ctx SpecContext) {

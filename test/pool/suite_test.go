@@ -1,4 +1,4 @@
-// Package pool_test tests "kluster pool" and package klustertest.
+// Package pool_test tests "kluster pool".
 package pool_test
 
 import (
@@ -34,10 +34,9 @@ nodes:
 `, harness.Name("pool"))
 }
 
-// privatePool returns the options for a pool of one cluster. The lines are added to its configuration.
-func privatePool(k *harness.Kluster, lines ...string) klustertest.Options {
-	config := harness.Config(privateConfig() + strings.Join(lines, "\n"))
-	return klustertest.Options{ConfigFile: config[1], Size: 1, Engine: kluster.Options{Program: k.Bin}}
+// privatePool returns the configuration file of a new pool. The lines are added to it.
+func privatePool(lines ...string) string {
+	return harness.Config(privateConfig() + strings.Join(lines, "\n"))[1]
 }
 
 // deleteAfterwards deletes a pool's cluster when the spec or Ordered container ends.
@@ -71,7 +70,7 @@ type commandPool struct {
 }
 
 func newCommandPool(k *harness.Kluster, lines ...string) *commandPool {
-	p := &commandPool{k: k, config: privatePool(k, lines...).ConfigFile}
+	p := &commandPool{k: k, config: privatePool(lines...)}
 	deleteAfterwards(k, &p.name)
 	return p
 }

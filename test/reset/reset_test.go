@@ -58,7 +58,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.apply(ctx, stuck)
 		Expect(s.reset(ctx, "reset")).To(And(HaveField("Checkpoint", "created"), HaveField("Path", "live")))
 		s.prepare(ctx)
-		Expect(s.run(ctx, "checkpoint", "--list", "-o", "name").Lines()).To(Equal([]string{"default", "created"}))
+		Expect(s.run(ctx, "checkpoint", "list", "-o", "name").Lines()).To(Equal([]string{"default", "created"}))
 	}, inTime)
 
 	It("lists only changed objects in kluster diff", harness.Gate, func(ctx SpecContext) {
@@ -265,8 +265,8 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.Discard()
 		s.MustExec(ctx, s.firstNode(), "truncate", "-s", "0", "/var/lib/kubelet/kluster-checkpoints/created.checkpoint")
 		Expect(s.Run(ctx, "reset", "created", "--cluster", s.Name).Stderr).To(ContainSubstring("damaged"))
-		s.run(ctx, "checkpoint", "--delete", "created")
-		Expect(s.run(ctx, "checkpoint", "--list", "-o", "name").Lines()).To(Equal([]string{"default"}))
+		s.run(ctx, "checkpoint", "delete", "created")
+		Expect(s.run(ctx, "checkpoint", "list", "-o", "name").Lines()).To(Equal([]string{"default"}))
 	}, inTime)
 })
 

@@ -91,12 +91,12 @@ var _ = Describe("A cluster that is upgraded to the next minor version", harness
 // next returns the newest known patch release of the minor version that follows the given version.
 func next(ctx context.Context, c *harness.Cluster, from string) string {
 	GinkgoHelper()
-	var known struct{ Kubernetes []string }
+	var known struct{ KubernetesVersions []string }
 	c.Must(ctx, "version", "-o", "json").Decode(&known)
 	var major, minor int
 	_, err := fmt.Sscanf(from, "v%d.%d", &major, &minor)
 	Expect(err).NotTo(HaveOccurred())
-	wanted := slices.DeleteFunc(known.Kubernetes, func(v string) bool {
+	wanted := slices.DeleteFunc(known.KubernetesVersions, func(v string) bool {
 		return semver.MajorMinor(v) != fmt.Sprintf("v%d.%d", major, minor+1)
 	})
 	Expect(wanted).NotTo(BeEmpty(), "%s has no newer version: pass an older --kubernetes-version", from)

@@ -1,7 +1,7 @@
 // Package upstream populates a test bed: a local server that imitates the sites kluster downloads
 // from. It builds the binaries and images from source and serves them in place of the real ones.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package upstream
 
 import (

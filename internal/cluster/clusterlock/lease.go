@@ -34,16 +34,13 @@ const (
 
 // Holder is the running kluster process that owns a cluster lock or another leased container.
 type Holder struct {
-	Name string // USER@HOST; empty if the holder is an older kluster release
+	Name string // USER@HOST
 	PID  int
 	// Until is when the lease expires. It is zero for a local process, which is checked by PID.
 	Until time.Time
 }
 
 func (h Holder) String() string {
-	if h.Name == "" {
-		return fmt.Sprintf("process %d", h.PID)
-	}
 	return fmt.Sprintf("process %d of %s", h.PID, h.Name)
 }
 
@@ -107,7 +104,7 @@ func leaseOf(ctx context.Context, p provider.Provider, n provider.Node) (time.Ti
 	}
 	until, err := time.Parse(time.RFC3339, n.Labels[LeaseLabel])
 	if err != nil {
-		return olderLease(n), nil
+		return time.Time{}, nil // without a lease, it has expired
 	}
 	renewal, err := innode.ReadFile(ctx, p, n.ID, leaseFile)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
@@ -118,17 +115,6 @@ func leaseOf(ctx context.Context, p provider.Provider, n provider.Node) (time.Ti
 		return renewed, nil
 	}
 	return until, nil
-}
-
-// olderLeaseTime is the lease duration assumed for containers from older kluster releases, which
-// did not use leases. It is long enough for such a release to finish creating a cluster.
-const olderLeaseTime = 10 * time.Minute
-
-func olderLease(n provider.Node) time.Time {
-	if until, err := time.Parse(time.RFC3339, n.Labels[LockUntilLabel]); err == nil {
-		return until
-	}
-	return n.Created.Add(olderLeaseTime)
 }
 
 // Hold renews the leases of the containers that match sel until release is called. Renewal

@@ -42,6 +42,7 @@ func TestLeaseEndsAtTheLaterOfLabelAndFile(t *testing.T) {
 	}{
 		"file from the image": {label: future, file: past, held: true},
 		"renewed":             {label: past, file: future, held: true},
+		"no lease":            {file: future, held: false},
 		"expired":             {label: past, file: past, held: false},
 	} {
 		t.Run(name, func(t *testing.T) {

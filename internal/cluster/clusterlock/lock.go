@@ -28,10 +28,6 @@ const (
 	LockLabel = "io.kluster.lock"
 	// LockWorkLabel names the operation that holds the lock, such as "upgrade".
 	LockWorkLabel = "io.kluster.lock.work"
-	// LockUntilLabel holds the lock's expiry time in RFC 3339 format. It is for older kluster
-	// releases, which do not understand leases.
-	LockUntilLabel = "io.kluster.lock.until"
-	olderLockTime  = time.Hour
 )
 
 // After a container name conflict, kluster polls for up to RaceTime to find the other container.
@@ -92,7 +88,7 @@ func takeLock(ctx context.Context, env *cluster.Env, w changespec.Kind, clusterN
 	maps.Copy(labels, map[string]string{
 		nodespec.LabelCluster: clusterName, nodespec.LabelCreation: like.Labels[nodespec.LabelCreation],
 		nodespec.LabelRole: string(nodespec.RoleLock), nodespec.LabelNode: Name(clusterName),
-		LockLabel: id, LockWorkLabel: w.Name, LockUntilLabel: time.Now().Add(olderLockTime).Format(time.RFC3339),
+		LockLabel: id, LockWorkLabel: w.Name,
 	})
 	for began := time.Now(); ; {
 		_, err = env.Provider.CreateNode(ctx, provider.NodeSpec{Name: Name(clusterName), Image: like.Image, Labels: labels, NoNetwork: true})

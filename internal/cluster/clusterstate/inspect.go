@@ -32,14 +32,13 @@ func List(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
 
 // Inspect describes one cluster. On error, it also returns the information gathered so far.
 func Inspect(ctx context.Context, p provider.Provider, name string) (cluster.Info, error) {
-	info := cluster.Info{Name: name, State: "unknown", Status: "unknown", Nodes: []cluster.NodeInfo{}}
+	info := cluster.Info{Name: name, State: "unknown", Nodes: []cluster.NodeInfo{}}
 	nodes, err := cluster.Machines(ctx, p, name)
 	if err != nil {
 		return info, err
 	}
 	if len(nodes) == 0 {
 		info.State = string(Incomplete)
-		info.Status = info.State
 		return info, nil
 	}
 	if f, err := cluster.FactsOf(nodes); err == nil {
@@ -54,13 +53,12 @@ func Inspect(ctx context.Context, p provider.Provider, name string) (cluster.Inf
 	info.Nodes = cluster.DescribeLive(ctx, p, nodes)
 	info.Runtime = cluster.RuntimesOf(info.Nodes)
 	if i := slices.IndexFunc(nodes, cluster.IsControlPlane); i >= 0 {
-		info.Kubernetes = cmp.Or(info.Nodes[i].Kubernetes, info.Kubernetes)
+		info.Kubernetes = cmp.Or(info.Nodes[i].KubernetesVersion, info.Kubernetes)
 	}
 	state, _, err := StateOf(ctx, p, nodes)
 	if err != nil {
 		return info, err
 	}
 	info.State = string(statusOf(state, nodes))
-	info.Status = info.State
 	return info, nil
 }

@@ -32,7 +32,7 @@ func TestStatusThroughLifecycle(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p).Provider, "c"); err != nil || info.Status != want || len(info.Nodes) != 3 {
+			if info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p).Provider, "c"); err != nil || info.State != want || len(info.Nodes) != 3 {
 				t.Errorf("got %+v, %v; want %s", info, err, want)
 			}
 		})
@@ -49,8 +49,8 @@ func TestStatusOfAPausedCluster(t *testing.T) {
 		if err := p.PauseNode(t.Context(), step.node); err != nil {
 			t.Fatal(err)
 		}
-		if info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p).Provider, "c"); err != nil || info.Status != step.want {
-			t.Errorf("with %s paused: %s, %v; want %s", step.node, info.Status, err, step.want)
+		if info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p).Provider, "c"); err != nil || info.State != step.want {
+			t.Errorf("with %s paused: %s, %v; want %s", step.node, info.State, err, step.want)
 		}
 	}
 }
@@ -74,7 +74,7 @@ func TestStatusDuringCreate(t *testing.T) {
 	}
 	got := map[string]string{}
 	for _, i := range infos {
-		got[i.Name] = i.Status
+		got[i.Name] = i.State
 	}
 	if diff := cmp.Diff(map[string]string{"creating": "creating", "incomplete": "incomplete", "net": "incomplete"}, got); diff != "" {
 		t.Errorf("statuses (-want +got):\n%s", diff)
@@ -96,7 +96,7 @@ func TestListContinuesWhenANodeDoesNotAnswer(t *testing.T) {
 		return nil
 	}
 	infos, err := clusterstate.List(t.Context(), clustertest.Env(t, p))
-	if err != nil || len(infos) != 2 || infos[0].Status != "unknown" || len(infos[0].Nodes) != 3 || infos[1].Status != "running" {
+	if err != nil || len(infos) != 2 || infos[0].State != "unknown" || len(infos[0].Nodes) != 3 || infos[1].State != "running" {
 		t.Errorf("got %+v, %v", infos, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -139,7 +139,7 @@ func (r *request) find(ctx context.Context, sources []imageSource, use func(cont
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		if _, mismatch := errors.AsType[*nodeimage.ChecksumError](last); mismatch {
+		if _, mismatch := errors.AsType[*download.ChecksumError](last); mismatch {
 			break
 		}
 		if f != nil && last == nil {

@@ -51,9 +51,6 @@ func (m *Machine) UsedTags() (uint8, error) {
 }
 
 func checkPods(ctx context.Context, m *Machine, o faultspec.Order) error {
-	if o.Pods.Local == nil {
-		return refuse("faults of pods on this node image require a newer kluster")
-	}
 	used, err := m.UsedTags()
 	if err != nil {
 		return err

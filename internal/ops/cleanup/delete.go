@@ -65,9 +65,6 @@ func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node)
 	if first == nil || first.Work.Yields {
 		return err
 	}
-	if time.Until(first.By.Until) > 2*clusterlock.LeaseTime { // older kluster versions take a long lock and never renew it
-		return nil
-	}
 	if !first.By.Until.IsZero() {
 		env.Reporter.Note("cluster %q is locked by %s; checking whether that process is alive", first.Cluster, first.By)
 	}

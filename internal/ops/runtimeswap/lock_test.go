@@ -30,7 +30,7 @@ func (s *swapping) leaveLock(t *testing.T, by clusterlock.Creator, until time.Du
 	t.Helper()
 	_, err := s.CreateNode(t.Context(), provider.NodeSpec{Name: clusterlock.Name("c"), Image: clustertest.Image, Labels: map[string]string{
 		nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleLock), nodespec.LabelCreator: by.String(),
-		clusterlock.LockLabel: "left", clusterlock.LockWorkLabel: changespec.Swap.Name, clusterlock.LockUntilLabel: time.Now().Add(until).Format(time.RFC3339),
+		clusterlock.LockLabel: "left", clusterlock.LockWorkLabel: changespec.Swap.Name, clusterlock.LeaseLabel: time.Now().Add(until).Format(time.RFC3339),
 	}})
 	if err != nil {
 		t.Fatal(err)

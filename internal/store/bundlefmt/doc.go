@@ -6,7 +6,6 @@
 //	kluster.json     the table of contents; first, so that an unsuitable bundle is rejected early
 //	kluster          the kluster binary, uncompressed, so that another host can get it
 //	                 with "tar -xf BUNDLE kluster" and load the rest
-//	kluster-node     a stub for scripts that extract it by name
 //	oci-layout       as defined by the OCI image specification
 //	blobs/sha256/X   deduplicated, zstd-compressed layers and files; configs; manifests
 //	index.json       the images by name ("org.opencontainers.image.ref.name"), and the

@@ -38,13 +38,6 @@ const (
 // binaryFile is the name of the kluster binary in a bundle's tar archive.
 const binaryFile = "kluster"
 
-// Older bundles contained a second binary, kluster-node. Bundles still include a stub with that
-// name, because existing scripts extract it.
-const (
-	stubFile = "kluster-node"
-	stubText = "#!/bin/sh\necho 'kluster-node is no longer needed: kluster is a single binary' >&2\n"
-)
-
 const layoutText = `{"imageLayoutVersion":"1.0.0"}`
 
 // Media types and annotation keys.

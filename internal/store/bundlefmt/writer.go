@@ -47,9 +47,6 @@ func NewWriter(w io.Writer, tmp string, contents Contents, binary string) (*Writ
 	if err := b.binary(binaryFile, binary); err != nil {
 		return nil, err
 	}
-	if err := b.member(stubFile, 0o755, int64(len(stubText)), strings.NewReader(stubText)); err != nil {
-		return nil, err
-	}
 	return b, b.text(layoutFile, []byte(layoutText))
 }
 

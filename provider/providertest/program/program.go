@@ -1,7 +1,7 @@
 // Package program implements the small commands that the provider contract tests run in nodes. Fake
 // nodes call it directly, and real nodes run it as the testnode binary.
 //
-// This package is not meant for use outside kluster, although its released names keep compiling.
+// This package is not an API: it changes without notice.
 package program
 
 import (
