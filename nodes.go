@@ -9,7 +9,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
 	"github.com/kluster-project/kluster/internal/ops/node"
-	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-//go:embed base/encode base/failure base/host base/limit base/splice base/suggest base/tomlkeys base/wait base/xslices
+//go:embed base/encode base/failure base/host base/limit base/splice base/suggest base/tarstream base/tomlkeys base/wait base/xslices
 //go:embed spec/agentapi spec/containerdconf spec/cri spec/faultspec spec/history spec/imagestream
 //go:embed spec/loadbalancer spec/nodespec spec/pki spec/pullsecret
 //go:embed nodeagent

@@ -19,8 +19,8 @@ type Env struct {
 	Mmdebstrap string // the mmdebstrap command
 	Keyring    string // Debian archive keyring file; empty for the embedded keys
 	OSRelease  string // the os-release file
-	HTTP *http.Client
-	Keys fs.FS // public keys that verify upstream signatures
+	HTTP       *http.Client
+	Keys       fs.FS // public keys that verify upstream signatures
 	// Sources lists the host's configured package sources.
 	Sources func() ([]AptSource, error)
 }

@@ -11,7 +11,7 @@ import (
 // followed by a URL or an image reference. Empty lines and comments are skipped.
 func ParsePins(text string) (map[string]string, error) {
 	pins, number := map[string]string{}, 0
-	for line := range strings.Lines(strings.NewReplacer("\ufeff", "", "\r\n", "\n", "\r", "\n").Replace(text)) {
+	for line := range strings.Lines(text) {
 		number++
 		f := strings.Fields(line)
 		if len(f) == 0 || strings.HasPrefix(f[0], "#") {

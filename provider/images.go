@@ -84,3 +84,13 @@ type ImageFiles interface {
 	// to OpenImage. The stream fails once ctx is done.
 	Layer(ctx context.Context, diffID string) splice.Seq
 }
+
+// Compression is the compression format of an image layer.
+type Compression string
+
+// The layer compression formats that container engines use.
+const (
+	Plain Compression = ""
+	Gzip  Compression = "gzip"
+	Zstd  Compression = "zstd"
+)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/mail"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	yaml "go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
@@ -37,7 +37,7 @@ var productTypes = []string{"distribution", "hosted platform", "installer"}
 // LoadProduct reads a PRODUCT.yaml file.
 func LoadProduct(file string) (Product, error) {
 	var p Product
-	data, err := os.ReadFile(file)
+	data, err := input.Definition.ReadFile(file)
 	if err != nil {
 		return p, failure.With(fmt.Errorf("reading product file: %w", err), productHint())
 	}

@@ -7,7 +7,6 @@ package evidence
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -15,7 +14,6 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
 )

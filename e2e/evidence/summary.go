@@ -5,9 +5,10 @@ import (
 	"strings"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/e2e/event"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
-	"github.com/kluster-project/kluster/internal/evidence/diagnose"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 )
 
@@ -19,7 +20,7 @@ func describe(e event.Event, start time.Time, namespaces []string) string {
 			fmt.Fprintf(&b, "%-11s %s\n", name+":", value)
 		}
 	}
-	line("spec", diagnose.OneLine(e.Spec))
+	line("spec", encode.OneLine(e.Spec))
 	if !start.IsZero() {
 		line("started", start.UTC().Format(inventory.Clock))
 	}
@@ -37,5 +38,5 @@ func describe(e event.Event, start time.Time, namespaces []string) string {
 
 // again returns a shell script that reruns the spec.
 func (c *Collector) again(spec string) string {
-	return fmt.Sprintf("#!/bin/sh\n# Reruns only this spec:\n# %s\nexec %s\n", diagnose.OneLine(spec), shellquote.Join(c.Again(spec)))
+	return fmt.Sprintf("#!/bin/sh\n# Reruns only this spec:\n# %s\nexec %s\n", encode.OneLine(spec), shellescape.QuoteCommand(c.Again(spec)))
 }

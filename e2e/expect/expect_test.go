@@ -50,8 +50,8 @@ func TestParseRefuses(t *testing.T) {
 		{"two documents", good + "---\n" + good, "contains 2 YAML documents"},
 		{"a key twice", good + "runtime: cri-o\n", "runtime: duplicate key, first defined on line 1"},
 		{"a flaky spec that is not listed", good + "flaky: [other]\n", `flaky[0]: "other" is not among the failures`},
-		{"tabs", with("  reason", "\treason"), "indent with spaces, not tabs"},
-		{"a code fence", "```yaml\n" + good + "```\n", "remove the Markdown code fences"},
+		{"tabs", with("  reason", "\treason"), "not valid YAML"},
+		{"a code fence", "```yaml\n" + good + "```\n", ":1:1: not valid YAML"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			_, err := Parse("x.yaml", []byte(tc.text))

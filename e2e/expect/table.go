@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/configs"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/base/suggest"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -43,7 +43,7 @@ func Load(chosen ...string) (Table, error) {
 		if file == BuiltIn {
 			continue
 		}
-		data, err := os.ReadFile(file)
+		data, err := input.Config.ReadFile(file)
 		if err != nil {
 			return nil, usage(fmt.Errorf("reading expectations: %w", err))
 		}

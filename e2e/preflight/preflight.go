@@ -23,6 +23,7 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
@@ -221,4 +222,4 @@ func checkFailed(what string, err error) []Problem {
 	return []Problem{{Warning, what + " could not be checked", oneLine(err), "try again; if the problem persists, the API server or the nodes are overloaded"}}
 }
 
-func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
+func oneLine(err error) string { return encode.OneLine(err.Error()) }

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
@@ -33,7 +34,7 @@ func clip(text string, most int) string {
 		return text
 	}
 	head, tail := strings.ToValidUTF8(text[:most/4], ""), strings.ToValidUTF8(text[len(text)-(most-most/4):], "")
-	return fmt.Sprintf("%s\n... %s omitted ...\n%s", head, status.FileSize(int64(len(text)-len(head)-len(tail))), tail)
+	return fmt.Sprintf("%s\n... %s omitted ...\n%s", head, status.Size(int64(len(text)-len(head)-len(tail))), tail)
 }
 
 // firstLines returns the first n lines of text and reports whether more follow.
@@ -46,10 +47,4 @@ func firstLines(text string, n int) (lines string, more bool) {
 }
 
 // oneLine collapses text to one line and truncates it after n bytes.
-func oneLine(text string, n int) string {
-	text = strings.Join(strings.Fields(text), " ")
-	if len(text) <= n {
-		return text
-	}
-	return strings.ToValidUTF8(text[:n], "") + " ..."
-}
+func oneLine(text string, n int) string { return encode.Clip(encode.OneLine(text), n) }

@@ -83,7 +83,7 @@ func readFile(root fs.FS, dir, name string, budget *int64) evidenceFile {
 	if err != nil {
 		return f
 	}
-	f.Size = status.FileSize(info.Size())
+	f.Size = status.Size(info.Size())
 	if info.Size() == 0 || info.Size() > min(pageEvidence, *budget) {
 		return f
 	}

@@ -93,7 +93,7 @@ func TestHTMLIsSelfContained(t *testing.T) {
 func TestHTMLIsSmall(t *testing.T) {
 	page := html(t, many(1000, 1, 64<<10), nil)
 	if len(page) > pageBudget+4<<20 {
-		t.Errorf("%s for a run of 64 MiB", status.FileSize(int64(len(page))))
+		t.Errorf("%s for a run of 64 MiB", status.Size(int64(len(page))))
 	}
 	if !strings.Contains(page, "omitted to limit the page size; see report.json") {
 		t.Error("the page does not say what it leaves out")

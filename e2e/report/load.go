@@ -14,6 +14,7 @@ import (
 	"github.com/moby/sys/atomicwriter"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/input"
 )
 
 // FileName is the name of the JSON file in a report directory.
@@ -26,7 +27,7 @@ func Load(path string) (r *Report, dir string, err error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		file = filepath.Join(path, FileName)
 	}
-	data, err := os.ReadFile(file)
+	data, err := input.Report.ReadFile(file)
 	if err != nil {
 		err = fmt.Errorf("reading report: %w", err)
 		if file != path && errors.Is(err, fs.ErrNotExist) {

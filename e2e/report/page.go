@@ -217,7 +217,7 @@ func (p *page) card(r row, s Spec, dir fs.FS, budget *int64) card {
 			Location:   a.Location,
 			Cause:      plain(a.Cause),
 			Output:     clipToBudget(output, pageOutput, budget),
-			OutputSize: status.FileSize(int64(len(output))),
+			OutputSize: status.Size(int64(len(output))),
 			Evidence:   readEvidence(dir, a.Evidence, budget),
 		})
 	}

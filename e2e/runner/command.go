@@ -9,8 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/e2e/report"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
@@ -67,7 +68,7 @@ func (p Program) ginkgoTarget(dir string) (string, error) {
 	if p.WorkDir == "" {
 		return p.Path, nil
 	}
-	script := fmt.Sprintf("#!/bin/sh\ncd %s && exec %s \"$@\"\n", shellquote.Quote(p.WorkDir), shellquote.Quote(p.Path))
+	script := fmt.Sprintf("#!/bin/sh\ncd %s && exec %s \"$@\"\n", shellescape.Quote(p.WorkDir), shellescape.Quote(p.Path))
 	path := filepath.Join(dir, filepath.Base(p.Path))
 	if err := os.WriteFile(path, []byte(script), 0o755); err != nil {
 		return "", fmt.Errorf("writing the suite's wrapper script: %w", err)

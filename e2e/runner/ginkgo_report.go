@@ -10,6 +10,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"github.com/kluster-project/kluster/e2e/event"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
@@ -148,12 +149,7 @@ func message(s types.SpecReport) string {
 	return clipped(strings.Join(texts, "\n"))
 }
 
-func clipped(message string) string {
-	if len(message) > maxMessage {
-		message = strings.ToValidUTF8(message[:maxMessage], "") + " ..."
-	}
-	return message
-}
+func clipped(message string) string { return encode.Clip(message, maxMessage) }
 
 func failureText(f types.Failure) string {
 	if f.ForwardedPanic != "" {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"al.essio.dev/pkg/shellescape"
 )
 
 // plan says what to run.
@@ -104,10 +104,10 @@ func (p plan) repeatCommand(s suite) string {
 		command += " ENGINE=" + p.engine
 	}
 	if p.labels != "" {
-		command += " LABELS=" + shellquote.Quote(p.labels)
+		command += " LABELS=" + shellescape.Quote(p.labels)
 	}
 	if len(p.testFlags) > 0 {
-		command += " ARGS=" + shellquote.Quote(shellquote.Join(p.testFlags))
+		command += " ARGS=" + shellescape.Quote(shellescape.QuoteCommand(p.testFlags))
 	}
 	return command
 }

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/suggest"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
@@ -80,7 +80,7 @@ func runDelete(ctx context.Context, a *app, opts *deleteOptions) error {
 		a.Reporter().Note("no kubeconfig context is current now; to choose one, run: kubectl config use-context NAME")
 	}
 	for _, name := range kubeconfig.Dangling(paths, xslices.FlatMap(deleted, env.ContextsOf)) {
-		a.Reporter().Note("context %q refers to a deleted cluster; to remove it, run: kubectl config delete-context %s", name, shellquote.Quote(name))
+		a.Reporter().Note("context %q refers to a deleted cluster; to remove it, run: kubectl config delete-context %s", name, shellescape.Quote(name))
 	}
 	return a.PrintNames(opts.output.Value, deleted, err)
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -128,7 +127,7 @@ func imageTable(images []nodeimages.Info) command.Table {
 	t := command.Table{Head: []string{"IMAGE", "KUBERNETES", "RUNTIMES", "SIZE", "CUSTOM"}, Optional: []string{"RUNTIMES", "KUBERNETES"}}
 	for _, i := range images {
 		t.Rows = append(t.Rows, []string{
-			i.Ref, i.Manifest.Kubernetes, runtimesCell(i.Manifest), fmt.Sprintf("%d MB", i.Size/1e6), customCell(i),
+			i.Ref, i.Manifest.Kubernetes, runtimesCell(i.Manifest), status.Size(i.Size), customCell(i),
 		})
 	}
 	if !slices.ContainsFunc(images, func(i nodeimages.Info) bool { return len(i.Custom) > 0 }) {

@@ -155,10 +155,10 @@ func newPoolDeleteCmd(a *app) *cobra.Command {
 // newPoolMaintainCmd returns the hidden command that leases and releases run in the background.
 func newPoolMaintainCmd(a *app) *cobra.Command {
 	return &cobra.Command{
-		Use:     pool.MaintainVerb,
-		Short:   "Reset and pause idle clusters, then exit (internal)",
-		Args:    command.NoArgs,
-		Hidden:  true,
+		Use:    pool.MaintainVerb,
+		Short:  "Reset and pause idle clusters, then exit (internal)",
+		Args:   command.NoArgs,
+		Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			env, err := a.Reach(cmd.Context())
 			if err != nil {

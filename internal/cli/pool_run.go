@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"sync"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/procgroup"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
@@ -72,7 +72,7 @@ func describeOutcome(args []string, err error) string {
 	if status, exited := errors.AsType[command.ExitStatus](err); exited {
 		err = fmt.Errorf("exit status %d", int(status))
 	}
-	return logs.FailedCommand(shellquote.Join(args), err)
+	return logs.FailedCommand(shellescape.QuoteCommand(args), err)
 }
 
 func runLeased(ctx context.Context, a *app, l *pool.Lease, args []string) error {

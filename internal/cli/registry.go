@@ -3,11 +3,11 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/registry"
@@ -111,7 +111,7 @@ func newRegistryListCmd(a *app) *cobra.Command {
 func registryTable(infos []registryserver.Info) command.Table {
 	t := command.Table{Head: []string{"NAME", "REGISTRY", "STATE", "SIZE", "CLUSTERS"}, Optional: []string{"SIZE"}}
 	for _, i := range infos {
-		t.Rows = append(t.Rows, []string{i.Name, cmp.Or(i.Address, i.Upstream), i.State, fmt.Sprintf("%d MB", (i.Bytes+500_000)/1_000_000), command.OrDash(strings.Join(i.Clusters, ","))})
+		t.Rows = append(t.Rows, []string{i.Name, cmp.Or(i.Address, i.Upstream), i.State, status.Size(i.Bytes), command.OrDash(strings.Join(i.Clusters, ","))})
 	}
 	return t
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/ops/load"
 	"github.com/kluster-project/kluster/internal/ops/snapshot"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 )
@@ -98,7 +98,7 @@ func runSnapshotSave(ctx context.Context, a *app, opt snapshot.SaveOptions, form
 		a.Reporter().Note("%s is not encrypted and contains all of the cluster's Secrets and private keys", opt.To)
 	}
 	ref := cmp.Or(opt.To, opt.Name)
-	a.Reporter().Note("saved %s (%s new); restore it with: kluster create --from %s", load.Size(info.Bytes), load.Size(info.AddedBytes), ref)
+	a.Reporter().Note("saved %s (%s new); restore it with: kluster create --from %s", status.Size(info.Bytes), status.Size(info.AddedBytes), ref)
 	return a.Print(format, info, ref)
 }
 
@@ -111,7 +111,7 @@ func snapshotTable(infos []snapshot.Info) command.Table {
 	t := command.Table{Head: []string{"NAME", "CLUSTER", "KUBERNETES", "NODES", "REVISION", "SIZE", "SAVED"}, Optional: []string{"REVISION", "NODES", "CLUSTER"}}
 	for _, i := range infos {
 		t.Rows = append(t.Rows, []string{
-			i.Name, i.Cluster, i.Kubernetes, strconv.Itoa(len(i.Nodes)), fmt.Sprint(i.Revision), load.Size(i.Bytes), i.Created.Local().Format(time.DateTime),
+			i.Name, i.Cluster, i.Kubernetes, strconv.Itoa(len(i.Nodes)), fmt.Sprint(i.Revision), status.Size(i.Bytes), i.Created.Local().Format(time.DateTime),
 		})
 	}
 	return t
@@ -151,18 +151,18 @@ func printSnapshot(w io.Writer, format string, info snapshot.Info) error {
 }
 
 func partsTable(info snapshot.Info) command.Table {
-	parts := command.Table{Head: []string{"PART", "SIZE", "NAME"}, Rows: [][]string{{"etcd", load.Size(info.Etcd.Size), "-"}}}
+	parts := command.Table{Head: []string{"PART", "SIZE", "NAME"}, Rows: [][]string{{"etcd", status.Size(info.Etcd.Size), "-"}}}
 	for _, img := range info.Images {
 		size := img.Config.Size
 		for _, l := range img.Layers {
 			size += l.Size
 		}
-		parts.Rows = append(parts.Rows, []string{"image", load.Size(size), strings.Join(slices.Concat(img.Tags, img.Digests), ",")})
+		parts.Rows = append(parts.Rows, []string{"image", status.Size(size), strings.Join(slices.Concat(img.Tags, img.Digests), ",")})
 	}
 	for _, v := range info.Volumes {
 		size := "no data"
 		if info.VolumeData {
-			size = load.Size(v.Size)
+			size = status.Size(v.Size)
 		}
 		parts.Rows = append(parts.Rows, []string{"volume", size, v.Node + ":" + v.Path})
 	}

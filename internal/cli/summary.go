@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"os/exec"
 
-	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/naming"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -27,12 +28,12 @@ func countNodes(machines []cluster.NodeInfo) int {
 func advice(s *cluster.Summary, kubeconfig string) string {
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		if host := naming.HostOf(s.Context); host != "" {
-			return fmt.Sprintf("kluster kubectl --host-context %s --cluster %s -- get nodes", shellquote.Quote(host), s.Name)
+			return fmt.Sprintf("kluster kubectl --host-context %s --cluster %s -- get nodes", shellescape.Quote(host), s.Name)
 		}
 		return fmt.Sprintf("kluster kubectl --cluster %s -- get nodes", s.Name)
 	}
 	if kubeconfig == "" {
 		return fmt.Sprintf("kubectl --context %s get nodes", s.Context)
 	}
-	return fmt.Sprintf("kubectl --kubeconfig %s --context %s get nodes", shellquote.Quote(kubeconfig), s.Context)
+	return fmt.Sprintf("kubectl --kubeconfig %s --context %s get nodes", shellescape.Quote(kubeconfig), s.Context)
 }

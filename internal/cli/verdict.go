@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
@@ -68,7 +68,7 @@ func addCheck(cmd *cobra.Command, check *string) {
 		if dash := cmd.ArgsLenAtDash(); dash >= 0 && isCommandLine(args[dash:]) {
 			return failure.With(command.BadInput("%s does not take a command after --", cmd.CommandPath()),
 				failure.Hint("to run it before and after the change, use: --check %s",
-					shellquote.Quote(shellquote.Join(args[dash:]))))
+					shellescape.Quote(shellescape.QuoteCommand(args[dash:]))))
 		}
 		return validateArgs(cmd, args)
 	}

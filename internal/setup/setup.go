@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"golang.org/x/mod/module"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -151,22 +151,6 @@ func Config() (clusterconfig.Options, error) {
 			_, err := os.Stat(path)
 			return err == nil
 		},
-		ReadFile: readLimited,
+		ReadFile: input.Credentials.ReadFile,
 	}, nil
-}
-
-// maxFileSize is the limit for readLimited. It is far larger than any certificate bundle.
-const maxFileSize = 4 << 20
-
-func readLimited(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	text, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
-	if err == nil && len(text) > maxFileSize {
-		err = fmt.Errorf("file is larger than %d MiB", maxFileSize>>20)
-	}
-	return text, err
 }

@@ -1,12 +1,13 @@
 package build
 
 import (
-	"fmt"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
+	"github.com/moby/sys/atomicwriter"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
@@ -120,8 +121,5 @@ func (k *stepTimer) saved() map[string]time.Duration {
 func (k *stepTimer) save(step string, took time.Duration) {
 	known := k.saved()
 	known[step] = took
-	tmp := fmt.Sprintf("%s.%d", k.file, os.Getpid())
-	if writeJSON(tmp, known) == nil {
-		_ = os.Rename(tmp, k.file)
-	}
+	_ = atomicwriter.WriteFile(k.file, encode.JSON(known), 0o644)
 }

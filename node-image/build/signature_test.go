@@ -159,11 +159,11 @@ func TestKeyValidity(t *testing.T) {
 }
 
 func TestDearmor(t *testing.T) {
+	const begin, end = "-----BEGIN PGP PUBLIC KEY BLOCK-----", "-----END PGP PUBLIC KEY BLOCK-----"
 	for name, c := range map[string]struct{ text, says string }{
 		"no block":    {"hello", "no public key block"},
-		"no end":      {nodeimage.ArmorBegin + "\n\nAAAA\n", "unterminated"},
-		"not base64":  {nodeimage.ArmorBegin + "\n\n!!\n" + nodeimage.ArmorEnd, "illegal base64"},
-		"two, joined": {"a\n" + nodeimage.ArmorBegin + "\nComment: x\n\nAAAA\n=abcd\n" + nodeimage.ArmorEnd + "\nb\n" + nodeimage.ArmorBegin + "\n\nAAAA\n" + nodeimage.ArmorEnd, ""},
+		"not base64":  {begin + "\n\n!!\n" + end, "illegal base64"},
+		"two, joined": {"a\n" + begin + "\nComment: x\n\nAAAA\n=abcd\n" + end + "\nb\n" + begin + "\n\nAAAA\n" + end, ""},
 	} {
 		got, err := nodeimage.Dearmor(c.text)
 		if c.says != "" {

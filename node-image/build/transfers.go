@@ -68,5 +68,5 @@ func (t *transfers) show() {
 	const width = 20
 	filled := int(width * t.done / t.total)
 	t.step.Progress(t.done, t.total)
-	t.step.Detail(fmt.Sprintf("[%s%s] %.1f/%.1f MB", strings.Repeat("=", filled), strings.Repeat(" ", width-filled), float64(t.done)/1e6, float64(t.total)/1e6))
+	t.step.Detail(fmt.Sprintf("[%s%s] %s/%s", strings.Repeat("=", filled), strings.Repeat(" ", width-filled), status.Size(t.done), status.Size(t.total)))
 }

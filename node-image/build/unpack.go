@@ -2,18 +2,14 @@ package build
 
 import (
 	"archive/tar"
-	"bufio"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path"
-	"strings"
 
-	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/zstd"
+	"github.com/moby/go-archive/compression"
 
-	"github.com/kluster-project/kluster/internal/base/limit"
 	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
@@ -74,7 +70,7 @@ func copyMember(archive, member, file string) (target string, err error) {
 	return target, err
 }
 
-// readDecompressed opens a gzip, zstd or uncompressed file and passes the decompressed content to
+// readDecompressed opens a file that may be compressed, and passes the decompressed content to
 // the read callback.
 func readDecompressed[F fs.File](open func(string) (F, error), name string, read func(io.Reader) error) error {
 	f, err := open(name)
@@ -82,31 +78,10 @@ func readDecompressed[F fs.File](open func(string) (F, error), name string, read
 		return err
 	}
 	defer f.Close()
-	plain, err := decompress(bufio.NewReaderSize(f, 1<<20))
+	plain, err := compression.DecompressStream(f)
 	if err != nil {
 		return err
 	}
 	defer plain.Close()
 	return read(plain)
-}
-
-const (
-	gzipMagic = "\x1f\x8b"
-	zstdMagic = "\x28\xb5\x2f\xfd"
-)
-
-// decompress returns a reader for a gzip, zstd or uncompressed stream.
-func decompress(r *bufio.Reader) (io.ReadCloser, error) {
-	head, _ := r.Peek(len(zstdMagic)) // the next read reports the error
-	switch {
-	case strings.HasPrefix(string(head), gzipMagic):
-		return gzip.NewReader(r)
-	case string(head) != zstdMagic:
-		return io.NopCloser(r), nil
-	}
-	zr, err := zstd.NewReader(r, zstd.WithDecoderMaxWindow(limit.ZstdWindow))
-	if err != nil {
-		return nil, err
-	}
-	return zr.IOReadCloser(), nil
 }

@@ -1,7 +1,6 @@
 package build
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -11,6 +10,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/partial"
+	"github.com/moby/go-archive/compression"
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -70,7 +70,7 @@ func (b *builder) userImage(ctx context.Context, user nodeimage.UserImage) (clus
 // cacheLayer stores a layer, which may be compressed, where pullLayer would store it.
 func (b *builder) cacheLayer(ctx context.Context, diffID string, r io.Reader) (*fileLayer, error) {
 	dir, err := b.cache.Get(ctx, cache.OutputName("blob", diffID), func(dir string) error {
-		plain, err := decompress(bufio.NewReader(r))
+		plain, err := compression.DecompressStream(r)
 		if err != nil {
 			return err
 		}

@@ -13,9 +13,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gofrs/flock"
+
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/host"
-	"github.com/kluster-project/kluster/internal/base/wait"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -93,11 +94,11 @@ func (c *Store) Get(ctx context.Context, step string, fill func(dir string) erro
 	if IsMade(out) {
 		return out, nil
 	}
-	unlock, err := lockFile(ctx, filepath.Join(c.Dir, "locks", step), host.Lock{})
-	if err != nil {
-		return "", err
+	lock := lockOf(filepath.Join(c.Dir, "locks", step))
+	if _, err := lock.TryLockContext(ctx, lockPoll); err != nil {
+		return "", DiskError(err)
 	}
-	defer unlock()
+	defer lock.Close()
 	if IsMade(out) {
 		return out, nil
 	}
@@ -143,31 +144,10 @@ func DiskError(err error) error {
 	return err
 }
 
-// lockFile acquires a file lock, waiting until it is free or ctx is done.
-func lockFile(ctx context.Context, path string, how host.Lock) (unlock func(), err error) {
-	for {
-		unlock, err := tryLock(path, how)
-		if !errors.Is(err, host.ErrLocked) {
-			return unlock, err
-		}
-		if !wait.For(ctx, 100*time.Millisecond) {
-			return nil, ctx.Err()
-		}
-	}
-}
+const lockPoll = 100 * time.Millisecond
 
-// tryLock acquires a file lock without waiting. It returns host.ErrLocked if the lock is held.
-func tryLock(path string, how host.Lock) (unlock func(), err error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
-	if err != nil {
-		return nil, DiskError(err)
-	}
-	if err := how.Take(f); err != nil {
-		f.Close()
-		return nil, fmt.Errorf("locking %s: %w", path, err)
-	}
-	return func() { f.Close() }, nil
-}
+// lockOf returns the lock on a file that the cache's other users can open too.
+func lockOf(path string) *flock.Flock { return flock.New(path, flock.SetPermissions(0o644)) }
 
 // Put atomically imports a build output into the cache in dir ("" for the default). It calls fill
 // to write the output's files. An existing output is left unchanged.

@@ -45,7 +45,11 @@ func UseCache(ctx context.Context, dir string) (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	return lockFile(ctx, c.inUse(), host.Lock{Shared: true})
+	lock := lockOf(c.inUse())
+	if _, err := lock.TryRLockContext(ctx, lockPoll); err != nil {
+		return nil, DiskError(err)
+	}
+	return func() { lock.Close() }, nil
 }
 
 // inUse returns the path of the cache's lock file. UseCache takes a shared lock on the file, and
@@ -59,11 +63,15 @@ func Alone(dir string) (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	release, err = tryLock(c.inUse(), host.Lock{})
-	if errors.Is(err, host.ErrLocked) {
+	lock := lockOf(c.inUse())
+	isFree, err := lock.TryLock()
+	if err != nil {
+		return nil, DiskError(err)
+	}
+	if !isFree {
 		return nil, errCacheInUse
 	}
-	return release, err
+	return func() { lock.Close() }, nil
 }
 
 // Prune removes unused entries and leftover temporary files from the cache in dir ("" for the

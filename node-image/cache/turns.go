@@ -1,13 +1,10 @@
 package cache
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"time"
-
-	"github.com/kluster-project/kluster/internal/base/host"
 )
 
 // Turns is a semaphore shared between processes. Each slot is a file lock, so a killed process
@@ -33,12 +30,14 @@ func (t Turns) Take() (end func()) {
 	progressing := false
 	for i := range t.AtOnce {
 		file := filepath.Join(c.Dir, "locks", OutputName(fmt.Sprint("turn-", i), t.Of))
-		switch end, err := tryLock(file, host.Lock{}); {
-		case err == nil:
-			markUsed(file)
-			return end
-		case !errors.Is(err, host.ErrLocked):
+		lock := lockOf(file)
+		isFree, err := lock.TryLock()
+		if err != nil {
 			return func() {}
+		}
+		if isFree {
+			markUsed(file)
+			return func() { lock.Close() }
 		}
 		if info, err := os.Stat(file); err == nil && time.Since(info.ModTime()).Abs() < t.Patience {
 			progressing = true

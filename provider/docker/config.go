@@ -14,6 +14,7 @@ import (
 	"github.com/docker/cli/cli/config"
 	"github.com/docker/cli/cli/config/configfile"
 
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -98,7 +99,7 @@ func (p *Provider) credentials(ctx context.Context, registry string) (provider.C
 }
 
 func credentialsInFile(path, registry string) (provider.Credentials, error) {
-	text, err := os.ReadFile(path)
+	text, err := input.Credentials.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return provider.Credentials{}, nil
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/pkg/stdcopy"
 
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -25,7 +24,7 @@ const detachKeys = "ctrl-^,ctrl-_,ctrl-^,ctrl-@"
 // Exec implements provider.Provider. When ctx is done, it kills the command's process group. If
 // cmd.Stdin blocks, the goroutine that reads it exits only after that read returns.
 func (p *Provider) Exec(ctx context.Context, id string, cmd provider.Command) error {
-	doing := fmt.Sprintf("running %q in", shellquote.Summary(cmd.Args))
+	doing := fmt.Sprintf("running %q in", provider.CommandSummary(cmd.Args))
 	created, err := p.api.ContainerExecCreate(ctx, id, execOptions(cmd))
 	if err != nil {
 		return p.nodeError(ctx, id, doing, explain(err))
@@ -129,15 +128,12 @@ func (p *Provider) exitCode(ctx context.Context, execID string) (int, error) {
 // pollExec polls an exec until it has exited or the done callback returns true. The polling
 // interval doubles each time, up to maxPause.
 func (p *Provider) pollExec(ctx context.Context, execID string, maxPause time.Duration, done func(container.ExecInspect) bool) (container.ExecInspect, error) {
-	for pause := 2 * time.Millisecond; ; pause = min(2*pause, maxPause) {
-		state, err := p.api.ContainerExecInspect(ctx, execID)
-		if err != nil || !state.Running || done(state) {
-			return state, err
-		}
-		if !wait.For(ctx, pause) {
-			return state, ctx.Err()
-		}
-	}
+	var state container.ExecInspect
+	err := wait.Poll(ctx, wait.Doubling(2*time.Millisecond, maxPause), func(ctx context.Context) (_ bool, err error) {
+		state, err = p.api.ContainerExecInspect(ctx, execID)
+		return !state.Running || done(state), err
+	})
+	return state, err
 }
 
 // resize sets the initial terminal size and applies later changes.
@@ -161,12 +157,9 @@ func (p *Provider) resize(ctx context.Context, execID string, cmd provider.Comma
 // resizeOnce applies one terminal size. It retries a few times, because the command may not have
 // started yet. It ignores failure, because a wrong terminal size should not abort the command.
 func (p *Provider) resizeOnce(ctx context.Context, execID string, cols, rows uint) {
-	for try := range 10 {
-		err := p.api.ContainerExecResize(ctx, execID, container.ResizeOptions{Width: cols, Height: rows})
-		if err == nil || !wait.For(ctx, time.Duration(try+1)*10*time.Millisecond) {
-			return
-		}
-	}
+	_ = wait.Backoff{Tries: 10, First: 10 * time.Millisecond, Longest: 80 * time.Millisecond}.Retry(ctx, func() error {
+		return p.api.ContainerExecResize(ctx, execID, container.ResizeOptions{Width: cols, Height: rows})
+	})
 }
 
 // nodeName returns a node's name for use in messages, or id if the lookup fails.

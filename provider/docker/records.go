@@ -93,11 +93,14 @@ func (s records) PutRecord(ctx context.Context, r provider.Record) (string, erro
 func (s records) create(ctx context.Context, r provider.Record) error {
 	labels := map[string]string{recordLabel: r.Name, recordVersionLabel: r.Version, recordDataLabel: r.Data}
 	options := volume.CreateOptions{Name: recordVolume(r), Labels: labels}
-	created, err := s.p.api.VolumeCreate(ctx, options)
-	// Podman fails while another client is creating or removing the same volume.
-	for pause := 10 * time.Millisecond; errdefs.IsInternal(err) && pause < 2*time.Second && wait.For(ctx, pause); pause *= 2 {
+	var created volume.Volume
+	err := wait.Backoff{Tries: 9, First: 10 * time.Millisecond, Longest: 2 * time.Second}.Retry(ctx, func() (err error) {
 		created, err = s.p.api.VolumeCreate(ctx, options)
-	}
+		if errdefs.IsInternal(err) { // Podman fails while another client is creating or removing the same volume
+			return err
+		}
+		return wait.Permanent(err)
+	})
 	switch {
 	case err != nil:
 		return fmt.Errorf("creating volume %s: %w", recordVolume(r), explain(err))

@@ -16,7 +16,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// removeTries is the maximum number of passes that Remove makes. Several passes may be needed if
+// removeTries is the maximum number of attempts that Remove makes. Several may be needed if
 // Docker is already removing an object or is slow to release its file system.
 const removeTries = 8
 
@@ -33,22 +33,18 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 	if len(sel) == 0 {
 		return fmt.Errorf("removing nodes: %w", errEmptySelector)
 	}
-	var err error
-	for try := range removeTries {
-		var removed int
-		if removed, err = p.removeOnce(ctx, sel); err == nil && removed == 0 {
-			return nil
+	err := wait.Backoff{Tries: removeTries, First: 50 * time.Millisecond, Longest: time.Second}.Retry(ctx, func() error {
+		removed, err := p.removeOnce(ctx, sel)
+		if err == nil && removed > 0 { // usually nothing is left, so check at once
+			removed, err = p.removeOnce(ctx, sel)
 		}
-		// After a successful first pass, recheck immediately: usually nothing is left.
-		if err == nil && try == 0 {
-			continue
+		if err == nil && removed > 0 {
+			return errors.New("new objects keep appearing during removal")
 		}
-		if !wait.For(ctx, min(50*time.Millisecond<<try, time.Second)) {
-			return errors.Join(ctx.Err(), err)
-		}
-	}
-	if err == nil {
-		err = errors.New("new objects keep appearing during removal")
+		return err
+	})
+	if err == nil || ctx.Err() != nil {
+		return err
 	}
 	return fmt.Errorf("giving up after %d attempts: %w", removeTries, err)
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/limit"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/naming"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -44,7 +44,7 @@ const (
 	Name = "kubernetes"
 	// inCluster is the context name used when this process runs inside the host cluster.
 	inCluster = "in-cluster"
-	// pollInterval is the interval for polling the host cluster.
+	// pollInterval is the shortest interval for polling the host cluster.
 	pollInterval = 250 * time.Millisecond
 )
 
@@ -138,7 +138,7 @@ func (p *Provider) loadConfig() (*rest.Config, error) {
 			p.files = append(p.files, abs)
 		}
 	}
-	all, err := rules.Load()
+	all, err := kubeconfig.Load(rules.Precedence)
 	if err != nil {
 		return nil, err
 	}
@@ -207,18 +207,6 @@ func ignore(err error, kind func(error) bool) error {
 		return nil
 	}
 	return err
-}
-
-// pollUntil polls a condition until it returns true or an error, or ctx is done.
-func pollUntil(ctx context.Context, done func() (bool, error)) error {
-	for pace := wait.EveryExpensive(pollInterval); ; {
-		if yes, err := done(); yes || err != nil {
-			return err
-		}
-		if !pace.For(ctx) {
-			return context.Cause(ctx)
-		}
-	}
 }
 
 func errorOf[T any](_ T, err error) error { return err }

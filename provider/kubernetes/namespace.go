@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -61,7 +62,7 @@ func (p *Provider) ensureNamespace(ctx context.Context, r *record) error {
 
 // awaitNamespace creates a namespace, unless it exists. If it is being deleted, that finishes first.
 func (p *Provider) awaitNamespace(ctx context.Context, want *corev1.Namespace) error {
-	return pollUntil(ctx, func() (bool, error) {
+	return wait.Poll(ctx, wait.EveryExpensive(pollInterval), func(ctx context.Context) (bool, error) {
 		have, err := p.api.CoreV1().Namespaces().Get(ctx, want.Name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
 			have, err = p.api.CoreV1().Namespaces().Create(ctx, want, metav1.CreateOptions{})

@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -120,7 +121,7 @@ func (p *Provider) removeNamespace(ctx context.Context, s namespaceRecords) erro
 	if err := p.deletePods(ctx, s.namespace, managed, 0); err != nil {
 		return err
 	}
-	return pollUntil(ctx, func() (bool, error) {
+	return wait.Poll(ctx, wait.EveryExpensive(pollInterval), func(ctx context.Context) (bool, error) {
 		ns, err := namespaces.Get(ctx, s.namespace, metav1.GetOptions{})
 		return err != nil || ns.DeletionTimestamp == nil, ignore(err, apierrors.IsNotFound)
 	})
@@ -145,7 +146,7 @@ func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 	if err := p.deletePods(ctx, ns, partLabel+"="+r.at.Name, 0); err != nil {
 		return err
 	}
-	err := pollUntil(ctx, func() (bool, error) { // wait for the PVC's deletion, because a new node may reuse its name
+	err := wait.Poll(ctx, wait.EveryExpensive(pollInterval), func(ctx context.Context) (bool, error) { // wait for the PVC's deletion, because a new node may reuse its name
 		_, err := claims.Get(ctx, r.at.Name, metav1.GetOptions{})
 		return err != nil, ignore(err, apierrors.IsNotFound)
 	})

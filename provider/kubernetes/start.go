@@ -13,6 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -69,7 +70,7 @@ const slowStartTime = 20 * time.Second
 // the host cluster may scale up.
 func (p *Provider) awaitPod(ctx context.Context, r *record) error {
 	began, why, reported := time.Now(), "", ""
-	err := pollUntil(ctx, func() (bool, error) {
+	err := wait.Poll(ctx, wait.EveryExpensive(pollInterval), func(ctx context.Context) (bool, error) {
 		_, pod, err := p.lookUp(ctx, r.id())
 		if err != nil || isRunning(pod) {
 			return true, err

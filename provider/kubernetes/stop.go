@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -88,7 +89,7 @@ func (p *Provider) saveState(ctx context.Context, r *record, crash bool) string 
 // already be scaled down or deleted. It force-deletes pods whose kubelet does not respond.
 func (p *Provider) deletePods(ctx context.Context, ns, selector string, grace time.Duration) error {
 	pods, late := p.api.CoreV1().Pods(ns), time.Now().Add(grace+3*requestTimeout)
-	return pollUntil(ctx, func() (bool, error) {
+	return wait.Poll(ctx, wait.EveryExpensive(pollInterval), func(ctx context.Context) (bool, error) {
 		list, err := pods.List(ctx, metav1.ListOptions{LabelSelector: selector})
 		if err != nil {
 			return false, err

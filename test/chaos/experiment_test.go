@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -18,7 +19,6 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 
@@ -254,7 +254,7 @@ func (x *experiment) complaint(ctx context.Context) string {
 	if x.row.complains == "" {
 		return ""
 	}
-	r, err := x.engine.Exec(ctx, x.targets[0], "sh", "-c", "grep -h "+shellquote.Quote(x.row.complains)+" /var/log/pods/kube-system_etcd-*/etcd/*.log | tail -n 1")
+	r, err := x.engine.Exec(ctx, x.targets[0], "sh", "-c", "grep -h "+shellescape.Quote(x.row.complains)+" /var/log/pods/kube-system_etcd-*/etcd/*.log | tail -n 1")
 	Expect(err).NotTo(HaveOccurred())
 	return strings.TrimSpace(r.Stdout)
 }

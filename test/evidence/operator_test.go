@@ -30,7 +30,7 @@ const bugTimeout = 20 * time.Second
 func within(ctx context.Context, timeout time.Duration, condition func(context.Context) bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return wait.Poll(ctx, 200*time.Millisecond, func(ctx context.Context) (bool, error) { return condition(ctx), nil }) == nil
+	return wait.Poll(ctx, wait.EveryExpensive(200*time.Millisecond), func(ctx context.Context) (bool, error) { return condition(ctx), nil }) == nil
 }
 
 // widgetSpec is a spec of the operator's own suite. It creates a Widget, waits until that is ready, and

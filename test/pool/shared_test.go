@@ -9,7 +9,6 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/klustertest"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

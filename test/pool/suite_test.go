@@ -16,9 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
-	"github.com/kluster-project/kluster"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/klustertest"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

@@ -4,10 +4,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"al.essio.dev/pkg/shellescape"
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
@@ -24,7 +24,7 @@ var _ = Describe("A swap with --check", ofVerdicts, Ordered, func() {
 
 		artifacts = GinkgoT().TempDir()
 		m.Env = append(m.Env, "KLUSTER_ARTIFACTS="+artifacts)
-		reachesWeb = shellquote.Join([]string{m.kubectlPath, "-n", m.ns, "exec", "deployment/web", "--", "echo", "web answers"})
+		reachesWeb = shellescape.QuoteCommand([]string{m.kubectlPath, "-n", m.ns, "exec", "deployment/web", "--", "echo", "web answers"})
 	}, createLimit)
 
 	It("changes nothing if the check fails before", func(ctx SpecContext) {
@@ -33,7 +33,7 @@ var _ = Describe("A swap with --check", ofVerdicts, Ordered, func() {
 	}, swapLimit)
 
 	It("exits with status 3 and saves the evidence if the check fails after", harness.Change, func(ctx SpecContext) {
-		needsRunc := shellquote.Quote(m.Bin) + ` runtime list -o json | grep '"ociRuntime": "runc"'`
+		needsRunc := shellescape.Quote(m.Bin) + ` runtime list -o json | grep '"ociRuntime": "runc"'`
 		r := m.Run(ctx, toCrun.swap(m.Name, "--all", "-o", "json", "--check", reachesWeb+" && "+needsRunc)...)
 
 		GinkgoWriter.Print(r.Stderr)

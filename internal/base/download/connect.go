@@ -1,7 +1,6 @@
 package download
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -63,32 +62,32 @@ func (c *Client) Transport() http.RoundTripper {
 
 type connector struct{ c *Client }
 
-func (t connector) RoundTrip(req *http.Request) (*http.Response, error) {
-	server, started := serverOf(req.URL), time.Now()
-	for attempt := 1; ; attempt++ {
+func (t connector) RoundTrip(req *http.Request) (resp *http.Response, err error) {
+	server := serverOf(req.URL)
+	started := time.Now()
+	pauses := wait.Backoff{Tries: t.c.attempts(), First: t.c.timing.backoff, Longest: t.c.timing.maxPause}
+	err = pauses.Retry(req.Context(), func() (err error) {
 		if failed, known := t.c.unreachable.Load(server); known {
-			return nil, failed.(*ConnectError)
+			return wait.Permanent(failed.(*ConnectError))
 		}
-		resp, err := t.tryRoutes(req)
+		resp, err = t.tryRoutes(req) //nolint:bodyclose // the caller gets it
 		failed, ok := errors.AsType[*ConnectError](err)
-		if err == nil && isOnInternet(req.URL.Host) {
-			t.c.wasOnline.Store(true)
+		if !ok || failed.answered() || time.Since(started) > t.c.timing.timeout/2 {
+			return wait.Permanent(err)
 		}
-		if !ok {
-			return resp, err
-		}
-		pause := min(t.c.timing.backoff<<(attempt-1), t.c.timing.maxPause)
-		if attempt >= t.c.attempts() || failed.answered() || time.Since(started) > t.c.timing.timeout/2 {
-			t.c.unreachable.Store(server, failed)
-			return nil, failed
-		}
-		if !wait.For(req.Context(), pause) {
-			return nil, context.Cause(req.Context())
-		}
+		return err
+	})
+
+	if failed, ok := errors.AsType[*ConnectError](err); ok {
+		t.c.unreachable.Store(server, failed)
 	}
+	if err == nil && isOnInternet(req.URL.Host) {
+		t.c.wasOnline.Store(true)
+	}
+	return resp, err
 }
 
-func (c *Client) attempts() int {
+func (c *Client) attempts() uint {
 	if c.wasOnline.Load() {
 		return outageAttempts
 	}

@@ -59,30 +59,30 @@ type source struct {
 // that gets further than all earlier ones should call advanced(), which resets the retry count.
 func (c *Client) retry(ctx context.Context, from source, attempt func(advanced func()) error) error {
 	since, retries := time.Now(), 0
-	for {
+	err := wait.Backoff{}.Retry(ctx, func() error {
 		err := attempt(func() { since, retries = time.Now(), 0 })
-		if err == nil {
-			return nil
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if failed, ok := errors.AsType[*ConnectError](err); ok {
-			return c.describeConnect(ctx, from, failed)
-		}
 		t, ok := errors.AsType[*transient](err)
 		if !ok || retries == maxRetries || from.noRetries {
-			return from.describe(err)
+			return wait.Permanent(err)
 		}
 		pause := min(max(c.timing.backoff<<retries, t.after), c.timing.maxPause)
 		if time.Since(since)+pause+c.timing.stall > c.timing.timeout {
-			return from.describe(err)
-		}
-		if !wait.For(ctx, pause) {
-			return ctx.Err()
+			return wait.Permanent(err)
 		}
 		retries++
+		return wait.After(pause)
+	})
+
+	if err == nil {
+		return nil
 	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if failed, ok := errors.AsType[*ConnectError](err); ok {
+		return c.describeConnect(ctx, from, failed)
+	}
+	return from.describe(err)
 }
 
 // describeConnect returns the error for a server that the transport gave up connecting to.

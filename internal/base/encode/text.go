@@ -37,6 +37,24 @@ func TerminalLine(text string) string {
 	return strings.NewReplacer("\n", " ", "\t", " ").Replace(Terminal(text))
 }
 
+// OneLine collapses each run of whitespace, including line breaks, to one space.
+func OneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// FirstLine returns text up to its first line break.
+func FirstLine(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	return line
+}
+
+// Clip truncates text to the given length in bytes, at a rune boundary, and marks the cut with "...".
+// For a width in columns, use ansi.Truncate.
+func Clip(text string, limit int) string {
+	if len(text) <= limit {
+		return text
+	}
+	return strings.ToValidUTF8(text[:limit], "") + "..."
+}
+
 // TOML returns text as a TOML basic string.
 func TOML(text string) string { return `"` + escape(text, quoted) + `"` }
 

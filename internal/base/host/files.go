@@ -10,37 +10,58 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/rogpeppe/go-internal/robustio"
+
 	"github.com/kluster-project/kluster/internal/base/failure"
 )
 
-// WriteAtomic creates the named file atomically, and only if the write function succeeds. It does
-// not use package atomicwriter, which commits the file even after a partial write.
-func WriteAtomic(name string, mode os.FileMode, write func(io.Writer) error) (err error) {
-	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+// WriteAtomic creates or replaces the named file atomically, and only if the write function succeeds. It
+// follows symlinks, and keeps the file's owner under sudo. Package atomicwriter does neither, and commits
+// a stream that has failed halfway.
+func WriteAtomic(name string, mode os.FileMode, write func(io.Writer) error) error {
+	old, err := os.Stat(name)
+	if err == nil && !old.Mode().IsRegular() {
 		return failure.With(fmt.Errorf("%s exists and is not a regular file", name), failure.Exit(failure.CodeUsage))
 	}
-	var f *os.File
-	var link func() error
-	target, err := Resolve(name)
-	temp := fmt.Sprintf("%s%d-%s", tempPrefix(target), os.Getpid(), rand.Text())
-	if err == nil {
-		removeStale(target)
-		f, link, err = createHidden(temp)
-	}
+	target, f, err := createBeside(name)
 	if err != nil {
 		return failure.With(fmt.Errorf("creating %s: %w", name, err), failure.Exit(failure.CodeUsage))
 	}
-	defer os.Remove(temp)
-	if err = errors.Join(write(f), f.Chmod(mode), f.Sync()); err == nil {
-		err = link()
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
+	defer os.Remove(f.Name())
+
+	if err := errors.Join(write(f), keepOwner(f, old), f.Chmod(mode), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(temp, target); err != nil {
+	// On Windows, this retries while another process reads the file.
+	if err := robustio.Rename(f.Name(), target); err != nil {
 		return fmt.Errorf("renaming temporary file: %w", err)
 	}
 	return nil
+}
+
+// createBeside creates a temporary file next to the one that name resolves to.
+func createBeside(name string) (target string, temp *os.File, err error) {
+	target, err = Resolve(name)
+	if err != nil {
+		return "", nil, err
+	}
+	removeStale(target)
+
+	path := fmt.Sprintf("%s%d-%s", tempPrefix(target), os.Getpid(), rand.Text())
+	temp, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	return target, temp, err
+}
+
+// keepOwner gives f the owner of the file that it replaces, if there is one. Only root may do that.
+func keepOwner(f *os.File, old os.FileInfo) error {
+	if old == nil || os.Geteuid() != 0 {
+		return nil
+	}
+	uid, gid, isKnown := Owner(old)
+	if !isKnown {
+		return nil
+	}
+	return f.Chown(uid, gid)
 }
 
 func tempPrefix(target string) string {
@@ -61,11 +82,6 @@ func removeStale(target string) {
 			os.Remove(dir + e.Name())
 		}
 	}
-}
-
-func createNamed(name string) (f *os.File, link func() error, err error) {
-	f, err = os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	return f, func() error { return nil }, err
 }
 
 // Scratch creates a temporary file on the filesystem of dir. The file is deleted when it is closed,

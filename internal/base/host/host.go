@@ -11,8 +11,8 @@ import (
 // ErrLocked is returned when a lock is already held.
 var ErrLocked = errors.New("locked")
 
-// Lock holds the options for locking a file. The OS releases the lock when the file is closed or
-// the process exits.
+// Lock holds the options for locking an open file, such as one that child processes inherit. The OS
+// releases the lock when the file is closed. To lock a path, use package flock.
 type Lock struct {
 	Shared bool // take a shared lock instead of an exclusive one
 	Wait   bool // block instead of returning ErrLocked

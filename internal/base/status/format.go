@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/docker/go-units"
 )
 
 // Count formats a number with a singular or plural noun: "1 spec", "2 specs".
@@ -38,14 +40,5 @@ func Few(names []string, limit int) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 }
 
-// FileSize formats a number of bytes: 12 B, 3 KiB, 1.5 MiB.
-func FileSize(bytes int64) string {
-	switch {
-	case bytes < 1<<10:
-		return fmt.Sprintf("%d B", bytes)
-	case bytes < 1<<20:
-		return fmt.Sprintf("%.0f KiB", float64(bytes)/(1<<10))
-	default:
-		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
-	}
-}
+// Size formats a number of bytes: 12B, 3KiB, 1.5MiB.
+func Size(bytes int64) string { return units.BytesSize(float64(bytes)) }

@@ -3,11 +3,11 @@ package status
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
+
+	"github.com/charmbracelet/x/ansi"
 )
 
 // Options configures a Screen.
@@ -56,7 +56,7 @@ func (s *Screen) Draw(lines []string) {
 	}
 	var b strings.Builder
 	for _, line := range lines {
-		b.WriteString(Cut(line, width-1) + "\n")
+		b.WriteString(ansi.Truncate(line, width-1, "…") + "\n") // a wrapped line would be only partly erased
 	}
 	s.write(b.String())
 	s.drawn = len(lines)
@@ -111,35 +111,4 @@ func Every(d time.Duration, f func()) (stop func()) {
 		close(end)
 		<-ended
 	})
-}
-
-// Cut truncates text to width columns, because a wrapped line would be only partly erased. Color
-// escape sequences have zero width.
-func Cut(text string, width int) string {
-	columns, colored := 0, false
-	for i := 0; i < len(text); {
-		if strings.HasPrefix(text[i:], "\x1b[") {
-			end := i + strings.IndexByte(text[i:], 'm') + 1 // kluster only writes complete sequences
-			colored = text[i:end] != "\x1b[0m"
-			i = end
-			continue
-		}
-		_, size := utf8.DecodeRuneInString(text[i:])
-		if columns++; columns == width && visible(text[i:]) > 1 {
-			text = text[:i] + "…"
-			if colored {
-				text += "\x1b[0m"
-			}
-			return text
-		}
-		i += size
-	}
-	return text
-}
-
-var colorSequence = regexp.MustCompile("\x1b\\[[^m]*m")
-
-// visible returns the width of text in columns.
-func visible(text string) int {
-	return utf8.RuneCountInString(colorSequence.ReplaceAllString(text, ""))
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 )
 
 // Each calls the visit function with the header and content of each entry in r, and stops at the
@@ -27,6 +28,34 @@ func Each(r io.Reader, visit func(*tar.Header, io.Reader) error) error {
 			return err
 		}
 	}
+}
+
+// NoOffset is the offset of content that cannot be read in place, because it is sparse or the archive
+// cannot seek.
+const NoOffset = -1
+
+// Index is like Each, but also passes the offset of each entry's content in r.
+func Index(r io.Reader, visit func(h *tar.Header, offset int64, content io.Reader) error) error {
+	seeker, canSeek := r.(io.Seeker)
+	return Each(r, func(h *tar.Header, content io.Reader) error {
+		if !canSeek || isSparse(h) {
+			return visit(h, NoOffset, content)
+		}
+		offset, err := seeker.Seek(0, io.SeekCurrent) // tar.Reader does not read ahead
+		if err != nil {
+			return err
+		}
+		return visit(h, offset, content)
+	})
+}
+
+func isSparse(h *tar.Header) bool {
+	for key := range h.PAXRecords {
+		if strings.HasPrefix(key, "GNU.sparse.") {
+			return true
+		}
+	}
+	return h.Typeflag == tar.TypeGNUSparse
 }
 
 // EachInFile is like Each for an uncompressed tar file. It seeks past unread content.

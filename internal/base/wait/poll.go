@@ -3,22 +3,40 @@ package wait
 import (
 	"context"
 	"time"
+
+	"github.com/cenkalti/backoff/v5"
 )
 
-// Poll calls the given function repeatedly until it returns true or an error, or until ctx is
-// done. On a busy host, it polls less often to leave CPU time for the awaited work.
-func Poll(ctx context.Context, every time.Duration, ask func(context.Context) (bool, error)) error {
-	for pace := EveryExpensive(every); ; {
+// Pace spaces out polls. [Every] and [EveryExpensive] slow down on a busy host, and [Steady] and
+// [Doubling] do not.
+type Pace interface {
+	// For waits until the next poll is due. It returns false if ctx is done first.
+	For(ctx context.Context) bool
+}
+
+// Steady returns a Pace with a fixed pause.
+func Steady(pause time.Duration) Pace { return Doubling(pause, pause) }
+
+// Doubling returns a Pace for a condition that usually comes true at once.
+func Doubling(first, longest time.Duration) Pace {
+	return scheduled{Backoff{First: first, Longest: longest}.pauses()}
+}
+
+type scheduled struct{ pauses backoff.BackOff }
+
+func (s scheduled) For(ctx context.Context) bool { return For(ctx, s.pauses.NextBackOff()) }
+
+// Poll calls ask until it returns true or an error, or until ctx is done.
+func Poll(ctx context.Context, pace Pace, ask func(context.Context) (bool, error)) error {
+	for {
 		ok, err := ask(ctx)
-		switch cause := context.Cause(ctx); {
-		case ok && err == nil:
-			return nil
-		case cause != nil:
-			return cause
-		case err != nil:
-			return err
+		if err != nil {
+			return CauseOr(ctx, err)
 		}
-		if !pace.For(ctx) {
+		if ok {
+			return nil
+		}
+		if ctx.Err() != nil || !pace.For(ctx) {
 			return context.Cause(ctx)
 		}
 	}

@@ -1,4 +1,4 @@
-// Package wait provides context-aware sleeps and poll pacing.
+// Package wait sleeps, polls a condition and retries an operation, each until a context is done.
 package wait
 
 import (

@@ -45,11 +45,11 @@ func SplitFlags(cmd *cobra.Command) (common, more *pflag.FlagSet) {
 	return common, more
 }
 
-func flagHelp(cmd *cobra.Command) string {
+func flagHelp(cmd *cobra.Command, width int) string {
 	common, more := SplitFlags(cmd)
-	text := common.FlagUsagesWrapped(Width)
+	text := common.FlagUsagesWrapped(width)
 	if more.HasAvailableFlags() {
-		text += "\nMore Flags:\n" + more.FlagUsagesWrapped(Width)
+		text += "\nMore Flags:\n" + more.FlagUsagesWrapped(width)
 	}
 	return text
 }
@@ -59,12 +59,17 @@ func init() {
 	cobra.AddTemplateFunc("flagHelp", flagHelp)
 }
 
+// usageTemplate is cobra's, with the common flags first and all flags wrapped.
+func usageTemplate(width int) string {
+	return strings.NewReplacer(
+		".LocalFlags.FlagUsages", fmt.Sprint("flagHelp . ", width),
+		".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", width),
+	).Replace(new(cobra.Command).UsageTemplate())
+}
+
 // WrapHelp makes the help of root and its subcommands list common flags first, and fit the terminal.
 func WrapHelp(root *cobra.Command) {
-	root.SetUsageTemplate(strings.NewReplacer(
-		".LocalFlags.FlagUsages", "flagHelp .",
-		".FlagUsages", fmt.Sprint(".FlagUsagesWrapped ", Width),
-	).Replace(root.UsageTemplate()))
+	root.SetUsageTemplate(usageTemplate(Width))
 	root.InitDefaultHelpCmd()
 	if help, _, err := root.Find([]string{"help"}); err == nil && help != root {
 		help.Args = checkHelpTopic
@@ -90,11 +95,12 @@ func checkHelpTopic(help *cobra.Command, words []string) error {
 }
 
 // Help returns a command's help for a terminal of some width. It is written for Width, and wrapped again
-// for a narrower one.
+// for a narrower one, except for lists and examples.
 func Help(cmd *cobra.Command, width int) string {
 	description := strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short))
-	if width >= Width {
-		return description + "\n\n" + cmd.UsageString()
+	if width < Width {
+		description = Reflow(description, width)
 	}
-	return Reflow(description, width) + "\n\n" + fitLines(cmd.UsageString(), width)
+	cmd.SetUsageTemplate(usageTemplate(min(width, Width)))
+	return description + "\n\n" + cmd.UsageString()
 }

@@ -1,14 +1,15 @@
 package command
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"text/tabwriter"
 	"unicode/utf8"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // Width is the number of terminal columns that help must fit in, and tables outside a terminal.
@@ -43,14 +44,16 @@ func (t Table) Names() []string {
 
 // Lines returns the header and the rows with aligned columns.
 func (t Table) Lines() []string {
-	widths, _ := t.widths()
-	var lines []string
+	var text strings.Builder
+	columns := tabwriter.NewWriter(&text, 0, 0, columnGap, ' ', 0)
 	for _, row := range append([][]string{t.Head}, t.Rows...) {
-		var line strings.Builder
-		for i, cell := range row {
-			fmt.Fprintf(&line, "%-*s", widths[i]+columnGap, encode.TerminalLine(cell))
-		}
-		lines = append(lines, strings.TrimRight(line.String(), " "))
+		fmt.Fprintln(columns, strings.Join(xslices.Map(row, encode.TerminalLine), "\t"))
+	}
+	_ = columns.Flush() // a strings.Builder cannot fail
+
+	var lines []string
+	for line := range strings.Lines(text.String()) {
+		lines = append(lines, strings.TrimRight(line, " \n"))
 	}
 	return lines
 }
@@ -101,20 +104,4 @@ func (t Table) widths() (widths []int, total int) {
 		widths, total = append(widths, width), total+width+columnGap
 	}
 	return widths, total - columnGap
-}
-
-// wrap splits text into lines of at most width bytes, at spaces or commas. It prefers to break
-// after a colon, so that the command in a hint like "run: COMMAND" stays on one line.
-func wrap(text string, width int) (lines []string) {
-	for len(text) > width {
-		end := strings.LastIndex(text[:width+1], ": ") + 1
-		if end < width/2 {
-			end = cmp.Or(strings.LastIndexAny(text[:width], " ,")+1, strings.IndexAny(text, " ,")+1)
-		}
-		if end == 0 {
-			break
-		}
-		lines, text = append(lines, strings.TrimSpace(text[:end])), strings.TrimSpace(text[end:])
-	}
-	return append(lines, text)
 }

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/kluster-project/kluster/e2e/expect"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/ops/e2erun"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
@@ -101,7 +101,7 @@ func shardCommand(cmd *cobra.Command, o *e2eRunOptions) string {
 	if len(o.Args) > 0 {
 		words = slices.Concat(words, []string{"--"}, o.Args)
 	}
-	return shellquote.Join(words)
+	return shellescape.QuoteCommand(words)
 }
 
 // restoreFlags uses the resumed run's saved flags as defaults. Conflicts with the user's flags are

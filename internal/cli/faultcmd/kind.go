@@ -71,7 +71,7 @@ func newFaultKindCmd(a *app, info faultspec.Info) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opts.cluster)
 	f := cmd.Flags()
-	f.DurationVar(&opts.For, "for", faultFor(info), fmt.Sprintf("fault duration, from %v to %v", info.AtLeast(), shortDuration(faultspec.Longest)))
+	f.DurationVar(&opts.For, "for", faultFor(info), fmt.Sprintf("fault duration, from %v to %gh", info.AtLeast(), faultspec.Longest.Hours()))
 	f.BoolVar(&opts.detach, "detach", false, "return once the fault is active")
 	for _, p := range info.Params {
 		value := p.Default
@@ -89,11 +89,6 @@ func faultFor(info faultspec.Info) time.Duration {
 		return 0
 	}
 	return faultspec.DefaultFor
-}
-
-// shortDuration formats d without trailing zero units, such as "1h".
-func shortDuration(d time.Duration) string {
-	return strings.TrimSuffix(strings.TrimSuffix(d.String(), "0s"), "0m")
 }
 
 func paramHelp(p faultspec.Param) string {

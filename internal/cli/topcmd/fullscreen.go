@@ -4,7 +4,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/charmbracelet/x/ansi"
+
 	"github.com/kluster-project/kluster/internal/cli/command"
 )
 
@@ -34,7 +35,7 @@ func (p *fullScreen) draw(lines []string) {
 		if i > 0 {
 			text.WriteString("\r\n")
 		}
-		text.WriteString(status.Cut(line, columns) + "\x1b[K")
+		text.WriteString(ansi.Truncate(line, columns, "…") + "\x1b[K")
 	}
 	text.WriteString("\x1b[J")
 	_, _ = io.WriteString(p.out, text.String()) // a write error cannot be shown on a broken terminal

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -218,7 +219,7 @@ func watchKeys(a *app) (quit <-chan struct{}, restore func()) {
 // narrowed to the given width.
 func (o *topOptions) lines(u *top.Use, width int) []string {
 	lines := []string{fmt.Sprintf("%s: %.2f of %d CPUs, %s of %s, at %s", u.Cluster, u.CPU, u.CPUs,
-		mebibytes(u.Memory), mebibytes(u.HostMemory), u.Time.Format(time.TimeOnly))}
+		status.Size(u.Memory), status.Size(u.HostMemory), u.Time.Format(time.TimeOnly))}
 	if u.Problem != "" {
 		lines = append(lines, encode.TerminalLine(u.Problem))
 	}
@@ -237,7 +238,7 @@ func nodeTable(nodes []top.NodeUse) command.Table {
 	for _, n := range nodes {
 		cpu, memory, limit, pods := "-", "-", "-", "-"
 		if n.MemoryLimit > 0 {
-			cpu, memory, limit = fmt.Sprintf("%.2f", n.CPU), mebibytes(n.Memory), mebibytes(n.MemoryLimit)
+			cpu, memory, limit = fmt.Sprintf("%.2f", n.CPU), status.Size(n.Memory), status.Size(n.MemoryLimit)
 		}
 		if n.Pods != nil {
 			pods = fmt.Sprint(*n.Pods)
@@ -262,11 +263,4 @@ func topState(n top.NodeUse) string {
 		return "Ready"
 	}
 	return "NotReady"
-}
-
-func mebibytes(n int64) string {
-	if n >= 10<<30 {
-		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
-	}
-	return fmt.Sprintf("%d MiB", n>>20)
 }

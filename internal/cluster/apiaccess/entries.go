@@ -3,10 +3,10 @@ package apiaccess
 import (
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/naming"
@@ -32,7 +32,7 @@ func RemoveEntry(ctx context.Context, env *cluster.Env, paths []string, cluster 
 // entriesIn returns the context names in a kubeconfig file that may belong to the cluster. A
 // context with a kind-style name is assumed to belong to kind, unless it has a kluster creation ID.
 func entriesIn(env *cluster.Env, path, cluster string) []string {
-	conf, _ := os.ReadFile(path) // a missing file has no entries
+	conf, _ := input.Kubeconfig.ReadFile(path) // a missing file has no entries
 	return slices.DeleteFunc(env.ContextsOf(cluster), func(entry string) bool {
 		return entry == naming.Kind.Context(cluster) && kubeconfig.CreationIn(conf, entry) == ""
 	})
@@ -43,7 +43,7 @@ func entriesIn(env *cluster.Env, path, cluster string) []string {
 func EntryCreations(env *cluster.Env, paths []string, cluster string) []string {
 	var ids []string
 	for _, p := range paths {
-		conf, _ := os.ReadFile(p) // a missing file has no entries
+		conf, _ := input.Kubeconfig.ReadFile(p) // a missing file has no entries
 		for _, entry := range env.ContextsOf(cluster) {
 			if id := kubeconfig.CreationIn(conf, entry); id != "" {
 				ids = append(ids, id)

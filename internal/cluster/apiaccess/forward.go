@@ -59,7 +59,7 @@ func KeepForward(ctx context.Context, env *cluster.Env, machines []provider.Node
 	name := balancer.Labels[nodespec.LabelCluster]
 	ended := make(chan error, 1)
 	go func() { ended <- runForward(context.WithoutCancel(ctx), env, name) }()
-	return wait.Poll(ctx, apicall.PollEvery/2, func(ctx context.Context) (bool, error) {
+	return wait.Poll(ctx, wait.EveryExpensive(apicall.PollEvery/2), func(ctx context.Context) (bool, error) {
 		// Our forwarder exits if another command's forwarder bound the port first. The port works
 		// in that case, so check it even if our forwarder has exited.
 		if over, up := len(ended) > 0, listens(ctx, at); up || !over {

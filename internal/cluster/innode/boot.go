@@ -23,7 +23,7 @@ const bootPoll = 500 * time.Millisecond
 func WaitBooted(ctx context.Context, p provider.Provider, n provider.Node) error {
 	defer trace.Start(ctx, trace.Act, n.Name, "wait until it has booted").End()
 	wait.For(ctx, bootPoll) // no node boots faster than this
-	err := wait.Poll(ctx, bootPoll, func(ctx context.Context) (bool, error) {
+	err := wait.Poll(ctx, wait.EveryExpensive(bootPoll), func(ctx context.Context) (bool, error) {
 		if err := p.Stat(ctx, n.ID, nodespec.BootedFile); !errors.Is(err, provider.ErrNotFound) {
 			return err == nil, err
 		}

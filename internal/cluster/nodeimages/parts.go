@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/moby/go-archive/compression"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -128,7 +129,7 @@ func (p *Parts) describe(ctx context.Context) (img provider.Image, sizes map[str
 func (p *Parts) Read(ctx context.Context, wanted map[string]bool, put func(ctx context.Context, l Layer, r io.Reader) error) error {
 	if p.f.content == nil {
 		_, err := p.env.ImageStore().ReadImage(ctx, p.f.ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
-			plain, err := l.Compression.Unpack(r)
+			plain, err := compression.DecompressStream(r)
 			if err != nil {
 				return fmt.Errorf("layer %s: %w", l.DiffID, err)
 			}

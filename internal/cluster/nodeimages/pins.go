@@ -3,11 +3,11 @@ package nodeimages
 import (
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -22,7 +22,7 @@ func loadPins(env *cluster.Env) (map[string]string, error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := input.Pins.ReadFile(file)
 	if err != nil {
 		return nil, failure.With(fmt.Errorf("reading %s: %w", PinsVariable, err), failure.Exit(failure.CodeUsage))
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// pullBackoff lists the delays between attempts. Engines report a registry's outage in many ways,
-// even as a refused login, so only a missing image is not tried again.
-var pullBackoff = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second}
+// Engines report a registry's outage in many ways, even as a refused login, so only a missing image is
+// not tried again.
+var pullBackoff = wait.Backoff{Tries: 4, First: time.Second, Longest: 4 * time.Second}
 
 // Pull has the container engine pull an image. The engine knows the user's proxies, mirrors and CAs,
 // and keeps the image for the next cluster.
@@ -34,21 +34,18 @@ func Pull(ctx context.Context, env *cluster.Env, ref string, to status.Reporter)
 		engine = engine.Builder.Abilities() // it holds the images if nodes run as pods
 	}
 	ctx = provider.WithPullProgress(ctx, step.Progress)
-	for attempt := 0; ; attempt++ {
+	err = pullBackoff.Retry(ctx, func() error {
 		err := engine.Pull(ctx, ref)
-		if err == nil {
-			return nil
-		}
-		hint := failure.Hint("check the image's name; for a private image, log in to its registry with your container engine")
 		if errors.Is(err, provider.ErrNotFound) {
-			return failure.With(err, hint, failure.Exit(failure.CodeUsage))
+			return wait.Permanent(failure.With(err, failure.Exit(failure.CodeUsage)))
 		}
-		if attempt == len(pullBackoff) {
-			return failure.With(err, hint)
+		if err != nil {
+			step.Detail("retrying: " + err.Error())
 		}
-		step.Detail("retrying: " + err.Error())
-		if !wait.For(ctx, pullBackoff[attempt]) {
-			return context.Cause(ctx)
-		}
+		return err
+	})
+	if err == nil || ctx.Err() != nil {
+		return err
 	}
+	return failure.With(err, failure.Hint("check the image's name; for a private image, log in to its registry with your container engine"))
 }

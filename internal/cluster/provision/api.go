@@ -27,7 +27,7 @@ import (
 // done or the cluster is deleted.
 func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, error)) error {
 	check := b.deletionCheck()
-	return wait.Poll(ctx, apicall.PollEvery, func(ctx context.Context) (bool, error) {
+	return wait.Poll(ctx, wait.EveryExpensive(apicall.PollEvery), func(ctx context.Context) (bool, error) {
 		if ok, err := done(ctx); ok || err != nil {
 			return ok, err
 		}

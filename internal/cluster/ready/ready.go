@@ -20,7 +20,6 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
@@ -73,24 +72,25 @@ func await(ctx context.Context, step status.Step, checks ...check) error {
 	return nil
 }
 
+// repeat runs a check until it passes, and returns its last complaint otherwise.
 func repeat(ctx context.Context, step status.Step, run check) error {
 	var why error
-	for {
-		attempt, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
+	passes := func(attempt context.Context) bool {
 		err := run(attempt)
-		cancel()
 		if err == nil {
-			return nil
+			return true
 		}
-
 		if ctx.Err() == nil || why == nil { // the deadline itself explains nothing
 			why = err
 		}
 		step.Detail(why.Error())
-		if !wait.For(ctx, 2*apicall.PollEvery) {
-			return why
-		}
+		return false
 	}
+
+	if apicall.Until(ctx, passes, nil) != nil {
+		return why
+	}
+	return nil
 }
 
 // readyNodes returns the Nodes that say that they are Ready, and whose machines run.

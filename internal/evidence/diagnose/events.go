@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 )
 
@@ -80,7 +81,7 @@ func (v *view) warnings() []Cause {
 		about := e.InvolvedObject
 		c := Cause{
 			Kind: KindWarning, Object: about.Namespace + "/" + about.Name, Times: inventory.EventCount(e),
-			Place: Place{File: v.EventsFile, Find: inventory.EventHead(e)}, message: OneLine(e.Message),
+			Place: Place{File: v.EventsFile, Find: inventory.EventHead(e)}, message: encode.OneLine(e.Message),
 		}
 		c.Text = fmt.Sprintf("%s %s: %s: %s", about.Kind, strings.TrimPrefix(c.Object, "/"), e.Reason, quote(e.Message))
 		causes = append(causes, c)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/encode"
 )
 
 // pressures maps the node conditions that are unhealthy when True to problem categories.
@@ -21,7 +23,7 @@ func (v *view) nodeCauses() []Cause {
 		place := Place{File: v.NodesFile, Find: n.Name + " ("}
 		posted := false
 		for _, c := range n.Status.Conditions {
-			what := fmt.Sprintf("%s: %s", c.Reason, OneLine(c.Message))
+			what := fmt.Sprintf("%s: %s", c.Reason, encode.OneLine(c.Message))
 			kind, pressure := pressures[c.Type]
 			posted = posted || c.Type == corev1.NodeReady
 			switch {

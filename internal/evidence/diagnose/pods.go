@@ -9,6 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/spec/history"
 )
@@ -157,7 +158,7 @@ func (v *view) waitCause(pod *corev1.Pod) (Cause, bool) {
 	warnings := v.podWarnings[pod.UID]
 	switch {
 	case scheduled.Reason == corev1.PodReasonUnschedulable && (pod.DeletionTimestamp == nil || waited >= longWait):
-		c.Kind, c.Text = KindUnschedulable, fmt.Sprintf("pod %s is Unschedulable: %s", c.Object, OneLine(scheduled.Message))
+		c.Kind, c.Text = KindUnschedulable, fmt.Sprintf("pod %s is Unschedulable: %s", c.Object, encode.OneLine(scheduled.Message))
 	case scheduled.Reason == corev1.PodReasonSchedulingGated:
 		return c, false
 	case waited >= veryLongWait && RunningInitContainer(pod) != "":

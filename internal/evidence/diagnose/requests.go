@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 )
 
@@ -149,7 +150,7 @@ func (v *view) denials() []Cause {
 		r := group[namespaces[0]][0]
 		c := Cause{
 			Kind: KindDenied, Object: r.user(), Text: r.describe(namespaces), Place: Place{File: r.file, Find: r.AuditID},
-			tier: v.tierOfUser(r.user()), message: OneLine(r.ResponseStatus.Message),
+			tier: v.tierOfUser(r.user()), message: encode.OneLine(r.ResponseStatus.Message),
 		}
 		for _, requests := range group {
 			c.Times += len(requests)

@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
@@ -35,7 +36,7 @@ func failingObjects(v *view, others []Cause) []Cause {
 			continue
 		}
 		c := o.cause(KindStatus, "reports: "+quote(o.complaint))
-		c.message = OneLine(o.complaint)
+		c.message = encode.OneLine(o.complaint)
 		isAboutPod := func(other Cause) bool { return strings.HasPrefix(other.Object, c.Object+"-") }
 		if !o.isWorkload() || !slices.ContainsFunc(others, isAboutPod) {
 			causes = append(causes, c)

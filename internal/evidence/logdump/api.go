@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/collect"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
@@ -91,7 +92,7 @@ type apiPart struct {
 }
 
 func (e *export) apiUnavailable(err error) {
-	e.find(finding{Cause: diagnose.Cause{Kind: diagnose.KindAPI, Text: "the API server is unavailable: " + diagnose.OneLine(err.Error())}})
+	e.find(finding{Cause: diagnose.Cause{Kind: diagnose.KindAPI, Text: "the API server is unavailable: " + encode.OneLine(err.Error())}})
 	e.miss("API objects", err)
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 )
 
@@ -49,7 +50,7 @@ func excerpt(text []byte, around int) []excerptLine {
 			break
 		}
 		if number >= around-linesBefore {
-			lines = append(lines, excerptLine{number, diagnose.Clip(strings.TrimRight(string(line), "\n"), maxExcerptLine)})
+			lines = append(lines, excerptLine{number, encode.Clip(strings.TrimRight(string(line), "\n"), maxExcerptLine)})
 		}
 	}
 	return lines

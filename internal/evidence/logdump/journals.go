@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -70,7 +71,7 @@ func (n *nodeExport) findLines(file string, text []byte) {
 
 // showing makes a cause show a line of one of the machine's files.
 func (n *nodeExport) showing(c diagnose.Cause, file, line string) diagnose.Cause {
-	c.Line, c.Place = diagnose.Clip(strings.TrimSpace(line), 300), n.place(file, line)
+	c.Line, c.Place = encode.Clip(strings.TrimSpace(line), 300), n.place(file, line)
 	return c
 }
 

@@ -22,9 +22,9 @@ import (
 	"k8s.io/klog/v2"
 
 	"github.com/kluster-project/kluster/internal/base/collect"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/provider"
@@ -193,15 +193,15 @@ func (e *export) miss(what string, err error) {
 	if err == nil {
 		return
 	}
-	text := diagnose.OneLine(err.Error())
+	text := encode.OneLine(err.Error())
 	if ended := e.ended(); ended != nil && isCancellation(err, ended) {
 		text = ended.Error() // report only the reason for the cancellation
 	} else if failed, ok := errors.AsType[*provider.ExecError](err); ok {
-		text = fmt.Sprintf("command exited with status %d: %s", failed.Code, diagnose.OneLine(failed.Output))
+		text = fmt.Sprintf("command exited with status %d: %s", failed.Code, encode.OneLine(failed.Output))
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.missing = append(e.missing, what+": "+diagnose.Clip(text, maxReasonLength))
+	e.missing = append(e.missing, what+": "+encode.Clip(text, maxReasonLength))
 }
 
 // missed returns the items that could not be collected, sorted and redacted.

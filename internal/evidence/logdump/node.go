@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/collect"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/evidence/nodehistory"
 	"github.com/kluster-project/kluster/internal/spec/history"
@@ -152,19 +153,15 @@ func (n *nodeExport) configuration(ctx context.Context, paths []string) {
 	}
 }
 
-// inspectAttempts limits the attempts to inspect all containers. An attempt fails if a container is
-// removed between listing and inspection.
-const inspectAttempts = 3
-
 // containerStates exports the runtime's container statuses. It omits container configuration, which
 // includes environment variables.
 func (n *nodeExport) containerStates(ctx context.Context) {
 	var states bytes.Buffer
-	err := n.inspectAll(ctx, &states)
-	for try := 1; err != nil && try < inspectAttempts && ctx.Err() == nil; try++ {
+	// An attempt fails if a container is removed between listing and inspection.
+	err := wait.Backoff{Tries: attempts}.Retry(ctx, func() error {
 		states.Reset()
-		err = n.inspectAll(ctx, &states)
-	}
+		return n.inspectAll(ctx, &states)
+	})
 	found, perr := parseContainers(states.Bytes())
 	err = errors.Join(err, perr)
 	n.export.miss(n.file(containersFile), err)

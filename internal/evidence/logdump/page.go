@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/collect"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
@@ -23,7 +24,7 @@ var (
 )
 
 var pageTemplate = template.Must(template.New("index").Funcs(template.FuncMap{
-	"size":   func(bytes int) string { return status.FileSize(int64(bytes)) },
+	"size":   func(bytes int) string { return status.Size(int64(bytes)) },
 	"script": func() template.JS { return template.JS(pageScript) },
 	// The page's Content-Security-Policy lets only this script run.
 	"scriptHash": func() string {
@@ -56,7 +57,7 @@ func (p *page) Title() string {
 	if first == "" {
 		return "Logs of cluster " + p.Cluster
 	}
-	return "Failed " + diagnose.Clip(diagnose.OneLine(first), 120)
+	return "Failed " + encode.Clip(encode.OneLine(first), 120)
 }
 
 // Namespaces returns the choices of the page's filter.

@@ -12,22 +12,20 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
-const (
-	attempts   = 3
-	retryPause = 250 * time.Millisecond
-)
+const attempts = 3
 
 // retry calls do with a timeout, and again after an error that a busy host explains. It starts no
 // attempt that ctx would cut short.
 func retry(ctx context.Context, timeout time.Duration, do func(context.Context) error) error {
-	for attempt := 1; ; attempt++ {
+	return wait.Backoff{Tries: attempts, First: 250 * time.Millisecond}.Retry(ctx, func() error {
 		err := within(ctx, timeout, do)
 		deadline, hasDeadline := ctx.Deadline()
-		isLast := attempt == attempts || hasDeadline && time.Until(deadline) < timeout
-		if err == nil || isLast || !isTransient(err) || !wait.For(ctx, retryPause) {
-			return err
+		isLast := hasDeadline && time.Until(deadline) < timeout
+		if err == nil || isLast || !isTransient(err) {
+			return wait.Permanent(err)
 		}
-	}
+		return err
+	})
 }
 
 // timeoutText matches the timeouts of within, net/http, etcd and crictl.

@@ -106,23 +106,30 @@ func deniedByRBAC(err error) bool {
 // Persist retries do() until the call succeeds, the error is permanent, or ctx is done.
 func Persist(ctx context.Context, what string, do func(context.Context) error) error {
 	var firstDenied time.Time
-	for {
+	var last error
+	// The last error says more than the end of ctx.
+	_ = wait.Backoff{First: PollEvery}.Retry(ctx, func() error {
 		bounded, cancel := context.WithTimeout(ctx, RequestTimeout)
-		err := do(bounded)
-		late := bounded.Err() != nil
-		cancel()
-		if err == nil {
+		defer cancel()
+		last = do(bounded)
+		if last == nil {
 			return nil
 		}
-		permanent := !late && Permanent(err) != nil
-		if deniedByRBAC(err) {
+
+		permanent := bounded.Err() == nil && Permanent(last) != nil
+		if deniedByRBAC(last) {
 			firstDenied = cmp.Or(firstDenied, time.Now())
 			permanent = time.Since(firstDenied) > rbacSyncTime
 		}
-		if permanent || !wait.For(ctx, PollEvery) {
-			return fmt.Errorf("%s: %w", what, err)
+		if permanent {
+			return wait.Permanent(last)
 		}
+		return last
+	})
+	if last != nil {
+		return fmt.Errorf("%s: %w", what, last)
 	}
+	return nil
 }
 
 // Fetch is like Persist for a request that returns a value.
@@ -134,23 +141,20 @@ func Fetch[T any](ctx context.Context, what string, get func(context.Context) (T
 // Until polls cond until it returns true or ctx is done. The optional callback check() runs every
 // DeletedPollInterval, and polling stops if that callback returns an error.
 func Until(ctx context.Context, cond func(context.Context) bool, check func(context.Context) error) error {
-	for checked := time.Now(); ; {
+	checked := time.Now()
+	return wait.Poll(ctx, wait.Steady(2*PollEvery), func(ctx context.Context) (bool, error) {
 		bounded, cancel := context.WithTimeout(ctx, RequestTimeout)
-		ok := cond(bounded)
-		cancel()
-		if ok {
-			return nil
+		defer cancel()
+		if cond(bounded) {
+			return true, nil
 		}
-		if check != nil && time.Since(checked) >= DeletedPollInterval {
-			checked = time.Now()
-			if err := check(ctx); err != nil {
-				return err
-			}
+
+		if check == nil || time.Since(checked) < DeletedPollInterval {
+			return false, nil
 		}
-		if !wait.For(ctx, 2*PollEvery) {
-			return context.Cause(ctx)
-		}
-	}
+		checked = time.Now()
+		return false, check(ctx)
+	})
 }
 
 // Pods identifies the pods resource.

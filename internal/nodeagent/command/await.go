@@ -49,15 +49,15 @@ func runAwait(ctx context.Context, _ *slog.Logger, args []string) error {
 }
 
 func await(ctx context.Context, what string, check func() error) error {
-	for pace := wait.Every(awaitPoll); ; {
-		err := check()
-		if err == nil {
-			return nil
-		}
-		if !pace.For(ctx) {
-			return fmt.Errorf("waiting for %s: %w (%w)", what, context.Cause(ctx), err)
-		}
+	var last error
+	err := wait.Poll(ctx, wait.Every(awaitPoll), func(context.Context) (bool, error) {
+		last = check()
+		return last == nil, nil
+	})
+	if err != nil {
+		return fmt.Errorf("waiting for %s: %w (%w)", what, err, last)
 	}
+	return nil
 }
 
 func exists(pattern string) error {

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gofrs/flock"
 	"github.com/opencontainers/go-digest"
 	"golang.org/x/sys/unix"
 
@@ -45,7 +46,7 @@ type session struct {
 	// dir is the directory where Docker extracted the archive, or "" until it is found.
 	dir string
 	// lock is a file lock that tells other processes that this load is still in progress.
-	lock *os.File
+	lock *flock.Flock
 	// pipes lists the pipes that Docker has not opened yet, in layer order. The last one is the
 	// dummy top layer, which keeps the load from finishing.
 	pipes  []string
@@ -201,11 +202,10 @@ func (s *session) found() bool {
 	if err != nil || len(marks) == 0 {
 		return false
 	}
-	if s.lock, err = os.Open(marks[0]); err != nil {
+	s.lock = flock.New(marks[0], flock.SetFlag(os.O_RDONLY))
+	if _, err := s.lock.TryLock(); err != nil { // the file is new, so no other process has locked it
 		return false
 	}
-	// Ignore the error: the file is new, so no other process has locked it.
-	_ = unix.Flock(int(s.lock.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	s.dir = filepath.Dir(marks[0])
 	return true
 }
@@ -251,14 +251,11 @@ func (e Engine) sweep() {
 }
 
 func endOrphan(mark string) {
-	lock, err := os.Open(mark)
-	if err != nil {
+	lock := flock.New(mark, flock.SetFlag(os.O_RDONLY))
+	if isOrphan, _ := lock.TryLock(); !isOrphan {
 		return
 	}
 	defer lock.Close()
-	if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
-		return
-	}
 	dir := filepath.Dir(mark)
 	entries, err := os.ReadDir(dir)
 	if err != nil {

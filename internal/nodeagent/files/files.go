@@ -29,7 +29,8 @@ func ReadJSON(path string, v any) error {
 	return nil
 }
 
-// Write atomically creates or replaces a file, creating parent directories as needed.
+// Write atomically creates or replaces a file, creating parent directories as needed. Unlike package
+// atomicwriter, it replaces a symlink, and does not wait for the disk, which would slow every boot.
 func Write(path string, text []byte, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err

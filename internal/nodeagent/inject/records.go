@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"github.com/gofrs/flock"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
@@ -25,14 +25,11 @@ func (m *Machine) locked(f func() error) error {
 	if err := os.MkdirAll(m.path(dir), 0o700); err != nil {
 		return fmt.Errorf("creating the fault directory: %w", err)
 	}
-	lock, err := os.OpenFile(m.path(dir+"/lock"), os.O_CREATE|os.O_RDWR|unix.O_CLOEXEC, 0o600)
-	if err != nil {
+	lock := flock.New(m.path(dir + "/lock"))
+	if err := lock.Lock(); err != nil {
 		return fmt.Errorf("locking the fault directory: %w", err)
 	}
 	defer lock.Close()
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
-		return fmt.Errorf("locking the fault directory: %w", err)
-	}
 	return f()
 }
 

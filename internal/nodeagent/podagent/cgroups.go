@@ -2,6 +2,7 @@ package podagent
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -42,21 +44,22 @@ func ownCgroups() error {
 // leaveRootCgroup moves all processes from the root cgroup to init.scope, because systemd needs an
 // empty root to delegate controllers. It then enables a controller, which makes the kernel keep the
 // root empty. Later "kubectl exec" processes join PID 1's cgroup instead.
-func leaveRootCgroup() (err error) {
-	const scope, tries = cgroupDir + "/init.scope", 100
+func leaveRootCgroup() error {
+	const scope = cgroupDir + "/init.scope"
 	if err := os.MkdirAll(scope, 0o755); err != nil {
 		return err
 	}
-	for range tries {
+
+	return wait.Backoff{Tries: 100, First: pollInterval}.Retry(context.Background(), func() error {
 		for _, pid := range words(cgroupDir + "/cgroup.procs") {
 			_ = os.WriteFile(scope+"/cgroup.procs", []byte(pid), 0) // the process may have exited
 		}
-		if err = os.WriteFile(cgroupDir+"/cgroup.subtree_control", []byte("+memory"), 0); !errors.Is(err, unix.EBUSY) {
-			break
+		err := os.WriteFile(cgroupDir+"/cgroup.subtree_control", []byte("+memory"), 0)
+		if errors.Is(err, unix.EBUSY) { // a "kubectl exec" process just entered the root cgroup
+			return err
 		}
-		time.Sleep(pollInterval) // a "kubectl exec" process just entered the root cgroup; retry
-	}
-	return err
+		return wait.Permanent(err)
+	})
 }
 
 // joinCgroups enters the cgroup namespace that PID 1 created. "kubectl exec" starts outside it.

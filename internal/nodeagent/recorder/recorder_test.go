@@ -56,7 +56,7 @@ func background(t *testing.T, run func(context.Context)) {
 
 func await(t *testing.T, condition func() bool) {
 	t.Helper()
-	must(t, wait.Poll(t.Context(), time.Millisecond, func(context.Context) (bool, error) { return condition(), nil }))
+	must(t, wait.Poll(t.Context(), wait.EveryExpensive(time.Millisecond), func(context.Context) (bool, error) { return condition(), nil }))
 }
 
 func (s *Store) entries(name string) []history.Entry {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/gofrs/flock"
 
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -35,19 +35,13 @@ func (c controlPlane) etcdFlag(name string) string {
 
 // lockData returns etcd's data directory. It waits for the requests of a killed reset, which run to
 // their end.
-func (c controlPlane) lockData() (dir string, lock *os.File, err error) {
+func (c controlPlane) lockData() (dir string, lock *flock.Flock, err error) {
 	dir = c.etcdFlag("data-dir")
 	if dir == "" {
 		return "", nil, errors.New("etcd's manifest names no data directory")
 	}
-	lock, err = os.Create(c.path("/run/kluster-reset.lock"))
-	if err != nil {
-		return "", nil, err
-	}
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX); err != nil {
-		return "", nil, errors.Join(err, lock.Close())
-	}
-	return dir, lock, nil
+	lock = flock.New(c.path("/run/kluster-reset.lock"))
+	return dir, lock, lock.Lock()
 }
 
 func (c controlPlane) stageEtcd(ctx context.Context, r agentapi.StageEtcd) error {

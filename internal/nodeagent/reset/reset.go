@@ -79,11 +79,8 @@ const pollInterval = 50 * time.Millisecond
 
 // await reports whether a condition came true within a time limit.
 func await(ctx context.Context, limit time.Duration, isDone func() bool) bool {
-	deadline := time.Now().Add(limit)
-	for pause := time.Millisecond; !isDone(); pause = min(4*pause, pollInterval) {
-		if time.Now().After(deadline) || !wait.For(ctx, pause) {
-			return false
-		}
-	}
-	return true
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	ask := func(context.Context) (bool, error) { return isDone(), nil }
+	return wait.Poll(ctx, wait.Doubling(time.Millisecond, pollInterval), ask) == nil
 }

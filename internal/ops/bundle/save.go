@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/moby/go-archive/compression"
+
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
@@ -205,7 +207,7 @@ func (s *bundleSave) image(ctx context.Context, b *bundlefmt.Writer, ref string,
 		wanted[id] = !b.HasLayer(id)
 	}
 	content, err := s.env.ImageStore().ReadImage(ctx, ref, wanted, func(l provider.ImageLayer, r io.Reader) error {
-		plain, err := l.Compression.Unpack(bundlefmt.WithProgress(r, report))
+		plain, err := compression.DecompressStream(bundlefmt.WithProgress(r, report))
 		if err != nil {
 			return fmt.Errorf("decompressing layer %s: %w", l.DiffID, err)
 		}

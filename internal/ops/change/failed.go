@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 )
 
@@ -22,7 +22,7 @@ const longestFailure = 500
 func (n *NodeChange) noteFailure(ctx context.Context, err error) {
 	isInterrupted := errors.Is(ctx.Err(), context.Canceled)
 	if err != nil && n.State == Changing && n.isUnfinished() && !isInterrupted {
-		n.Failure = diagnose.Clip(diagnose.OneLine(err.Error()), longestFailure)
+		n.Failure = encode.Clip(encode.OneLine(err.Error()), longestFailure)
 	}
 }
 

@@ -223,7 +223,7 @@ func (c *Cluster) finishOrUndo(ctx context.Context, node *drain.Node, n *NodeCha
 func (c *Cluster) awaitStartingPods(ctx context.Context, step status.Step) error {
 	bounded, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	_ = wait.Poll(bounded, settlePoll, func(ctx context.Context) (bool, error) {
+	_ = wait.Poll(bounded, wait.EveryExpensive(settlePoll), func(ctx context.Context) (bool, error) {
 		pods, err := apicall.Fetch(ctx, "listing pods", func(ctx context.Context) (*corev1.PodList, error) {
 			return c.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 		})

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -110,7 +111,7 @@ func (n *node) call(ctx context.Context, words ...string) (string, error) {
 func (n *node) exec(ctx context.Context, cmd provider.Command, words ...string) error {
 	var stderr strings.Builder
 	cmd.Args, cmd.Stderr = []string{"bash", "-c", innode.SetUmask + `eval "$SCRIPT"`}, &stderr
-	cmd.Env = append(slices.Clone(variables), "SCRIPT=unset SCRIPT\n"+nodeScript+healthScript+shellquote.Join(words))
+	cmd.Env = append(slices.Clone(variables), "SCRIPT=unset SCRIPT\n"+nodeScript+healthScript+shellescape.QuoteCommand(words))
 	err := n.env.Provider.Exec(ctx, n.ID, cmd)
 	if failed, ok := errors.AsType[*provider.ExecError](err); ok {
 		return &scriptError{failed.Code, strings.TrimSpace(stderr.String())}

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/google/go-cmp/cmp"
-
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 )
 
 // sandbox runs node.sh on the host, in a directory that has a file, a symlink and a staged binary.
@@ -33,7 +32,7 @@ func newSandbox(t *testing.T) sandbox {
 }
 
 func (s sandbox) command(words ...string) *exec.Cmd {
-	cmd := exec.CommandContext(s.Context(), "bash", "-c", nodeScript+shellquote.Join(words))
+	cmd := exec.CommandContext(s.Context(), "bash", "-c", nodeScript+shellescape.QuoteCommand(words))
 	cmd.Dir, cmd.Stderr = s.dir, s.Output()
 	cmd.Env = os.Environ()
 	for _, name := range []string{"pending", "staged", "units", "lock"} {

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
@@ -50,7 +51,7 @@ func (n *node) checkMounts(edits []edit) error {
 // begin starts a transaction and applies the file edits. A rollback restores the files and then
 // runs the undo commands. The caller must commit or roll back, even if begin fails.
 func (n *node) begin(ctx context.Context, edits []edit, undo [][]string) (*transaction, error) {
-	words := []string{"change", strings.Join(xslices.Map(undo, shellquote.Join), "\n")}
+	words := []string{"change", strings.Join(xslices.Map(undo, shellescape.QuoteCommand), "\n")}
 	for _, e := range edits {
 		words = append(words, e.operation, e.from, e.path)
 	}

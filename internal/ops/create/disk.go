@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/ops/load"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -33,7 +33,7 @@ func checkDisk(cfg *clusterconfig.Cluster, host provider.Host) error {
 	if free == 0 || free >= need { // 0 means unknown
 		return nil
 	}
-	return failure.With(fmt.Errorf("%w: %s free in %s, but this cluster needs %s", provider.ErrNoSpace, load.Size(free), host.DataRoot, load.Size(need)),
+	return failure.With(fmt.Errorf("%w: %s free in %s, but this cluster needs %s", provider.ErrNoSpace, status.Size(free), host.DataRoot, status.Size(need)),
 		failure.Exit(failure.CodeHost), failure.Hint("free up disk space (%s removes unused images), or create fewer nodes", host.Prune))
 }
 
@@ -49,12 +49,12 @@ func diskFullError(cfg *clusterconfig.Cluster, host provider.Host) error {
 	if host.DataFree == 0 || host.DataFree >= diskFullThreshold { // 0 means unknown
 		return nil
 	}
-	return failure.With(fmt.Errorf("%w: %s free in %s", provider.ErrNoSpace, load.Size(host.DataFree), host.DataRoot),
+	return failure.With(fmt.Errorf("%w: %s free in %s", provider.ErrNoSpace, status.Size(host.DataFree), host.DataRoot),
 		failure.Exit(failure.CodeHost), diskSpaceHint(cfg, host))
 }
 
 func diskSpaceHint(cfg *clusterconfig.Cluster, host provider.Host) failure.Option {
-	return failure.Hint("free up disk space in %s (%s removes unused images); this cluster needs %s", host.DataRoot, host.Prune, load.Size(diskNeed(cfg)))
+	return failure.Hint("free up disk space in %s (%s removes unused images); this cluster needs %s", host.DataRoot, host.Prune, status.Size(diskNeed(cfg)))
 }
 
 // watchDisk returns an error when the engine's disk fills up, or nil when ctx is done. Nodes do not

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -41,7 +42,7 @@ func checkMemory(ctx context.Context, b *provision.Batch, host provider.Host) er
 		advice += "; or create fewer control plane nodes, as with --control-planes 1"
 	}
 	if host.Memory < need {
-		return failure.New(fmt.Sprintf("the container engine has %s of memory, but needs about %s to run this cluster", gibibytes(host.Memory), gibibytes(need)),
+		return failure.New(fmt.Sprintf("the container engine has %s of memory, but needs about %s to run this cluster", status.Size(host.Memory), status.Size(need)),
 			failure.Exit(failure.CodeHost), failure.Hint("%s", advice), failure.Hint("to try anyway, set %s=off", memoryCheckVariable))
 	}
 	others, err := memoryOfOthers(ctx, b)
@@ -50,7 +51,7 @@ func checkMemory(ctx context.Context, b *provision.Batch, host provider.Host) er
 	}
 	if host.Memory < need+others+workloadMemory {
 		b.Reporter.Note("warning: memory is tight: the container engine has %s, and needs about %s for its clusters without any workload; %s",
-			gibibytes(host.Memory), gibibytes(need+others), advice)
+			status.Size(host.Memory), status.Size(need+others), advice)
 	}
 	return nil
 }
@@ -73,5 +74,3 @@ func memoryOfOthers(ctx context.Context, b *provision.Batch) (bytes int64, err e
 	}
 	return bytes, err
 }
-
-func gibibytes(bytes int64) string { return fmt.Sprintf("%.2f GiB", float64(bytes)/(1<<30)) }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -31,7 +32,7 @@ func readMounted(access provider.Access, n clusterconfig.Node, at string) ([]byt
 	if !access.SeesFiles() {
 		return nil, remoteMountError(n, m)
 	}
-	text, err := os.ReadFile(host)
+	text, err := input.Credentials.ReadFile(host)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

@@ -1,6 +1,7 @@
 package create
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -23,20 +25,21 @@ import (
 type configFile struct {
 	// pattern is a path in the node. Its last element may have wildcards.
 	pattern string
+	kind    input.Kind
 	// check returns the keys that the component ignores. The node itself reports those of the runtimes.
 	check func(text []byte, kubernetes string) ([]kubeadm.UnknownKey, error)
 }
 
 var kubeletFiles = []configFile{
-	{"/var/lib/kubelet/config.yaml", kubeadm.UnknownKubeletKeys},
-	{kubeadm.DropInDir + "/*.conf", kubeadm.UnknownKubeletKeys},
+	{"/var/lib/kubelet/config.yaml", input.MountedYAML, kubeadm.UnknownKubeletKeys},
+	{kubeadm.DropInDir + "/*.conf", input.MountedYAML, kubeadm.UnknownKubeletKeys},
 }
 
 // runtimeFiles is keyed by cri.Patchable.File.
 var runtimeFiles = map[string][]configFile{
-	cri.ContainerdConfig.File: {{cri.ContainerdConfig.File, checkTOML}},
-	cri.CRIOConfig.File:       {{cri.CRIOConfig.File, checkTOML}, {cri.CRIOConfig.File + ".d/*", checkTOML}},
-	cri.DockerConfig.File:     {{cri.DockerConfig.File, checkJSON}},
+	cri.ContainerdConfig.File: {{cri.ContainerdConfig.File, input.MountedTOML, checkTOML}},
+	cri.CRIOConfig.File:       {{cri.CRIOConfig.File, input.MountedTOML, checkTOML}, {cri.CRIOConfig.File + ".d/*", input.MountedTOML, checkTOML}},
+	cri.DockerConfig.File:     {{cri.DockerConfig.File, input.MountedJSON, checkJSON}},
 }
 
 // checkMountedConfig refuses a mounted file that the kubelet or the node's runtime cannot parse.
@@ -64,9 +67,14 @@ func checkMountedConfig(b *provision.Batch, access provider.Access) error {
 }
 
 func checkConfigFile(b *provision.Batch, config configFile, file string) error {
-	text, err := os.ReadFile(file)
+	content, err := os.Open(file)
 	if err != nil {
 		return nil //nolint:nilerr // the node reads it as root
+	}
+	defer content.Close()
+	text, err := config.kind.Read(content)
+	if err != nil {
+		return err
 	}
 
 	unknown, err := config.check(text, b.Cfg.KubernetesVersion)
@@ -106,16 +114,15 @@ func checkTOML(text []byte, _ string) ([]kubeadm.UnknownKey, error) {
 	return nil, err
 }
 
-// checkJSON accepts what dockerd does: an empty file, and a byte order mark.
+// checkJSON accepts an empty file, as dockerd does.
 func checkJSON(text []byte, _ string) ([]kubeadm.UnknownKey, error) {
-	content := strings.TrimPrefix(string(text), "\ufeff")
-	if strings.TrimSpace(content) == "" {
+	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, nil
 	}
 
-	err := json.Unmarshal([]byte(content), new(struct{}))
+	err := json.Unmarshal(text, new(struct{}))
 	if at, hasPosition := errors.AsType[*json.SyntaxError](err); hasPosition {
-		return nil, fmt.Errorf("invalid JSON at line %d: %w", 1+strings.Count(content[:at.Offset], "\n"), err)
+		return nil, fmt.Errorf("invalid JSON at line %d: %w", 1+bytes.Count(text[:at.Offset], []byte("\n")), err)
 	}
 	return nil, err
 }

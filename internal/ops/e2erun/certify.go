@@ -8,12 +8,13 @@ import (
 	"slices"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/e2e/certify"
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -149,7 +150,7 @@ func portableCommand(opt Options) string {
 			words[i] = filepath.Base(word)
 		}
 	}
-	return shellquote.Join(words)
+	return shellescape.QuoteCommand(words)
 }
 
 // used reports whether a run needs a file. Bundles of earlier releases have a second test binary.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -87,7 +88,7 @@ func findDriver(cleanups *cleanups, named string) (d driver, err error) {
 	} else if d.file, err = filepath.Abs(named); err != nil {
 		return d, err
 	}
-	text, err := os.ReadFile(d.file)
+	text, err := input.Definition.ReadFile(d.file)
 	if err != nil {
 		return d, err
 	}

@@ -8,11 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
@@ -49,7 +50,7 @@ func selectionOf(opt Options) string {
 	if opt.Suite == "." || strings.ContainsRune(opt.Suite, filepath.Separator) {
 		words = []string{opt.Suite}
 	}
-	return shellquote.Join(append(words, filterFlags(opt.Filter)...))
+	return shellescape.QuoteCommand(append(words, filterFlags(opt.Filter)...))
 }
 
 // listedNames returns the specs that a suite's definition lists, as any Kubernetes version prints them.

@@ -10,8 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
@@ -49,7 +50,7 @@ func runnable(binary, dir string, glibc func() (build.Glibc, error)) (string, er
 		err = fmt.Errorf("%s needs glibc, but the host has no %s; getting Debian's: %w", name, missing, err)
 		return "", failure.With(err, failure.Hint("run kluster on a system with glibc, such as Debian or Ubuntu"))
 	}
-	command := shellquote.Join([]string{libc.Loader, "--library-path", libc.LibraryPath, binary})
+	command := shellescape.QuoteCommand([]string{libc.Loader, "--library-path", libc.LibraryPath, binary})
 	script := filepath.Join(dir, name)
 	if err := os.WriteFile(script, []byte("#!/bin/sh\nexec "+command+" \"$@\"\n"), 0o755); err != nil {
 		return "", fmt.Errorf("writing a script that starts %s: %w", name, err)

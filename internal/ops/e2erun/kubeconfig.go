@@ -14,6 +14,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 )
 
 // kubeconfigFiles splits a list like the one in $KUBECONFIG, unless a file has that name.
@@ -70,7 +71,7 @@ func loadContext(list, context string) (*clientcmdapi.Config, error) {
 		return nil, usageError(fmt.Errorf("--kubeconfig: %s: no such file", list),
 			"specify the kubeconfig of a running cluster, or remove --kubeconfig and --context to use a kluster cluster")
 	}
-	config, err := (&clientcmd.ClientConfigLoadingRules{Precedence: files}).Load()
+	config, err := kubeconfig.Load(files)
 	if err != nil {
 		return nil, invalidKubeconfig(list, err)
 	}

@@ -8,20 +8,20 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/moby/sys/atomicwriter"
 
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/ops/component"
@@ -102,7 +102,7 @@ func (p recordedPart) hasParallelSpecs() bool {
 
 // LoadRecord reads the run record in dir.
 func LoadRecord(dir string) (*Record, error) {
-	data, err := os.ReadFile(filepath.Join(dir, RecordFile))
+	data, err := input.Report.ReadFile(filepath.Join(dir, RecordFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, usageError(fmt.Errorf("no run to resume in %s", dir),
 			"point --report-dir at an interrupted run, or remove --resume to start a new one")
@@ -368,5 +368,5 @@ func resumable(opt Options, recordSaved bool, result *report.Report, err error) 
 	case !recordSaved, opt.Certification != nil, len(opt.Resumed) == 0, failure.Code(err) == failure.CodeUsage:
 		return err
 	}
-	return failure.With(err, failure.Hint("resume the run: %s", shellquote.Join(opt.Resumed)))
+	return failure.With(err, failure.Hint("resume the run: %s", shellescape.QuoteCommand(opt.Resumed)))
 }

@@ -7,10 +7,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/internal/ops/load"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -47,7 +47,7 @@ func (s *stream) checkDisk(host provider.Host, layers []nodeimages.Layer) error 
 	if host.DataFree == 0 || host.DataFree >= need { // 0 means unknown
 		return nil
 	}
-	return cluster.PreconditionError(fmt.Errorf("%w: %s free in %s, but the nodes need %s", provider.ErrNoSpace, load.Size(host.DataFree), host.DataRoot, load.Size(need)),
+	return cluster.PreconditionError(fmt.Errorf("%w: %s free in %s, but the nodes need %s", provider.ErrNoSpace, status.Size(host.DataFree), host.DataRoot, status.Size(need)),
 		"free up disk space, for example by removing unused images: %s", host.Prune)
 }
 
@@ -94,7 +94,7 @@ func (s *stream) layer(ctx context.Context, l nodeimages.Layer, r io.Reader) (er
 func (s *stream) Write(p []byte) (int, error) {
 	s.done += int64(len(p))
 	for _, n := range s.nodes {
-		n.step.Detail(load.Size(s.done))
+		n.step.Detail(status.Size(s.done))
 		if s.total > 0 {
 			n.step.Progress(min(s.done, s.total), s.total)
 		}

@@ -119,7 +119,7 @@ type progress struct {
 
 func (p *progress) add(n int64) {
 	p.done += n
-	if p.step.Detail(Size(p.done)); p.total > 0 {
+	if p.step.Detail(status.Size(p.done)); p.total > 0 {
 		p.step.Progress(min(p.done, p.total), p.total)
 	}
 }

@@ -317,7 +317,7 @@ func (l *loader) checkSpace() error {
 		need, known := imagestream.Bytes(l.src.Images(), t.missing)
 		if need *= spaceFactor; known && t.held.Free >= 0 && need > t.held.Free {
 			name := t.node.Name
-			return l.abort(withSpaceHints(fmt.Errorf("not enough disk space on %s: %s free, %s required", name, Size(t.held.Free), Size(need)), name))
+			return l.abort(withSpaceHints(fmt.Errorf("not enough disk space on %s: %s free, %s required", name, status.Size(t.held.Free), status.Size(need)), name))
 		}
 	}
 	return nil
@@ -335,9 +335,6 @@ func withSpaceHints(err error, node string) error {
 	return failure.With(err, failure.Hint("remove unused images: kluster exec %s -- crictl rmi --prune", node),
 		failure.Hint("check the free space on the container engine's disk, which all nodes share: kluster doctor"))
 }
-
-// Size formats a byte count for display.
-func Size(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
 
 // open opens the missing layers, if the source supports concurrent reads.
 func (l *loader) open(ctx context.Context, targets []*target) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -12,8 +13,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/host"
-	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/gofrs/flock"
+
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -104,15 +105,11 @@ func (s formerStore) read(file string, me identity) (record, error) {
 
 // takeOver calls write and removes old's file, under the lock that older releases take.
 func (s formerStore) takeOver(ctx context.Context, old *formerRecord, write func() error) error {
-	lock := filepath.Join(s.dir, "records.lock")
-	unlock, err := tryLock(lock)
-	for errors.Is(err, host.ErrLocked) && wait.For(ctx, pollInterval/10) {
-		unlock, err = tryLock(lock)
+	lock := flock.New(filepath.Join(s.dir, "records.lock"))
+	if _, err := lock.TryLockContext(ctx, pollInterval/10); err != nil {
+		return fmt.Errorf("locking the pool: %w", err)
 	}
-	if err != nil {
-		return err
-	}
-	defer unlock()
+	defer lock.Close()
 	if now, _ := os.ReadFile(s.file(old.Name)); !bytes.Equal(now, old.text) {
 		return provider.ErrConflict
 	}

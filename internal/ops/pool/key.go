@@ -65,7 +65,7 @@ func (k poolKey) changeSince(old source) string {
 }
 
 func (e *engine) key(ctx context.Context, cfg *clusterconfig.Cluster) (poolKey, error) {
-	prepared, err := prepare.InputsOf(cfg.Prepare)
+	prepared, err := prepare.InputsOf(ctx, e.cache, cfg.Prepare)
 	if err != nil {
 		return poolKey{}, &cluster.InputError{Err: err}
 	}

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/gofrs/flock"
+
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/ops/checkpoint"
@@ -29,20 +31,29 @@ const (
 )
 
 // lockMaintainer takes the lock of the process that runs Maintain. Each PID namespace has one, because
-// it must see the holders of leases.
-func (p *Pools) lockMaintainer() (unlock func(), err error) {
-	return tryLock(filepath.Join(p.files.dir, "maintainer-"+hash(p.store.me.process.PIDNamespace)+".lock"))
+// it must see the holders of leases. The lock is nil if another process holds it.
+func (p *Pools) lockMaintainer() (*flock.Flock, error) {
+	if err := os.MkdirAll(p.files.dir, 0o700); err != nil {
+		return nil, fmt.Errorf("creating the pool directory: %w", err)
+	}
+
+	lock := flock.New(filepath.Join(p.files.dir, "maintainer-"+hash(p.store.me.process.PIDNamespace)+".lock"))
+	isFree, err := lock.TryLock()
+	if !isFree {
+		return nil, err
+	}
+	return lock, nil
 }
 
 // startMaintainer starts a background process that runs Maintain, unless one is running. Without it,
 // the next lease resets a cluster itself.
 func (p *Pools) startMaintainer() {
-	unlock, err := p.lockMaintainer()
-	if err == nil {
-		unlock()
+	lock, err := p.lockMaintainer()
+	if lock != nil {
+		lock.Close()
 		err = p.clusters.startMaintainer()
 	}
-	if err != nil && !errors.Is(err, host.ErrLocked) && !p.warned.Swap(true) {
+	if err != nil && !p.warned.Swap(true) {
 		p.reporter.Note("idle clusters will not be reset or paused: %v", err)
 	}
 }
@@ -60,15 +71,12 @@ type maintainer struct {
 func (p *Pools) Maintain(ctx context.Context) error {
 	m := maintainer{p, map[string]bool{}}
 	for {
-		unlock, err := p.lockMaintainer()
-		if errors.Is(err, host.ErrLocked) {
-			return nil
-		}
-		if err != nil {
+		lock, err := p.lockMaintainer()
+		if lock == nil {
 			return err
 		}
 		err = m.run(ctx)
-		unlock()
+		lock.Close()
 		if err != nil {
 			return err
 		}

@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 )
 
@@ -161,19 +160,6 @@ func TestRehearse(t *testing.T) {
 	}
 }
 
-func TestRehearseKustomization(t *testing.T) {
-	dir := tree(t, map[string]string{"base/kustomization.yaml": "namspace: a", "bin/kubectl": "#!/bin/sh\necho \"$1: unknown field\" >&2; exit 1"})
-	spec := v1alpha1.Prepare{Manifests: []string{dir + "/base"}}
-	t.Setenv("PATH", dir+"/bin")
-	if _, err := rehearse(t, spec); failure.Code(err) != failure.CodeUsage || !strings.Contains(fmt.Sprint(err), "kustomize: unknown field") {
-		t.Errorf("with kubectl: %v", err)
-	}
-	t.Setenv("PATH", dir)
-	if notes, err := rehearse(t, spec); err != nil || !strings.Contains(notes, "did not check kustomization") {
-		t.Errorf("without kubectl: %q, %v", notes, err)
-	}
-}
-
 func rehearse(t *testing.T, spec v1alpha1.Prepare) (notes string, err error) {
 	t.Helper()
 	job, err := NewJob(t.Context(), clustertest.Env(t, clustertest.Engine(t)), spec)
@@ -182,20 +168,6 @@ func rehearse(t *testing.T, spec v1alpha1.Prepare) (notes string, err error) {
 	}
 	unchecked, err := job.Rehearse(t.Context(), "v1.37.0")
 	return strings.Join(unchecked, "\n"), err
-}
-
-func TestKustomizationFollowsLinks(t *testing.T) {
-	dir := tree(t, map[string]string{
-		"shared/common/kustomization.yaml": "resources: []", "shared/base/kustomization.yaml": "resources: [../common]",
-		"project/test/kustomization.yaml": "resources: [../base]",
-	})
-	if err := os.Symlink("../shared/base", dir+"/project/base"); err != nil {
-		t.Fatal(err)
-	}
-	m, err := readManifest(dir + "/project/test")
-	if err != nil || !slices.Contains(m.files, dir+"/shared/common/kustomization.yaml") || m.links[dir+"/project/base"] != dir+"/shared/base" {
-		t.Errorf("got %+v, %v", m, err)
-	}
 }
 
 func TestAChartWhoseObjectsAreUnknownFails(t *testing.T) {

@@ -1,6 +1,7 @@
 package prepare
 
 import (
+	"context"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,15 +22,15 @@ type Inputs struct {
 }
 
 // InputsOf lists the local files and images that spec uses, so that a caller can detect changes.
-func InputsOf(spec v1alpha1.Prepare) (Inputs, error) {
-	manifests, err := readManifests(allManifests(spec))
-	if err != nil {
-		return Inputs{}, err
-	}
+func InputsOf(ctx context.Context, cacheDir string, spec v1alpha1.Prepare) (Inputs, error) {
 	in := Inputs{Manifests: map[string][]string{}}
-	for path, m := range manifests {
-		in.Manifests[path] = m.files
-		in.Paths = append(in.Paths, m.files...)
+	for _, path := range allManifests(spec) {
+		files, err := filesOf(ctx, cacheDir, path)
+		if err != nil {
+			return Inputs{}, err
+		}
+		in.Manifests[path] = files
+		in.Paths = append(in.Paths, files...)
 	}
 	for _, image := range spec.Images {
 		if filepath.IsAbs(image) {
@@ -49,6 +50,13 @@ func InputsOf(spec v1alpha1.Prepare) (Inputs, error) {
 	slices.Sort(in.Images)
 	in.Paths, in.Images = slices.Compact(in.Paths), slices.Compact(in.Images)
 	return in, nil
+}
+
+func filesOf(ctx context.Context, cacheDir, manifest string) ([]string, error) {
+	if dir := kustomizationAt(manifest); dir != "" {
+		return kustomizationFiles(ctx, cacheDir, dir)
+	}
+	return manifestFiles(manifest)
 }
 
 // filesIn returns the files that Helm flags name, as in "-f FILE" or "--set-file=KEY=FILE".

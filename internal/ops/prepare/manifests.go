@@ -18,17 +18,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/base/input"
 )
 
 // manifest is one entry of prepare.manifests.
 type manifest struct {
-	files   []string // every file that the entry reads
-	objects []object // empty for a kustomization, which is built in a node
-	// kustomization is the directory to build, or "" for plain files.
-	kustomization string
-	// links maps the paths by which a kustomization reaches other directories to their real paths.
-	links map[string]string
+	files   []string // every local file that the entry reads
+	objects []object
 }
 
 // object is an API object and the file, kustomization or chart that it came from.
@@ -51,10 +47,10 @@ func (o object) groupKind() string { return o.content.GroupVersionKind().GroupKi
 // isDefinition reports whether other objects may need o before they can be created.
 func (o object) isDefinition() bool { return o.groupKind() == crdKind || o.groupKind() == "Namespace" }
 
-func readManifests(paths []string) (map[string]manifest, error) {
+func readManifests(ctx context.Context, paths []string) (map[string]manifest, error) {
 	all := map[string]manifest{}
 	for _, path := range paths {
-		m, err := readManifest(path)
+		m, err := readManifest(ctx, path)
 		if err != nil {
 			return nil, err
 		}
@@ -63,18 +59,15 @@ func readManifests(paths []string) (map[string]manifest, error) {
 	return all, nil
 }
 
-func readManifest(path string) (m manifest, err error) {
-	if slices.Contains(kustomizationNames, filepath.Base(path)) {
-		path = filepath.Dir(path)
-	}
-	if kustomizationIn(path) != "" {
-		return readKustomization(path)
+func readManifest(ctx context.Context, path string) (m manifest, err error) {
+	if dir := kustomizationAt(path); dir != "" {
+		return readKustomization(ctx, dir)
 	}
 	if m.files, err = manifestFiles(path); err != nil {
 		return m, err
 	}
 	for _, file := range m.files {
-		text, err := os.ReadFile(file)
+		text, err := input.Manifest.ReadFile(file)
 		if err != nil {
 			return m, err
 		}
@@ -117,7 +110,7 @@ func isFile(path string) bool {
 
 // parseObjects decodes a stream of YAML or JSON documents, and replaces Lists with their items.
 func parseObjects(text []byte, source string) (objects []object, err error) {
-	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(clusterconfig.PlainText(text)), 4096)
+	decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(text), 4096)
 	var add func(runtime.Object) error
 	add = func(item runtime.Object) error {
 		o := object{item.(*unstructured.Unstructured), source}
@@ -161,15 +154,10 @@ func decodeNext(decoder *yaml.YAMLOrJSONDecoder) (*unstructured.Unstructured, er
 }
 
 // objects returns the objects of the manifests at the given paths, in order.
-func (r *run) objects(ctx context.Context, paths []string) (all []object, err error) {
+func (r *run) objects(paths []string) []object {
+	var all []object
 	for _, path := range paths {
-		m := r.manifests[path]
-		if m.kustomization != "" {
-			if m.objects, err = r.kustomize(ctx, m); err != nil {
-				return nil, fmt.Errorf("building kustomization %s: %w", m.kustomization, err)
-			}
-		}
-		all = append(all, m.objects...)
+		all = append(all, r.manifests[path].objects...)
 	}
-	return all, nil
+	return all
 }

@@ -49,7 +49,7 @@ func NewJob(ctx context.Context, env *cluster.Env, spec v1alpha1.Prepare) (_ *Jo
 		return nil, nil
 	}
 	j := &Job{env: env, spec: spec}
-	if j.manifests, err = readManifests(allManifests(spec)); err != nil {
+	if j.manifests, err = readManifests(ctx, allManifests(spec)); err != nil {
 		return nil, &cluster.InputError{Err: err}
 	}
 	if len(allCharts(spec)) > 0 {
@@ -176,10 +176,7 @@ func (r *run) runStep(ctx context.Context, s v1alpha1.PrepareStep) error {
 // objects. Charts can therefore use the manifests' CRDs, and manifests can use the charts' CRDs and
 // webhooks.
 func (r *run) installAll(ctx context.Context, manifests []string, charts []v1alpha1.Chart) error {
-	objects, err := r.objects(ctx, manifests)
-	if err != nil {
-		return err
-	}
+	objects := r.objects(manifests)
 	if err := r.install(ctx, "Applying CRDs and Namespaces", xslices.Filter(objects, object.isDefinition)); err != nil {
 		return err
 	}

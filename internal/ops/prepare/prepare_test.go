@@ -250,8 +250,10 @@ func TestRefusals(t *testing.T) {
 		"contains no Kubernetes objects": {"notes.txt": "x", "empty.yaml": "# nothing\n---\n", "sub/a.yaml": doc("v1", "Pod", "a", "")},
 		"a.yaml: document 1":             {"a.yaml": "a: [b"},
 		"metadata.name are required":     {"values.yaml": "replicas: 2"},
-		"base does not exist":            {"kustomization.yaml": "resources: [base]"},
-		"base has no kustomization.yaml": {"kustomization.yaml": "resources: [base]", "base/a.yaml": ""},
+		"base: no such file":             {"kustomization.yaml": "resources: [base]"},
+		"unable to find one of":          {"kustomization.yaml": "resources: [base]", "base/a.yaml": ""},
+		`unknown field "namspace"`:       {"kustomization.yaml": "namspace: a"},
+		"aliases expand":                 {"kustomization.yaml": "a: &a " + strings.Repeat("x", 1<<20) + "\nb: [" + strings.Repeat("*a,", 200) + "]"},
 	} {
 		_, err := NewJob(t.Context(), env, v1alpha1.Prepare{Manifests: []string{tree(t, files)}})
 		if !strings.Contains(fmt.Sprint(err), want) || failure.Code(err) != failure.CodeUsage {
@@ -266,11 +268,12 @@ func TestRefusals(t *testing.T) {
 
 func TestInputsFollowKustomizations(t *testing.T) {
 	dir := tree(t, map[string]string{
-		"base/kustomization.yaml": "resources: [a.yaml, ../dev]\nconfigMapGenerator: [{name: c, files: [key=conf/app.ini]}]",
-		"dev/kustomization.yml":   "resources: [../base, 'https://a.example/x.yaml']\npatches: [{path: patch.yaml}]\ntransformers: [t.yaml]",
-		"dev/t.yaml":              "path: t-patch.yaml",
+		"base/kustomization.yaml": "resources: [a.yaml]\nconfigMapGenerator: [{name: c, files: [key=conf/app.ini]}]",
+		"dev/kustomization.yml":   "resources: [../base]\npatches: [{path: patch.yaml}]\ntransformers: [t.yaml]",
+		"dev/t.yaml":              "{apiVersion: builtin, kind: PatchTransformer, metadata: {name: t}, path: t-patch.yaml}",
 		"plain/list.json":         `{"apiVersion": "v1", "kind": "List", "items": [{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}}]}`,
-		"base/a.yaml":             "", "base/conf/app.ini": "", "base/unused.yaml": "", "dev/patch.yaml": "", "dev/t-patch.yaml": "", "plain/README.md": "",
+		"base/a.yaml":             configMap, "dev/patch.yaml": configMap, "dev/t-patch.yaml": configMap,
+		"base/conf/app.ini": "", "base/unused.yaml": "", "plain/README.md": "",
 	})
 	in := func(names ...string) (paths []string) {
 		for _, name := range names {
@@ -278,7 +281,7 @@ func TestInputsFollowKustomizations(t *testing.T) {
 		}
 		return paths
 	}
-	got, err := InputsOf(v1alpha1.Prepare{
+	got, err := InputsOf(t.Context(), t.TempDir(), v1alpha1.Prepare{
 		Images: append(in("app.tar"), "app:dev"), Manifests: in("dev", "plain"),
 		Charts: []v1alpha1.Chart{{Chart: in("chart")[0]}, {Chart: "repo/web", ValuesFiles: in("values.yaml")}},
 	})

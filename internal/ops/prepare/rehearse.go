@@ -5,9 +5,7 @@ import (
 	"compress/gzip"
 	"context"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,27 +14,13 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/cluster"
 )
 
-// Rehearse renders the kustomizations and local charts without a cluster, and rejects broken ones.
+// Rehearse renders the local charts without a cluster, and rejects broken ones.
 // It returns a note for each that it cannot check.
 func (j *Job) Rehearse(ctx context.Context, kubernetesVersion string) (unchecked []string, err error) {
-	for _, path := range allManifests(j.spec) {
-		dir := j.manifests[path].kustomization
-		if dir == "" {
-			continue
-		}
-		command := hostKustomize()
-		if command == nil {
-			unchecked = append(unchecked, "did not check kustomization "+dir+": neither kubectl nor kustomize is in PATH")
-			continue
-		}
-		if _, err := kustomizeOnHost(ctx, command, dir); err != nil {
-			return nil, &cluster.InputError{Err: fmt.Errorf("building kustomization %s: %w", dir, err)}
-		}
-	}
-
 	for _, chart := range allCharts(j.spec) {
 		obstacle, err := j.rehearseChart(ctx, chart, kubernetesVersion)
 		if err != nil {
@@ -52,7 +36,7 @@ func (j *Job) Rehearse(ctx context.Context, kubernetesVersion string) (unchecked
 // rehearseChart returns the reason why it cannot check a chart, if there is one.
 func (j *Job) rehearseChart(ctx context.Context, chart v1alpha1.Chart, kubernetesVersion string) (obstacle string, err error) {
 	for _, file := range chart.ValuesFiles {
-		text, err := os.ReadFile(file)
+		text, err := input.Manifest.ReadFile(file)
 		if err != nil {
 			return "", err
 		}
@@ -91,9 +75,9 @@ func asksCluster(chart string) bool {
 	// Helm has read these files, so an error can only be a race.
 	chart, _ = filepath.EvalSymlinks(chart)
 	_ = filepath.WalkDir(chart, func(path string, _ fs.DirEntry, _ error) error {
-		text, _ := os.ReadFile(path)
+		text, _ := input.ManifestPart.ReadFile(path)
 		if archive, err := gzip.NewReader(bytes.NewReader(text)); err == nil {
-			text, _ = io.ReadAll(archive)
+			text, _ = input.ManifestPart.Read(archive)
 		}
 		found = found || clusterQuery.Match(text)
 		return nil

@@ -13,10 +13,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
-	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/workload"
@@ -187,7 +187,7 @@ func findInLogs(ctx context.Context, client kubernetes.Interface, pods []*corev1
 			log, _ := client.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, options).DoRaw(ctx)
 			for line := range strings.Lines(string(log)) {
 				if strings.Contains(line, text) {
-					return diagnose.Clip(diagnose.OneLine(string(redact.Text([]byte(line)))), 400)
+					return encode.Clip(encode.OneLine(string(redact.Text([]byte(line)))), 400)
 				}
 			}
 		}

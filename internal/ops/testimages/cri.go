@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
@@ -89,7 +90,7 @@ func serveInNode(ctx context.Context, env *cluster.Env, n provider.Node, archive
 // blockRegistries maps the hostnames of registries to 127.0.0.1, so that pulls cannot fall back to upstream.
 func blockRegistries(ctx context.Context, env *cluster.Env, n provider.Node, registries []string) error {
 	line := "127.0.0.1 " + strings.Join(registries, " ")
-	name := provider.Command{Args: []string{"sh", "-c", "echo " + shellquote.Quote(line) + " >> /etc/hosts"}}
+	name := provider.Command{Args: []string{"sh", "-c", "echo " + shellescape.Quote(line) + " >> /etc/hosts"}}
 	if err := env.Provider.Exec(ctx, n.ID, name); err != nil {
 		return fmt.Errorf("adding registry hosts to /etc/hosts of node %s: %w", n.Name, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
@@ -67,25 +68,23 @@ func TryPull(ctx context.Context, env *cluster.Env, name, ref string) (reason st
 
 	pulling, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	for range pullAttempts {
+	var broken error
+	err = wait.Backoff{Tries: pullAttempts}.Retry(pulling, func() error {
 		var stderr strings.Builder
 		command := provider.Command{Args: append(slices.Clone(runtime.CrictlCommand), "pull", ref), Stderr: &stderr}
 		err := env.Provider.Exec(pulling, node.ID, command)
-		if err == nil || pulling.Err() != nil {
-			return reasonUnlessPulled(reason, err), context.Cause(ctx)
+		if err == nil || pulling.Err() != nil { // an attempt that ran out of time keeps the earlier reason
+			return err
 		}
 		if stderr.Len() == 0 {
-			return "", fmt.Errorf("pulling %s on node %s: %w", ref, node.Name, err)
+			broken = fmt.Errorf("pulling %s on node %s: %w", ref, node.Name, err)
+			return wait.Permanent(broken)
 		}
 		reason = strings.TrimSpace(stderr.String())
+		return err
+	})
+	if err == nil || broken != nil {
+		return "", broken
 	}
-	return reason, nil
-}
-
-// reasonUnlessPulled keeps the reason of an earlier attempt if the last one ran out of time.
-func reasonUnlessPulled(earlier string, err error) string {
-	if err == nil {
-		return ""
-	}
-	return earlier
+	return reason, context.Cause(ctx)
 }

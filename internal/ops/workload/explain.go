@@ -146,16 +146,15 @@ const logIsGone = "unable to retrieve container logs for "
 
 // readSettledLog tries again while the pod's status still names a container that a newer crash has replaced.
 func (c *Check) readSettledLog(ctx context.Context, pod *corev1.Pod, options corev1.PodLogOptions) ([]byte, error) {
-	const attempts, pause = 6, 500 * time.Millisecond
-	for range attempts {
-		text, err := c.readLog(ctx, pod, options)
+	var text []byte
+	err := wait.Backoff{Tries: 6, First: 500 * time.Millisecond}.Retry(ctx, func() (err error) {
+		text, err = c.readLog(ctx, pod, options)
 		if !bytes.HasPrefix(text, []byte(logIsGone)) {
-			return text, err
+			return wait.Permanent(err)
 		}
-		if !wait.For(ctx, pause) {
-			break
-		}
+		text = nil
 		options.Previous = !options.Previous // the other container may have the same error
-	}
-	return nil, errors.New("the container was removed")
+		return errors.New("the container was removed")
+	})
+	return text, err
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -140,7 +141,7 @@ func checkOf(f provider.Finding) Check {
 	} else if strings.HasPrefix(f.Found, notChecked) {
 		level = Skipped
 	}
-	return finding{level, firstLine(f.Found), f.Advice}.named(f.Name)
+	return finding{level, encode.FirstLine(f.Found), f.Advice}.named(f.Name)
 }
 
 func ok(format string, args ...any) finding { return finding{OK, fmt.Sprintf(format, args...), ""} }

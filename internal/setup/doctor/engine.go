@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/store/registryserver"
 	"github.com/kluster-project/kluster/provider"
@@ -29,7 +31,7 @@ const (
 func (e *examination) connection(context.Context) finding {
 	if e.err != nil {
 		advice := cmp.Or(strings.Join(failure.Hints(e.err), "; "), "install and start a container engine")
-		return finding{Fail, firstLine(e.err.Error()), advice}
+		return finding{Fail, encode.FirstLine(e.err.Error()), advice}
 	}
 	return ok("%s, API %s", e.info.Engine, e.info.APIVersion)
 }
@@ -77,7 +79,7 @@ func (e *examination) disk(context.Context) finding {
 		return skipped("the container engine's disk is not visible from the host")
 	}
 	if e.info.DataFree == 0 {
-		return finding{Warn, "free space in " + e.info.DataRoot + " is unknown", fmt.Sprintf("make sure that at least %s is free", size(diskWarn))}
+		return finding{Warn, "free space in " + e.info.DataRoot + " is unknown", fmt.Sprintf("make sure that at least %s is free", status.Size(diskWarn))}
 	}
 	f := atLeast(e.info.DataFree, diskFail, diskWarn, "free up disk space"+inParentheses(e.info.Prune)+" or use a larger disk")
 	f.value += " free in " + e.info.DataRoot
@@ -112,7 +114,7 @@ func (e *examination) cpus(context.Context) finding {
 func (e *examination) subnets(ctx context.Context) finding {
 	networks, err := e.engine.Networks(ctx, provider.Selector{})
 	if err != nil {
-		return finding{Fail, firstLine(err.Error()), "check that the container engine can list its networks"}
+		return finding{Fail, encode.FirstLine(err.Error()), "check that the container engine can list its networks"}
 	}
 	var taken []netip.Prefix
 	for _, n := range networks {
@@ -120,7 +122,7 @@ func (e *examination) subnets(ctx context.Context) finding {
 	}
 	free, err := e.host.FreeSubnets(e.info.AddressPools, taken)
 	if err != nil {
-		return finding{Fail, firstLine(err.Error()), "check that `ip address` lists the host's addresses"}
+		return finding{Fail, encode.FirstLine(err.Error()), "check that `ip address` lists the host's addresses"}
 	}
 	if len(free) == 0 {
 		return finding{Fail, "no free subnets", "remove unused networks" + inParentheses(e.info.PruneNetworks)}
@@ -132,11 +134,11 @@ func (e *examination) subnets(ctx context.Context) finding {
 func atLeast(got, fail, warn int64, advice string) finding {
 	switch {
 	case got < fail:
-		return finding{Fail, size(got), fmt.Sprintf("%s; at least %s is required", advice, size(fail))}
+		return finding{Fail, status.Size(got), fmt.Sprintf("%s; at least %s is required", advice, status.Size(fail))}
 	case got < warn:
-		return finding{Warn, size(got), fmt.Sprintf("%s; at least %s is recommended", advice, size(warn))}
+		return finding{Warn, status.Size(got), fmt.Sprintf("%s; at least %s is recommended", advice, status.Size(warn))}
 	}
-	return ok("%s", size(got))
+	return ok("%s", status.Size(got))
 }
 
 func inParentheses(command string) string {
@@ -144,13 +146,6 @@ func inParentheses(command string) string {
 		return ""
 	}
 	return " (" + command + ")"
-}
-
-func size(bytes int64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/gib) }
-
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(text, "\n")
-	return line
 }
 
 func (e *examination) localRegistry(context.Context) finding {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -23,7 +24,7 @@ func ExamineHostCluster(ctx context.Context, host Host) ([]Check, error) {
 func (e *examination) ranges(ctx context.Context, h provider.HostCluster) finding {
 	taken, err := h.Ranges(ctx)
 	if err != nil {
-		return finding{Fail, firstLine(err.Error()), "fix the failed checks above first"}
+		return finding{Fail, encode.FirstLine(err.Error()), "fix the failed checks above first"}
 	}
 	if free, err := e.host.FreeSubnets(nil, taken); err != nil || len(free) == 0 {
 		return finding{Warn, fmt.Sprintf("all default node subnets overlap ranges in use: %v", taken), "set networking.nodeSubnet"}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -16,7 +17,7 @@ func inotify(l nodespec.InotifyLimit) func(*examination, context.Context) findin
 		advice := fmt.Sprintf("run `sysctl -w %s`", l.Setting())
 		switch n, err := l.Read(e.host.Root); {
 		case err != nil:
-			return finding{Warn, firstLine(err.Error()), advice}
+			return finding{Warn, encode.FirstLine(err.Error()), advice}
 		case n >= l.Minimum:
 			return ok("%d", n)
 		case e.info.Rootless:

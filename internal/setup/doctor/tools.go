@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/node-image/build"
 )
 
@@ -24,9 +25,9 @@ func (e *examination) goToolchain(ctx context.Context) finding {
 	case err == nil:
 		return ok("%s; builds that need a newer Go download %s", installed, t.Selected)
 	}
-	problem := firstLine(err.Error())
+	problem := encode.FirstLine(err.Error())
 	if unusable, is := errors.AsType[*build.ToolchainError](err); is {
-		problem = firstLine(unusable.Reason)
+		problem = encode.FirstLine(unusable.Reason)
 	}
 	const install = ": install the latest Go (https://go.dev/dl)"
 	switch {

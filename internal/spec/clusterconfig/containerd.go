@@ -45,7 +45,7 @@ func containerdPatches(texts []patchText, p *problems) (converted, sources []str
 
 // parseTOML parses a patch within the size limits.
 func parseTOML(text string, p *problems) (table, error) {
-	if err := p.budget.checkTOMLText(text); err != nil {
+	if err := p.budget.tomlKeys.Add([]byte(text)); err != nil {
 		return nil, err
 	}
 	var doc table

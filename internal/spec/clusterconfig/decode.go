@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/charmbracelet/x/ansi"
 	yaml "go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
@@ -163,12 +164,7 @@ func wrongType(n *yaml.Node, want, path string, p *problems) {
 	p.broken[path] = true
 }
 
-func shorten(s string) string {
-	if r := []rune(s); len(r) > 60 {
-		return string(r[:57]) + "..."
-	}
-	return s
-}
+func shorten(s string) string { return ansi.Truncate(s, 60, "...") }
 
 // fieldsOf maps the JSON name of each field of a struct to its index.
 func fieldsOf(t reflect.Type) map[string]int {

@@ -3,9 +3,10 @@ package clusterconfig
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
 	yaml "go.yaml.in/yaml/v4"
+
+	"github.com/kluster-project/kluster/internal/base/input"
 )
 
 // Limits for a file and its embedded patches, after aliases are expanded.
@@ -13,14 +14,16 @@ const (
 	maxNodes     = 100_000
 	maxExpanded  = 8 << 20 // bytes of keys and values
 	maxDepth     = 100
-	maxTOMLKeys  = 10_000
 	maxTOMLPaths = 1 << 20 // total bytes of fully qualified keys
 	maxPatchOps  = 1000
 )
 
 // budget tracks how much of each size limit has been used. A file and its patches share one budget,
 // so that a file cannot bypass the limits by having many patches.
-type budget struct{ nodes, bytes, tomlKeys, tomlPaths, patchOps int }
+type budget struct {
+	nodes, bytes, tomlPaths, patchOps int
+	tomlKeys                          input.TOMLKeys
+}
 
 func (s *budget) checkYAML(at position) error {
 	switch {
@@ -58,18 +61,6 @@ func (s *budget) expand(n *yaml.Node, depth int) (*yaml.Node, error) {
 		return out, nil
 	}
 	return out, mergeKeys(out)
-}
-
-// checkTOMLText rejects TOML with too many keys, because parse time is quadratic in the number of
-// keys. It overestimates that number by counting every character that can introduce a key.
-func (s *budget) checkTOMLText(text string) error {
-	for _, mark := range []string{".", "=", "[", "{"} {
-		s.tomlKeys += strings.Count(text, mark)
-	}
-	if s.tomlKeys > maxTOMLKeys {
-		return fmt.Errorf("too large: more than %d TOML keys and tables (each part of a dotted key counts)", maxTOMLKeys)
-	}
-	return nil
 }
 
 // checkTOML limits the total length of a document's fully qualified keys. Without the limit, the

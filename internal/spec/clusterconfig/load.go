@@ -9,15 +9,12 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
-	"unicode/utf8"
 
 	yaml "go.yaml.in/yaml/v4"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/base/input"
 )
-
-// maxFileSize is far larger than any real configuration file.
-const maxFileSize = 1 << 20
 
 // Load reads a configuration file, or stdin if path is "-", and resolves it with the flags. The
 // error is an *Invalid, even if the file is unreadable.
@@ -46,23 +43,36 @@ func ReadFile(path string, stdin io.Reader) (name string, data []byte, err error
 		defer file.Close()
 		in = file
 	}
-	if data, err = io.ReadAll(io.LimitReader(in, maxFileSize+1)); err != nil {
+	if data, err = input.Config.Read(in); err != nil {
 		return name, nil, unreadable(name, err)
 	}
 	return name, data, nil
 }
 
 func unreadable(name string, err error) error {
-	message, hint := "cannot be read: "+err.Error(), ""
-	switch path, isPathError := errors.AsType[*fs.PathError](err); {
+	p := &problems{file: name, at: map[string]position{}}
+	p.addUnreadable(err)
+	return p.err()
+}
+
+func (p *problems) addUnreadable(err error) {
+	var (
+		path    *fs.PathError
+		invalid *input.TextError
+	)
+	switch {
 	case errors.Is(err, syscall.EISDIR):
-		message, hint = "is a directory, not a configuration file", "pass the path of a file"
+		p.add("", "pass the path of a file", "is a directory, not a configuration file")
 	case errors.Is(err, fs.ErrNotExist):
-		message = "no such file"
-	case isPathError:
-		message = "cannot be read: " + path.Err.Error()
+		p.add("", "", "no such file")
+	case errors.As(err, &path):
+		p.add("", "", "cannot be read: %v", path.Err)
+	case errors.As(err, &invalid):
+		p.at[""] = position{invalid.Line, 1}
+		p.add("", "save the file as UTF-8", "the line is not UTF-8 text")
+	default:
+		p.add("", "", "%v", err)
 	}
-	return &Invalid{Problems: []Problem{{File: name, Message: message, Hint: hint}}}
 }
 
 // Parse resolves the content of a kluster or kind configuration file. Flags override the file, and
@@ -84,13 +94,9 @@ func Parse(name string, data []byte, f Flags, o Options) (*Cluster, error) {
 // readRoot parses a file that must contain exactly one YAML document. The last two arguments are
 // the error hints to show for an empty file and for a file with several documents.
 func readRoot(data []byte, p *problems, begin, single string) (*yaml.Node, bool) {
-	data = PlainText(data)
-	switch {
-	case len(data) > maxFileSize:
-		p.add("", "", "the file is larger than %d MiB", maxFileSize>>20)
-		return nil, false
-	case !utf8.Valid(data) || bytes.ContainsRune(data, 0):
-		p.add("", "", "the file is not UTF-8 text")
+	data, err := input.Config.Read(bytes.NewReader(data))
+	if err != nil {
+		p.addUnreadable(err)
 		return nil, false
 	}
 	roots, err := p.budget.parseYAML(data)
@@ -98,7 +104,7 @@ func readRoot(data []byte, p *problems, begin, single string) (*yaml.Node, bool)
 	switch {
 	case errors.As(err, &syntax):
 		p.at[""] = syntax.at
-		p.add("", pasteHint(data, syntax.at.line), "%s", syntax.message)
+		p.add("", "", "%s", syntax.message)
 	case len(roots) == 0:
 		p.add("", begin, "the file is empty")
 	case len(roots) > 1:

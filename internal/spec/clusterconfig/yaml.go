@@ -37,7 +37,7 @@ func (s *budget) parseYAML(data []byte) ([]*yaml.Node, error) {
 			return roots, nil
 		}
 		if err != nil {
-			return nil, syntaxError(err)
+			return nil, syntaxError(err, data)
 		}
 		if len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null" {
 			continue
@@ -50,9 +50,13 @@ func (s *budget) parseYAML(data []byte) ([]*yaml.Node, error) {
 	}
 }
 
-func syntaxError(err error) error {
+func syntaxError(err error, data []byte) error {
 	if load, ok := errors.AsType[*yaml.LoadError](err); ok {
-		return &yamlError{position{load.Mark.Line, load.Mark.Column}, "not valid YAML: " + load.Message}
+		at := position{load.Mark.Line, load.Mark.Column}
+		if load.Stage == yaml.ReaderStage { // it reports a control character by its offset
+			at = position{1 + bytes.Count(data[:load.Mark.Index], []byte("\n")), 1}
+		}
+		return &yamlError{at, "not valid YAML: " + load.Message}
 	}
 	return &yamlError{message: "not valid " + strings.Replace(err.Error(), "yaml:", "YAML:", 1)}
 }

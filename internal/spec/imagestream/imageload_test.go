@@ -270,16 +270,16 @@ func TestHostileArchives(t *testing.T) {
 		"invalid image name": func(f map[string]string) {
 			f["manifest.json"] = strings.Replace(f["manifest.json"], "app:1", "../..", 1)
 		},
-		"is built for linux/arm64":     func(f map[string]string) { f["c.json"] = strings.Replace(f["c.json"], "amd64", "arm64", 1) },
-		"is too large":                 func(f map[string]string) { f["c.json"] += long },
-		"not an OCI layout":            func(f map[string]string) { delete(f, "manifest.json") },
-		"manifest.json":                func(f map[string]string) { f["manifest.json"] = "{" },
-		"no images found":              func(f map[string]string) { f["manifest.json"] = "[]" },
-		"unsupported compression zstd": func(f map[string]string) { f["a/layer.tar"] = "\x28\xb5\x2f\xfd..." },
-		"index.json":                   func(f map[string]string) { f["index.json"] = "{" },
-		"unexpected EOF":               func(f map[string]string) { f["index.json"] = "" },
-		"parsing config":               func(f map[string]string) { f["c.json"] = strings.Replace(f["c.json"], sha("two"), "sha256:../../x", 1) },
-		"d/layer.tar: file not found":  func(f map[string]string) { f["d/layer.tar"] = "-> ../d/layer.tar" },
+		"is built for linux/arm64":    func(f map[string]string) { f["c.json"] = strings.Replace(f["c.json"], "amd64", "arm64", 1) },
+		"is too large":                func(f map[string]string) { f["c.json"] += long },
+		"not an OCI layout":           func(f map[string]string) { delete(f, "manifest.json") },
+		"manifest.json":               func(f map[string]string) { f["manifest.json"] = "{" },
+		"no images found":             func(f map[string]string) { f["manifest.json"] = "[]" },
+		"a/layer.tar is a tar.zst":    func(f map[string]string) { f["a/layer.tar"] = "\x28\xb5\x2f\xfd..." },
+		"index.json":                  func(f map[string]string) { f["index.json"] = "{" },
+		"unexpected EOF":              func(f map[string]string) { f["index.json"] = "" },
+		"parsing config":              func(f map[string]string) { f["c.json"] = strings.Replace(f["c.json"], sha("two"), "sha256:../../x", 1) },
+		"d/layer.tar: file not found": func(f map[string]string) { f["d/layer.tar"] = "-> ../d/layer.tar" },
 	} {
 		files := saved(t)
 		change(files)

@@ -14,6 +14,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/types"
+	"github.com/moby/go-archive/compression"
 	"github.com/opencontainers/go-digest"
 )
 
@@ -192,16 +193,16 @@ func (s *files) dockerLayer(ctx context.Context, l *Layer, name string) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	l.Size, _ = s.tree.size(name)
-	switch c := compression(head); c {
-	case "":
+	switch c := compression.Detect(head); c {
+	case compression.None:
 		l.Digest, l.Media = l.DiffID, types.DockerUncompressedLayer
-	case "gzip":
+	case compression.Gzip:
 		l.Media = types.DockerLayer
 		if l.Digest, err = s.hash(ctx, name, l.DiffID); err != nil {
 			return err
 		}
 	default:
-		return fmt.Errorf("%s uses unsupported compression %s", name, c)
+		return fmt.Errorf("%s is a %s, but a layer must be a tar or a tar.gz", name, c.Extension())
 	}
 	s.layer[l.Digest] = name
 	return nil

@@ -2,9 +2,6 @@ package imagestream
 
 import (
 	"archive/tar"
-	"bufio"
-	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -13,9 +10,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
+
+	"github.com/moby/go-archive/compression"
 
 	"github.com/kluster-project/kluster/internal/base/limit"
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
 // tree is an archive or directory that contains images.
@@ -45,7 +44,7 @@ const (
 
 var errNoFile = errors.New("file not found")
 
-// archiveTree is a tar file, optionally compressed with gzip. Its entries are indexed once, and
+// archiveTree is a tar file, optionally compressed. Its entries are indexed once, and
 // layers are read in archive order.
 type archiveTree struct {
 	path  string
@@ -71,7 +70,7 @@ func openArchive(ctx context.Context, file string) (*archiveTree, error) {
 		if listed += len(h.Name) + len(h.Linkname) + entryCost; listed > maxTexts {
 			return limit.Exceeded("file list is larger than %d MiB", maxTexts>>20)
 		}
-		t.once = t.once || at < 0
+		t.once = t.once || at == tarstream.NoOffset
 		switch h.Typeflag {
 		case tar.TypeSymlink:
 			t.links[name] = path.Join(path.Dir(name), h.Linkname)
@@ -98,87 +97,34 @@ func openArchive(ctx context.Context, file string) (*archiveTree, error) {
 	return t, nil
 }
 
-// each calls the do function for every tar entry. It passes the offset of the entry's content in
-// the archive, or -1 if the content is compressed or sparse.
+// each calls the do function for every tar entry. See tarstream.Index.
 func (t *archiveTree) each(ctx context.Context, do func(h *tar.Header, at int64, r io.Reader) error) error {
 	f, err := os.Open(t.path)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	r, err := plain(f)
-	if err != nil {
-		return err
-	}
-	for tr := tar.NewReader(r); ; {
-		h, err := tr.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err == nil {
-			err = ctx.Err()
-		}
-		if err != nil {
-			return err
-		}
-		at := int64(-1)
-		if r == f && !sparse(h) { // tar.Reader does not read ahead, so f is at the content
-			at, err = f.Seek(0, io.SeekCurrent)
-		}
-		if err == nil {
-			err = do(h, at, tr)
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// sparse reports whether h is a sparse file.
-func sparse(h *tar.Header) bool {
-	for key := range h.PAXRecords {
-		if strings.HasPrefix(key, "GNU.sparse.") {
-			return true
-		}
-	}
-	return h.Typeflag == tar.TypeGNUSparse
-}
-
-// plain returns the decompressed content of f. An uncompressed file is returned as is, so that
-// tar.Reader can seek past unwanted entries.
-func plain(f *os.File) (io.Reader, error) {
 	head := make([]byte, headSize)
-	n, err := io.ReadFull(f, head)
-	if n == 0 {
-		if errors.Is(err, io.EOF) {
-			err = errors.New("file is empty")
-		}
-		return nil, err
+	n, err := f.ReadAt(head, 0)
+	if n == 0 && errors.Is(err, io.EOF) {
+		return errors.New("file is empty")
 	}
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return nil, err
-	}
-	switch c := compression(head[:n]); c {
-	case "":
-		return f, nil
-	case "gzip":
-		return gzip.NewReader(bufio.NewReaderSize(f, 1<<20))
-	default:
-		return nil, fmt.Errorf("%s compression is not supported; decompress the file first", c)
-	}
-}
 
-// compression detects the compression format from a file's first bytes. It returns "" for an
-// uncompressed file.
-func compression(head []byte) string {
-	for _, c := range []struct{ name, magic string }{
-		{"gzip", "\x1f\x8b"}, {"zstd", "\x28\xb5\x2f\xfd"}, {"xz", "\xfd7zXZ\x00"}, {"bzip2", "BZh"},
-	} {
-		if bytes.HasPrefix(head, []byte(c.magic)) {
-			return c.name
+	var content io.Reader = f // lets the reader seek past unwanted entries
+	if compression.Detect(head) != compression.None {
+		plain, err := compression.DecompressStream(f)
+		if err != nil {
+			return err
 		}
+		defer plain.Close()
+		content = plain
 	}
-	return ""
+	return tarstream.Index(content, func(h *tar.Header, at int64, r io.Reader) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return do(h, at, r)
+	})
 }
 
 // real follows links in the archive and returns the name of the target file.

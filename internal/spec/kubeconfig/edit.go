@@ -4,137 +4,82 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"reflect"
 	"slices"
 
 	"go.yaml.in/yaml/v4"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/kluster-project/kluster/internal/spec/naming"
 )
 
-// lists holds the names of the kubeconfig fields that are lists of named entries.
-var lists = []string{"clusters", "contexts", "users"}
-
-// withEntry adds e to the kubeconfig in data and makes e the current context. An existing entry
-// with the same name is replaced.
-func withEntry(data []byte, e Entry) ([]byte, error) {
-	rendered, err := Render(e)
-	if err != nil {
-		return nil, err
-	}
-	if len(bytes.TrimSpace(data)) == 0 {
-		return rendered, nil
-	}
-	return edit(data, func(root *yaml.Node) error {
-		from, err := document(rendered)
-		if err != nil {
-			return err
-		}
-		for _, l := range lists {
-			seq, err := sequence(root, l)
-			if err != nil {
-				return err
-			}
-			put(seq, e.Name, field(from, l).Content[0])
-		}
-		set(root, "current-context", text(e.Name))
-		return nil
-	})
-}
+// withEntry adds e to the kubeconfig in data and makes e the current context.
+func withEntry(data []byte, e Entry) ([]byte, error) { return edit(data, e.addTo) }
 
 // withoutEntry returns data without the named cluster, user and context, even if that context was renamed.
 // It resets current-context if it pointed to them. If there is nothing to remove, it returns data unchanged.
 func withoutEntry(data []byte, name string) ([]byte, error) {
-	if len(bytes.TrimSpace(data)) == 0 { // another process just removed the file
-		return data, nil
-	}
-	contexts := append(markedContexts(data, name), name)
-	removed := map[string][]string{"clusters": {name}, "users": {name}, "contexts": contexts}
-	changed := false
-	out, err := edit(data, func(root *yaml.Node) error {
-		for _, l := range lists {
-			seq, err := sequence(root, l)
-			if err != nil {
-				return err
-			}
-			for _, entry := range removed[l] {
-				changed = drop(seq, entry) || changed
-			}
-			if len(seq.Content) == 0 {
-				liftComment(root, l)
-			}
+	return edit(data, func(c *api.Config) {
+		contexts := append(markedContexts(c, name), name)
+		delete(c.Clusters, name)
+		delete(c.AuthInfos, name)
+		for _, context := range contexts {
+			delete(c.Contexts, context)
 		}
-		if c := field(root, "current-context"); c != nil && slices.Contains(contexts, c.Value) {
-			set(root, "current-context", text(hostIn(data, name)))
-			changed = true
+
+		if !slices.Contains(contexts, c.CurrentContext) {
+			return
 		}
-		return nil
+		c.CurrentContext = ""
+		if hostContext := naming.HostOf(name); c.Contexts[hostContext] != nil { // the nodes were its pods
+			c.CurrentContext = hostContext
+		}
 	})
-	if err != nil || !changed {
-		return data, err
-	}
-	return out, nil
 }
 
 // markedContexts returns the contexts that kluster wrote for a cluster entry, under their present names.
-func markedContexts(data []byte, cluster string) []string {
-	conf, err := clientcmd.Load(data)
-	if err != nil {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(conf.Contexts)), func(name string) bool {
-		return conf.Contexts[name].Cluster != cluster || creationOf(conf.Contexts[name]) == ""
+func markedContexts(c *api.Config, cluster string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Contexts)), func(name string) bool {
+		return c.Contexts[name].Cluster != cluster || creationOf(c.Contexts[name]) == ""
 	})
 }
 
-// hostIn takes the context of a cluster whose nodes are pods, and returns the context of the
-// cluster that hosts those pods. It returns "" if the kubeconfig has no such context.
-func hostIn(data []byte, name string) string {
-	if c, err := clientcmd.Load(data); err != nil || c.Contexts[naming.HostOf(name)] == nil {
-		return ""
+// edit applies a change to the kubeconfig in data. If that has no effect, it returns data itself.
+func edit(data []byte, apply func(*api.Config)) ([]byte, error) {
+	c, err := clientcmd.Load(data)
+	if err == nil {
+		err = checkNothingIsHidden(data)
 	}
-	return naming.HostOf(name)
-}
-
-// edit applies f to the document in data. client-go must be able to load both the input and the
-// result.
-func edit(data []byte, f func(root *yaml.Node) error) ([]byte, error) {
-	if _, err := clientcmd.Load(data); err != nil {
+	if err != nil {
 		return nil, fmt.Errorf("not a kubeconfig: %w", err)
 	}
-	root, err := document(data)
-	if err != nil {
-		return nil, err
+
+	before := c.DeepCopy()
+	apply(c)
+	if reflect.DeepEqual(before, c) {
+		return data, nil
 	}
-	if err := f(root); err != nil {
-		return nil, err
-	}
-	out, err := yaml.Dump(root)
-	if err != nil {
-		return nil, fmt.Errorf("encoding kubeconfig: %w", err)
-	}
-	if _, err := clientcmd.Load(out); err != nil {
-		return nil, fmt.Errorf("the edited file would not be a valid kubeconfig: %w", err)
-	}
-	return out, nil
+	return clientcmd.Write(*c)
 }
 
-// document parses data, which must be a single YAML mapping.
-func document(data []byte) (*yaml.Node, error) {
-	var docs []yaml.Node
-	if err := yaml.Load(data, &docs, yaml.WithAllDocuments()); err != nil {
-		return nil, fmt.Errorf("not valid YAML: %w", err)
+// checkNothingIsHidden refuses kubeconfigs that were concatenated. client-go reads only one of them, so an
+// edit would delete the credentials in the others.
+func checkNothingIsHidden(data []byte) error {
+	documents := yaml.NewDecoder(bytes.NewReader(data))
+	for count := 1; ; count++ {
+		var keys map[string]yaml.Node // a duplicate is an error
+		err := documents.Decode(&keys)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if count > 1 && len(keys) > 0 {
+			return errors.New("it has more than one YAML document")
+		}
 	}
-	if len(docs) != 1 {
-		return nil, fmt.Errorf("expected one YAML document, found %d", len(docs))
-	}
-	root := &docs[0]
-	if root.Kind == yaml.DocumentNode && len(root.Content) == 1 {
-		root = root.Content[0]
-	}
-	if root.Kind != yaml.MappingNode {
-		return nil, errors.New("not a kubeconfig: expected a YAML mapping")
-	}
-	return root, nil
 }

@@ -15,6 +15,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/input"
 )
 
 // Merge copies the current context of conf, including its cluster and user, into the file at path
@@ -39,10 +40,10 @@ func Merge(ctx context.Context, path string, conf []byte) (warning string, err e
 // clusters. An entry with any other ID is kept: it belongs to another cluster with the same name.
 // Remove may return both a warning and an error.
 func Remove(ctx context.Context, path, name string, creations []string) (warning string, err error) {
-	old, err := os.ReadFile(path)
+	old, err := input.Kubeconfig.ReadFile(path)
 	// ENOTDIR means that a parent of path is a file.
 	absent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
-	if absent || err == nil && !bytes.Contains(old, []byte(name)) {
+	if absent || old != nil && !bytes.Contains(old, []byte(name)) { // someone else's file may be broken
 		return "", nil
 	}
 	warning, err = change(ctx, path, func(old []byte) ([]byte, error) {
@@ -64,7 +65,7 @@ func CreationIn(conf []byte, name string) string {
 	if err != nil {
 		return ""
 	}
-	for _, entry := range append([]string{name}, markedContexts(conf, name)...) {
+	for _, entry := range append([]string{name}, markedContexts(c, name)...) {
 		if c.Contexts[entry] != nil {
 			return creationOf(c.Contexts[entry])
 		}
@@ -110,8 +111,7 @@ func change(ctx context.Context, path string, f func(old []byte) ([]byte, error)
 	if bytes.Equal(data, old.data) && old.mode == old.mode&0o600 {
 		return warning, nil
 	}
-	old.data, old.mode = data, old.mode&0o600
-	return warning, replace(target, old)
+	return warning, replace(target, content{data: data, mode: old.mode & 0o600})
 }
 
 // locate resolves the symlinks in path and returns two results: link has only the parent

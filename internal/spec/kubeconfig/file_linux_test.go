@@ -1,6 +1,7 @@
 package kubeconfig
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -81,5 +82,20 @@ func TestSaveElsewhere(t *testing.T) {
 	}
 	if info, err := os.Lstat(fifo); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
 		t.Errorf("the pipe is %v, %v", info, err)
+	}
+}
+
+func TestSudoKeepsTheOwner(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "config")
+	owner := cmp.Or(os.Getuid(), 1234) // only root can give a file away
+	if err := errors.Join(os.WriteFile(path, []byte(theirs), 0o600), os.Chown(path, owner, -1)); err != nil {
+		t.Fatal(err)
+	}
+
+	mergeInto(t, path, "kluster-a")
+
+	var stat unix.Stat_t
+	if err := unix.Stat(path, &stat); err != nil || int(stat.Uid) != owner {
+		t.Errorf("got the owner %d and %v, want %d", stat.Uid, err, owner)
 	}
 }

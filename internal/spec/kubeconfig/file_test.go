@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/text/encoding/unicode"
 )
 
 func rendered(t *testing.T, name string) []byte {
@@ -298,5 +300,25 @@ func TestSave(t *testing.T) {
 	}
 	if err := Save(t.TempDir(), nil); err == nil {
 		t.Error("wrote in place of a folder")
+	}
+}
+
+// Windows PowerShell's ">" saves UTF-16.
+func TestUTF16(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "config")
+	text, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(rendered(t, "kluster-a"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	if _, err := Remove(t.Context(), path, "kluster-a", nil); err != nil {
+		t.Fatal(err)
+	}
+
+	if left := load(t, readFile(t, path)).Contexts; len(left) > 0 {
+		t.Errorf("got the contexts %v, want none", left)
 	}
 }

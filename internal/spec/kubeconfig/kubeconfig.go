@@ -1,7 +1,7 @@
 // Package kubeconfig renders kubeconfigs for clusters, and adds them to or removes them from the
-// user's kubeconfig file. Edits preserve everything else in the file, including comments and
-// unknown fields. The file is replaced atomically under the same lock that kubectl uses, and is
-// never modified if it cannot be parsed.
+// user's kubeconfig file. As with "kubectl config", an edit keeps the other entries, but not
+// comments or unknown fields. The file is replaced atomically under the same lock that kubectl uses,
+// and is never modified if it cannot be parsed.
 package kubeconfig
 
 import (
@@ -37,18 +37,27 @@ const markName = "kluster.dev"
 // Render returns a kubeconfig that contains only e.
 func Render(e Entry) ([]byte, error) {
 	c := api.NewConfig()
-	c.Clusters[e.Name] = &api.Cluster{Server: e.Server, CertificateAuthorityData: e.CA}
-	c.AuthInfos[e.Name] = &api.AuthInfo{ClientCertificateData: e.ClientCertificate, ClientKeyData: e.ClientKey}
-	c.Contexts[e.Name] = &api.Context{Cluster: e.Name, AuthInfo: e.Name, Extensions: e.extensions()}
-	if naming.HostOf(e.Name) != "" {
-		c.Contexts[e.Name].Namespace = "default" // otherwise kubectl in a pod uses its service account's namespace
-	}
-	c.CurrentContext = e.Name
+	e.addTo(c)
 	b, err := clientcmd.Write(*c)
 	if err != nil {
 		return nil, fmt.Errorf("encoding kubeconfig %s: %w", e.Name, err)
 	}
 	return b, nil
+}
+
+// addTo makes e the current context of c. It replaces an entry with the same name.
+func (e Entry) addTo(c *api.Config) {
+	c.Clusters[e.Name] = &api.Cluster{Server: e.Server, CertificateAuthorityData: e.CA}
+	c.AuthInfos[e.Name] = e.user()
+	c.Contexts[e.Name] = &api.Context{Cluster: e.Name, AuthInfo: e.Name, Extensions: e.extensions()}
+	if naming.HostOf(e.Name) != "" {
+		c.Contexts[e.Name].Namespace = "default" // otherwise kubectl in a pod uses its service account's namespace
+	}
+	c.CurrentContext = e.Name
+}
+
+func (e Entry) user() *api.AuthInfo {
+	return &api.AuthInfo{ClientCertificateData: e.ClientCertificate, ClientKeyData: e.ClientKey}
 }
 
 func (e Entry) extensions() map[string]runtime.Object {

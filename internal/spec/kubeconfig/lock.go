@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"time"
@@ -57,29 +56,27 @@ func lock(ctx context.Context, path string) (unlock func(), notes []string, err 
 	ctx, cancel := context.WithTimeoutCause(ctx, lockWait, fmt.Errorf(
 		"timed out after %s waiting for the lock %s; remove it if no other process is using the kubeconfig", lockWait, name))
 	defer cancel()
-	for pause := firstPause; ; pause = min(2*pause, maxPause) {
+	began := time.Now()
+	err = wait.Poll(ctx, wait.Doubling(firstPause, maxPause), func(context.Context) (bool, error) {
 		f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 		if err == nil {
 			sign(f)
-			return func() { release(f) }, notes, nil
+			unlock = func() { release(f) }
+			return true, nil
 		}
 		// Windows also denies access to a file that is being removed.
-		mayPass := robustio.IsEphemeralError(err) && pause < maxPause
+		mayPass := robustio.IsEphemeralError(err) && time.Since(began) < maxPause
 		if !errors.Is(err, fs.ErrExist) && !mayPass {
-			return nil, notes, fmt.Errorf("creating lock file: %w", err)
+			return false, fmt.Errorf("creating lock file: %w", err)
 		}
+
 		age, broken, err := breakStale(name)
-		if err != nil {
-			return nil, notes, err
-		}
 		if broken {
 			notes = append(notes, fmt.Sprintf("removed stale lock %s (%s old)", name, age.Round(time.Second)))
-			continue
 		}
-		if !wait.For(ctx, pause/2+rand.N(pause)) {
-			return nil, notes, context.Cause(ctx)
-		}
-	}
+		return false, err
+	})
+	return unlock, notes, err
 }
 
 // sign marks a lock file as held by kluster. A failure, such as a full disk, is harmless, because

@@ -9,7 +9,10 @@ import (
 	"slices"
 
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/clientcmd/api"
 	"k8s.io/client-go/util/homedir"
+
+	"github.com/kluster-project/kluster/internal/base/input"
 )
 
 // Paths returns the files that kubectl would read, in order: the list in $KUBECONFIG, or else
@@ -51,20 +54,28 @@ func Path(explicit string, getenv func(string) string) (string, error) {
 	return path, nil
 }
 
-// Current merges the files as kubectl does and returns the cluster name of the current context. It
+// Load merges the files as kubectl does.
+func Load(paths []string) (*api.Config, error) {
+	if err := input.Kubeconfig.Check(paths); err != nil {
+		return nil, err
+	}
+	return (&clientcmd.ClientConfigLoadingRules{Precedence: paths}).Load()
+}
+
+// Current merges the files and returns the cluster name of the current context. It
 // returns "" if no context is current or a file is unreadable.
 func Current(paths []string) string {
-	conf, err := (&clientcmd.ClientConfigLoadingRules{Precedence: paths}).Load()
+	conf, err := Load(paths)
 	if err != nil || conf.Contexts[conf.CurrentContext] == nil {
 		return ""
 	}
 	return conf.Contexts[conf.CurrentContext].Cluster
 }
 
-// Dangling merges the files as kubectl does and returns the contexts that refer to one of the named cluster
+// Dangling merges the files and returns the contexts that refer to one of the named cluster
 // entries, if that entry does not exist.
 func Dangling(paths, clusters []string) []string {
-	conf, err := (&clientcmd.ClientConfigLoadingRules{Precedence: paths}).Load()
+	conf, err := Load(paths)
 	if err != nil {
 		return nil
 	}

@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
-	"go.yaml.in/yaml/v4"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/tools/clientcmd/api"
 )
 
 // HasAdminOf reports whether conf has admin credentials for the same cluster as e. It looks for a
@@ -19,22 +19,8 @@ func HasAdminOf(conf []byte, e Entry) bool {
 // UpdateUser replaces e's user in the file at path. It does not change contexts, their namespaces
 // or current-context. Like Merge, it may return a warning even if it fails.
 func UpdateUser(ctx context.Context, path string, e Entry) (warning string, err error) {
-	rendered, err := Render(e)
-	if err != nil {
-		return "", err
-	}
-	from, err := document(rendered)
-	if err != nil {
-		return "", err
-	}
 	warning, err = change(ctx, path, func(old []byte) ([]byte, error) {
-		return edit(old, func(root *yaml.Node) error {
-			users, err := sequence(root, "users")
-			if err == nil {
-				put(users, e.Name, field(from, "users").Content[0])
-			}
-			return err
-		})
+		return edit(old, func(c *api.Config) { c.AuthInfos[e.Name] = e.user() })
 	})
 	if err != nil {
 		return warning, fmt.Errorf("updating user %s in kubeconfig %s: %w", e.Name, path, err)

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/kluster-project/kluster/internal/base/input"
 )
 
 // HasOthers reports whether the file at path is a kubeconfig with entries that do not belong to the
@@ -13,7 +15,7 @@ import (
 func HasOthers(path, context string) bool {
 	names, ok := entryNames(path)
 	other := func(name string) bool { return clusterOf(name) != clusterOf(context) }
-	return ok && (len(names) > len(lists) || slices.ContainsFunc(names, other))
+	return ok && (len(names) > entriesOfAContext || slices.ContainsFunc(names, other))
 }
 
 // Is reports whether the file at path is a kubeconfig.
@@ -24,15 +26,15 @@ func Is(path string) bool {
 
 func clusterOf(context string) string { return context[strings.LastIndex(context, "@")+1:] }
 
-// maxSize is the size limit for parsing a file. It keeps large unrelated files out of memory.
-const maxSize = 64 << 20
+// entriesOfAContext counts the context itself, its cluster and its user.
+const entriesOfAContext = 3
 
 // entryNames returns the names of a kubeconfig's clusters, users and contexts.
 func entryNames(path string) (names []string, isKubeconfig bool) {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > maxSize {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return nil, false
 	}
-	data, err := os.ReadFile(path)
+	data, err := input.Kubeconfig.ReadFile(path)
 	if err != nil {
 		return nil, false
 	}

@@ -13,7 +13,9 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/gofrs/flock"
+	"github.com/moby/sys/atomicwriter"
+
 	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
@@ -59,35 +61,18 @@ func (n Nginx) Leave(ctx context.Context, addrs []string) error {
 // update edits the running configuration. It holds a file lock until nginx has reloaded, because
 // Apply and Leave run in different processes.
 func (n Nginx) update(ctx context.Context, edit func(now nginxConfig) (next nginxConfig, cut bool)) error {
-	unlock, err := n.lock(ctx)
-	if err != nil {
+	// Each change replaces the file, so its directory has the lock.
+	lock := flock.New(filepath.Dir(n.Run), flock.SetFlag(os.O_RDONLY))
+	if _, err := lock.TryLockContext(ctx, retry); err != nil {
 		return fmt.Errorf("load balancer: locking nginx's configuration: %w", err)
 	}
-	defer unlock()
+	defer lock.Close()
 	now, err := n.now()
 	if err != nil {
 		return err
 	}
 	next, cut := edit(now)
 	return n.change(ctx, next, cut)
-}
-
-// lock locks the directory of n.Run, since each change replaces the file itself.
-func (n Nginx) lock(ctx context.Context) (unlock func(), err error) {
-	dir, err := host.OpenDir(filepath.Dir(n.Run))
-	if err != nil {
-		return nil, err
-	}
-	for {
-		err := host.Lock{}.Take(dir)
-		if err == nil {
-			return func() { host.CloseDir(dir) }, nil
-		}
-		if !errors.Is(err, host.ErrLocked) || !wait.For(ctx, retry) {
-			host.CloseDir(dir)
-			return nil, err
-		}
-	}
 }
 
 // now returns the configuration that nginx is running with.
@@ -121,12 +106,7 @@ func (n Nginx) change(ctx context.Context, c nginxConfig, cut bool) error {
 	return nil
 }
 
-func (n Nginx) write(text []byte) error {
-	if err := os.WriteFile(n.Run+".new", text, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(n.Run+".new", n.Run)
-}
+func (n Nginx) write(text []byte) error { return atomicwriter.WriteFile(n.Run, text, 0o600) }
 
 // reload signals nginx to reload, and waits until the old workers stop accepting connections. If
 // cut is true, it then terminates the old workers.

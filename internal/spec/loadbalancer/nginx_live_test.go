@@ -56,10 +56,10 @@ func TestNginxChangeWaitsForAnotherUntilCanceled(t *testing.T) {
 	}
 	c := b.config
 	c.Backends = b.backends(1)
-	ctx, cancel := context.WithCancel(b.ctx)
-	cancel()
-	if err := b.Live.Apply(ctx, b.write(t, c), false); !errors.Is(err, host.ErrLocked) {
-		t.Errorf("got %v, want %v", err, host.ErrLocked)
+	ctx, cancel := context.WithTimeout(b.ctx, 2*retry)
+	defer cancel()
+	if err := b.Live.Apply(ctx, b.write(t, c), false); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v, want %v", err, context.DeadlineExceeded)
 	}
 	b.serve(t, 0)
 }

@@ -9,7 +9,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -17,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/limit"
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
 // Bundle is a bundle opened for reading.
@@ -36,32 +36,22 @@ type member struct{ at, size int64 }
 // (*ForeignError), is corrupt (*DamagedError) or has an unsupported format version.
 func Open(r io.ReaderAt, size int64) (*Bundle, error) {
 	b := &Bundle{r: r, members: map[string]member{}}
-	section := io.NewSectionReader(r, 0, size)
-	tr := tar.NewReader(section)
-	for first := true; ; first = false {
-		h, err := tr.Next()
-		if errors.Is(err, io.EOF) {
-			break
+	var invalid error
+	err := tarstream.Index(io.NewSectionReader(r, 0, size), func(h *tar.Header, at int64, _ io.Reader) error {
+		invalid = b.add(h, at, size)
+		if invalid == nil && len(b.members) == 1 {
+			invalid = b.readContents(h.Name)
 		}
-		if err != nil && first {
-			return nil, &ForeignError{"not a tar archive"}
-		}
-		if err != nil {
-			return nil, damaged("%v", err)
-		}
-		at, err := section.Seek(0, io.SeekCurrent)
-		if err != nil {
-			return nil, fmt.Errorf("reading the bundle: %w", err)
-		}
-		if err := b.add(h, at, size); err != nil {
-			return nil, err
-		}
-		if !first {
-			continue
-		}
-		if err := b.readContents(h.Name); err != nil {
-			return nil, err
-		}
+		return invalid
+	})
+	if invalid != nil {
+		return nil, invalid
+	}
+	if err != nil && len(b.members) == 0 {
+		return nil, &ForeignError{"not a tar archive"}
+	}
+	if err != nil {
+		return nil, damaged("%v", err)
 	}
 	if len(b.members) == 0 {
 		return nil, &ForeignError{"the file is empty"}
@@ -78,7 +68,7 @@ func (b *Bundle) add(h *tar.Header, at, size int64) error {
 	switch {
 	case twice:
 		return damaged("duplicate member %s", h.Name)
-	case h.Typeflag != tar.TypeReg:
+	case h.Typeflag != tar.TypeReg, at == tarstream.NoOffset:
 		return damaged("%s is not a regular file", h.Name)
 	case len(b.members) == maxMembers:
 		return damaged("the archive has more than %d files", maxMembers)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,7 +12,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
+	"github.com/kluster-project/kluster/internal/base/input"
 )
 
 // PassphraseRecipient is the keyword given instead of a public key to encrypt with a passphrase.
@@ -123,11 +122,11 @@ func (k Keys) identities() ([]age.Identity, error) {
 		only.SetMaxWorkFactor(maxWorkFactor)
 		return []age.Identity{only}, nil
 	}
-	text, err := os.ReadFile(k.Identity)
+	text, err := input.Identity.ReadFile(k.Identity)
 	if err != nil {
 		return nil, err
 	}
-	all, err := age.ParseIdentities(bytes.NewReader(lineEnds.ReplaceAll(bytes.TrimSpace(clusterconfig.PlainText(text)), []byte("\n"))))
+	all, err := age.ParseIdentities(bytes.NewReader(lineEnds.ReplaceAll(bytes.TrimSpace(text), []byte("\n"))))
 	if err != nil { // omit err, which may contain the private key
 		return nil, fmt.Errorf("%s is not a valid age identity file", k.Identity)
 	}

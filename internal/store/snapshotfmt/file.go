@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/limit"
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
 // A snapshot file is a tar archive of an OCI image layout, optionally encrypted with age.
@@ -136,26 +137,24 @@ func openArchive(ctx context.Context, f *os.File, size int64, keys Keys) (*Snaps
 // exactly one entry.
 func scan(from *io.SectionReader, blobs map[v1.Hash]*io.SectionReader) (index *v1.IndexManifest, err error) {
 	isLayout := false
-	for files := tar.NewReader(from); err == nil; {
-		var h *tar.Header
-		if h, err = files.Next(); err != nil {
-			break
-		}
+	err = tarstream.Index(from, func(h *tar.Header, at int64, content io.Reader) (err error) {
 		switch name := path.Clean(h.Name); {
 		case name == layoutFile:
 			isLayout = true
 		case name == indexFile:
-			index, err = readIndex(files)
-		case strings.HasPrefix(name, blobDir):
-			at, _ := from.Seek(0, io.SeekCurrent) // reading the offset cannot fail
+			index, err = readIndex(content)
+		case strings.HasPrefix(name, blobDir) && at != tarstream.NoOffset:
 			blobs[v1.Hash{Algorithm: "sha256", Hex: path.Base(name)}] = io.NewSectionReader(from, at, h.Size)
 		}
-	}
+		return err
+	})
 	switch {
 	case !isLayout:
 		return nil, ErrForeign
-	case index == nil || !errors.Is(err, io.EOF):
+	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
+	case index == nil:
+		return nil, fmt.Errorf("%w: %s is missing", ErrDamaged, indexFile)
 	case len(index.Manifests) != 1:
 		return nil, ErrForeign
 	}

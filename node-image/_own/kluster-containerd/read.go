@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/containerd/containerd/v2/pkg/archive"
+	"github.com/containerd/containerd/v2/pkg/archive/compression"
 	"github.com/opencontainers/go-digest"
 )
 
@@ -89,10 +89,11 @@ func (l *layer) unpack(ctx context.Context, r io.Reader) error {
 	if err := os.MkdirAll(l.dir, 0o755); err != nil {
 		return err
 	}
-	plain, err := decompressed(r)
+	plain, err := compression.DecompressStream(r)
 	if err != nil {
 		return err
 	}
+	defer plain.Close()
 	sum := digest.Canonical.Digester()
 	all := io.TeeReader(plain, sum.Hash())
 	_, err = archive.Apply(ctx, l.dir, all,
@@ -102,15 +103,6 @@ func (l *layer) unpack(ctx context.Context, r io.Reader) error {
 	}
 	l.diffID = sum.Digest().String()
 	return err
-}
-
-// decompressed returns a reader that decompresses r if it is gzipped.
-func decompressed(r io.Reader) (io.Reader, error) {
-	ahead := bufio.NewReaderSize(r, 64<<10)
-	if head, err := ahead.Peek(2); err != nil || string(head) != "\x1f\x8b" {
-		return ahead, nil // unpacking reports a truncated layer
-	}
-	return gzip.NewReader(ahead)
 }
 
 // noteImplied returns a tar filter that collects implicit directories in l.implied. For example,

@@ -15,7 +15,8 @@ import (
 	"path"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/shellquote"
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/provider"
@@ -65,7 +66,7 @@ func (n *Node) Install(ctx context.Context, name, from string) error {
 
 // write creates an executable file.
 func (n *Node) write(ctx context.Context, file string, content io.Reader) error {
-	script := fmt.Sprintf("mkdir -p %s; cat > %[2]s; chmod 755 %[2]s", Dir, shellquote.Quote(file))
+	script := fmt.Sprintf("mkdir -p %s; cat > %[2]s; chmod 755 %[2]s", Dir, shellescape.Quote(file))
 	_, err := n.script(ctx, "writing "+file, script, content)
 	return err
 }
@@ -75,7 +76,7 @@ func (n *Node) stopKubernetes(ctx context.Context, runtime cri.Runtime) error {
 	if _, err := n.script(ctx, "stopping the kubelet", "systemctl stop kubelet", nil); err != nil {
 		return err
 	}
-	script := fmt.Sprintf(`%[1]s rmp --all --force; test -z "$(%[1]s pods --quiet)"`, shellquote.Join(runtime.CrictlCommand))
+	script := fmt.Sprintf(`%[1]s rmp --all --force; test -z "$(%[1]s pods --quiet)"`, shellescape.QuoteCommand(runtime.CrictlCommand))
 	_, err := n.script(ctx, "removing the pods", script, nil)
 	return err
 }
@@ -106,11 +107,11 @@ const specProcesses = "^" + Dir + `/(ginkgo |[^ ]+\.test --(test|ginkgo)\.)`
 
 // Interrupt sends SIGINT to the suite.
 func (n *Node) Interrupt(ctx context.Context) error {
-	_, err := n.script(ctx, "interrupting the suite", "pkill -INT -f "+shellquote.Quote(specProcesses), nil)
+	_, err := n.script(ctx, "interrupting the suite", "pkill -INT -f "+shellescape.Quote(specProcesses), nil)
 	return err
 }
 
 // TakeFile returns the content of a file in Dir, and removes it.
 func (n *Node) TakeFile(ctx context.Context, name string) ([]byte, error) {
-	return n.script(ctx, "reading "+name, fmt.Sprintf("cat %[1]s; rm %[1]s", shellquote.Quote(Path(name))), nil)
+	return n.script(ctx, "reading "+name, fmt.Sprintf("cat %[1]s; rm %[1]s", shellescape.Quote(Path(name))), nil)
 }

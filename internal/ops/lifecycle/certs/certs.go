@@ -4,11 +4,11 @@ package certs
 import (
 	"context"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -157,7 +157,7 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 		return err
 	}
 	for _, path := range apiaccess.WithRecordedKubeconfig(cluster.CandidateKubeconfigs(r.opt.Kubeconfig), r.Machines) {
-		if old, _ := os.ReadFile(path); !kubeconfig.HasAdminOf(old, entry) { // a missing file has no entry
+		if old, _ := input.Kubeconfig.ReadFile(path); !kubeconfig.HasAdminOf(old, entry) { // a missing file has no entry
 			continue
 		}
 		warning, err := kubeconfig.UpdateUser(ctx, path, entry)
