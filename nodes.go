@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
+	"github.com/kluster-project/kluster/internal/ops/logs"
 	"github.com/kluster-project/kluster/internal/ops/node"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -178,4 +179,32 @@ func (c *Cluster) RemoveNodes(ctx context.Context, opt RemoveOptions, nodes ...s
 		Cluster: c.name, Nodes: nodes, Force: opt.Force, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
 	})
 	return c.conclude(verdict, err)
+}
+
+// WaitReady blocks until all nodes are running and Ready, and all API servers respond. If a node
+// fails but its container keeps running, Kubernetes may still report it Ready for up to 50 seconds.
+func (c *Cluster) WaitReady(ctx context.Context) error {
+	return markNotFound(lifecycle.WaitReady(ctx, c.engine.env, c.name))
+}
+
+// WaitNodeReady is like [Cluster.WaitReady] for a single node.
+func (c *Cluster) WaitNodeReady(ctx context.Context, node string) error {
+	return markNotFound(lifecycle.WaitReady(ctx, c.engine.env, c.name, node))
+}
+
+// WaitNodeNotReady blocks until Kubernetes no longer reports the node as Ready.
+func (c *Cluster) WaitNodeNotReady(ctx context.Context, node string) error {
+	return markNotFound(lifecycle.WaitNotReady(ctx, c.engine.env, c.name, node))
+}
+
+// WaitGone blocks until all of the cluster's resources are gone from the container engine.
+func (c *Cluster) WaitGone(ctx context.Context) error {
+	return lifecycle.WaitGone(ctx, c.engine.env, c.name)
+}
+
+// ExportLogs writes the logs of all nodes and pods, and the API objects, to a directory that must be
+// empty or not exist. It works even if the API server is down.
+func (c *Cluster) ExportLogs(ctx context.Context, dir string) error {
+	_, err := logs.Export(ctx, c.engine.env, logs.ExportOptions{Cluster: c.name, Dir: dir})
+	return markNotFound(err)
 }

@@ -6,8 +6,8 @@
 // Kubernetes cluster (provider/kubernetes). In this package, "engine" means the backend that runs
 // the nodes.
 //
-// The providertest package contains an in-memory fake and the contract tests that every provider
-// must pass.
+// Package internal/cluster/providertest has an in-memory fake, and the contract tests that every
+// provider must pass.
 //
 // This package is not an API: it changes without notice.
 package provider

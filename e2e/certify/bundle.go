@@ -50,7 +50,7 @@ func cell(text string) string {
 }
 
 // Write writes the bundle to dir, which must be new, be empty or hold an earlier bundle. If the run
-// does not qualify for certification, Write returns a *Refusal and writes nothing.
+// does not qualify for certification, Write returns a *refusal and writes nothing.
 func (b Bundle) Write(dir string) (Submission, error) {
 	s := b.submission()
 	var r reasons
@@ -64,7 +64,7 @@ func (b Bundle) Write(dir string) (Submission, error) {
 		return s, fmt.Errorf("writing certification bundle: %w", err)
 	}
 	checkJUnit(&r, content[JUnitFile], b.Required)
-	checkLog(&r, string(content[LogFile]), len(b.Required))
+	checkLog(&r, string(content[logFile]), len(b.Required))
 	if err := r.err(); err != nil {
 		return s, err
 	}
@@ -123,7 +123,7 @@ func (b Bundle) content(s Submission) (map[string][]byte, error) {
 	if err := readme.Execute(&text, readmeData{b, s, b.Report.Summarize(), b.Report.Clusters[0], int(b.Report.Wall().Minutes() + .5)}); err != nil {
 		return nil, err
 	}
-	return map[string][]byte{ReadmeFile: text.Bytes(), ProductFile: product, LogFile: log, JUnitFile: junit}, nil
+	return map[string][]byte{readmeFile: text.Bytes(), productFile: product, logFile: log, JUnitFile: junit}, nil
 }
 
 type readmeData struct {

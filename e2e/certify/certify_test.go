@@ -119,14 +119,14 @@ func TestWrite(t *testing.T) {
 	if diff := cmp.Diff([]string{"PRODUCT.yaml", "README.md", "e2e.log", "junit_01.xml"}, names); diff != "" {
 		t.Error(diff)
 	}
-	for _, name := range []string{ProductFile, ReadmeFile} {
+	for _, name := range []string{productFile, readmeFile} {
 		data, err := os.ReadFile(filepath.Join(out, name))
 		if err != nil {
 			t.Fatal(err)
 		}
 		golden.Check(t, filepath.Join("testdata", name), string(data))
 	}
-	data, err := os.ReadFile(filepath.Join(out, ProductFile))
+	data, err := os.ReadFile(filepath.Join(out, productFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestWrite(t *testing.T) {
 			t.Errorf("%s is no text: %v", name, value)
 		}
 	}
-	got, err := LoadProduct(filepath.Join(out, ProductFile))
+	got, err := LoadProduct(filepath.Join(out, productFile))
 	if diff := cmp.Diff(product(), got); diff != "" || err != nil {
 		t.Errorf("%v %s", err, diff)
 	}
@@ -203,7 +203,7 @@ func TestRefusals(t *testing.T) {
 // refused checks that err holds exactly these reasons.
 func refused(t *testing.T, err error, want []string) {
 	t.Helper()
-	var r *Refusal
+	var r *refusal
 	if !errors.As(err, &r) {
 		t.Fatalf("no refusal: %v", err)
 	}
@@ -222,7 +222,7 @@ func TestWriteErrors(t *testing.T) {
 	if _, err := b.Write(filepath.Join(dir, "bundle")); err == nil || !strings.Contains(err.Error(), "writing certification bundle: open "+b.Log) {
 		t.Errorf("without a log: %v", err)
 	}
-	two := (&Refusal{[]string{"a", "b"}}).Error()
+	two := (&refusal{[]string{"a", "b"}}).Error()
 	if two != "cannot write certification bundle (2 problems):\n- a\n- b" {
 		t.Error(two)
 	}
@@ -238,10 +238,10 @@ func TestCheck(t *testing.T) {
 			"junit_01.xml: missing, skipped or failed: 1 spec (" + required[1] + ")", "junit_01.xml: failed: 1 spec (" + required[1] + ")",
 		}},
 		{"skipped by request", JUnitFile, junit(`<property name="SkipStrings" value="Serial"></property>`, nil), []string{`junit_01.xml: the suite ran with SkipStrings "Serial"`}},
-		{"flakes", LogFile, strings.Replace(log, "0 Pending", "1 Flaked | 0 Pending", 1), []string{"e2e.log: the run did not pass cleanly: SUCCESS! -- 2 Passed | 0 Failed | 1 Flaked | 0 Pending"}},
-		{"an empty log", LogFile, "", []string{"e2e.log contains the results of 0 runs, expected 1"}},
-		{"two runs", LogFile, log + log, []string{"e2e.log contains the results of 2 runs, expected 1"}},
-		{"fewer", LogFile, strings.Replace(log, "2 Passed", "1 Passed", 1), []string{"e2e.log: 1 of 2 required specs passed"}},
+		{"flakes", logFile, strings.Replace(log, "0 Pending", "1 Flaked | 0 Pending", 1), []string{"e2e.log: the run did not pass cleanly: SUCCESS! -- 2 Passed | 0 Failed | 1 Flaked | 0 Pending"}},
+		{"an empty log", logFile, "", []string{"e2e.log contains the results of 0 runs, expected 1"}},
+		{"two runs", logFile, log + log, []string{"e2e.log contains the results of 2 runs, expected 1"}},
+		{"fewer", logFile, strings.Replace(log, "2 Passed", "1 Passed", 1), []string{"e2e.log: 1 of 2 required specs passed"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			b, dir := bundle(t)

@@ -70,16 +70,16 @@ var (
 func checkLog(r *reasons, log string, required int) {
 	ends := outcome.FindAllStringSubmatch(colors.ReplaceAllString(log, ""), -1)
 	if len(ends) != 1 {
-		r.add("%s contains the results of %d runs, expected 1", LogFile, len(ends))
+		r.add("%s contains the results of %d runs, expected 1", logFile, len(ends))
 		return
 	}
 	end := ends[0]
 	passed, _ := strconv.Atoi(end[2])
 	if end[1] != "SUCCESS" || end[3] != "0" || end[6] != "0" || end[4] != "" || end[5] != "" {
-		r.add("%s: the run did not pass cleanly: %s", LogFile, end[0])
+		r.add("%s: the run did not pass cleanly: %s", logFile, end[0])
 	}
 	if passed < required {
-		r.add("%s: %d of %d required specs passed", LogFile, passed, required)
+		r.add("%s: %d of %d required specs passed", logFile, passed, required)
 	}
 }
 
@@ -87,8 +87,8 @@ func checkLog(r *reasons, log string, required int) {
 func (s Submission) Unchecked() []string {
 	return []string{
 		fmt.Sprintf("%s is one of the three releases eligible for certification", s.Release),
-		"the URLs in " + ProductFile + " serve text/html (the logo URL: SVG, AI or EPS)",
-		ReadmeFile + " has the steps that install the product and create the cluster, with any configuration files",
+		"the URLs in " + productFile + " serve text/html (the logo URL: SVG, AI or EPS)",
+		readmeFile + " has the steps that install the product and create the cluster, with any configuration files",
 		"the vendor has filed a participation form that names the product",
 		"the pull request has a single commit and no other files",
 	}

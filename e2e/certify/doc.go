@@ -14,26 +14,26 @@ import (
 
 // File names in a certification bundle.
 const (
-	ReadmeFile  = "README.md"
-	ProductFile = "PRODUCT.yaml"
-	LogFile     = "e2e.log"
+	readmeFile  = "README.md"
+	productFile = "PRODUCT.yaml"
+	logFile     = "e2e.log"
 	JUnitFile   = "junit_01.xml"
 )
 
 // files lists the only files that a bundle may contain.
-var files = []string{ReadmeFile, ProductFile, LogFile, JUnitFile}
+var files = []string{readmeFile, productFile, logFile, JUnitFile}
 
-// Refusal is an error that lists every reason why a run cannot be certified.
-type Refusal struct{ Reasons []string }
+// refusal is an error that lists every reason why a run cannot be certified.
+type refusal struct{ Reasons []string }
 
-func (r *Refusal) Error() string {
+func (r *refusal) Error() string {
 	if len(r.Reasons) == 1 {
 		return "cannot write certification bundle: " + r.Reasons[0]
 	}
 	return fmt.Sprintf("cannot write certification bundle (%d problems):\n- %s", len(r.Reasons), strings.Join(r.Reasons, "\n- "))
 }
 
-// reasons accumulates the reasons for a Refusal.
+// reasons accumulates the reasons for a refusal.
 type reasons []string
 
 func (r *reasons) add(format string, args ...any) { *r = append(*r, fmt.Sprintf(format, args...)) }
@@ -42,7 +42,7 @@ func (r reasons) err() error {
 	if len(r) == 0 {
 		return nil
 	}
-	return &Refusal{r}
+	return &refusal{r}
 }
 
 // maxNames is the maximum number of spec names to list in one message.

@@ -77,7 +77,7 @@ func (p Product) fields() []field {
 	}
 }
 
-// Check returns a *Refusal that names each missing or invalid field.
+// Check returns a *refusal that names each missing or invalid field.
 func (p Product) Check() error {
 	var r reasons
 	p.check(&r)
@@ -90,11 +90,11 @@ func (p Product) check(r *reasons) {
 		switch {
 		case strings.TrimSpace(f.value) == "":
 			if f.required {
-				r.add("%s has no %s", ProductFile, f.name)
+				r.add("%s has no %s", productFile, f.name)
 			}
 		case f.check != nil:
 			if err := f.check(f.value); err != nil {
-				r.add("%s: %s %q: %v", ProductFile, f.name, f.value, err)
+				r.add("%s: %s %q: %v", productFile, f.name, f.value, err)
 			}
 		}
 	}

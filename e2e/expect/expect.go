@@ -55,9 +55,9 @@ type document struct {
 	Flaky      []string  `json:"flaky"`
 }
 
-// Parse decodes and validates a list, and reports all validation errors together. source names the
+// parse decodes and validates a list, and reports all validation errors together. source names the
 // file in errors.
-func Parse(source string, data []byte) (*List, error) {
+func parse(source string, data []byte) (*List, error) {
 	d, err := clusterconfig.Decode(source, data,
 		"start with the fields runtime, kubernetes and failures", "use one file for each list", (*document).check)
 	if err != nil {

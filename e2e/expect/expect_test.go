@@ -22,7 +22,7 @@ failures:
 `
 
 func TestParse(t *testing.T) {
-	l, err := Parse("x.yaml", []byte(good))
+	l, err := parse("x.yaml", []byte(good))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestParseRefuses(t *testing.T) {
 		{"a code fence", "```yaml\n" + good + "```\n", ":1:1: not valid YAML"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			_, err := Parse("x.yaml", []byte(tc.text))
+			_, err := parse("x.yaml", []byte(tc.text))
 			if err == nil || !strings.Contains(err.Error(), tc.want) || !strings.Contains(err.Error(), "x.yaml") {
 				t.Errorf("got %v, want an error that names x.yaml and contains %q", err, tc.want)
 			}
@@ -202,7 +202,7 @@ func TestListsOfASuite(t *testing.T) {
 	lists := map[string]*List{}
 	table := Table{}
 	for suite, text := range map[string]string{"": good, SuiteCRI: text} {
-		l, err := Parse("x.yaml", []byte(text))
+		l, err := parse("x.yaml", []byte(text))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -47,7 +47,7 @@ func Load(chosen ...string) (Table, error) {
 		if err != nil {
 			return nil, usage(fmt.Errorf("reading expectations: %w", err))
 		}
-		l, err := Parse(file, data)
+		l, err := parse(file, data)
 		if err != nil {
 			return nil, usage(err)
 		}
@@ -78,7 +78,7 @@ func parseAll(files fs.FS) ([]*List, error) {
 		if err != nil {
 			return nil, fmt.Errorf("reading built-in expectations: %w", err)
 		}
-		l, err := Parse(name, data)
+		l, err := parse(name, data)
 		if err != nil {
 			return nil, err
 		}

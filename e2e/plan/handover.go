@@ -11,9 +11,9 @@ import (
 const (
 	// ClusterEnv holds the cluster name.
 	ClusterEnv = "KLUSTER_E2E_CLUSTER"
-	// NodesEnv holds a JSON list of the cluster's nodes, each with name, role, runtime, kubelet,
+	// nodesEnv holds a JSON list of the cluster's nodes, each with name, role, runtime, kubelet,
 	// kernel and os.
-	NodesEnv = "KLUSTER_E2E_NODES"
+	nodesEnv = "KLUSTER_E2E_NODES"
 )
 
 // Handover returns the NAME=VALUE environment entries that describe the cluster to the test binary.
@@ -21,7 +21,7 @@ const (
 func (s Suite) Handover(kubeconfig string, cluster report.Cluster) []string {
 	var env []string
 	if !s.MakesClusters {
-		env = append(env, "KUBECONFIG="+kubeconfig, ClusterEnv+"="+cluster.Name, NodesEnv+"="+string(encode.JSON(cluster.Nodes)))
+		env = append(env, "KUBECONFIG="+kubeconfig, ClusterEnv+"="+cluster.Name, nodesEnv+"="+string(encode.JSON(cluster.Nodes)))
 	}
 	for name, value := range s.Environment {
 		env = append(env, name+"="+value)

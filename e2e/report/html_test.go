@@ -29,7 +29,7 @@ func TestHTML(t *testing.T) {
 		"3 conformance specs were skipped or missing",
 		`<a href="#made-with">1 stand-in</a> for upstream`,
 		"node demo-worker was NotReady for 20s",
-		`<a href="evidence/dns%201/kubelet%20worker.log">kubelet worker.log</a> <span class="dim">300 KiB</span>`,
+		`<a href="evidence/dns%201/kubelet%20worker.log">kubelet worker.log</a> <span class="dim">300KiB</span>`,
 		`<a href="evidence/dns%201/core.bin">core.bin</a>`,
 		`<a href="evidence/dns%201/pods/a:b.log">open</a>`,
 		"Warning  FailedScheduling",

@@ -168,7 +168,7 @@ func TestPlainAndClip(t *testing.T) {
 	if got := clip("short", 5); got != "short" {
 		t.Error(got)
 	}
-	if got, want := clip(strings.Repeat("é", 20), 9), "é\n... 32 B omitted ...\néé"; !strings.HasPrefix(got, "é\n... ") || strings.Contains(got, "\uFFFD") {
+	if got, want := clip(strings.Repeat("é", 20), 9), "é\n... 32B omitted ...\néé"; !strings.HasPrefix(got, "é\n... ") || strings.Contains(got, "\uFFFD") {
 		t.Errorf("%q, like %q", got, want)
 	}
 	for text, want := range map[string]bool{"": false, "a": false, "a\nb": false, "a\nb\n": false, "a\nb\nc": true} {

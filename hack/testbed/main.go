@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/kluster-project/kluster/hack/testbed/upstream"
+	"github.com/kluster-project/kluster/internal/setup/upstreamtest"
 	"github.com/kluster-project/kluster/internal/testutil/testbed"
 )
 
@@ -27,7 +27,7 @@ func main() {
 		return err
 	})
 	flag.Usage = func() {
-		parts, _ := upstream.Parts() // ignore the error here: run() reports it later
+		parts, _ := upstreamtest.Parts() // ignore the error here: run() reports it later
 		fmt.Fprintf(os.Stderr, "usage: testbed [flags] [PART...]\nThe default node image is always served. Other parts: RUNTIME@VERSION, %s\n", strings.Join(parts, ", "))
 		flag.PrintDefaults()
 	}
@@ -47,7 +47,7 @@ func run(ctx context.Context, address, arch string, faults []testbed.Fault, part
 		return err
 	}
 	defer listener.Close()
-	bed, err := upstream.OpenFor(ctx, os.Stderr, arch, parts...)
+	bed, err := upstreamtest.OpenFor(ctx, os.Stderr, arch, parts...)
 	if err != nil {
 		return err
 	}

@@ -98,7 +98,7 @@ pack() {
 	[[ $1 != kvm ]] || pack_guest
 	if [[ $1 == podman* ]]; then
 		CGO_ENABLED=0 go test -tags integration -c -o "$VM_DIR/tools/provider.test" ./provider/docker
-		CGO_ENABLED=0 go build -o "$VM_DIR/tools/" ./provider/providertest/testnode
+		CGO_ENABLED=0 go build -o "$VM_DIR/tools/" ./internal/cluster/providertest/testnode
 	fi
 	truncate -s 4G "$VM_DIR/tools.raw"
 	mke2fs -q -t ext4 -L kluster -d "$VM_DIR/tools" "$VM_DIR/tools.raw"

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/bundle"
@@ -255,6 +256,6 @@ func printBundle(a *app, format, file string, info *bundle.Info) error {
 	if len(info.Addons) > 0 {
 		contents += ", " + strings.Join(info.Addons, ", ")
 	}
-	return a.Print(command.FormatText, nil, fmt.Sprintf("%s: Kubernetes %s, %s, %s (%d MB)", file,
-		strings.Join(info.Kubernetes, ", "), strings.Join(info.Runtimes, ", "), contents, info.Size/1e6))
+	return a.Print(command.FormatText, nil, fmt.Sprintf("%s: Kubernetes %s, %s, %s (%s)", file,
+		strings.Join(info.Kubernetes, ", "), strings.Join(info.Runtimes, ", "), contents, status.Size(info.Size)))
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
-	"github.com/kluster-project/kluster/internal/ops/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 )
 
 const checkpointLong = `Record a cluster's API objects and the data in its local volumes, so that "kluster reset" can return
@@ -24,7 +24,7 @@ NAME is the name of the checkpoint. It defaults to "default", which is replaced 
 cluster starts with the checkpoint "created".`
 
 type checkpointOptions struct {
-	checkpoint.SaveOptions
+	reset.SaveOptions
 	output command.Choice
 }
 
@@ -131,7 +131,7 @@ func saveCheckpoint(ctx context.Context, a *app, opt checkpointOptions) error {
 	if err != nil {
 		return err
 	}
-	info, err := checkpoint.Save(ctx, env, opt.SaveOptions)
+	info, err := reset.Save(ctx, env, opt.SaveOptions)
 	if err != nil {
 		return err
 	}
@@ -143,7 +143,7 @@ func deleteCheckpoint(ctx context.Context, a *app, opt checkpointOptions) error 
 	if err != nil {
 		return err
 	}
-	if err := checkpoint.Delete(ctx, env, opt.Cluster, opt.Name); err != nil {
+	if err := reset.Delete(ctx, env, opt.Cluster, opt.Name); err != nil {
 		return err
 	}
 	return a.PrintNames(opt.output.Value, []string{opt.Name}, nil)
@@ -154,13 +154,13 @@ func listCheckpoints(ctx context.Context, a *app, opt checkpointOptions) error {
 	if err != nil {
 		return err
 	}
-	all, err := checkpoint.List(ctx, env, opt.Cluster)
+	all, err := reset.List(ctx, env, opt.Cluster)
 	if err != nil {
 		return err
 	}
 	a.Close()
-	return command.Show(a.Streams.Out, opt.output.Value, all, func(all []checkpoint.Info) command.Table {
-		return command.Table{Head: []string{"NAME", "OBJECTS", "SAVED"}, Rows: xslices.Map(all, func(i checkpoint.Info) []string {
+	return command.Show(a.Streams.Out, opt.output.Value, all, func(all []reset.Info) command.Table {
+		return command.Table{Head: []string{"NAME", "OBJECTS", "SAVED"}, Rows: xslices.Map(all, func(i reset.Info) []string {
 			if i.Damaged {
 				return []string{i.Name, "-", "damaged"}
 			}
@@ -177,7 +177,7 @@ func addCheckpointArg(a *app, cmd *cobra.Command, clusterName, name *string) {
 		if len(args) == 1 && *name == "" {
 			return command.UsageError(cmd, "the checkpoint name is empty")
 		}
-		return checkpoint.CheckName(*name)
+		return reset.CheckName(*name)
 	})
 	cmd.ValidArgsFunction = func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		return a.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
@@ -185,8 +185,8 @@ func addCheckpointArg(a *app, cmd *cobra.Command, clusterName, name *string) {
 			if err != nil {
 				return nil, err
 			}
-			all, err := checkpoint.List(ctx, env, only)
-			return xslices.Map(all, func(i checkpoint.Info) string { return i.Name }), err
+			all, err := reset.List(ctx, env, only)
+			return xslices.Map(all, func(i reset.Info) string { return i.Name }), err
 		})
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/ops/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 )
 
 const diffLong = `List the objects and volumes that were added, changed or deleted since a checkpoint. NAME is the
@@ -30,16 +30,16 @@ func newDiffCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			changes, err := checkpoint.Diff(cmd.Context(), env, clusterName, name)
+			changes, err := reset.Diff(cmd.Context(), env, clusterName, name)
 			if err != nil {
 				return err
 			}
 			if len(changes) == 0 {
 				a.Reporter().Note("no changes")
 			}
-			lines := checkpoint.Summarize(changes)
+			lines := reset.Summarize(changes)
 			if all {
-				lines = xslices.Map(changes, checkpoint.Change.String)
+				lines = xslices.Map(changes, reset.Change.String)
 			}
 			if err := a.Print(output.Value, changes, lines...); err != nil || !exitCode || len(changes) == 0 {
 				return err

@@ -16,11 +16,12 @@ import (
 const loadLong = `Load container images into the nodes of a cluster, so that pods can use them without a registry.
 
 Images can come from the container engine, from an archive, or from an OCI image layout directory.
-An archive is an image saved by Docker, or a tar file of an OCI image layout, optionally gzipped.
+An archive is an image saved by Docker, or a tar file of an OCI image layout, optionally compressed.
 Nodes are loaded in parallel, and each receives only its missing layers.
 
 An argument is an archive or a layout if it starts with "./", "../" or "/", or names an existing
-.tar, .tar.gz or .tgz file. kind's "load docker-image" and "load image-archive" also work.
+.tar, .tgz, .tar.gz, .tar.zst, .tar.bz2 or .tar.xz file. The last needs the xz command. kind's
+"load docker-image" and "load image-archive" also work.
 
 Avoid the tag "latest": Kubernetes pulls such images from a registry unless the pod sets
 imagePullPolicy to IfNotPresent or Never.`
@@ -115,7 +116,7 @@ func loadSources(cmd *cobra.Command, opts *load.Options, args []string) ([]load.
 var (
 	// explicitPath matches arguments that cannot be image names.
 	explicitPath = regexp.MustCompile(`^(-$|/|\.\.?(/|$))`)
-	archiveName  = regexp.MustCompile(`\.(tar|tar\.gz|tgz)$`)
+	archiveName  = regexp.MustCompile(`\.(tar|tgz|tar\.(gz|zst|bz2|xz))$`)
 )
 
 // sourcesOfArgs converts arguments to image sources. Each archive or OCI layout becomes a separate

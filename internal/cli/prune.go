@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/ops/cleanup"
 )
@@ -133,7 +134,7 @@ func prunedText(p *cleanup.Pruned) string {
 	sums := map[string]*sum{}
 	for _, item := range p.Items {
 		if item.Kind == cleanup.PrunedImage {
-			fmt.Fprintf(&text, "%s %s (%d MB, including shared layers)\n", item.Kind, item.Name, item.Bytes/1e6)
+			fmt.Fprintf(&text, "%s %s (%s, including shared layers)\n", item.Kind, item.Name, status.Size(item.Bytes))
 			continue
 		}
 		if sums[item.Kind] == nil {
@@ -144,12 +145,12 @@ func prunedText(p *cleanup.Pruned) string {
 		sums[item.Kind].bytes += item.Bytes
 	}
 	for _, kind := range kinds {
-		fmt.Fprintf(&text, "%s: %d (%d MB)\n", kind, sums[kind].items, sums[kind].bytes/1e6)
+		fmt.Fprintf(&text, "%s: %d (%s)\n", kind, sums[kind].items, status.Size(sums[kind].bytes))
 	}
 	verb := "freed"
 	if p.DryRun {
 		verb = "would free"
 	}
-	fmt.Fprintf(&text, "%s: %d MB of cache, plus any image layers that are not shared\n", verb, p.CacheBytes/1e6)
+	fmt.Fprintf(&text, "%s: %s of cache, plus any image layers that are not shared\n", verb, status.Size(p.CacheBytes))
 	return text.String()
 }

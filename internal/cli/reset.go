@@ -8,7 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/ops/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 )
 
 const resetLong = `Return a running cluster to a checkpoint. NAME is the name of the checkpoint. It defaults to the
@@ -35,7 +35,7 @@ const resetExample = `  kluster reset
   kluster reset --load operator:dev`
 
 func newResetCmd(a *app) *cobra.Command {
-	var opt checkpoint.ResetOptions
+	var opt reset.Options
 	var images []string
 	var output command.Choice
 	cmd := &cobra.Command{
@@ -49,7 +49,7 @@ func newResetCmd(a *app) *cobra.Command {
 				return err
 			}
 			opt.Load = sourcesOfArgs(images)
-			result, err := checkpoint.Reset(cmd.Context(), env, opt)
+			result, err := reset.Run(cmd.Context(), env, opt)
 			if err != nil {
 				return err
 			}
@@ -66,7 +66,7 @@ const snapshotRestoreLong = `Return a running cluster to a snapshot that was sav
 checkpoint. To create a new cluster from a snapshot, use "kluster create --from".`
 
 func newSnapshotRestoreCmd(a *app) *cobra.Command {
-	var opt checkpoint.ResetOptions
+	var opt reset.Options
 	var from command.From
 	var output command.Choice
 	cmd := &cobra.Command{
@@ -87,7 +87,7 @@ func newSnapshotRestoreCmd(a *app) *cobra.Command {
 				return err
 			}
 			defer s.Close()
-			result, err := checkpoint.Restore(cmd.Context(), env, s, opt)
+			result, err := reset.Restore(cmd.Context(), env, s, opt)
 			if err != nil {
 				return err
 			}
@@ -100,7 +100,7 @@ func newSnapshotRestoreCmd(a *app) *cobra.Command {
 	return cmd
 }
 
-func addResetFlags(cmd *cobra.Command, opt *checkpoint.ResetOptions, output *command.Choice) {
+func addResetFlags(cmd *cobra.Command, opt *reset.Options, output *command.Choice) {
 	cmd.Flags().BoolVar(&opt.Hard, "hard", false, "always restore etcd and restart the control plane")
 	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "also restore the saved volumes whose data has changed")
 	cmd.Flags().BoolVar(&opt.RestartPods, "restart-pods", false, "restart all of your pods, which clears their memory and files")
@@ -109,30 +109,30 @@ func addResetFlags(cmd *cobra.Command, opt *checkpoint.ResetOptions, output *com
 }
 
 // volumeMessages holds formats that take a volume's path and node.
-var volumeMessages = map[checkpoint.VolumeAction]string{
-	checkpoint.VolumeDeleted:       "deleted the new volume %s on %s",
-	checkpoint.VolumeRestored:      "restored volume %s on %s",
-	checkpoint.VolumeRestoredEmpty: "warning: restored volume %s on %s without its data, because the snapshot was saved without --volumes",
-	checkpoint.VolumeKept:          "warning: left volume %s on %s unchanged, because it was not saved and may not be new",
+var volumeMessages = map[reset.VolumeAction]string{
+	reset.VolumeDeleted:       "deleted the new volume %s on %s",
+	reset.VolumeRestored:      "restored volume %s on %s",
+	reset.VolumeRestoredEmpty: "warning: restored volume %s on %s without its data, because the snapshot was saved without --volumes",
+	reset.VolumeKept:          "warning: left volume %s on %s unchanged, because it was not saved and may not be new",
 }
 
 // emptyDirMessages holds formats that take an emptyDir volume's name and pod.
-var emptyDirMessages = map[checkpoint.VolumeAction]string{
-	checkpoint.VolumeRestored:      "restored emptyDir %q of pod %s",
-	checkpoint.VolumeRestoredEmpty: "warning: emptyDir %q of pod %s has lost its data, which was not saved",
-	checkpoint.VolumeEmptied:       "warning: emptyDir %q of pod %s starts empty, because the pod runs another build",
-	checkpoint.VolumeLeftNew:       "left emptyDir %q of pod %s new, because it had only files of init containers, and the pod needs their new ones",
-	checkpoint.VolumeStale:         "warning: restored emptyDir %q of pod %s, which replaced a file with the pod's new IP address",
-	checkpoint.VolumeLost:          "warning: emptyDir %q of pod %s has lost its saved data, because a container started before the restore",
-	checkpoint.VolumeKept:          "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
+var emptyDirMessages = map[reset.VolumeAction]string{
+	reset.VolumeRestored:      "restored emptyDir %q of pod %s",
+	reset.VolumeRestoredEmpty: "warning: emptyDir %q of pod %s has lost its data, which was not saved",
+	reset.VolumeEmptied:       "warning: emptyDir %q of pod %s starts empty, because the pod runs another build",
+	reset.VolumeLeftNew:       "left emptyDir %q of pod %s new, because it had only files of init containers, and the pod needs their new ones",
+	reset.VolumeStale:         "warning: restored emptyDir %q of pod %s, which replaced a file with the pod's new IP address",
+	reset.VolumeLost:          "warning: emptyDir %q of pod %s has lost its saved data, because a container started before the restore",
+	reset.VolumeKept:          "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
 }
 
-func printReset(a *app, r *checkpoint.Result, format string) error {
+func printReset(a *app, r *reset.Result, format string) error {
 	for _, node := range r.NodesWithoutData {
 		a.Reporter().Note("warning: the snapshot has no volumes of %s, which was not running when it was saved", node)
 	}
 	for _, c := range r.Changes {
-		if c.Kind == checkpoint.FileKind && c.APIVersion == "" {
+		if c.Kind == reset.FileKind && c.APIVersion == "" {
 			a.Reporter().Note("undid: %s", c)
 		}
 	}

@@ -30,11 +30,11 @@ func OnDemandImages() (map[string]string, error) {
 	return refs, nil
 }
 
-// ModifiedTag is appended to an image's tag if the image's binary differs from upstream's.
-const ModifiedTag = "-kluster"
+// modifiedTag is appended to an image's tag if the image's binary differs from upstream's.
+const modifiedTag = "-kluster"
 
 // OnDemand builds add-on images, using the cache if possible. refs are full references from
-// OnDemandImages. An image that differs from upstream's gets the ModifiedTag suffix. It returns the
+// OnDemandImages. An image that differs from upstream's gets the modifiedTag suffix. It returns the
 // same errors as Resolve and Build.
 func OnDemand(ctx context.Context, refs []string, opts Options) (*Archive, error) {
 	c, err := nodeimage.LoadCatalog()
@@ -56,7 +56,7 @@ func OnDemand(ctx context.Context, refs []string, opts Options) (*Archive, error
 	}
 	for _, img := range a.Images() {
 		if img.Upstream == "" && c.IsModified(img.Ref) {
-			if err := a.Rename(img.Ref + ModifiedTag); err != nil {
+			if err := a.Rename(img.Ref + modifiedTag); err != nil {
 				return nil, err
 			}
 		}

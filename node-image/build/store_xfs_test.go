@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/spec/cri"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 func TestStoreLeavesOutTheQuotaDeviceOfXFS(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/limit"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -52,10 +53,9 @@ func (p *Provider) withSpaceHint(ctx context.Context, err error, a *archive, hel
 	if herr != nil || perr != nil {
 		return err
 	}
-	const gb = 1e9
 	return failure.With(err, failure.Exit(failure.CodeHost), failure.Hint(
-		"free up disk space or use a larger disk: the image needs %.1f GB in %s, and %.1f GB is available (%s removes unused images)",
-		2*float64(plan.size())/gb, host.DataRoot, float64(host.DataFree)/gb, host.Prune))
+		"free up disk space or use a larger disk: the image needs %s in %s, and %s is available (%s removes unused images)",
+		status.Size(2*plan.size()), host.DataRoot, status.Size(host.DataFree), host.Prune))
 }
 
 // existingLayers returns how many of an image's base layers Docker already has, so that the upload

@@ -18,8 +18,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/provider/providertest"
-	"github.com/kluster-project/kluster/provider/providertest/program"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
 )
 
 // TestSystemNode starts a node with all the privileges that systemd needs. The Docker daemon itself

@@ -32,7 +32,7 @@ import (
 
 // Environment variables that configure this provider; see docs/host-cluster.md.
 const (
-	ContextVariable    = "KLUSTER_HOST_CONTEXT"
+	contextVariable    = "KLUSTER_HOST_CONTEXT"
 	kubeconfigVariable = "KLUSTER_HOST_KUBECONFIG"
 	registryVariable   = "KLUSTER_HOST_REGISTRY"
 	classVariable      = "KLUSTER_HOST_STORAGE_CLASS"
@@ -97,7 +97,7 @@ func New(ctx context.Context, opt Options) (*Provider, error) {
 }
 
 func configure(opt Options) (*Provider, error) {
-	opt.Context, opt.ClusterLabel = cmp.Or(opt.Context, os.Getenv(ContextVariable)), cmp.Or(opt.ClusterLabel, nodespec.LabelCluster)
+	opt.Context, opt.ClusterLabel = cmp.Or(opt.Context, os.Getenv(contextVariable)), cmp.Or(opt.ClusterLabel, nodespec.LabelCluster)
 	opt.Reporter = cmp.Or(opt.Reporter, status.Reporter(status.Discard))
 	size, err := limit.Quantity(cmp.Or(os.Getenv(sizeVariable), "20Gi"))
 	if err != nil || size.Sign() <= 0 {
@@ -179,7 +179,7 @@ func (p *Provider) Name() string { return p.opt.Context }
 // Env implements provider.HostCluster.
 func (p *Provider) Env() []string {
 	return []string{
-		provider.Variable + "=" + Name, ContextVariable + "=" + p.Name(),
+		provider.Variable + "=" + Name, contextVariable + "=" + p.Name(),
 		kubeconfigVariable + "=" + strings.Join(p.files, string(filepath.ListSeparator)),
 	}
 }

@@ -15,7 +15,7 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
-	"github.com/kluster-project/kluster/hack/testbed/upstream"
+	"github.com/kluster-project/kluster/internal/setup/upstreamtest"
 	"github.com/kluster-project/kluster/internal/testutil/testbed"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
@@ -52,7 +52,7 @@ var _ = BeforeSuite(func(ctx SpecContext) { buildRelease(ctx, GinkgoT().TempDir(
 // host is a user's machine: a private, empty engine that can reach only the test bed.
 type host struct {
 	*harness.Room
-	bed     *upstream.Bed
+	bed     *upstreamtest.Bed
 	env     []string // environment that points kluster at the test bed
 	kluster *harness.Kluster
 	// run runs the release binary.
@@ -65,7 +65,7 @@ func newHost(ctx context.Context, parts ...string) *host {
 	GinkgoHelper()
 	h := &host{Room: harness.NewRoom(ctx)}
 	var err error
-	h.bed, err = upstream.Open(ctx, GinkgoWriter, parts...)
+	h.bed, err = upstreamtest.Open(ctx, GinkgoWriter, parts...)
 	Expect(err).NotTo(HaveOccurred())
 	DeferCleanup(h.bed.Close)
 	h.useEnv(h.bed.Env(h.Serve(ctx, h.bed.Server))...)

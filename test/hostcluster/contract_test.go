@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/provider/docker"
 	"github.com/kluster-project/kluster/provider/kubernetes"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
 

@@ -25,7 +25,7 @@ var _ = Describe("A full disk", Serial, func() {
 		room := harness.NewSmallRoom(ctx, 600<<20)
 		k := kluster(room)
 		r := k.Run(ctx, "build", "node-image")
-		Expect(r).To(full(`hint: free up disk space or use a larger disk: the image needs \d+\.\d GB in \S+, and \d+\.\d GB is available`), r.String())
+		Expect(r).To(full(`hint: free up disk space or use a larger disk: the image needs [\d.]+\w*B in \S+, and [\d.]+\w*B is available`), r.String())
 		Expect(room.API.ImageList(ctx, image.ListOptions{All: true})).To(BeEmpty())
 		Expect(files(filepath.Join(room.Path("data"), "tmp"))).To(BeEmpty())
 	}, NodeTimeout(loadTimeout))

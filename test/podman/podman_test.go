@@ -15,7 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/hack/testbed/upstream"
+	"github.com/kluster-project/kluster/internal/setup/upstreamtest"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/test/internal/harness"
 )
@@ -184,7 +184,7 @@ var _ = It("stands in for kind", harness.Change, func(ctx SpecContext) {
 }, mayBuild)
 
 var _ = It("assembles a node image from downloads", func(ctx SpecContext) {
-	bed, err := upstream.Open(ctx, GinkgoWriter)
+	bed, err := upstreamtest.Open(ctx, GinkgoWriter)
 	Expect(err).NotTo(HaveOccurred())
 	DeferCleanup(bed.Close)
 	internet := httptest.NewServer(bed.Server)

@@ -21,7 +21,7 @@ import (
 )
 
 // release is the commit of the previous release.
-const release = "620bbe10"
+const release = "bf07a588"
 
 func TestPrevious(t *testing.T) { harness.RunSuite(t, "kluster: the previous release") }
 

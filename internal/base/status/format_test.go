@@ -21,19 +21,19 @@ func TestFew(t *testing.T) {
 	}
 }
 
-func TestFileSize(t *testing.T) {
+func TestSize(t *testing.T) {
 	tests := []struct {
 		name  string
 		bytes int64
 		want  string
 	}{
-		{"bytes", 1023, "1023 B"},
-		{"kibibytes", 1 << 10, "1 KiB"},
-		{"mebibytes", 3 << 19, "1.5 MiB"},
+		{"bytes", 1023, "1023B"},
+		{"kibibytes", 1 << 10, "1KiB"},
+		{"mebibytes", 3 << 19, "1.5MiB"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := FileSize(tt.bytes); got != tt.want {
+			if got := Size(tt.bytes); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})

@@ -23,7 +23,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/download"
 	nodeimage "github.com/kluster-project/kluster/node-image"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 var (

@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 // publicRegistry serves anonymous clients and refuses every login.

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
-	"github.com/kluster-project/kluster/internal/nodeagent/reset"
+	"github.com/kluster-project/kluster/internal/nodeagent/requests"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
@@ -25,7 +25,7 @@ func runCall(ctx context.Context, _ *slog.Logger, args []string) error {
 	if err != nil {
 		return err
 	}
-	node, err := reset.New(conf)
+	node, err := requests.New(conf)
 	if err != nil {
 		return err
 	}

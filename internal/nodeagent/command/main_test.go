@@ -18,7 +18,7 @@ func TestCommandsAreComplete(t *testing.T) {
 		seen[c.name] = true
 	}
 	// Node images invoke these subcommands, directly or through symlinks.
-	for _, name := range []string{"init", "cgroups", "store", "api-proxy", "network", "version", "kluster-ipam"} {
+	for _, name := range []string{"init", "cgroups", "store", "daemon", "api-proxy", "network", "version", "kluster-ipam"} {
 		if !seen[name] {
 			t.Errorf("no command %q", name)
 		}

@@ -54,9 +54,9 @@ func linkStore(ctx context.Context, log *slog.Logger, node nodespec.Node) error 
 	return store.Link(ctx, runtime.Store, store.Source("/", runtime), runtime.StateDir, log)
 }
 
-// runAPIProxy runs the API proxy until ctx is done. It returns immediately on a node that belongs
-// to no cluster.
-func runAPIProxy(ctx context.Context, log *slog.Logger, node nodespec.Node) error {
+// runDaemon runs the API proxy and the node's background jobs until ctx is done. It returns immediately
+// on a node that belongs to no cluster.
+func runDaemon(ctx context.Context, log *slog.Logger, node nodespec.Node) error {
 	if len(node.APIServers) == 0 {
 		notifyReady(ctx, log)
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/ops/change"
-	"github.com/kluster-project/kluster/internal/ops/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -98,7 +98,7 @@ func TestAResetRecoversFromAKilledSwap(t *testing.T) {
 		return others(ctx, n, cmd)
 	}
 
-	_, _ = checkpoint.Reset(t.Context(), c.Env, checkpoint.ResetOptions{Cluster: "c"}) // the fake has no checkpoint
+	_, _ = reset.Run(t.Context(), c.Env, reset.Options{Cluster: "c"}) // the fake has no checkpoint
 
 	expectRestored(t, c)
 }
@@ -107,7 +107,7 @@ func TestAPoolRefusesAClusterWithARecord(t *testing.T) {
 	c := halfSwapped(t)
 	addFacts(t, c)
 
-	_, err := checkpoint.Recycle(t.Context(), c.Env, checkpoint.ResetOptions{Cluster: "c"})
+	_, err := reset.Recycle(t.Context(), c.Env, reset.Options{Cluster: "c"})
 
 	if err == nil || !strings.Contains(err.Error(), "did not finish") {
 		t.Errorf("got the error %v, want one about the unfinished command", err)

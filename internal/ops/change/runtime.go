@@ -33,7 +33,7 @@ func (c *Cluster) isSwapPermanent(ctx context.Context, n *drain.Node, change *No
 	if err != nil {
 		return false, err
 	}
-	holds, err := imageparts.Manifest(ctx, c.Env, n.Machine)
+	installed, err := imageparts.Manifest(ctx, c.Env, n.Machine)
 	if err != nil {
 		return false, err
 	}
@@ -44,7 +44,7 @@ func (c *Cluster) isSwapPermanent(ctx context.Context, n *drain.Node, change *No
 
 	to := change.To
 	hasRuntimes := agentapi.RuntimesOf(conf.Runtime, conf.OCIRuntime) == to.runtimes()
-	hasVersions := maps.Equal(nodeimages.VersionsOf(holds).Only(to.Versions.Products()...), to.Versions)
+	hasVersions := maps.Equal(nodeimages.VersionsOf(installed).Only(to.Versions.Products()...), to.Versions)
 	return hasRuntimes && hasVersions && !isSwitching, nil
 }
 
@@ -139,14 +139,14 @@ func AwaitRuntime(ctx context.Context, n *drain.Node, runtime cri.Runtime, start
 // LabelRuntime labels a Node with the OCI runtimes that its container runtime supports, and creates a
 // RuntimeClass for each. It also updates kubeadm's CRI socket annotation.
 func (c *Cluster) LabelRuntime(ctx context.Context, n *drain.Node, runtime cri.Runtime) error {
-	holds, err := imageparts.Manifest(ctx, c.Env, n.Machine)
+	installed, err := imageparts.Manifest(ctx, c.Env, n.Machine)
 	if err != nil {
 		return err
 	}
-	installed := nodeimages.OCIOf(holds)
-	supported := runtime.Classes(installed)
+	ociRuntimes := nodeimages.OCIOf(installed)
+	supported := runtime.Classes(ociRuntimes)
 	labels := map[string]any{}
-	for _, name := range installed {
+	for _, name := range ociRuntimes {
 		labels[addonspec.OCILabel+name] = nil
 	}
 	for _, name := range supported {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/ops/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -18,7 +18,7 @@ func (c *creation) saveCheckpoint(ctx context.Context, plan *blueprint) error {
 		c.undo.keep = keepComplete
 	}
 	var title string
-	created := checkpoint.Creation{Config: b.Cfg, NodeConfs: map[string]nodespec.Node{}}
+	created := reset.Creation{Config: b.Cfg, NodeConfs: map[string]nodespec.Node{}}
 	for _, n := range b.Cfg.Nodes {
 		created.NodeConfs[n.Name] = plan.nodeConf(n)
 	}
@@ -29,15 +29,15 @@ func (c *creation) saveCheckpoint(ctx context.Context, plan *blueprint) error {
 	err := c.do(ctx, "checkpoint", title, func(ctx context.Context, _ status.Step) error {
 		bounded, cancel := context.WithTimeout(ctx, c.opt.Wait)
 		defer cancel()
-		err := checkpoint.SaveCreated(bounded, b.Env, created)
+		err := reset.SaveCreated(bounded, b.Env, created)
 		if err != nil && ctx.Err() == nil {
-			b.Reporter.Note("warning: could not save checkpoint %q, which kluster reset and pools need: %v", checkpoint.Created, err)
+			b.Reporter.Note("warning: could not save checkpoint %q, which kluster reset and pools need: %v", reset.Created, err)
 		}
 		return context.Cause(ctx)
 	})
 	if err == nil || c.undo.keep != keepComplete {
 		return err
 	}
-	return failure.With(fmt.Errorf("checkpoint %q was not saved: %w", checkpoint.Created, context.Cause(ctx)),
+	return failure.With(fmt.Errorf("checkpoint %q was not saved: %w", reset.Created, context.Cause(ctx)),
 		failure.Hint("to use kluster reset, save one: kluster checkpoint --cluster %s", b.Cfg.Name))
 }

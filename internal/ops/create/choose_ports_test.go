@@ -20,7 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 // takenAtStart makes starting the named node fail with ErrPortTaken the given number of times. It

@@ -122,11 +122,11 @@ func startKubeletsOf(ctx context.Context, b *provision.Rendered, version string,
 		if err := imageparts.Replace(ctx, b.Env, n, parts); err != nil {
 			return err
 		}
-		holds, err := imageparts.Manifest(ctx, b.Env, n)
+		installed, err := imageparts.Manifest(ctx, b.Env, n)
 		if err != nil {
 			return err
 		}
-		if err := imageparts.Keep(ctx, b.Env, n, imageparts.With(holds, parts.Manifest, isReplaced)); err != nil {
+		if err := imageparts.Keep(ctx, b.Env, n, imageparts.With(installed, parts.Manifest, isReplaced)); err != nil {
 			return err
 		}
 		if err := b.StartKubelet(ctx, n); err != nil {

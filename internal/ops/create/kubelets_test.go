@@ -19,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 // TestOlderKubelets checks that a worker gets the older kubelet before the kubelet starts, and gets
@@ -87,9 +87,9 @@ func TestOlderKubelets(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		holds, err := cluster.InstalledManifest(t.Context(), env.Provider, worker)
-		if err != nil || holds.Kubernetes != "v1.36.3" || holds.Components[1].Version != "v1.36.3" {
-			t.Errorf("%+v, %v", holds, err)
+		installed, err := cluster.InstalledManifest(t.Context(), env.Provider, worker)
+		if err != nil || installed.Kubernetes != "v1.36.3" || installed.Components[1].Version != "v1.36.3" {
+			t.Errorf("%+v, %v", installed, err)
 		}
 	})
 }

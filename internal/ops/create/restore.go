@@ -64,12 +64,12 @@ func canRun(ctx context.Context, p provider.Provider, ref string, nodes []cluste
 	if err != nil {
 		return err
 	}
-	holds, err := nodeimages.ManifestOf(img)
+	manifest, err := nodeimages.ManifestOf(img)
 	if err != nil {
 		return err
 	}
 	for _, n := range nodes {
-		if err := nodeimages.Suits(n, holds); err != nil && n.Image == "" {
+		if err := nodeimages.Suits(n, manifest); err != nil && n.Image == "" {
 			return err
 		}
 	}

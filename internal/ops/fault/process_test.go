@@ -9,7 +9,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 // guardScript is a fake guard process. It writes files to its own directory to record its state and

@@ -17,8 +17,8 @@ type Target struct {
 	Node provider.Node
 	// Volumes lists directories in the node that Install replaces with symlinks into a volume.
 	Volumes []string
-	// Holds describes the software that the node will have after Install.
-	Holds nodespec.Manifest
+	// Installed describes the software that the node will have after Install.
+	Installed nodespec.Manifest
 }
 
 // Install copies image layers into running nodes in parallel, skipping those that a node already

@@ -22,7 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 const (
@@ -141,7 +141,7 @@ func (l *lab) run(ctx context.Context, _ provider.Node, cmd provider.Command) in
 }
 
 func (l *lab) install(ctx context.Context) error {
-	return Install(ctx, l.env, "cri-o", l.parts, Target{Node: l.node, Volumes: []string{l.root + "/var/lib/containers"}, Holds: l.parts.Manifest})
+	return Install(ctx, l.env, "cri-o", l.parts, Target{Node: l.node, Volumes: []string{l.root + "/var/lib/containers"}, Installed: l.parts.Manifest})
 }
 
 // files returns the contents of the files visible in the node, by path.

@@ -29,17 +29,17 @@ func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.
 
 // With returns a copy of the first manifest, updated with components from the second. It replaces a
 // component only if both manifests list it and match(name) is true.
-func With(holds, from nodespec.Manifest, match func(component string) bool) nodespec.Manifest {
-	holds.Components = slices.Clone(holds.Components)
-	for i, own := range holds.Components {
+func With(installed, from nodespec.Manifest, match func(component string) bool) nodespec.Manifest {
+	installed.Components = slices.Clone(installed.Components)
+	for i, own := range installed.Components {
 		j := slices.IndexFunc(from.Components, func(c nodespec.ComponentRecord) bool { return c.Name == own.Name })
 		if j >= 0 && match(own.Name) {
-			holds.Components[i] = from.Components[j]
+			installed.Components[i] = from.Components[j]
 		}
 	}
-	return holds
+	return installed
 }
 
-func writeManifest(ctx context.Context, env *cluster.Env, n provider.Node, holds nodespec.Manifest) error {
-	return innode.PutFiles(ctx, env.Provider, n, nodespec.File{Path: nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(holds)})
+func writeManifest(ctx context.Context, env *cluster.Env, n provider.Node, installed nodespec.Manifest) error {
+	return innode.PutFiles(ctx, env.Provider, n, nodespec.File{Path: nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(installed)})
 }

@@ -101,7 +101,7 @@ func (n *node) activate(ctx context.Context) error {
 			return err
 		}
 	}
-	return writeManifest(ctx, n.env, n.Node, n.Holds)
+	return writeManifest(ctx, n.env, n.Node, n.Installed)
 }
 
 func (n *node) run(ctx context.Context, script string, args ...string) error {

@@ -37,11 +37,11 @@ func Restore(ctx context.Context, env *cluster.Env, n provider.Node) error {
 }
 
 // Keep makes the changes of Replace permanent and updates the node's list of installed software.
-func Keep(ctx context.Context, env *cluster.Env, n provider.Node, holds nodespec.Manifest) error {
+func Keep(ctx context.Context, env *cluster.Env, n provider.Node, installed nodespec.Manifest) error {
 	if err := nodeOf(env, n).run(ctx, `rm -rf "$1"`, beforeDir); err != nil {
 		return err
 	}
-	return writeManifest(ctx, env, n, holds)
+	return writeManifest(ctx, env, n, installed)
 }
 
 func nodeOf(env *cluster.Env, n provider.Node) *node { return &node{Target: Target{Node: n}, env: env} }

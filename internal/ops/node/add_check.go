@@ -114,11 +114,11 @@ func configOf(ctx context.Context, client kubernetes.Interface, name, key string
 
 // chooseImage chooses and validates the new nodes' image and runtimes.
 func (a *addition) chooseImage(ctx context.Context) error {
-	holds, err := imageparts.Manifest(ctx, a.batch.Env, a.source.Node)
+	installed, err := imageparts.Manifest(ctx, a.batch.Env, a.source.Node)
 	if err != nil {
 		return err
 	}
-	want := a.add.runtimes(a.source.NodeConf, holds)
+	want := a.add.runtimes(a.source.NodeConf, installed)
 	ref := cmp.Or(a.image, a.imageWith(want))
 	if err := nodeimages.Offer(ctx, a.batch.Env, ref, a.batch.Reporter); err != nil {
 		return err

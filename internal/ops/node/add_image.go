@@ -17,8 +17,8 @@ import (
 
 // runtimes returns the new nodes' runtimes. The defaults come from the configuration and the software of an
 // existing node, because a swap may have changed both.
-func (o AddOptions) runtimes(like nodespec.Node, holds nodespec.Manifest) clusterconfig.Node {
-	inherited := cri.Versions(holds.ChosenVersions)
+func (o AddOptions) runtimes(like nodespec.Node, installed nodespec.Manifest) clusterconfig.Node {
+	inherited := cri.Versions(installed.ChosenVersions)
 	if o.Image != "" { // the image has its own versions
 		inherited = nil
 	}
@@ -46,17 +46,17 @@ func ensureImage(ctx context.Context, env *cluster.Env, opt AddOptions, machines
 		return opt.Image, nil
 	}
 	conf, confErr := cluster.NodeConf(ctx, env.Provider, machines[controlPlane])
-	holds, holdsErr := imageparts.Manifest(ctx, env, machines[controlPlane])
-	if confErr != nil || holdsErr != nil {
+	installed, installedErr := imageparts.Manifest(ctx, env, machines[controlPlane])
+	if confErr != nil || installedErr != nil {
 		return "", nil
 	}
 
-	want := opt.runtimes(conf, holds)
-	hasImage := slices.ContainsFunc(machines, func(n provider.Node) bool { return nodeimages.NodeHas(n, want, holds.Kubernetes) })
+	want := opt.runtimes(conf, installed)
+	hasImage := slices.ContainsFunc(machines, func(n provider.Node) bool { return nodeimages.NodeHas(n, want, installed.Kubernetes) })
 	if choice, _ := want.Choice(); hasImage || choice.CheckOCI() != nil {
 		return "", nil
 	}
-	spec := nodeimages.Options{Kubernetes: holds.Kubernetes, Runtimes: []string{want.RuntimeText()}, Extra: []string{want.OCIText()}}
+	spec := nodeimages.Options{Kubernetes: installed.Kubernetes, Runtimes: []string{want.RuntimeText()}, Extra: []string{want.OCIText()}}
 	step := env.Reporter.Step("Preparing the node image", 0)
 	ref, err := nodeimages.Find(ctx, env, spec, "", step)
 	step.End(err)

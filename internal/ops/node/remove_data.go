@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/ops/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -94,7 +94,7 @@ func (r *removal) warnOfCheckpoints(ctx context.Context) error {
 	if r.isControl && !r.isRunning() {
 		r.Reporter.Note("warning: any checkpoints that are stored on %s are deleted with it", r.name)
 	}
-	names, err := checkpoint.Including(ctx, r.Env, r.Options.Cluster, r.node.Node)
+	names, err := reset.Including(ctx, r.Env, r.Options.Cluster, r.node.Node)
 	switch {
 	case err != nil && ctx.Err() == nil:
 		r.Reporter.Note("warning: checkpoints that include %s are lost with it; %v", r.name, err)

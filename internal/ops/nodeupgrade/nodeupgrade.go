@@ -95,17 +95,17 @@ func RestoreKubelet(ctx context.Context, n *drain.Node) error {
 
 // IsDue reports whether a node needs an upgrade to a version. A half-upgraded node does, because the new
 // version is recorded last.
-func IsDue(holds nodespec.Manifest, to string) bool {
-	return holds.Kubernetes != to || cluster.KubeletOf(holds) != to
+func IsDue(installed nodespec.Manifest, to string) bool {
+	return installed.Kubernetes != to || cluster.KubeletOf(installed) != to
 }
 
 // Finish completes an upgrade that was interrupted at any step.
 func (n *Node) Finish(ctx context.Context, step status.Step) error {
-	holds, err := imageparts.Manifest(ctx, n.drain.Env, n.drain.Machine)
+	installed, err := imageparts.Manifest(ctx, n.drain.Env, n.drain.Machine)
 	if err != nil {
 		return err
 	}
-	if !IsDue(holds, n.plan.To) && !n.plan.isWayBack() {
+	if !IsDue(installed, n.plan.To) && !n.plan.isWayBack() {
 		return nil
 	}
 	return steps.Run(ctx, n, step, steps.Back{}, slices.Concat(Steps(), Commit()))

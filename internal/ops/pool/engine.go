@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/ops/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/ops/cleanup"
 	"github.com/kluster-project/kluster/internal/ops/create"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
@@ -71,13 +71,13 @@ func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creatio
 }
 
 func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error {
-	reset := checkpoint.ResetOptions{
+	request := reset.Options{
 		Cluster:     name,
 		Timeout:     opt.timeout,
 		RestartPods: opt.restartPods,
 		Load:        prepare.ImageSources(opt.images),
 	}
-	reset.Pool = checkpoint.PoolOptions{
+	request.Pool = reset.PoolOptions{
 		Unused:     opt.clean,
 		Prepared:   prepare.ImageSources(opt.prepared),
 		Deferred:   opt.inBackground,
@@ -91,7 +91,7 @@ func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error
 			return prepare.Await(ctx, e.env, machines, opt.waits, step)
 		},
 	}
-	result, err := checkpoint.Recycle(ctx, e.env, reset)
+	result, err := reset.Recycle(ctx, e.env, request)
 	_, locked := errors.AsType[*clusterlock.LockedError](err)
 	switch {
 	case locked:

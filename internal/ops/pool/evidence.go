@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/ops/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/ops/logs"
 )
 
@@ -103,12 +103,12 @@ func (e *engine) saveEvidence(ctx context.Context, name, dir, failed string) err
 func (e *engine) diff(ctx context.Context, name string) string {
 	ctx, cancel := context.WithTimeout(ctx, diffTimeout)
 	defer cancel()
-	changes, err := checkpoint.Diff(ctx, e.env, name, checkpoint.Created)
+	changes, err := reset.Diff(ctx, e.env, name, reset.Created)
 	if err != nil {
 		return fmt.Sprintf("could not list the changes in cluster %s: %v\n", name, err)
 	}
 	if len(changes) == 0 {
 		return fmt.Sprintf("the test left no changes in cluster %s\n", name)
 	}
-	return fmt.Sprintf("the test left these changes in cluster %s:\n%s\n", name, strings.Join(checkpoint.Summarize(changes), "\n"))
+	return fmt.Sprintf("the test left these changes in cluster %s:\n%s\n", name, strings.Join(reset.Summarize(changes), "\n"))
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/ops/checkpoint"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 )
 
 // MaintainVerb is the subcommand of "kluster pool" that runs [Pools.Maintain].
@@ -191,7 +191,7 @@ func (m maintainer) reset(ctx context.Context, r record) record {
 	switch {
 	case err == nil:
 		r.Clean, r.Lease = true, r.Claim
-	case errors.Is(err, checkpoint.ErrImagesChanged):
+	case errors.Is(err, reset.ErrImagesChanged):
 		r.Deferred = true
 	case ctx.Err() == nil:
 		r.Complete, r.Problem = false, fmt.Sprintf("%.*s", maxProblem, err)

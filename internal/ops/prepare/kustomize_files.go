@@ -22,7 +22,12 @@ type fileDigests map[string]string
 // kustomizationFiles returns a kustomization's local files. It builds only after one has changed, because
 // every lease asks, and a build may fetch remote bases.
 func kustomizationFiles(ctx context.Context, cacheDir, dir string) ([]string, error) {
-	cached := filepath.Join(cacheDir, "kustomizations", cache.OutputName("files", dir)+".json")
+	temp, err := cache.TempDir(cacheDir)
+	if err != nil {
+		return nil, err
+	}
+	cached := filepath.Join(temp, cache.OutputName("kustomization", dir))
+
 	var known fileDigests
 	text, _ := os.ReadFile(cached) // without it, the build runs
 	if json.Unmarshal(text, &known) == nil {
@@ -34,9 +39,6 @@ func kustomizationFiles(ctx context.Context, cacheDir, dir string) ([]string, er
 
 	m, err := readKustomization(ctx, dir)
 	if err != nil {
-		return nil, err
-	}
-	if err := os.MkdirAll(filepath.Dir(cached), 0o755); err != nil {
 		return nil, err
 	}
 	return m.files, atomicwriter.WriteFile(cached, encode.JSON(digestsOf(m.files)), 0o600)

@@ -77,7 +77,7 @@ func (s *swap) checkAdded(ctx context.Context) error {
 // checkCustomBinaries refuses to install a runtime if the node's preloaded images contain binaries
 // that the user supplied. The new runtime would bring stock images, without those binaries.
 func (s *swap) checkCustomBinaries(context.Context) error {
-	own, err := nodeimages.CustomBinaries(s.holds)
+	own, err := nodeimages.CustomBinaries(s.installed)
 	if err != nil || len(own) == 0 || !s.needsInstall() {
 		return err
 	}
@@ -102,7 +102,7 @@ func (s *swap) checkOCI(context.Context) error {
 
 // checkKubelet rejects a version of the runtime that the node's kubelet cannot use.
 func (s *swap) checkKubelet(context.Context) error {
-	return nodeimages.CheckChosen(s.node.Env, s.target.Choice, cluster.KubeletOf(s.holds), "")
+	return nodeimages.CheckChosen(s.node.Env, s.target.Choice, cluster.KubeletOf(s.installed), "")
 }
 
 // checkOwnBuilds refuses to replace the user's build of a runtime, because a swap could not bring it back.
@@ -111,7 +111,7 @@ func (s *swap) checkOwnBuilds(ctx context.Context) error {
 		return nil
 	}
 	isReplaced := s.isIn(s.replacedDirs())
-	for _, c := range s.holds.Components {
+	for _, c := range s.installed.Components {
 		if c.Source == nodeimage.SourceFile && isReplaced(c.Name) {
 			err := fmt.Errorf("image %q has your build of %s, which a swap to %s would replace", s.node.Machine.Image, c.Name, s.to)
 			return &cluster.InputError{Err: failure.With(err, failure.Hint("create another cluster for that version"))}

@@ -99,15 +99,15 @@ func (s *swap) choose(ctx context.Context) error {
 	if s.image, err = nodeimages.ManifestOf(provider.Image{Labels: s.node.Machine.Labels}); err != nil {
 		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", s.node.Machine.Image, err)}
 	}
-	if s.holds, err = imageparts.Manifest(ctx, s.node.Env, s.node.Machine); err != nil {
+	if s.installed, err = imageparts.Manifest(ctx, s.node.Env, s.node.Machine); err != nil {
 		return err
 	}
-	current, err := cri.Choose(nodeConf.Runtime, nodeConf.OCIRuntime, nodeimages.VersionsOf(s.holds))
+	current, err := cri.Choose(nodeConf.Runtime, nodeConf.OCIRuntime, nodeimages.VersionsOf(s.installed))
 	if err != nil {
 		return err
 	}
 
-	s.pause, s.classes = nodeConf.PauseImage, nodeimages.OCIOf(s.holds)
+	s.pause, s.classes = nodeConf.PauseImage, nodeimages.OCIOf(s.installed)
 	s.setChoices(current)
 	s.from.isOCIChosen = nodeConf.IsOCIChosen
 	s.to.isOCIChosen = nodeConf.IsOCIChosen || s.target.setsOCI
@@ -124,7 +124,7 @@ func (s *swap) choose(ctx context.Context) error {
 // setChoices compares the node's software with the target.
 func (s *swap) setChoices(current cri.Choice) {
 	s.replaced = s.productsToReplace()
-	chosenBefore := cri.Versions(s.holds.ChosenVersions)
+	chosenBefore := cri.Versions(s.installed.ChosenVersions)
 	s.from = choice{Choice: current, shown: chosenBefore.With(current.Versions.Only(s.replaced...))}
 
 	kept := slices.DeleteFunc(cri.Products(), func(product string) bool { return slices.Contains(s.replaced, product) })
@@ -146,9 +146,9 @@ func (s *swap) learnVersions(donor cri.Versions) {
 // productsToReplace returns the products whose binaries the swap replaces. Those of a container runtime are
 // replaced together, because they share image layers.
 func (s *swap) productsToReplace() []string {
-	replaced := nodeimages.Differing(s.holds, s.target.Versions, s.target.products...)
+	replaced := nodeimages.Differing(s.installed, s.target.Versions, s.target.products...)
 	// The node may hold an earlier default, from before its kubelet was upgraded.
-	if s.target.CheckKubelet(cluster.KubeletOf(s.holds), nodeimages.ReleasesOf(s.holds)) != nil {
+	if s.target.CheckKubelet(cluster.KubeletOf(s.installed), nodeimages.ReleasesOf(s.installed)) != nil {
 		replaced = append(replaced, s.target.Name)
 	}
 

@@ -32,20 +32,20 @@ func (d donors) close() {
 
 // needsInstall reports whether the target runtime is missing from the node.
 func (s *swap) needsInstall() bool {
-	return s.isDue() && !slices.Contains(s.holds.Runtimes, s.to.Name)
+	return s.isDue() && !slices.Contains(s.installed.Runtimes, s.to.Name)
 }
 
 func (s *swap) needsDonor() bool { return s.needsInstall() || s.changesVersions() }
 
 // needsAgent reports whether the node's agent might configure the new software as an earlier release did.
 func (s *swap) needsAgent() bool {
-	return s.isDue() && (!s.holds.KeepsEdits || s.to.HasExpiredGates(cluster.KubeletOf(s.holds)))
+	return s.isDue() && (!s.installed.KeepsEdits || s.to.HasExpiredGates(cluster.KubeletOf(s.installed)))
 }
 
 // donor describes the node image to copy software from. It has the node's current Kubernetes version.
 func (s *swap) donor() nodeimages.Options {
-	spec := nodeimages.Options{Kubernetes: s.holds.Kubernetes}
-	if len(s.replaced)+len(s.holds.ChosenVersions) == 0 {
+	spec := nodeimages.Options{Kubernetes: s.installed.Kubernetes}
+	if len(s.replaced)+len(s.installed.ChosenVersions) == 0 {
 		spec.Runtimes = append(slices.Clone(s.image.Runtimes), s.to.Name)
 		return spec
 	}
@@ -104,7 +104,7 @@ func (s *swap) openDonor(ctx context.Context, env *cluster.Env, step status.Step
 	}
 
 	// The image may have a cached download instead of the corrected build.
-	if err := s.to.CheckKubelet(cluster.KubeletOf(s.holds), nodeimages.ReleasesOf(parts.Manifest)); err != nil {
+	if err := s.to.CheckKubelet(cluster.KubeletOf(s.installed), nodeimages.ReleasesOf(parts.Manifest)); err != nil {
 		parts.Close()
 		return nil, &cluster.InputError{Err: err}
 	}
@@ -167,8 +167,8 @@ func installFrom(ctx context.Context, env *cluster.Env, donor *nodeimages.Parts,
 
 	var to []imageparts.Target
 	for _, s := range swaps {
-		s.holds = withRuntime(s.holds, donor.Manifest, s.to.Runtime)
-		to = append(to, imageparts.Target{Node: s.node.Machine, Volumes: s.to.Volumes, Holds: s.holds})
+		s.installed = withRuntime(s.installed, donor.Manifest, s.to.Runtime)
+		to = append(to, imageparts.Target{Node: s.node.Machine, Volumes: s.to.Volumes, Installed: s.installed})
 	}
 	added := donor.Only(first.target.catalog.FoldersOf(first.to.Name)...)
 	return imageparts.Install(ctx, env, first.to.Name, added, to...)
@@ -182,10 +182,10 @@ func (s *swap) replaceAgent(ctx context.Context) error {
 	if err := agentclient.TakeOver(ctx, s.node.Env, s.node.Machine); err != nil {
 		return err
 	}
-	s.holds.ConfiguresVersions = true
-	s.holds.KeepsUserConfig = true
-	s.holds.KeepsEdits = true
-	return imageparts.Keep(ctx, s.node.Env, s.node.Machine, s.holds)
+	s.installed.ConfiguresVersions = true
+	s.installed.KeepsUserConfig = true
+	s.installed.KeepsEdits = true
+	return imageparts.Keep(ctx, s.node.Env, s.node.Machine, s.installed)
 }
 
 // shareStock gives a runtime that came without preloaded images those of the node.
@@ -211,32 +211,32 @@ func (s *swap) isIn(dirs []string) func(name string) bool {
 }
 
 // withRuntime returns a node's manifest as it will be after installing runtime from another image.
-func withRuntime(holds, from nodespec.Manifest, runtime cri.Runtime) nodespec.Manifest {
-	has := nodeimages.VersionsOf(holds).Products()
+func withRuntime(installed, from nodespec.Manifest, runtime cri.Runtime) nodespec.Manifest {
+	has := nodeimages.VersionsOf(installed).Products()
 	added := slices.DeleteFunc(slices.Clone(runtime.Products), func(product string) bool { return slices.Contains(has, product) })
-	holds.ChosenVersions = withChosen(holds, from, added)
+	installed.ChosenVersions = withChosen(installed, from, added)
 
-	holds.Runtimes = append(slices.Clone(holds.Runtimes), runtime.Name)
-	holds.Components = slices.Clone(holds.Components)
+	installed.Runtimes = append(slices.Clone(installed.Runtimes), runtime.Name)
+	installed.Components = slices.Clone(installed.Components)
 	for _, c := range from.Components {
-		if !slices.ContainsFunc(holds.Components, func(own nodespec.ComponentRecord) bool { return own.Name == c.Name }) {
-			holds.Components = append(holds.Components, c)
+		if !slices.ContainsFunc(installed.Components, func(own nodespec.ComponentRecord) bool { return own.Name == c.Name }) {
+			installed.Components = append(installed.Components, c)
 		}
 	}
-	return holds
+	return installed
 }
 
 // withChosen returns a node's chosen versions after it has received some products from another image.
-func withChosen(holds, from nodespec.Manifest, products []string) cri.Versions {
+func withChosen(installed, from nodespec.Manifest, products []string) cri.Versions {
 	kept := slices.DeleteFunc(cri.Products(), func(product string) bool { return slices.Contains(products, product) })
-	return cri.Versions(holds.ChosenVersions).Only(kept...).With(cri.Versions(from.ChosenVersions).Only(products...))
+	return cri.Versions(installed.ChosenVersions).Only(kept...).With(cri.Versions(from.ChosenVersions).Only(products...))
 }
 
 // switchVersions makes the node use the binaries that installFrom has copied.
 func (s *swap) switchVersions(ctx context.Context) error {
-	now := imageparts.With(s.holds, s.binaries.Manifest, s.isIn(s.replacedDirs()))
-	now.ChosenVersions = withChosen(s.holds, s.binaries.Manifest, s.replaced)
-	return imageparts.Switch(ctx, s.node.Env, s.node.Machine, s.binaries, s.holds, now)
+	now := imageparts.With(s.installed, s.binaries.Manifest, s.isIn(s.replacedDirs()))
+	now.ChosenVersions = withChosen(s.installed, s.binaries.Manifest, s.replaced)
+	return imageparts.Switch(ctx, s.node.Env, s.node.Machine, s.binaries, s.installed, now)
 }
 
 func (s *swap) keepVersions(ctx context.Context) error {

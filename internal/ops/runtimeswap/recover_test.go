@@ -103,7 +103,7 @@ func (m *migration) boot() {
 	m.isSwitching = false
 }
 
-func (m *migration) version() string { return nodeimages.VersionsOf(m.holds(m.t))[cri.Containerd] }
+func (m *migration) version() string { return nodeimages.VersionsOf(m.installed(m.t))[cri.Containerd] }
 
 func (m *migration) pod() *corev1.Pod {
 	pod := clustertest.Pod("web", "c-1", "")

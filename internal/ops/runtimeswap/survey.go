@@ -76,7 +76,7 @@ func (v *survey) findLoaded(ctx context.Context, p provider.Provider, nodes []pr
 		return err
 	}
 	for _, s := range swaps {
-		for _, image := range slices.Concat(s.holds.Images, s.holds.UserImages) {
+		for _, image := range slices.Concat(s.installed.Images, s.installed.UserImages) {
 			v.loaded.Insert(qualified(image.Ref))
 		}
 	}

@@ -79,7 +79,7 @@ type swap struct {
 	from     choice
 	to       choice
 	image    nodespec.Manifest  // the contents of the node's image
-	holds    nodespec.Manifest  // the node's current contents
+	installed    nodespec.Manifest  // the node's current contents
 	classes  []string           // the installed OCI runtimes
 	pause    string             // the sandbox image
 	started  time.Time          // when the kubelet was last started

@@ -78,7 +78,7 @@ func (r *run) findRecoveredRisks() {
 // noteSkew reports a new runtime whose version does not match the kubelets'.
 func (r *run) noteSkew(to status.Reporter) {
 	notes := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string {
-		return cri.SkewNote(s.to.Name, s.to.Versions, cluster.KubeletOf(s.holds))
+		return cri.SkewNote(s.to.Name, s.to.Versions, cluster.KubeletOf(s.installed))
 	})
 	for _, note := range xslices.Distinct(notes) {
 		if note != "" {

@@ -20,7 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 // imageWith describes an image whose containerd has a version, which counts as chosen unless it is a 2.4.
@@ -44,7 +44,7 @@ func TestWhatASwapReplaces(t *testing.T) {
 	upgraded.Kubernetes = "v1.38.0"
 	tests := []struct {
 		name             string
-		holds            nodespec.Manifest
+		installed            nodespec.Manifest
 		runtime, oci     string
 		wantReplaced     []string
 		wantFrom, wantTo string
@@ -77,10 +77,10 @@ func TestWhatASwapReplaces(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s := &swap{target: to, holds: tt.holds}
+			s := &swap{target: to, installed: tt.installed}
 
 			current := choiceOf(t, cri.Containerd, "").Choice
-			current.Versions = nodeimages.VersionsOf(s.holds)
+			current.Versions = nodeimages.VersionsOf(s.installed)
 			s.setChoices(current)
 
 			got, want := fmt.Sprint(s.replaced, s.from, " to ", s.to), fmt.Sprint(tt.wantReplaced, " ", tt.wantFrom, " to ", tt.wantTo)
@@ -111,17 +111,17 @@ func newSwappingFrom(t *testing.T, node nodespec.Manifest, others ...string) *sw
 	return s
 }
 
-func (s *swapping) holds(t *testing.T) nodespec.Manifest {
+func (s *swapping) installed(t *testing.T) nodespec.Manifest {
 	t.Helper()
 	nodes, err := s.Fake.Nodes(t.Context(), provider.Selector{nodespec.LabelRole: string(nodespec.RoleControlPlane)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds, err := imageparts.Manifest(t.Context(), s.Env, nodes[0])
+	installed, err := imageparts.Manifest(t.Context(), s.Env, nodes[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	return holds
+	return installed
 }
 
 func TestSwapOfAnEarlierReleasesNodeDownAndUp(t *testing.T) {
@@ -140,7 +140,7 @@ func TestSwapOfAnEarlierReleasesNodeDownAndUp(t *testing.T) {
 		want := imageWith(step.want)
 		want.KeepsUserConfig = true
 		want.KeepsEdits = true
-		if diff := cmp.Diff(want, s.holds(t)); diff != "" {
+		if diff := cmp.Diff(want, s.installed(t)); diff != "" {
 			t.Errorf("the node's software after the swap to %s (-want +got):\n%s", step.to, diff)
 		}
 		if got := strings.Join(done[0].LostDefaults, "; "); !strings.Contains(got, step.wantLost) {
@@ -155,7 +155,7 @@ func TestOnlyExpiredGatesNeedTheCurrentAgent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := &swap{target: to, holds: nodespec.Manifest{Kubernetes: kubernetes, KeepsEdits: true}}
+		s := &swap{target: to, installed: nodespec.Manifest{Kubernetes: kubernetes, KeepsEdits: true}}
 		s.setChoices(choiceOf(t, cri.Containerd, "").Choice)
 
 		if got := s.needsAgent(); got != want {

@@ -83,13 +83,13 @@ func (s *saver) recordNodes(ctx context.Context) error {
 		if at := slices.IndexFunc(was.Nodes, func(n clusterconfig.RecordedNode) bool { return n.Name == now.Name }); at >= 0 {
 			n = was.Nodes[at]
 		}
-		holds, err := imageparts.Manifest(ctx, s.Env, s.members[i].Node)
+		installed, err := imageparts.Manifest(ctx, s.Env, s.members[i].Node)
 		if err != nil {
 			return err
 		}
 		n.Name, n.Spec.KubernetesVersion = now.Name, ""
-		n.Spec.Runtime = cri.Text(conf.Runtime, holds.ChosenVersions)
-		n.Spec.OCIRuntime = cri.Text(conf.OCIRuntime, holds.ChosenVersions)
+		n.Spec.Runtime = cri.Text(conf.Runtime, installed.ChosenVersions)
+		n.Spec.OCIRuntime = cri.Text(conf.OCIRuntime, installed.ChosenVersions)
 		if upgraded {
 			n.Spec.Image, is.Cluster.Image = "", ""
 		}

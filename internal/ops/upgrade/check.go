@@ -78,10 +78,10 @@ func inspect(ctx context.Context, c *change.Cluster, opt Options) (nodes []*node
 	workers := slices.DeleteFunc(c.Nodes(), cluster.IsControlPlane)
 	for i, machine := range slices.Concat(xslices.Filter(machines, cluster.IsControlPlane), workers) {
 		n := &node{opt: opt, first: i == 0, drain: c.Node(machine), hasFailed: c.HasFailed(machine.Name)}
-		if n.holds, err = imageparts.Manifest(ctx, c.Env, machine); err != nil {
+		if n.installed, err = imageparts.Manifest(ctx, c.Env, machine); err != nil {
 			return nil, err
 		}
-		n.from = cluster.KubeletOf(n.holds)
+		n.from = cluster.KubeletOf(n.installed)
 		nodes = append(nodes, n)
 	}
 	return nodes, nil
@@ -126,7 +126,7 @@ func (n *node) checkRuntime(ctx context.Context, catalog *nodeimage.Catalog) err
 	if err != nil {
 		return err
 	}
-	releases := nodeimages.ReleasesOf(n.holds)
+	releases := nodeimages.ReleasesOf(n.installed)
 	for _, build := range localBuilds {
 		delete(releases, build.Name)
 	}
@@ -137,7 +137,7 @@ func (n *node) checkRuntime(ctx context.Context, catalog *nodeimage.Catalog) err
 		return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Machine.Name, err),
 			failure.Hint("first run: %s%s (without downloads, swap to %s, and back after the upgrade)", swap, newest, cri.Default))}
 	}
-	if note := cri.SkewNote(runtime.Name, nodeimages.VersionsOf(n.holds), n.opt.To); note != "" && n.first {
+	if note := cri.SkewNote(runtime.Name, nodeimages.VersionsOf(n.installed), n.opt.To); note != "" && n.first {
 		n.drain.Reporter.Note("after the upgrade, %s", note)
 	}
 	return nil

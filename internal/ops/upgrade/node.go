@@ -19,7 +19,7 @@ import (
 type node struct {
 	drain *drain.Node
 	opt   Options
-	holds nodespec.Manifest
+	installed nodespec.Manifest
 	from  string // current kubelet version; a worker's may be older than the cluster's
 	first bool   // whether this node's kubeadm upgrades the cluster-wide configuration
 	parts *parts
@@ -27,7 +27,7 @@ type node struct {
 	hasFailed bool
 }
 
-func (n *node) due() bool { return n.hasFailed || nodeupgrade.IsDue(n.holds, n.opt.To) }
+func (n *node) due() bool { return n.hasFailed || nodeupgrade.IsDue(n.installed, n.opt.To) }
 
 // prepareWayBack brings the API back if the upgrade undoes a failed one, because all further steps need it.
 func (n *node) prepareWayBack(ctx context.Context, c *change.Cluster) error {
@@ -71,7 +71,7 @@ func (n *node) turn(machines []provider.Node) change.Turn[*nodeupgrade.Node] {
 
 func (n *node) plan() nodeupgrade.Plan {
 	return nodeupgrade.Plan{
-		From: n.from, To: n.opt.To, First: n.first, Manifest: n.parts.addTo(n.holds),
+		From: n.from, To: n.opt.To, First: n.first, Manifest: n.parts.addTo(n.installed),
 		Layers: xslices.Map(n.parts.binaries.Layers, func(l nodeimages.Layer) string { return l.DiffID }),
 		Images: xslices.Map(n.parts.images.Images(), func(img nodespec.ImageRecord) string { return img.Ref }),
 	}

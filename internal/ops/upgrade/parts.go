@@ -101,16 +101,16 @@ func supplyImages(ctx context.Context, first *drain.Node) error {
 }
 
 // addTo adds the new binaries and images to a node's list of installed components.
-func (p *parts) addTo(holds nodespec.Manifest) nodespec.Manifest {
-	holds = imageparts.With(holds, p.binaries.Manifest, p.includes)
-	holds.Kubernetes = p.binaries.Manifest.Kubernetes
-	holds.Images = slices.Clone(holds.Images)
+func (p *parts) addTo(installed nodespec.Manifest) nodespec.Manifest {
+	installed = imageparts.With(installed, p.binaries.Manifest, p.includes)
+	installed.Kubernetes = p.binaries.Manifest.Kubernetes
+	installed.Images = slices.Clone(installed.Images)
 	for _, img := range p.images.Images() {
-		if !slices.ContainsFunc(holds.Images, func(o nodespec.ImageRecord) bool { return o.Ref == img.Ref }) {
-			holds.Images = append(holds.Images, img)
+		if !slices.ContainsFunc(installed.Images, func(o nodespec.ImageRecord) bool { return o.Ref == img.Ref }) {
+			installed.Images = append(installed.Images, img)
 		}
 	}
-	return holds
+	return installed
 }
 
 func (p *parts) includes(name string) bool {

@@ -36,7 +36,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 const from, to = "v1.36.8", "v1.37.3"
@@ -320,9 +320,9 @@ func TestUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	holds, err := cluster.InstalledManifest(t.Context(), a.env.Provider, worker)
-	if err != nil || holds.Components[0].Version != to || holds.Components[1].Version != "older" || len(holds.Images) != 1 {
-		t.Errorf("%+v, %v", holds, err)
+	installed, err := cluster.InstalledManifest(t.Context(), a.env.Provider, worker)
+	if err != nil || installed.Components[0].Version != to || installed.Components[1].Version != "older" || len(installed.Images) != 1 {
+		t.Errorf("%+v, %v", installed, err)
 	}
 	if done, err = a.upgrade(t, to); err != nil || slices.ContainsFunc(done, func(n Upgraded) bool { return n.Upgraded }) || len(a.commands) != len(commands) {
 		t.Errorf("a second time: %+v, %v", done, err)
@@ -345,9 +345,9 @@ func TestUpgradesThatAreRefused(t *testing.T) {
 			return a.WriteFile("c-a-worker", nodespec.ReplacedFile, []byte(`{"version": 1, "components": [{"name": "runc"}, {"name": "kubelet"}]}`))
 		}, failure.CodeHost, "cannot keep the local build of kubelet on node c-a-worker"},
 		"a runtime that the kubelet cannot use": {"v1.38.0", func(a *aging) error {
-			holds := `{"kubernetes": "v1.37.3", "components": [{"name": "cri-dockerd", "version": "v0.4.3"}]}`
+			installed := `{"kubernetes": "v1.37.3", "components": [{"name": "cri-dockerd", "version": "v0.4.3"}]}`
 			return errors.Join(
-				a.WriteFile("c-1", nodespec.ManifestFile, []byte(holds)),
+				a.WriteFile("c-1", nodespec.ManifestFile, []byte(installed)),
 				a.WriteFile("c-1", nodespec.NodeFile, []byte(`{"runtime": "cri-dockerd"}`)),
 			)
 		}, failure.CodeUsage, "cri-dockerd 0.4.3 does not work with Kubernetes v1.38.0"},
@@ -482,8 +482,8 @@ func TestOlderKubelets(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		holds := nodespec.Manifest{Kubernetes: from, Components: []nodespec.ComponentRecord{{Name: "kubelet", Version: older}}}
-		if err := a.WriteFile(worker.ID, nodespec.ManifestFile, encode.JSON(holds)); err != nil {
+		installed := nodespec.Manifest{Kubernetes: from, Components: []nodespec.ComponentRecord{{Name: "kubelet", Version: older}}}
+		if err := a.WriteFile(worker.ID, nodespec.ManifestFile, encode.JSON(installed)); err != nil {
 			t.Fatal(err)
 		}
 		if before := a.state(t); !strings.Contains(before, from+"\nc-1 "+from) || !strings.Contains(before, "c-a-worker "+older) {

@@ -195,10 +195,10 @@ func TestExamine(t *testing.T) {
 		"no memory cgroup":     {change: func(m *machine) { m.engine.host.MissingCgroups = []string{"memory"} }, want: []string{"fail cgroups: version 2 without memory"}, unfit: true},
 		"no cgroups":           {change: func(m *machine) { m.engine.host.CgroupVersion = 0 }, want: []string{"fail cgroups: version 0"}, unfit: true},
 		"vfs":                  {change: func(m *machine) { m.engine.host.StorageDriver = "vfs" }, want: []string{"warn storage driver: vfs"}},
-		"little disk":          {change: func(m *machine) { m.engine.host.DataFree = 10 << 30 }, want: []string{"warn disk: 10.0 GiB free in /data"}},
-		"no disk":              {change: func(m *machine) { m.engine.host.DataFree = 1 << 30 }, want: []string{"fail disk: 1.0 GiB free in /data"}, unfit: true},
+		"little disk":          {change: func(m *machine) { m.engine.host.DataFree = 10 << 30 }, want: []string{"warn disk: 10GiB free in /data"}},
+		"no disk":              {change: func(m *machine) { m.engine.host.DataFree = 1 << 30 }, want: []string{"fail disk: 1GiB free in /data"}, unfit: true},
 		"unknown disk":         {change: func(m *machine) { m.engine.host.DataFree = 0 }, want: []string{"warn disk: free space in /data is unknown"}},
-		"little memory":        {change: func(m *machine) { m.engine.host.Memory = 3 << 30 }, want: []string{"warn memory: 3.0 GiB"}},
+		"little memory":        {change: func(m *machine) { m.engine.host.Memory = 3 << 30 }, want: []string{"warn memory: 3GiB"}},
 		"one cpu":              {change: func(m *machine) { m.engine.host.CPUs = 1 }, want: []string{"warn cpus: 1"}},
 		"a VM that has slept": {
 			change: func(m *machine) { m.engine.ahead = -2 * time.Hour },
@@ -284,7 +284,7 @@ func TestAdvice(t *testing.T) {
 			func(m *machine) { m.connect = failure.New("cannot connect", failure.Hint("turn it on")) }, "engine", "turn it on",
 		},
 		"no hint":            {func(m *machine) { m.connect = errors.New("cannot connect") }, "engine", "install and start a container engine"},
-		"command for disk":   {func(m *machine) { m.engine.host.DataFree = 1 << 30 }, "disk", "free up disk space (tidy all) or use a larger disk; at least 5.0 GiB is required"},
+		"command for disk":   {func(m *machine) { m.engine.host.DataFree = 1 << 30 }, "disk", "free up disk space (tidy all) or use a larger disk; at least 5GiB is required"},
 		"command for subnet": {func(m *machine) { m.free = nil }, "subnets", "remove unused networks (tidy networks)"},
 		"no command":         {func(m *machine) { m.free, m.engine.host.PruneNetworks = nil, "" }, "subnets", "remove unused networks"},
 	} {

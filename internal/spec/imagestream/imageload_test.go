@@ -24,6 +24,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/random"
+	"github.com/klauspost/compress/zstd"
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/splice"
@@ -135,7 +136,12 @@ func TestDockerArchive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, file := range map[string]string{"plain": plain, "gzip": write(t, zipped(t, data))} {
+	encoder, err := zstd.NewWriter(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{"plain": plain, "gzip": write(t, zipped(t, data)), "zstd": write(t, encoder.EncodeAll(data, nil))}
+	for name, file := range files {
 		t.Run(name, func(t *testing.T) {
 			s, err := Archive(t.Context(), file, "", amd64)
 			if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/provider/providertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 func TestFirstPushToRepository(t *testing.T) {

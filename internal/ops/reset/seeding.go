@@ -1,0 +1,189 @@
+package reset
+
+import (
+	"bytes"
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+)
+
+// A restarted pod starts as any new pod does, with empty emptyDir volumes. Its node holds its containers
+// until the init containers have run and the saved data is back. This file follows those pods.
+
+// wakeAnnotation is set and removed at once. That makes the kubelet try a held container again, which it
+// would otherwise do after ten seconds.
+const wakeAnnotation = "kluster.dev/restored"
+
+// seeding holds the restarted pods that get saved data.
+type seeding map[types.UID]*seedState
+
+type seedState struct {
+	agentapi.Seed
+	node              string
+	isFilled, isWoken bool
+	filled            agentapi.Filled
+}
+
+// begin returns the seeds of those pods that run on a node, and forgets their earlier starts.
+func (s seeding) begin(g goal, node string, seen *observation, restarted []*corev1.Pod) []agentapi.Seed {
+	var seeds []agentapi.Seed
+	for _, pod := range restarted {
+		if pod.Spec.NodeName != node {
+			continue
+		}
+		delete(s, pod.UID)
+		if seed, exists := g.seedOf(pod, seen.nodes[node]); exists {
+			s[pod.UID] = &seedState{Seed: seed, node: node}
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
+}
+
+func (s seeding) pods() sets.Set[types.UID] { return sets.KeySet(s) }
+
+// waitsFor describes a pod that does not have its data yet, or returns "".
+func (s seeding) waitsFor() string {
+	for _, seed := range s {
+		if !seed.isFilled {
+			return "Pod " + seed.Namespace + "/" + seed.Name + ": not ready for its emptyDir data"
+		}
+	}
+	return ""
+}
+
+// pending returns the seeds of the pods that a node still holds.
+func (s seeding) pending(node string) []agentapi.Seed {
+	var seeds []agentapi.Seed
+	for _, seed := range s {
+		if seed.node == node && !seed.isFilled {
+			seeds = append(seeds, seed.Seed)
+		}
+	}
+	return seeds
+}
+
+// fillSeeds restores the data of the pods that are ready for it.
+func (r *reset) fillSeeds(ctx context.Context) error {
+	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) agentapi.Request {
+		if seeds := r.seeding.pending(n.Name); len(seeds) > 0 {
+			return agentapi.Request{agentapi.StepFill.With(seeds)}
+		}
+		return nil
+	})
+	for _, reply := range replies {
+		for _, filled := range reply.Filled {
+			seed := r.seeding[filled.Pod]
+			seed.isFilled = !filled.IsUndecided
+			seed.filled = filled
+		}
+	}
+	return err
+}
+
+// abandonSeeds lets the held pods start without their data, so that a failed or interrupted reset does not
+// block them for good. The next reset starts them again.
+func (r *reset) abandonSeeds(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
+	defer cancel()
+	return r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
+		if seeds := r.seeding.pending(n.Name); len(seeds) > 0 {
+			return agentapi.Request{agentapi.StepUnhold.With(seeds)}
+		}
+		return nil
+	})
+}
+
+// lookAndSeed updates r.seen, and helps the held pods to start.
+func (r *reset) lookAndSeed(ctx context.Context, v view) error {
+	if err := r.fillSeeds(ctx); err != nil {
+		return err
+	}
+	seen, err := r.target.look(ctx, v)
+	if err != nil {
+		return err
+	}
+	r.seen = seen
+	r.seeding.findPublications(r.goal.saved, seen.live)
+	return r.target.write(ctx, r.seeding.wakes(seen))
+}
+
+// findPublications finds out whether the init containers of the undecided pods have changed an object, as one
+// does that publishes the CA of a webhook. The saved files would not match that object.
+func (s seeding) findPublications(saved *baseline, live state) {
+	for _, seed := range s {
+		if !seed.filled.IsUndecided || live == nil {
+			continue
+		}
+		changes := xslices.Filter(saved.reported(live), func(d difference) bool { return !d.changesOnly(isStatus) })
+		pod := as[corev1.Pod](saved.state[pods+seed.Namespace+"/"+seed.Name])
+
+		seed.Publication = agentapi.NotPublished
+		if saved.mayWrite(pod, changes) {
+			seed.Publication = agentapi.Published
+		}
+	}
+}
+
+// wakes returns the edits for the filled pods of which a held container does not exist yet.
+func (s seeding) wakes(seen *observation) []edit {
+	var edits []edit
+	for _, seed := range s {
+		pod := seen.live[pods+seed.Namespace+"/"+seed.Name]
+		if !seed.isFilled || seed.isWoken || pod == nil {
+			continue
+		}
+		seed.isWoken = true
+		held := sets.New(seed.Held...)
+		for _, c := range seen.nodes[seed.node].Containers {
+			if c.Pod == seed.Pod {
+				held.Delete(c.Name)
+			}
+		}
+		if len(held) > 0 {
+			marked := pod.fields().DeepCopy()
+			marked.SetAnnotations(labels.Merge(marked.GetAnnotations(), labels.Set{wakeAnnotation: "true"}))
+			edits = append(edits, edit{key: pod.key, value: pod.edited(marked)}, edit{key: pod.key, value: pod.stored})
+		}
+	}
+	return edits
+}
+
+// heldEvents returns the edits that delete the kubelet's warnings about held containers.
+func heldEvents(live state) []edit {
+	var edits []edit
+	for _, event := range live.under("events/") {
+		if bytes.Contains(event.stored, []byte(agentapi.HeldMessage)) {
+			edits = append(edits, edit{key: event.key})
+		}
+	}
+	return edits
+}
+
+var volumeActions = map[agentapi.Outcome]VolumeAction{
+	agentapi.Restored:    VolumeRestored,
+	agentapi.Stale:       VolumeStale,
+	agentapi.Regenerated: VolumeLeftNew,
+	agentapi.TooLate:     VolumeLost,
+}
+
+// emptyDirResults returns what the reset has done with the emptyDir volumes.
+func (r *reset) emptyDirResults() []VolumeResult {
+	results := r.goal.emptyDirActions(r.seen, r.plan)
+	for _, seed := range r.seeding {
+		for i, result := range results {
+			if outcome, isSeeded := seed.filled.Outcomes[result.Path]; isSeeded {
+				results[i].Action = volumeActions[outcome]
+			}
+		}
+	}
+	return results
+}
