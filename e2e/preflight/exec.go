@@ -12,6 +12,7 @@ import (
 	"github.com/distribution/reference"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 )
@@ -180,7 +181,7 @@ func (e *checker) disk(ctx context.Context, node string) ([]Problem, error) {
 			continue
 		}
 		f := Problem{
-			Warning, fmt.Sprintf("only %.1f GiB free in %s", float64(free)/gib, dir),
+			Warning, fmt.Sprintf("only %s free in %s", status.Size(free), dir),
 			fmt.Sprintf("a full run needs up to %d GiB for images, logs and volumes", recommendedDisk/gib), "free up disk space on the host that runs the nodes",
 		}
 		if free < minDisk {

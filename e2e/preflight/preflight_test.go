@@ -330,8 +330,8 @@ func TestCheck(t *testing.T) {
 		"little disk": {
 			func(w *world) { w.say["df"] = "Avail\n2147483648\n536870912\n" },
 			[]string{
-				"error cp, w1, w2: only 0.5 GiB free in /var/lib/kubelet: a full run needs up to 5 GiB for images, logs and volumes",
-				"warning cp, w1, w2: only 2.0 GiB free in /var/lib/containerd: a full run needs up to 5 GiB for images, logs and volumes",
+				"error cp, w1, w2: only 512MiB free in /var/lib/kubelet: a full run needs up to 5 GiB for images, logs and volumes",
+				"warning cp, w1, w2: only 2GiB free in /var/lib/containerd: a full run needs up to 5 GiB for images, logs and volumes",
 			},
 		},
 		"nothing to look for in nodes": {change: func(w *world) { w.target.Images, w.target.Folders = nil, nil }},

@@ -105,7 +105,7 @@ func nodeTable(nodes []nodeStatus) command.Table {
 	for _, n := range nodes {
 		t.Rows = append(t.Rows, []string{
 			n.Name, n.Cluster, n.Role, n.State, command.OrDash(n.Runtime), command.OrDash(strings.Join(n.Addresses, ",")), n.Image,
-			command.OrDash(n.Kubernetes), command.OrDash(strings.Join(n.Replaced, ",")), command.OrDash(strings.Join(n.Faults, ",")),
+			command.OrDash(n.KubernetesVersion), command.OrDash(strings.Join(n.Replaced, ",")), command.OrDash(strings.Join(n.Faults, ",")),
 		})
 	}
 	if !slices.ContainsFunc(nodes, func(n nodeStatus) bool { return len(n.Replaced) > 0 }) {

@@ -131,6 +131,10 @@ type run struct {
 	installed []object
 }
 
+func (r *run) controlPlane() provider.Node {
+	return r.Nodes[slices.IndexFunc(r.Nodes, cluster.IsControlPlane)]
+}
+
 // Run prepares a cluster, and returns when its objects are ready or ctx is done. docs/prepare.md has
 // the order. Run undoes nothing if it fails, so that the user can inspect the objects.
 func (j *Job) Run(ctx context.Context, to Target, step status.Step) error {

@@ -93,8 +93,8 @@ func (s *saver) recordNodes(ctx context.Context) error {
 		if upgraded {
 			n.Spec.Image, is.Cluster.Image = "", ""
 		}
-		if conf.Role == nodespec.RoleWorker && n.Spec.Image == "" && now.Kubernetes != s.facts.Kubernetes {
-			n.Spec.KubernetesVersion = now.Kubernetes
+		if conf.Role == nodespec.RoleWorker && n.Spec.Image == "" && now.KubernetesVersion != s.facts.Kubernetes {
+			n.Spec.KubernetesVersion = now.KubernetesVersion
 		}
 		is.Nodes = append(is.Nodes, n)
 		saved := snapshotfmt.Node{Name: now.Name, Role: conf.Role, Addrs: conf.Addrs, Replaced: now.Replaced, Data: snapshotfmt.DataSaved}
