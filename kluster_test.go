@@ -14,8 +14,8 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/spec/faultspec"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
+	"github.com/kluster-project/kluster/internal/spec/faultspec"
 )
 
 // fakeEngine returns an Engine with no clusters.

@@ -31,11 +31,11 @@ func TestEmbeddedTableIsValid(t *testing.T) {
 func TestValidateReportsAllProblems(t *testing.T) {
 	err := problemsIn(`
 suites:
-- {name: a, description: x, program: own, labels: "a &&"}
+- {name: a, description: x, program: stock, labels: "a &&"}
 - {name: a, description: x, program: package}
 - {name: b, program: other, nodes: -1}
-- {name: c, description: x, program: own, packages: [y]}
-sig: {name: "{sig}", description: x, program: own, labels: "{sig}"}
+- {name: c, description: x, program: stock, packages: [y]}
+sig: {name: "{sig}", description: x, program: stock, labels: "{sig}"}
 `)
 	for _, want := range []string{
 		`"a" is listed twice`, `"a": label filter "a &&"`, `"a": program "package" without packages`,

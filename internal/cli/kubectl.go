@@ -162,7 +162,7 @@ func saveKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 }
 
 // isKubectl reports whether f is a kubectl binary. It also accepts the combined kubelet and kubectl
-// binary that older kluster versions compiled.
+// binary of a source build.
 func isKubectl(f *os.File) bool {
 	info, err := buildinfo.Read(f)
 	return err == nil && (info.Path == "k8s.io/kubernetes/cmd/kubectl" || strings.HasPrefix(info.Path, "kluster.dev/build/kubernetes"))

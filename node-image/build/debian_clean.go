@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -38,7 +39,7 @@ func cleanRoot(ctx context.Context, raw, dir, without string) error {
 	defer in.Close()
 	var packages []nodespec.PackageRecord
 	err = writeLayer(dir, func(w *layerWriter) {
-		w.fail(eachMember(bufio.NewReaderSize(in, 1<<20), func(h *tar.Header, r io.Reader) error {
+		w.fail(tarstream.Drain(bufio.NewReaderSize(in, 1<<20), func(h *tar.Header, r io.Reader) error {
 			found, err := copyCleaned(w, h, r, unwanted)
 			if h.Name == "./"+dpkgStatus && len(found) > 0 {
 				packages = found // dpkg's status file takes precedence over changelogs

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
 // installCommand returns apt.sh's install step for a root directory, with an apt that does nothing.
@@ -49,7 +51,7 @@ func TestInstallPacksARootWhoseLeaseIsRenewed(t *testing.T) {
 	}
 
 	var names []string
-	err = eachMember(stdout, func(h *tar.Header, _ io.Reader) error {
+	err = tarstream.Drain(stdout, func(h *tar.Header, _ io.Reader) error {
 		names = append(names, strings.TrimSuffix(h.Name, "/"))
 		if h.Name != "./large" {
 			return nil

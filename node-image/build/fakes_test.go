@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -146,7 +147,7 @@ func inputOf(run SandboxRun, dir, name string) (data []byte, err error) {
 	if err := run.Inputs[dir](&stream); err != nil {
 		return nil, err
 	}
-	err = eachMember(&stream, func(h *tar.Header, r io.Reader) (err error) {
+	err = tarstream.Drain(&stream, func(h *tar.Header, r io.Reader) (err error) {
 		if h.Name == name {
 			data, err = io.ReadAll(r)
 		}

@@ -15,6 +15,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
@@ -156,7 +157,7 @@ func cFiles(file string) string {
 // compileInSandbox runs a command in the builder container and copies the files in /out to dir.
 func (s *sourceBuilder) compileInSandbox(ctx context.Context, dir string, run SandboxRun) error {
 	return s.sandboxRun(ctx, run, "/out", func(r io.Reader) error {
-		return eachMember(r, func(h *tar.Header, r io.Reader) error {
+		return tarstream.Drain(r, func(h *tar.Header, r io.Reader) error {
 			if h.Typeflag != tar.TypeReg {
 				return nil
 			}

@@ -10,6 +10,7 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -95,7 +96,7 @@ func storeLayer(w *layerWriter, runtime cri.Runtime, r io.Reader) error {
 	}
 	prefix := strings.Trim(nodeimage.StoreFolder(runtime.Name), "/")
 	w.dir(prefix, 0o755)
-	return eachMember(r, func(h *tar.Header, r io.Reader) error {
+	return tarstream.Drain(r, func(h *tar.Header, r io.Reader) error {
 		rest, ok := inStore(h.Name)
 		if !ok {
 			return nil

@@ -8,8 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 func TestStoreLeavesOutTheQuotaDeviceOfXFS(t *testing.T) {
@@ -32,7 +33,7 @@ func TestStoreLeavesOutTheQuotaDeviceOfXFS(t *testing.T) {
 	}
 
 	var got []string
-	err = eachMember(&layer, func(h *tar.Header, _ io.Reader) error {
+	err = tarstream.Drain(&layer, func(h *tar.Header, _ io.Reader) error {
 		if h.Typeflag == tar.TypeBlock {
 			got = append(got, path.Base(h.Name))
 		}

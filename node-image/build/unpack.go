@@ -13,16 +13,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/tarstream"
 )
 
-// eachMember calls the given function for every entry of a tar stream. It then drains the stream,
-// so that the writer does not block if the stream is a pipe.
-func eachMember(r io.Reader, do func(h *tar.Header, r io.Reader) error) error {
-	if err := tarstream.Each(r, do); err != nil {
-		return err
-	}
-	_, err := io.Copy(io.Discard, r)
-	return err
-}
-
 // maxLinks is the maximum number of links to follow, which guards against link cycles.
 const maxLinks = 8
 

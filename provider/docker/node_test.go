@@ -17,9 +17,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // TestSystemNode starts a node with all the privileges that systemd needs. The Docker daemon itself

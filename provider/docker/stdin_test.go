@@ -14,8 +14,8 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
-	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // TestExecBulk sends a large input to three commands: one that reads all of it, one that reads

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -20,7 +21,7 @@ func (p *Provider) startBalancer(ctx context.Context, r *record) error {
 	service := &corev1.Service{ObjectMeta: r.owned(apiService), Spec: corev1.ServiceSpec{
 		Selector: controlPlanes, Ports: []corev1.ServicePort{{Name: "https", Port: nodespec.APIPort, TargetPort: intstr.FromInt32(nodespec.APIServerPort)}},
 	}}
-	if _, err := p.api.CoreV1().Services(r.at.Namespace).Create(ctx, service, metav1.CreateOptions{}); ignore(err, apierrors.IsAlreadyExists) != nil {
+	if _, err := p.api.CoreV1().Services(r.at.Namespace).Create(ctx, service, metav1.CreateOptions{}); apicall.Ignore(err, apierrors.IsAlreadyExists) != nil {
 		return err
 	}
 	return p.change(ctx, r.id(), markRunning)

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/manual"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -101,7 +102,7 @@ func (p *Provider) denied(ctx context.Context, rule rbacv1.PolicyRule, kind stri
 // though it would be allowed in kluster's own namespace.
 func (p *Provider) checkAdmission(ctx context.Context) (found, warning string, err error) {
 	_, err = p.api.CoreV1().Namespaces().Create(ctx, newNamespace(namespacePrefix+"doctor"), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
-	if ignore(err, apierrors.IsAlreadyExists) != nil {
+	if apicall.Ignore(err, apierrors.IsAlreadyExists) != nil {
 		return "", "", err
 	}
 	sample := &record{at: metav1.ObjectMeta{Name: "doctor"}}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -156,7 +157,7 @@ func (p *Provider) findRegistry(ctx context.Context) (provider.Registry, error) 
 		err = yaml.Unmarshal([]byte(announced.Data["localRegistryHosting.v1"]), &hosting)
 	}
 	if err != nil {
-		return provider.Registry{}, explain(ignore(err, apierrors.IsNotFound), "looking up the host cluster's registry")
+		return provider.Registry{}, explain(apicall.Ignore(err, apierrors.IsNotFound), "looking up the host cluster's registry")
 	}
 	r := provider.Registry{Here: hosting.Host, OnMachines: cmp.Or(hosting.HostFromContainerRuntime, hosting.Host), InPods: hosting.HostFromClusterNetwork, Plain: true}
 	if p.Name() == inCluster {

@@ -202,11 +202,4 @@ func explain(err error, doing string, args ...any) error {
 	return fmt.Errorf("%s: %w", fmt.Sprintf(doing, args...), err)
 }
 
-func ignore(err error, kind func(error) bool) error {
-	if kind(err) {
-		return nil
-	}
-	return err
-}
-
 func errorOf[T any](_ T, err error) error { return err }

@@ -11,8 +11,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
+	"github.com/kluster-project/kluster/provider"
 )
 
 func TestRepositoryThatDoesNotExistYet(t *testing.T) {

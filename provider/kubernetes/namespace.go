@@ -13,6 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -69,7 +70,7 @@ func (p *Provider) awaitNamespace(ctx context.Context, want *corev1.Namespace) e
 		}
 		switch {
 		case err != nil:
-			return false, ignore(err, apierrors.IsAlreadyExists)
+			return false, apicall.Ignore(err, apierrors.IsAlreadyExists)
 		case have.Labels[managedLabel] != managedBy:
 			return false, failure.New("namespace "+want.Name+" already exists in the host cluster and is not managed by kluster",
 				failure.Exit(failure.CodeHost), failure.Hint("choose a different --name"))

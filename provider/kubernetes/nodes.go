@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -144,7 +145,7 @@ func (p *Provider) lookUp(ctx context.Context, id string) (*record, *corev1.Pod,
 	}
 	pod, err := p.api.CoreV1().Pods(r.at.Namespace).Get(ctx, r.podName(), metav1.GetOptions{})
 	if err != nil {
-		return r, nil, explain(ignore(err, apierrors.IsNotFound), "looking up the pod of %s", r.Name)
+		return r, nil, explain(apicall.Ignore(err, apierrors.IsNotFound), "looking up the pod of %s", r.Name)
 	}
 	return r, pod, nil
 }

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -111,7 +112,7 @@ func (p *Provider) Remove(ctx context.Context, sel provider.Selector) error {
 func (p *Provider) removeNamespace(ctx context.Context, s namespaceRecords) error {
 	namespaces := p.api.CoreV1().Namespaces()
 	if err := namespaces.Delete(ctx, s.namespace, metav1.DeleteOptions{}); err != nil {
-		return ignore(err, apierrors.IsNotFound)
+		return apicall.Ignore(err, apierrors.IsNotFound)
 	}
 	for _, r := range s.records {
 		if err := p.deleteRecord(ctx, r); err != nil {
@@ -123,7 +124,7 @@ func (p *Provider) removeNamespace(ctx context.Context, s namespaceRecords) erro
 	}
 	return wait.Poll(ctx, wait.EveryExpensive(pollInterval), func(ctx context.Context) (bool, error) {
 		ns, err := namespaces.Get(ctx, s.namespace, metav1.GetOptions{})
-		return err != nil || ns.DeletionTimestamp == nil, ignore(err, apierrors.IsNotFound)
+		return err != nil || ns.DeletionTimestamp == nil, apicall.Ignore(err, apierrors.IsNotFound)
 	})
 }
 
@@ -139,7 +140,7 @@ func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 		kinds = append(kinds, p.api.AppsV1().StatefulSets(ns).Delete, p.api.CoreV1().Secrets(ns).Delete, claims.Delete)
 	}
 	for _, remove := range kinds {
-		if err := ignore(remove(ctx, r.at.Name, metav1.DeleteOptions{}), apierrors.IsNotFound); err != nil {
+		if err := apicall.Ignore(remove(ctx, r.at.Name, metav1.DeleteOptions{}), apierrors.IsNotFound); err != nil {
 			return err
 		}
 	}
@@ -148,7 +149,7 @@ func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 	}
 	err := wait.Poll(ctx, wait.EveryExpensive(pollInterval), func(ctx context.Context) (bool, error) { // wait for the PVC's deletion, because a new node may reuse its name
 		_, err := claims.Get(ctx, r.at.Name, metav1.GetOptions{})
-		return err != nil, ignore(err, apierrors.IsNotFound)
+		return err != nil, apicall.Ignore(err, apierrors.IsNotFound)
 	})
 	if err != nil {
 		return err
@@ -159,5 +160,5 @@ func (p *Provider) removeRecord(ctx context.Context, r *record) error {
 // deleteRecord deletes r's ConfigMap, unless it has been replaced by a new one with the same name.
 func (p *Provider) deleteRecord(ctx context.Context, r *record) error {
 	err := p.api.CoreV1().ConfigMaps(r.at.Namespace).Delete(ctx, r.at.Name, *metav1.NewPreconditionDeleteOptions(string(r.at.UID)))
-	return ignore(ignore(err, apierrors.IsNotFound), apierrors.IsConflict)
+	return apicall.Ignore(apicall.Ignore(err, apierrors.IsNotFound), apierrors.IsConflict)
 }

@@ -9,6 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -88,5 +89,5 @@ func (s sharedRecords) RemoveRecord(ctx context.Context, r provider.Record) erro
 	if err == nil {
 		err = configMaps.Delete(ctx, sharedName, metav1.DeleteOptions{})
 	}
-	return explain(ignore(err, apierrors.IsNotFound), "removing record %q", r.Name)
+	return explain(apicall.Ignore(err, apierrors.IsNotFound), "removing record %q", r.Name)
 }

@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -101,7 +102,7 @@ func (p *Provider) deletePods(ctx context.Context, ns, selector string, grace ti
 		for _, pod := range list.Items {
 			if has := pod.DeletionGracePeriodSeconds; has == nil || *has > seconds {
 				deleteErr := pods.Delete(ctx, pod.Name, *metav1.NewDeleteOptions(seconds))
-				err = errors.Join(err, ignore(deleteErr, apierrors.IsNotFound))
+				err = errors.Join(err, apicall.Ignore(deleteErr, apierrors.IsNotFound))
 			}
 		}
 		return len(list.Items) == 0, err

@@ -12,8 +12,8 @@ import (
 
 // info is a cluster as described in kluster's JSON output.
 type info struct {
-	Name, KubernetesVersion, Runtime, Status, Server string
-	Nodes                                            []harness.Machine
+	Name, KubernetesVersion, Runtime, State, Server string
+	Nodes                                           []harness.Machine
 }
 
 var _ = Describe("kluster get", harness.Gate, func() {
@@ -22,7 +22,7 @@ var _ = Describe("kluster get", harness.Gate, func() {
 		var list []info
 		c.Must(ctx, "get", "clusters", "-o", "json").Decode(&list)
 		Expect(list).To(ContainElement(And(
-			HaveField("Name", c.Name), HaveField("Status", "running"), HaveField("Runtime", "containerd"),
+			HaveField("Name", c.Name), HaveField("State", "running"), HaveField("Runtime", "containerd"),
 			HaveField("KubernetesVersion", c.Nodes(ctx)[0].Status.NodeInfo.KubeletVersion),
 			HaveField("Server", c.Config.Host), HaveField("Nodes", HaveLen(nodes+1)),
 		)))

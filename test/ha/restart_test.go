@@ -131,11 +131,11 @@ func machines(ctx context.Context, e *harness.Engine) []harness.Container {
 // statusOf returns the cluster status that kluster reports.
 func statusOf(ctx context.Context) string {
 	GinkgoHelper()
-	var list []struct{ Name, Status string }
+	var list []struct{ Name, State string }
 	c.Must(ctx, "get", "clusters", "-o", "json").Decode(&list)
 	for _, found := range list {
 		if found.Name == c.Name {
-			return found.Status
+			return found.State
 		}
 	}
 	return "not there"

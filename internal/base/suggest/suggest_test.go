@@ -1,6 +1,10 @@
 package suggest
 
-import "testing"
+import (
+	"slices"
+	"strings"
+	"testing"
+)
 
 func TestNearest(t *testing.T) {
 	known := []string{"control-plane", "worker", "workers", "cni", "a"}
@@ -25,24 +29,10 @@ func TestNearest(t *testing.T) {
 	}
 }
 
-func TestEditDistance(t *testing.T) {
-	for _, test := range []struct {
-		a, b string
-		want int
-	}{
-		{"", "", 0},
-		{"a", "", 1},
-		{"", "ab", 2},
-		{"abc", "abc", 0},
-		{"abc", "abd", 1},
-		{"abc", "acb", 1},
-		{"node", "nodes", 1},
-		{"mane", "name", 2},
-		{"wait", "retain", 4},
-		{"kitten", "sitting", 3},
-	} {
-		if got := editDistance(test.a, test.b); got != test.want {
-			t.Errorf("%q to %q: got %d, want %d", test.a, test.b, got, test.want)
-		}
+func TestNearestAnswersAHugeInputAtOnce(t *testing.T) {
+	known := slices.Repeat([]string{"nodes"}, 100_000) // comparing each would take minutes
+
+	if got := Nearest(strings.Repeat("x", 1<<20), known); got != "" {
+		t.Errorf("got %q, want no suggestion", got)
 	}
 }

@@ -30,6 +30,15 @@ func Each(r io.Reader, visit func(*tar.Header, io.Reader) error) error {
 	}
 }
 
+// Drain is like Each, but then reads the archive's padding, so that the writer of a pipe does not block.
+func Drain(r io.Reader, visit func(*tar.Header, io.Reader) error) error {
+	if err := Each(r, visit); err != nil {
+		return err
+	}
+	_, err := io.Copy(io.Discard, r)
+	return err
+}
+
 // NoOffset is the offset of content that cannot be read in place, because it is sparse or the archive
 // cannot seek.
 const NoOffset = -1

@@ -41,3 +41,16 @@ func Poll(ctx context.Context, pace Pace, ask func(context.Context) (bool, error
 		}
 	}
 }
+
+// Until polls a check until it passes. If ctx is done first, it returns the check's last complaint.
+func Until(ctx context.Context, pace Pace, check func(context.Context) error) error {
+	var complaint error
+	_ = Poll(ctx, pace, func(ctx context.Context) (bool, error) {
+		err := check(ctx)
+		if err == nil || complaint == nil || ctx.Err() == nil { // the deadline itself explains nothing
+			complaint = err
+		}
+		return err == nil, nil
+	})
+	return complaint
+}

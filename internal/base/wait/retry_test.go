@@ -60,3 +60,22 @@ func TestPollFollowsItsPace(t *testing.T) {
 		}
 	})
 }
+
+func TestUntilReportsTheComplaintBeforeTheDeadline(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	want := errors.New("not ready")
+	results := []error{errors.New("starting"), want, context.Canceled}
+
+	err := Until(ctx, Steady(0), func(context.Context) error {
+		next := results[0]
+		results = results[1:]
+		if len(results) == 0 {
+			cancel()
+		}
+		return next
+	})
+
+	if !errors.Is(err, want) {
+		t.Errorf("got %v, want %v", err, want)
+	}
+}

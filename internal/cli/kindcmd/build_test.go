@@ -22,8 +22,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/kluster-project/kluster/internal/base/download"
-	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
+	nodeimage "github.com/kluster-project/kluster/node-image"
 )
 
 var (

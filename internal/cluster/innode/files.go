@@ -4,12 +4,12 @@ import (
 	"archive/tar"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"path"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -63,22 +63,13 @@ func Walk(
 		return err
 	}
 	defer stream.Close()
-	for r := tar.NewReader(stream); ; {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
+	return tarstream.Each(stream, func(h *tar.Header, content io.Reader) error {
+		if h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeSymlink {
 			return nil
 		}
-		if err != nil {
-			return fmt.Errorf("reading %s: %w", at, err)
-		}
-		if h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeSymlink {
-			continue
-		}
 		f := nodespec.File{Path: path.Join(path.Dir(at), h.Name), Mode: uint32(h.Mode & 0o7777), Link: h.Linkname}
-		if err := visit(f, r); err != nil {
-			return err
-		}
-	}
+		return visit(f, content)
+	})
 }
 
 // ReadJSON decodes a JSON file in a node. The what parameter describes the file in errors.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
+	"github.com/kluster-project/kluster/provider"
 )
 
 type hostWithRegistry struct {

@@ -13,8 +13,8 @@ import (
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
-	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // Label is set on every node and network that Contract creates.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // TestLogs checks LogOptions.Since. It also checks that following a log ends when the node stops or

@@ -13,9 +13,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
 	"github.com/kluster-project/kluster/internal/testutil/testport"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
 )
 
 // TestNodeLife takes a node with a fixed address through all of its states.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // TestRemove checks that Remove removes only the objects that match the selector.

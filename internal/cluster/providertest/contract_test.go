@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kluster-project/kluster/provider"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
+	"github.com/kluster-project/kluster/provider"
 )
 
 func TestFakeContract(t *testing.T) {

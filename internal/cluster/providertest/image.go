@@ -16,8 +16,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/static"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // Image returns the node image for the contract tests. The image contains the given binary and a

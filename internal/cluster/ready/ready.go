@@ -20,6 +20,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
@@ -74,23 +75,15 @@ func await(ctx context.Context, step status.Step, checks ...check) error {
 
 // repeat runs a check until it passes, and returns its last complaint otherwise.
 func repeat(ctx context.Context, step status.Step, run check) error {
-	var why error
-	passes := func(attempt context.Context) bool {
+	return wait.Until(ctx, wait.Steady(2*apicall.PollEvery), func(ctx context.Context) error {
+		attempt, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
+		defer cancel()
 		err := run(attempt)
-		if err == nil {
-			return true
+		if err != nil {
+			step.Detail(err.Error())
 		}
-		if ctx.Err() == nil || why == nil { // the deadline itself explains nothing
-			why = err
-		}
-		step.Detail(why.Error())
-		return false
-	}
-
-	if apicall.Until(ctx, passes, nil) != nil {
-		return why
-	}
-	return nil
+		return err
+	})
 }
 
 // readyNodes returns the Nodes that say that they are Ready, and whose machines run.

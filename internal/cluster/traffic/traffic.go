@@ -55,20 +55,13 @@ func Await(ctx context.Context, env *cluster.Env, name string, step status.Step)
 		return err
 	}
 	checks := []check{checkEndpoints, w.checkProxies, w.checkRoutes, checkTaints, w.checkAddresses, w.checkHostPorts}
-	var why error
-	for pace := wait.Every(pollInterval); ; {
+	return wait.Until(ctx, wait.Every(pollInterval), func(ctx context.Context) error {
 		checks, err = w.advance(ctx, checks)
-		if err == nil {
-			return nil
+		if err != nil {
+			step.Detail(err.Error())
 		}
-		if ctx.Err() == nil || why == nil { // the deadline itself explains nothing
-			why = err
-		}
-		step.Detail(why.Error())
-		if !pace.For(ctx) {
-			return why
-		}
-	}
+		return err
+	})
 }
 
 // AwaitOrWarn is like Await, for a command that has done its work. It fails only if it is interrupted.

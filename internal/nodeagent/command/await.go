@@ -49,13 +49,8 @@ func runAwait(ctx context.Context, _ *slog.Logger, args []string) error {
 }
 
 func await(ctx context.Context, what string, check func() error) error {
-	var last error
-	err := wait.Poll(ctx, wait.Every(awaitPoll), func(context.Context) (bool, error) {
-		last = check()
-		return last == nil, nil
-	})
-	if err != nil {
-		return fmt.Errorf("waiting for %s: %w (%w)", what, err, last)
+	if err := wait.Until(ctx, wait.Every(awaitPoll), func(context.Context) error { return check() }); err != nil {
+		return fmt.Errorf("waiting for %s: %w (%w)", what, context.Cause(ctx), err)
 	}
 	return nil
 }

@@ -133,15 +133,13 @@ func (m *Machine) signal(ctx context.Context, signal string, pid int) error {
 func (m *Machine) awaitEtcd(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, etcdStartTimeout)
 	defer cancel()
-	for {
-		err := m.run(ctx, "curl", "--silent", "--show-error", "--fail", "--max-time", "2", etcdHealth)
-		if err == nil {
-			return nil
-		}
-		if !wait.For(ctx, etcdPoll) {
-			return fmt.Errorf("etcd is not healthy %v after restarting on a temporary file system: %w", etcdStartTimeout, err)
-		}
+	err := wait.Until(ctx, wait.Steady(etcdPoll), func(ctx context.Context) error {
+		return m.run(ctx, "curl", "--silent", "--show-error", "--fail", "--max-time", "2", etcdHealth)
+	})
+	if err != nil {
+		return fmt.Errorf("etcd is not healthy %v after restarting on a temporary file system: %w", etcdStartTimeout, err)
 	}
+	return nil
 }
 
 // whileEtcdPaused runs the callback while all of etcd's threads are paused with SIGSTOP.

@@ -29,19 +29,16 @@ var groups = runtime.NewSchemeBuilder(corev1.AddToScheme, networkingv1.AddToSche
 // kubeconfig and the certificates that it references. It only fails if ctx is done.
 func Client(ctx context.Context, kubeconfig string, version schema.GroupVersion, log *slog.Logger) (*rest.RESTClient, error) {
 	lastError := ""
-	for pace := wait.Every(poll); ; {
-		client, err := newClient(kubeconfig, version)
-		if err == nil {
-			return client, nil
-		}
-		if err.Error() != lastError {
+	var client *rest.RESTClient
+	err := wait.Poll(ctx, wait.Every(poll), func(context.Context) (_ bool, err error) {
+		client, err = newClient(kubeconfig, version)
+		if err != nil && err.Error() != lastError {
 			log.Info("waiting for API credentials", "reason", err)
 			lastError = err.Error()
 		}
-		if !pace.For(ctx) {
-			return nil, ctx.Err()
-		}
-	}
+		return err == nil, nil
+	})
+	return client, err
 }
 
 func newClient(kubeconfig string, version schema.GroupVersion) (*rest.RESTClient, error) {

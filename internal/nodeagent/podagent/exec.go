@@ -61,12 +61,7 @@ func execute(args []string) error {
 // cancel kills a command and waits for it to exit. This is needed because Kubernetes keeps the
 // command running after the exec client disconnects.
 func cancel(ctx context.Context, id string) error {
-	for killMarked(id) > 0 {
-		if !wait.For(ctx, pollInterval) {
-			return context.Cause(ctx)
-		}
-	}
-	return nil
+	return wait.Poll(ctx, wait.Steady(pollInterval), func(context.Context) (bool, error) { return killMarked(id) == 0, nil })
 }
 
 func killMarked(id string) (killed int) {

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -56,18 +57,12 @@ func unpack(stream io.Reader, dir string, wanted func(*tar.Header) bool) error {
 	if !files.Exists(dir) {
 		return missing(dir)
 	}
-	for r := tar.NewReader(stream); ; {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
+	return tarstream.Each(stream, func(h *tar.Header, content io.Reader) error {
+		if wanted != nil && !wanted(h) {
 			return nil
 		}
-		if err == nil && (wanted == nil || wanted(h)) {
-			err = put(filepath.Join(dir, filepath.Join("/", h.Name)), h, r)
-		}
-		if err != nil {
-			return err
-		}
-	}
+		return put(filepath.Join(dir, filepath.Join("/", h.Name)), h, content)
+	})
 }
 
 // put creates one file atomically.

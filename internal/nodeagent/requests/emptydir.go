@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"io/fs"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
@@ -140,23 +140,10 @@ func clearDir(dir string) error {
 
 // allEntries reports whether every entry of a tar archive matches.
 func allEntries(archive string, match func(*tar.Header) bool) (bool, error) {
-	file, err := os.Open(archive)
-	if err != nil {
-		return false, err
-	}
-	defer file.Close()
-
-	entries := tar.NewReader(file)
-	for {
-		header, err := entries.Next()
-		if errors.Is(err, io.EOF) {
-			return true, nil
-		}
-		if err != nil {
-			return false, err
-		}
-		if !match(header) {
-			return false, nil
-		}
-	}
+	all := true
+	err := tarstream.EachInFile(archive, func(h *tar.Header, _ io.Reader) error {
+		all = all && match(h)
+		return nil
+	})
+	return all && err == nil, err
 }

@@ -56,7 +56,7 @@ func TestCreateWhoseDiskFills(t *testing.T) {
 		start error
 		says  string
 	}{
-		"and nothing gets anywhere":    {nil, "the container engine's disk is full: 0B free in"},
+		"and nothing gets anywhere":    {nil, "the container engine's disk is full: 1B free in"},
 		"and a start fails":            {errors.New("strange words"), "strange words"},
 		"and a start says why it does": {fmt.Errorf("start: %w", provider.ErrNoSpace), "start: the container engine's disk is full"},
 	} {

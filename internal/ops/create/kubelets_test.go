@@ -15,11 +15,11 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 // TestOlderKubelets checks that a worker gets the older kubelet before the kubelet starts, and gets
@@ -78,7 +78,7 @@ func TestOlderKubelets(t *testing.T) {
 		}
 		versions := map[string]string{}
 		for _, n := range nodes {
-			versions[n.Name] = n.Kubernetes
+			versions[n.Name] = n.KubernetesVersion
 		}
 		if versions["c-worker-1"] != older {
 			t.Errorf("versions %v", versions)

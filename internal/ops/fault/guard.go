@@ -20,12 +20,8 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// guardHolds is the state that a fault's background process reports once the fault is in effect.
-const guardHolds = "holds"
-
-// guardAnswer is a JSON status line that a fault's background process sends to its parent.
+// guardAnswer is what a fault's background process sends to its parent. It is empty if the fault is in effect.
 type guardAnswer struct {
-	State string `json:"state,omitempty"`
 	Error string `json:"error,omitempty"`
 	Code  int    `json:"code,omitempty"` // exit status for Error
 }
@@ -67,22 +63,17 @@ func (h *injection) underGuard(ctx context.Context) error {
 	return err
 }
 
-// awaitGuard reads the background process's status messages until the fault is in effect.
-// It skips other states, which older kluster binaries report.
+// awaitGuard waits for the background process to report that the fault is in effect.
 func awaitGuard(answers io.ReadCloser) error {
 	defer answers.Close()
-	for d := json.NewDecoder(answers); ; {
-		var a guardAnswer
-		err := d.Decode(&a)
-		switch {
-		case err != nil:
-			return fmt.Errorf("the background process exited before the fault took effect: %w", err)
-		case a.Error != "":
-			return failure.New(a.Error, failure.Exit(a.Code))
-		case a.State == guardHolds:
-			return nil
-		}
+	var a guardAnswer
+	if err := json.NewDecoder(answers).Decode(&a); err != nil {
+		return fmt.Errorf("the background process exited before the fault took effect: %w", err)
 	}
+	if a.Error != "" {
+		return failure.New(a.Error, failure.Exit(a.Code))
+	}
+	return nil
 }
 
 // checkDuplicate fails if a target already has a fault of the same kind. If two injections race,
@@ -168,7 +159,7 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g faultrecord.GuardedFa
 		g.Targets = hit
 		return errors.Join(err, faultrecord.Undo(undo, env.Provider, g))
 	}
-	reply(answers, guardAnswer{State: guardHolds})
+	reply(answers, guardAnswer{})
 	return nil
 }
 
@@ -184,10 +175,7 @@ func endGuarded(ctx context.Context, env *cluster.Env, g faultrecord.GuardedFaul
 	}
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), g.Until.Add(guardRetryLimit))
 	defer cancel()
-	for {
-		err := faultrecord.UndoGuarded(ctx, env.Provider, g.Cluster, g.ID)
-		if err == nil || !wait.For(ctx, guardRetry) {
-			return err
-		}
-	}
+	return wait.Until(ctx, wait.Steady(guardRetry), func(ctx context.Context) error {
+		return faultrecord.UndoGuarded(ctx, env.Provider, g.Cluster, g.ID)
+	})
 }

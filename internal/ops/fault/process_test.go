@@ -22,7 +22,6 @@ cut -d' ' -f6 /proc/$$/stat > session
 echo $$ > pid
 readlink /proc/$$/fd/1 /proc/$$/fd/2 | cat > streams
 trap 'echo gone > end; exit 0' TERM
-echo '{"state":"armed"}' >&3
 ANSWER
 exec 3>&-
 for i in $(seq 1000); do sleep 0.01; done
@@ -44,7 +43,7 @@ func guardIn(t *testing.T, answer string) (string, guardProcess, error) {
 }
 
 func TestGuardProcess(t *testing.T) {
-	dir, guard, err := guardIn(t, `echo '{"state":"holds"}' >&3`)
+	dir, guard, err := guardIn(t, `echo '{}' >&3`)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -221,15 +221,11 @@ func portName(ctx context.Context, env *cluster.Env, clusterName string) (string
 // awaitPort waits until haproxy is listening.
 func awaitPort(ctx context.Context, env *cluster.Env, n provider.Node) error {
 	connect := provider.Command{Args: []string{"bash", "-c", fmt.Sprintf("</dev/tcp/127.0.0.1/%d", nodespec.FirstServicePort)}}
-	for {
-		err := env.Provider.Exec(ctx, n.ID, connect)
-		if err == nil {
-			return nil
-		}
-		if !wait.For(ctx, portPoll) {
-			return fmt.Errorf("waiting for %s: %w: %w", n.Name, context.Cause(ctx), err)
-		}
+	connects := func(ctx context.Context) error { return env.Provider.Exec(ctx, n.ID, connect) }
+	if err := wait.Until(ctx, wait.Steady(portPoll), connects); err != nil {
+		return fmt.Errorf("waiting for %s: %w: %w", n.Name, context.Cause(ctx), err)
 	}
+	return nil
 }
 
 // Remove removes host ports from a cluster and returns their names. A port without an address

@@ -18,11 +18,11 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 // lab is a test cluster named "c". It has a LoadBalancer address pool and was created with --port
@@ -114,7 +114,7 @@ func TestAddAndRemovePorts(t *testing.T) {
 	l.wantPorts(t, published, want, added[1])
 
 	info, err := clusterstate.Inspect(t.Context(), l.env.Provider, "c")
-	if err != nil || len(info.Nodes) != 2 || info.Status != "running" {
+	if err != nil || len(info.Nodes) != 2 || info.State != "running" {
 		t.Errorf("%v, %v: what leads ports to a cluster is none of its machines", info, err)
 	}
 	gone, err := Remove(t.Context(), l.env, "c", []netip.AddrPort{netip.AddrPortFrom(netip.Addr{}, uint16(port))})

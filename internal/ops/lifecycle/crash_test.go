@@ -110,8 +110,8 @@ func TestCrashesOfStopAndStart(t *testing.T) {
 					Engine: l.Fake, Env: l.Env, Run: life(l.Env, verb, tt.nodes...), Delete: deletion(t, l.Env),
 					Others: map[string]clustertest.Command{"stop": life(l.Env, Stop), "start": life(l.Env, Start)},
 					Done: func() {
-						if info, err := clusterstate.Inspect(t.Context(), l.Env.Provider, "c"); err != nil || info.Status != tt.want {
-							t.Errorf("the cluster is %s: %v", info.Status, err)
+						if info, err := clusterstate.Inspect(t.Context(), l.Env.Provider, "c"); err != nil || info.State != tt.want {
+							t.Errorf("the cluster is %s: %v", info.State, err)
 						}
 					},
 				}

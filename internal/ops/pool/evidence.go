@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/ops/logs"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 )
 
 const (

@@ -173,7 +173,8 @@ func TestParseObjects(t *testing.T) {
 		"nested and empty lists": list("[" + pod + "," + list("["+pod+"]") + "," + list("null") + "]"),
 		"output of kubectl get":  pod + strings.Replace(pod, `"a"`, `"a", "uid": "u", "resourceVersion": "1", "managedFields": [{}]`, 1),
 	} {
-		objects, err := parseObjects([]byte(text), name)
+		m, err := readManifest(t.Context(), tree(t, map[string]string{"a.yaml": text}))
+		objects := m.objects
 		if err != nil || len(objects) != 2 {
 			t.Fatalf("%s: got %v, %v", name, objects, err)
 		}

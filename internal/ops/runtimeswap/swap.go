@@ -71,19 +71,19 @@ type Swapped struct {
 
 // swap is the state of swapping one node's runtime.
 type swap struct {
-	node     *drain.Node
-	opt      Options
-	target   target
-	replaced []string          // the products whose binaries change
-	binaries *nodeimages.Parts // their new binaries
-	from     choice
-	to       choice
-	image    nodespec.Manifest  // the contents of the node's image
-	installed    nodespec.Manifest  // the node's current contents
-	classes  []string           // the installed OCI runtimes
-	pause    string             // the sandbox image
-	started  time.Time          // when the kubelet was last started
-	before   change.SwapDetails // the node before the swap
+	node      *drain.Node
+	opt       Options
+	target    target
+	replaced  []string          // the products whose binaries change
+	binaries  *nodeimages.Parts // their new binaries
+	from      choice
+	to        choice
+	image     nodespec.Manifest  // the contents of the node's image
+	installed nodespec.Manifest  // the node's current contents
+	classes   []string           // the installed OCI runtimes
+	pause     string             // the sandbox image
+	started   time.Time          // when the kubelet was last started
+	before    change.SwapDetails // the node before the swap
 
 	// These hold the keys of pulls: those that worked with the old runtime, and those that an earlier swap has lost.
 	pulledBefore, lostBefore []string

@@ -15,12 +15,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 // imageWith describes an image whose containerd has a version, which counts as chosen unless it is a 2.4.
@@ -44,7 +44,7 @@ func TestWhatASwapReplaces(t *testing.T) {
 	upgraded.Kubernetes = "v1.38.0"
 	tests := []struct {
 		name             string
-		installed            nodespec.Manifest
+		installed        nodespec.Manifest
 		runtime, oci     string
 		wantReplaced     []string
 		wantFrom, wantTo string

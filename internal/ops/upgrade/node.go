@@ -17,12 +17,12 @@ import (
 
 // node is a node of the cluster that is being upgraded.
 type node struct {
-	drain *drain.Node
-	opt   Options
+	drain     *drain.Node
+	opt       Options
 	installed nodespec.Manifest
-	from  string // current kubelet version; a worker's may be older than the cluster's
-	first bool   // whether this node's kubeadm upgrades the cluster-wide configuration
-	parts *parts
+	from      string // current kubelet version; a worker's may be older than the cluster's
+	first     bool   // whether this node's kubeadm upgrades the cluster-wide configuration
+	parts     *parts
 	// hasFailed is true if an upgrade has failed half way. An upgrade to from then takes the node back.
 	hasFailed bool
 }

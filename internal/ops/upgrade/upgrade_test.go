@@ -28,6 +28,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
@@ -36,7 +37,6 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
-	"github.com/kluster-project/kluster/internal/cluster/providertest"
 )
 
 const from, to = "v1.36.8", "v1.37.3"
@@ -275,7 +275,7 @@ func (a *aging) state(t *testing.T) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		lines = append(lines, fmt.Sprint(n.Name, " ", n.Kubernetes, " ", object.Status.NodeInfo.KubeletVersion, " ", object.Spec.Unschedulable, object.Annotations))
+		lines = append(lines, fmt.Sprint(n.Name, " ", n.KubernetesVersion, " ", object.Status.NodeInfo.KubeletVersion, " ", object.Spec.Unschedulable, object.Annotations))
 	}
 	return strings.Join(lines, "\n")
 }

@@ -531,13 +531,6 @@ func TestPiecesInterrupted(t *testing.T) {
 	}
 }
 
-// A sparse file cannot be read by offset.
-func TestSparse(t *testing.T) {
-	if !sparse(&tar.Header{Typeflag: tar.TypeReg, PAXRecords: map[string]string{"GNU.sparse.major": "1"}}) || sparse(&tar.Header{Typeflag: tar.TypeReg, PAXRecords: map[string]string{"mtime": "1"}}) {
-		t.Error("what is sparse is not known")
-	}
-}
-
 func TestWholeName(t *testing.T) {
 	for name, want := range map[string]string{
 		"app": "docker.io/library/app:latest", "a/b:1": "docker.io/a/b:1", "r.example:5000/a:1": "r.example:5000/a:1",

@@ -110,7 +110,7 @@ func TestLockIsWaitedFor(t *testing.T) {
 // A temporary file left behind by a killed process is removed.
 func TestLeftoverTemporaryFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "config")
-	if err := os.WriteFile(filepath.Join(filepath.Dir(path), ".config.kluster"), []byte("half"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(filepath.Dir(path), ".config.kluster-2147483646-a"), []byte("half"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	mergeInto(t, path, "kluster-a")

@@ -21,8 +21,6 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/klauspost/compress/gzip"
 	"github.com/opencontainers/go-digest"
-
-	"github.com/kluster-project/kluster/internal/base/host"
 )
 
 // Store is the directory that holds the files and images to serve. Its layout is files/HOST/PATH,
@@ -191,5 +189,13 @@ func create(file string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
-	return host.WriteAtomic(file, 0o600, write)
+	f, err := os.CreateTemp(filepath.Dir(file), ".new-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	if err := errors.Join(write(f), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), file)
 }

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/kluster-project/kluster/internal/nodeagent/podagent"
 	"github.com/kluster-project/kluster/internal/cluster/providertest/program"
+	"github.com/kluster-project/kluster/internal/nodeagent/podagent"
 )
 
 func main() { os.Exit(run()) }

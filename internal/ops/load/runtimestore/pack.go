@@ -3,7 +3,6 @@ package runtimestore
 import (
 	"archive/tar"
 	"context"
-	"errors"
 	"io"
 	"maps"
 	"path"
@@ -11,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
@@ -37,28 +37,21 @@ func (l Layer) Pack(ctx context.Context, w io.Writer) error {
 
 // toLayer converts a tar archive of an overlayfs directory to an OCI layer.
 func toLayer(w io.Writer, r io.Reader) error {
-	in, out := tar.NewReader(r), tar.NewWriter(w)
+	out := tar.NewWriter(w)
 	whiteouts, buf := sets.New[string](), make([]byte, 256<<10)
-	for {
-		h, err := in.Next()
-		if errors.Is(err, io.EOF) {
-			if _, err := io.Copy(io.Discard, r); err != nil { // drain tar's trailing padding
-				return err
-			}
-			return out.Close()
-		}
-		if err != nil {
-			return err
-		}
+	err := tarstream.Drain(r, func(h *tar.Header, content io.Reader) error {
 		for _, h := range layerEntries(h, whiteouts) {
 			if err := out.WriteHeader(h); err != nil {
 				return err
 			}
 		}
-		if _, err := io.CopyBuffer(out, in, buf); err != nil {
-			return err
-		}
+		_, err := io.CopyBuffer(out, content, buf)
+		return err
+	})
+	if err != nil {
+		return err
 	}
+	return out.Close()
 }
 
 // layerEntries converts an overlayfs file to OCI layer entries. overlayfs marks a deleted file with
