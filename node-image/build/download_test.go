@@ -72,7 +72,7 @@ func TestAReleaseAssemblesANodeWithoutCompiling(t *testing.T) {
 	if n.calls("go", "build")+n.calls("mmdebstrap", "-") > 0 || len(n.report.notes) > 0 {
 		t.Errorf("something was built on the host; notes: %q", n.report.notes)
 	}
-	if !regexp.MustCompile(`^\[=+\] [\d.]+/[\d.]+ MB$`).MatchString(n.report.detail) {
+	if !regexp.MustCompile(`^\[=+\] [\d.]+\w*B/[\d.]+\w*B$`).MatchString(n.report.detail) {
 		t.Errorf("the last progress was %q", n.report.detail)
 	}
 	for _, record := range manifestOf(t, img).Images {

@@ -162,7 +162,7 @@ func TestDearmor(t *testing.T) {
 	const begin, end = "-----BEGIN PGP PUBLIC KEY BLOCK-----", "-----END PGP PUBLIC KEY BLOCK-----"
 	for name, c := range map[string]struct{ text, says string }{
 		"no block":    {"hello", "no public key block"},
-		"not base64":  {begin + "\n\n!!\n" + end, "illegal base64"},
+		"not base64":  {begin + "\n\n!!!!\n" + end, "illegal base64"},
 		"two, joined": {"a\n" + begin + "\nComment: x\n\nAAAA\n=abcd\n" + end + "\nb\n" + begin + "\n\nAAAA\n" + end, ""},
 	} {
 		got, err := nodeimage.Dearmor(c.text)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -110,34 +111,36 @@ func TestLockThatASwapLeft(t *testing.T) {
 		"by a process that runs":                              {self, time.Hour, false, false},
 		"by a process that runs and takes long":               {self, -time.Hour, false, false},
 		"by a process that ended":                             {dead, time.Hour, true, true},
-		"by an older kluster on another host":                 {remote, time.Hour, false, true},
-		"by a process that cannot be seen":                    {elsewhere, time.Hour, false, true},
+		"by a process on another host":                        {remote, clusterlock.LeaseTime, false, true},
+		"by a process that cannot be seen":                    {elsewhere, clusterlock.LeaseTime, false, true},
 		"by a process that cannot be seen, and is to be over": {elsewhere, -time.Second, true, true},
 		"by nobody knows whom":                                {clusterlock.Creator{}, time.Hour, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSwapping(t, clustertest.ThreeControlPlanes)
-			s.leaveLock(t, tt.by, tt.until)
-			before := s.state(t)
-			_, err := s.swap(t.Context(), Options{Runtime: "cri-o"})
-			if tt.swap {
-				if err != nil || s.Locked(t.Context(), t) {
-					t.Errorf("locked %v, err = %v", s.Locked(t.Context(), t), err)
-				}
+			synctest.Test(t, func(t *testing.T) { // a delete waits for the end of a lease
+				s := newSwapping(t, clustertest.ThreeControlPlanes)
 				s.leaveLock(t, tt.by, tt.until)
-			} else {
-				var now *clusterlock.LockedError
-				if !errors.As(err, &now) || now.Hint() == "" {
-					t.Errorf("err = %v", err)
+				before := s.state(t)
+				_, err := s.swap(t.Context(), Options{Runtime: "cri-o"})
+				if tt.swap {
+					if err != nil || s.Locked(t.Context(), t) {
+						t.Errorf("locked %v, err = %v", s.Locked(t.Context(), t), err)
+					}
+					s.leaveLock(t, tt.by, tt.until)
+				} else {
+					var now *clusterlock.LockedError
+					if !errors.As(err, &now) || now.Hint() == "" {
+						t.Errorf("err = %v", err)
+					}
+					if diff := cmp.Diff(before, s.state(t)); diff != "" || len(s.Commands) > 0 || !s.Locked(t.Context(), t) {
+						t.Errorf("changed: %s%q", diff, s.Commands)
+					}
 				}
-				if diff := cmp.Diff(before, s.state(t)); diff != "" || len(s.Commands) > 0 || !s.Locked(t.Context(), t) {
-					t.Errorf("changed: %s%q", diff, s.Commands)
+				_, err = cleanup.Delete(t.Context(), s.Env, "c", filepath.Join(t.TempDir(), "config"))
+				if (err == nil) != tt.delete || s.Locked(t.Context(), t) == tt.delete {
+					t.Errorf("delete: %v", err)
 				}
-			}
-			_, err = cleanup.Delete(t.Context(), s.Env, "c", filepath.Join(t.TempDir(), "config"))
-			if (err == nil) != tt.delete || s.Locked(t.Context(), t) == tt.delete {
-				t.Errorf("delete: %v", err)
-			}
+			})
 		})
 	}
 }
