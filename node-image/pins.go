@@ -7,11 +7,14 @@ import (
 	"strings"
 )
 
+// lineEnds includes a bare CR, after which a comment would otherwise hide the pins that follow.
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
 // ParsePins parses a value for Spec.Pins from text in sha256sum format. Each line holds a sha256
 // followed by a URL or an image reference. Empty lines and comments are skipped.
 func ParsePins(text string) (map[string]string, error) {
 	pins, number := map[string]string{}, 0
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(lineEnds.Replace(text)) {
 		number++
 		f := strings.Fields(line)
 		if len(f) == 0 || strings.HasPrefix(f[0], "#") {

@@ -82,7 +82,7 @@ func TestImageDigests(t *testing.T) {
 
 func TestParsePins(t *testing.T) {
 	a, b := strings.Repeat("a", 64), strings.Repeat("b", 64)
-	got, err := ParsePins("\r\n# mine\r\n" + strings.ToUpper(a) + "  https://example.com/x\r\nsha256:" + b + "\texample.com/i:1")
+	got, err := ParsePins("\r\n# mine\r" + strings.ToUpper(a) + "  https://example.com/x\r\nsha256:" + b + "\texample.com/i:1")
 	if err != nil || !maps.Equal(got, map[string]string{"https://example.com/x": a, "example.com/i:1": b}) {
 		t.Errorf("got %v, %v", got, err)
 	}
