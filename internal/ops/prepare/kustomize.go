@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -61,7 +62,7 @@ func kustomize(dir string) (manifest, error) {
 
 	options := krusty.MakeDefaultOptions()
 	options.Reorder = krusty.ReorderOptionUnspecified // as in kubectl
-	disk := recordingDisk{FileSystem: filesys.MakeFsOnDisk(), read: sets.New[string]()}
+	disk := recordingDisk{FileSystem: filesys.MakeFsOnDisk(), read: sets.New[string](), links: map[string]string{}}
 	resources, err := krusty.MakeKustomizer(options).Run(disk, dir)
 	if err != nil {
 		return manifest{}, cmp.Or(disk.refusal(), err)
@@ -73,13 +74,22 @@ func kustomize(dir string) (manifest, error) {
 
 	objects, err := parseObjects(text, dir)
 	isGone := func(file string) bool { return !isFile(file) } // the clone of a remote base
-	return manifest{files: slices.DeleteFunc(sets.List(disk.read), isGone), objects: objects}, err
+	maps.DeleteFunc(disk.links, func(link, _ string) bool { return isGone(link) && !isDir(link) })
+	return manifest{files: slices.DeleteFunc(sets.List(disk.read), isGone), objects: objects, links: disk.links}, err
 }
 
-// recordingDisk remembers which files a build has read.
+// recordingDisk remembers which files a build has read, and which symlinks it has followed.
 type recordingDisk struct {
 	filesys.FileSystem
-	read sets.Set[string]
+	read  sets.Set[string]
+	links map[string]string // see manifest.links
+}
+
+func (d recordingDisk) CleanedAbs(path string) (filesys.ConfirmedDir, string, error) {
+	if target, err := filepath.EvalSymlinks(path); err == nil && target != path {
+		d.links[path] = target
+	}
+	return d.FileSystem.CleanedAbs(path)
 }
 
 func (d recordingDisk) ReadFile(path string) ([]byte, error) {

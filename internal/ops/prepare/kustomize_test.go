@@ -56,3 +56,25 @@ func TestALeaseFetchesRemoteResourcesOnlyAfterAChange(t *testing.T) {
 	}
 	check(2, dir+"/kustomization.yaml", dir+"/patch.yaml")
 }
+
+func TestALeaseNoticesThatALinkHasAnotherTarget(t *testing.T) {
+	dir := tree(t, map[string]string{
+		"app/kustomization.yaml": "resources: [../current]",
+		"v1/kustomization.yaml":  "resources: [a.yaml]", "v1/a.yaml": configMap,
+		"v2/kustomization.yaml": "resources: [a.yaml]", "v2/a.yaml": configMap,
+	})
+	cacheDir := t.TempDir()
+
+	for _, version := range []string{"v1", "v2"} {
+		os.Remove(dir + "/current")
+		if err := os.Symlink(version, dir+"/current"); err != nil {
+			t.Fatal(err)
+		}
+
+		got, err := kustomizationFiles(t.Context(), cacheDir, dir+"/app")
+
+		if want := dir + "/" + version + "/a.yaml"; err != nil || !slices.Contains(got, want) {
+			t.Errorf("got %q and %v, want %s among them", got, err, want)
+		}
+	}
+}

@@ -25,6 +25,8 @@ import (
 type manifest struct {
 	files   []string // every local file that the entry reads
 	objects []object
+	// links maps the paths by which a kustomization reaches other paths to their real paths.
+	links map[string]string
 }
 
 // object is an API object and the file, kustomization or chart that it came from.
