@@ -189,6 +189,10 @@ func (o CreateOptions) resolve(ctx context.Context, env *cluster.Env, from *snap
 	}
 	options.LookupVersion = kubeversion.Upstream(ctx, setup.Proxies(func(context.Context) (provider.Provider, error) { return env.Provider, nil }))
 	options.IsNodeImage = func(ref string) (bool, error) { return nodeimages.IsNodeImage(ctx, env, ref) }
+	options.IsEngineOverTCP = func() bool {
+		access, _ := env.Provider.Access(ctx) // the create reports the error
+		return access.IsOverTCP()
+	}
 	flags := clusterconfig.Flags{
 		Name: o.Name, Image: o.Image, KubernetesVersion: o.KubernetesVersion, Runtime: o.Runtime, OCIRuntime: o.OCIRuntime,
 		Nodes: ptrIfSet(o.Nodes), ControlPlanes: ptrIfSet(o.ControlPlanes), Workers: ptrIfSet(o.Workers),

@@ -106,6 +106,8 @@ type Access struct {
 	Machine string
 	// Host is the hostname or IP address of a remote engine. It is empty for a local engine.
 	Host string
+	// SSH is true if the remote engine is reached through SSH.
+	SSH bool
 	// Apart is true if the engine is local but in a different network namespace from this process.
 	// This process then cannot reach ports published on the engine's loopback address.
 	Apart bool
@@ -116,6 +118,9 @@ type Access struct {
 	// engines in a VM.
 	Unrouted bool
 }
+
+// IsOverTCP reports whether the engine is on another host, and reached without SSH.
+func (a Access) IsOverTCP() bool { return a.Host != "" && !a.SSH }
 
 // SeesFiles reports whether the engine and this process resolve a path to the same file.
 func (a Access) SeesFiles() bool { return a.Machine == "" && a.Host == "" }

@@ -19,7 +19,7 @@ import (
 // Access implements provider.Provider.
 func (p *Provider) Access(ctx context.Context) (provider.Access, error) {
 	if !p.endpoint.local() {
-		return provider.Access{Host: p.endpoint.hostname(), Unrouted: true}, nil
+		return provider.Access{Host: p.endpoint.hostname(), SSH: p.endpoint.isSSH(), Unrouted: true}, nil
 	}
 	if id := ownContainer(); id != "" {
 		machine, err := p.networkOwner(ctx, id)

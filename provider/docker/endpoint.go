@@ -166,6 +166,8 @@ func (e endpoint) isSocket() bool {
 	return scheme == "unix" || scheme == "npipe"
 }
 
+func (e endpoint) isSSH() bool { return strings.HasPrefix(e.host, "ssh://") }
+
 // local reports whether the endpoint is a socket or a loopback address.
 func (e endpoint) local() bool {
 	if e.isSocket() {

@@ -82,13 +82,13 @@ var kindRows = map[string]row{
 		kubelet("worker-1", true, "featureGates", "ImageVolume"), proxy(true, "featureGates", "ImageVolume"),
 	}},
 	"ingress.yaml": {
-		nodes: single, needs: []need{freePort("tcp", "0.0.0.0:80"), freePort("tcp", "0.0.0.0:443")}, checks: []check{
+		nodes: single, needs: []need{freePort("tcp", "127.0.0.1:80"), freePort("tcp", "127.0.0.1:443")}, checks: []check{
 			label("control-plane-1", "ingress-ready", "true"),
-			publishes("control-plane-1", "80/tcp", "0.0.0.0", "80"), publishes("control-plane-1", "443/tcp", "0.0.0.0", "443"),
+			publishes("control-plane-1", "80/tcp", "127.0.0.1", "80"), publishes("control-plane-1", "443/tcp", "127.0.0.1", "443"),
 		},
 	},
 	"ipv6.yaml": {nodes: pairNodes, needs: []need{ipv6}, checks: []check{
-		server("::1", ""), publishes("control-plane-1", "30080/tcp", "::", ""), addressed(v6),
+		server("::1", ""), publishes("control-plane-1", "30080/tcp", "::1", ""), addressed(v6),
 		podSubnets("fd00:10:244::/56"), serviceSubnets("fd00:10:96::/112"),
 	}},
 	"ipvs.yaml": {nodes: single, needs: []need{kernelModule("ip_vs")}, checks: []check{proxyMode("ipvs")}},
@@ -127,7 +127,7 @@ var kindRows = map[string]row{
 		checks: []check{
 			server("127.0.0.1", ""), publishes("lb", "16443/tcp", "0.0.0.0", ""),
 			publishes("control-plane-1", "80/udp", "0.0.0.0", "80"), publishes("control-plane-1", "80/tcp", "127.0.0.1", "80"),
-			publishes("control-plane-1", "31000/udp", "0.0.0.0", ""), publishes("control-plane-1", "31001/tcp", "0.0.0.0", ""),
+			publishes("control-plane-1", "31000/udp", "127.0.0.1", ""), publishes("control-plane-1", "31001/tcp", "127.0.0.1", ""),
 			publishes("worker-1", "80/tcp", "127.0.0.2", "80"),
 		},
 	},
@@ -139,5 +139,5 @@ var kindRows = map[string]row{
 		mirrors("worker-1", "localhost:5001", "http://registry:5000"),
 		readsHostsFiles("worker-1"),
 	}},
-	"sctp.yaml": {nodes: single, needs: []need{sctp}, checks: []check{publishes("control-plane-1", "31000/sctp", "0.0.0.0", "")}},
+	"sctp.yaml": {nodes: single, needs: []need{sctp}, checks: []check{publishes("control-plane-1", "31000/sctp", "127.0.0.1", "")}},
 }

@@ -48,6 +48,7 @@ func NewApp(streams Streams, deps Deps) *App {
 		options, err := deps.Config()
 		options.LookupVersion = a.labels
 		options.IsNodeImage = a.isNodeImage
+		options.IsEngineOverTCP = a.isEngineOverTCP
 		return options, err
 	}
 	return a
@@ -188,6 +189,19 @@ func (a *App) printNotes(cfg *clusterconfig.Cluster) {
 	for _, note := range cfg.Notes {
 		a.Reporter().Note("%s", note)
 	}
+}
+
+// isEngineOverTCP implements clusterconfig.Options.IsEngineOverTCP. The command reports an unreachable engine later.
+func (a *App) isEngineOverTCP() bool {
+	if a.ctx == nil {
+		return false // shell completion
+	}
+	p, err := a.Connect(a.ctx)
+	if err != nil {
+		return false
+	}
+	access, _ := p.Access(a.ctx)
+	return access.IsOverTCP()
 }
 
 // isNodeImage implements clusterconfig.Options.IsNodeImage. It works without a container engine, as

@@ -54,7 +54,9 @@ func TestBadPortFlags(t *testing.T) {
 
 func TestPortFlagWithKindFileListensOnLoopback(t *testing.T) {
 	file := "kind: Cluster\napiVersion: kind.x-k8s.io/v1alpha4\nnodes: [{extraPortMappings: [{containerPort: 30080, hostPort: 9090}]}]"
-	c, err := Parse("f", []byte(file), Flags{Ports: []string{"8080:80"}}, testOptions())
+	o := testOptions()
+	o.IsEngineOverTCP = func() bool { return true }
+	c, err := Parse("f", []byte(file), Flags{Ports: []string{"8080:80"}}, o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -66,6 +66,8 @@ type Options struct {
 	// IsNodeImage reports whether an image that is named like kind's was built by kluster, or why
 	// that is unknown. It may be nil.
 	IsNodeImage func(ref string) (bool, error)
+	// IsEngineOverTCP reports whether the container engine is on another host, and reached over TCP. It may be nil.
+	IsEngineOverTCP func() bool
 	// PathExists reports whether a host path exists. If nil, paths are not checked.
 	PathExists func(path string) bool
 	// ReadFile reads a CA certificate file. If it is nil, the files are skipped.

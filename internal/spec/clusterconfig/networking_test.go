@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/spec/naming"
 )
 
 func networking(lines string) string {
@@ -134,5 +135,40 @@ func TestPodNetworkIsRejectedAsAddon(t *testing.T) {
 	_, err := Parse("f", []byte(kluster("addons: [figures, overlay]\n")), Flags{}, testOptions())
 	if err == nil || !strings.Contains(err.Error(), "addons[1]: overlay is a pod network (set networking.cni instead, or pass --cni overlay)") {
 		t.Errorf("err = %v", err)
+	}
+}
+
+func TestPortsOfAKindFile(t *testing.T) {
+	const head = "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\n"
+	const unset = "nodes: [{extraPortMappings: [{containerPort: 80}]}]\n"
+	const loopback = "nodes: [{extraPortMappings: [{containerPort: 80, listenAddress: 127.0.0.1}]}]\n"
+	const ipv6 = "networking: {ipFamily: ipv6}\n"
+	for name, test := range map[string]struct {
+		file    string
+		naming  naming.Scheme
+		overTCP bool
+		want    string
+	}{
+		"kluster create":                 {file: head + unset, want: "127.0.0.1"},
+		"kluster create with IPv6":       {file: head + unset + ipv6, want: "::1"},
+		"kluster kind":                   {file: head + unset, naming: naming.Kind, want: "0.0.0.0"},
+		"kluster kind with IPv6":         {file: head + unset + ipv6, naming: naming.Kind, want: "::"},
+		"kluster kind with an address":   {file: head + loopback, naming: naming.Kind, want: "127.0.0.1"},
+		"kluster kind with another file": {file: "apiVersion: kluster.dev/v1alpha1\nkind: Cluster\n" + unset, naming: naming.Kind, want: "127.0.0.1"},
+		"docker:dind":                    {file: head + unset, overTCP: true, want: "0.0.0.0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := testOptions()
+			o.Naming = test.naming
+			o.IsEngineOverTCP = func() bool { return test.overTCP }
+
+			c, err := Parse("f", []byte(test.file), Flags{}, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := c.Nodes[0].Ports[0].ListenAddress; got != test.want {
+				t.Errorf("the port listens on %s, want %s", got, test.want)
+			}
+		})
 	}
 }

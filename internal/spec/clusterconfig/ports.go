@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/configs/v1alpha1"
+	"github.com/kluster-project/kluster/internal/spec/naming"
 )
 
 var protocols = []string{"TCP", "UDP", "SCTP"}
@@ -42,15 +43,40 @@ func hostPort(w *rawConfig, port int, field string, p *problems) int {
 	return port
 }
 
-// listenAddress validates a listen address. The default is the loopback address. In a kind file,
-// the default is all addresses, to match kind.
-func listenAddress(w *rawConfig, written, field string, p *problems) string {
-	if written == "" {
-		defaults := map[bool]string{true: "127.0.0.1", false: "::1"}
-		if w.kind {
-			defaults = map[bool]string{true: "0.0.0.0", false: "::"}
+// openKindPorts gives a kind file's ports kind's default, all addresses, where the user relies on it:
+// under "kluster kind", and with a Docker host over TCP, whose loopback address nobody can reach.
+func (w *rawConfig) openKindPorts(o Options) {
+	var unset []*string
+	for _, n := range w.Nodes {
+		for i, m := range n.ExtraPortMappings {
+			if m.ListenAddress == "" {
+				unset = append(unset, &n.ExtraPortMappings[i].ListenAddress)
+			}
 		}
-		return defaults[w.Networking.IPFamily != familyIPv6]
+	}
+	if !w.kind || len(unset) == 0 {
+		return
+	}
+	if o.Naming != naming.Kind && (o.IsEngineOverTCP == nil || !o.IsEngineOverTCP()) {
+		return
+	}
+
+	all := "0.0.0.0"
+	if w.Networking.IPFamily == familyIPv6 {
+		all = "::"
+	}
+	for _, address := range unset {
+		*address = all
+	}
+}
+
+// listenAddress validates a listen address. The default is the loopback address.
+func listenAddress(w *rawConfig, written, field string, p *problems) string {
+	if written == "" && w.Networking.IPFamily == familyIPv6 {
+		return "::1"
+	}
+	if written == "" {
+		return "127.0.0.1"
 	}
 	addr, err := netip.ParseAddr(written)
 	if err != nil {

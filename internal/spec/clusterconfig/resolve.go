@@ -37,6 +37,7 @@ func resolve(w rawConfig, o Options, p *problems) (*Cluster, error) {
 		FeatureGates: w.FeatureGates, RuntimeConfig: w.RuntimeConfig, Patches: w.patches, Proxy: w.Proxy,
 	}
 	c.KubeadmDefaults = w.KubeadmDefaults != nil && *w.KubeadmDefaults
+	w.openKindPorts(o)
 	resolveVersion(&w, c, o, p)
 	resolveRuntimes(&w, c, o, p)
 	c.Name = cmp.Or(w.Name, c.Naming.DefaultCluster())
