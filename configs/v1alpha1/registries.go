@@ -11,8 +11,8 @@ type Registries struct {
 	// Maps a registry name, such as docker.io, to the URLs of its mirrors. Nodes try the mirrors in
 	// order before the registry itself. A path in a URL is prepended to image names. Default: none.
 	Mirrors map[string][]string `json:"mirrors,omitempty" jsonschema:"example=docker.io"`
-	// Registries, such as ghcr.io, for which the nodes use your credentials from the host. Any pod
-	// can then pull images with them. Default: none.
+	// Registries, such as ghcr.io, for which the nodes and the caches use your credentials from the
+	// host. Any pod can then pull images with them. Default: none.
 	Credentials []string `json:"credentials,omitempty"`
 }
 

@@ -46,11 +46,10 @@ func newRegistryCreateCmd(a *app) *cobra.Command {
 		Use:   "create [--cache REGISTRY[=URL]]...",
 		Short: "Create the local registry or pull-through caches",
 		Long: `Create the local registry or, with --cache, pull-through caches, and print their names. An
-existing registry with the same settings is reused: it is started if it is stopped, and its upstream
-credentials are refreshed.
+existing registry with the same settings is reused: it is started if it is stopped.
 
-A cache authenticates to its upstream registry with your Docker login credentials, if any. They
-are stored in a file that only root in the cache's container can read.`,
+A cache pulls anonymously, unless the configuration of a cluster that uses it names the registry in
+registries.credentials.`,
 		Example: "  kluster registry create\n  kluster registry create --cache docker.io --cache registry.k8s.io\n  kluster registry create --cache registry.example:5000=http://10.0.0.7:5000",
 		Args:    command.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -109,9 +108,10 @@ func newRegistryListCmd(a *app) *cobra.Command {
 }
 
 func registryTable(infos []registryserver.Info) command.Table {
-	t := command.Table{Head: []string{"NAME", "REGISTRY", "STATE", "SIZE", "CLUSTERS"}, Optional: []string{"SIZE"}}
+	t := command.Table{Head: []string{"NAME", "REGISTRY", "STATE", "SIZE", "LOGIN", "CLUSTERS"}, Optional: []string{"SIZE", "LOGIN"}}
 	for _, i := range infos {
-		t.Rows = append(t.Rows, []string{i.Name, cmp.Or(i.Address, i.Upstream), i.State, status.Size(i.Bytes), command.OrDash(strings.Join(i.Clusters, ","))})
+		clusters := command.OrDash(strings.Join(i.Clusters, ","))
+		t.Rows = append(t.Rows, []string{i.Name, cmp.Or(i.Address, i.Upstream), i.State, status.Size(i.Bytes), command.OrDash(i.User), clusters})
 	}
 	return t
 }

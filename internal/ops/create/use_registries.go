@@ -88,7 +88,8 @@ func (c *creation) startRegistries(background *steps.Group, b *provision.Placed)
 		}
 		return c.do(ctx, "registries", "Starting registries", func(ctx context.Context, step status.Step) error {
 			return xslices.Parallel(ctx, specs, func(ctx context.Context, s registryserver.Spec) error {
-				if err := registry.Servers(b.Env).Ensure(ctx, s, registry.ServerImage(b.Env, image, step)); err != nil {
+				err := registry.Ensure(ctx, b.Env, s, registry.ServerImage(b.Env, image, step), b.Cfg.Registries.Credentials)
+				if err != nil {
 					return err
 				}
 				return registry.Servers(b.Env).Connect(ctx, s, network)

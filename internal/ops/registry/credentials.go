@@ -101,9 +101,30 @@ func SetCredentials(ctx context.Context, env *cluster.Env, name string, registri
 	for key, auth := range given {
 		auths[key] = encode.JSON(auth)
 	}
-	return registries, eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
+	err = eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
 		return innode.PutFiles(ctx, env.Provider, n, had[n.Name].with(auths))
 	})
+	if err != nil {
+		return nil, err
+	}
+	return registries, refreshCaches(ctx, env, name, registries)
+}
+
+// refreshCaches updates the logins that a cluster's caches have for the registries.
+func refreshCaches(ctx context.Context, env *cluster.Env, name string, registries []string) error {
+	infos, err := List(ctx, env)
+	if err != nil {
+		return err
+	}
+	for _, info := range infos {
+		if !slices.Contains(info.Clusters, name) {
+			continue
+		}
+		if err := Servers(env).RefreshLogin(ctx, info, registries); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // secretsFile is a node's credentials file. It preserves any fields that the user added.

@@ -48,7 +48,7 @@ func Create(ctx context.Context, env *cluster.Env, opt Options) ([]registryserve
 	specs := Specs(wanted)
 	err := xslices.Parallel(ctx, specs, func(ctx context.Context, s registryserver.Spec) error {
 		step := env.Reporter.Step(s.Name(), 0)
-		err := Servers(env).Ensure(ctx, s, ServerImage(env, "", step))
+		err := Ensure(ctx, env, s, ServerImage(env, "", step), nil)
 		step.End(err)
 		return err
 	})
@@ -68,6 +68,14 @@ func Create(ctx context.Context, env *cluster.Env, opt Options) ([]registryserve
 
 	all, err := List(ctx, env)
 	return slices.DeleteFunc(all, func(i registryserver.Info) bool { return !slices.Contains(specs, i.Spec) }), err
+}
+
+// Ensure starts a registry. A cache gets the user's login only if logins names its registry.
+func Ensure(ctx context.Context, env *cluster.Env, s registryserver.Spec, image func(context.Context) (string, error), logins []string) error {
+	if err := Servers(env).Ensure(ctx, s, image); err != nil {
+		return err
+	}
+	return Servers(env).ShareLogin(ctx, s, logins)
 }
 
 // List returns all shared registries.
@@ -126,7 +134,7 @@ func forEach(
 // connectRegistry connects a cluster to one registry. For a cache, the caller must still configure
 // the nodes with configureCaches.
 func connectRegistry(ctx context.Context, env *cluster.Env, name string, s registryserver.Spec, nodes []provider.Node) error {
-	if err := Servers(env).Ensure(ctx, s, ServerImage(env, "", env.Reporter)); err != nil {
+	if err := Ensure(ctx, env, s, ServerImage(env, "", env.Reporter), nil); err != nil {
 		return err
 	}
 	if err := Servers(env).Connect(ctx, s, cluster.NetworkOf(nodes)); err != nil || s.IsCache() {

@@ -2,9 +2,7 @@ package registryserver
 
 import (
 	"archive/tar"
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -146,68 +144,22 @@ func read(t *testing.T, p provider.Provider, name, path string) []byte {
 	return text
 }
 
-// TestCredentials checks that a cache stores the user's credentials in only one file, and that
-// Ensure refreshes them.
-func TestCredentials(t *testing.T) {
+func TestConfig(t *testing.T) {
 	p := engine(t)
-	m, n := manager(p)
-	s := Cache("r.example", "")
-	for _, c := range []provider.Credentials{{Username: "me", Password: "old-secret"}, {Username: "me", Password: "new-secret"}, {}, {Username: "me", IdentityToken: "token-secret"}} {
-		p.Auth = map[string]provider.Credentials{"r.example": c}
+	m, _ := manager(p)
+	cache := Cache("r.example", "")
+	for _, s := range []Spec{cache, Local(0)} {
 		if err := m.Ensure(t.Context(), s, imageOf); err != nil {
 			t.Fatal(err)
 		}
-		var got struct{ ServerURL, Username, Secret string }
-		if err := json.Unmarshal(read(t, p, s.Name(), credentialsFile), &got); err != nil {
-			t.Fatal(err)
-		}
-		user := c.Username
-		if c.IdentityToken != "" {
-			user = ""
-		}
-		if got.Username != user || got.Secret != c.Password {
-			t.Errorf("the cache has %+v, the user %+v", got, c)
-		}
-		for _, other := range [][]byte{read(t, p, s.Name(), configFile), read(t, p, s.Name(), helperFile), []byte(strings.Join(n.output, "\n")), []byte(fmt.Sprint(p.Calls()))} {
-			if bytes.Contains(other, []byte("secret")) {
-				t.Errorf("a secret is told: %s", other)
-			}
-		}
 	}
-	if len(n.output) != 1 || !strings.Contains(n.output[0], "identity token") {
-		t.Errorf("said %q", n.output)
-	}
-	proxy, _ := config(t, p, s.Name())["proxy"].(tree)
+
+	proxy, _ := config(t, p, cache.Name())["proxy"].(tree)
 	if proxy["ttl"] != "0s" || proxy["username"] != nil || proxy["exec"] == nil || proxy["remoteurl"] != "https://r.example" {
 		t.Errorf("proxy is %v", proxy)
 	}
-	if err := m.Ensure(t.Context(), Local(0), imageOf); err != nil {
-		t.Fatal(err)
-	}
 	if c := config(t, p, LocalName); c["proxy"] != nil {
 		t.Errorf("the local registry is %v", c)
-	}
-}
-
-// TestCredentialsOfURL checks that a custom URL does not get the upstream registry's credentials.
-func TestCredentialsOfURL(t *testing.T) {
-	p := engine(t)
-	p.Auth = map[string]provider.Credentials{
-		"r.example": {Username: "me", Password: "of-registry"}, "10.0.0.7:5000": {Username: "me", Password: "of-url"}, "docker.io": {Username: "me", Password: "of-hub"},
-	}
-	m, _ := manager(p)
-	for want, s := range map[string]Spec{
-		"of-registry": Cache("r.example", ""), "of-url": Cache("r.example", "http://10.0.0.7:5000"), "of-hub": Cache("docker.io", ""),
-		"": Cache("docker.io", "http://mirror.example"),
-	} {
-		text, err := m.credentials(t.Context(), s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var got struct{ Secret string }
-		if err := json.Unmarshal(text, &got); err != nil || got.Secret != want {
-			t.Errorf("%s is asked with the password %q, want %q (%v)", s, got.Secret, want, err)
-		}
 	}
 }
 

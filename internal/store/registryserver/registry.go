@@ -235,6 +235,7 @@ type Info struct {
 	Address  string   `json:"address,omitempty"`  // local registry only, such as "localhost:5001"
 	Upstream string   `json:"upstream,omitempty"` // caches only
 	URL      string   `json:"url,omitempty"`      // the URL of a cache's upstream
+	User     string   `json:"user,omitempty"`     // the user name of a cache's login, if it has one
 	Endpoint string   `json:"endpoint"`           // the URL for nodes and pods
 	State    string   `json:"state"`
 	Clusters []string `json:"clusters"` // the connected clusters
@@ -265,6 +266,9 @@ func (m *Servers) List(ctx context.Context) ([]Info, error) {
 		}
 		if s.IsCache() {
 			info.Kind = "cache"
+			if info.User, err = m.userOf(ctx, n); err != nil {
+				return nil, err
+			}
 		}
 		for _, u := range used {
 			if isAttached(n, u.network) {

@@ -8,17 +8,14 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"golang.org/x/net/publicsuffix"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/yaml"
 
-	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -47,18 +44,13 @@ const (
 	upstreamTimeout = 5 * time.Second
 )
 
-// start starts a registry if it is not running. If the registry is a cache, start also copies the
-// user's current upstream credentials into it.
+// start configures a registry, and starts it if it is not running.
 func (m *Servers) start(ctx context.Context, n provider.Node, s Spec) error {
-	files, err := m.files(ctx, s)
+	files, err := filesOf(s)
 	if err != nil {
 		return err
 	}
-	archive, err := pack(files)
-	if err != nil {
-		return err
-	}
-	if err := m.provider.CopyTo(ctx, n.ID, "/", archive); err != nil {
+	if err := m.put(ctx, n, files...); err != nil {
 		return err
 	}
 	if n.State != provider.StateRunning {
@@ -158,61 +150,25 @@ type file struct {
 	text []byte
 }
 
-// files returns a registry's config file and, for a cache, its credentials and credential helper.
-func (m *Servers) files(ctx context.Context, s Spec) ([]file, error) {
+// filesOf returns a registry's config file and, for a cache, its credential helper.
+func filesOf(s Spec) ([]file, error) {
 	config, err := configOf(s)
 	if err != nil {
 		return nil, err
 	}
 	files := []file{{configFile, 0o600, config}}
-	if !s.IsCache() {
-		return files, nil
+	if s.IsCache() {
+		files = append(files, file{helperFile, 0o700, helperOf(s, credentialsFile)})
 	}
-	credentials, err := m.credentials(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	return append(files, file{credentialsFile, 0o600, credentials},
-		file{helperFile, 0o700, helperOf(s, credentialsFile)}), nil
+	return files, nil
 }
 
-// helperOf returns the credential helper script of a pull-through cache. An upstream registry can
-// direct the cache to log in at any token server. To avoid leaking the credentials, the script
-// prints them only for hosts in the upstream's own domain.
-func helperOf(s Spec, credentials string) []byte {
-	domain := s.URL
-	if u, err := url.Parse(s.URL); err == nil {
-		domain = u.Hostname()
-	}
-	own, err := publicsuffix.EffectiveTLDPlusOne(domain)
-	_, notName := netip.ParseAddr(domain)
-	pattern := fmt.Sprintf("'%[1]s' | '%[1]s':*", domain)
-	if err == nil && notName != nil {
-		pattern = fmt.Sprintf("'%[1]s' | '%[1]s':* | *.'%[1]s' | *.'%[1]s':*", own)
-	}
-	return fmt.Appendf(nil, `#!/bin/sh
-read -r host
-host=${host#*://}
-case ${host%%%%/*} in
-%s) exec cat %s ;;
-esac
-echo '{"ServerURL": "", "Username": "", "Secret": ""}'
-`, pattern, credentials)
-}
-
-// credentials returns the JSON that the credential helper prints: the user's login for the upstream
-// registry, or an empty username and password for anonymous pulls.
-func (m *Servers) credentials(ctx context.Context, s Spec) ([]byte, error) {
-	registry := s.credentialsHost()
-	c, err := m.provider.Abilities().Credentials(ctx, registry)
+func (m *Servers) put(ctx context.Context, n provider.Node, files ...file) error {
+	archive, err := pack(files)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if c.IdentityToken != "" {
-		m.reporter.Note("%s: the credentials for %s are an identity token, which caches cannot use; pulling anonymously", s.Name(), registry)
-		c = provider.Credentials{}
-	}
-	return encode.JSON(map[string]string{"ServerURL": s.URL, "Username": c.Username, "Secret": c.Password}), nil
+	return m.provider.CopyTo(ctx, n.ID, "/", archive)
 }
 
 type tree = map[string]any
