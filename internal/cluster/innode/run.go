@@ -29,6 +29,22 @@ func Output(ctx context.Context, p provider.Provider, n provider.Node, args ...s
 	return out.String(), err
 }
 
+// Environment returns the variables with which commands run in a machine.
+func Environment(ctx context.Context, p provider.Provider, n provider.Node) (map[string]string, error) {
+	out, err := Output(ctx, p, n, "env", "--null")
+	if err != nil {
+		return nil, err
+	}
+
+	env := map[string]string{}
+	for pair := range strings.SplitSeq(out, "\x00") {
+		if name, value, ok := strings.Cut(pair, "="); ok {
+			env[name] = value
+		}
+	}
+	return env, nil
+}
+
 // Script runs a bash script in a machine, with cmd.Args as its arguments. If the script fails,
 // the error contains the script's output but not the script itself.
 func Script(ctx context.Context, p provider.Provider, id, script string, cmd provider.Command) error {

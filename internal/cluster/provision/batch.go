@@ -53,6 +53,7 @@ type Rendered struct {
 	CA      *pki.CAs
 	Kubeadm map[string]kubeadm.Node
 	Devices map[string]devices.Set // by node name
+	Proxies map[string]string      // the proxy variables that all nodes get
 }
 
 // API is a batch with clients for its cluster. A new cluster has them last, and an existing one first.

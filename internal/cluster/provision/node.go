@@ -157,14 +157,26 @@ func (b *Rendered) OwnFiles(n clusterconfig.Node, conf nodespec.Node) ([]nodespe
 	conf.Mounts = xslices.Map(n.Mounts, func(m clusterconfig.Mount) string { return m.ContainerPath })
 	files := slices.Concat([]nodespec.File{{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(conf)}}, kubelet, serving, serviceEnv(n.Env), b.Devices[n.Name].Files, b.Kubeadm[n.Name].Files)
 	files = append(files, b.Cfg.Naming.Files(b.Cfg.KubernetesVersion, b.Addrs[n.Name])...)
-	commands := b.Kubeadm[n.Name].Commands
+	commands := b.bootstrapCommands(n)
 	if len(commands) == 0 {
 		return files, nil
 	}
 	if b.Cfg.Naming == naming.Kind {
-		commands = append(slices.Clone(commands), b.useKindEndpoint(conf))
+		commands = append(commands, b.useKindEndpoint(conf))
 	}
 	return append(files, nodespec.File{Path: nodespec.BootstrapFile, Mode: 0o644, Data: encode.JSON(commands)}), nil
+}
+
+func (b *Rendered) bootstrapCommands(n clusterconfig.Node) [][]string {
+	env := map[string]string{}
+	maps.Copy(env, b.Proxies)
+	maps.Copy(env, n.Env)
+
+	var commands [][]string
+	for _, command := range b.Kubeadm[n.Name].Commands {
+		commands = append(commands, kubeadm.WithoutProxyLogins(command, env))
+	}
+	return commands
 }
 
 // serviceEnv returns a systemd drop-in that sets env for all services, because systemd does not

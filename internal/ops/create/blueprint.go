@@ -33,7 +33,8 @@ func newBlueprint(b *provision.Placed, site *site, from *snapshotfmt.Snapshot) (
 	if err != nil {
 		return nil, err
 	}
-	return &blueprint{batch: &provision.Rendered{Placed: b, CA: site.ca, Kubeadm: nodes, Devices: site.devices}, site: site, from: from}, nil
+	batch := &provision.Rendered{Placed: b, CA: site.ca, Kubeadm: nodes, Devices: site.devices, Proxies: proxyEnv(b.Cfg, site.host)}
+	return &blueprint{batch: batch, site: site, from: from}, nil
 }
 
 // prepareImages finds or builds the node images and any older kubelets.

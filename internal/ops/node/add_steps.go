@@ -57,6 +57,7 @@ func (a *addition) createNodes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	a.rendered.Proxies = env
 	return a.batch.CreateNodes(ctx, func(ctx context.Context, n clusterconfig.Node) (provider.Node, error) {
 		files, err := a.files(n)
 		if err != nil {
@@ -78,13 +79,12 @@ var proxyNames = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "ALL_PROXY"}
 
 // proxies returns an existing node's proxy variables, with the new nodes added to NO_PROXY.
 func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
-	out, err := innode.Output(ctx, a.batch.Provider, a.source.Node, "env", "--null")
+	all, err := innode.Environment(ctx, a.batch.Provider, a.source.Node)
 	if err != nil {
 		return nil, fmt.Errorf("reading the proxy settings of %s: %w", a.source.Name, err)
 	}
 	env := map[string]string{}
-	for pair := range strings.SplitSeq(out, "\x00") {
-		name, value, _ := strings.Cut(pair, "=")
+	for name, value := range all {
 		if upper := strings.ToUpper(name); slices.Contains(proxyNames, upper) {
 			if upper == "NO_PROXY" && value != "" {
 				for _, n := range a.batch.Cfg.Nodes {

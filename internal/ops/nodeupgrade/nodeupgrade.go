@@ -168,6 +168,11 @@ func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
 	if err != nil {
 		return err
 	}
+	env, err := innode.Environment(ctx, n.drain.Provider, n.drain.Machine)
+	if err != nil {
+		return err
+	}
+	command = kubeadm.WithoutProxyLogins(command, env)
 	conf, err := cluster.NodeConf(ctx, n.drain.Provider, n.drain.Machine)
 	if err != nil {
 		return err

@@ -222,6 +222,8 @@ func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Comman
 		a.serving[len(a.serving)-1] += " (cut)"
 	case strings.HasSuffix(line, "/nodes/"+n.Name+"/proxy/pods"):
 		fmt.Fprintf(cmd.Stdout, "%s", encode.JSON(a.kubeletPods(n.Name)))
+	case line == "env --null":
+		fmt.Fprint(cmd.Stdout, "PATH=/bin\x00HTTPS_PROXY=http://me:secret@proxy.example\x00")
 	case cmd.Args[0] == "findmnt":
 		fmt.Fprintln(cmd.Stdout, "/\n/var/lib/kubelet\n/var/lib/kubelet/config.json\n"+a.mounted)
 	case strings.Contains(line, "io.cri-containerd.pinned=pinned"):
@@ -304,7 +306,8 @@ func TestUpgrade(t *testing.T) {
 		if name != "c-a-worker" {
 			commands = append(commands, name+": sed -i s|server: .*|server: https://c-api:16443| /etc/kubernetes/kubelet.conf", name+": systemctl restart kubelet")
 		}
-		commands = append(commands, name+": flock /run/kluster-upgrade kubeadm upgrade "+how+" --ignore-preflight-errors=SystemVerification",
+		const kubeadm = "flock /run/kluster-upgrade env --unset=HTTPS_PROXY --unset=https_proxy kubeadm"
+		commands = append(commands, name+": "+kubeadm+" upgrade "+how+" --ignore-preflight-errors=SystemVerification",
 			name+": systemctl restart kubelet", name+": pin kube-apiserver:"+to)
 	}
 	const all = "c-1 c-2 c-3"
