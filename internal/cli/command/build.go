@@ -90,7 +90,11 @@ func (a *App) addServerBinaries(ctx context.Context, b *ImageBuild, dir string) 
 		return err
 	}
 	client.Proxies = setup.Proxies(a.Connect)
-	server, err := nodeimages.UnpackServer(ctx, client, b.Archive, dir, a.Reporter())
+	pins, err := nodeimages.ReadPins(a.Deps.LookupEnv)
+	if err != nil {
+		return err
+	}
+	server, err := nodeimages.UnpackServer(ctx, client, pins, b.Archive, dir, a.Reporter())
 	if err != nil {
 		return err
 	}

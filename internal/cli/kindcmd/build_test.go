@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	"crypto/sha256"
 	"crypto/sha512"
 	"errors"
 	"fmt"
@@ -131,17 +132,21 @@ func TestBuildFromArchive(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		source, says string
+		pin          []byte // the content that the user pins
 		fails        bool
 	}{
 		"file":           {source: file("server.tar.gz", good)},
 		"smallest":       {source: file("small.tar.gz", smallestArchive(t, "v1.37.3", "usr/local/bin/"))},
 		"URL":            {source: server.URL + "/server.tar.gz"},
-		"no checksum":    {source: server.URL + "/unsigned.tar.gz", says: "WARNING: no checksum is published"},
-		"signed URL":     {source: server.URL + "/unsigned.tar.gz?signature=secret", says: "published for " + server.URL + "/unsigned.tar.gz\n"},
-		"bucket":         {source: server.URL + "/bucket/server.tar.gz", says: "WARNING: no checksum is published"},
+		"no checksum":    {source: server.URL + "/unsigned.tar.gz", says: "cannot verify " + server.URL + "/unsigned.tar.gz", fails: true},
+		"bucket":         {source: server.URL + "/bucket/server.tar.gz", says: "KLUSTER_PINS", fails: true},
+		"pinned":         {source: server.URL + "/unsigned.tar.gz", pin: good},
+		"signed URL":     {source: server.URL + "/unsigned.tar.gz?signature=secret", pin: good},
+		"pin over a sum": {source: server.URL + "/changed.tar.gz", pin: good},
+		"wrong pin":      {source: server.URL + "/server.tar.gz", pin: []byte("other"), says: "failed verification", fails: true},
 		"dirty":          {source: file("dirty.tar.gz", serverArchive(t, "v1.37.3-dirty"))},
 		"wrong checksum": {source: server.URL + "/changed.tar.gz", says: "/changed.tar.gz failed verification", fails: true},
-		"missing URL":    {source: server.URL + "/none.tar.gz", says: "/none.tar.gz: the server returned 404", fails: true},
+		"missing URL":    {source: server.URL + "/none.tar.gz", says: "/none.tar.gz.sha512: the server returned 404", fails: true},
 		"truncated":      {source: file("cut.tar.gz", good[:len(good)/2]), says: "unexpected EOF", fails: true},
 		"text":           {source: file("text.tar.gz", []byte("not an archive")), says: "is not a Kubernetes server archive: gzip", fails: true},
 		"no kubelet":     {source: file("client.tar.gz", serverArchive(t, "v1.37.9", "kubelet")), says: "missing " + serverDir + "kubelet", fails: true},
@@ -150,6 +155,10 @@ func TestBuildFromArchive(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newKind(t)
+			if test.pin != nil {
+				address, _, _ := strings.Cut(test.source, "?")
+				k.env["KLUSTER_PINS"] = file(name+".pins", fmt.Appendf(nil, "%x  %s\n", sha256.Sum256(test.pin), address))
+			}
 			code, _, stderr := k.run("build", "node-image", test.source)
 			if (code != 0) != test.fails || !strings.Contains(stderr, test.says) {
 				t.Errorf("got status %d and %q, want failure %t and %q", code, stderr, test.fails, test.says)

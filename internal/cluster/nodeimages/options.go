@@ -39,7 +39,7 @@ func BuildOptions(ctx context.Context, env *cluster.Env, step status.Step) (buil
 		}
 	}
 	opts.ReadImage = localImageReader(env)
-	opts.Pins, err = loadPins(env)
+	opts.Pins, err = ReadPins(envLookup(env))
 	return opts, err
 }
 

@@ -3,8 +3,11 @@ package nodeimages
 import (
 	"fmt"
 	"maps"
+	"net/url"
+	"path"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/input"
@@ -17,8 +20,9 @@ import (
 // checksums extend or override the built-in checksums.
 const PinsVariable = "KLUSTER_PINS"
 
-func loadPins(env *cluster.Env) (map[string]string, error) {
-	file, _ := envLookup(env)(PinsVariable)
+// ReadPins returns the user's checksums, by URL or image reference.
+func ReadPins(lookupEnv func(string) (string, bool)) (map[string]string, error) {
+	file, _ := lookupEnv(PinsVariable)
 	if file == "" {
 		return nil, nil
 	}
@@ -33,31 +37,37 @@ func loadPins(env *cluster.Env) (map[string]string, error) {
 	return pins, nil
 }
 
-// CheckPins reads the user's pins, and warns of those that match nothing that kluster can download. A pin for
-// another version or architecture is not a mistake, because one file may serve many clusters.
+// CheckPins reads the user's pins, and refuses those that match nothing that kluster can download. A pin for
+// another version or architecture, or for a server archive, is not a mistake, because one file may serve many clusters.
 func CheckPins(env *cluster.Env) error {
-	pins, err := loadPins(env)
+	pins, err := ReadPins(envLookup(env))
 	if err != nil {
 		return err
 	}
 	if len(pins) == 0 {
 		return nil
 	}
-	downloads, err := downloadPatterns()
+	templates, err := downloadTemplates()
 	if err != nil {
 		return err
 	}
 
+	downloads := patternOf(templates)
+	var unused []string
 	for _, ref := range slices.Sorted(maps.Keys(pins)) {
-		if !slices.ContainsFunc(downloads, func(pattern *regexp.Regexp) bool { return pattern.MatchString(ref) }) {
-			env.Reporter.Note("warning: %s: %s matches no download; use upstream's full URL, or the full image reference with its tag", PinsVariable, ref)
+		if !downloads.MatchString(ref) && !mayBeServerArchive(ref, templates) {
+			unused = append(unused, ref)
 		}
 	}
-	return nil
+	if len(unused) == 0 {
+		return nil
+	}
+	return failure.New(fmt.Sprintf("%s: no download matches %s", PinsVariable, strings.Join(unused, ", ")),
+		failure.Hint("use upstream's full URL, or the full image reference with its tag"), failure.Exit(failure.CodeUsage))
 }
 
-// downloadPatterns matches the URLs and image references of everything that can be pinned.
-func downloadPatterns() ([]*regexp.Regexp, error) {
+// downloadTemplates returns the URLs and image references of everything that can be pinned. Their parts in braces vary.
+func downloadTemplates() ([]string, error) {
 	catalog, err := nodeimage.LoadCatalog()
 	if err != nil {
 		return nil, err
@@ -66,18 +76,39 @@ func downloadPatterns() ([]*regexp.Regexp, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	templates := catalog.Downloads()
 	for _, addon := range addons.All() {
 		for _, file := range addon.Files {
-			templates = append(templates, file.URL) // no pin matches an empty one
+			if file.URL != "" {
+				templates = append(templates, file.URL)
+			}
 		}
 	}
+	return templates, nil
+}
 
-	var patterns []*regexp.Regexp
+func patternOf(templates []string) *regexp.Regexp {
+	var patterns []string
 	for _, template := range templates {
-		patterns = append(patterns, regexp.MustCompile("^"+placeholder.ReplaceAllString(regexp.QuoteMeta(template), `[^/]*`)+"$"))
+		patterns = append(patterns, placeholder.ReplaceAllString(regexp.QuoteMeta(template), `[^/]*`))
 	}
-	return patterns, nil
+	return regexp.MustCompile("^(?:" + strings.Join(patterns, "|") + ")$")
+}
+
+// mayBeServerArchive tells a server archive, which can have any URL, from a misspelled download.
+func mayBeServerArchive(ref string, templates []string) bool {
+	u, err := url.Parse(ref)
+	if err != nil || u.Host == "" || !slices.Contains([]string{".gz", ".tgz"}, path.Ext(u.Path)) {
+		return false
+	}
+	if strings.HasPrefix(path.Base(u.Path), "kubernetes-server") {
+		return true
+	}
+	return !slices.ContainsFunc(templates, func(template string) bool {
+		fixed, _, _ := strings.Cut(template, "{")
+		return strings.HasPrefix(ref, fixed)
+	})
 }
 
 // placeholder matches a name in braces, after regexp.QuoteMeta.

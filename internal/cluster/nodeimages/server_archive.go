@@ -22,6 +22,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -52,14 +53,17 @@ func IsServerArchive(source string) bool {
 
 func isURL(source string) bool { return strings.Contains(source, "://") }
 
-// UnpackServer extracts the binaries of a server archive, given by its path or URL, into dir.
-func UnpackServer(ctx context.Context, client *download.Client, source, dir string, to status.Reporter) (_ Server, err error) {
+// UnpackServer extracts the binaries of a server archive, given by its path or URL, into dir. pins
+// are the result of ReadPins.
+func UnpackServer(
+	ctx context.Context, client *download.Client, pins map[string]string, source, dir string, to status.Reporter,
+) (_ Server, err error) {
 	step := to.Step("Reading the server archive", 0)
 	defer func() { step.End(err) }()
 	file := source
 	if isURL(source) {
 		file = filepath.Join(dir, "server.tar.gz")
-		if source, err = downloadServer(ctx, withoutUpstream(client), source, file, step); err != nil {
+		if source, err = downloadServer(ctx, withoutUpstream(client), pins, source, file, step); err != nil {
 			return Server{}, err
 		}
 		defer os.Remove(file)
@@ -80,35 +84,43 @@ func UnpackServer(ctx context.Context, client *download.Client, source, dir stri
 	return server, err
 }
 
-// downloadServer verifies the archive against ADDRESS.sha512 if that file exists. It returns the
-// address without credentials, for messages.
-func downloadServer(ctx context.Context, client *download.Client, address, file string, step status.Step) (string, error) {
-	sums, err := url.Parse(address)
+// downloadServer downloads and verifies an archive. It returns the address without credentials, for messages.
+func downloadServer(ctx context.Context, client *download.Client, pins map[string]string, address, file string, step status.Step) (string, error) {
+	archive, err := url.Parse(address)
 	if err != nil {
 		return "", &cluster.InputError{Err: fmt.Errorf("invalid URL: %w", errors.Unwrap(err))}
 	}
-	shown := sums.Scheme + "://" + sums.Host + sums.Path
-	sums.Path += ".sha512"
-	text, err := client.Text(ctx, sums.String())
-	// A bucket that cannot be listed answers 403 for a missing file. A signed URL covers only the archive.
-	isMissing := errors.Is(err, download.ErrNotFound) || errors.Is(err, download.ErrForbidden)
-	isUnverified := isMissing || sums.RawQuery != "" && errors.Is(err, download.ErrUnavailable)
-	if err != nil && !isUnverified {
+	want, err := serverDigest(ctx, client, pins, *archive)
+	if err != nil {
 		return "", err
 	}
-	var want digest.Digest
-	if !isUnverified {
-		sum, _, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
-		want = digest.NewDigestFromEncoded(digest.SHA512, sum)
-	}
-	if err := client.File(ctx, address, want, file, step.Progress); err != nil {
-		return "", err
-	}
-	if isUnverified {
-		step.Note("WARNING: no checksum is published for %s", shown)
-	}
-	return shown, nil
+	return plainURL(*archive), client.File(ctx, address, want, file, step.Progress)
 }
+
+// serverDigest returns an archive's pin, or else the checksum in ADDRESS.sha512.
+func serverDigest(ctx context.Context, client *download.Client, pins map[string]string, archive url.URL) (digest.Digest, error) {
+	if pin := cmp.Or(pins[archive.String()], pins[plainURL(archive)]); pin != "" {
+		return digest.NewDigestFromEncoded(digest.SHA256, pin), nil
+	}
+
+	sums := archive
+	sums.Path += ".sha512"
+	sums.RawPath = ""
+	text, err := client.Text(ctx, sums.String())
+	if err != nil {
+		return "", failure.With(fmt.Errorf("cannot verify %s: %w", plainURL(archive), err),
+			failure.Hint("add the line \"SHA256  %s\" to the file in %s, or download the archive and pass its path", plainURL(archive), PinsVariable))
+	}
+	sum, _, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
+	want := digest.NewDigestFromEncoded(digest.SHA512, strings.ToLower(sum))
+	if want.Validate() != nil {
+		return "", fmt.Errorf("cannot verify %s: %s does not contain a SHA-512 checksum", plainURL(archive), plainURL(sums))
+	}
+	return want, nil
+}
+
+// plainURL omits the login, and the query, which holds the signature of a signed URL.
+func plainURL(u url.URL) string { return u.Scheme + "://" + u.Host + u.EscapedPath() }
 
 func unpackServer(archive io.Reader, dir string) (Server, error) {
 	content, err := gzip.NewReader(archive)
