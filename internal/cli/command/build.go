@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"os"
 	"slices"
@@ -24,8 +25,8 @@ type ImageBuild struct {
 	Archive string
 	// Preload and Tags hold image references.
 	Preload, Tags []string
-	// MaySubstitute allows the newest known patch release in place of a version that is unavailable.
-	MaySubstitute bool
+	// base is the known patch release whose other components an archive's binaries can use, or "".
+	base string
 }
 
 // BuildImage builds and tags a node image. The result has the first tag, if any, as its reference.
@@ -56,12 +57,11 @@ func (a *App) BuildImage(ctx context.Context, b ImageBuild) (nodeimages.Info, er
 	if b.Spec.Preload, err = nodeimages.Preloads(ctx, env, b.Preload, b.Spec.Arch); err != nil {
 		return nodeimages.Info{}, err
 	}
-	var image nodeimages.Info
-	_, err = kubeversion.OrSubstitute(b.Spec.Kubernetes, a.substituteOf(b), a.Reporter().Note, func(version string) (err error) {
-		b.Spec.Kubernetes = version
-		image, err = nodeimages.Build(ctx, env, b.Spec, b.Tags...)
-		return err
-	})
+	image, err := nodeimages.Build(ctx, env, b.Spec, b.Tags...)
+	if b.base != "" && b.base != b.Spec.Kubernetes && errors.Is(err, download.ErrUnavailable) {
+		b.Spec.Kubernetes = b.base
+		return nodeimages.Build(ctx, env, b.Spec, b.Tags...)
+	}
 	return image, err
 }
 
@@ -100,32 +100,28 @@ func (a *App) addServerBinaries(ctx context.Context, b *ImageBuild, dir string) 
 	}
 	maps.Copy(server.Binaries, b.Spec.Overrides)
 	b.Spec.Overrides = server.Binaries
-	b.MaySubstitute = b.MaySubstitute || b.Spec.Kubernetes == ""
+	if b.Spec.Kubernetes != "" {
+		return nil
+	}
+
+	options, err := a.Deps.Config()
+	if err != nil {
+		return err
+	}
 	// Kubernetes' build appends "-dirty" if the checkout has changes.
-	b.Spec.Kubernetes = cmp.Or(b.Spec.Kubernetes, strings.TrimSuffix(server.Version, "-dirty"))
+	b.Spec.Kubernetes = strings.TrimSuffix(server.Version, "-dirty")
+	if !slices.Contains(options.KubernetesVersions, b.Spec.Kubernetes) {
+		b.base = kubeversion.NewestOfMinor(b.Spec.Kubernetes, options.KubernetesVersions)
+	}
 	return nil
 }
 
-// resolveBuildVersion resolves the Kubernetes version. One that upstream does not publish, such as
-// that of a custom build, is replaced if allowed.
+// resolveBuildVersion resolves the Kubernetes version. An archive may have one that upstream does not publish.
 func (a *App) resolveBuildVersion(b *ImageBuild) error {
 	version, err := a.ResolveVersion(b.Spec.Kubernetes)
-	if fallback := a.substituteOf(*b); err != nil && fallback != "" {
-		if b.Archive == "" { // an archive's binaries run in any case
-			a.Reporter().Note("%s", kubeversion.Substitution(b.Spec.Kubernetes, fallback, err))
-		}
-		version, err = fallback, nil
+	if err != nil && b.base == "" {
+		return err
 	}
-	b.Spec.Kubernetes = version
-	return err
-}
-
-// substituteOf returns the Kubernetes version to use in place of an unknown one, or "" if there is
-// none.
-func (a *App) substituteOf(b ImageBuild) string {
-	options, _ := a.Deps.Config() // ResolveVersion reports the error
-	if !b.MaySubstitute || slices.Contains(options.KubernetesVersions, b.Spec.Kubernetes) {
-		return ""
-	}
-	return kubeversion.NewestOfMinor(b.Spec.Kubernetes, options.KubernetesVersions)
+	b.Spec.Kubernetes = cmp.Or(version, b.base)
+	return nil
 }

@@ -153,9 +153,7 @@ func (o *e2eRunOptions) recordedFlags() map[string][]string {
 	}
 	if len(o.Create) > 0 {
 		// Pin the version, because a label such as "stable" may resolve differently later.
-		// Exception: a version from a kindest/node tag may fall back to another patch release, and
-		// pinning would prevent that.
-		if cfg := o.Create[0]; cfg.KubernetesVersion != "" && cfg.Substitutes[cfg.KubernetesVersion] == "" {
+		if cfg := o.Create[0]; cfg.KubernetesVersion != "" {
 			flags["kubernetes-version"] = []string{cfg.KubernetesVersion}
 		}
 	}

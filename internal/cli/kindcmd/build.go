@@ -64,7 +64,7 @@ func runBuild(ctx context.Context, a *app, source string, opts *buildOptions) er
 // requestOf returns the build for a Kubernetes source. The source is a version, a checkout
 // directory, or the path or URL of a server archive.
 func requestOf(source, arch string) (request command.ImageBuild, err error) {
-	request = command.ImageBuild{Spec: nodeimage.Spec{Source: nodeimage.SourceAuto, Arch: arch}, MaySubstitute: true}
+	request = command.ImageBuild{Spec: nodeimage.Spec{Source: nodeimage.SourceAuto, Arch: arch}}
 	_, statErr := os.Stat(source)
 	switch {
 	case nodeimages.IsServerArchive(source):

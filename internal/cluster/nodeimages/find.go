@@ -148,7 +148,8 @@ func (r *request) find(ctx context.Context, sources []imageSource, use func(cont
 		}
 	}
 	if last == nil {
-		last = unavailableError{failure.New("no matching node image found", failure.Hint("omit --image-from, or choose another source: %s", strings.Join(Sources(), ", ")))}
+		last = unavailableError{failure.New("no matching node image found for Kubernetes "+cmp.Or(r.spec.Kubernetes, "in the default version"),
+			failure.Hint("omit --image-from, or choose another source: %s", strings.Join(Sources(), ", ")))}
 	}
 	return nil, last
 }
@@ -174,8 +175,7 @@ func (r *request) noteSubstitute(f *found) {
 	}
 }
 
-// unavailableError reports that none of the allowed sources has the requested version. Callers may
-// substitute another version.
+// unavailableError reports that none of the allowed sources has the requested version.
 type unavailableError struct{ error }
 
 func (e unavailableError) Unwrap() error      { return e.error }
@@ -278,7 +278,7 @@ func (r *request) findCompatible(ctx context.Context) (*found, error) {
 	matches := map[string]provider.Image{}
 	for _, img := range local {
 		manifest, err := ManifestOf(img)
-		if err != nil || manifest.Kubernetes != want.Kubernetes || manifest.Arch != want.Arch || hasCustom(manifest) ||
+		if err != nil || manifest.Kubernetes != want.Kubernetes || manifest.Arch != want.Arch || HasCustom(manifest) ||
 			!hasRuntimes(manifest, spec) || spec.Conformance && !HasConformance(manifest) {
 			continue
 		}
@@ -322,8 +322,8 @@ func hasCompiled(m nodespec.Manifest) bool {
 	return len(m.Unavailable) > 0 || slices.ContainsFunc(m.Components, compiledKubelet)
 }
 
-// hasCustom reports whether an image contains user-supplied binaries or container images.
-func hasCustom(m nodespec.Manifest) bool {
+// HasCustom reports whether an image contains user-supplied binaries or container images.
+func HasCustom(m nodespec.Manifest) bool {
 	return len(m.UserImages) > 0 || slices.ContainsFunc(m.Components, isCustom)
 }
 

@@ -114,12 +114,8 @@ func withoutUpstream(c *download.Client) *download.Client {
 	return &download.Client{Offline: c.Offline, HubMirrors: c.HubMirrors, Login: c.Login, Proxies: c.Proxies}
 }
 
-// NoteStock reports that a new node gets a stock image, if the node that it would otherwise resemble
-// has the user's own.
-func NoteStock(to status.Reporter, like provider.Node, stock string) {
-	manifest, _ := ManifestOf(provider.Image{Labels: like.Labels}) // a node without one has nothing custom
-	if hasCustom(manifest) || !isGenerated(like.Image) {
-		to.Note("WARNING: using node image %s instead of %s, which lacks the runtime or Kubernetes version; to use your own, pass --image",
-			stock, like.Image)
-	}
+// HasOwnImage reports whether a node runs the user's image, rather than one that kluster provides.
+func HasOwnImage(n provider.Node) bool {
+	manifest, _ := ManifestOf(provider.Image{Labels: n.Labels}) // a node without one has nothing custom
+	return HasCustom(manifest) || !isGenerated(n.Image)
 }

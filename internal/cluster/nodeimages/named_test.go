@@ -204,8 +204,7 @@ func TestIsNodeImageDownloadsNoLayer(t *testing.T) {
 	}
 }
 
-func TestNoteStock(t *testing.T) {
-	const stock = nodespec.ImageRepository + ":stock"
+func TestHasOwnImage(t *testing.T) {
 	for name, test := range map[string]struct {
 		image    string
 		manifest nodespec.Manifest
@@ -216,10 +215,8 @@ func TestNoteStock(t *testing.T) {
 		"preloaded": {image: nodespec.ImageRepository + ":other", manifest: nodespec.Manifest{UserImages: []nodespec.ImageRecord{{}}}, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var output strings.Builder
-			NoteStock(status.New(status.Options{Out: &output}), provider.Node{Image: test.image, Labels: labelsOf(test.manifest)}, stock)
-			if got := strings.Contains(output.String(), stock+" instead of "+test.image); got != test.want {
-				t.Errorf("got the output %q, want a note: %t", output.String(), test.want)
+			if got := HasOwnImage(provider.Node{Image: test.image, Labels: labelsOf(test.manifest)}); got != test.want {
+				t.Errorf("got %t, want %t", got, test.want)
 			}
 		})
 	}

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -19,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
+	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
 )
 
@@ -61,13 +64,9 @@ func findImages(
 	}
 
 	for _, image := range defaultImages(cfg, from) {
-		var ref string
-		err := withSubstitute(env, cfg, image.spec, func(spec nodeimages.Options) (err error) {
-			ref, err = nodeimages.Find(ctx, env, spec, cfg.ImageFrom, step)
-			return err
-		})
+		ref, err := nodeimages.Find(ctx, env, image.spec, cfg.ImageFrom, step)
 		if err != nil {
-			return nil, err
+			return nil, withAlternative(err, image.spec.Kubernetes)
 		}
 		for _, n := range image.nodes {
 			refs[n.Name] = ref
@@ -79,11 +78,8 @@ func findImages(
 // checkDefaultImages returns the errors of findImages that need neither a download nor a build.
 func checkDefaultImages(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) error {
 	for _, image := range defaultImages(b.Cfg, from) {
-		err := withSubstitute(b.Env, b.Cfg, image.spec, func(spec nodeimages.Options) error {
-			return nodeimages.Check(ctx, b.Env, spec, b.Cfg.ImageFrom)
-		})
-		if err != nil {
-			return err
+		if err := nodeimages.Check(ctx, b.Env, image.spec, b.Cfg.ImageFrom); err != nil {
+			return withAlternative(err, image.spec.Kubernetes)
 		}
 
 		for _, n := range image.nodes {
@@ -130,6 +126,7 @@ func defaultImages(cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot) []def
 		left = slices.DeleteFunc(left, isSame)
 
 		images = append(images, defaultImage{nodes: group, spec: nodeimages.Options{
+			Kubernetes:  cfg.KubernetesVersion,
 			Runtimes:    xslices.Map(group, clusterconfig.Node.RuntimeText),
 			Extra:       append(xslices.Map(group, clusterconfig.Node.OCIText), loadbalancer.Get(cfg.Networking.APIBalancer).Name),
 			Conformance: from != nil && from.Content.Conformance,
@@ -138,15 +135,14 @@ func defaultImages(cfg *clusterconfig.Cluster, from *snapshotfmt.Snapshot) []def
 	return images
 }
 
-// withSubstitute calls get for the cluster's Kubernetes version. If that version is unavailable, it may
-// switch the cluster to a fallback patch release.
-func withSubstitute(env *cluster.Env, cfg *clusterconfig.Cluster, spec nodeimages.Options, get func(nodeimages.Options) error) (err error) {
-	asked := cfg.KubernetesVersion
-	cfg.KubernetesVersion, err = kubeversion.OrSubstitute(asked, cfg.Substitutes[asked], env.Reporter.Note, func(version string) error {
-		spec.Kubernetes = version
-		return get(spec)
-	})
-	return err
+// withAlternative adds a version that kluster can also compile to the error of an unavailable one.
+func withAlternative(err error, version string) error {
+	catalog, catalogErr := nodeimage.LoadCatalog()
+	if catalogErr != nil || !errors.Is(err, download.ErrUnavailable) || slices.Contains(catalog.Versions(), version) {
+		return err
+	}
+	known := cmp.Or(kubeversion.NewestOfMinor(version, catalog.Versions()), catalog.Versions()[0])
+	return failure.With(err, failure.Hint("or use Kubernetes %s; kluster get versions lists the others", known))
 }
 
 // checkImages checks that all node images exist and are compatible with this kluster. The first

@@ -6,17 +6,13 @@ import (
 	"maps"
 	"slices"
 
-	"golang.org/x/mod/semver"
-
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
-	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -35,59 +31,19 @@ func hasOlderKubelets(cfg *clusterconfig.Cluster) bool {
 // findKubelets finds or builds a node image for each kubelet version older than the cluster's.
 func findKubelets(ctx context.Context, b *provision.Batch, step status.Step) (map[string]*nodeimages.Parts, error) {
 	kubelets := map[string]*nodeimages.Parts{}
-	err := settleKubelets(b.Env, b.Cfg, func(version, runtime string) error {
-		if kubelets[version] != nil {
-			return nil
+	for _, n := range b.Cfg.Nodes {
+		version := n.KubernetesVersion
+		if version == "" || kubelets[version] != nil {
+			continue
 		}
-		spec := nodeimages.Options{Kubernetes: version, Runtimes: []string{runtime}}
+		spec := nodeimages.Options{Kubernetes: version, Runtimes: []string{n.Runtime}}
 		parts, err := nodeimages.OpenParts(ctx, b.Env, spec, []string{nodeimage.ProgramFolder(kubeletLayer)}, step)
-		if err == nil {
-			kubelets[version] = parts
+		if err != nil {
+			return kubelets, fmt.Errorf("getting kubelet %s: %w", version, withAlternative(err, version))
 		}
-		return err
-	})
-	return kubelets, err
-}
-
-// settleKubelets resolves each node's kubelet version and stores it in the node's configuration. It
-// calls open() to fetch each kubelet whose version differs from the cluster's.
-func settleKubelets(env *cluster.Env, cfg *clusterconfig.Cluster, open func(version, runtime string) error) error {
-	used := map[string]string{}
-	cfg.Nodes = slices.Clone(cfg.Nodes) // do not modify the caller's slice
-	for i, n := range cfg.Nodes {
-		asked := n.KubernetesVersion
-		if _, done := used[asked]; !done && asked != "" {
-			var err error
-			if used[asked], err = settleKubelet(env, cfg, n, open); err != nil {
-				return fmt.Errorf("getting kubelet %s: %w", asked, err)
-			}
-		}
-		cfg.Nodes[i].KubernetesVersion = used[asked]
+		kubelets[version] = parts
 	}
-	return nil
-}
-
-// settleKubelet returns a node's kubelet version, or "" if it is the cluster's version. If the
-// requested version is unavailable, it may pick another patch release no newer than the cluster.
-func settleKubelet(env *cluster.Env, cfg *clusterconfig.Cluster, n clusterconfig.Node, open func(version, runtime string) error) (string, error) {
-	own, asked, substitute := cfg.KubernetesVersion, n.KubernetesVersion, cfg.Substitutes[n.KubernetesVersion]
-	if semver.Compare(asked, own) > 0 {
-		env.Reporter.Note("%s", kubeversion.Substitution(asked, own, "a kubelet must not be newer than the cluster"))
-		return "", nil
-	}
-	if semver.Compare(substitute, own) > 0 {
-		substitute = own
-	}
-	version, err := kubeversion.OrSubstitute(asked, substitute, env.Reporter.Note, func(version string) error {
-		if version == own {
-			return nil
-		}
-		return open(version, n.Runtime)
-	})
-	if version == own {
-		return "", err
-	}
-	return version, err
+	return kubelets, nil
 }
 
 // startKubelets installs and starts the kubelet on nodes that use an older kubelet version.

@@ -70,7 +70,9 @@ func (p *blueprint) renderRuntime(n clusterconfig.Node) error {
 // rehearseImages checks the node images that are at hand, and that the others can exist. It returns a note
 // for each image that would be pulled.
 func rehearseImages(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) (unchecked []string, err error) {
-	forgetSavedImage(ctx, b, from)
+	if err := checkSavedImage(ctx, b, from); err != nil {
+		return nil, err
+	}
 	if err := checkDefaultImages(ctx, b, from); err != nil {
 		return nil, err
 	}

@@ -46,17 +46,26 @@ func checkSnapshot(cfg *clusterconfig.Cluster, host provider.Host, from *snapsho
 	return from.Setup.Config.Fits(cfg)
 }
 
-// forgetSavedImage switches to the default node image if the snapshot's node image is missing or
-// lacks a runtime that the nodes need.
-func forgetSavedImage(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) {
+// checkSavedImage checks that the nodes can run the snapshot's node image. A stock image that is missing
+// or lacks a runtime is replaced with the default one.
+func checkSavedImage(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snapshot) error {
 	ref := b.Cfg.Image
 	if from == nil || ref != from.Setup.Config.Cluster.Image || !strings.HasPrefix(ref, nodespec.ImageRepository+":") {
-		return
+		return nil
 	}
-	if err := canRun(ctx, b.Provider, ref, b.Cfg.Nodes); err != nil {
-		b.Note(fmt.Sprintf("using the default node image instead of the snapshot's %s: %v", ref, err))
-		b.Cfg.Image = ""
+	err := canRun(ctx, b.Provider, ref, b.Cfg.Nodes)
+	if err == nil {
+		return nil
 	}
+	if from.Setup.IsImageOwn {
+		return cluster.PreconditionError(fmt.Errorf("cannot use your node image %s, which the snapshot names: %w", ref, err),
+			"build or load it, or pass --image with the stock one that this prints: kluster build node-image --kubernetes-version %s",
+			from.Content.Kubernetes)
+	}
+
+	b.Note(fmt.Sprintf("using the default node image instead of the snapshot's %s: %v", ref, err))
+	b.Cfg.Image = ""
+	return nil
 }
 
 func canRun(ctx context.Context, p provider.Provider, ref string, nodes []clusterconfig.Node) error {

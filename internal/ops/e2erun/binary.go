@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/base/download"
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/host"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -147,8 +148,8 @@ func (r *run) specsVersion() string { return cmp.Or(r.opt.TestBinary.Version, r.
 // suiteMaker is build.MakeSuite or build.MakeNodeSuite.
 type suiteMaker func(context.Context, build.SuiteSpec, build.Options) (build.Suite, error)
 
-// buildSuite builds or downloads a Kubernetes suite. If the version is unavailable, it falls back to
-// a release of the same minor version from configs/versions.yaml.
+// buildSuite builds or downloads a Kubernetes suite. If the cluster's version is unavailable and the user
+// named none, it falls back to a release of the same minor version from configs/versions.yaml.
 func (r *run) buildSuite(ctx context.Context, makeSuite suiteMaker, goos string, opts build.Options) (build.Suite, error) {
 	spec := build.SuiteSpec{Checkout: r.opt.TestBinary.Checkout, Source: r.opt.Source, OS: goos}
 	if spec.Checkout != "" {
@@ -157,12 +158,17 @@ func (r *run) buildSuite(ctx context.Context, makeSuite suiteMaker, goos string,
 
 	spec.Kubernetes = r.specsVersion()
 	built, err := makeSuite(ctx, spec, opts)
-	if like := knownPatchRelease(spec.Kubernetes); like != "" && errors.Is(err, download.ErrUnavailable) {
-		r.runner.Reporter.Note("using the e2e suite of Kubernetes %s, whose specs may differ slightly, because the suite of %s is unavailable: %v", like, spec.Kubernetes, err)
-		spec.Kubernetes = like
-		return makeSuite(ctx, spec, opts)
+	like := knownPatchRelease(spec.Kubernetes)
+	if like == "" || !errors.Is(err, download.ErrUnavailable) {
+		return built, err
 	}
-	return built, err
+	if r.opt.TestBinary.Version != "" {
+		return built, failure.With(err, failure.Hint("or use a suite that kluster can compile: --test-binary %s", like))
+	}
+
+	r.runner.Reporter.Note("using the e2e suite of Kubernetes %s, whose specs may differ slightly, because the suite of %s is unavailable: %v", like, spec.Kubernetes, err)
+	spec.Kubernetes = like
+	return makeSuite(ctx, spec, opts)
 }
 
 // knownPatchRelease returns a fallback for a version that configs/versions.yaml does not list: a

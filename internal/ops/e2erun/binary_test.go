@@ -12,7 +12,9 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/plan"
 	"github.com/kluster-project/kluster/e2e/runner"
+	"github.com/kluster-project/kluster/internal/base/download"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/node-image/build"
 )
 
 // TestGoEndsWithItsChildren checks that canceling the go command also kills its child processes.
@@ -59,5 +61,26 @@ func TestTheDryRunWritesNoReport(t *testing.T) {
 	}
 	if args := r.optionsOf(p).Args; !slices.Contains(args, "--report-dir=/report") {
 		t.Errorf("run with %q", args)
+	}
+}
+
+func TestOnlyAnUnnamedSuiteFallsBack(t *testing.T) {
+	const unavailable, known = "v1.37.50", "v1.37.3"
+	makeSuite := func(_ context.Context, spec build.SuiteSpec, _ build.Options) (build.Suite, error) {
+		if spec.Kubernetes == unavailable {
+			return build.Suite{}, download.ErrUnavailable
+		}
+		return build.Suite{Kubernetes: spec.Kubernetes}, nil
+	}
+	runs, _ := newRunner(t)
+	r := runs.newRun(Options{})
+	r.version = unavailable
+
+	if got, err := r.buildSuite(t.Context(), makeSuite, "linux", build.Options{}); err != nil || got.Kubernetes != known {
+		t.Errorf("without --test-binary: got the suite of %q and error %v, want that of %s", got.Kubernetes, err, known)
+	}
+	r.opt.TestBinary.Version = unavailable
+	if got, err := r.buildSuite(t.Context(), makeSuite, "linux", build.Options{}); !errors.Is(err, download.ErrUnavailable) {
+		t.Errorf("with --test-binary: got the suite of %q and error %v, want an unavailable suite", got.Kubernetes, err)
 	}
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -56,12 +57,15 @@ func ensureImage(ctx context.Context, env *cluster.Env, opt AddOptions, machines
 	if choice, _ := want.Choice(); hasImage || choice.CheckOCI() != nil {
 		return "", nil
 	}
+	if like := machines[controlPlane]; nodeimages.HasOwnImage(like) {
+		err := fmt.Errorf("your node image %s lacks %s or Kubernetes %s", like.Image, want.RuntimeText(), installed.Kubernetes)
+		build := fmt.Sprintf("kluster build node-image --kubernetes-version %s --runtime %s", installed.Kubernetes, want.RuntimeText())
+		return "", cluster.PreconditionError(err, "pass --image with your own image, or with the stock one that this prints: %s", build)
+	}
+
 	spec := nodeimages.Options{Kubernetes: installed.Kubernetes, Runtimes: []string{want.RuntimeText()}, Extra: []string{want.OCIText()}}
 	step := env.Reporter.Step("Preparing the node image", 0)
 	ref, err := nodeimages.Find(ctx, env, spec, "", step)
 	step.End(err)
-	if err == nil {
-		nodeimages.NoteStock(env.Reporter, machines[controlPlane], ref)
-	}
 	return ref, err
 }

@@ -114,6 +114,19 @@ func TestAWorkerOfAnotherRuntime(t *testing.T) {
 	}
 }
 
+func TestTheUsersImageIsNotReplacedWithAStockOne(t *testing.T) {
+	g := grow(t, 1)
+	machines := g.machinesNow(t)
+	for i := range machines {
+		machines[i].Image = "team/node:1"
+	}
+
+	_, err := ensureImage(t.Context(), g.env, AddOptions{Runtime: "cri-o"}, machines)
+	if failure.Code(err) != failure.CodeHost || !strings.Contains(err.Error(), "team/node:1 lacks cri-o") {
+		t.Errorf("got %v, want status 4 and an error that names the image", err)
+	}
+}
+
 // After a swap, the control plane's image lacks its runtime, so the worker needs another image.
 func TestAWorkerLikeAControlPlaneThatWasSwapped(t *testing.T) {
 	g := grow(t, 1)

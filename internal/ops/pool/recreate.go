@@ -17,7 +17,6 @@ import (
 type recipe struct {
 	Config      clusterconfig.Cluster `json:"config"`
 	Asked       v1alpha1.Cluster      `json:"asked"`
-	Substitutes map[string]string     `json:"substitutes,omitempty"`
 	// PatchSources holds the ContainerdSources of the cluster under "", and those of each node under its name.
 	PatchSources map[string][]string `json:"patchSources,omitempty"`
 }
@@ -32,11 +31,11 @@ func (q *request) recipe() *recipe {
 		sources[n.Name] = n.Patches.ContainerdSources
 	}
 	maps.DeleteFunc(sources, func(_ string, patches []string) bool { return len(patches) == 0 })
-	return &recipe{Config: *q.Config, Asked: q.Config.Asked, Substitutes: q.Config.Substitutes, PatchSources: sources}
+	return &recipe{Config: *q.Config, Asked: q.Config.Asked, PatchSources: sources}
 }
 
 func (r recipe) config() *clusterconfig.Cluster {
-	r.Config.Asked, r.Config.Substitutes = r.Asked, r.Substitutes
+	r.Config.Asked = r.Asked
 	r.Config.Patches.ContainerdSources = r.PatchSources[""]
 	r.Config.Nodes = slices.Clone(r.Config.Nodes)
 	for i, n := range r.Config.Nodes {

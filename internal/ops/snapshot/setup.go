@@ -93,6 +93,9 @@ func (s *saver) recordNodes(ctx context.Context) error {
 		if upgraded {
 			n.Spec.Image, is.Cluster.Image = "", ""
 		}
+		if machine := s.members[i].Node; machine.Image == is.Cluster.Image && nodeimages.HasOwnImage(machine) {
+			s.setup.IsImageOwn = true
+		}
 		if conf.Role == nodespec.RoleWorker && n.Spec.Image == "" && now.KubernetesVersion != s.facts.Kubernetes {
 			n.Spec.KubernetesVersion = now.KubernetesVersion
 		}

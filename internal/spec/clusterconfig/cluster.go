@@ -25,9 +25,6 @@ type Cluster struct {
 	// both are set, they must agree.
 	KubernetesVersion string
 	Image             string
-	// Substitutes maps a Kubernetes version to a fallback patch release, which is used if the download
-	// fails. Only versions taken from kindest/node image tags have a fallback.
-	Substitutes map[string]string `json:"-"`
 	// ImageFrom selects where the node image comes from. If empty, the fastest available source is
 	// used.
 	ImageFrom string `json:",omitempty"`

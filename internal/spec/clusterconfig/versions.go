@@ -45,10 +45,6 @@ type versionRequest struct {
 // images, so their tags only select the version.
 func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 	var requests []versionRequest
-	var explicit []string // explicit kubelet versions, which get no fallback version
-	for _, n := range w.Nodes {
-		explicit = append(explicit, kubeversion.Normalize(n.KubernetesVersion))
-	}
 	add := func(v versionRequest) {
 		if v.version != "" {
 			requests = append(requests, v)
@@ -66,7 +62,9 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 			}
 			v := w.versionOfImage(&n.Image, item("nodes", i)+".image", o, p)
 			if v.fromKindImage && n.KubernetesVersion == "" && role == nodespec.RoleWorker && len(requests) > 0 {
-				n.KubernetesVersion = w.kindKubelet(v, requests[0].version, c, o)
+				if v.version != requests[0].version { // this is how kind's users request an older kubelet
+					n.KubernetesVersion = v.version
+				}
 				continue
 			}
 			add(v)
@@ -77,15 +75,9 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 		add(w.kindDefault(o, p))
 	}
 	for _, other := range requests[min(1, len(requests)):] {
-		if first := requests[0]; other.version != first.version && !w.overridden(other, first.version) {
+		if first := requests[0]; other.version != first.version {
 			p.add(other.field, "use the same version in both", "Kubernetes %s conflicts with %s, which requests %s", other.version, p.displayName(first.field), first.version)
 		}
-	}
-	if len(requests) > 0 && !slices.ContainsFunc(requests, func(v versionRequest) bool { return !v.fromKindImage }) {
-		c.allowSubstitute(requests[0].version, o)
-	}
-	for _, version := range explicit {
-		delete(c.Substitutes, version)
 	}
 	c.Image, c.ImageFrom = w.Image, w.ImageFrom
 	if w.ImageFrom != "" && len(o.ImageSources) > 0 && !slices.Contains(o.ImageSources, w.ImageFrom) {
@@ -99,43 +91,10 @@ func resolveVersion(w *rawConfig, c *Cluster, o Options, p *problems) {
 	}
 }
 
-// kindKubelet returns the kubelet version for a worker that has its own kindest/node image, which
-// is how kind users request an older kubelet. It returns "" to mean the cluster's version.
-func (w *rawConfig) kindKubelet(v versionRequest, cluster string, c *Cluster, o Options) string {
-	if v.version == cluster || semver.Compare(v.version, cluster) > 0 && w.overridden(v, cluster) {
-		return ""
-	}
-	c.allowSubstitute(v.version, o)
-	return v.version
-}
-
-// overridden reports whether the cluster's version replaces the requested version v, and warns if
-// so. This happens if v comes from a kindest/node tag and only the patch number differs.
-func (w *rawConfig) overridden(v versionRequest, cluster string) bool {
-	if !v.fromKindImage || semver.MajorMinor(v.version) != semver.MajorMinor(cluster) {
-		return false
-	}
-	w.note(kubeversion.Substitution(v.version, cluster, "the cluster runs that version"))
-	return true
-}
-
 func (w *rawConfig) note(text string) {
 	if !slices.Contains(w.notes, text) {
 		w.notes = append(w.notes, text)
 	}
-}
-
-// allowSubstitute picks a fallback in case a Kubernetes version unknown to kluster cannot be
-// downloaded. The fallback is the newest known patch release of the same minor version.
-func (c *Cluster) allowSubstitute(version string, o Options) {
-	row := kubeversion.NewestOfMinor(version, o.KubernetesVersions)
-	if row == "" || slices.Contains(o.KubernetesVersions, version) {
-		return
-	}
-	if c.Substitutes == nil {
-		c.Substitutes = map[string]string{}
-	}
-	c.Substitutes[version] = row
 }
 
 // givenVersion resolves kubernetesVersion. With a custom image, any full version is accepted.
@@ -218,8 +177,8 @@ func (w *rawConfig) versionOfKindTag(tag, field string, o Options, p *problems) 
 			"cannot determine the Kubernetes version: the kindest/node image has no version tag, and no digest that kluster knows")
 		return ""
 	case row != "" && version != semver.MajorMinor(version) && !kubeversion.Supported(version) && !slices.Contains(o.KubernetesVersions, version):
-		w.note(kubeversion.Substitution(version, row, "the requested version cannot be downloaded"))
-		return row
+		p.add(field, "use an available version, such as kindest/node:"+row, "Kubernetes %s is not a release that kluster can download", version)
+		return ""
 	}
 	return checkedVersion(version, field, o, p)
 }

@@ -2,7 +2,6 @@ package clusterconfig
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -11,13 +10,11 @@ import (
 func TestVersions(t *testing.T) {
 	const kind = "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\n"
 	for _, test := range []struct {
-		name, file  string
-		flags       Flags
-		version     string
-		image       string // expected Cluster.Image
-		note        string
-		substitutes map[string]string
-		err         string
+		name, file string
+		flags      Flags
+		version    string
+		image      string // expected Cluster.Image
+		err        string
 	}{
 		{name: "default", file: kluster(""), version: "v1.36.3"},
 		{name: "without v", file: kluster("kubernetesVersion: 1.35.4"), version: "v1.35.4"},
@@ -32,20 +29,20 @@ func TestVersions(t *testing.T) {
 		{name: "kind's image, flag", file: kind + "nodes: [{image: 'kindest/node:v1.20.0'}]", flags: Flags{KubernetesVersion: "v1.33"}, version: "v1.33.13"},
 		{name: "kind's image as flag", file: kind, flags: Flags{Image: "kindest/node:v1.35.4"}, version: "v1.35.4"},
 		{name: "kind's image unknown", file: kind + "nodes: [{image: 'kindest/node:v1.20.0'}]", err: "nodes[0].image: Kubernetes v1.20.0 is not supported"},
-		{name: "kind's image of another patch", file: kind + "nodes: [{image: 'kindest/node:v1.35.1'}]", version: "v1.35.1", substitutes: map[string]string{"v1.35.1": "v1.35.4"}},
+		{name: "kind's image of another patch", file: kind + "nodes: [{image: 'kindest/node:v1.35.1'}]", version: "v1.35.1"},
 		{name: "kind's image without a row", file: kind + "nodes: [{image: 'kindest/node:v1.30.0'}]", version: "v1.30.0"},
 		{name: "kind's image and the same explicitly", file: kluster("image: kindest/node:v1.35.1\nkubernetesVersion: v1.35.1"), version: "v1.35.1"},
-		{name: "kind's image, unpublished", file: kind + "nodes: [{image: 'kindest/node:v1.35.1-mine'}]", version: "v1.35.4", note: "using Kubernetes v1.35.4 instead of v1.35.1-mine"},
+		{name: "kind's image, unpublished", file: kind + "nodes: [{image: 'kindest/node:v1.35.1-mine'}]", err: "Kubernetes v1.35.1-mine is not a release that kluster can download"},
 		{name: "kind's image, latest", file: kind + "nodes: [{image: 'kindest/node:latest'}]", err: "the kindest/node image has no version tag"},
 		{
 			name: "kind's older worker", file: kind + "nodes: [{image: 'kindest/node:v1.36.3'}, {role: worker, image: 'kindest/node:v1.34.0'}]",
-			version: "v1.36.3", substitutes: map[string]string{"v1.34.0": "v1.34.4"},
+			version: "v1.36.3",
 		},
 		{
 			name: "kind's worker of a newer patch", file: kind + "nodes: [{image: 'kindest/node:v1.36.3'}, {role: worker, image: 'kindest/node:v1.36.4'}]",
-			version: "v1.36.3", note: "using Kubernetes v1.36.3 instead of v1.36.4",
+			err: "v1.36.4",
 		},
-		{name: "kind's image and its minor", file: kluster("image: kindest/node:v1.35.1\nkubernetesVersion: v1.35"), version: "v1.35.4", note: "using Kubernetes v1.35.4 instead of v1.35.1"},
+		{name: "kind's image and its minor", file: kluster("image: kindest/node:v1.35.1\nkubernetesVersion: v1.35"), err: "Kubernetes v1.35.1 conflicts with"},
 		{
 			name: "explicit worker", version: "v1.36.3",
 			file: kluster("nodes: [{image: 'kindest/node:v1.36.3'}, {role: worker, image: 'kindest/node:v1.34.0'}, {role: worker, kubernetesVersion: 1.34.0}]"),
@@ -88,12 +85,10 @@ func TestVersions(t *testing.T) {
 				t.Error(err)
 			case c.KubernetesVersion != test.version || c.Image != test.image:
 				t.Errorf("got %q and %q, want %q and %q", c.KubernetesVersion, c.Image, test.version, test.image)
-			case !maps.Equal(c.Substitutes, test.substitutes):
-				t.Errorf("substitutes %v, want %v", c.Substitutes, test.substitutes)
 			case c.Record().Cluster.KubernetesVersion != test.version:
 				t.Errorf("recorded %q", c.Record().Cluster.KubernetesVersion)
-			case !strings.Contains(strings.Join(c.Notes, "\n"), test.note) || test.note == "" && len(c.Notes) > 0:
-				t.Errorf("notes %q, want %q", c.Notes, test.note)
+			case len(c.Notes) > 0:
+				t.Errorf("got the notes %q, want none", c.Notes)
 			}
 		})
 	}

@@ -63,6 +63,20 @@ func Resolve(request string, rows []string, lookup Lookup) (string, error) {
 	return Resolve(label, rows, lookup)
 }
 
+// NewestOfMinor returns the newest entry in rows that has the same major.minor as version, or "".
+func NewestOfMinor(version string, rows []string) string {
+	newest := ""
+	for _, row := range rows {
+		if semver.Prerelease(row) != "" {
+			continue // it must not stand in for a final release
+		}
+		if semver.MajorMinor(row) == semver.MajorMinor(version) && semver.Compare(row, newest) > 0 {
+			newest = row
+		}
+	}
+	return newest
+}
+
 // Upstream returns a Lookup that reads the version markers on dl.k8s.io, as kubeadm does. The
 // Lookup caches its results, so a label resolves to the same version throughout a command. It is
 // not safe for concurrent use. For proxies, see download.Client.Proxies.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -105,37 +104,5 @@ func TestResolveOffline(t *testing.T) {
 	t.Setenv(download.OfflineVariable, "1")
 	if _, err := Resolve("stable", rows, lookup); !errors.Is(err, download.ErrUnavailable) || requests.Load() != 0 {
 		t.Errorf("got %v after %d requests", err, requests.Load())
-	}
-}
-
-func TestOrSubstitute(t *testing.T) {
-	unavailable := fmt.Errorf("kubelet: %w", download.ErrUnavailable)
-	for name, tc := range map[string]struct {
-		substitute string
-		first      error
-		tried      []string
-		warning    string
-	}{
-		"available":     {"v1.36.8", nil, []string{"v1.36.1"}, ""},
-		"explicit":      {"", unavailable, []string{"v1.36.1"}, ""},
-		"another error": {"v1.36.8", errors.New("checksum mismatch"), []string{"v1.36.1"}, ""},
-		"unavailable": {
-			"v1.36.8", unavailable,
-			[]string{"v1.36.1", "v1.36.8"},
-			"WARNING: using Kubernetes v1.36.8 instead of v1.36.1: kubelet: not available from upstream",
-		},
-	} {
-		var tried []string
-		var warning string
-		warn := func(format string, args ...any) { warning = fmt.Sprintf(format, args...) }
-		got, err := OrSubstitute("v1.36.1", tc.substitute, warn, func(version string) error {
-			if tried = append(tried, version); len(tried) == 1 {
-				return tc.first
-			}
-			return nil
-		})
-		if !slices.Equal(tried, tc.tried) || got != tried[len(tried)-1] || warning != tc.warning || (err != nil) != (tc.first != nil && len(tried) == 1) {
-			t.Errorf("%s: got %s, %v after %v with warning %q", name, got, err, tried, warning)
-		}
 	}
 }

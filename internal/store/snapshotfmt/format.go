@@ -151,6 +151,8 @@ var Provisioners = map[string]string{
 // Setup is the snapshot layer that holds the configuration and keys needed to recreate the nodes.
 type Setup struct {
 	Config clusterconfig.Record `json:"config"`
+	// IsImageOwn is true if the node image of Config is the user's, so that no stock image can replace it.
+	IsImageOwn bool `json:"ownImage,omitempty"`
 	// Keys holds the contents of the files listed in pki.Shared, keyed by file name.
 	Keys map[string][]byte `json:"keys"`
 	// Encryption is the EncryptionConfiguration of a hardened cluster.
