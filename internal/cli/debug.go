@@ -18,7 +18,7 @@ builds Delve on first use, which requires Go.
 A control plane component is first restarted without its probes and leader election, so that it can
 stay paused. Ctrl-C detaches Delve and restores everything. So does killing kluster.
 
-Anyone who can connect to the port has root access to the node.`
+Only you and root can connect.`
 
 const debugExample = `  # Debug the kubelet
   kluster component set kubelet=./cmd/kubelet --debug

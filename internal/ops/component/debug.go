@@ -279,6 +279,10 @@ func (d *debugger) serve(parent, delve context.Context, listener net.Listener) e
 		}
 		group.Go(func() {
 			defer conn.Close()
+			if err := checkPeer(ctx, conn); err != nil { // a debugger client is root in the node
+				d.env.Reporter.Note("refused a debugger client: %v", err)
+				return
+			}
 			// Ignore the error: the user's debugger client reports a broken connection itself.
 			_ = d.exec(ctx, provider.Command{Stdin: conn, Stdout: conn}, "socat", "-", "UNIX-CONNECT:"+delveSocket)
 		})
