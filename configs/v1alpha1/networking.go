@@ -44,7 +44,8 @@ type Networking struct {
 
 // Patches are merged into the configuration that kluster generates (RFC 7386: maps are merged,
 // other values are replaced, null removes a field). As an exception, kubeadm's extraArgs,
-// kubeletExtraArgs and certSANs lists are extended, not replaced.
+// kubeletExtraArgs and certSANs lists are extended, and a flag is removed only by its name. An
+// empty value keeps what other fields ask for, such as the settings of a hardened cluster.
 type Patches struct {
 	// Patches for kubeadm's configuration. Each must set the kind to patch: InitConfiguration,
 	// ClusterConfiguration, JoinConfiguration, KubeletConfiguration or KubeProxyConfiguration.

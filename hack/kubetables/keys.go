@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"go/ast"
-	"maps"
+	gotypes "go/types"
 	"path"
 	"reflect"
 	"slices"
@@ -14,12 +14,12 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// configKeys returns the keys of kubeadm's, the kubelet's and kube-proxy's configuration.
+// configKeys returns the keys of kubeadm's, the kubelet's and kube-proxy's configuration, each with its type.
 func configKeys(ctx context.Context, s *source) ([]string, error) {
-	reader := keyReader{source: s, structs: map[string]map[string]structType{}}
+	reader := keyReader{source: s, types: map[string]map[string]declaration{}}
 	var all []string
 	for kind, pkg := range packagesOf(s.version.Version) {
-		keys, err := reader.keysOf(ctx, kind, pkg, kind)
+		_, keys, err := reader.named(ctx, kind, pkg, kind)
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", kind, err)
 		}
@@ -41,34 +41,81 @@ func packagesOf(version string) map[string]string {
 	}
 }
 
-// keyModules lists the modules whose types are read. A type of another module may have any key.
-var keyModules = []string{"k8s.io/kubernetes", "k8s.io/kubelet", "k8s.io/kube-proxy", "k8s.io/component-base"}
+// keyModules lists the modules whose types are read. A type of another module may have any value.
+var keyModules = []string{"k8s.io/kubernetes", "k8s.io/kubelet", "k8s.io/kube-proxy", "k8s.io/component-base", "k8s.io/api"}
+
+const anyType = "any"
+
+// scalarTypes maps Go's types to those of the table.
+var scalarTypes = map[string]string{
+	"string": "string", "bool": "bool", "float32": "number", "float64": "number",
+	"int": "int", "int32": "int", "int64": "int", "uint": "int", "uint32": "int", "uint64": "int",
+}
 
 // keyReader reads the types of one Kubernetes version.
 type keyReader struct {
 	source *source
-	// structs holds the types of each package that has been read, by name.
-	structs map[string]map[string]structType
+	// types holds the types of each package that has been read, by name.
+	types map[string]map[string]declaration
 }
 
-// structType is a struct, with the imports of its file by name.
-type structType struct {
-	fields  []*ast.Field
+// declaration is a type, with its package and the imports of its file by name.
+type declaration struct {
+	expr    ast.Expr
+	pkg     string
 	imports map[string]string
 }
 
-// keysOf returns the keys of a type and of the types in it, each after a prefix.
-func (s keyReader) keysOf(ctx context.Context, prefix, pkg, name string) ([]string, error) {
+// named returns the table's type for a named Go type, and the entries of the keys in it, each after a prefix.
+func (s keyReader) named(ctx context.Context, prefix, pkg, name string) (typ string, entries []string, err error) {
 	if name == "TypeMeta" {
-		return []string{prefix + ".apiVersion", prefix + ".kind"}, nil
+		return "struct", []string{prefix + ".apiVersion\tstring", prefix + ".kind\tstring"}, nil
+	}
+	if name == "Duration" && moduleOf(pkg) == "k8s.io/apimachinery" {
+		return "string", nil, nil
 	}
 	if err := s.load(ctx, pkg); err != nil {
-		return nil, err
+		return "", nil, err
 	}
 
-	var keys []string
-	declared := s.structs[pkg][name]
-	for _, field := range declared.fields {
+	declared, isKnown := s.types[pkg][name]
+	if !isKnown {
+		return anyType, nil, nil
+	}
+	return s.typeOf(ctx, prefix, declared, declared.expr)
+}
+
+// typeOf is like named, for an expression in a declaration.
+func (s keyReader) typeOf(ctx context.Context, prefix string, in declaration, expr ast.Expr) (typ string, entries []string, err error) {
+	switch e := expr.(type) {
+	case *ast.Ident:
+		if scalar := scalarTypes[e.Name]; scalar != "" {
+			return scalar, nil, nil
+		}
+		return s.named(ctx, prefix, in.pkg, e.Name)
+	case *ast.SelectorExpr:
+		return s.named(ctx, prefix, in.imports[fmt.Sprint(e.X)], e.Sel.Name)
+	case *ast.StarExpr:
+		return s.typeOf(ctx, prefix, in, e.X)
+	case *ast.ArrayType:
+		if fmt.Sprint(e.Elt) == "byte" {
+			return "string", nil, nil
+		}
+		typ, entries, err = s.typeOf(ctx, prefix, in, e.Elt)
+		return "list:" + typ, entries, err
+	case *ast.MapType:
+		typ, entries, err = s.typeOf(ctx, prefix+".*", in, e.Value)
+		return "map:" + typ, entries, err
+	case *ast.StructType:
+		entries, err = s.fieldsOf(ctx, prefix, in, e)
+		return "struct", entries, err
+	}
+	return anyType, nil, nil
+}
+
+func (s keyReader) fieldsOf(ctx context.Context, prefix string, in declaration, declared *ast.StructType) ([]string, error) {
+	var entries []string
+	for _, field := range declared.Fields.List {
 		key, isSerialized := keyOf(field)
 		if !isSerialized {
 			continue
@@ -76,21 +123,18 @@ func (s keyReader) keysOf(ctx context.Context, prefix, pkg, name string) ([]stri
 		at := prefix
 		if key != "" {
 			at += "." + key
-			keys = append(keys, at)
 		}
 
-		qualifier, fieldType := nameOf(field.Type)
-		fieldPackage := pkg
-		if qualifier != "" {
-			fieldPackage = declared.imports[qualifier]
-		}
-		inner, err := s.keysOf(ctx, at, fieldPackage, fieldType)
+		typ, inner, err := s.typeOf(ctx, at, in, field.Type)
 		if err != nil {
 			return nil, err
 		}
-		keys = append(keys, inner...)
+		if key != "" {
+			entries = append(entries, at+"\t"+typ)
+		}
+		entries = append(entries, inner...)
 	}
-	return keys, nil
+	return entries, nil
 }
 
 // keyOf returns a field's key, or "" if the field is inlined.
@@ -102,23 +146,9 @@ func keyOf(field *ast.Field) (key string, isSerialized bool) {
 	return key, key != "-" && (key != "" || len(field.Names) == 0)
 }
 
-// nameOf returns the type that an expression names, points to or is a list of.
-func nameOf(expr ast.Expr) (qualifier, name string) {
-	switch e := expr.(type) {
-	case *ast.Ident:
-		return "", e.Name
-	case *ast.SelectorExpr:
-		return fmt.Sprint(e.X), e.Sel.Name
-	case *ast.StarExpr:
-		return nameOf(e.X)
-	case *ast.ArrayType:
-		return nameOf(e.Elt)
-	}
-	return "", ""
-}
-
+// load reads a package's types. It leaves out those that decode themselves, which may have any value.
 func (s keyReader) load(ctx context.Context, pkg string) error {
-	if !slices.Contains(keyModules, moduleOf(pkg)) || s.structs[pkg] != nil {
+	if !slices.Contains(keyModules, moduleOf(pkg)) || s.types[pkg] != nil {
 		return nil
 	}
 	files, err := s.source.parse(ctx, pkg)
@@ -126,14 +156,27 @@ func (s keyReader) load(ctx context.Context, pkg string) error {
 		return err
 	}
 
-	s.structs[pkg] = map[string]structType{}
+	types := map[string]declaration{}
+	var decoders []string
 	for _, file := range files {
-		maps.Copy(s.structs[pkg], structsOf(file))
+		imports := importsOf(file)
+		for node := range ast.Preorder(file) {
+			if spec, isType := node.(*ast.TypeSpec); isType {
+				types[spec.Name.Name] = declaration{expr: spec.Type, pkg: pkg, imports: imports}
+			}
+			if method, isFunc := node.(*ast.FuncDecl); isFunc && method.Name.Name == "UnmarshalJSON" {
+				decoders = append(decoders, strings.TrimPrefix(gotypes.ExprString(method.Recv.List[0].Type), "*"))
+			}
+		}
 	}
+	for _, name := range decoders {
+		delete(types, name)
+	}
+	s.types[pkg] = types
 	return nil
 }
 
-func structsOf(file *ast.File) map[string]structType {
+func importsOf(file *ast.File) map[string]string {
 	imports := map[string]string{}
 	for _, spec := range file.Imports {
 		pkg, _ := strconv.Unquote(spec.Path.Value) // the parser has checked it
@@ -143,14 +186,5 @@ func structsOf(file *ast.File) map[string]structType {
 		}
 		imports[name] = pkg
 	}
-
-	structs := map[string]structType{}
-	for node := range ast.Preorder(file) {
-		if spec, isType := node.(*ast.TypeSpec); isType {
-			if declared, isStruct := spec.Type.(*ast.StructType); isStruct {
-				structs[spec.Name.Name] = structType{fields: declared.Fields.List, imports: imports}
-			}
-		}
-	}
-	return structs
+	return imports
 }

@@ -24,7 +24,7 @@ type table struct {
 }
 
 var tables = []table{
-	{"internal/spec/kubeadm/keys.tsv", "a key", configKeys, semver.MajorMinor},
+	{"internal/spec/kubeadm/keys.tsv", "a key, its type", configKeys, semver.MajorMinor},
 	{"internal/spec/kubeadm/gates.tsv", "a feature gate, the value that it is locked to or \"-\"", featureGates, semver.Canonical},
 	{"internal/ops/create/testdata/flags.tsv", "a component, a flag", flags, semver.Canonical},
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/prepare"
 	"github.com/kluster-project/kluster/internal/ops/registry"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
-	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/spec/pki"
@@ -92,36 +91,10 @@ func preflight(ctx context.Context, b *provision.Batch, opt Options) (_ *site, e
 	}
 	warnOfProxies(b, s.host)
 	warnOfLocalPush(b, s.host)
-	warnOfIgnoredKinds(b)
-	warnOfUnknownKeys(b)
 	if s.host.CgroupVersion == 1 && patchesCgroupDriver(b.Cfg) {
 		b.Reporter.Note("patches of the cgroup driver have no effect: on a cgroup v1 host, nodes always use cgroupfs")
 	}
 	return s, nil
-}
-
-// warnOfIgnoredKinds names the kubeadm patches that are on the wrong node.
-func warnOfIgnoredKinds(b *provision.Batch) {
-	first, _ := xslices.Find(b.Cfg.Nodes, func(n clusterconfig.Node) bool { return n.Role == nodespec.RoleControlPlane })
-	for _, n := range b.Cfg.Nodes {
-		if kinds := kubeadm.IgnoredKinds(n.Patches, first.Patches); len(kinds) > 0 {
-			b.Reporter.Note("warning: the patches of %s on node %s have no effect: only those of the cluster and of %s apply",
-				strings.Join(kinds, " and "), n.Name, first.Name)
-		}
-	}
-}
-
-// warnOfUnknownKeys names the keys in kubeadm patches that kubeadm, the kubelet or kube-proxy would ignore.
-func warnOfUnknownKeys(b *provision.Batch) {
-	unknown := kubeadm.UnknownKeys(b.Cfg.Patches, b.Cfg.KubernetesVersion)
-	for _, n := range b.Cfg.Nodes {
-		unknown = append(unknown, kubeadm.UnknownKeys(n.Patches, b.Cfg.KubernetesVersion)...)
-	}
-	for i, key := range unknown {
-		if !slices.Contains(unknown[:i], key) {
-			b.Reporter.Note("warning: a patch has no effect: %s", key)
-		}
-	}
 }
 
 // checkSupport checks that the host has what the configuration asks for.

@@ -27,12 +27,12 @@ type configFile struct {
 	pattern string
 	kind    input.Kind
 	// check returns the keys that the component ignores. The node itself reports those of the runtimes.
-	check func(text []byte, kubernetes string) ([]kubeadm.UnknownKey, error)
+	check func(text []byte, kubernetes string) ([]kubeadm.Flaw, error)
 }
 
 var kubeletFiles = []configFile{
-	{"/var/lib/kubelet/config.yaml", input.MountedYAML, kubeadm.UnknownKubeletKeys},
-	{kubeadm.DropInDir + "/*.conf", input.MountedYAML, kubeadm.UnknownKubeletKeys},
+	{"/var/lib/kubelet/config.yaml", input.MountedYAML, kubeadm.CheckKubeletFile},
+	{kubeadm.DropInDir + "/*.conf", input.MountedYAML, kubeadm.CheckKubeletFile},
 }
 
 // runtimeFiles is keyed by cri.Patchable.File.
@@ -77,9 +77,9 @@ func checkConfigFile(b *provision.Batch, config configFile, file string) error {
 		return err
 	}
 
-	unknown, err := config.check(text, b.Cfg.KubernetesVersion)
-	for _, key := range unknown {
-		b.Reporter.Note("warning: %s: %s", file, key)
+	flaws, err := config.check(text, b.Cfg.KubernetesVersion)
+	for _, flaw := range flaws {
+		b.Reporter.Note("warning: %s: %s", file, flaw.Text)
 	}
 	return err
 }
@@ -105,7 +105,7 @@ func mountedFiles(n clusterconfig.Node, pattern string) []string {
 	return files
 }
 
-func checkTOML(text []byte, _ string) ([]kubeadm.UnknownKey, error) {
+func checkTOML(text []byte, _ string) ([]kubeadm.Flaw, error) {
 	err := toml.Unmarshal(text, new(struct{}))
 	if at, hasPosition := errors.AsType[*toml.DecodeError](err); hasPosition {
 		line, column := at.Position()
@@ -115,7 +115,7 @@ func checkTOML(text []byte, _ string) ([]kubeadm.UnknownKey, error) {
 }
 
 // checkJSON accepts an empty file, as dockerd does.
-func checkJSON(text []byte, _ string) ([]kubeadm.UnknownKey, error) {
+func checkJSON(text []byte, _ string) ([]kubeadm.Flaw, error) {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, nil
 	}

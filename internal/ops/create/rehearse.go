@@ -99,7 +99,13 @@ func rehearseImages(ctx context.Context, b *provision.Batch, from *snapshotfmt.S
 // checks the snapshot's etcd data.
 func rehearseFiles(ctx context.Context, b *provision.Batch, site *site, from *snapshotfmt.Snapshot) error {
 	plan, err := rehearse(ctx, b, site, from)
+	if err != nil {
+		return err
+	}
 	if plan == nil {
+		return checkPatches(ctx, b, "")
+	}
+	if err := checkPatches(ctx, b, plan.batch.Cfg.KubernetesVersion); err != nil {
 		return err
 	}
 	if err := checkGates(ctx, b, plan.batch.Kubeadm); err != nil {

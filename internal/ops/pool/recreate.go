@@ -15,8 +15,9 @@ import (
 
 // recipe is a resolved configuration, with the fields that its JSON leaves out.
 type recipe struct {
-	Config      clusterconfig.Cluster `json:"config"`
-	Asked       v1alpha1.Cluster      `json:"asked"`
+	Config clusterconfig.Cluster `json:"config"`
+	Asked  v1alpha1.Cluster      `json:"asked"`
+	Origin clusterconfig.Origin  `json:"origin,omitempty"`
 	// PatchSources holds the ContainerdSources of the cluster under "", and those of each node under its name.
 	PatchSources map[string][]string `json:"patchSources,omitempty"`
 }
@@ -31,11 +32,12 @@ func (q *request) recipe() *recipe {
 		sources[n.Name] = n.Patches.ContainerdSources
 	}
 	maps.DeleteFunc(sources, func(_ string, patches []string) bool { return len(patches) == 0 })
-	return &recipe{Config: *q.Config, Asked: q.Config.Asked, PatchSources: sources}
+	return &recipe{Config: *q.Config, Asked: q.Config.Asked, Origin: q.Config.Origin, PatchSources: sources}
 }
 
 func (r recipe) config() *clusterconfig.Cluster {
 	r.Config.Asked = r.Asked
+	r.Config.Origin = r.Origin
 	r.Config.Patches.ContainerdSources = r.PatchSources[""]
 	r.Config.Nodes = slices.Clone(r.Config.Nodes)
 	for i, n := range r.Config.Nodes {

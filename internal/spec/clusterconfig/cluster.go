@@ -67,7 +67,21 @@ type Cluster struct {
 	// Asked is the configuration as the user requested it: the file merged with the flags, without
 	// defaults. Use it to read fields that need no defaults or conversion.
 	Asked v1alpha1.Cluster `json:"-"`
+	// Origin decides which flaws in the patches are refused.
+	Origin Origin `json:"-"`
 }
+
+// Origin is where a configuration comes from.
+type Origin int
+
+const (
+	// Stored is a configuration that the user cannot edit, such as a snapshot's.
+	Stored Origin = iota
+	// Given is a kluster file, or flags.
+	Given
+	// KindFile is a file in kind's format.
+	KindFile
+)
 
 // Node is a resolved node. Cluster.Nodes lists control plane nodes first, and otherwise keeps the
 // requested order.

@@ -73,13 +73,13 @@ func argList(n *yaml.Node) (list *yaml.Node, complaint string) {
 			if isNull(name) || name.Kind != yaml.ScalarNode {
 				return nil, "must be a map or a list of name/value pairs"
 			}
-			list.Content = append(list.Content, arg(name.Value, get(entry, "value")))
+			list.Content = append(list.Content, listedArg(name.Value, entry))
 		}
 	default:
 		return nil, "must be a map or a list of name/value pairs, not a " + kindName(n)
 	}
 	for _, entry := range list.Content {
-		if v := get(entry, "value"); v.Kind != yaml.ScalarNode {
+		if v := get(entry, "value"); v != nil && v.Kind != yaml.ScalarNode {
 			return nil, "has a " + kindName(v) + " as the value of " + quote(get(entry, "name").Value)
 		}
 	}
@@ -95,6 +95,22 @@ func arg(name string, value *yaml.Node) *yaml.Node {
 		value = text(value.Value)
 	}
 	return &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{text("name"), text(name), text("value"), value}}
+}
+
+// listedArg is like arg for an entry of a list. It keeps misspelled keys, for the check of the patch, and
+// adds no null value, which would remove the flag.
+func listedArg(name string, entry *yaml.Node) *yaml.Node {
+	value := get(entry, "value")
+	out := arg(name, value)
+	if value == nil {
+		remove(out, "value")
+	}
+	for i := 0; i+1 < len(entry.Content); i += 2 {
+		if key := entry.Content[i].Value; key != "name" && key != "value" {
+			out.Content = append(out.Content, entry.Content[i:i+2]...)
+		}
+	}
+	return out
 }
 
 // nodeMask returns the prefix length of each node's pod CIDR. This is kubeadm's default unless a

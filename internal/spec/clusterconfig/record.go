@@ -101,6 +101,7 @@ func (r Record) Resolve(f Flags, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.Origin = Stored
 	c.CertificateAuthorities = append(c.CertificateAuthorities, own.Authorities...)
 	return c, nil
 }

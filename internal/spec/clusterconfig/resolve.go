@@ -59,6 +59,10 @@ func resolve(w rawConfig, o Options, p *problems) (*Cluster, error) {
 		return nil, err
 	}
 	c.Asked = w.Cluster
+	c.Origin = Given
+	if w.kind {
+		c.Origin = KindFile
+	}
 	c.Notes = append(c.Notes, w.notes...)
 	return c, nil
 }

@@ -161,6 +161,22 @@ func (r *renderer) proxyConfiguration() object {
 // registration renders the InitConfiguration of the first node, or the JoinConfiguration of any
 // other node.
 func (r *renderer) registration(n clusterconfig.Node, first bool, own patches) (object, error) {
+	k := joinKind
+	if first {
+		k = initKind
+	}
+	doc, err := r.patched(k, r.baseRegistration(n, k), own)
+	if err != nil {
+		return nil, err
+	}
+	if name := str(child(doc, "nodeRegistration"), "name"); name != n.Name {
+		return nil, fmt.Errorf("a %s patch sets nodeRegistration.name to %q, but the node name must match its container name; remove that field", k, name)
+	}
+	return doc, nil
+}
+
+// baseRegistration returns a node's InitConfiguration or JoinConfiguration without patches.
+func (r *renderer) baseRegistration(n clusterconfig.Node, k kind) object {
 	args := []arg{{"node-ip", r.nodeIP(n.Name)}}
 	if id := r.in.ProviderIDs[n.Name]; id != "" {
 		args = append(args, arg{"provider-id", id})
@@ -173,24 +189,16 @@ func (r *renderer) registration(n clusterconfig.Node, first bool, own patches) (
 		"taints": taintList(n.Taints), "kubeletExtraArgs": argList(args),
 	}
 	endpoint := object{"advertiseAddress": r.in.Addrs[n.Name][0].String(), "bindPort": nodespec.APIServerPort}
-	k, doc := joinKind, object{"nodeRegistration": reg}
+	doc := object{"nodeRegistration": reg}
 	switch {
-	case first:
-		k = initKind
+	case k == initKind:
 		doc["localAPIEndpoint"] = endpoint
 		r.tune(doc, initTuning)
 	case n.Role == nodespec.RoleControlPlane:
 		doc["controlPlane"] = object{"localAPIEndpoint": endpoint}
 	}
 	r.tune(doc, registrationTuning)
-	doc, err := r.patched(k, doc, own)
-	if err != nil {
-		return nil, err
-	}
-	if name := str(child(doc, "nodeRegistration"), "name"); name != n.Name {
-		return nil, fmt.Errorf("a %s patch sets nodeRegistration.name to %q, but the node name must match its container name; remove that field", k, name)
-	}
-	return doc, nil
+	return doc
 }
 
 // nodeIP returns the value of the kubelet's --node-ip flag. In a dual-stack cluster, the value has

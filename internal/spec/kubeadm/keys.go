@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -11,39 +12,43 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/suggest"
-	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
-// keyTable has a line for each key of each kind: its path, and the first and last minor version that has it.
-// hack/kubetables generates it.
+// keyTable has a line for each key of each kind: its path, its type, and the first and last minor version that
+// has it. hack/kubetables generates it.
 //
 //go:embed keys.tsv
 var keyTable string
 
-// UnknownKey is a key that kubeadm, the kubelet or kube-proxy ignores.
-type UnknownKey struct {
-	// Path starts with the kind, as in "ClusterConfiguration.apiserver".
-	Path string
-	// Minor is the Kubernetes version that lacks it, and Nearest a similar key or "".
-	Minor, Nearest string
+// Flaw is a part of a configuration that does not do what it says.
+type Flaw struct {
+	Text     string
+	Severity Severity
 }
 
-func (k UnknownKey) String() string {
-	kind, key, _ := strings.Cut(k.Path, ".")
-	text := fmt.Sprintf("%s has no key %q in Kubernetes %s", kind, key, k.Minor)
-	if k.Nearest != "" {
-		text += fmt.Sprintf("; did you mean %q?", k.Nearest)
-	}
-	return text
-}
+// Severity is what a flaw does to a cluster.
+type Severity int
+
+const (
+	// Doubtful is a flaw that another Kubernetes version does not have, or that kluster cannot be sure of.
+	Doubtful Severity = iota
+	// Ignored is a setting that has no effect.
+	Ignored
+	// Fatal is a setting with which a component does not start.
+	Fatal
+)
 
 // schema holds the keys of one minor version.
 type schema struct {
 	minor string
-	// keys maps the path of each structure to its keys. Other values, such as maps, may have any key.
-	keys map[string][]string
+	// types maps the path of each structure to its keys and their types. In a path, "*" is any key of a map.
+	types map[string]map[string]string
+	// elsewhere holds the paths of the keys that only other versions have.
+	elsewhere map[string]bool
 	// isNewer is true if the version may have keys that the table lacks. Only near misses are unknown then.
 	isNewer bool
+	// isRelease is false for a pre-release or a CI build, whose keys may differ from the release's.
+	isRelease bool
 }
 
 // schemaOf returns the keys of a version, or those of the newest one in the table if version is "".
@@ -53,11 +58,12 @@ func schemaOf(version string) schema {
 	for line := range strings.Lines(keyTable) {
 		if row := strings.Fields(line); row[0] != "#" {
 			rows = append(rows, row)
-			newest = slices.MaxFunc([]string{newest, row[2]}, semver.Compare)
+			newest = slices.MaxFunc([]string{newest, row[3]}, semver.Compare)
 		}
 	}
 
-	s := schema{minor: semver.MajorMinor(version), keys: map[string][]string{}}
+	s := schema{minor: semver.MajorMinor(version), types: map[string]map[string]string{}, elsewhere: map[string]bool{}}
+	s.isRelease = semver.Prerelease(version)+semver.Build(version) == ""
 	known := s.minor
 	if s.minor == "" || semver.Compare(s.minor, newest) > 0 {
 		known = newest
@@ -68,87 +74,125 @@ func schemaOf(version string) schema {
 	}
 
 	for _, row := range rows {
-		if semver.Compare(row[1], known) <= 0 && semver.Compare(known, row[2]) <= 0 {
-			dot := strings.LastIndex(row[0], ".")
-			s.keys[row[0][:dot]] = append(s.keys[row[0][:dot]], row[0][dot+1:])
+		if semver.Compare(known, row[2]) < 0 || semver.Compare(row[3], known) < 0 {
+			s.elsewhere[row[0]] = true
+			continue
 		}
+		dot := strings.LastIndex(row[0], ".")
+		parent, key := row[0][:dot], row[0][dot+1:]
+		if s.types[parent] == nil {
+			s.types[parent] = map[string]string{}
+		}
+		s.types[parent][key] = row[1]
 	}
 	return s
+}
+
+// flaw returns a flaw of a severity that holds if the table describes the version.
+func (s schema) flaw(severity Severity, format string, args ...any) []Flaw {
+	if s.isNewer || !s.isRelease {
+		severity = Doubtful
+	}
+	return []Flaw{{Text: fmt.Sprintf(format, args...), Severity: severity}}
 }
 
 // converted lists the keys of kubeadm's v1beta4 that kluster translates for older versions.
 var converted = []string{"ClusterConfiguration.encryptionAlgorithm"}
 
-// unknownIn returns the unknown keys in the value at a path.
-func (s schema) unknownIn(path string, value any) []UnknownKey {
-	var unknown []UnknownKey
-	if list, isList := value.([]any); isList {
-		for _, item := range list {
-			unknown = append(unknown, s.unknownIn(path, item)...)
-		}
-	}
-
-	known := s.keys[path]
-	fields, _ := value.(object)
+// checkStruct returns the unknown keys and the wrong types in the structure at a path.
+func (s schema) checkStruct(path string, fields object) []Flaw {
+	var flaws []Flaw
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
-		at := path + "." + key
-		if known == nil || fields[key] == nil || argLists[key] && slices.Contains(known, key) || slices.Contains(converted, at) {
+		at, value := path+"."+key, fields[key]
+		typ, isKnown := s.types[path][key]
+		_, isFlags := argsOf(value)
+		if value == nil || slices.Contains(converted, at) || isKnown && argLists[key] && isFlags {
 			continue
 		}
-		if slices.Contains(known, key) {
-			unknown = append(unknown, s.unknownIn(at, fields[key])...)
-			continue
-		}
-		if nearest := suggest.Nearest(key, known); nearest != "" || !s.isNewer {
-			unknown = append(unknown, UnknownKey{Path: at, Minor: s.minor, Nearest: nearest})
+		if isKnown {
+			flaws = append(flaws, s.checkValue(at, typ, value)...)
+		} else {
+			flaws = append(flaws, s.unknown(path, key)...)
 		}
 	}
-	return unknown
+	return flaws
 }
 
-// UnknownKeys returns the keys in patches that a Kubernetes version ignores.
-func UnknownKeys(p clusterconfig.Patches, version string) []UnknownKey {
-	parsed, _ := parsePatches(p) // Render reports invalid patches
-	if len(parsed.merges)+len(parsed.json) == 0 {
+func (s schema) unknown(path, key string) []Flaw {
+	nearest := suggest.Nearest(key, slices.Sorted(maps.Keys(s.types[path])))
+	if nearest == "" && s.isNewer {
 		return nil
 	}
 
-	s := schemaOf(version)
-	var unknown []UnknownKey
-	for _, patch := range parsed.merges {
-		unknown = append(unknown, s.unknownIn(string(patch.kind), patch.body)...)
+	kind, within, _ := strings.Cut(path+"."+key, ".")
+	text := fmt.Sprintf("%s has no key %q in Kubernetes %s", kind, within, s.minor)
+	if nearest != "" {
+		text += fmt.Sprintf("; did you mean %q?", nearest)
 	}
-	for _, patch := range parsed.json {
-		for _, added := range additionsOf(patch) {
-			unknown = append(unknown, s.unknownIn(patch.Kind, added)...)
-		}
+	if s.elsewhere[path+"."+key] {
+		return s.flaw(Doubtful, "%s", text)
 	}
-	return unknown
+	return s.flaw(Ignored, "%s", text)
 }
 
-// additionsOf returns what the operations of an RFC 6902 patch add, each as a document.
-func additionsOf(patch clusterconfig.JSON6902) []any {
-	var operations []object
-	_ = yaml.Unmarshal([]byte(patch.Patch), &operations) // Render reports invalid patches
-
-	var documents []any
-	for _, operation := range operations {
-		value := operation["value"]
-		for _, key := range slices.Backward(strings.Split(str(operation, "path"), "/")) {
-			if isIndex := strings.Trim(key, "-0123456789") == ""; !isIndex {
-				value = object{key: value}
-			}
-		}
-		documents = append(documents, value)
-	}
-	return documents
+// typeNames has the names of the table's types, and of the types of values.
+var typeNames = map[string]string{
+	"string": "a string", "bool": "a boolean", "int": "an integer", "number": "a number",
+	"list": "a list", "map": "a mapping", "struct": "a mapping",
 }
 
-// UnknownKubeletKeys returns the keys in a kubelet's configuration file that a Kubernetes version ignores.
-func UnknownKubeletKeys(text []byte, version string) ([]UnknownKey, error) {
+// checkValue checks a value against a type of the table, such as "list:struct".
+func (s schema) checkValue(path, typ string, value any) []Flaw {
+	want, element, _ := strings.Cut(typ, ":")
+	if value == nil || want == "any" {
+		return nil
+	}
+	got := typeOf(value)
+	if typeNames[got] != typeNames[want] && (got != "int" || want != "number") {
+		return s.flaw(Fatal, "%s must be %s, not %s", path, typeNames[want], typeNames[got])
+	}
+
+	var flaws []Flaw
+	fields, _ := value.(object)
+	items, _ := value.([]any)
+	switch want {
+	case "struct":
+		flaws = s.checkStruct(path, fields)
+	case "map":
+		for _, key := range slices.Sorted(maps.Keys(fields)) {
+			flaws = append(flaws, s.checkValue(path+".*", element, fields[key])...)
+		}
+	case "list":
+		for _, item := range items {
+			flaws = append(flaws, s.checkValue(path, element, item)...)
+		}
+	}
+	return flaws
+}
+
+// typeOf returns the type of a value that was decoded from JSON.
+func typeOf(value any) string {
+	switch v := value.(type) {
+	case string:
+		return "string"
+	case bool:
+		return "bool"
+	case []any:
+		return "list"
+	case float64:
+		if v == math.Trunc(v) {
+			return "int"
+		}
+		return "number"
+	}
+	return "map"
+}
+
+// CheckKubeletFile returns the flaws that a kubelet's configuration file has in a Kubernetes version.
+func CheckKubeletFile(text []byte, version string) ([]Flaw, error) {
 	var doc object
 	if err := yaml.Unmarshal(text, &doc); err != nil {
 		return nil, fmt.Errorf("invalid YAML: %w", err)
 	}
-	return schemaOf(version).unknownIn(string(kubeletKind), doc), nil
+	return schemaOf(version).checkStruct(string(kubeletKind), doc), nil
 }

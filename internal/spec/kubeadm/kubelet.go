@@ -45,7 +45,7 @@ func (r *renderer) forNode(n clusterconfig.Node, own patches) (*renderer, error)
 	if reserved := r.reserved(n); len(reserved) > 0 {
 		limits["systemReserved"] = reserved
 	}
-	patched, err := own.apply(kubeletKind, r.kubelet)
+	patched, err := own.apply(kubeletKind, r.kubelet, r.asked(kubeletKind, r.kubelet))
 	if err != nil {
 		return nil, err
 	}

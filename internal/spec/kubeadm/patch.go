@@ -71,12 +71,13 @@ func checkKind(k kind) error {
 }
 
 // apply returns a copy of doc with the patches for kind k applied. Merge patches are applied before
-// JSON patches.
-func (p patches) apply(k kind, doc object) (object, error) {
+// JSON patches. See renderer.asked for the last argument.
+func (p patches) apply(k kind, doc, asked object) (object, error) {
 	doc = clone(doc)
 	for _, m := range p.merges {
 		if m.kind == k {
 			merge(doc, clone(m.body))
+			keepAsked(doc, m.body, clone(asked))
 		}
 	}
 	for i, j := range p.json {
@@ -92,10 +93,10 @@ func (p patches) apply(k kind, doc object) (object, error) {
 }
 
 // merge applies an RFC 7386 merge patch to doc. Unlike the RFC, it merges flag lists by name, so
-// that a patch that adds one flag keeps the existing flags.
+// that a patch keeps the flags that it does not name.
 func merge(doc, patch object) {
 	for key, v := range patch {
-		if v == nil {
+		if v == nil && !argLists[key] {
 			delete(doc, key)
 			continue
 		}

@@ -245,7 +245,7 @@ func parse(t *testing.T, text string) object {
 func TestRepeatedFlagNeedsV1beta4(t *testing.T) {
 	doc := parse(t, "{apiServer: {extraArgs: [{name: a, value: '1'}, {name: a, value: '2'}]}}")
 	for api, refused := range map[string]bool{v1beta3: true, v1beta4: false} {
-		r := &renderer{release: release{api: api}}
+		r := &renderer{in: input("v1.36.3", 1, 0), release: release{api: api}}
 		if _, err := r.patched(clusterKind, doc, patches{}); (err != nil) != refused {
 			t.Errorf("%s: %v", api, err)
 		}

@@ -75,11 +75,12 @@ func (r *renderer) renderShared() (err error) {
 
 // patched returns doc with the cluster's patches and then the node's patches applied.
 func (r *renderer) patched(k kind, doc object, node patches) (object, error) {
-	doc, err := r.patches.apply(k, doc)
+	asked := r.asked(k, doc)
+	doc, err := r.patches.apply(k, doc, asked)
 	if err != nil {
 		return nil, err
 	}
-	if doc, err = node.apply(k, doc); err != nil {
+	if doc, err = node.apply(k, doc, asked); err != nil {
 		return nil, err
 	}
 	r.keepCgroupfs(doc)
