@@ -106,7 +106,7 @@ var _ = Describe("the downloaded e2e suite", Ordered, ContinueOnFailure, Serial,
 		expectNoSpecNamespaces(ctx, c)
 		h.delete(ctx, c)
 
-		saved := h.create(ctx, "--from", filepath.Join(dir, "failed.kluster"))
+		saved := h.create(ctx, "--from", result.KeptSnapshot())
 		namespaces, err := saved.Client.CoreV1().Namespaces().List(ctx, projected)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(namespaces.Items).To(ContainElement(And(

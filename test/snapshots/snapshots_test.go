@@ -128,8 +128,9 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		dir, with := filepath.Join(GinkgoT().TempDir(), "report"), *k
 		with.Env = append(slices.Clip(k.Env), "KLUSTER="+k.Bin)
 		r := with.Run(ctx, "e2e", "run", "./testdata/failing", "--from", first.Name, "--name", harness.Name("snap"), "--workers", "0", "--clusters", "2", "--keep-failed", "--report-dir", dir)
-		file := filepath.Join(dir, "failed.kluster")
-		Expect(r).To(And(failWith(3, "kluster create --from "+file), failWith(3, "1 of 2")))
+		Expect(r).To(failWith(3, "1 of 2"))
+		file := r.KeptSnapshot()
+		Expect(file).NotTo(HavePrefix(dir))
 		Expect(must(os.Stat(file)).Mode()).To(BeEquivalentTo(0o600))
 		Expect(kubectl(ctx, create(ctx, k, "--from", file), "", "get", "configmap", "clue")).To(succeed())
 	}, inTime)

@@ -76,9 +76,8 @@ the test binary.
 Press Ctrl-C once to let specs clean up and save a partial report, or twice to stop immediately.
 Continue an interrupted run with --resume.
 
---keep-failed saves the cluster to failed.kluster in the report directory when the first spec fails.
-Restore it with "kluster create --from". The file contains all Secrets and keys; use --encrypt to
-protect it.
+--keep-failed saves the cluster when the first spec fails, and prints how to restore it. The file
+contains all Secrets and keys, so it is in the report directory only with --encrypt.
 
 Known failures (--expectations) do not fail the run, but unexpected passes do.
 

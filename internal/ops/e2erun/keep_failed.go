@@ -22,8 +22,8 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/snapshot"
 )
 
-// FailedFile is the snapshot that Options.KeepFailed writes to the report directory.
-const FailedFile = "failed.kluster"
+// failedFile is the snapshot that Options.KeepFailed writes.
+const failedFile = "failed.kluster"
 
 // keeper implements Options.KeepFailed.
 type keeper struct {
@@ -44,17 +44,29 @@ func (k *keeper) keepFailed(ctx context.Context, name, spec, when string) {
 	if !k.opt.KeepFailed || ctx.Err() != nil || k.isKnown(spec) || k.failedOnce.Swap(true) {
 		return
 	}
-	file := filepath.Join(k.opt.Dir, FailedFile)
-	_, err := k.runner.Clusters.SaveSnapshot(ctx, snapshot.SaveOptions{
-		Cluster: name, Name: "failed", To: file, Volumes: true, Broken: true, Quiet: true, Recipients: k.opt.Recipients,
-	})
+	file, err := k.snapshotPath()
+	if err == nil {
+		_, err = k.runner.Clusters.SaveSnapshot(ctx, snapshot.SaveOptions{
+			Cluster: name, Name: "failed", To: file, Volumes: true, Broken: true, Quiet: true, Recipients: k.opt.Recipients,
+		})
+	}
 	k.cleanups.add(func() { // print the message after the run, because the progress display is using the terminal
 		if err != nil {
 			k.runner.Reporter.Note("failed to save cluster %s %s: %v", name, when, err)
 			return
 		}
-		k.runner.Reporter.Note("saved cluster %s %s; the snapshot contains Secrets and keys; to restore it, run: kluster create --from %s", name, when, file)
+		k.runner.Reporter.Note("saved cluster %s %s; to restore it, run: kluster create --from %s", name, when, file)
 	})
+}
+
+// snapshotPath keeps an unencrypted snapshot, which has all Secrets and keys, out of the report
+// directory and the cache, which CI jobs upload.
+func (k *keeper) snapshotPath() (string, error) {
+	if len(k.opt.Recipients) > 0 {
+		return filepath.Join(k.opt.Dir, failedFile), nil
+	}
+	dir, err := os.MkdirTemp("", "kluster-failed-")
+	return filepath.Join(dir, failedFile), err
 }
 
 // isKnown reports whether a failure of spec would count as expected.

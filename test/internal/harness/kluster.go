@@ -86,6 +86,17 @@ func (r Result) Lines() []string {
 	return nil
 }
 
+// KeptSnapshot returns the file that "e2e run --keep-failed" has saved, and removes it after the spec.
+func (r Result) KeptSnapshot() string {
+	ginkgo.GinkgoHelper()
+	_, rest, _ := strings.Cut(r.Stderr, "kluster create --from ")
+	file, _, _ := strings.Cut(rest, "\n")
+	gomega.Expect(file).To(gomega.BeARegularFile(), "%s", r)
+	ginkgo.DeferCleanup(os.Remove, filepath.Dir(file))
+	ginkgo.DeferCleanup(os.Remove, file)
+	return file
+}
+
 // Run runs kluster and waits for it to exit. When ctx is done, kluster is interrupted so that it
 // can clean up, and killed a minute later.
 func (k *Kluster) Run(ctx context.Context, args ...string) Result {
