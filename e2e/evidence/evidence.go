@@ -37,6 +37,8 @@ type Options struct {
 	Cluster string
 	// AddNodes adds the cluster's nodes to an export. If it is nil, only the API is used.
 	AddNodes func(context.Context, *logdump.Options) error
+	// Secrets, if not nil, knows earlier values of the cluster's Secrets.
+	Secrets *logdump.SecretWatcher
 	// Again returns the command that reruns a single spec.
 	Again func(spec string) []string
 }
@@ -81,7 +83,7 @@ func (c *Collector) Collect(ctx context.Context, e event.Event, start time.Time)
 }
 
 func (c *Collector) exportOptions(ctx context.Context, e event.Event, start time.Time) logdump.Options {
-	o := logdump.Options{Cluster: c.Cluster, API: c.api, Since: start, Mode: 0o644, MaxNodeSize: maxNodeSize}
+	o := logdump.Options{Cluster: c.Cluster, API: c.api, Secrets: c.Secrets, Since: start, Mode: 0o644, MaxNodeSize: maxNodeSize}
 	if start.IsZero() {
 		o.Since = time.Now().Add(-defaultLogAge)
 	}

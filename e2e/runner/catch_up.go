@@ -49,7 +49,7 @@ func (r *run) catchUp(ctx context.Context) error {
 	if err == nil {
 		err = s.readLostReports(ctx)
 	}
-	return errors.Join(err, s.wait())
+	return errors.Join(err, s.wait(), r.hideLog(*lost[0].Begin.LogFrom))
 }
 
 func (s *results) readLostLog(ctx context.Context, lost history) error {
@@ -67,6 +67,7 @@ func (s *results) readLostLog(ctx context.Context, lost history) error {
 
 	parser := newLogParser(s.followedSpecs(), lost[0].Begin.Procs, func(e event.Event) {
 		e.Time = lost[len(lost)-1].Time
+		e = s.withoutSecrets(e)
 		switch {
 		case e.Kind != event.End:
 		case !lost.has(event.End, e.Spec):

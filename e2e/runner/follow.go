@@ -48,6 +48,9 @@ func (s *results) follow(ctx context.Context, from int64) (stop func(), err erro
 	}
 	parser := newLogParser(s.followedSpecs(), s.invocation.procs, func(e event.Event) {
 		e.Time = time.Now()
+		if Failed(e.State) {
+			s.learnSecrets(ctx)
+		}
 		if e.Kind == event.End {
 			s.record(ctx, e)
 			return
@@ -72,6 +75,7 @@ func (s *results) followedSpecs() []Spec {
 
 // record shows and stores an End event, and examines its spec in the background.
 func (s *results) record(ctx context.Context, e event.Event) {
+	e = s.withoutSecrets(e)
 	s.Watch.Event(s.Cluster, e)
 	s.store(e)
 	s.examine(ctx, e)

@@ -64,7 +64,7 @@ func (s *results) fillSpec(ctx context.Context, spec types.SpecReport, name stri
 		s.recordAttempts(ctx, endsOf(spec, name))
 		return
 	}
-	exact := entry{Event: endOf(spec, name)}
+	exact := entry{Event: s.withoutSecrets(endOf(spec, name))}
 	exact.Kind = kindCorrection
 	exact.Proc = s.procInRound(exact.Proc)
 	s.recorded[name] = exact.attemptState()
@@ -73,9 +73,10 @@ func (s *results) fillSpec(ctx context.Context, spec types.SpecReport, name stri
 
 // recordAttempts records a spec whose result was not taken from the log.
 func (s *results) recordAttempts(ctx context.Context, ends []event.Event) {
-	for _, e := range ends {
-		s.Watch.Event(s.Cluster, e)
-		s.store(e)
+	for i, e := range ends {
+		ends[i] = s.withoutSecrets(e)
+		s.Watch.Event(s.Cluster, ends[i])
+		s.store(ends[i])
 	}
 	s.examine(ctx, ends[len(ends)-1])
 }

@@ -65,6 +65,7 @@ func (r *run) invoke(ctx context.Context, inv invocation) error {
 	suite.signal(syscall.SIGKILL)
 	unfollow()
 
+	r.learnSecrets(ctx)
 	reportErr := results.fill(ctx, r.fetchReport(ctx, output))
 	return errors.Join(results.conclude(ctx, exit, ended, reportErr), results.wait())
 }
@@ -132,5 +133,5 @@ func (s *results) lastOutput() string {
 		_, _ = file.Seek(-most, io.SeekEnd)
 	}
 	text, _ := io.ReadAll(file)
-	return strings.ToValidUTF8(string(text), "")
+	return strings.ToValidUTF8(string(s.hide(text)), "")
 }

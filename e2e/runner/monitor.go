@@ -30,6 +30,7 @@ func (r *run) newMonitor(ctx context.Context, lose func(error)) (start func(), s
 
 // incident displays a problem, such as a node outage, and records it in the journal.
 func (r *run) incident(i report.Incident) error {
+	i.Text = r.hideString(i.Text)
 	r.Watch.Incident(r.Cluster, i.Text)
 	return r.write(entry{Event: event.Event{Time: i.Time, Kind: kindIncident, Message: i.Text}})
 }

@@ -44,6 +44,8 @@ type Options struct {
 	// Evidence collects diagnostics after a spec has failed, and returns their directory relative
 	// to Dir. It may be called concurrently.
 	Evidence func(ctx context.Context, failing event.Event, began time.Time) (string, error)
+	// Redactor, if not nil, hides secrets in the log, the journal, the report and what Watch gets.
+	Redactor Redactor
 	// CleanUp, if not nil, removes what a failed or interrupted spec kept for Evidence. It may be
 	// called concurrently, and again when a killed run is resumed.
 	CleanUp func(ctx context.Context, ended event.Event) error

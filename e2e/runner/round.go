@@ -72,7 +72,8 @@ func (r *run) round(ctx context.Context, rnd round) error {
 		return errTimedOut
 	}
 	invocations := rnd.invocations()
-	if err := r.begin(rnd, invocations); err != nil {
+	logFrom, err := r.begin(rnd, invocations)
+	if err != nil {
 		return err
 	}
 	errs := make([]error, len(invocations))
@@ -83,7 +84,7 @@ func (r *run) round(ctx context.Context, rnd round) error {
 	group.Wait()
 	sameText := func(a, b error) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 	errs = slices.CompactFunc(errs, sameText) // an interrupt ends all invocations
-	err := errors.Join(errors.Join(errs...), r.moveLongLog())
+	err = errors.Join(errors.Join(errs...), r.moveLongLog(), r.hideLog(logFrom))
 	over := entry{Event: event.Event{Kind: kindOver}}
 	if err != nil {
 		over.Message = err.Error()
@@ -91,11 +92,12 @@ func (r *run) round(ctx context.Context, rnd round) error {
 	return errors.Join(err, r.write(over))
 }
 
-// begin tells Options.Watch that a round is starting, and records that in the journal.
-func (r *run) begin(rnd round, invocations []invocation) error {
+// begin tells Options.Watch that a round is starting, and records that in the journal. It returns
+// where the round starts in the suite's log.
+func (r *run) begin(rnd round, invocations []invocation) (int64, error) {
 	log, logFrom, err := r.openLog(LogFile)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	log.Close()
 	b := &begin{
@@ -113,10 +115,10 @@ func (r *run) begin(rnd round, invocations []invocation) error {
 		Specs: rnd.Specs, Long: rnd.long, Later: rnd.later,
 	})
 	if err := r.write(entry{Event: event.Event{Kind: kindBegin}, Begin: b}); err != nil {
-		return err
+		return 0, err
 	}
 	r.startMonitor()
-	return nil
+	return logFrom, nil
 }
 
 // openLog opens a log in the report directory for appending, and returns its size.

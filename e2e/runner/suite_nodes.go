@@ -31,7 +31,7 @@ func (s *results) recordSuiteNodes(ctx context.Context, nodes []types.SpecReport
 		case s.recorded[e.Spec] == "":
 			s.record(ctx, e)
 		default: // it has failed in another process too
-			s.store(e)
+			s.store(s.withoutSecrets(e))
 		}
 	}
 }

@@ -59,6 +59,8 @@ type Options struct {
 	// the cluster never had an API server.
 	API      *inventory.API
 	APIError error
+	// Secrets, if not nil, knows earlier values of the cluster's Secrets.
+	Secrets *SecretWatcher
 	// Since excludes older journal and log entries. The zero value includes all of them.
 	Since time.Time
 	// Namespaces, if not nil, lists the only namespaces to export.

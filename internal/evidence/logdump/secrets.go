@@ -47,6 +47,7 @@ func Redactor(ctx context.Context, o Options) (*redact.Redactor, error) {
 // hideSecrets keeps the values of the existing and the deleted Secrets of all namespaces out of the export.
 func hideSecrets(ctx context.Context, e *export, askAPI bool) error {
 	k := &e.known
+	e.Secrets.addTo(k)
 	listErr := k.readExisting(ctx, e.Options, askAPI)
 	historyErr := k.readDeleted(ctx, e.Options)
 	if listErr == nil && !e.api.HasAllPods {

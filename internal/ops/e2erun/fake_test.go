@@ -66,14 +66,23 @@ func (f *fakeClusters) Exec(context.Context, string, string, provider.Command) e
 	return errors.New("no binaries in this node")
 }
 
+// apiSecret is the value of the one Secret in api.
+const apiSecret = "planted-value-1234"
+
 // api is the minimal API server that a package suite needs.
 func api(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == "/readyz":
 	case r.URL.Path == "/version":
 		_ = json.NewEncoder(w).Encode(map[string]string{"gitVersion": "v1.36.3"})
-	case r.URL.Path == "/api/v1/nodes" && r.URL.Query().Get("watch") != "":
+	case r.URL.Query().Get("watch") != "" && (r.URL.Path == "/api/v1/nodes" || r.URL.Path == "/api/v1/secrets"):
 		<-r.Context().Done()
+	case r.URL.Path == "/api/v1/secrets":
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(corev1.SecretList{
+			TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "SecretList"}, ListMeta: metav1.ListMeta{ResourceVersion: "1"},
+			Items: []corev1.Secret{{Data: map[string][]byte{"key": []byte(apiSecret)}}},
+		})
 	case r.URL.Path == "/api/v1/nodes":
 		w.Header().Set("Content-Type", "application/json")
 		node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "c-worker-1"}}

@@ -51,6 +51,7 @@ func externalTarget(chosen Target, cleanups *cleanups) (*target, error) {
 		return nil, err
 	}
 	t := &target{name: externalName(chosen), kubeconfig: filepath.Join(dir, "kubeconfig"), context: config.CurrentContext}
+	t.namespace = cmp.Or(config.Contexts[config.CurrentContext].Namespace, "default")
 	if err := clientcmd.WriteToFile(*config, t.kubeconfig); err != nil {
 		return nil, fmt.Errorf("writing kubeconfig: %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/e2e/certify"
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/e2e/evidence"
 	"github.com/kluster-project/kluster/e2e/plan"
@@ -74,6 +75,9 @@ func (r *run) runSpecs(ctx context.Context, _ status.Step) error {
 	r.keeper = &keeper{runner: r.runner, opt: r.opt, targets: r.clusters, isPackage: r.suite.Program == plan.Package, cleanups: r.cleanups}
 	err := r.runBinaries(ctx)
 	r.keeper.stopHooks(ctx, r.report)
+	if r.opt.Certification != nil { // it has one cluster
+		err = errors.Join(err, hideInJUnit(filepath.Join(r.opt.Dir, certify.JUnitFile), r.secretsOf(ctx, r.clusters[0])))
+	}
 	if r.report == nil || !r.suite.Program.IsKubernetes() {
 		return err
 	}
@@ -160,6 +164,7 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 		part.Program = inNode(part.Program, t)
 	default:
 		r.attachCluster(ctx, part, t)
+		part.Redactor = r.secretsOf(ctx, t)
 	}
 	if r.usesFramework() && !r.opt.KeepNamespaces {
 		part.CleanUp = func(ctx context.Context, e event.Event) error {
@@ -174,7 +179,7 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 		}
 		return rerunCommand(r.opt, spec.GinkgoName())
 	}
-	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Again: again}
+	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Secrets: t.secrets, Again: again}
 	if t.exec != nil {
 		collect.AddNodes = r.addNodes
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/evidence/logdump"
 	"github.com/kluster-project/kluster/internal/ops/create"
 	"github.com/kluster-project/kluster/internal/ops/e2erun/nodesuite"
 	"github.com/kluster-project/kluster/internal/ops/e2erun/pullwatch"
@@ -40,10 +41,13 @@ type target struct {
 	name       string
 	kubeconfig string // absolute path
 	context    string // set for an external cluster
+	namespace  string // the context's, for an external cluster
 	config     *rest.Config
 	client     kubernetes.Interface
 	env        []string       // for the suite's processes
 	facts      report.Cluster // set by the preflight checks
+	// secrets is set once specs run.
+	secrets *logdump.SecretWatcher
 	// pulls is set once specs on the Kubernetes e2e framework run.
 	pulls *pullwatch.Watcher
 	// node is set for a suite that runs in a node, and args are then its flags for that node.

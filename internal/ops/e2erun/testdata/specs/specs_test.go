@@ -19,5 +19,5 @@ var _ = ginkgo.Describe("handover", func() {
 			ginkgo.Fail(err.Error())
 		}
 	})
-	ginkgo.It("fails", func() { ginkgo.Fail("on purpose") })
+	ginkgo.It("fails", func() { ginkgo.Fail("on purpose" + os.Getenv("QUOTE")) })
 })
