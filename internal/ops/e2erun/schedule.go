@@ -23,6 +23,7 @@ const (
 	// workerCPUTime is roughly the CPU time of a node that is created for a run, without its specs.
 	workerCPUTime = 45 * time.Second
 	// workersPerCPU limits the size of all clusters together, so that they leave CPU time for the specs.
+	// On two CPUs, a second cluster of three control planes starved etcd, and probes timed out.
 	workersPerCPU = 6
 )
 
@@ -35,6 +36,7 @@ type schedule struct {
 	long         []string // see runner.Options.Long
 	heavy        []string // run on the first cluster, and so after the parallel specs
 	left         capacity // what the processes leave of the machine
+	cpus         float64  // the machine's CPUs, divided by the result of podCostOf
 }
 
 // newSchedule returns the schedule of a plan. podCost is the result of podCostOf.
@@ -42,13 +44,13 @@ func newSchedule(
 	opt Options, suite plan.Suite, p runner.Plan, seconds map[string]float64, machine capacity, podCost float64,
 ) schedule {
 	s := schedule{plan: p, seconds: seconds, fixed: fixedProcs(opt, suite), heavy: heavySpecs(suite, p), left: machine}
-	cpus := float64(machine.cpus) / podCost
+	s.cpus = float64(machine.cpus) / podCost
 	var long []string
 	if mayRearrange(opt, suite) && !suite.Program.RunsInNode() { // a node has room for only one invocation
-		long = longSpecs(p, seconds, min(int(longProcsPerCPU*cpus), maxAutoProcs))
+		long = longSpecs(p, seconds, min(int(longProcsPerCPU*s.cpus), maxAutoProcs))
 	}
 	if suite.Program == plan.Node {
-		s.total = s.left.take(int(nodeProcsPerCPU*cpus), memoryPerProc)
+		s.total = s.left.take(int(nodeProcsPerCPU*s.cpus), memoryPerProc)
 		return s
 	}
 	if len(long) == 0 {
@@ -56,7 +58,7 @@ func newSchedule(
 		return s
 	}
 	// A VM often has many CPUs and little memory. Leave some for the long specs and for more clusters.
-	s.total = s.left.takeHalf(int(busyProcsPerCPU*cpus), memoryPerProc)
+	s.total = s.left.takeHalf(int(busyProcsPerCPU*s.cpus), memoryPerProc)
 	s.long = long[:s.left.takeHalf(len(long), memoryPerLongSpec)]
 	return s
 }
@@ -166,7 +168,7 @@ func (s schedule) bestClusters(size int) int {
 		return s.duration(clusters) + workerCPUTime*time.Duration(clusters*size)/time.Duration(s.left.cpus)
 	}
 	most := 1 + s.left.take(maxAutoClusters-1, int64(size)*memoryPerWorker)
-	most = min(most, workersPerCPU*s.left.cpus/size)
+	most = min(most, int(workersPerCPU*s.cpus)/size)
 	best := 1
 	for clusters := 2; clusters <= most; clusters++ {
 		onlySerial := s.procs(clusters)[1] == 0 // parallel specs are limited by the CPUs, not by the cluster

@@ -50,7 +50,15 @@ func TestSchedule(t *testing.T) {
 		wantLong  int
 	}{
 		{name: "Serial specs get clusters of their own", machine: twoCPUs, serial: 30, wantProcs: []int{6, 0, 0}, wantLong: 20},
-		{name: "three control planes leave room for fewer", machine: twoCPUs, serial: 30, extraSize: 2, wantProcs: []int{6, 0}, wantLong: 20},
+		{
+			name: "two CPUs hold one cluster of three control planes", machine: twoCPUs, serial: 30,
+			extraSize: 2, extraCost: 0.5, wantProcs: []int{4}, wantLong: 16,
+		},
+		{
+			name: "four CPUs hold two of them", machine: capacity{cpus: 4, memory: 16 << 30}, serial: 30,
+			extraSize: 2, extraCost: 0.5, wantProcs: []int{8, 0}, wantLong: 20,
+		},
+		{name: "costly pods leave room for fewer clusters", machine: twoCPUs, serial: 30, extraCost: 0.5, wantProcs: []int{4, 0}, wantLong: 16},
 		{name: "costly pods get fewer processes", machine: twoCPUs, extraCost: 1, wantProcs: []int{3}, wantLong: 12},
 		{name: "without Serial specs, one cluster", machine: twoCPUs, wantProcs: []int{6}, wantLong: 20},
 		{name: "one Serial spec is not worth a cluster", machine: twoCPUs, serial: 1, wantProcs: []int{6}, wantLong: 20},
