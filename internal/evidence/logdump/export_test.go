@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,6 +23,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -70,6 +72,9 @@ func newLab(t *testing.T, say output) *lab {
 		}
 		if slices.Contains(cmd.Args, "read_history") {
 			fmt.Fprintf(cmd.Stdout, `{"now":%f,"recording":true}`, history.SecondsOf(time.Now()))
+		}
+		if at := slices.Index(cmd.Args, "pack_files"); at >= 0 {
+			fmt.Fprint(cmd.Stdout, podTar(t, filesIn(t, p, n, cmd.Args[at+1:])...))
 		}
 		if n.Name == "lb" {
 			t.Errorf("the load balancer was asked for %q", line)
@@ -200,6 +205,29 @@ func podTar(t *testing.T, entries ...providertest.File) string {
 		t.Fatal(err)
 	}
 	return string(data)
+}
+
+// filesIn returns the files that pack_files would find in a fake node.
+func filesIn(t *testing.T, p provider.Provider, n provider.Node, paths []string) []providertest.File {
+	t.Helper()
+	var files []providertest.File
+	for _, file := range paths {
+		archive, err := p.CopyFrom(t.Context(), n.ID, file)
+		if err != nil {
+			continue // it does not exist
+		}
+		err = tarstream.Each(archive, func(h *tar.Header, content io.Reader) error {
+			text, err := io.ReadAll(content)
+			if h.Typeflag == tar.TypeReg {
+				files = append(files, plain(path.Join(path.Dir(file), h.Name)[1:], string(text)))
+			}
+			return err
+		})
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	return files
 }
 
 func plain(name, text string) providertest.File {

@@ -56,7 +56,7 @@ func (n *nodeExport) gather(ctx context.Context, listed <-chan struct{}) {
 	n.engine()
 	if n.Runtime == nil {
 		n.console(ctx)
-		n.configuration(ctx, n.Config)
+		n.copyConfig(ctx, n.Config)
 		return
 	}
 	n.readHistory(ctx)
@@ -72,7 +72,11 @@ func (n *nodeExport) gather(ctx context.Context, listed <-chan struct{}) {
 	}
 	runtimeConfig, err := n.Runtime.ConfigPaths()
 	n.export.miss(n.file("config"), err)
-	n.configuration(ctx, slices.Concat(config, n.Config, runtimeConfig))
+	if paths := slices.Concat(config, n.Config, runtimeConfig); n.State == provider.StateRunning {
+		n.packConfig(ctx, paths)
+	} else {
+		n.copyConfig(ctx, paths)
+	}
 	n.podLogs(ctx)
 	background.Wait()
 	if n.hasHistory && n.Role == string(nodespec.RoleControlPlane) {
@@ -139,18 +143,30 @@ func (n *nodeExport) run(ctx context.Context, args []string, stdout resettable) 
 	return err
 }
 
-// configuration copies files and directories from the machine, even if it is stopped.
-func (n *nodeExport) configuration(ctx context.Context, paths []string) {
+// packConfig exports files and directories of a running node with one command. Docker starts a process
+// for each copy, and 20 copies from each node made other specs' probes time out on a busy host.
+func (n *nodeExport) packConfig(ctx context.Context, paths []string) {
+	n.export.miss(n.file("config"), within(ctx, commandTimeout, func(ctx context.Context) error {
+		return n.unpackRun(ctx, append(call("pack_files"), paths...), n.saveConfig)
+	}))
+}
+
+// copyConfig exports files and directories of a machine that is stopped, or has no shell.
+func (n *nodeExport) copyConfig(ctx context.Context, paths []string) {
 	for _, file := range paths {
 		err := n.unpackCopy(ctx, file, func(name string, content io.Reader) {
-			name = n.file(path.Join("config", path.Dir(file), name))
-			text := &collect.End{Most: maxFileSize}
-			_, err := io.Copy(text, content)
-			n.share.Put(name, text.Bytes(), maxFileSize, collect.Tail)
-			n.export.miss(name, err)
+			n.saveConfig(path.Join(path.Dir(file), name), content)
 		})
 		n.export.miss(n.file(path.Join("config", file)), err)
 	}
+}
+
+func (n *nodeExport) saveConfig(file string, content io.Reader) {
+	name := n.file(path.Join("config", file))
+	text := &collect.End{Most: maxFileSize}
+	_, err := io.Copy(text, content)
+	n.share.Put(name, text.Bytes(), maxFileSize, collect.Tail)
+	n.export.miss(name, err)
 }
 
 // containerStates exports the runtime's container statuses. It omits container configuration, which

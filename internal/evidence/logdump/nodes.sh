@@ -23,6 +23,11 @@ pack_logs() {
 		--null --no-recursion --files-from=- || [ $? -eq 1 ]
 }
 
+# pack_files PATH... streams those of the files and directories that exist, as a tar archive.
+pack_files() {
+	tar --create --directory=/ --hard-dereference --ignore-failed-read --warning=none -- "${@#/}" || [ $? -eq 1 ]
+}
+
 # audit_log FILE SINCE LIMIT prints the events since a time in the last LIMIT bytes of an audit log.
 audit_log() {
 	[ -f "$1" ] || return 0

@@ -42,6 +42,24 @@ func writeAt(t *testing.T, file, text string, modified int64) {
 	}
 }
 
+func TestPackFiles(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"file", "manifests/etcd.yaml", "other"} {
+		writeAt(t, filepath.Join(dir, name), "text", 100)
+	}
+
+	packed := runScript(t, "pack_files", dir+"/file", dir+"/missing/file", dir+"/manifests")
+
+	var got []string
+	archive := tar.NewReader(bytes.NewReader(packed))
+	for header, err := archive.Next(); err == nil; header, err = archive.Next() {
+		got = append(got, strings.TrimPrefix("/"+header.Name, dir))
+	}
+	if want := []string{"/file", "/manifests/", "/manifests/etcd.yaml"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestPackLogs(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	reset, key := filepath.Join(other, "reset"), filepath.Join(other, "key-json.log")
