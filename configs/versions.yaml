@@ -15,7 +15,7 @@ kubernetes:
     sample-apiserver-image: 1.29.2, nginx-new: 1.28.0-2, nonroot: "1.5", regression-issue: "1.5", distroless-iptables: v0.9.10}
   conformance: true
 - version: v1.38.0 # compiling it needs Go 1.27
-  tested: [upgrade]
+  tested: [conformance, upgrade]
   versions: {etcd: v3.7.3, etcd-tools: v3.7.3, coredns: v1.15.0, pause: "3.10.2", agnhost: "2.68.0", busybox: 1.38.0-1,
     agnhost-previous: "2.55", nginx: 1.27.0-2, dns-testing: "glibc-dns-testing:2.1.1", nautilus: "1.10.0", kitten: "1.10", nonewprivs: "1.4",
     sample-apiserver-image: 1.33.8, nginx-new: 1.28.0-2, nonroot: 1.6.0, regression-issue: "1.5"}
