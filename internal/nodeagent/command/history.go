@@ -39,6 +39,7 @@ func recordHistory(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 	if node.Role == nodespec.RoleControlPlane && len(node.Addrs) > 0 {
 		connect := func(ctx context.Context) (*clientv3.Client, error) { return etcd.Connect(ctx, node.Addrs[0]) }
 		running.Go(func() { store.RecordDeleted(ctx, connect) })
+		running.Go(func() { store.RecordSecrets(ctx, connect) })
 	}
 	if client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, log); err == nil {
 		store.RecordExits(ctx, podsOf(client, node))

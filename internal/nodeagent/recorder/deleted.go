@@ -3,13 +3,11 @@ package recorder
 import (
 	"bytes"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/nodeagent/etcd"
 	"github.com/kluster-project/kluster/internal/spec/history"
 )
@@ -18,40 +16,18 @@ import (
 var notObjects = []string{"/registry/masterleases/", "/registry/peerserverleases/"}
 
 const (
-	// reconnectAfter is shorter than the time that an API server needs to start after etcd.
-	reconnectAfter = time.Second
-	readTimeout    = 5 * time.Second
+	readTimeout = 5 * time.Second
 	// maxLookBack limits the revisions that are read to find an object's state before its deletion.
 	maxLookBack = 50
 )
 
-// Connector connects to an etcd member. It is called for each connection, because certificates are renewed.
-type Connector func(context.Context) (*clientv3.Client, error)
-
 // RecordDeleted copies deleted objects from etcd's history until ctx is done. The API server
 // compacts that history after five minutes, which is less than most suites take.
 func (s *Store) RecordDeleted(ctx context.Context, connect Connector) {
-	for lastError := ""; ; {
-		err := s.followDeletions(ctx, connect)
-		if ctx.Err() == nil && err.Error() != lastError {
-			lastError = err.Error()
-			s.log.Info("not recording deleted objects until etcd is available", "reason", err)
-		}
-		if !wait.For(ctx, reconnectAfter) {
-			return
-		}
-	}
+	s.followEtcd(ctx, "deleted objects", connect, s.followDeletions)
 }
 
-// followDeletions always returns an error, which says why the watch ended.
-func (s *Store) followDeletions(ctx context.Context, connect Connector) error {
-	client, err := connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	ctx, cancel := etcd.WhileServing(ctx, client)
-	defer cancel()
+func (s *Store) followDeletions(ctx context.Context, client *clientv3.Client) error {
 	for response := range client.Watch(ctx, etcd.Root, clientv3.WithPrefix(), clientv3.WithPrevKV(), clientv3.WithFilterPut()) {
 		for _, event := range response.Events {
 			if event.PrevKv != nil && isObject(event.Kv.Key) {
@@ -59,7 +35,7 @@ func (s *Store) followDeletions(ctx context.Context, connect Connector) error {
 			}
 		}
 	}
-	return errors.New("etcd ended the watch")
+	return errWatchEnded
 }
 
 func isObject(key []byte) bool {

@@ -287,6 +287,25 @@ func (f *fakeEtcd) Watch(stream etcdserverpb.Watch_WatchServer) error {
 	return nil
 }
 
+type etcdMember interface {
+	etcdserverpb.KVServer
+	etcdserverpb.WatchServer
+}
+
+func serve(t *testing.T, member etcdMember) Connector {
+	t.Helper()
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	must(t, err)
+	server := grpc.NewServer()
+	etcdserverpb.RegisterKVServer(server, member)
+	etcdserverpb.RegisterWatchServer(server, member)
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(server.GracefulStop) // returns only if the recorder ends its watch, as etcd needs
+	return func(ctx context.Context) (*clientv3.Client, error) {
+		return etcd.Dial(ctx, listener.Addr().String(), nil)
+	}
+}
+
 func TestDeletedObjectIsRecordedAsItWasBefore(t *testing.T) {
 	const running = `{"metadata":{},"status":"running"}`
 	member := &fakeEtcd{versions: []*mvccpb.KeyValue{
@@ -295,13 +314,7 @@ func TestDeletedObjectIsRecordedAsItWasBefore(t *testing.T) {
 		{ModRevision: 8, Value: []byte(`{"metadata":{"deletionTimestamp":"2026-01-02T03:04:35Z","deletionGracePeriodSeconds":30}}`)},
 		{ModRevision: 9, Value: []byte(`{"metadata":{"deletionTimestamp":"2026-01-02T03:04:05Z"},"status":"killed"}`)},
 	}}
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	must(t, err)
-	server := grpc.NewServer()
-	etcdserverpb.RegisterKVServer(server, member)
-	etcdserverpb.RegisterWatchServer(server, member)
-	go func() { _ = server.Serve(listener) }()
-	defer server.GracefulStop() // returns only if the recorder ends its watch, as etcd needs
+	connect := serve(t, member)
 	s := open(t, DefaultLimits)
 	background(t, func(ctx context.Context) {
 		attempts := 0
@@ -309,7 +322,7 @@ func TestDeletedObjectIsRecordedAsItWasBefore(t *testing.T) {
 			if attempts++; attempts == 1 {
 				return nil, errors.New("etcd is starting")
 			}
-			return etcd.Dial(ctx, listener.Addr().String(), nil)
+			return connect(ctx)
 		})
 	})
 	await(t, func() bool { return len(s.entries(history.DeletedFile)) > 0 })

@@ -17,11 +17,12 @@ import (
 )
 
 // Limits are the size limits of a history, in bytes.
-type Limits struct{ Logs, ContainerLogs, Deleted, Journal int64 }
+type Limits struct{ Logs, ContainerLogs, Deleted, Journal, Secrets int64 }
 
 // DefaultLimits are the limits of a node.
 var DefaultLimits = Limits{
 	Logs: history.MaxLogs, ContainerLogs: history.MaxContainerLogs, Deleted: history.MaxDeleted, Journal: history.MaxJournal,
+	Secrets: history.MaxSecrets,
 }
 
 // Store is a history directory. It keeps no file open, because a reset may delete any of them.
@@ -46,16 +47,24 @@ func Open(dir string, limits Limits, log *slog.Logger) (*Store, error) {
 
 // add appends an entry to its file.
 func (s *Store) add(e history.Entry) {
-	name, limit := history.JournalFile, s.limits.Journal
-	if e.Deleted != nil {
-		name, limit = history.DeletedFile, s.limits.Deleted
-	}
+	name, limit := s.fileOf(e)
 	dropped, err := s.write(filepath.Join(s.dir, name), limit/2, e)
 	if err != nil {
 		s.log.Warn("cannot write the node's history", "error", err)
 	}
 	if dropped {
 		s.add(history.Entry{Dropped: name})
+	}
+}
+
+func (s *Store) fileOf(e history.Entry) (name string, limit int64) {
+	switch {
+	case e.Deleted != nil:
+		return history.DeletedFile, s.limits.Deleted
+	case e.Secret != nil, e.Dropped == history.EarlierSecretsFile: // a redactor reads only this directory
+		return history.EarlierSecretsFile, s.limits.Secrets
+	default:
+		return history.JournalFile, s.limits.Journal
 	}
 }
 

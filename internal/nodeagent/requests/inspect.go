@@ -103,7 +103,7 @@ func (n *Node) clearHistory(context.Context) error {
 	if err := os.WriteFile(n.path(history.Dir, history.ResetFile), []byte("\n"), 0o600); err != nil {
 		return err
 	}
-	for _, file := range n.glob(history.Dir + "/*.jsonl*") {
+	for _, file := range append(n.glob(history.Dir+"/*.jsonl*"), n.glob(history.Dir+"/"+history.EarlierSecretsFile+"*")...) {
 		if err := files.Remove(n.path(file)); err != nil {
 			return err
 		}

@@ -133,16 +133,18 @@ func TestOnlyARunningContainerThatFailsItsProbeIsUnready(t *testing.T) {
 	expect(t, "unready", got, []string{"failing"})
 }
 
-func TestClearHistoryLeavesOnlyTheMarks(t *testing.T) {
+func TestClearHistoryLeavesOnlyTheMarksAndTheCurrentSecrets(t *testing.T) {
 	n := newFakeNode(t)
 	for _, name := range []string{
 		history.RecordingFile, history.JournalFile, history.JournalFile + history.Older, history.DeletedFile,
 		history.LogsDir + "/x_p_1/c/0.log",
+		history.SecretsListedFile, history.CurrentSecretsDir + "/s", history.EarlierSecretsFile, history.EarlierSecretsFile + history.Older,
 	} {
 		n.write(history.Dir+"/"+name, "")
 	}
 	n.do(agentapi.StepClearHistory)
-	expect(t, "left", n.names(history.Dir), []string{history.RecordingFile, history.ResetFile})
+	expect(t, "left", n.names(history.Dir), []string{history.RecordingFile, history.ResetFile, history.SecretsDir})
+	expect(t, "left of the Secrets", n.names(history.Dir+"/"+history.SecretsDir), []string{"current", "listed"})
 }
 
 func TestEtcdDataIsReplacedOnlyByStagedData(t *testing.T) {

@@ -9,13 +9,19 @@
 // suffix .1. A reset deletes the logs and these files, and touches "reset". "recording" exists if the node's
 // agent writes the history.
 //
+// On a control plane, "secrets" has lines with a "secret", which is one version as etcd stored it. Each
+// existing Secret has a file in "secrets/current". A version that was replaced or deleted moves to
+// secrets/earlier.jsonl, which is rotated and deleted like the other two. "secrets/listed" exists once the agent
+// has read all Secrets.
+//
 // Until the next reset, each node keeps what Kubernetes deletes. At a limit, it drops the oldest first, and
 // the summary says so.
 //
 //   - Logs of deleted pods and earlier containers, and rotated logs: 128 MiB, and 32 MiB per container.
 //   - Deleted objects and events: 64 MiB. Control planes copy them from etcd's history, as they were before
 //     their deletion began.
+//   - Earlier versions of Secrets: 32 MiB.
 //   - Container exits, dropped connections, faults and kluster commands: 8 MiB.
 //
-// With an external etcd, deleted objects are not kept.
+// With an external etcd, deleted objects and Secrets are not kept.
 package history

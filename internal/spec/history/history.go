@@ -24,7 +24,19 @@ const (
 	DeletedFile = "deleted.jsonl"
 	JournalFile = "journal.jsonl"
 	Older       = ".1"
+
+	// SecretsDir has every version of the Secrets, from which a redactor learns their values.
+	SecretsDir = "secrets"
+	// CurrentSecretsDir has one file with one entry for each Secret that exists.
+	CurrentSecretsDir = SecretsDir + "/current"
+	// EarlierSecretsFile has the versions that were replaced or deleted. It has an older half too.
+	EarlierSecretsFile = SecretsDir + "/earlier.jsonl"
+	// SecretsListedFile exists once CurrentSecretsDir has had all Secrets.
+	SecretsListedFile = SecretsDir + "/listed"
 )
+
+// SecretsPrefix starts the keys of Secrets in etcd.
+const SecretsPrefix = "/registry/secrets/"
 
 // These are the size limits of a node's history, in bytes. The oldest content is dropped first.
 const (
@@ -32,6 +44,7 @@ const (
 	MaxContainerLogs = 32 << 20
 	MaxDeleted       = 64 << 20
 	MaxJournal       = 8 << 20
+	MaxSecrets       = 32 << 20
 )
 
 // Seconds is a Unix time on a node's clock, in a form that shell scripts can write and compare.
@@ -48,7 +61,7 @@ func (s Seconds) Time() time.Time {
 	return time.UnixMicro(int64(s*1e6 + 0.5)).UTC()
 }
 
-// Entry is a line of DeletedFile or JournalFile. It has a Time and one other field.
+// Entry is a line of a file in the history. It has a Time and one other field.
 type Entry struct {
 	// Time is when the entry was written. It must be the first field, because scripts filter by it.
 	Time       Seconds     `json:"time"`
@@ -56,6 +69,7 @@ type Entry struct {
 	Deleted    *Deleted    `json:"deleted,omitempty"`
 	Disruption *Disruption `json:"disruption,omitempty"`
 	Blocked    *Blocked    `json:"blocked,omitempty"`
+	Secret     *Secret     `json:"secret,omitempty"`
 	// Dropped names what was lost to a size limit: a container's directory in LogsDir, or a file in Dir.
 	Dropped string `json:"dropped,omitempty"`
 }
@@ -68,6 +82,15 @@ type Deleted struct {
 	// Requested is when the deletion began.
 	Requested time.Time `json:"requested"`
 	// Value is the object's last state before that, as etcd stored it.
+	Value []byte `json:"value"`
+}
+
+// Secret is a version of a Secret.
+type Secret struct {
+	Key string `json:"key"`
+	// Revision is etcd's revision of this version, and so its resourceVersion.
+	Revision int64 `json:"revision"`
+	// Value is as etcd stored it, so it is encrypted if the cluster encrypts Secrets.
 	Value []byte `json:"value"`
 }
 
