@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/event"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
+	"github.com/kluster-project/kluster/internal/evidence/secretindex"
 )
 
 const (
@@ -38,7 +39,7 @@ type Options struct {
 	// AddNodes adds the cluster's nodes to an export. If it is nil, only the API is used.
 	AddNodes func(context.Context, *logdump.Options) error
 	// Secrets, if not nil, knows earlier values of the cluster's Secrets.
-	Secrets *logdump.SecretWatcher
+	Secrets *secretindex.Index
 	// Again returns the command that reruns a single spec.
 	Again func(spec string) []string
 }

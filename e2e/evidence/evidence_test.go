@@ -66,9 +66,10 @@ func broken() fakeAPI {
 			{"metadata":{"name":"pods-1","labels":{"e2e-run":"run"},"creationTimestamp":"2026-01-02T03:04:06Z"}},
 			{"metadata":{"name":"beside","labels":{"e2e-run":"other"},"creationTimestamp":"2026-01-02T03:04:06Z"}},
 			{"metadata":{"name":"earlier","labels":{"e2e-run":"run"},"creationTimestamp":"2026-01-02T03:03:00Z","deletionTimestamp":"2026-01-02T03:04:00Z"}}]}`,
-		"/api/v1/nodes":  `{"items":[]}`,
-		"/api/v1/events": `{"items":[{"metadata":{"namespace":"beside"},"type":"Warning","reason":"OfAnotherSpec","lastTimestamp":"2026-01-02T03:04:07Z"}]}`,
-		"/api/v1/pods":   `{"kind":"PodList","apiVersion":"v1","items":[` + pod("operator") + "," + pod("pods-1") + "," + pod("beside") + `]}`,
+		"/api/v1/nodes":   `{"items":[]}`,
+		"/api/v1/secrets": `{"items":[]}`,
+		"/api/v1/events":  `{"items":[{"metadata":{"namespace":"beside"},"type":"Warning","reason":"OfAnotherSpec","lastTimestamp":"2026-01-02T03:04:07Z"}]}`,
+		"/api/v1/pods":    `{"kind":"PodList","apiVersion":"v1","items":[` + pod("operator") + "," + pod("pods-1") + "," + pod("beside") + `]}`,
 	}
 	for _, namespace := range []string{"operator", "pods-1", "beside"} {
 		log := "/api/v1/namespaces/" + namespace + "/pods/p/log"

@@ -31,7 +31,8 @@ type Error struct {
 	hints  []string
 	output string
 	log    string
-	filter func(string) string
+
+	filter, outputFilter func(string) string
 }
 
 // Option adds a detail to an Error.
@@ -52,8 +53,13 @@ func Output(text string) Option { return func(e *Error) { e.output = text } }
 // Log attaches the path of the full log.
 func Log(path string) Option { return func(e *Error) { e.log = path } }
 
-// Filter passes the message and all attached output through a function, such as one that hides secrets.
-func Filter(f func(string) string) Option { return func(e *Error) { e.filter = f } }
+// Filter passes the message through one function and all attached output through another, such as to hide secrets.
+func Filter(message, output func(string) string) Option {
+	return func(e *Error) {
+		e.filter = message
+		e.outputFilter = output
+	}
+}
 
 // New returns an error with the given message and details.
 func New(message string, opts ...Option) error { return With(errors.New(message), opts...) }

@@ -88,7 +88,7 @@ func TestPrint(t *testing.T) {
 
 func TestFilterCoversMessageAndOutput(t *testing.T) {
 	hide := strings.NewReplacer("secret", "***").Replace
-	err := failure.With(failure.New("a secret", failure.Output("another secret")), failure.Filter(hide))
+	err := failure.With(failure.New("a secret", failure.Output("another secret")), failure.Filter(hide, hide))
 	var got strings.Builder
 	failure.Print(&got, fmt.Errorf("outer: %w", err))
 	if want := "error: outer: a ***\n  | another ***\n"; got.String() != want {

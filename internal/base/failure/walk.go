@@ -41,8 +41,8 @@ func outputs(err error) (outputs, logs []string) {
 	for _, e := range flatten(err) {
 		if e, ok := e.(*Error); ok { //nolint:errorlint // flatten does the unwrapping
 			outputs, logs = appendNew(outputs, e.output), appendNew(logs, e.log)
-			if e.filter != nil {
-				filters = append(filters, e.filter)
+			if e.outputFilter != nil {
+				filters = append(filters, e.outputFilter)
 			}
 		}
 	}

@@ -37,6 +37,13 @@ type Crash struct {
 
 func (c Crash) key() string { return ContainerKey(c.Namespace, c.Pod, c.Container) }
 
+// WithoutQuotes returns the crash without anything that its container printed.
+func (c Crash) WithoutQuotes() Crash {
+	c.Text = fmt.Sprintf("container %s crashed (%s); its output is left out, because it may hold values of Secrets", c.key(), c.Kind)
+	c.Line = ""
+	return c
+}
+
 // exit is a container's exit during the test.
 type exit struct {
 	history.Exit

@@ -32,6 +32,9 @@ type apiLog struct {
 // logsFromAPI exports the pod logs of a cluster whose nodes are out of reach.
 func (e *export) logsFromAPI(ctx context.Context) {
 	e.miss("node journals, "+lost, errors.New("only the API server is accessible; for a kluster cluster, use --cluster"))
+	if e.withholds() {
+		return
+	}
 	logs := apiLogsOf(e.api.Pods, diagnose.UsersPods(e.api.Objects))
 	if len(logs) > maxAPILogs {
 		e.miss("pod logs", fmt.Errorf("%d logs omitted (the limit is %d)", len(logs)-maxAPILogs, maxAPILogs))

@@ -60,9 +60,13 @@ func Crashes(ctx context.Context, o Options) (crashes []diagnose.Crash, missing 
 			failure.Hint("see why: kluster export logs --cluster %s", o.Cluster))
 	}
 	if len(crashes) > 0 {
-		_ = hideSecrets(ctx, e, apiErr == nil && e.API != nil) // the crashes must be reported regardless
+		e.api.answers = apiErr == nil
+		_ = e.hideSecrets(ctx, e.answeringAPI()) // the error is about files, which are not kept
 	}
 	for i := range crashes {
+		if e.withholds() {
+			crashes[i] = crashes[i].WithoutQuotes()
+		}
 		e.hide(&crashes[i].Text, &crashes[i].Line)
 	}
 	return crashes, missing, nil

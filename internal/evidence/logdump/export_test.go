@@ -399,6 +399,7 @@ func TestHostileTar(t *testing.T) {
 		providertest.File{Header: tar.Header{Name: "x_p_uid/c/7.log", Typeflag: tar.TypeChar, Devmajor: 1}},
 		plain("x_p_uid/c/3.log", "good\n"), plain("x_p_uid/c/4.log.gz", "packed"), plain("x_p_uid/c/key.pem", "no log"),
 	)})
+	l.api = cluster()
 	s, got := l.export(t)
 	if entries, err := os.ReadDir(filepath.Dir(outside)); err != nil || len(entries) > 0 {
 		t.Errorf("outside: %v, %v", entries, err)

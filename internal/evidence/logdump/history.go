@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -34,6 +35,11 @@ func (n *nodeExport) readHistory(ctx context.Context) {
 		return
 	}
 	n.hasHistory = true
+	for _, e := range n.history.Entries {
+		if e.Exit != nil && e.Exit.Message != "" && n.export.withholds() {
+			e.Exit.Message = ""
+		}
+	}
 	if !n.since.IsZero() {
 		n.since = n.since.Add(n.history.Ahead)
 	}
@@ -50,19 +56,21 @@ func (n *nodeExport) readDeleted(ctx context.Context) {
 	}))
 }
 
-// startAtReset omits the log lines from before the last reset. They may have the values of an earlier
-// test's Secrets, which no longer exist and so cannot be hidden.
+// startAtReset omits the log lines from before the last reset, or before a node dropped earlier values of
+// Secrets at its limit. They may have values that are unknown, and so cannot be hidden.
 func (n *nodeExport) startAtReset(ctx context.Context) {
 	reset := n.history.Reset
 	if !n.hasHistory {
 		var err error
 		reset, err = n.copyResetTime(ctx)
 		if err != nil {
-			n.export.miss(unhidden, fmt.Errorf("reading the time of %s's last reset: %w", n.Name, err))
+			reset = n.export.taken
+			n.export.miss(n.Name+"'s logs", fmt.Errorf("reading the time of its last reset: %w", err))
 		}
 	}
-	if reset.After(n.since) {
-		n.since, n.startsAtReset = reset, true
+	if start := slices.MaxFunc([]time.Time{reset, n.export.secrets.Since()}, time.Time.Compare); start.After(n.since) {
+		n.since = start
+		n.startsAtReset = true
 	}
 }
 
@@ -92,7 +100,6 @@ func (n *nodeExport) reportDropped() {
 		switch {
 		case e.Dropped == "" || e.Time.Time().Before(n.since):
 		case e.Dropped == history.DeletedFile:
-			n.export.miss(unhidden, errors.New("the oldest deleted objects were dropped"))
 			n.export.miss(deletedDir, fmt.Errorf("the oldest objects were dropped at the limit of %d MiB", history.MaxDeleted>>20))
 		case e.Dropped == history.JournalFile:
 			n.export.miss(timelineFile, fmt.Errorf("the oldest crashes and faults were dropped at the limit of %d MiB", history.MaxJournal>>20))

@@ -136,8 +136,6 @@ func TestExportSaysWhatTheHistoryLacks(t *testing.T) {
 	l.api = cluster()
 	s, _ := l.export(t)
 	want := []string{
-		unhidden + ": deleted ones, including /registry/secrets/x/s, are encrypted in etcd",
-		unhidden + ": the oldest deleted objects were dropped",
 		"api/deleted: 1 object(s) are encrypted in etcd or unreadable, including /registry/secrets/x/s",
 		"api/deleted: the oldest objects were dropped at the limit of 64 MiB",
 		"logs of deleted pods, deleted objects and earlier crashes: the node image is from an older kluster, which does not keep them; create the cluster again",

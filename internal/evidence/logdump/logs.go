@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/klog/v2"
@@ -26,6 +27,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
+	"github.com/kluster-project/kluster/internal/evidence/secretindex"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -60,7 +62,7 @@ type Options struct {
 	API      *inventory.API
 	APIError error
 	// Secrets, if not nil, knows earlier values of the cluster's Secrets.
-	Secrets *SecretWatcher
+	Secrets *secretindex.Index
 	// Since excludes older journal and log entries. The zero value includes all of them.
 	Since time.Time
 	// Namespaces, if not nil, lists the only namespaces to export.
@@ -93,7 +95,12 @@ func Export(ctx context.Context, o Options) (*Summary, error) {
 	// Write a placeholder summary, in case the export is killed before it finishes.
 	e.out.Share(0).Must(summaryFile, "This export is still running or was killed. Files may be missing or truncated.\n", e.Mode)
 	e.gather(ctx)
-	e.out.Share(maxFileSize).Put(outputFile, e.Output, maxFileSize, collect.Tail)
+	if len(e.Output) > 0 && !e.withholds() {
+		e.out.Share(maxFileSize).Put(outputFile, e.Output, maxFileSize, collect.Tail)
+	}
+	if e.hasWithheld.Load() {
+		e.miss(withheld, e.unknownSecrets)
+	}
 	s, err := e.summarize(ctx)
 	if err != nil {
 		return s, err
@@ -118,6 +125,7 @@ func open(ctx context.Context, o Options) (*export, error) {
 		return nil, err
 	}
 	e := &export{Options: o, out: out, taken: time.Now(), ended: func() error { return context.Cause(ctx) }}
+	e.secrets = o.newIndex()
 	e.api.share, e.api.listed = out.Share(maxAPISize), e.taken
 	e.api.lists = map[string][]byte{}
 	for _, m := range o.Machines {
@@ -152,11 +160,15 @@ type export struct {
 	// ended returns the reason why the export was canceled, or nil.
 	ended func() error
 
+	secrets *secretindex.Index
+	// unknownSecrets says why some of their values are unknown. It changes only while nothing is collected.
+	unknownSecrets error
+	hasWithheld    atomic.Bool
+
 	mu       sync.Mutex
 	missing  []string
 	findings []finding
 	api      apiExport
-	known    known
 	nodes    []*nodeExport // in the order of Machines
 }
 
@@ -168,7 +180,7 @@ func (e *export) covers(namespace string) bool {
 // gather collects from all machines and the API server concurrently.
 func (e *export) gather(ctx context.Context) {
 	ctx = klog.NewContext(ctx, klog.Logger{}) // client-go would print the errors of attempts that are retried
-	_ = within(ctx, firstSecretsTimeout, func(ctx context.Context) error { return hideSecrets(ctx, e, e.API != nil) })
+	_ = within(ctx, firstSecretsTimeout, func(ctx context.Context) error { return e.hideSecrets(ctx, e.API) })
 	var all sync.WaitGroup
 	listed := make(chan struct{})
 	for _, n := range e.nodes {
@@ -183,8 +195,25 @@ func (e *export) gather(ctx context.Context) {
 	all.Wait()
 	e.addDeletedObjects()
 	// A Secret may have been created meanwhile, or the first attempt may have failed.
-	e.miss(unhidden, hideSecrets(ctx, e, e.api.answers))
+	e.miss("redacted files", e.hideSecrets(ctx, e.answeringAPI()))
+	if e.hasWithheld.Load() && e.unknownSecrets == nil {
+		e.gatherWithheldLogs(ctx)
+	}
 	e.writeObjects()
+}
+
+// gatherWithheldLogs collects the containers' logs of a cluster whose Secrets were read late.
+func (e *export) gatherWithheldLogs(ctx context.Context) {
+	if len(e.Machines) == 0 {
+		e.logsFromAPI(ctx)
+	}
+	var all sync.WaitGroup
+	for _, n := range e.nodes {
+		if n.Runtime != nil {
+			all.Go(func() { n.podLogs(ctx) })
+		}
+	}
+	all.Wait()
 }
 
 // maxReasonLength limits the length of an error message in Summary.Missing.

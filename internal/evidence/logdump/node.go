@@ -181,6 +181,11 @@ func (n *nodeExport) containerStates(ctx context.Context) {
 	found, perr := parseContainers(states.Bytes())
 	err = errors.Join(err, perr)
 	n.export.miss(n.file(containersFile), err)
+	for i, c := range found {
+		if c.Message != "" && n.export.withholds() { // it may be the end of the container's log
+			found[i].Message = ""
+		}
+	}
 	n.share.Put(n.file(containersFile), indented(append([]container{}, found...)), maxFileSize, collect.Head)
 	n.containers, n.asked = found, err == nil
 }

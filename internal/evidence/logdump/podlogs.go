@@ -64,7 +64,7 @@ func (n *nodeExport) podLog(name string, r io.Reader) {
 	who, isContainerLog := diagnose.ParseLogName(name)
 	isLog := strings.Contains(path.Base(name), ".log") && !strings.HasSuffix(name, ".gz")
 	file := n.file(path.Join(podsDir, name))
-	if !isLog || !n.export.covers(who.Namespace) || n.saved[name] > 0 {
+	if !isLog || !n.export.covers(who.Namespace) || n.saved[name] > 0 || n.export.withholdsLog(who) {
 		return
 	}
 	limit := history.MaxContainerLogs - n.saved[path.Dir(name)]

@@ -15,12 +15,12 @@ func TestEachPartIsRetriedAndFailsAlone(t *testing.T) {
 	}{
 		{"a stall", "/api", 2, ""},
 		{"no nodes", "/api/v1/nodes", 99, "api/nodes.txt"},
-		{"no Secrets", "/api/v1/secrets", 99, unhidden},
+		{"no Secrets", "/api/v1/secrets", 99, withheld},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			l := newLab(t, output{})
 			l.api = failing(cluster(), tc.path, http.StatusGatewayTimeout, tc.failures)
-			s, got := l.export(t)
+			s, got := l.export(t, func(o *Options) { o.Output = []byte("the test's output") })
 			if got["api/pods.yaml"] == "" || got["api/events.txt"] == "" {
 				t.Errorf("got the files %v, want the pods and the events", s.Files)
 			}

@@ -2,153 +2,125 @@ package logdump
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"path"
-	"slices"
 	"strings"
+	"sync"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/klog/v2"
 
-	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
-	"github.com/kluster-project/kluster/internal/evidence/nodehistory"
-	"github.com/kluster-project/kluster/internal/spec/history"
+	"github.com/kluster-project/kluster/internal/evidence/inventory"
+	"github.com/kluster-project/kluster/internal/evidence/secretindex"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// unhidden starts the warning about Secrets that could not be read.
-const unhidden = "Secrets, whose values may therefore be in the files"
+// withheld starts the entry of Summary.Missing about the texts that may hold unknown values.
+const withheld = "what containers and the test printed, which may hold values of Secrets"
 
-const (
-	// firstSecretsTimeout is short, because the nodes wait for it, and the Secrets are read again at the end.
-	firstSecretsTimeout = 5 * time.Second
-	secretsPerPage      = 500
-)
+// firstSecretsTimeout is short, because the nodes wait for it, and the Secrets are read again at the end.
+const firstSecretsTimeout = 5 * time.Second
 
-// Redactor returns the redactor for quoting a cluster's output. It uses o.API, o.Provider and o.Machines.
-// If the Secrets cannot be listed, it returns an error and a redactor that lacks them.
-func Redactor(ctx context.Context, o Options) (*redact.Redactor, error) {
+// ReadSecrets returns the index for quoting a cluster's output. It uses o.API, o.Provider and o.Machines.
+func ReadSecrets(ctx context.Context, o Options) *secretindex.Index {
 	ctx = klog.NewContext(ctx, klog.Logger{}) // as in gather
-	var k known
-	err := k.readExisting(ctx, o, o.API != nil)
-	_ = k.readDeleted(ctx, o) // they may be encrypted, which must not withhold all output
-	if err == nil {
-		k.readPods(ctx, o)
+	index := o.newIndex()
+	if o.readSecrets(ctx, index, o.API) == nil {
+		o.readPodNames(ctx, index)
 	}
-	return redact.New(k.secrets, k.names), err
+	return index
 }
 
-// hideSecrets keeps the values of the existing and the deleted Secrets of all namespaces out of the export.
-func hideSecrets(ctx context.Context, e *export, askAPI bool) error {
-	k := &e.known
-	e.Secrets.addTo(k)
-	listErr := k.readExisting(ctx, e.Options, askAPI)
-	historyErr := k.readDeleted(ctx, e.Options)
-	if listErr == nil && !e.api.HasAllPods {
-		k.readPods(ctx, e.Options)
-	}
-	k.addPods(e.api.Pods)
-	for _, o := range e.api.Objects {
-		k.addName(o.Kind, o.Namespace, o.Name)
-	}
-	return errors.Join(listErr, historyErr, e.out.Use(redact.New(k.secrets, k.names)))
-}
-
-// known holds what a redactor needs to know about a cluster.
-type known struct {
-	secrets []redact.Secret
-	names   []string
-}
-
-// addName adds an object's name in the forms that causes, events and the timeline use.
-func (k *known) addName(kind, namespace, name string) {
-	k.names = append(k.names, namespace, name, path.Join(namespace, name))
-	k.names = append(k.names, kind+" "+name, strings.ToLower(kind)+"/"+name)
-}
-
-func (k *known) addPods(pods []corev1.Pod) {
-	for _, pod := range pods {
-		k.addName("Pod", pod.Namespace, pod.Name)
-		k.names = append(k.names, pod.GenerateName, pod.Spec.NodeName)
-		for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-			logDir := fmt.Sprintf("%s_%s_%s/%s", pod.Namespace, pod.Name, pod.UID, c.Name)
-			k.names = append(k.names, c.Name, logDir, diagnose.ContainerKey(pod.Namespace, pod.Name, c.Name))
+// ControlPlanes returns the machines that record the Secrets.
+func (o *Options) ControlPlanes() []provider.Node {
+	var nodes []provider.Node
+	for _, m := range o.Machines {
+		if m.Role == string(nodespec.RoleControlPlane) {
+			nodes = append(nodes, m.Node)
 		}
 	}
+	return nodes
 }
 
-// readPods ignores errors, because a redactor that lacks names only hides more.
-func (k *known) readPods(ctx context.Context, o Options) {
+func (o *Options) newIndex() *secretindex.Index {
+	switch {
+	case o.Secrets != nil:
+		return o.Secrets.Clone()
+	case o.API == nil && o.APIError == nil: // the cluster never had an API server
+		return secretindex.Empty()
+	default:
+		return secretindex.New()
+	}
+}
+
+// readSecrets asks the control planes and, unless it is nil, the API. It returns the API's error. Whether
+// values are still unknown is for the index to say.
+func (o *Options) readSecrets(ctx context.Context, index *secretindex.Index, api *inventory.API) error {
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() {
+		_ = retry(ctx, commandTimeout, func(ctx context.Context) error { return index.ReadNodes(ctx, o.Provider, o.ControlPlanes()) })
+	})
+
+	if api == nil {
+		return nil
+	}
+	return retry(ctx, requestTimeout, func(ctx context.Context) error {
+		_, err := index.List(ctx, api.Client.CoreV1().Secrets(metav1.NamespaceAll))
+		return err
+	})
+}
+
+// readPodNames ignores errors, because a redactor that lacks names only hides more.
+func (o *Options) readPodNames(ctx context.Context, index *secretindex.Index) {
 	if o.API == nil {
 		return
 	}
 	_ = within(ctx, requestTimeout, func(ctx context.Context) error {
-		list, err := o.API.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{})
+		list, err := o.API.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 		if err == nil {
-			k.addPods(list.Items)
+			index.AddPods(list.Items)
 		}
 		return err
 	})
 }
 
-func (k *known) addSecrets(secrets ...corev1.Secret) {
-	for _, secret := range secrets {
-		k.addName("Secret", secret.Namespace, secret.Name)
-		for key, value := range secret.Data {
-			k.secrets = append(k.secrets, redact.Secret{Key: key, Value: string(value)})
-		}
+// hideSecrets keeps every value that the Secrets have had out of the export, also out of the files that
+// are already written. api is nil if it does not answer.
+func (e *export) hideSecrets(ctx context.Context, api *inventory.API) error {
+	if e.readSecrets(ctx, e.secrets, api) == nil && api != nil && !e.api.HasAllPods {
+		e.readPodNames(ctx, e.secrets)
 	}
+	e.secrets.AddPods(e.api.Pods)
+	for _, o := range e.api.Objects {
+		e.secrets.AddName(o.Kind, o.Namespace, o.Name)
+	}
+
+	e.unknownSecrets = e.secrets.Err()
+	return e.out.Use(e.secrets.Redactor())
 }
 
-func (k *known) readExisting(ctx context.Context, o Options, askAPI bool) error {
-	if o.API == nil && o.APIError == nil { // the cluster never had an API server
+// answeringAPI returns nil if the API server has not answered.
+func (e *export) answeringAPI() *inventory.API {
+	if !e.api.answers {
 		return nil
 	}
-	if !askAPI {
-		return errors.New("the API server is unavailable")
-	}
-	next := metav1.ListOptions{Limit: secretsPerPage}
-	for {
-		err := retry(ctx, requestTimeout, func(ctx context.Context) error {
-			list, err := o.API.Client.CoreV1().Secrets("").List(ctx, next)
-			if err == nil {
-				k.addSecrets(list.Items...)
-				next.Continue = list.Continue
-			}
-			return err
-		})
-		if err != nil || next.Continue == "" {
-			return err
-		}
-	}
+	return e.API
 }
 
-func (k *known) readDeleted(ctx context.Context, o Options) error {
-	var entries []history.Entry
-	var errs []error
-	for _, n := range o.Machines {
-		if n.Role != string(nodespec.RoleControlPlane) || n.State != provider.StateRunning {
-			continue
-		}
-		errs = append(errs, retry(ctx, commandTimeout, func(ctx context.Context) error {
-			found, err := nodehistory.DeletedSecrets(ctx, o.Provider, n.ID)
-			entries = append(entries, found...)
-			return err
-		}))
+// withholds reports whether a text that a container or the test printed must be left out, and notes that.
+func (e *export) withholds() bool {
+	if e.unknownSecrets == nil {
+		return false
 	}
-	var unreadable error
-	for _, entry := range entries {
-		var secret corev1.Secret
-		if _, _, err := scheme.Codecs.UniversalDeserializer().Decode(entry.Deleted.Value, nil, &secret); err != nil {
-			unreadable = fmt.Errorf("deleted ones, including %s, are encrypted in etcd", entry.Deleted.Key)
-		}
-		k.addSecrets(secret)
-	}
-	return errors.Join(append(errs, unreadable)...)
+	e.hasWithheld.Store(true)
+	return true
+}
+
+// withholdsLog is withholds for a container's log. That of a static pod says why the API is down, and
+// is safe, because such a pod cannot use a Secret. Its UID is a hash, not a UUID.
+func (e *export) withholdsLog(log diagnose.LogName) bool {
+	isStatic := log.PodUID != "" && !strings.Contains(string(log.PodUID), "-")
+	return !isStatic && e.withholds()
 }

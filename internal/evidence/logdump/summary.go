@@ -189,13 +189,13 @@ func (s *Summary) CausesText() string {
 	return encode.Terminal(b.String())
 }
 
-// MissingText says briefly what could not be collected, Secrets first. It returns "" if nothing is missing.
+// MissingText says briefly what could not be collected, what was withheld first. It returns "" if nothing is missing.
 func (s *Summary) MissingText() string {
 	const shown = 5
 	if len(s.Missing) == 0 {
 		return ""
 	}
-	aboutSecrets := xslices.Filter(s.Missing, func(item string) bool { return strings.HasPrefix(item, unhidden) })
+	aboutSecrets := xslices.Filter(s.Missing, func(item string) bool { return strings.HasPrefix(item, withheld) })
 	items := xslices.Distinct(append(aboutSecrets, s.Missing...))
 	if len(items) > shown {
 		items = append(items[:shown], fmt.Sprintf("and %d more; see %s", len(items)-shown, summaryFile))

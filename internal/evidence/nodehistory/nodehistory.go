@@ -89,10 +89,11 @@ func Deleted(ctx context.Context, p provider.Provider, id string, since time.Tim
 
 // DeletedSecrets is like Deleted, for the Secrets since the last reset.
 func DeletedSecrets(ctx context.Context, p provider.Provider, id string) ([]history.Entry, error) {
-	const prefix = "/registry/secrets/"
 	var out bytes.Buffer
-	err := call(ctx, p, id, &out, "read_deleted", "0", prefix)
-	isSecret := func(e history.Entry) bool { return e.Deleted != nil && strings.HasPrefix(e.Deleted.Key, prefix) }
+	err := call(ctx, p, id, &out, "read_deleted", "0", history.SecretsPrefix)
+	isSecret := func(e history.Entry) bool {
+		return e.Deleted != nil && strings.HasPrefix(e.Deleted.Key, history.SecretsPrefix)
+	}
 	return xslices.Filter(history.Parse(out.Bytes()), isSecret), err
 }
 

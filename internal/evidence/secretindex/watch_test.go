@@ -1,4 +1,4 @@
-package logdump
+package secretindex
 
 import (
 	"errors"
@@ -8,12 +8,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes/fake"
 	ktesting "k8s.io/client-go/testing"
-
-	"github.com/kluster-project/kluster/internal/base/redact"
 )
 
 // secretsAPI has one Secret, and refuses to list a namespace if refuse returns an error for it.
@@ -29,16 +28,18 @@ func secretsAPI(refuse func(namespace string) error) (*fake.Clientset, *watch.Fa
 }
 
 func versionOf(resourceVersion, value string) *corev1.Secret {
-	secret := secretOf(value)
-	secret.ResourceVersion = resourceVersion
-	return secret
+	return &corev1.Secret{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: "x", Name: "s", ResourceVersion: resourceVersion},
+		Data:       map[string][]byte{"k": []byte(value)},
+	}
 }
 
 func TestWatcherHidesOldValuesWhileTheAPIIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var outage error
 		client, events := secretsAPI(func(string) error { return outage })
-		w, err := WatchSecrets(t.Context(), client.CoreV1(), "default")
+		w, err := Watch(t.Context(), client.CoreV1(), "default")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,9 +55,7 @@ func TestWatcherHidesOldValuesWhileTheAPIIsDown(t *testing.T) {
 		if got := string(w.Text([]byte(text))); got != want {
 			t.Errorf("the watcher gives %q, want %q", got, want)
 		}
-		var export known
-		w.addTo(&export)
-		if got := redact.New(export.secrets, export.names).Hide(text); got != want {
+		if got := w.Clone().Redactor().Hide(text); got != want {
 			t.Errorf("an export gives %q, want %q", got, want)
 		}
 	})
@@ -79,7 +78,7 @@ func TestWatcherWithoutAccess(t *testing.T) {
 				}
 				return test.everywhere
 			})
-			w, err := WatchSecrets(t.Context(), client.CoreV1(), "own")
+			w, err := Watch(t.Context(), client.CoreV1(), "own")
 			defer w.Stop()
 
 			got := string(w.Text([]byte("got listed-value")))

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
+	"github.com/kluster-project/kluster/internal/evidence/secretindex"
 	"github.com/kluster-project/kluster/internal/ops/cleanup"
 	"github.com/kluster-project/kluster/internal/ops/component"
 	"github.com/kluster-project/kluster/internal/ops/create"
@@ -73,8 +73,8 @@ type CommandSupport interface {
 	Check(ctx context.Context, opt create.Options) error
 	// CommandEnv returns the environment of a user's command that tests a cluster.
 	CommandEnv(name, kubeconfig string) []string
-	// Redactor hides a cluster's secrets; see logs.Redactor.
-	Redactor(ctx context.Context, name string) (*redact.Redactor, error)
+	// Secrets returns the values to hide in a cluster's output; see logs.Secrets.
+	Secrets(ctx context.Context, name string) *secretindex.Index
 	ExportLogs(ctx context.Context, opt logs.ExportOptions) (*logdump.Summary, error)
 }
 
@@ -107,8 +107,8 @@ func (c envClusters) ExportLogs(ctx context.Context, opt logs.ExportOptions) (*l
 	return logs.Export(ctx, c.Env, opt)
 }
 
-func (c envClusters) Redactor(ctx context.Context, name string) (*redact.Redactor, error) {
-	return logs.Redactor(ctx, c.Env, name)
+func (c envClusters) Secrets(ctx context.Context, name string) *secretindex.Index {
+	return logs.Secrets(ctx, c.Env, name)
 }
 
 func (c envClusters) AddNodes(ctx context.Context, export *logdump.Options) error {

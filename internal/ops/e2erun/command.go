@@ -206,11 +206,7 @@ func (x *commandRun) hideSecrets(ctx context.Context, output []byte) string {
 	if len(output) == 0 {
 		return ""
 	}
-	redactor, err := x.runner.Commands.Redactor(context.WithoutCancel(ctx), x.opt.Create[0].Name)
-	if err != nil {
-		x.runner.Reporter.Note("warning: the report of %s may show values of Secrets: %v", x.combination.Name, err)
-	}
-	return string(redactor.Text(output))
+	return string(x.runner.Commands.Secrets(context.WithoutCancel(ctx), x.opt.Create[0].Name).Text(output))
 }
 
 // saveEvidence exports the cluster's logs. It returns their directory in the report, or "" if it is empty.

@@ -15,12 +15,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/kubernetes/fake"
+
 	"github.com/kluster-project/kluster/e2e/report"
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
+	"github.com/kluster-project/kluster/internal/evidence/secretindex"
 	"github.com/kluster-project/kluster/internal/ops/create"
 	"github.com/kluster-project/kluster/internal/ops/logs"
 )
@@ -57,8 +60,11 @@ func (c *commandClusters) ExportLogs(ctx context.Context, opt logs.ExportOptions
 
 const secretValue = "correct-horse-battery"
 
-func (*commandClusters) Redactor(context.Context, string) (*redact.Redactor, error) {
-	return redact.New([]redact.Secret{{Key: "password", Value: secretValue}}, nil), nil
+func (*commandClusters) Secrets(ctx context.Context, _ string) *secretindex.Index {
+	api := fake.NewClientset(&corev1.Secret{Data: map[string][]byte{"password": []byte(secretValue)}})
+	index := secretindex.New()
+	_, _ = index.List(ctx, api.CoreV1().Secrets("")) // an error would withhold the output, which the tests notice
+	return index
 }
 
 func (*commandClusters) CommandEnv(name, _ string) []string {

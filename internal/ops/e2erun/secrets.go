@@ -13,20 +13,36 @@ import (
 
 	"github.com/kluster-project/kluster/e2e/runner"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
+	"github.com/kluster-project/kluster/internal/evidence/secretindex"
 )
 
 // secretsOf returns the watcher of a cluster's Secrets, which runs from the first call to the end of the run.
-func (r *run) secretsOf(ctx context.Context, t *target) *logdump.SecretWatcher {
+func (r *run) secretsOf(ctx context.Context, t *target) *secretindex.Watcher {
 	if t.secrets != nil {
 		return t.secrets
 	}
-	secrets, err := logdump.WatchSecrets(ctx, t.client.CoreV1(), t.namespace)
+	secrets, err := secretindex.Watch(ctx, t.client.CoreV1(), t.namespace)
 	if err != nil {
 		r.runner.Reporter.Note("leaving the specs' output out of the report until the Secrets of %s can be read: %v", t.name, err)
 	}
 	r.cleanups.add(secrets.Stop)
 	t.secrets = secrets
+	if r.opt.Resume && t.exec != nil {
+		r.learnMissedSecrets(ctx, t)
+	}
 	return secrets
+}
+
+// learnMissedSecrets adds the values that a killed run's specs may have printed, and that are gone now.
+func (r *run) learnMissedSecrets(ctx context.Context, t *target) {
+	nodes := logdump.Options{Cluster: t.name}
+	err := r.runner.Clusters.AddNodes(ctx, &nodes)
+	if err == nil {
+		err = t.secrets.ReadNodes(ctx, nodes.Provider, nodes.ControlPlanes())
+	}
+	if err != nil {
+		r.runner.Reporter.Note("leaving the specs' output out of the report: %v", err)
+	}
 }
 
 // hideInJUnit redacts the specs' output in a JUnit file of Ginkgo, if that exists.

@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
+	"github.com/kluster-project/kluster/internal/evidence/secretindex"
 	"github.com/kluster-project/kluster/internal/ops/e2erun/nodesuite"
 )
 
@@ -156,6 +157,8 @@ func (r *run) runBinary(ctx context.Context, p binary, parts []recordedPart) (*r
 // diagnostics.
 func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error {
 	part.Cluster, part.Clusters = t.name, []report.Cluster{t.facts}
+	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name}
+	part.Redactor = secretindex.WithoutAPI()
 	switch r.suite.Program {
 	case plan.CRI:
 		part.Program = inNode(part.Program, t)
@@ -164,7 +167,9 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 		part.Program = inNode(part.Program, t)
 	default:
 		r.attachCluster(ctx, part, t)
-		part.Redactor = r.secretsOf(ctx, t)
+		secrets := r.secretsOf(ctx, t)
+		part.Redactor = secrets
+		collect.Secrets = secrets.Index
 	}
 	if r.usesFramework() && !r.opt.KeepNamespaces {
 		part.CleanUp = func(ctx context.Context, e event.Event) error {
@@ -172,14 +177,13 @@ func (r *run) attach(ctx context.Context, part *runner.Options, t *target) error
 		}
 	}
 
-	again := func(name string) []string {
+	collect.Again = func(name string) []string {
 		spec, isPlanned := xslices.Find(part.Plan.Specs, func(s runner.Spec) bool { return s.Name == name })
 		if !isPlanned { // a failure outside the specs
 			return commandWith(r.opt, filterFlags(r.opt.Filter)...)
 		}
 		return rerunCommand(r.opt, spec.GinkgoName())
 	}
-	collect := evidence.Options{Config: t.config, Dir: part.Dir, Cluster: t.name, Secrets: t.secrets, Again: again}
 	if t.exec != nil {
 		collect.AddNodes = r.addNodes
 	}

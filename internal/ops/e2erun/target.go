@@ -25,7 +25,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/evidence/logdump"
+	"github.com/kluster-project/kluster/internal/evidence/secretindex"
 	"github.com/kluster-project/kluster/internal/ops/create"
 	"github.com/kluster-project/kluster/internal/ops/e2erun/nodesuite"
 	"github.com/kluster-project/kluster/internal/ops/e2erun/pullwatch"
@@ -47,7 +47,7 @@ type target struct {
 	env        []string       // for the suite's processes
 	facts      report.Cluster // set by the preflight checks
 	// secrets is set once specs run.
-	secrets *logdump.SecretWatcher
+	secrets *secretindex.Watcher
 	// pulls is set once specs on the Kubernetes e2e framework run.
 	pulls *pullwatch.Watcher
 	// node is set for a suite that runs in a node, and args are then its flags for that node.

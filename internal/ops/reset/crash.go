@@ -41,7 +41,7 @@ func (r *reset) explain(ctx context.Context, crash *crashLoopError) error {
 	return failure.With(err, logsHint(r.target.name))
 }
 
-// lastLogLine returns "" if it cannot read the log, or the Secrets that it must hide.
+// lastLogLine returns "" if it cannot read the log.
 func (t *target) lastLogLine(ctx context.Context, pod *corev1.Pod, container string) string {
 	const maxLength = 300
 	client, _, err := apiaccess.Clients(ctx, t.Env, t.name)
@@ -53,10 +53,6 @@ func (t *target) lastLogLine(ctx context.Context, pod *corev1.Pod, container str
 	if err != nil {
 		return ""
 	}
-	redactor, err := logs.Redactor(ctx, t.Env, t.name)
-	if err != nil {
-		return ""
-	}
-	tail := strings.TrimSpace(redactor.Hide(string(text)))
+	tail := strings.TrimSpace(logs.Secrets(ctx, t.Env, t.name).Quote(string(text)))
 	return fmt.Sprintf("%.*s", maxLength, tail[strings.LastIndex(tail, "\n")+1:])
 }

@@ -14,7 +14,6 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
@@ -148,7 +147,7 @@ func oldShimRisks(m move) []string {
 
 // findOldCRIClients looks for the refusal in the logs of the suspects. An agent that polls may stay ready, and
 // log it too rarely for a warning.
-func findOldCRIClients(ctx context.Context, swaps []*swap, verdict *workload.Verdict) error {
+func findOldCRIClients(ctx context.Context, swaps []*swap, verdict *workload.Verdict, quote func(string) string) error {
 	isOldCRI := func(r Risk) bool { return r.kind == riskOfOldCRI }
 	suspects := xslices.Distinct(xslices.FlatMap(swaps, func(s *swap) []Risk { return xslices.Filter(s.risks, isOldCRI) }))
 	if len(suspects) == 0 {
@@ -173,7 +172,7 @@ func findOldCRIClients(ctx context.Context, swaps []*swap, verdict *workload.Ver
 		}
 		markBroken(verdict, workload.Broken{
 			Ref: suspect.Ref, ReadyPods: len(xslices.Filter(pods, readiness.PodReady)), WantedPods: len(pods),
-			Cause: "its calls of CRI v1alpha2 fail", Line: line,
+			Cause: "its calls of CRI v1alpha2 fail", Line: encode.Clip(encode.OneLine(quote(line)), 400),
 		})
 	}
 	return nil
@@ -187,7 +186,7 @@ func findInLogs(ctx context.Context, client kubernetes.Interface, pods []*corev1
 			log, _ := client.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, options).DoRaw(ctx)
 			for line := range strings.Lines(string(log)) {
 				if strings.Contains(line, text) {
-					return encode.Clip(encode.OneLine(string(redact.Text([]byte(line)))), 400)
+					return line
 				}
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/clusterimages"
+	"github.com/kluster-project/kluster/internal/ops/logs"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/ops/workload/containerenv"
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -93,7 +94,8 @@ func (r *run) amend(ctx context.Context, verdict *workload.Verdict) {
 		return
 	}
 	done := r.swaps[:len(r.took)]
-	err := errors.Join(findOldCRIClients(ctx, done, verdict), r.pullAfter(ctx, done, verdict))
+	quote := func(line string) string { return logs.Secrets(ctx, r.env, r.opt.Cluster).Quote(line) }
+	err := errors.Join(findOldCRIClients(ctx, done, verdict, quote), r.pullAfter(ctx, done, verdict))
 	if err != nil {
 		verdict.Ready = false
 		verdict.Error = err.Error()

@@ -26,6 +26,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/ops/logs"
 	"github.com/kluster-project/kluster/internal/ops/workload"
+	"github.com/kluster-project/kluster/internal/spec/history"
 )
 
 // notes is a Reporter that records its notes.
@@ -49,7 +50,17 @@ func (n *notes) Note(format string, args ...any) {
 // newCluster returns the environment of a fake cluster "c", and the parent of its evidence.
 func newCluster(t *testing.T) (env *cluster.Env, printed *notes, artifacts string) {
 	t.Helper()
-	env = clustertest.NewCluster(t, clustertest.ThreeControlPlanes).Env
+	c := clustertest.NewCluster(t, clustertest.ThreeControlPlanes)
+	machines, err := cluster.Existing(t.Context(), c, "c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range machines { // without the API, only this record lets an export keep the check's output
+		if err := c.Fake.WriteFile(m.ID, history.Dir+"/"+history.SecretsListedFile, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	env = c.Env
 	env.Clients = func([]byte) (kubernetes.Interface, dynamic.Interface, error) {
 		return nil, nil, errors.New("the API is down") // an export needs more than client-go's fakes have
 	}

@@ -21,9 +21,10 @@ func (c *Check) explain(ctx context.Context, v *Verdict, l look) {
 	if len(v.Broken)+len(v.Warnings) == 0 {
 		return
 	}
-	redactor, err := logs.Redactor(ctx, c.env, c.opt.Cluster)
+	secrets := logs.Secrets(ctx, c.env, c.opt.Cluster)
+	redactor, err := secrets.Redactor(), secrets.Err()
 	if err != nil {
-		c.env.Reporter.Note("warning: container logs are not shown: %v", err)
+		c.env.Reporter.Note("container logs are left out: %v", err)
 	}
 	hideLine := func(line string) string {
 		if err != nil {
