@@ -53,7 +53,7 @@ func (r *run) catchUp(ctx context.Context) error {
 }
 
 func (s *results) readLostLog(ctx context.Context, lost history) error {
-	if err := s.moveLongLog(); err != nil {
+	if err := s.moveRawLogs(); err != nil {
 		return err
 	}
 	log, err := os.Open(filepath.Join(s.Dir, LogFile))

@@ -42,7 +42,7 @@ func (r *run) newResults(inv invocation) *results {
 
 // follow records the results in the suite's log from the given offset, until stop is called.
 func (s *results) follow(ctx context.Context, from int64) (stop func(), err error) {
-	log, err := os.Open(filepath.Join(s.Dir, s.invocation.log))
+	log, err := os.Open(filepath.Join(s.Dir, rawLog(s.invocation.log)))
 	if err != nil {
 		return nil, fmt.Errorf("opening the suite's log: %w", err)
 	}

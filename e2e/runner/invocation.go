@@ -20,7 +20,7 @@ type invocation struct {
 	Plan
 	exact bool // select specs by name instead of by Options.Filter
 	procs int
-	log   string // file name in the report directory
+	log   string // LogFile or longLogFile
 	// procOffset is added to Ginkgo's process numbers, so that they are unique within the round.
 	procOffset int
 }
@@ -34,7 +34,7 @@ func (r *run) invoke(ctx context.Context, inv invocation) error {
 	defer os.RemoveAll(dir)
 	output, err := filepath.Abs(ginkgoDir(r.Dir, inv.log))
 	if err == nil {
-		err = os.MkdirAll(output, 0o755)
+		err = os.MkdirAll(output, 0o700)
 	}
 	if err != nil {
 		return fmt.Errorf("creating a directory for Ginkgo's report: %w", err)
@@ -44,7 +44,7 @@ func (r *run) invoke(ctx context.Context, inv invocation) error {
 	if err != nil {
 		return err
 	}
-	log, logFrom, err := r.openLog(inv.log)
+	log, logFrom, err := r.openLog(rawLog(inv.log), 0o600)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func exitText(exit error) string {
 // lastOutput returns the last 2 KiB of the invocation's log.
 func (s *results) lastOutput() string {
 	const most = 2 << 10
-	file, err := os.Open(filepath.Join(s.Dir, s.invocation.log))
+	file, err := os.Open(filepath.Join(s.Dir, rawLog(s.invocation.log)))
 	if err != nil {
 		return ""
 	}

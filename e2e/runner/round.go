@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
@@ -14,8 +11,7 @@ import (
 	"github.com/kluster-project/kluster/e2e/event"
 )
 
-// longLogFile is the log of the long specs while they run. Ginkgo's processes must not share a
-// file, so it is moved to the end of LogFile afterwards.
+// longLogFile names the log of the long specs, because Ginkgo's processes must not share a file.
 const longLogFile = "e2e-long.log"
 
 // round is a set of specs that run together. The journal records its begin and its end.
@@ -84,7 +80,7 @@ func (r *run) round(ctx context.Context, rnd round) error {
 	group.Wait()
 	sameText := func(a, b error) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 	errs = slices.CompactFunc(errs, sameText) // an interrupt ends all invocations
-	err = errors.Join(errors.Join(errs...), r.moveLongLog(), r.hideLog(logFrom))
+	err = errors.Join(errors.Join(errs...), r.moveRawLogs(), r.hideLog(logFrom))
 	over := entry{Event: event.Event{Kind: kindOver}}
 	if err != nil {
 		over.Message = err.Error()
@@ -95,7 +91,7 @@ func (r *run) round(ctx context.Context, rnd round) error {
 // begin tells Options.Watch that a round is starting, and records that in the journal. It returns
 // where the round starts in the suite's log.
 func (r *run) begin(rnd round, invocations []invocation) (int64, error) {
-	log, logFrom, err := r.openLog(LogFile)
+	log, logFrom, err := r.openLog(LogFile, 0o644)
 	if err != nil {
 		return 0, err
 	}
@@ -119,39 +115,4 @@ func (r *run) begin(rnd round, invocations []invocation) (int64, error) {
 	}
 	r.startMonitor()
 	return logFrom, nil
-}
-
-// openLog opens a log in the report directory for appending, and returns its size.
-func (r *run) openLog(name string) (*os.File, int64, error) {
-	log, err := os.OpenFile(filepath.Join(r.Dir, name), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return nil, 0, fmt.Errorf("opening the suite's log: %w", err)
-	}
-	size, err := log.Seek(0, io.SeekEnd)
-	if err != nil {
-		log.Close()
-		return nil, 0, fmt.Errorf("opening the suite's log: %w", err)
-	}
-	return log, size, nil
-}
-
-// moveLongLog moves the log of the long specs, if there is one, to the end of the suite's log.
-func (r *run) moveLongLog() error {
-	long, err := os.Open(filepath.Join(r.Dir, longLogFile))
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("opening the log of the long specs: %w", err)
-	}
-	defer long.Close()
-	log, _, err := r.openLog(LogFile)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(log, long)
-	if err := errors.Join(err, log.Close()); err != nil {
-		return fmt.Errorf("saving the log of the long specs: %w", err)
-	}
-	return os.Remove(long.Name())
 }
