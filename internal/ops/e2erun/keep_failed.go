@@ -66,7 +66,11 @@ func (k *keeper) snapshotPath() (string, error) {
 		return filepath.Join(k.opt.Dir, failedFile), nil
 	}
 	dir, err := os.MkdirTemp("", "kluster-failed-")
-	return filepath.Join(dir, failedFile), err
+	if err != nil {
+		return "", err
+	}
+	k.cleanups.add(func() { _ = os.Remove(dir) }) // succeeds only if the save has failed
+	return filepath.Join(dir, failedFile), nil
 }
 
 // isKnown reports whether a failure of spec would count as expected.
