@@ -2,6 +2,8 @@ package provider
 
 import (
 	"context"
+	"io"
+	"net/netip"
 	"time"
 )
 
@@ -30,8 +32,18 @@ type Abilities struct {
 	Examine func(ctx context.Context, host Host) []Finding
 	// ClockAhead, if not nil, implements the function of the same name.
 	ClockAhead func(ctx context.Context) time.Duration
+	// Tunnel is nil unless Access.SSH is true.
+	Tunnel Tunnel
 	// Env holds the variables ("K=V") that make another kluster process use the same container engine.
 	Env []string
+}
+
+// Tunnel reaches the loopback ports of a remote engine's host.
+type Tunnel interface {
+	// Dial opens a connection, which is closed when ctx is done.
+	Dial(ctx context.Context, to netip.AddrPort) (io.ReadWriter, error)
+	// Check fails if the host forbids such connections. Nothing needs to listen at the address.
+	Check(ctx context.Context, to netip.AddrPort) error
 }
 
 // Stopper stops nodes without deleting their files.

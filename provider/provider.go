@@ -122,6 +122,9 @@ type Access struct {
 // IsOverTCP reports whether the engine is on another host, and reached without SSH.
 func (a Access) IsOverTCP() bool { return a.Host != "" && !a.SSH }
 
+// IsTunneled reports whether a port that is published on an address is reached through Abilities.Tunnel.
+func (a Access) IsTunneled(published netip.Addr) bool { return a.SSH && published.IsLoopback() }
+
 // SeesFiles reports whether the engine and this process resolve a path to the same file.
 func (a Access) SeesFiles() bool { return a.Machine == "" && a.Host == "" }
 

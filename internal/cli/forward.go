@@ -6,8 +6,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 )
 
-const forwardLong = `Forward the local port in a cluster's kubeconfig to its API server in the host cluster, until the
-cluster is deleted or you press Ctrl-C. Applies only to --provider kubernetes.
+const forwardLong = `Forward the local port in a cluster's kubeconfig to its API server, until the cluster is deleted or
+you press Ctrl-C. Applies only to --provider kubernetes, and to an ssh:// Docker host.
 
 Commands that need the API server start this in the background automatically. Run it yourself to
 keep it in a terminal or a service, or with -v to debug it.`
@@ -16,7 +16,7 @@ func newForwardCmd(a *app) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:    apiaccess.ForwardVerb,
-		Short:  "Forward a local port to the API server of a cluster that runs as pods",
+		Short:  "Forward a local port to the API server of a cluster in a host cluster or on an SSH host",
 		Long:   forwardLong,
 		Hidden: true,
 		RunE: func(cmd *cobra.Command, _ []string) error {

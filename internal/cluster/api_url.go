@@ -66,6 +66,9 @@ func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if from.IsTunneled(port.HostAddr) {
+		return urlOf(port.HostAddr.String(), port.HostPort), nil
+	}
 	return urlOf(cmp.Or(from.Host, Reachable(port.HostAddr).String()), port.HostPort), nil
 }
 

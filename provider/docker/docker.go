@@ -73,6 +73,7 @@ func (p *Provider) Abilities() provider.Abilities {
 	return provider.Abilities{
 		Images: p, Stopper: p, Pauser: p, Meter: p, Connector: p, Volumes: p, Records: records{p}, Builder: p,
 		Credentials: p.credentials, Pull: p.pull, Examine: p.examine, ClockAhead: p.clockAhead, Env: p.endpoint.env(),
+		Tunnel: p.endpoint.tunnel(),
 	}
 }
 

@@ -3,15 +3,12 @@ package kubernetes
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,87 +17,48 @@ import (
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/streaming/pkg/httpstream"
 
-	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/relay"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-const (
-	// forwardCheckInterval is the interval between checks that the cluster still exists.
-	forwardCheckInterval = 2 * time.Second
-	// forwardTimeout is how long the host cluster may be unreachable before forwarding stops. The
-	// next kluster command restarts forwarding.
-	forwardTimeout = 10 * time.Minute
-	// headStart is how long to wait for one control plane before also dialing the next. Even a Ready
-	// pod may not answer: it stays Ready for almost a minute after its host node dies.
-	headStart = time.Second
-)
+// headStart is how long to wait for one control plane before also dialing the next. Even a Ready
+// pod may not answer: it stays Ready for almost a minute after its host node dies.
+const headStart = time.Second
 
 // forwarder forwards connections to a ready control plane. Unlike "kubectl port-forward", it opens
 // a separate tunnel for each connection. Forwarding therefore survives the loss of a pod, and a
 // slow reader does not block other connections.
 type forwarder struct {
-	p         *Provider
-	namespace string
-	last      atomic.Value // name of the pod that last accepted a connection
+	p          *Provider
+	balancerID string
+	namespace  string
+	last       atomic.Value // name of the pod that last accepted a connection
 }
 
 // Forward implements provider.HostCluster.
 func (p *Provider) Forward(ctx context.Context, balancerID string, from net.Listener) error {
 	namespace, _, _ := strings.Cut(balancerID, "/")
-	f := &forwarder{p: p, namespace: namespace}
-	var all sync.WaitGroup
-	defer all.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	all.Go(func() {
-		p.awaitRemoval(ctx, balancerID)
-		from.Close()
-	})
-	for {
-		client, err := from.Accept()
-		if errors.Is(err, net.ErrClosed) {
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("forwarding %s: %w", from.Addr(), err)
-		}
-		all.Go(func() {
-			if err := f.serve(ctx, client); err != nil {
-				slog.DebugContext(ctx, "failed to forward connection", "error", err)
-			}
-		})
-	}
+	return relay.Serve(ctx, from, &forwarder{p: p, balancerID: balancerID, namespace: namespace})
 }
 
-func (p *Provider) awaitRemoval(ctx context.Context, id string) {
-	for seen := time.Now(); time.Since(seen) < forwardTimeout && wait.For(ctx, forwardCheckInterval); {
-		if _, err := p.find(ctx, id); err == nil {
-			seen = time.Now()
-		} else if errors.Is(err, provider.ErrNotFound) {
-			return
-		}
+// Exists implements relay.Server.
+func (f *forwarder) Exists(ctx context.Context) (bool, error) {
+	_, err := f.p.find(ctx, f.balancerID)
+	if errors.Is(err, provider.ErrNotFound) {
+		return false, nil
 	}
+	return err == nil, err
 }
 
-func (f *forwarder) serve(ctx context.Context, client net.Conn) error {
-	defer client.Close()
-	ctx, cancel := context.WithCancel(ctx) // closes the tunnels
-	defer cancel()
+// Dial implements relay.Server.
+func (f *forwarder) Dial(ctx context.Context) (io.ReadWriter, error) {
 	pods, err := f.ready(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	server, err := firstOf(ctx, pods, func(pod string) (io.ReadWriter, error) { return f.dial(ctx, pod) })
-	if err != nil {
-		return err
-	}
-	go func() {
-		defer cancel()
-		_, _ = io.Copy(server, client) // either side may hang up
-	}()
-	return errorOf(io.Copy(client, server))
+	return firstOf(ctx, pods, func(pod string) (io.ReadWriter, error) { return f.dial(ctx, pod) })
 }
 
 // ready returns the names of the Ready control plane pods, most recently used first. On a busy

@@ -1,11 +1,13 @@
 package environments_test
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -15,7 +17,7 @@ import (
 )
 
 // overSSH creates a user who reaches the engine through an SSH server that stops with the spec. The
-// server listens on a non-loopback address, so that the engine looks remote.
+// user has another network namespace, so the engine's loopback ports are out of reach, as on a remote host.
 func overSSH(ctx SpecContext, e *harness.Engine) place {
 	const sshd = "/usr/sbin/sshd"
 	if _, err := os.Stat(sshd); err != nil {
@@ -56,5 +58,38 @@ func overSSH(ctx SpecContext, e *harness.Engine) place {
 		return err
 	}).WithContext(ctx).WithTimeout(time.Minute).Should(Succeed())
 	u.engine = fmt.Sprintf("ssh://%s@%s", u.name, at)
+
+	elsewhere, err := e.API.ContainerInspect(ctx, open(ctx, e, nil).name)
+	Expect(err).NotTo(HaveOccurred())
+	u.network = fmt.Sprintf("/proc/%d/ns/net", elsewhere.State.Pid)
+	DeferCleanup(func(ctx SpecContext) {
+		Eventually(u.forwards).WithContext(ctx).WithTimeout(time.Minute).Should(BeEmpty(), "a forward must end with its cluster")
+	})
 	return u
 }
+
+// forwards returns the IDs of the user's processes that forward an API server's port.
+func (u user) forwards(ctx context.Context) []string {
+	out, _ := exec.CommandContext(ctx, "pgrep", "--uid", u.name, "--full", "kluster forward").Output() // it fails if there are none
+	return strings.Fields(string(out))
+}
+
+var _ = It("reaches the API of an SSH host only through SSH, also after a reboot", limit, func(ctx SpecContext) {
+	e := harness.SpecEngine(ctx)
+	u, name := overSSH(ctx, e).(user), harness.Name("ssh")
+	DeferCleanup(harness.New().Delete, name)
+	u.kluster(ctx, "create", "--name", name, "--nodes", "1")
+
+	balancer, err := e.API.ContainerInspect(ctx, name+"-lb")
+	Expect(err).NotTo(HaveOccurred())
+	Expect(balancer.HostConfig.PortBindings).To(HaveEach(HaveEach(HaveField("HostIP", "127.0.0.1"))))
+
+	forwards := u.forwards(ctx)
+	Expect(forwards).To(HaveLen(1))
+	u.root(ctx, "kill", "-KILL", forwards[0])
+	Eventually(u.forwards).WithContext(ctx).Should(BeEmpty())
+	u.kluster(ctx, "stop", name)
+	u.kluster(ctx, "start", name)
+	Expect(u.forwards(ctx)).To(HaveLen(1))
+	Expect(u.kluster(ctx, "kubectl", "--cluster", name, "--", "get", "nodes")).To(ContainSubstring(" Ready "))
+})

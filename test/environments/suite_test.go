@@ -140,7 +140,7 @@ var _ = Describe("kluster", func() {
 		Entry("with a remote DOCKER_HOST", limit, func(ctx SpecContext, e *harness.Engine) place {
 			return open(ctx, e, []string{"DOCKER_HOST=" + elsewhere(ctx, e)})
 		}, `https://[\d.]+:\d+`),
-		Entry("with Docker over SSH", limit, overSSH, `https://[\d.]+:\d+`),
+		Entry("with Docker over SSH", limit, overSSH, `https://127.0.0.1:\d+`),
 	)
 
 	It("finds free subnets behind a VPN", limit, func(ctx SpecContext) {

@@ -13,7 +13,11 @@ import (
 )
 
 // user is a host user who can use the engine but has no other privileges.
-type user struct{ name, home, engine string }
+type user struct {
+	name, home, engine string
+	// network, if set, is the file of the network namespace in which the user's commands run.
+	network string
+}
 
 // newUser creates a user that is deleted when the spec ends.
 func newUser(ctx SpecContext, e *harness.Engine) place { return makeUser(ctx, e) }
@@ -43,7 +47,11 @@ func (u user) root(ctx context.Context, name string, args ...string) {
 
 func (u user) kluster(ctx context.Context, args ...string) string {
 	GinkgoHelper()
-	cmd := exec.CommandContext(ctx, "runuser", append([]string{"--login", u.name, "--command", `DOCKER_HOST=$0 exec ./kluster "$@"`, "--", u.engine}, args...)...)
+	line := append([]string{"runuser", "--login", u.name, "--command", `DOCKER_HOST=$0 exec ./kluster "$@"`, "--", u.engine}, args...)
+	if u.network != "" {
+		line = append([]string{"nsenter", "--net=" + u.network}, line...)
+	}
+	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Stderr = GinkgoWriter
 	out, err := cmd.Output()
 	Expect(err).NotTo(HaveOccurred(), "kluster %v: %s", args, out)

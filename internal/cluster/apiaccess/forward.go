@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/relay"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
@@ -19,11 +21,13 @@ import (
 // ForwardVerb is the kluster subcommand that runs Env.Forward.
 const ForwardVerb = "forward"
 
-// Forward runs a port forward to the API server of a cluster whose nodes are pods. It listens on
-// the local port named in the cluster's kubeconfig, until the cluster is deleted or ctx is done.
+// Forward runs a port forward to the API server of a cluster whose nodes are pods, or on an SSH host. It
+// listens on the local port named in the cluster's kubeconfig, until the cluster is deleted or ctx is done.
 func Forward(ctx context.Context, env *cluster.Env, name string) error {
-	if env.HostCluster() == nil {
-		return &cluster.InputError{Err: errors.New("forward requires --provider kubernetes; the container engine already publishes the API server port")}
+	tunnel := env.Provider.Abilities().Tunnel
+	if env.HostCluster() == nil && tunnel == nil {
+		return &cluster.InputError{Err: errors.New(
+			"forward requires --provider kubernetes or an ssh:// Docker host; the container engine already publishes the API server port")}
 	}
 	machines, err := cluster.Existing(ctx, env.Provider, name)
 	if err != nil {
@@ -33,25 +37,63 @@ func Forward(ctx context.Context, env *cluster.Env, name string) error {
 	if err != nil {
 		return err
 	}
-	at := netip.AddrPortFrom(port.HostAddr, uint16(port.HostPort)).String()
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", at)
+	at := netip.AddrPortFrom(cluster.Reachable(port.HostAddr), uint16(port.HostPort))
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", at.String())
 	if err != nil {
-		if explained := hostcheck.PortError("API server address "+at, err); explained != nil {
+		if explained := hostcheck.PortError("API server address "+at.String(), err); explained != nil {
 			return explained
 		}
 		return err
 	}
 	env.Reporter.Note("forwarding %s to the API server of cluster %q", at, name)
+	if tunnel != nil {
+		return relay.Serve(ctx, listener, tunneledAPI{engine: env.Provider, cluster: name, at: at})
+	}
 	return env.HostCluster().Forward(ctx, balancer.ID, listener)
 }
 
-// KeepForward starts the API server port forward for a cluster whose nodes are pods, unless it is
+// tunneledAPI is a cluster's API on the loopback address of an SSH host.
+type tunneledAPI struct {
+	engine  provider.Provider
+	cluster string
+	at      netip.AddrPort
+}
+
+func (t tunneledAPI) Dial(ctx context.Context) (io.ReadWriter, error) {
+	return t.engine.Abilities().Tunnel.Dial(ctx, t.at)
+}
+
+// Exists asks for the port, not for a machine, because "kluster port add" replaces the load balancer.
+func (t tunneledAPI) Exists(ctx context.Context) (bool, error) {
+	machines, err := t.engine.Nodes(ctx, provider.Selector{nodespec.LabelCluster: t.cluster})
+	if err != nil {
+		return false, err
+	}
+	_, port, err := cluster.APIPort(machines)
+	isBeingReplaced := err != nil && len(machines) > 0
+	return isBeingReplaced || port.HostPort == int(t.at.Port()), nil
+}
+
+// needsForward is false for a stopped machine on an SSH host. If that host is this one, the forward would
+// take the machine's port.
+func needsForward(balancer provider.Node, port provider.Port, from provider.Access) bool {
+	if balancer.Service != "" {
+		return !from.Inside
+	}
+	return from.IsTunneled(port.HostAddr) && balancer.State != provider.StateStopped
+}
+
+// KeepForward starts the API server port forward for a cluster that needs one, unless it is
 // already running. It may be missing after a reboot, or if the cluster was created on another host.
 func KeepForward(ctx context.Context, env *cluster.Env, machines []provider.Node, from provider.Access) error {
 	balancer, port, err := cluster.APIPort(machines)
-	if err != nil || balancer.Service == "" || from.Inside {
+	if err != nil {
 		return err
 	}
+	if !needsForward(balancer, port, from) {
+		return nil
+	}
+
 	at := netip.AddrPortFrom(cluster.Reachable(port.HostAddr), uint16(port.HostPort))
 	if listens(ctx, at) {
 		return nil
@@ -70,8 +112,16 @@ func KeepForward(ctx context.Context, env *cluster.Env, machines []provider.Node
 			err = net.ErrClosed
 		}
 		return false, failure.With(fmt.Errorf("forwarding %s to the API server: %w", at, err),
-			failure.Hint("to see the cause, run: kluster %s %s --provider kubernetes", ForwardVerb, name))
+			failure.Hint("to see the cause, run: %s", forwardCommand(env, name)))
 	})
+}
+
+func forwardCommand(env *cluster.Env, name string) string {
+	command := "kluster " + ForwardVerb + " " + name
+	if env.HostCluster() != nil {
+		command += " --provider kubernetes"
+	}
+	return command
 }
 
 // runForward runs Forward in a detached process, or in this process if the kluster binary is not

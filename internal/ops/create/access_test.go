@@ -1,6 +1,9 @@
 package create
 
 import (
+	"context"
+	"errors"
+	"io"
 	"net/netip"
 	"strings"
 	"testing"
@@ -22,12 +25,37 @@ func TestServerFromWhereTheCommandRuns(t *testing.T) {
 		"https://127.0.0.1:4000": {},
 		"https://docker:4000":    {Host: "docker"},
 		"https://[fd00::1]:4000": {Host: "fd00::1"},
+		"https://lab:4000":       {Host: "lab", SSH: true}, // a cluster of bf07a588
 		"https://c-lb:16443":     {Machine: "ide"},
 	} {
 		if got, err := cluster.ServerOf(nodes, from); got != want || err != nil {
 			t.Errorf("%+v: %s, %v, want %s", from, got, err, want)
 		}
 	}
+}
+
+// withTunnel is an engine on an SSH host. The host "strict" forbids forwarding.
+type withTunnel struct {
+	provider.Provider
+
+	host string
+}
+
+func (e withTunnel) Abilities() provider.Abilities {
+	can := e.Provider.Abilities()
+	can.Tunnel = e
+	return can
+}
+
+func (withTunnel) Dial(context.Context, netip.AddrPort) (io.ReadWriter, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (e withTunnel) Check(context.Context, netip.AddrPort) error {
+	if e.host == "strict" {
+		return errors.New("forwarding is off")
+	}
+	return nil
 }
 
 // TestAPIWhereItCanBeReached checks that the API does not listen on a remote host's loopback
@@ -42,6 +70,9 @@ func TestAPIWhereItCanBeReached(t *testing.T) {
 		"here":                 {provider.Access{}, local, local, ""},
 		"elsewhere":            {provider.Access{Host: "docker"}, local, netip.IPv4Unspecified(), ""},
 		"elsewhere, as chosen": {provider.Access{Host: "docker"}, chosen, chosen, ""},
+		"over SSH":             {provider.Access{Host: "lab", SSH: true}, local, local, ""},
+		"over SSH, as chosen":  {provider.Access{Host: "strict", SSH: true}, chosen, chosen, ""},
+		"without forwarding":   {provider.Access{Host: "strict", SSH: true}, local, local, "forwarding is off"},
 		"in a machine":         {provider.Access{Machine: "ide"}, local, local, ""},
 		"apart":                {provider.Access{Apart: true}, local, local, "different network namespaces"},
 		"apart, as chosen":     {provider.Access{Apart: true}, chosen, chosen, ""},
@@ -49,7 +80,7 @@ func TestAPIWhereItCanBeReached(t *testing.T) {
 		p := clustertest.Engine(t)
 		p.From = tt.from
 		cfg := &clusterconfig.Cluster{Networking: clusterconfig.Networking{APIServerAddress: tt.at}}
-		_, err := checkAccess(t.Context(), clustertest.Env(t, p), cfg)
+		_, err := checkAccess(t.Context(), clustertest.Env(t, withTunnel{p, tt.from.Host}), cfg)
 		if tt.refusedAs == "" && err != nil || tt.refusedAs != "" && (err == nil || !strings.Contains(err.Error(), tt.refusedAs)) {
 			t.Errorf("%s: %v", name, err)
 		}

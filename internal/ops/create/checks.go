@@ -144,6 +144,9 @@ func checkKubeconfig(b *provision.Batch, opt Options) (string, error) {
 // checkPorts checks that the host ports requested for the API and for Services are free.
 func checkPorts(ctx context.Context, cfg *clusterconfig.Cluster, access provider.Access) error {
 	want := cfg.Networking
+	if access.IsTunneled(want.APIServerAddress) {
+		return checkForwardPort(ctx, want)
+	}
 	if access.Host != "" {
 		return nil // the ports are on a remote host, whose engine reports conflicts
 	}
@@ -194,21 +197,4 @@ func checkEngine(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Clust
 		return host, cluster.PreconditionError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
 	}
 	return host, nil
-}
-
-// checkAccess checks that this process will be able to reach the API.
-func checkAccess(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Cluster) (provider.Access, error) {
-	access, err := env.Provider.Access(ctx)
-	if err != nil {
-		return access, err
-	}
-	at := &cfg.Networking.APIServerAddress
-	switch {
-	case access.Host != "" && at.IsLoopback(): // a remote host's loopback address is unreachable
-		*at = netip.IPv4Unspecified()
-	case access.Apart && at.IsLoopback():
-		return access, cluster.PreconditionError(fmt.Errorf("cannot reach an API server at %s: kluster and the container engine run in different network namespaces", at),
-			"run kluster in the engine's network namespace, or set networking.apiServerAddress to an address that both can reach")
-	}
-	return access, nil
 }

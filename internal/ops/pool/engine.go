@@ -134,8 +134,8 @@ func (e *engine) kubeconfig(ctx context.Context, name string, known []byte) ([]b
 	if err != nil {
 		return nil, err
 	}
-	// In a container or with nodes as pods, reading the kubeconfig also opens the way to its server.
-	if known != nil && access.Machine == "" && e.env.HostCluster() == nil {
+	// In a container, over SSH or with nodes as pods, reading the kubeconfig also opens the way to its server.
+	if known != nil && access.Machine == "" && !access.SSH && e.env.HostCluster() == nil {
 		return known, nil
 	}
 	return apiaccess.Kubeconfig(ctx, e.env, name, false)
