@@ -36,7 +36,7 @@ func kubeadmJSONPatches(specs []kindJSON6902, field string, p *problems) []JSON6
 		}
 	}
 	var out []JSON6902
-	for _, j := range newestOnly(patches, func(j jsonPatch) (string, int) { return j.kind, j.age }) {
+	for _, j := range withoutRepeats(patches) {
 		text, err := encodeOperations(j.ops)
 		if err != nil {
 			p.add(j.field+".patch", "", "invalid patch: %v", err)

@@ -69,20 +69,6 @@ func patchTarget(kind, apiVersion, field string, p *problems) (age int, ok bool)
 	return 0, false
 }
 
-// newestOnly keeps, for each Kind, only the patches with the newest API version, because users
-// often repeat a patch for each version. Patches without a version are always kept.
-func newestOnly[T any](list []T, of func(T) (kind string, age int)) []T {
-	newest := map[string]int{}
-	for _, x := range list {
-		kind, age := of(x)
-		newest[kind] = max(newest[kind], age)
-	}
-	return slices.DeleteFunc(slices.Clone(list), func(x T) bool {
-		kind, age := of(x)
-		return age >= 0 && age < newest[kind]
-	})
-}
-
 // patchText is the text of a patch and the field it came from.
 type patchText struct{ field, text string }
 
@@ -105,7 +91,7 @@ func kubeadmPatches(texts []patchText, p *problems) []string {
 		return nil
 	}
 	var out []string
-	for _, doc := range newestOnly(docs, func(d kubePatch) (string, int) { return d.kind, d.age }) {
+	for _, doc := range withoutRepeats(docs) {
 		out = append(out, encodeYAML(doc.node))
 	}
 	return out
