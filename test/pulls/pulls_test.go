@@ -64,7 +64,8 @@ func newWorld(ctx SpecContext) *world {
 	dockerConfig(k, w.inFile.Addr, w.inHelper.Addr)
 	ca, file := filepath.Join(dir, "ca.pem"), filepath.Join(dir, "cluster.yaml")
 	Expect(os.WriteFile(ca, w.authority, 0o600)).To(Succeed())
-	Expect(os.WriteFile(file, fmt.Appendf(nil, clusterFile, w.mirror.Addr, w.inFile.Addr, w.inHelper.Addr, ca, w.proxy.Addr), 0o600)).To(Succeed())
+	proxy := proxyLogin + "@" + w.proxy.Addr
+	Expect(os.WriteFile(file, fmt.Appendf(nil, clusterFile, w.mirror.Addr, w.inFile.Addr, w.inHelper.Addr, ca, proxy), 0o600)).To(Succeed())
 	DeferCleanup(k.Delete, cluster)
 	w.Cluster = k.Create(ctx, cluster, "--config", file)
 	w.ns = w.Namespace(ctx)

@@ -1,6 +1,7 @@
 package pulls_test
 
 import (
+	"encoding/base64"
 	"io"
 	"net"
 	"net/http"
@@ -20,12 +21,20 @@ import (
 // from separates the request from the client address in the proxy's log entries.
 const from = " from "
 
-// newProxy starts an HTTP proxy that records its requests.
+// proxyLogin is what the proxy demands.
+const proxyLogin = "proxy-user:planted-proxy-password"
+
+// newProxy starts an HTTP proxy that records the requests that have its login.
 func newProxy() *servers.Server {
 	GinkgoHelper()
 	var s *servers.Server
 	plain := &httputil.ReverseProxy{Rewrite: func(*httputil.ProxyRequest) {}}
 	s = servers.Serve(nil, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Proxy-Authorization") != "Basic "+base64.StdEncoding.EncodeToString([]byte(proxyLogin)) {
+			w.Header().Set("Proxy-Authenticate", "Basic")
+			w.WriteHeader(http.StatusProxyAuthRequired)
+			return
+		}
 		client, _, err := net.SplitHostPort(r.RemoteAddr)
 		if err != nil {
 			client = err.Error()
